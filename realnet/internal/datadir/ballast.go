@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// MakeBallast makes a file that takes so many bytes of the disk. Size 0 removes it.
+// MakeBallast creates a file that reserves size bytes of disk space. A size of 0 removes the file.
 func MakeBallast(path string, size int64) error {
 	if size == 0 {
 		return os.Remove(path)
@@ -22,7 +22,7 @@ func MakeBallast(path string, size int64) error {
 	return nil
 }
 
-// writeAll fills f with what no file system can store as nothing.
+// writeAll fills f with size random bytes, which no file system can compress or store sparsely.
 func writeAll(f *os.File, size int64) error {
 	block := make([]byte, 1<<20)
 	for size > 0 {

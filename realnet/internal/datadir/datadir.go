@@ -8,25 +8,26 @@ import (
 	"parley/internal/durable"
 )
 
-// StoreName is the directory of the store. It may be a link to another disk.
+// StoreName is the name of the store's directory, which may be a symbolic link to another disk.
 const StoreName = "store"
 
-// StorePath is where the server in dir has its store.
+// StorePath returns the store's directory within the data directory dir.
 func StorePath(dir string) string { return filepath.Join(dir, StoreName) }
 
-// FilesName is the directory of people's files: see package blob. It may be a link to another disk.
+// FilesName is the name of the attachment directory (see package blob), which may be a symbolic link to another disk.
 const FilesName = "files"
 
-// FilesPath is where the server in dir has its copies of files.
+// FilesPath returns the attachment directory within the data directory dir.
 func FilesPath(dir string) string { return filepath.Join(dir, FilesName) }
 
-// LostAndFound is a directory that file systems have in their root. It is root's, and no part of a server.
+// LostAndFound is the directory that some file systems create in their root. It belongs to root and is not part of a
+// server's data.
 const LostAndFound = "lost+found"
 
-// ReplaceFile is durable.Replace for a file that must belong to the owner of its directory.
+// ReplaceFile is like durable.Replace, but gives the file the same owner as its directory.
 func ReplaceFile(path string, text []byte) error { return ReplaceFileOn(disk.System{}, path, text) }
 
-// ReplaceFileOn is ReplaceFile on a server's disk.
+// ReplaceFileOn is like ReplaceFile, but accesses files through d.
 func ReplaceFileOn(d disk.Disk, path string, text []byte) error {
 	return durable.ReplaceOn(d, path, func(draft disk.File, name string) error {
 		InheritOwner(name)

@@ -2,14 +2,14 @@
 
 package datadir
 
-// GiveToOwner does nothing: this system has other rights.
+// GiveToOwner does nothing, because this system has no Unix file ownership.
 func GiveToOwner(dir, part string) error { return nil }
 
-// GiveAllButCopies does nothing either.
+// GiveAllButCopies does nothing, because this system has no Unix file ownership.
 func GiveAllButCopies(dir string) error { return nil }
 
-// InheritOwner does nothing either.
+// InheritOwner does nothing, because this system has no Unix file ownership.
 func InheritOwner(string) {}
 
-// NotOurs says nothing: this system has other rights.
+// NotOurs returns empty strings, because this system has no Unix file ownership.
 func NotOurs(string) (path, owner, us string) { return "", "", "" }

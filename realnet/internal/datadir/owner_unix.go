@@ -13,14 +13,15 @@ import (
 	"syscall"
 )
 
-// Everything in a server's directory belongs to whoever owns the directory, also what root makes there: else the
-// server could not open it.
+// Every file in a data directory must belong to the directory's owner, including files that root creates there.
+// Otherwise the server couldn't open them.
 
-// GiveToOwner gives what root owns in dir, a server's directory or a part of it, to the owner of that directory.
+// GiveToOwner changes the owner of all root-owned files under part to the owner of the data directory dir. part is dir
+// or a path within it. It does nothing unless the process runs as root.
 func GiveToOwner(dir, part string) error { return give(dir, part, true) }
 
-// GiveAllButCopies is GiveToOwner for a server that starts or ends. It skips the copies of people's files: there may be
-// millions, and each got its owner when it was made.
+// GiveAllButCopies is like GiveToOwner for the whole directory, and is called when a server starts or stops. It skips
+// attachments, because there may be millions and each got the right owner when it was created.
 func GiveAllButCopies(dir string) error { return give(dir, dir, false) }
 
 func give(dir, part string, copies bool) error {
@@ -39,21 +40,22 @@ func give(dir, part string, copies bool) error {
 	})
 }
 
-// InheritOwner is GiveToOwner for one new file. If that fails, GiveToOwner says so when the server ends.
+// InheritOwner is like GiveToOwner for one new file. It ignores errors, which GiveToOwner reports when the server
+// stops.
 func InheritOwner(path string) {
 	if owner, err := statOf(filepath.Dir(path)); err == nil && os.Geteuid() == 0 && owner.Uid != 0 {
 		_ = os.Lchown(path, int(owner.Uid), int(owner.Gid))
 	}
 }
 
-// NotOurs names what keeps this user from running a server in dir: a file that belongs to somebody else, with the name
-// of its owner, and ours. Nothing, if there is none.
+// NotOurs looks for a file in dir that belongs to another user and would keep the current user from running the server.
+// It returns the file's path, its owner's name and the current user's name, or empty strings if there is no such file.
 func NotOurs(dir string) (path, owner, us string) {
 	me := os.Geteuid()
 	if me == 0 {
 		return "", "", ""
 	}
-	// what cannot be read belongs to whoever was found before
+	// Ignore errors: an unreadable directory has already been visited, so its owner has been found.
 	_ = walk(dir, false, func(p string, st *syscall.Stat_t) error {
 		if int(st.Uid) == me || path != "" {
 			return nil
@@ -66,8 +68,8 @@ func NotOurs(dir string) (path, owner, us string) {
 	return path, owner, us
 }
 
-// walk visits dir and all that is in it, and in the store, which may be a link to another disk. Without copies, it does
-// not look into the directories in FilesName.
+// walk calls visit for dir and everything in it, including the store, which may be a symbolic link to another disk. If
+// copies is false, it doesn't descend into the subdirectories of the attachment directory.
 func walk(dir string, copies bool, visit func(path string, st *syscall.Stat_t) error) error {
 	for _, name := range []string{dir, StorePath(dir)} {
 		root, err := filepath.EvalSymlinks(name)
@@ -84,7 +86,7 @@ func walk(dir string, copies bool, visit func(path string, st *syscall.Stat_t) e
 	return nil
 }
 
-// walkTree is walk for one tree. It follows no link.
+// walkTree implements walk for one directory tree. It doesn't follow symbolic links.
 func walkTree(root string, copies bool, visit func(path string, st *syscall.Stat_t) error) error {
 	return filepath.WalkDir(root, func(path string, e fs.DirEntry, readErr error) error {
 		switch {
@@ -94,7 +96,7 @@ func walkTree(root string, copies bool, visit func(path string, st *syscall.Stat
 			return fs.SkipDir
 		}
 		info, gone := e.Info()
-		if gone != nil { // SQLite removes files of its own
+		if gone != nil { // SQLite may have just removed one of its files
 			return nil
 		}
 		if err := visit(path, info.Sys().(*syscall.Stat_t)); err != nil {
