@@ -2,5 +2,5 @@
 
 package fdlimit
 
-// Current is 0: this system does not say.
+// Current returns 0, because the limit is unknown on this system.
 func Current() int { return 0 }
