@@ -9,29 +9,29 @@ type Lock struct{}
 
 var errNoLock = errors.New("this system has no file locks that Parley knows")
 
-// Open says that there are no locks here.
+// Open returns an error, because file locks are unsupported on this system.
 func Open(string) (*Lock, error) { return nil, errNoLock }
 
-// OpenAll says that there are no locks here.
+// OpenAll returns an error, because file locks are unsupported on this system.
 func OpenAll(string, ...string) (*Lock, error) { return nil, errNoLock }
 
-// Lock fails.
+// Lock always returns an error on this system.
 func (*Lock) Lock() error { return errNoLock }
 
-// TryLock fails.
+// TryLock always returns an error on this system.
 func (*Lock) TryLock() (bool, error) { return false, errNoLock }
 
-// Unlock fails.
+// Unlock always returns an error on this system.
 func (*Lock) Unlock() error { return errNoLock }
 
-// Close does nothing.
+// Close does nothing on this system.
 func (*Lock) Close() error { return nil }
 
-// LockDir keeps nobody out.
+// LockDir succeeds without locking anything, because file locks are unsupported on this system.
 func LockDir(string) (*Lock, error) { return &Lock{}, nil }
 
-// OpenDir says that there are no locks here.
+// OpenDir returns an error, because file locks are unsupported on this system.
 func OpenDir(string) (*Lock, error) { return nil, errNoLock }
 
-// ShareDir keeps nobody out.
+// ShareDir succeeds without locking anything, because file locks are unsupported on this system.
 func ShareDir(string) (*Lock, error) { return &Lock{}, nil }
