@@ -8,27 +8,27 @@ import (
 	"crypto/x509"
 )
 
-// Key is the first 144 bits of the SHA-256 of a public key's DER form; all zero is no key. It is an alias of the bare
-// array, so that a trust.Key can be passed, assigned and compared without a conversion. To print one, convert it to a
-// trust.Key.
+// Key is the first 144 bits of the SHA-256 of a DER-encoded public key. The zero value means that there is no key. Key
+// is an alias of the array type, so that a trust.Key can be passed, assigned and compared without a conversion. To
+// print a Key, convert it to a trust.Key.
 type Key = [18]byte
 
-// Of is the fingerprint of a certificate's key.
+// Of returns the fingerprint of a certificate's public key.
 func Of(cert *x509.Certificate) Key {
 	sum := sha256.Sum256(cert.RawSubjectPublicKeyInfo)
 	return Key(sum[:])
 }
 
-// OfPublic is the fingerprint of a bare public key.
+// OfPublic returns the fingerprint of an Ed25519 public key.
 func OfPublic(public ed25519.PublicKey) Key {
-	der, _ := x509.MarshalPKIXPublicKey(public) // knows the type
+	der, _ := x509.MarshalPKIXPublicKey(public) // can't fail for this key type
 	return Of(&x509.Certificate{RawSubjectPublicKeyInfo: der})
 }
 
-// Known says that k is a key at all.
+// Known reports whether k is not the zero Key.
 func Known(k Key) bool { return k != Key{} }
 
-// Bytes converts for the wire, where no key is no bytes.
+// Bytes returns the wire format of k, which is empty for the zero Key.
 func Bytes(k Key) []byte {
 	if !Known(k) {
 		return nil
@@ -36,7 +36,7 @@ func Bytes(k Key) []byte {
 	return k[:]
 }
 
-// From reads what Bytes wrote. Any other length is no key.
+// From parses the wire format that Bytes returns. It returns the zero Key if b has the wrong length.
 func From(b []byte) Key {
 	if len(b) != len(Key{}) {
 		return Key{}
