@@ -9,11 +9,11 @@ import (
 	"strings"
 )
 
-// DefaultPort is where a server listens that has a machine to itself.
+// DefaultPort is the port on which a server listens unless it shares its machine with other servers.
 const DefaultPort = "2056"
 
-// Complete completes addresses as people write them: a host without a port means DefaultPort, and an empty one between
-// commas means nothing. What can be no address is an error that says why; no name is looked up.
+// Complete normalises user-supplied addresses to host:port form. It adds DefaultPort to a host without a port and skips
+// empty entries. It returns a descriptive error for an invalid address. Host names are not resolved.
 func Complete(list []string) ([]string, error) {
 	var addresses []string
 	for _, text := range list {
@@ -44,8 +44,7 @@ func Complete(list []string) ([]string, error) {
 	return addresses, nil
 }
 
-// IsLoopback says whether an address stays on this machine, by its form: names are not resolved,
-// but localhost is what it says.
+// IsLoopback reports whether address is a loopback IP address or "localhost". Host names are not resolved.
 func IsLoopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -55,14 +54,14 @@ func IsLoopback(address string) bool {
 	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
-// MeansLoopback says that whoever wrote an address meant this machine alone. It takes more spellings than IsLoopback,
-// such as LOCALHOST and ip6-localhost. A name server could answer anything for those, so nothing may be trusted because
-// of it.
+// MeansLoopback reports whether address appears to be intended for this machine only. It accepts more spellings than
+// IsLoopback, such as LOCALHOST and ip6-localhost. A DNS server could resolve those to any address, so the result must
+// not be used for trust decisions.
 func MeansLoopback(address string) bool {
 	return IsLoopback(address) || strings.Contains(strings.ToLower(address), "localhost")
 }
 
-// IsName says that a host has to be looked up.
+// IsName reports whether host is a DNS name rather than an IP address.
 func IsName(host string) bool {
 	_, err := netip.ParseAddr(host)
 	return host != "" && err != nil
