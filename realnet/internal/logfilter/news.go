@@ -6,18 +6,19 @@ import (
 	"time"
 )
 
-// Age is how long a text that was logged is no news.
+// Age is how long repeats of a logged message are suppressed.
 const Age = time.Minute
 
-const newsMost = 64 // so many are remembered: others choose what they say
+const newsMost = 64 // bounds memory, because remote parties choose the texts
 
-// News tells what was not said lately, for logs that somebody else could fill.
+// News remembers recently logged messages, so that repeats can be suppressed. It is safe for concurrent use.
 type News struct {
 	mu   sync.Mutex
 	said map[string]time.Duration
 }
 
-// IsNews says whether text may be logged now, and if so remembers it.
+// IsNews reports whether text may be logged because it hasn't been logged recently. If so, it records the text as
+// logged at now.
 func (n *News) IsNews(text string, now time.Duration) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
