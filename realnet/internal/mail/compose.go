@@ -50,13 +50,13 @@ func ComposeTest(relay chat.MailRelay, team, server, to string, now time.Time) M
 			relay.PublicURL)}
 }
 
-// draft words an email. Each kind has a method that returns the subject and body.
+// draft generates the text of an email. Each kind of email has a method that returns the subject and body.
 type draft struct {
 	replica.Mail
 	team, code string
 }
 
-const maxName = 100 // characters
+const maxName = 100 // in characters
 
 func teamName(team string) string { return cmp.Or(oneLine(team, maxName), "Parley") }
 

@@ -29,7 +29,7 @@ type connection struct {
 	idleSince time.Time
 }
 
-// step is a phase of an SMTP session, worded to follow "cannot".
+// smtpStep is a phase of an SMTP session. Its text is worded to follow "cannot" in an error message.
 type step string
 
 const (

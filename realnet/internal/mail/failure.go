@@ -47,16 +47,17 @@ var (
 	badMailbox = regexp.MustCompile(`^5\.(1\.([12346]|10)|2\.1)\b`)
 	badPolicy  = regexp.MustCompile(`^5\.(7\.\d+|1\.[78]|4\.5)\b`)
 
-	// Relays without those codes give their reason in words.
+	// These match the error text of relays that don't send enhanced status codes.
 	mailboxWords = regexp.MustCompile(
 		`(?i)unknown|no such|(not|n't) (exist|found|local)|unroute?able|invalid (recipient|address)|mailbox`)
 	policyWords = regexp.MustCompile(`(?i)relay|sender|client|host|helo|dns|authenticat|quota|limit`)
 	anyAddress  = regexp.MustCompile(`\S+@\S+`)
 )
 
-// classify decides whom a negative response concerns. Many relays report problems with the client or sender only after
-// RCPT. Mistaking those for a bad address would permanently stop every user's email. They are rejected instead of
-// failed, because a policy may also reject just one recipient, who must not delay the others.
+// classify determines whether an SMTP error response concerns the relay, this email or the recipient's address. Many
+// relays report problems with the client or sender only after RCPT. Mistaking those for a bad address would permanently
+// stop every user's email. They are classified as MailRejected instead of MailFailed, because a policy may also reject
+// just one recipient, which must not delay email to the others.
 func classify(at step, response *textproto.Error) (_ replica.MailOutcome, hint string) {
 	const credentials = "check --user and this server's password. Many providers require an app password"
 	const policy = "check that the relay allows this server and --user to send from the --from address to this recipient"

@@ -47,7 +47,8 @@ func (m Message) encode(from string) ([]byte, error) {
 	return data.Bytes(), err
 }
 
-// headerText also breaks up anything that a mail client would decode as an encoded word (RFC 2047).
+// headerText sanitises text for use in a header. It also breaks up anything that a mail client would decode as an
+// encoded word (RFC 2047).
 func headerText(text string) string { return strings.ReplaceAll(oneLine(text, 200), "=?", "= ?") }
 
 // oneLine makes untrusted text safe to embed in a line, and truncates it to a number of characters.

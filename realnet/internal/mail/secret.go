@@ -24,7 +24,8 @@ func (s Secret) code(kind chat.MailKind, seed [32]byte, address string) []byte {
 	return s.sign("link", fmt.Appendf(nil, "%d %x %s", kind, seed, address))[:wire.InviteLen]
 }
 
-// messageID is the same for every attempt to send a letter, and doesn't reveal the log position.
+// messageID returns the Message-ID for an email. It is the same for every delivery attempt and doesn't reveal the log
+// position.
 func (s Secret) messageID(l chat.Letter) string {
 	return fmt.Sprintf("%.16x", s.sign("id", fmt.Appendf(nil, "%d %d %d", l.Kind, l.Entry, l.Account)))
 }
