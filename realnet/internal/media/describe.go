@@ -17,30 +17,30 @@ import (
 	"golang.org/x/image/webp"
 )
 
-// Download is the type of every file that is not a picture, audio or video in a format that browsers know.
+// Download is the MIME type of every file that is not an image, audio or video in a format that browsers support.
 const Download = "application/octet-stream"
 
-// MaxPixels is the size of the largest picture that is shown. A phone's "50 megapixels" are a little
-// more, such as 8160×6144.
+// MaxPixels is the size of the largest image that is displayed. It allows for a phone's "50 megapixels", which are
+// slightly more, such as 8160×6144.
 const MaxPixels = 52_000_000
 
-// Info is what a file's bytes say about it.
+// Info describes a file, based only on its content.
 type Info struct {
-	Type string // image/…, audio/…, video/… or Download
+	Type string // a MIME type: image/…, audio/…, video/… or Download
 
-	// Width and Height are those of a picture, or of an MP4 or QuickTime video, after it is turned
-	// upright. Else they are 0.
+	// Width and Height are the dimensions of an image, or of an MP4 or QuickTime video, after applying its orientation.
+	// They are 0 for other files.
 	Width, Height uint32
 }
 
-// format says how to read one kind of picture.
+// imageFormat holds the decoding functions for one image format.
 type format struct {
 	config func(io.Reader) (image.Config, error)
 	decode func(*io.SectionReader) (image.Image, error)
 	meta   imagemeta.ImageFormat
 }
 
-// pictures are by type.
+// imageFormats maps a MIME type to its decoder.
 var pictures = map[string]format{
 	"image/png":  {png.DecodeConfig, streamed(png.Decode), imagemeta.PNG},
 	"image/jpeg": {jpeg.DecodeConfig, streamed(jpeg.Decode), imagemeta.JPEG},
@@ -48,8 +48,8 @@ var pictures = map[string]format{
 	"image/webp": {webp.DecodeConfig, decodeWebP, imagemeta.WebP},
 }
 
-// types maps the names of package mimetype to those that browsers take. What is not here is a download: SVG and HTML
-// can run scripts, and most browsers cannot show HEIC.
+// browserTypes maps the types that package mimetype detects to MIME types that browsers accept. Any other type is
+// served as a download: SVG and HTML can run scripts, and most browsers can't display HEIC.
 var types = map[string]string{
 	"image/png": "image/png", "image/apng": "image/png", "image/jpeg": "image/jpeg", "image/gif": "image/gif",
 	"image/webp": "image/webp",
@@ -65,10 +65,11 @@ var types = map[string]string{
 
 const (
 	sniffBytes  = 4096
-	headerBytes = 16 << 20 // a picture must give its dimensions within these
+	headerBytes = 16 << 20 // an image's dimensions must appear within this many bytes
 )
 
-// Describe reads a file's headers, and decodes no pixel. A file that it cannot read or understand is a Download.
+// Describe determines a file's type and dimensions from its headers, without decoding any pixels. An unreadable or
+// unrecognised file has the type Download.
 func Describe(r io.ReaderAt, size int64) (info Info) {
 	defer func() {
 		if recover() != nil {
@@ -97,13 +98,14 @@ func Describe(r io.ReaderAt, size int64) (info Info) {
 	return Info{kind, uint32(w), uint32(h)}
 }
 
-// IsPicture says whether the file is a picture of at most MaxPixels.
+// IsPicture reports whether the file is an image of at most MaxPixels pixels.
 func (i Info) IsPicture() bool {
 	_, known := pictures[i.Type]
 	return known && uint64(i.Width)*uint64(i.Height) <= MaxPixels
 }
 
-// Inline says whether a browser may show or play the file. It trusts no Type that Describe cannot give.
+// Inline reports whether a browser may display or play the file. It returns false for any Type that Describe can't
+// produce.
 func (i Info) Inline() bool {
 	if strings.HasPrefix(i.Type, "image/") {
 		return i.IsPicture()

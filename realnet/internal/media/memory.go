@@ -5,15 +5,15 @@ import (
 	"io"
 )
 
-// decodeBytes estimates how much memory decoding a picture takes.
+// estimateDecodeMemory estimates the number of bytes needed to decode an image.
 func decodeBytes(file *io.SectionReader, info Info) int64 {
 	pixels := int64(min(uint64(info.Width)*uint64(info.Height), MaxPixels))
-	rows := 32 * int64(max(info.Width, info.Height)) // buffers, and the padding of blocks
+	rows := 32 * int64(max(info.Width, info.Height)) // row buffers and block padding
 	switch info.Type {
 	case "image/jpeg":
 		return (pixels + rows) * jpegBitsPerPixel(file) / 8
 	case "image/png":
-		header := bytesAt(file, 24, 5) // depth, colours, compression, filter, interlacing
+		header := bytesAt(file, 24, 5) // IHDR: bit depth, colour type, compression, filter, interlacing
 		return rows + pixels*int64(max(header[0]/2, 4))*int64(1+header[4])
 	case "image/webp":
 		if string(bytesAt(file, 12, 4)) == "VP8 " {
@@ -24,8 +24,8 @@ func decodeBytes(file *io.SectionReader, info Info) int64 {
 	return rows + 2*pixels
 }
 
-// jpegBitsPerPixel reads the frame's header. A progressive picture keeps four more bytes for each sample
-// until its last scan.
+// jpegBitsPerPixel estimates the decoder's memory use per pixel from the JPEG frame header. A progressive JPEG needs
+// four extra bytes per sample until its last scan.
 func jpegBitsPerPixel(file *io.SectionReader) int64 {
 	const (
 		baseline    = 0xc0
@@ -38,7 +38,7 @@ func jpegBitsPerPixel(file *io.SectionReader) int64 {
 		marker := b[1]
 		startsSegment := b[0] == 0xff && marker >= baseline && marker != 0xff
 		switch {
-		case !startsSegment || (marker >= 0xd0 && marker <= 0xda): // the decoder may read these otherwise
+		case !startsSegment || (marker >= 0xd0 && marker <= 0xda): // the decoder may interpret these bytes differently
 			return worst
 		case marker != baseline && marker != extended && marker != progressive:
 			at += 2 + int64(binary.BigEndian.Uint16(b[2:]))
@@ -52,7 +52,7 @@ func jpegBitsPerPixel(file *io.SectionReader) int64 {
 			bits = 12
 		case components == 3 && b[10] == 1:
 			bits = 24
-		case components != 1: // RGB and CMYK are copied once more
+		case components != 1: // RGB and CMYK images need an extra copy for conversion
 			bits = 32
 			converted = 32
 		}

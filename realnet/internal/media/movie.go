@@ -1,8 +1,8 @@
 package media
 
-// MP4, M4A and QuickTime files are trees of boxes (ISO/IEC 14496-12), and so are HEIC photos and some cameras' raw
-// files. The first box names a brand, but phones give a voice note the brand of a video. Only the tracks tell them
-// apart.
+// MP4, M4A and QuickTime files are trees of boxes (ISO/IEC 14496-12), as are HEIC photos and some cameras' raw files.
+// The first box declares a brand, but phones give voice notes a video brand, so only the tracks reveal what a file
+// contains.
 
 import (
 	"encoding/binary"
@@ -10,13 +10,14 @@ import (
 	"iter"
 )
 
-// maxBoxes bounds the boxes that are read at each level.
+// maxBoxes limits the number of boxes that are read at each level of the tree.
 const maxBoxes = 64
 
-// describeMovie looks for a track of video, or else of sound. kind is the type that the brand stands for.
+// describeMovie classifies a file as video if it has a video track, and otherwise as audio if it has a sound track.
+// kind is the MIME type that the file's brand implies.
 func describeMovie(file *io.SectionReader, kind string) Info {
 	info := Info{Type: Download}
-	if brand := bytesAt(file, 4, 8); string(brand) == "ftypcrx " { // Canon's raw photos have tracks of video
+	if brand := bytesAt(file, 4, 8); string(brand) == "ftypcrx " { // Canon's raw photos contain video tracks
 		return info
 	}
 	for name, track := range boxes(findBox(file, "moov")) {
@@ -24,7 +25,7 @@ func describeMovie(file *io.SectionReader, kind string) Info {
 			continue
 		}
 		switch handler := string(bytesAt(findBox(findBox(track, "mdia"), "hdlr"), 8, 4)); {
-		case handler == "vide" && kind != "audio/mp4": // in an audio book, these are the chapters' pictures
+		case handler == "vide" && kind != "audio/mp4": // an audiobook's video track holds chapter images
 			w, h := trackSize(findBox(track, "tkhd"))
 			return Info{kind, w, h}
 		case handler == "soun":
@@ -34,19 +35,19 @@ func describeMovie(file *io.SectionReader, kind string) Info {
 	return info
 }
 
-// trackSize reads the end of a track's header: a matrix of 3×3 numbers, the width and the height, all
-// with 16 bits of fraction.
+// trackSize returns a video track's display size. The track header ends with a 3×3 transformation matrix, the width and
+// the height, all as fixed-point numbers with 16 fractional bits.
 func trackSize(header *io.SectionReader) (w, h uint32) {
 	end := bytesAt(header, header.Size()-44, 44)
 	w = binary.BigEndian.Uint32(end[36:]) >> 16
 	h = binary.BigEndian.Uint32(end[40:]) >> 16
-	if binary.BigEndian.Uint32(end) == 0 && binary.BigEndian.Uint32(end[4:]) != 0 { // a quarter turn
+	if binary.BigEndian.Uint32(end) == 0 && binary.BigEndian.Uint32(end[4:]) != 0 { // rotated by 90 or 270 degrees
 		return h, w
 	}
 	return w, h
 }
 
-// boxes gives the name and the content of each box in r, up to the first that is malformed.
+// boxes iterates over the type and content of each box in r, stopping at the first malformed box.
 func boxes(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
 	return func(yield func(string, *io.SectionReader) bool) {
 		for at, n := int64(0), 0; at < r.Size() && n < maxBoxes; n++ {
@@ -69,7 +70,7 @@ func boxes(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
 	}
 }
 
-// findBox gives the content of the first box of that name, which is empty if there is none.
+// findBox returns the content of the first box with the given type, or an empty reader if there is none.
 func findBox(r *io.SectionReader, name string) *io.SectionReader {
 	for found, content := range boxes(r) {
 		if found == name {
@@ -79,7 +80,7 @@ func findBox(r *io.SectionReader, name string) *io.SectionReader {
 	return io.NewSectionReader(r, 0, 0)
 }
 
-// bytesAt reads n bytes. Those that r does not have are 0.
+// bytesAt reads n bytes at offset at. Bytes that can't be read are returned as zeros.
 func bytesAt(r *io.SectionReader, at int64, n int) []byte {
 	b := make([]byte, n)
 	_, _ = r.ReadAt(b, at)

@@ -7,12 +7,12 @@ import (
 	"golang.org/x/image/math/f64"
 )
 
-// orientation is the EXIF tag, 1 to 8, that says how a camera was held.
+// orientation is the value of the EXIF Orientation tag, from 1 to 8, which records how the camera was held.
 type orientation uint16
 
 const upright orientation = 1
 
-// readOrientation gives upright if the tag is missing or wrong, as browsers do.
+// readOrientation returns an image's EXIF orientation. Like browsers, it treats a missing or invalid tag as upright.
 func readOrientation(r io.ReadSeeker, f format) orientation {
 	o := upright
 	_, _ = imagemeta.Decode(imagemeta.Options{
@@ -30,7 +30,7 @@ func readOrientation(r io.ReadSeeker, f format) orientation {
 	return o
 }
 
-// size gives the dimensions of a picture after it is turned upright.
+// size returns the dimensions of a w×h image after it is rotated upright.
 func (o orientation) size(w, h int) (int, int) {
 	if o >= 5 {
 		return h, w
@@ -38,7 +38,7 @@ func (o orientation) size(w, h int) (int, int) {
 	return w, h
 }
 
-// matrix maps the points of a stored picture of w×h pixels to those of the upright one.
+// matrix returns the affine transformation from a stored image of w×h pixels to the upright image.
 func (o orientation) matrix(w, h float64) f64.Aff3 {
 	return [...]f64.Aff3{
 		1: {1, 0, 0, 0, 1, 0},

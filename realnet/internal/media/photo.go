@@ -5,13 +5,13 @@ import (
 	"io"
 )
 
-// photo is the middle square of a picture, at most photoSide pixels wide. The page makes the same.
+// profilePhoto is the central square of an image, at most photoSide pixels wide. The web app crops photos the same way.
 const photo Shape = "photo"
 
 const photoSide = 512
 
-// Photo draws a person's photo anew, as an upright PNG or JPEG, so that it has no metadata but the colour profile. It
-// is for the picture's owner, and so limits neither memory nor time.
+// Photo re-encodes a profile photo as an upright PNG or JPEG, removing all metadata except the colour profile. It runs
+// on the owner's own machine, so it limits neither memory nor time.
 func Photo(r io.ReaderAt, size int64) ([]byte, error) {
 	info := Describe(r, size)
 	if !info.IsPicture() {

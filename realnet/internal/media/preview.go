@@ -21,12 +21,12 @@ import (
 type Shape string
 
 const (
-	Fitted Shape = "fitted" // the whole picture within 800×800 pixels, never enlarged
-	Square Shape = "square" // its middle at 192×192 pixels, for people's photos
+	Fitted Shape = "fitted" // the whole image within 800×800 pixels, never enlarged
+	Square Shape = "square" // the central square at 192×192 pixels, for profile photos
 )
 
-// kind is the name under which a preview is kept. Its number rises when previews, or the reasons against
-// one, must be made anew.
+// cacheKey returns the name under which a preview of this shape is cached. Increase the version suffix to invalidate
+// all cached previews and cached failures.
 func (s Shape) kind() string { return string(s) + "2" }
 
 const (
@@ -35,48 +35,48 @@ const (
 
 	maxDecodeBytes = 256 << 20
 	decodeWithin   = 30 * time.Second
-	slowFor        = 5 * time.Minute // so long a picture that took more is not decoded again
-	releaseAbove   = 16 << 20        // a decode that took more memory returns it to the system at once
-	maxOpaquePNG   = 128 << 10       // a screenshot's preview stays sharp if it is this small
+	slowFor        = 5 * time.Minute // how long an image is not retried after its decode timed out
+	releaseAbove   = 16 << 20        // a decode that needs more memory returns it to the OS afterwards
+	maxOpaquePNG   = 128 << 10       // opaque previews up to this size stay PNG, to keep screenshots sharp
 )
 
-// ErrNoPreview says that a file has no preview, and that trying again soon will not help.
+// ErrNoPreview means that no preview can be generated for a file, and that retrying soon won't help.
 var ErrNoPreview = errors.New("no preview")
 
 var errSlow = fmt.Errorf("%w: decoding takes more than %v", ErrNoPreview, decodeWithin)
 
-// Previewer makes the previews of one server.
+// Previewer generates the image previews for one server.
 type Previewer struct {
-	// decoding has one element while a picture is decoded. That bounds memory, and leaves the other
-	// processors to the chat.
+	// decodeSlot is a semaphore that allows one decode at a time. This bounds memory use and leaves the other CPUs for
+	// chat traffic.
 	decoding chan struct{}
-	// slow has the keys of the files whose decode took too long, and when it ended. The machine's load may have been
-	// the cause, so that is not kept with the file. Only the holder of decoding uses it.
+	// timedOut maps the key of each file whose decode timed out to the time of the timeout. The cause may have been a
+	// busy machine, so the failure is not cached with the file. It is guarded by decodeSlot.
 	slow map[string]time.Time
 }
 
-// NewPreviewer returns one that is idle.
+// NewPreviewer returns an idle Previewer.
 func NewPreviewer() *Previewer {
 	return &Previewer{decoding: make(chan struct{}, 1), slow: map[string]time.Time{}}
 }
 
-// File is a stored file, with a place for its previews.
+// File is a stored attachment together with a cache for its previews.
 type File interface {
 	io.ReaderAt
 
-	// Key is the same for all readers of one file, and for no other.
+	// Key returns a string that uniquely identifies the file and is the same for all its readers.
 	Key() string
 
-	// Open returns when the bytes are at hand.
+	// Open blocks until the file's data is available locally.
 	Open() error
 
-	// Preview gives what is kept under kind. If nothing is, it calls draw, and keeps the result.
+	// Preview returns the data cached under kind. On a cache miss, it calls draw and caches the result.
 	Preview(kind string, draw func() ([]byte, error)) ([]byte, error)
 }
 
-// Preview gives a small upright PNG or JPEG of a picture, or of the first frame of an animation. Of the metadata it has
-// only the colour profile. It is made once, and kept with the file; so is a lasting reason why there is none. Preview
-// waits for its turn until ctx ends.
+// Preview returns a small upright PNG or JPEG of an image, or of an animation's first frame, without any metadata
+// except the colour profile. The preview is generated once and cached with the file, as is a permanent failure. Preview
+// waits for other decodes to finish until ctx is cancelled.
 func (p *Previewer) Preview(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
 	kept, err := f.Preview(shape.kind(), func() ([]byte, error) { return nil, fs.ErrNotExist })
 	if err != nil {
@@ -88,9 +88,10 @@ func (p *Previewer) Preview(ctx context.Context, f File, size int64, shape Shape
 	return kept, err
 }
 
-// makeInTurn looks again when it has its turn, because a whole room asks for a new picture at once.
+// generateExclusive generates a preview while holding decodeSlot. It checks the cache again after acquiring the slot,
+// because all members of a room request a new image at the same time.
 func (p *Previewer) makeInTurn(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
-	if err := f.Open(); err != nil { // other previews do not wait while this file is fetched
+	if err := f.Open(); err != nil { // fetch the file first, so that other previews don't wait for it
 		return nil, err
 	}
 	select {
@@ -156,7 +157,7 @@ func render(file *io.SectionReader, f format, info Info, shape Shape) (preview [
 	return withProfile(preview, readProfile(file, info.Type)), nil
 }
 
-// shrink turns and scales a picture that has w×h pixels when it is upright.
+// shrink rotates, crops and scales an image to the given shape. w and h are the image's upright dimensions.
 func shrink(picture image.Image, o orientation, w, h int, shape Shape) *image.RGBA {
 	part := image.Pt(w, h)
 	to := image.Pt(w, h)
@@ -179,7 +180,7 @@ func shrink(picture image.Image, o orientation, w, h int, shape Shape) *image.RG
 		m[3+i] *= float64(to.Y) / float64(part.Y)
 	}
 	small := image.NewRGBA(image.Rectangle{Max: to})
-	// Scale would need 150 MB more for a large photo
+	// Use Transform, because Scale would need 150 MB more for a large photo.
 	draw.BiLinear.Transform(small, m, picture, picture.Bounds(), draw.Src, nil)
 	return small
 }
@@ -196,13 +197,13 @@ func encode(small *image.RGBA, kind string) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// source is a file while it is decoded. It tells a failed disk from a bad picture, and ends a decode that
-// takes too long.
+// deadlineReader wraps a file during decoding. It aborts a decode that exceeds the deadline, and records read errors so
+// that a disk failure isn't mistaken for an invalid image.
 type source struct {
 	r        io.ReaderAt
 	deadline time.Time
-	late     bool  // a read came after the deadline
-	err      error // the first of r
+	late     bool  // set if a read was attempted after the deadline
+	err      error // the first error from r
 }
 
 func (s *source) ReadAt(p []byte, at int64) (int, error) {
@@ -217,8 +218,8 @@ func (s *source) ReadAt(p []byte, at int64) (int, error) {
 	return n, err
 }
 
-// streamed makes a decoder come back to its source often: a few bytes of a progressive JPEG can make it
-// visit every pixel.
+// withShortReads wraps a decoder so that it reads in small chunks and therefore hits the deadline check often. A few
+// bytes of a progressive JPEG can make the decoder process every pixel.
 func streamed(decode func(io.Reader) (image.Image, error)) func(*io.SectionReader) (image.Image, error) {
 	return func(file *io.SectionReader) (image.Image, error) { return decode(shortReads{file}) }
 }

@@ -9,17 +9,19 @@ import (
 	"slices"
 )
 
-// An ICC profile says which colours the numbers in a picture mean. Phones use Display P3, and without its profile such
-// a picture looks pale. Go's codecs drop profiles, so this file copies one from a picture to its preview.
+// An ICC profile defines the colour space of an image's pixel values. Phones use Display P3, and such an image looks
+// washed out without its profile. Go's codecs drop profiles, so this file copies the profile from an image to its
+// preview.
 
 const (
-	jpegProfile = "ICC_PROFILE\x00\x01\x01"    // part 1 of 1
-	maxProfile  = 1<<16 - 3 - len(jpegProfile) // what one segment of a JPEG holds. Display P3 has about 500 bytes
-	maxSegments = 1000                         // that are searched for it
+	jpegProfile = "ICC_PROFILE\x00\x01\x01" // the segment signature, followed by "chunk 1 of 1"
+	// maxProfile is the capacity of one JPEG segment. The Display P3 profile is about 500 bytes.
+	maxProfile  = 1<<16 - 3 - len(jpegProfile)
+	maxSegments = 1000 // maximum number of segments or chunks searched for a profile
 )
 
-// readProfile returns nil unless the picture has a whole profile for RGB. One for grey or CMYK would not
-// fit the preview.
+// readProfile returns an image's ICC profile, or nil unless it is a complete RGB profile. A greyscale or CMYK profile
+// wouldn't match the preview, which is RGB.
 func readProfile(file *io.SectionReader, kind string) []byte {
 	var r io.Reader
 	switch kind {
@@ -27,7 +29,7 @@ func readProfile(file *io.SectionReader, kind string) []byte {
 		r = findJPEGProfile(file)
 	case "image/png":
 		r = findPNGProfile(file)
-	case "image/webp": // it follows the extended header (RFC 9649, section 2.7)
+	case "image/webp": // the profile follows the extended header (RFC 9649, section 2.7)
 		if head := bytesAt(file, 30, 8); string(head[:4]) == "ICCP" {
 			r = io.NewSectionReader(file, 38, int64(binary.LittleEndian.Uint32(head[4:])))
 		}
@@ -67,7 +69,8 @@ func findJPEGProfile(file *io.SectionReader) io.Reader {
 
 func findPNGProfile(file *io.SectionReader) io.Reader {
 	for at, n := int64(8), 0; n < maxSegments && at < file.Size(); n++ {
-		b := bytesAt(file, at, 8+80) // size and type; a profile then has a name, a zero, and the method of compression
+		// A chunk starts with its size and type. In iCCP, a name, a zero byte and the compression method follow.
+		b := bytesAt(file, at, 8+80)
 		switch string(b[4:8]) {
 		case "IDAT":
 			return nil
@@ -84,7 +87,7 @@ func findPNGProfile(file *io.SectionReader) io.Reader {
 	return nil
 }
 
-// withProfile puts a profile into a PNG or JPEG that Go has encoded.
+// withProfile inserts an ICC profile into a PNG or JPEG that Go's encoder has produced.
 func withProfile(picture, profile []byte) []byte {
 	if profile == nil {
 		return picture
@@ -96,7 +99,7 @@ func withProfile(picture, profile []byte) []byte {
 	const afterHeader = 33
 	chunk := bytes.NewBufferString("iCCPICC\x00\x00")
 	w := zlib.NewWriter(chunk)
-	_, _ = w.Write(profile) // into memory
+	_, _ = w.Write(profile) // writing to a buffer can't fail
 	_ = w.Close()
 	return slices.Concat(picture[:afterHeader], binary.BigEndian.AppendUint32(nil, uint32(chunk.Len()-4)),
 		binary.BigEndian.AppendUint32(chunk.Bytes(), crc32.ChecksumIEEE(chunk.Bytes())), picture[afterHeader:])

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/image/webp"
 )
 
-// decodeWebP adds what package webp lacks: the first frame of an animation, and the range of colours of a
-// lossy picture.
+// decodeWebP decodes a WebP image, adding two features that package webp is missing: decoding the first frame of an
+// animation, and converting the colour range of a lossy image.
 func decodeWebP(file *io.SectionReader) (m image.Image, err error) {
 	const animated = 1 << 1
 	var still io.Reader = file
@@ -35,8 +35,8 @@ func decodeWebP(file *io.SectionReader) (m image.Image, err error) {
 	return m, err
 }
 
-// firstFrame gives the first frame of an animation as a file of its own, and its place on the canvas (RFC
-// 9649, section 2.7.1.1).
+// firstFrame returns the first frame of an animation as a standalone WebP file, and the frame's offset on the canvas
+// (RFC 9649, section 2.7.1.1).
 func firstFrame(file io.Reader, canvas image.Point) (io.Reader, image.Point, error) {
 	_, chunks, err := riff.NewReader(file)
 	var id riff.FourCC
@@ -45,7 +45,7 @@ func firstFrame(file io.Reader, canvas image.Point) (io.Reader, image.Point, err
 	for err == nil && string(id[:]) != "ANMF" {
 		id, length, content, err = chunks.Next()
 	}
-	var head [20]byte // the frame's place, size and duration, and the name of its first chunk
+	var head [20]byte // the frame's offset, size and duration, and the type of its first chunk
 	if err == nil {
 		_, err = io.ReadFull(content, head[:])
 	}
@@ -53,7 +53,7 @@ func firstFrame(file io.Reader, canvas image.Point) (io.Reader, image.Point, err
 		return nil, image.Point{}, err
 	}
 	offset := image.Pt(2*uint24(head[0:]), 2*uint24(head[3:]))
-	// only the canvas was checked against MaxPixels
+	// Only the canvas has been checked against MaxPixels, so the frame must fit inside it.
 	if end := offset.Add(sizeAt(head[6:])); end.X > canvas.X || end.Y > canvas.Y {
 		return nil, offset, errors.New("webp: a frame is larger than its animation")
 	}
@@ -71,8 +71,8 @@ func uint24(b []byte) int { return int(b[0]) | int(b[1])<<8 | int(b[2])<<16 }
 
 func sizeAt(b []byte) image.Point { return image.Pt(uint24(b)+1, uint24(b[3:])+1) }
 
-// widenRange converts video's range of values (16 to 235, and to 240 for colours) to JPEG's, which package image
-// assumes. Without it, white is grey.
+// widenRange converts limited-range YCbCr (16 to 235 for luma, 16 to 240 for chroma) to the full range that package
+// image assumes. Without this, white would appear grey.
 func widenRange(m *image.YCbCr) {
 	stretch := func(plane []byte, from, to, span int) {
 		var table [256]byte

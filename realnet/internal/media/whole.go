@@ -11,13 +11,13 @@ import (
 	"github.com/gabriel-vasile/mimetype"
 )
 
-// maxScans bounds the time that a progressive JPEG takes: a scan of 14 bytes can make the decoder visit every pixel.
-// Encoders write about ten.
+// maxScans bounds the time needed to decode a progressive JPEG, in which a 14-byte scan can make the decoder process
+// every pixel. Encoders normally write about ten scans.
 const maxScans = 100
 
-// CheckWhole says why a small file is no PNG, GIF, JPEG or WebP of at most side×side pixels that is all there.
-// It decodes the first frame. Of an animation's other frames it reads only the lengths, since a few bytes can hold
-// millions of pixels.
+// CheckWhole returns an error unless file, which must be small, is a complete PNG, GIF, JPEG or WebP image of at most
+// side×side pixels. It decodes the first frame, but checks only the lengths of an animation's other frames, because a
+// few bytes can encode millions of pixels.
 func CheckWhole(file []byte, side uint32) error {
 	const kinds = "PNG, GIF, JPEG or WebP"
 	found := mimetype.Detect(file)
@@ -37,7 +37,7 @@ func CheckWhole(file []byte, side uint32) error {
 	if max(info.Width, info.Height) > side {
 		return fmt.Errorf("the picture has %d×%d pixels, and may have %d×%[3]d", info.Width, info.Height, side)
 	}
-	const startOfScan = "\xff\xda" // which coded data never has
+	const startOfScan = "\xff\xda" // this marker never occurs in entropy-coded data
 	if kind == "image/jpeg" && bytes.Count(file, []byte(startOfScan)) > maxScans {
 		return fmt.Errorf("the JPEG has more than %d scans: save it again", maxScans)
 	}
@@ -48,12 +48,13 @@ func CheckWhole(file []byte, side uint32) error {
 }
 
 func decodes(r *io.SectionReader, f format) (ok bool) {
-	defer func() { _ = recover() }() // ok stays false
+	defer func() { _ = recover() }() // after a panic, ok stays false
 	_, err := f.decode(r)
 	return err == nil
 }
 
-// framesAreWhole looks at what a decoder of the first frame does not. Those of PNG and JPEG read to the end.
+// framesAreComplete reports whether the data after the first frame is complete. PNG and JPEG need no check, because
+// their decoders read to the end of the file.
 func framesAreWhole(file []byte, kind string, side uint32) bool {
 	switch kind {
 	case "image/gif":
@@ -64,7 +65,8 @@ func framesAreWhole(file []byte, kind string, side uint32) bool {
 	return true
 }
 
-// gifIsWhole follows the blocks of a GIF to its trailer (GIF89a, sections 15 to 27). The file has a whole header.
+// gifIsComplete reports whether a GIF's blocks lead to its trailer (GIF89a, sections 15 to 27) and all frames fit
+// within side×side pixels. The file must have a complete header.
 func gifIsWhole(file []byte, side uint32) bool {
 	const (
 		extension = 0x21
@@ -78,7 +80,8 @@ func gifIsWhole(file []byte, side uint32) bool {
 		case file[at] == extension:
 			at += 2
 		case file[at] == frame && at+10 <= len(file):
-			if number(at+1)+number(at+5) > side || number(at+3)+number(at+7) > side { // browsers may enlarge the canvas
+			// Browsers may enlarge the canvas to fit an oversized frame.
+			if number(at+1)+number(at+5) > side || number(at+3)+number(at+7) > side {
 				return false
 			}
 			at += 11 + colourTable(file[at+9])
