@@ -26,28 +26,30 @@ import (
 	"parley/realnet/wire"
 )
 
-// Name is that of the file in a server's directory. There is none until a page has an address.
+// Name is the name of the address file in a server's data directory. The file is created once any server has a web app
+// address.
 const Name = "pages.json"
 
 const maxOrigins = 256
 
-// Directory is safe for concurrent use, except that calls of Save must not overlap.
+// Directory holds the web app addresses of all members of the cluster. It is safe for concurrent use, except that calls
+// to Save must not overlap.
 type Directory struct {
 	disk  disk.Disk
 	path  string
-	saved []byte // Save's
+	saved []byte // the file's current content; used only by Save
 
-	mu      sync.Mutex // held by who changes view
+	mu      sync.Mutex // held while view is replaced
 	view    atomic.Pointer[View]
 	removed func(id uint64) bool
 }
 
-// View is a Directory at one moment. It never changes.
+// View is an immutable snapshot of a Directory.
 type View struct {
-	Notes map[uint64]*wire.PageNote // of the members, by id
+	Notes map[uint64]*wire.PageNote // each member's announced addresses, by server ID
 
-	// LoopbackOrigins are the addresses on loopback that members have or had, oldest first. A page keeps its origin
-	// when its server is removed.
+	// LoopbackOrigins lists the loopback origins that current and former members have used, oldest first. They are kept
+	// because a browser tab keeps its origin after its server is removed.
 	LoopbackOrigins []string
 
 	self     uint64
@@ -64,7 +66,7 @@ type addresses struct {
 	Shared  string `json:"shared,omitempty"`
 }
 
-// Open reads the file of the server self in dir. With an error, it gives an empty Directory that works.
+// Open loads the Directory of server self from dir. On an error, it also returns a usable empty Directory.
 func Open(on disk.Disk, dir string, self uint64) (*Directory, error) {
 	d := &Directory{disk: on, path: filepath.Join(dir, Name), saved: []byte("{}"),
 		removed: func(uint64) bool { return false }}
@@ -88,13 +90,13 @@ func Open(on disk.Disk, dir string, self uint64) (*Directory, error) {
 	return d, nil
 }
 
-// Save writes a view to the file, if the addresses have changed. Keys stay in memory.
+// Save writes v to the file if the addresses have changed. Ticket keys are never written to disk.
 func (d *Directory) Save(v *View) error {
 	f := file{map[uint64]addresses{}, v.LoopbackOrigins}
 	for id, note := range v.Notes {
 		f.Members[id] = addresses{note.GetAddress(), note.GetShared()}
 	}
-	text, _ := json.MarshalIndent(f, "", "  ") // plain data
+	text, _ := json.MarshalIndent(f, "", "  ") // marshalling plain data can't fail
 	if bytes.Equal(text, d.saved) {
 		return nil
 	}
@@ -105,10 +107,10 @@ func (d *Directory) Save(v *View) error {
 	return nil
 }
 
-// View is the present one.
+// View returns the current snapshot.
 func (d *Directory) View() *View { return d.view.Load() }
 
-// Watch yields the present view, and then newer ones until ctx ends.
+// Watch yields the current view and then each newer one, until ctx is cancelled. It may skip intermediate views.
 func (d *Directory) Watch(ctx context.Context) iter.Seq[*View] {
 	return func(yield func(*View) bool) {
 		for v := d.View(); yield(v); v = d.View() {
@@ -121,7 +123,8 @@ func (d *Directory) Watch(ctx context.Context) iter.Seq[*View] {
 	}
 }
 
-// Hear takes a member's note, which may be this server's own. The caller must not change it afterwards.
+// Hear records the addresses that a member, possibly this server, has announced. The caller must not modify note
+// afterwards.
 func (d *Directory) Hear(id uint64, note *wire.PageNote) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -139,7 +142,8 @@ func (d *Directory) Hear(id uint64, note *wire.PageNote) {
 	close(d.view.Swap(v).outdated)
 }
 
-// Forget drops the notes of removed servers, now and from now on. It returns those that it had.
+// Forget drops the announcements of removed servers and ignores any that they send later. It returns the dropped
+// announcements.
 func (d *Directory) Forget(removed func(id uint64) bool) map[uint64]*wire.PageNote {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -162,18 +166,18 @@ func (v *View) clone() *View {
 	return &View{maps.Clone(v.Notes), slices.Clone(v.LoopbackOrigins), v.self, make(chan struct{})}
 }
 
-// Own is this server's note; nil: it has never served a page.
+// Own returns this server's announcement, or nil if it has never served the web app.
 func (v *View) Own() *wire.PageNote { return v.Notes[v.self] }
 
-// Tell is the note for the other servers.
+// Tell returns the announcement to send to the other servers.
 func (v *View) Tell() *wire.PageNote {
 	own := v.Own()
 	return &wire.PageNote{Address: own.GetAddress(), Shared: own.GetShared(), TicketKey: own.GetTicketKey(),
 		LoopbackOrigins: v.LoopbackOrigins}
 }
 
-// FromAfar is what counts of the note of a server on another machine. Its loopback is not that of this machine's
-// browsers: here, any program may listen on those ports.
+// FromAfar strips the loopback addresses from the announcement of a server on another machine. They must not be trusted
+// here, because any local program could listen on those ports.
 func FromAfar(note *wire.PageNote) *wire.PageNote {
 	kept := &wire.PageNote{Shared: note.GetShared(), TicketKey: note.GetTicketKey()}
 	if !IsLoopback(note.GetAddress()) {
@@ -182,20 +186,20 @@ func FromAfar(note *wire.PageNote) *wire.PageNote {
 	return kept
 }
 
-// OneMachine says whether both ends of a connection are on this machine.
+// OneMachine reports whether both ends of a connection are on this machine.
 func OneMachine(local, remote net.Addr) bool {
 	here, _ := netip.ParseAddrPort(fmt.Sprint(local))
 	there, err := netip.ParseAddrPort(fmt.Sprint(remote))
 	return err == nil && (there.Addr().IsLoopback() || there.Addr().Unmap() == here.Addr().Unmap())
 }
 
-// IsLoopback says whether an origin names the machine that the browser runs on.
+// IsLoopback reports whether origin refers to the machine that the browser runs on.
 func IsLoopback(origin string) bool {
 	ip, _ := netip.ParseAddr(strings.Trim(Host(origin), "[]"))
 	return ip.IsLoopback() || Host(origin) == "localhost"
 }
 
-// Host is an origin's name or IP address. An IPv6 address keeps its brackets.
+// Host returns an origin's host name or IP address, without the port. An IPv6 address keeps its brackets.
 func Host(origin string) string {
 	u, err := url.Parse(origin)
 	if err != nil {
@@ -207,7 +211,7 @@ func Host(origin string) string {
 	return u.Host[:len(u.Host)-len(u.Port())-1]
 }
 
-// DNSAdvice says which DNS records lead browsers to a removed server; empty: none do.
+// DNSAdvice returns advice on deleting the DNS records that still point to a removed server, or "" if there are none.
 func DNSAdvice(server string, note *wire.PageNote) string {
 	if note.GetShared() == "" {
 		return ""
