@@ -25,23 +25,24 @@ import (
 
 const challengeLife = 10 * time.Minute
 
-// ErrExpired says that the answer to a challenge came too late.
+// ErrExpired means that the response to a challenge arrived too late.
 var ErrExpired = errors.New("the challenge has expired, or the servers' clocks differ")
 
-// Party is a cluster as WebAuthn's relying party.
+// Party represents a cluster as a WebAuthn relying party.
 type Party struct {
-	Secret  []byte // that all its servers share
-	Cluster []byte // its id. A restored cluster has another, and uses positions again
+	Secret []byte // shared by all servers of the cluster
+	// Cluster is the cluster ID. A restored cluster reuses log positions, but has a different ID.
+	Cluster []byte
 }
 
-// The bytes of a challenge are its signature, a head, and the host.
+// challengeHeader is the fixed-size part of a challenge. A challenge consists of a signature, this header and the host.
 type head struct {
 	Position uint64
 	Issued   int64 // Unix seconds
 	Random   [16]byte
 }
 
-// Challenge makes one for a page at origin whose RP ID is host.
+// Challenge returns a new signed challenge for a web app at origin whose relying party ID is host.
 func (p Party) Challenge(origin, host string, position uint64, now time.Time) ([]byte, error) {
 	u, err := url.Parse(origin)
 	switch {
@@ -52,7 +53,7 @@ func (p Party) Challenge(origin, host string, position uint64, now time.Time) ([
 	}
 	h := head{Position: position, Issued: now.Unix()}
 	rand.Read(h.Random[:])                             // never fails
-	body, _ := binary.Append(nil, binary.BigEndian, h) // its size is fixed
+	body, _ := binary.Append(nil, binary.BigEndian, h) // can't fail for a fixed-size struct
 	body = append(body, host...)
 	return append(p.sign(origin, body), body...), nil
 }
@@ -63,7 +64,8 @@ func (p Party) sign(origin string, body []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// open checks that a browser answers a challenge of this cluster, in time and at the origin for which it was issued.
+// verifyChallenge checks that this cluster issued the challenge in c for the same origin, and that it hasn't expired.
+// It returns the log position and host that the challenge contains.
 func (p Party) open(c *protocol.CollectedClientData, now time.Time) (position uint64, host string, _ error) {
 	b, err := base64.RawURLEncoding.DecodeString(c.Challenge)
 	if err != nil || len(b) < sha256.Size || !hmac.Equal(b[:sha256.Size], p.sign(c.Origin, b[sha256.Size:])) {
@@ -83,15 +85,16 @@ var algorithms = []protocol.CredentialParameter{
 	{Type: protocol.PublicKeyCredentialType, Algorithm: webauthncose.AlgRS256},
 }
 
-// What both ceremonies demand. A passkey replaces the password, so its device must have verified the person.
+// These requirements apply to both registration and sign-in. A passkey replaces the password, so the authenticator must
+// have verified the user.
 const (
 	allowFrames    = false
 	verifyUser     = true
 	verifyPresence = true
 )
 
-// Register verifies a new passkey, as navigator.credentials.create gives it. It fills Factor.Passkey,
-// Counter and Challenge.
+// Register verifies a new passkey, given the result of navigator.credentials.create. It sets Factor.Passkey, Counter
+// and Challenge in the returned proof.
 func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error) {
 	a, err := protocol.ParseCredentialCreationResponseBytes(answer)
 	if err != nil {
@@ -103,7 +106,7 @@ func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error
 	if err != nil {
 		return proof, err
 	}
-	// Any make of authenticator is welcome, so what it attests about itself is not even parsed.
+	// All authenticator models are accepted, so the attestation statement is discarded without being parsed.
 	object.Format = string(protocol.AttestationFormatNone)
 	object.AttStatement = nil
 	if _, err := a.Verify(c.Challenge, host, []string{c.Origin}, nil, nil, protocol.TopOriginExplicitVerificationMode,
@@ -112,7 +115,7 @@ func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error
 		return proof, explain(err)
 	}
 	key := object.AuthData.AttData.CredentialPublicKey
-	if _, err := webauthncose.ParsePublicKey(key); err != nil { // it would lock its owner out
+	if _, err := webauthncose.ParsePublicKey(key); err != nil { // an unusable key would lock the user out
 		return proof, explain(err)
 	}
 	proof.Factor.Passkey = chat.Passkey{Credential: string(a.RawID), Key: string(key), Host: host}
@@ -121,15 +124,16 @@ func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error
 	return proof, nil
 }
 
-// Credential is the id of the passkey that an answer claims to come from; empty: it names none.
+// Credential returns the unverified ID of the passkey that a sign-in response names, or "" if it names none.
 func Credential(answer []byte) string {
 	var a struct{ RawID protocol.URLEncodedBase64 }
-	_ = json.Unmarshal(answer, &a) // Verify has the error
+	_ = json.Unmarshal(answer, &a) // Verify reports malformed responses
 	return string(a.RawID)
 }
 
-// Verify checks a signature, as navigator.credentials.get gives it. It fills Counter and Challenge. The flags about
-// backups are not compared with earlier ones, because password managers change them.
+// Verify checks a passkey assertion, given the result of navigator.credentials.get. It sets Counter and Challenge in
+// the returned proof. It doesn't compare the backup flags with their earlier values, because password managers change
+// them.
 func (p Party) Verify(answer []byte, key chat.Passkey, now time.Time) (proof chat.Proof, _ error) {
 	a, err := protocol.ParseCredentialRequestResponseBytes(answer)
 	if err != nil {
@@ -152,7 +156,8 @@ func (p Party) Verify(answer []byte, key chat.Passkey, now time.Time) (proof cha
 	return chat.Proof{Counter: uint64(a.Response.AuthenticatorData.Counter), Challenge: position}, nil
 }
 
-// explain adds the cause, which the library keeps apart. Strangers choose parts of it, so it is cut short.
+// withDetails adds the cause, which the WebAuthn library stores separately, to an error's text. The text is truncated
+// because unauthenticated clients control parts of it.
 func explain(err error) error {
 	if e, ok := errors.AsType[*protocol.Error](err); ok && e.DevInfo != "" {
 		return fmt.Errorf("%.100s: %.100s", e.Details, e.DevInfo)
