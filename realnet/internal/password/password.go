@@ -14,14 +14,15 @@ import (
 
 const byteOrderMark = "\ufeff"
 
-// typographic undoes what phones and word processors make of quotes and hyphens. They turn two hyphens into an em dash.
+// punctuationReplacer converts the typographic quotes and dashes that phones and word processors substitute back to
+// ASCII. An em dash becomes two hyphens, which is what the user typed.
 var typographic = strings.NewReplacer("‘", "'", "’", "'", "‚", "'", "‛", "'", "ʼ", "'", "“", `"`, "”",
 	`"`, "„", `"`, "‟", `"`,
 	"‐", "-", "‒", "-", "–", "-", "−", "-", "—", "--")
 
-// Canonical gives one text for all that look the same. It applies NFKC (NIST SP 800-63B) and maps spaces as RFC 8265,
-// section 4.2 does. It also drops invisible characters and a line end, and makes quotes and hyphens plain. Case counts.
-// Stored hashes depend on this function.
+// Canonical maps passwords that look the same to the same string. It applies NFKC (NIST SP 800-63B) and maps spaces as
+// in RFC 8265, section 4.2. It also removes invisible characters and trailing newlines, and converts quotes and dashes
+// to ASCII. It preserves case. Stored hashes depend on this function, so its results must not change.
 func Canonical(typed string) string {
 	visible := strings.Map(func(r rune) rune {
 		switch {
@@ -32,18 +33,19 @@ func Canonical(typed string) string {
 		}
 		return r
 	}, bare(typed))
-	return cmp.Or(typographic.Replace(norm.NFKC.String(visible)), typed) // or all invisible passwords would be one
+	// Fall back to the input, or all passwords that consist only of invisible characters would be equal.
+	return cmp.Or(typographic.Replace(norm.NFKC.String(visible)), typed)
 }
 
-// bare removes what a file puts around a password.
+// trimFileArtefacts removes the byte-order mark and trailing newlines of a password that was read from a file.
 func bare(typed string) string {
 	return strings.TrimRight(strings.TrimPrefix(typed, byteOrderMark), "\r\n")
 }
 
-// Forms lists the texts to try against a hash: two for ASCII, and at most five. The first fits every hash that this
-// version makes. The others are for hashes of 0.1 and 0.2, which hold the password as it arrived, even with a file's
-// byte-order mark. The list does not depend on the hash, so the time that a wrong guess takes says nothing about the
-// account.
+// Forms returns the variants of a password to try against a stored hash: two for ASCII, and at most five. The first
+// matches all hashes that this version creates. The others are for hashes from 0.1 and 0.2, which hashed the password
+// exactly as received, even with a byte-order mark. The list doesn't depend on the hash, so the time taken by a wrong
+// guess reveals nothing about the account.
 func Forms(typed string) (forms []string) {
 	text := bare(typed)
 	for _, form := range []string{
@@ -56,7 +58,8 @@ func Forms(typed string) (forms []string) {
 	return forms
 }
 
-// Length counts characters. A letter with a separate accent counts as one, and so does a ligature.
+// Length returns the number of characters in a password. A letter with a combining accent counts as one character, as
+// does a ligature.
 func Length(typed string) int {
 	return min(utf8.RuneCountInString(typed), utf8.RuneCountInString(Canonical(typed)))
 }
