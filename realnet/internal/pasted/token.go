@@ -15,48 +15,50 @@ import (
 	"unicode"
 )
 
-// Token returns the first complete token in a text, as it was printed. If there is none, it returns the nearest thing
-// to one, so that a parser can say what is wrong with it.
+// Token returns the first complete token in text, in its original form. If there is none, it returns the closest
+// partial match, so that a parser can report what is wrong with it.
 func Token(text string) string {
 	token, _ := Find(text)
 	return token
 }
 
-// State is how much of a token a text has.
+// State describes how complete the token in a text is.
 type State int
 
-// The states, from least to most.
+// The states, from least to most complete.
 const (
 	Absent   State = iota
-	Partial        // it begins like one
-	Codeless       // an invite without a code, or one that is wrapped just before the code or before another key
-	Complete       // nothing can follow
+	Partial        // starts like a token but is incomplete
+	Codeless       // an invite without a code, or one wrapped just before its code or a key
+	Complete       // a whole token that no further text can extend
 )
 
 const (
-	maxBytes  = 32 << 10 // of the text that is searched
-	maxStarts = 100      // a mail may have other links
-	keyChars  = 24       // of one server's key in an invite
+	maxBytes  = 32 << 10 // only this much of the text is searched
+	maxStarts = 100      // limits the candidates, since an email may contain other links
+	keyChars  = 24       // length of one server's key in an invite
 )
 
 var (
 	start = regexp.MustCompile(`(?i)parleyd?://|https?://|parley\d-`)
 
 	withCode  = regexp.MustCompile(`^(?:parleyd?://[^/#]+/?#[\w-]+\.|https?://[^/#]+/join(?:\?[^#]*)?#)[\w-]{22}`)
-	resetLink = regexp.MustCompile( // or an email confirmation link, which has the same form
+	resetLink = regexp.MustCompile( // also matches email confirmation links
 		`^(?:parley://[^/#]+/reset#[\w-]+\.|https?://[^/#]+/(?:reset|email)(?:\?[^#]*)?#)[\w.-]{1,32}?\.[\w-]{21}[AQgw]`,
 	)
 	withoutCode = regexp.MustCompile(`^(?:parley://[^/#]+/?#([\w-]+)|https?://[^/#]+/join)`)
 	founder     = regexp.MustCompile(`^(parley\d-)([\w-]*)`)
-	extent      = regexp.MustCompile("^[^#'\"`<()“”‘’«»]*(?:#[\\w.-]*)?") // up to where no token can go on
+	// maxExtent matches up to the first character that can't be part of a token.
+	extent = regexp.MustCompile("^[^#'\"`<()“”‘’«»]*(?:#[\\w.-]*)?")
 
-	// lineEnds unifies line ends, and removes what shells and quoted-printable mail put before them.
+	// newlineNormaliser converts line endings to "\n" and removes the continuation characters that shells and
+	// quoted-printable email put before them.
 	lineEnds = strings.NewReplacer("\\\r\n", "\n", "\\\n", "\n", "=\r\n", "\n", "=\n", "\n", "\r\n", "\n", "\r", "\n")
-	// escapes undoes what link scanners do to a URL.
+	// urlUnescaper reverses the percent-encoding that email link scanners apply to a URL.
 	escapes = strings.NewReplacer("%3A", ":", "%3a", ":", "%2F", "/", "%2f", "/", "%23", "#", "%2C", ",", "%2c", ",")
 )
 
-// Find is Token, and says how much of a token it has found.
+// Find is like Token, but also returns how complete the token is.
 func Find(text string) (token string, s State) {
 	text = lineEnds.Replace(text[:min(len(text), maxBytes)])
 	if token, s = join(text).find(); s < Codeless {
@@ -67,10 +69,10 @@ func Find(text string) (token string, s State) {
 	return token, s
 }
 
-// joined is a text without its spaces, line ends and quote marks.
+// compactText is a text from which whitespace and email quoting characters ('>' and '|') have been removed.
 type joined struct {
 	text string
-	gaps map[int]string // what was removed, by offset in text
+	gaps map[int]string // the removed characters, by offset in text
 }
 
 func join(text string) joined {
@@ -78,12 +80,13 @@ func join(text string) joined {
 	gaps := map[int]string{}
 	for _, r := range text {
 		switch {
-		case r == 0 || unicode.Is(unicode.Cf, r): // UTF-16 without a byte-order mark, soft hyphens, zero-width spaces
+		case r == 0 || unicode.Is(unicode.Cf, r):
+			// Drop NULs (from UTF-16 without a byte-order mark), soft hyphens and zero-width spaces.
 		case r == '>' || r == '|' || unicode.IsSpace(r):
 			if gap := gaps[b.Len()]; len(gap) < 100 {
 				gaps[b.Len()] = gap + string(r)
 			}
-		case r == '‑': // a hyphen that does not break
+		case r == '‑': // non-breaking hyphen
 			b.WriteByte('-')
 		default:
 			b.WriteRune(r)
@@ -95,7 +98,7 @@ func join(text string) joined {
 func (j joined) find() (best string, s State) {
 	best = j.text
 	for _, at := range start.FindAllStringIndex(j.text, maxStarts) {
-		rest := strings.ToLower(j.text[at[0]:at[1]]) + j.text[at[1]:] // phones begin a sentence with a capital
+		rest := strings.ToLower(j.text[at[0]:at[1]]) + j.text[at[1]:] // phones capitalise the start of a sentence
 		if token, found := j.tokenAt(at[0], rest); found > s {
 			best = token
 			s = found
@@ -104,13 +107,14 @@ func (j joined) find() (best string, s State) {
 	return best, s
 }
 
-// tokenAt measures the token at the beginning of rest, which stands at an offset of the text.
+// tokenAt extracts the token at the start of rest, which is the part of the text that begins at offset.
 func (j joined) tokenAt(offset int, rest string) (string, State) {
 	if n := completeLen(rest); n > 0 && (n == len(rest) || j.gaps[offset+n] != "" || !isBase64(rest[n])) {
 		return rest[:n], Complete
 	}
 	rest = extent.FindString(rest)
-	// After a single line end the token may go on, and be damaged there.
+	// stops reports whether the token clearly ends after n bytes. A single line break doesn't end it, because the token
+	// may continue, with an error, on the next line.
 	stops := func(n int) bool {
 		gap := j.gaps[offset+n]
 		if n == len(rest) {
@@ -127,8 +131,8 @@ func (j joined) tokenAt(offset int, rest string) (string, State) {
 	return strings.TrimRight(rest, "."), Partial
 }
 
-// codelessLens lists the lengths at which the beginning of a text is an invite without a code: a link, or
-// any number of keys.
+// codelessLens returns the lengths of all prefixes of text that form an invite without a code: either a link, or an
+// invite with any number of keys.
 func codelessLens(text string) (lens []int) {
 	m := withoutCode.FindStringSubmatch(text)
 	switch {
@@ -143,14 +147,14 @@ func codelessLens(text string) (lens []int) {
 	return lens
 }
 
-// completeLen is the length of the complete token with which a text begins, or 0.
+// completeLen returns the length of the complete token at the start of text, or 0 if there is none.
 func completeLen(text string) int {
 	m := founder.FindStringSubmatch(text)
 	if m == nil {
 		return max(len(withCode.FindString(text)), len(resetLink.FindString(text)))
 	}
-	// A founder's token is JSON and 4 bytes of checksum, in base64.
-	raw, _ := base64.RawURLEncoding.DecodeString(m[2]) // up to the error, if other text follows
+	// A founder's token is the base64 encoding of JSON followed by a 4-byte checksum.
+	raw, _ := base64.RawURLEncoding.DecodeString(m[2]) // if other text follows, this decodes up to the error
 	decoder := json.NewDecoder(bytes.NewReader(raw))
 	if decoder.Decode(new(struct{})) != nil {
 		return 0
