@@ -14,30 +14,30 @@ import (
 )
 
 const (
-	// Long is the shortest pause that leaves evidence.
+	// Long is the shortest pause that is reported.
 	Long = time.Second
-	// Crowd is how many clients take about that long to move to a new leader.
+	// Crowd is the number of clients that take roughly Long to reconnect to a new leader.
 	Crowd = 500
 
 	lookEvery = Long / 4
-	recordFor = time.Hour   // after a pause
-	restFor   = time.Minute // after a trace was written, which is a burden to a disk that is slow already
+	recordFor = time.Hour   // how long the flight recorder runs after a pause
+	restFor   = time.Minute // limits the extra load on a disk that may already be slow
 	keptTime  = 5 * time.Second
 	keptBytes = 16 << 20
 	keptFiles = 3
 )
 
-// Watch collects the pauses of one server.
+// Watch detects and reports the pauses of one server.
 type Watch struct {
 	dir    string
 	log    *slog.Logger
 	when   Tracing
 	pauses chan pause
 
-	// Of Run:
-	recorder *trace.FlightRecorder // nil: none runs
-	last     time.Time             // of the last pause
-	written  time.Time             // of the last trace
+	// The remaining fields are used only by Run.
+	recorder *trace.FlightRecorder // nil while not recording
+	last     time.Time             // time of the latest pause
+	written  time.Time             // time at which the latest trace was written
 }
 
 type pause struct {
@@ -45,23 +45,23 @@ type pause struct {
 	attrs []any
 }
 
-// Tracing says when the flight recorder runs. It traces the whole process, so the zero value is never.
+// Tracing selects when the flight recorder runs. It affects the whole process, so the zero value disables it.
 type Tracing struct{ AfterPause, Always bool }
 
-// NewWatch writes its traces into dir.
+// NewWatch returns a Watch that writes its traces to dir.
 func NewWatch(dir string, log *slog.Logger, when Tracing) *Watch {
 	return &Watch{dir: dir, log: log, when: when, pauses: make(chan pause, 8)}
 }
 
-// Note takes how long something has taken that others wait for. It never waits.
+// Note reports a pause if the operation named by of, which blocks other work, took at least Long. It never blocks.
 func (w *Watch) Note(of string, took time.Duration) {
 	if took >= Long {
 		w.add(pause{"a long pause: messages had to wait", []any{"of", of, "took", took.Round(time.Millisecond)}})
 	}
 }
 
-// Deposed takes that this server has lost the lead while it had a Crowd. A short delay is enough for that, but its
-// clients must then connect anew, which is a long pause for them. It never waits.
+// Deposed reports that this server lost leadership while it had at least Crowd clients. A short delay can cause that,
+// but all the clients must then reconnect, which they experience as a long pause. It never blocks.
 func (w *Watch) Deposed() {
 	w.add(pause{"a long pause: this server has lost the lead, and its clients move to the next leader", nil})
 }
@@ -73,7 +73,8 @@ func (w *Watch) add(p pause) {
 	}
 }
 
-// Run reports pauses until ctx ends. It notices those of the whole process itself, by waking up late.
+// Run logs pauses until ctx is cancelled. It also detects pauses of the whole process, by measuring how late its own
+// timer fires.
 func (w *Watch) Run(ctx context.Context) {
 	defer w.record(false)
 	for {
@@ -97,7 +98,8 @@ func (w *Watch) record(on bool) {
 		if r := trace.NewFlightRecorder(
 			trace.FlightRecorderConfig{MinAge: keptTime, MaxBytes: keptBytes},
 		); r.Start() == nil {
-			w.recorder = r // else another server in this process has the only one
+			// Start fails if another server in this process is using the only flight recorder.
+			w.recorder = r
 		}
 	case !on && w.recorder != nil:
 		w.recorder.Stop()
@@ -124,9 +126,9 @@ func (w *Watch) write(path string) error {
 	if err := os.MkdirAll(w.dir, 0o700); err != nil {
 		return err
 	}
-	entries, _ := os.ReadDir(w.dir) // oldest first. If that fails, so does the rest
+	entries, _ := os.ReadDir(w.dir) // sorted oldest first; after an error, the write below fails too
 	for _, e := range entries[:max(len(entries)-keptFiles+1, 0)] {
-		_ = os.Remove(filepath.Join(w.dir, e.Name())) // or it goes next time
+		_ = os.Remove(filepath.Join(w.dir, e.Name())) // retried with the next trace
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -134,7 +136,7 @@ func (w *Watch) write(path string) error {
 	}
 	_, err = w.recorder.WriteTo(f)
 	if err = errors.Join(err, f.Close()); err != nil {
-		_ = os.Remove(path) // the disk may be full
+		_ = os.Remove(path) // don't leave a partial file on a disk that may be full
 	}
 	return err
 }
