@@ -24,12 +24,12 @@ var (
 	unixVFS    uintptr
 )
 
-// file extends a file of SQLite's unix VFS. It is in SQLite's memory.
+// guardedFile extends the file object of SQLite's Unix VFS. It is allocated in SQLite's memory, outside the Go heap.
 type file struct {
 	lib.TunixFile
 	plain    lib.Tsqlite3_io_methods
 	guarded  lib.Tsqlite3_io_methods
-	database uintptr // the file that owns the index: this file, or the database of this WAL
+	database uintptr // the file that owns the WAL index: this file, or this WAL's database
 }
 
 type (
@@ -88,7 +88,8 @@ func syncGuarded(tls *libc.TLS, address uintptr, flags int32) int32 {
 	return rc
 }
 
-// lockGuarded waits before it locks, so that a blocked connection does not lock out readers.
+// lockGuarded implements xShmLock. It waits for the disk before taking an exclusive lock, so that a blocked connection
+// doesn't lock out readers.
 func lockGuarded(tls *libc.TLS, address uintptr, first, count, flags int32) int32 {
 	f := at[file](address)
 	if flags == lib.SQLITE_SHM_LOCK|lib.SQLITE_SHM_EXCLUSIVE {
@@ -99,17 +100,17 @@ func lockGuarded(tls *libc.TLS, address uintptr, first, count, flags int32) int3
 
 func mapGuarded(tls *libc.TLS, address uintptr, region, size, extend int32, out uintptr) int32 {
 	rc := (*method[mapMethod](&at[file](address).plain.FxShmMap))(tls, address, region, size, extend, out)
-	if rc == lib.SQLITE_OK && extend != 0 { // only a writer extends
+	if rc == lib.SQLITE_OK && extend != 0 { // only a writer extends the index
 		prefault(*at[uintptr](out))
 	}
 	return rc
 }
 
-// The layout of the index: https://www.sqlite.org/walformat.html, section 2.
+// The layout of the WAL index. See https://www.sqlite.org/walformat.html, section 2.
 const (
 	regionSize      = 32 << 10
 	framesPerRegion = 4096
-	headerSlots     = 34 // the header replaces so many frames of the first region
+	headerSlots     = 34 // number of frame slots that the header occupies in the first region
 	lastFrameOffset = 16
 )
 
