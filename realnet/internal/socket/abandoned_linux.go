@@ -5,8 +5,9 @@ import (
 	"syscall"
 )
 
-// Abandoned says that the client of a new connection has begun a TLS handshake, and has hung up since. Nobody would
-// read the answer. A client in clear text may close its side and still read, so it does not count.
+// Abandoned reports whether the client of a newly accepted connection started a TLS handshake and has since closed the
+// connection, so that a response would never be read. It returns false for plaintext clients, which may half-close the
+// connection and still read.
 func Abandoned(conn net.Conn) (abandoned bool) {
 	const handshakeRecord = 22 // RFC 8446, section 5.1
 	const closeWait = 8        // TCP_CLOSE_WAIT
@@ -18,7 +19,8 @@ func Abandoned(conn net.Conn) (abandoned bool) {
 	if err != nil {
 		return false
 	}
-	_ = socket.Control(func(fd uintptr) { // after an error the connection is served, and fails there
+	// If this fails, the connection is served normally and the error shows up there.
+	_ = socket.Control(func(fd uintptr) {
 		// This reads the first four bytes of struct tcp_info, which begins with the state.
 		info, _ := syscall.GetsockoptInet4Addr(int(fd), syscall.IPPROTO_TCP, syscall.TCP_INFO)
 		if info[0] == closeWait {

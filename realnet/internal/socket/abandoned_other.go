@@ -4,5 +4,5 @@ package socket
 
 import "net"
 
-// Abandoned cannot tell here whether a client has hung up behind bytes that are not read yet.
+// Abandoned returns false, because this system can't detect a closed connection while unread data is pending.
 func Abandoned(net.Conn) bool { return false }

@@ -14,21 +14,22 @@ import (
 )
 
 const (
-	// ackWithin is how long the other machine may take to acknowledge anything, the first packet included. For that
-	// packet it does not grow: the system retransmits ever more rarely, so a new attempt reaches a restarted machine
-	// sooner. For established connections between servers, see Timeout.
+	// ackTimeout is how long the remote machine may take to acknowledge any packet, including the SYN. It never grows
+	// for the SYN, because the kernel retransmits with exponential backoff and a fresh attempt reaches a restarted
+	// machine sooner. For established connections between servers, see Timeout.
 	ackWithin = 3 * time.Second
-	// nextAddressAfter is the head start of each address of a name over the next (RFC 8305, section 5).
+	// attemptDelay is the delay between connection attempts to successive addresses of a name (Happy Eyeballs, RFC
+	// 8305, section 5).
 	nextAddressAfter = 250 * time.Millisecond
 )
 
-// lookup gives the addresses of a name.
+// lookupFunc resolves a host name to its IP addresses.
 type lookup func(ctx context.Context, name string) ([]netip.Addr, error)
 
 type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
 
 func systemLookup(ctx context.Context, name string) (list []netip.Addr, err error) {
-	found, err := net.DefaultResolver.LookupIPAddr(ctx, name) // LookupNetIP drops zones
+	found, err := net.DefaultResolver.LookupIPAddr(ctx, name) // LookupNetIP would drop IPv6 zones
 	for _, a := range found {
 		ip, _ := netip.AddrFromSlice(a.IP)
 		list = append(list, ip.Unmap().WithZone(a.Zone))
@@ -36,9 +37,9 @@ func systemLookup(ctx context.Context, name string) (list []netip.Addr, err erro
 	return list, err
 }
 
-// Dial connects to whichever address of a host answers first, through the network of ctx. A name is looked up each
-// time, for as long as the system's resolver and ctx allow: it asks its second name server only after some seconds. If
-// that resolver fails or is slow, Dial tries the addresses that it returned last.
+// Dial connects to whichever of the host's addresses responds first, using the network in ctx. It resolves the name on
+// every call and waits as long as the system resolver and ctx allow, because the resolver tries its second name server
+// only after several seconds. If the lookup fails or is slow, Dial tries the name's last known addresses.
 func Dial(ctx context.Context, address string) (net.Conn, error) {
 	began := time.Now()
 	conn, err := dialHost(ctx, address)
@@ -73,15 +74,15 @@ func dialHost(ctx context.Context, address string) (net.Conn, error) {
 	return Raw(conn), err
 }
 
-// endWithoutAcks closes a connection when the other machine acknowledges nothing for ackWithin. gRPC does that only for
-// unwrapped connections.
+// setAckTimeout is a dialer control function that makes the kernel close the connection when sent data stays
+// unacknowledged for ackTimeout. gRPC sets that option only on unwrapped connections.
 func endWithoutAcks(_, _ string, c syscall.RawConn) error {
 	systemTCP{c}.SetAckTimeout(ackWithin)
 	return nil
 }
 
-// dialAny differs from net.Dialer, which tries the addresses of one family one after the other, and gives
-// each at least 2 s.
+// dialAny races connection attempts to all addresses of a host, starting one every attemptDelay, and returns the first
+// that succeeds. In contrast, net.Dialer tries the addresses of one family sequentially and gives each at least 2 s.
 func dialAny(ctx context.Context, address string, find lookup, dial dialFunc) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || !hostport.IsName(host) {

@@ -12,25 +12,26 @@ import (
 	"parley/realnet/internal/hostport"
 )
 
-// lookupWithin is how long a dial waits for DNS before it tries the last known addresses.
+// dnsFallbackDelay is how long a dial waits for DNS before it tries the last known addresses.
 const lookupWithin = time.Second
 
-// lastKnown stores the result of each name's last successful lookup, so that a process can reconnect during a DNS
-// outage. Callers authenticate the server, as they must for any address from DNS. The names are those of a cluster's
-// servers, so there are few.
+// addressCache stores the result of each name's last successful lookup, so that a process can reconnect during a DNS
+// outage. Callers authenticate the server, as they must for any address from DNS. The cache needs no eviction, because
+// it holds only the names of a cluster's servers.
 type lastKnown struct {
 	byName      sync.Map
-	prefetching sync.Map // names
-	failing     sync.Map // names whose last lookup failed or is overdue
+	prefetching sync.Map // set of names with a prefetch in progress
+	failing     sync.Map // set of names whose last lookup failed or is overdue
 }
 
 var systemNames lastKnown
 
-// simulatedProcess is a host.Network that has its own package variables.
+// simulatedProcess is a host.Network that belongs to a simulated process. Globals holds that process's own copies of
+// package-level state.
 type simulatedProcess interface{ Globals() *sync.Map }
 
-// Prefetch resolves the name in address in the background, unless it is already known. The first dial may come during a
-// DNS outage. A nil network is the system's.
+// Prefetch resolves the name in address in the background, unless it is already cached, in case the first dial happens
+// during a DNS outage. A nil network means the operating system's.
 func Prefetch(n host.Network, address string) {
 	switch n.(type) {
 	case nil:
@@ -46,9 +47,9 @@ func (k *lastKnown) prefetch(address string, find lookup) {
 		return
 	}
 	if _, running := k.prefetching.LoadOrStore(name, nil); !running {
-		go func() { // ends with the resolver's timeout
+		go func() { // the resolver's timeout bounds this goroutine
 			defer k.prefetching.Delete(name)
-			_, _ = k.storing(find)(context.Background(), name) // a dial reports the error
+			_, _ = k.storing(find)(context.Background(), name) // a later dial reports any error
 		}()
 	}
 }
@@ -57,7 +58,7 @@ func (k *lastKnown) prefetch(address string, find lookup) {
 func LastKnown(n host.Network, addresses []string) map[string][]netip.Addr {
 	byName := map[string][]netip.Addr{}
 	for _, address := range addresses {
-		name, _, _ := net.SplitHostPort(address) // a malformed address is unknown
+		name, _, _ := net.SplitHostPort(address) // a malformed address is simply not found
 		if ips, ok := namesOf(n).byName.Load(name); ok {
 			byName[name] = slices.SortedFunc(slices.Values(ips.([]netip.Addr)), netip.Addr.Compare)
 		}
@@ -72,7 +73,8 @@ func IsDNSFailing(n host.Network, address string) bool {
 	return failing
 }
 
-// RestoreLastKnown adds an earlier process's LastKnown. This process's own lookups take precedence.
+// RestoreLastKnown adds the addresses that LastKnown returned in an earlier process. This process's own lookups take
+// precedence.
 func RestoreLastKnown(n host.Network, byName map[string][]netip.Addr) {
 	for name, ips := range byName {
 		if len(ips) > 0 && !slices.Contains(ips, netip.Addr{}) {
@@ -81,7 +83,8 @@ func RestoreLastKnown(n host.Network, byName map[string][]netip.Addr) {
 	}
 }
 
-// namesOf returns systemNames, or its equivalent for a simulated process. Other networks have no fallback.
+// addressCacheFor returns systemAddressCache, or its equivalent for a simulated process. Any other network gets an
+// empty cache, and therefore no fallback.
 func namesOf(n host.Network) *lastKnown {
 	if n == nil {
 		return &systemNames
@@ -94,7 +97,8 @@ func namesOf(n host.Network) *lastKnown {
 	return names.(*lastKnown)
 }
 
-// dial is dialAny with a fallback to the last known addresses. If those fail too, the lookup decides the result.
+// dial is like dialAny, but falls back to the cached addresses if the lookup fails or is slow. If those fail too, it
+// waits for the lookup and uses its result.
 func (k *lastKnown) dial(ctx context.Context, address string, find lookup, dial dialFunc) (net.Conn, error) {
 	name, _, _ := net.SplitHostPort(address) // dialAny reports a malformed address
 	known, ok := k.byName.Load(name)
@@ -113,7 +117,7 @@ func (k *lastKnown) dial(ctx context.Context, address string, find lookup, dial 
 	return dialAny(ctx, address, result, dial)
 }
 
-// listen has the same fallback as dial. The listener keeps following the name in DNS.
+// listen falls back to the cached addresses as dial does. The listener continues to track the name in DNS.
 func (k *lastKnown) listen(
 	ctx context.Context, address string, find lookup, again <-chan time.Time,
 ) (net.Listener, error) {
@@ -144,6 +148,7 @@ func firstThen(first, later lookup) lookup {
 	}
 }
 
+// cachingLookup wraps find so that it caches successful results and records failed or overdue lookups.
 func (k *lastKnown) storing(find lookup) lookup {
 	return func(ctx context.Context, name string) ([]netip.Addr, error) {
 		overdue := time.AfterFunc(lookupWithin, func() { k.failing.Store(name, nil) })
@@ -160,8 +165,9 @@ func (k *lastKnown) storing(find lookup) lookup {
 	}
 }
 
-// startLookup returns a function that waits for the result. The lookup may outlive the dial, until the resolver's own
-// timeout. Otherwise a slow resolver could never correct a stored address that now belongs to another machine.
+// startLookup starts a lookup in the background and returns a function that waits for its result. The lookup may
+// outlive the dial, until the resolver's own timeout. Otherwise a slow resolver could never correct a cached address
+// that now belongs to another machine.
 func startLookup(ctx context.Context, find lookup, name string) lookup {
 	var ips []netip.Addr
 	var err error

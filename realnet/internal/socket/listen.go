@@ -17,12 +17,12 @@ import (
 	"parley/realnet/internal/hostport"
 )
 
-// lookAgainAfter is how often the name that a server listens at is looked up.
+// resolveInterval is how often a listener resolves its host name again.
 const lookAgainAfter = 5 * time.Second
 
-// Listen listens at an address. For a name that means all of its addresses that this machine has, also those that
-// either gets later. ctx bounds the first lookup only. If that lookup fails or is slow, Listen tries the name's last
-// known addresses.
+// Listen listens on address. If the host is a name, it listens on all of the name's IP addresses that belong to this
+// machine, including any that the name or the machine acquires later. ctx applies only to the first lookup. If that
+// lookup fails or is slow, Listen tries the name's last known addresses.
 func Listen(ctx context.Context, address string) (net.Listener, error) {
 	find := systemLookup
 	n := host.From(ctx).Network
@@ -32,11 +32,12 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	return namesOf(n).listen(ctx, address, find, time.Tick(lookAgainAfter))
 }
 
-// Missing says that Listen has failed for want of an address, a name or a network interface. Any of these
-// may come later.
+// Missing reports whether Listen failed because an IP address, DNS name or network interface doesn't exist. Any of
+// these may appear later, so the caller can retry.
 func Missing(err error) bool {
 	var op *net.OpError
-	if errors.As(err, &op) && op.Addr != nil && strings.Contains(op.Addr.String(), "%") { // the zone names no interface
+	// The IPv6 zone may name an interface that doesn't exist.
+	if errors.As(err, &op) && op.Addr != nil && strings.Contains(op.Addr.String(), "%") {
 		if errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENODEV) {
 			return true
 		}
@@ -45,15 +46,15 @@ func Missing(err error) bool {
 		errors.As(err, new(*net.DNSError))
 }
 
-// nameListener takes the connections of all addresses of a name.
+// nameListener is a net.Listener that accepts connections on all local addresses of a host name.
 type nameListener struct {
-	addr     net.Addr // the first that it got
+	addr     net.Addr // the first address that was bound
 	accepted chan accepted
 	open     context.Context
 	stop     context.CancelFunc
 	running  sync.WaitGroup
 
-	// listen uses these, and after it only the goroutine that follows the name.
+	// These fields are used by listen, and afterwards only by the goroutine that resolves the name periodically.
 	name, port string
 	find       lookup
 	bound      []netip.Addr
@@ -66,7 +67,7 @@ type accepted struct {
 
 func listen(ctx context.Context, address string, find lookup, again <-chan time.Time) (net.Listener, error) {
 	name, port, err := net.SplitHostPort(address)
-	if _, bad := net.LookupPort("tcp", port); bad != nil { // as a DNSError it would count as Missing
+	if _, bad := net.LookupPort("tcp", port); bad != nil { // Missing would treat LookupPort's DNSError as temporary
 		return nil, &net.OpError{Op: "listen", Net: "tcp", Err: &net.AddrError{Err: "invalid port", Addr: address}}
 	}
 	if err != nil || !hostport.IsName(name) {
@@ -82,7 +83,7 @@ func listen(ctx context.Context, address string, find lookup, again <-chan time.
 		for {
 			select {
 			case <-again:
-				_ = l.bind(l.open) // it keeps what it has
+				_ = l.bind(l.open) // existing listeners are kept after an error
 			case <-l.open.Done():
 				return
 			}
@@ -91,8 +92,8 @@ func listen(ctx context.Context, address string, find lookup, again <-chan time.
 	return l, nil
 }
 
-// bind listens at the addresses that are new, IPv4 first. If the port is taken at the first that this machine has, it
-// tries no other: the same server may run there already.
+// bind resolves the name and listens on the addresses that aren't bound yet, IPv4 first. If the port is in use on the
+// first local address, it doesn't try the others, because the same server may already be running there.
 func (l *nameListener) bind(ctx context.Context) error {
 	ips, err := l.find(ctx, l.name)
 	if err != nil {

@@ -9,10 +9,11 @@ import (
 )
 
 const (
-	minWindow   = 24 << 10 // bytes, which take 0.2 s at 1 Mbit/s
+	minWindow   = 24 << 10 // in bytes; 0.2 s at 1 Mbit/s
 	targetDelay = 50 * time.Millisecond
 
-	// The system has no event for an acknowledgement, so a Pacer with a full window polls.
+	// The kernel has no notification for TCP acknowledgements, so a Pacer whose window is full polls at these
+	// intervals.
 	minPoll = 250 * time.Microsecond
 	maxPoll = targetDelay / 4
 )
@@ -26,7 +27,7 @@ type Pacer struct {
 
 	mu      sync.Mutex
 	written int64
-	limit   int64       // of written, until the next measurement
+	limit   int64       // written may grow up to this value before the next measurement
 	history []ackSample // oldest first
 }
 
@@ -71,5 +72,5 @@ func (p *Pacer) measure() {
 		p.history = p.history[1:]
 	}
 	window := max(minWindow, acked-p.history[0].acked)
-	p.limit = min(acked+window, p.written+4*minWindow) // unused credit must not outlast a change of the link
+	p.limit = min(acked+window, p.written+4*minWindow) // cap unused credit, since the link may slow down
 }

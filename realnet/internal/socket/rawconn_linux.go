@@ -11,9 +11,9 @@ import (
 	"unsafe"
 )
 
-// rawConn is a TCP connection that reads and writes without telling Go's scheduler. The socket never blocks, so the
-// scheduler need not know. If it does know, a busy machine pays for it: the kernel often preempts a thread whose write
-// has woken a reader, and the scheduler then moves that thread's goroutines to another.
+// rawConn is a TCP connection that reads and writes with raw system calls, which bypass Go's scheduler. That is safe
+// because the socket is non-blocking. Ordinary system calls are expensive on a busy machine: the kernel often preempts
+// a thread whose write has woken a reader, and the scheduler then moves that thread's goroutines to another thread.
 type rawConn struct {
 	net.Conn
 	socket syscall.RawConn
@@ -21,17 +21,17 @@ type rawConn struct {
 	out    transfer
 }
 
-// transfer is the Read or the Write that is under way.
+// rawOp is the state of the Read or Write in progress on a rawConn.
 type transfer struct {
 	mu    sync.Mutex
-	try   func(fd uintptr) (done bool) // made once: a closure for each call would be allocated
+	try   func(fd uintptr) (done bool) // created once, to avoid allocating a closure per call
 	bytes []byte
-	count int // of bytes, so far
+	count int // bytes transferred so far
 	errno syscall.Errno
-	once  bool // a full socket ends the write
+	once  bool // stop writing when the socket buffer is full
 }
 
-// Raw gives conn itself, unless that is a bare TCP connection.
+// Raw wraps a *net.TCPConn so that it uses raw system calls. It returns any other connection unchanged.
 func Raw(conn net.Conn) net.Conn {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
@@ -60,8 +60,8 @@ func (c *rawConn) Read(b []byte) (int, error) {
 
 func (c *rawConn) Write(b []byte) (int, error) { return c.do("write", &c.out, c.socket.Write, b) }
 
-// writeAtOnce writes as much as the socket takes without waiting. It has no error: a write of the rest
-// meets that again.
+// writeNonBlocking writes as much of b as the socket accepts without blocking, and returns the number of bytes written.
+// It returns no error, because writing the remainder will hit the same error.
 func writeAtOnce(conn net.Conn, b []byte) int {
 	c, ok := conn.(*rawConn)
 	if !ok || !c.out.mu.TryLock() {
@@ -78,7 +78,8 @@ func writeAtOnce(conn net.Conn, b []byte) int {
 	return t.count
 }
 
-// do has poll repeat a transfer whenever the socket is ready, until it is done. Errors are those of package net.
+// do performs a read or write, using poll to retry whenever the socket is ready, until it completes. It returns the
+// same errors as package net.
 func (c *rawConn) do(op string, t *transfer, poll func(func(uintptr) bool) error, b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -110,7 +111,7 @@ func (t *transfer) write(fd uintptr) (done bool) {
 	return t.errno != syscall.EAGAIN || t.once
 }
 
-// call makes one system call for the bytes that are left.
+// call makes one system call for the remaining bytes, retrying on EINTR.
 func (t *transfer) call(trap, fd uintptr) {
 	for {
 		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&t.bytes[t.count])),

@@ -4,9 +4,9 @@ package socket
 
 import "net"
 
-// Raw leaves a connection as it is. Only Linux has stable system calls, and the race detector needs syscall.Read and
-// syscall.Write to learn that a read follows a write.
+// Raw returns conn unchanged. Only Linux has a stable system call interface, and the race detector needs syscall.Read
+// and syscall.Write to see that a write happens before the corresponding read.
 func Raw(conn net.Conn) net.Conn { return conn }
 
-// writeAtOnce cannot know what a socket takes without waiting, so it leaves all to a Spiller's goroutine.
+// writeNonBlocking writes nothing on this platform, which leaves all writing to the Spiller's goroutine.
 func writeAtOnce(net.Conn, []byte) int { return 0 }

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// HungUp says that the other end has closed a connection.
+// HungUp reports whether err means that the remote end closed the connection.
 func HungUp(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }

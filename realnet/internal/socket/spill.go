@@ -5,30 +5,31 @@ import (
 	"sync"
 )
 
-// Spiller is a connection whose writes can be told not to wait, so that one goroutine can write to thousands. What the
-// socket does not take at once is kept, and a goroutine of the connection's own writes it. That one ends with the
-// connection or its write deadline.
+// Spiller is a connection whose writes can be made non-blocking, so that one goroutine can write to thousands of
+// connections. Data that the socket doesn't accept immediately is buffered ("spilled") and written by a background
+// goroutine. That goroutine exits when the buffer is empty, the connection closes or the write deadline passes.
 type Spiller struct {
 	net.Conn
-	hold func(bytes int) // is told of the memory that spilled bytes take and give back
+	hold func(bytes int) // called with each change in the number of buffered bytes
 
 	mu       sync.Mutex
 	drained  sync.Cond
 	spilling bool
 	draining bool
-	drains   int    // that have ended
-	spilled  []byte // behind what drain writes at the moment
-	err      error  // of drain; every later write has it
+	drains   int    // number of drain goroutines that have finished
+	spilled  []byte // data queued behind the write that drain is performing
+	err      error  // drain's write error, which all later writes return
 }
 
-// NewSpiller wraps a connection. Its writes wait until Spill is called.
+// NewSpiller wraps conn. Writes block until Spill enables buffering. hold is called with each change in the number of
+// buffered bytes.
 func NewSpiller(conn net.Conn, hold func(bytes int)) *Spiller {
 	s := &Spiller{Conn: conn, hold: hold}
 	s.drained.L = &s.mu
 	return s
 }
 
-// Spill says whether later writes return at once.
+// Spill sets whether subsequent writes buffer their data and return immediately instead of blocking.
 func (s *Spiller) Spill(on bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,7 +57,8 @@ func (s *Spiller) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// keep writes what needs no waiting, and keeps the rest. The caller holds the lock.
+// writeOrBuffer writes as much of b as possible without blocking, buffers the rest and returns the number of bytes
+// buffered. The caller must hold s.mu.
 func (s *Spiller) keep(b []byte) (kept int, err error) {
 	if s.err != nil {
 		return 0, s.err
@@ -92,14 +94,14 @@ func (s *Spiller) drain() {
 	s.drained.Broadcast()
 }
 
-// Behind says whether bytes are kept that the socket has not taken.
+// Behind reports whether there is buffered data that the socket hasn't accepted yet.
 func (s *Spiller) Behind() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.draining
 }
 
-// Flush waits until the socket has taken all that was written before, or never will.
+// Flush waits until all previously written data has been passed to the socket, or a write has failed.
 func (s *Spiller) Flush() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

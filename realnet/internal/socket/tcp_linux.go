@@ -9,7 +9,7 @@ import (
 func (t systemTCP) TCPState() (rtt, minRTT time.Duration, unacked int) {
 	t.control(func(fd uintptr) {
 		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		if err != nil || info.State == unix.BPF_TCP_CLOSE { // a reset connection keeps its count of bytes
+		if err != nil || info.State == unix.BPF_TCP_CLOSE { // a reset connection still reports its queued bytes
 			return
 		}
 		rtt = time.Duration(info.Rtt+info.Rttvar) * time.Microsecond
@@ -20,7 +20,8 @@ func (t systemTCP) TCPState() (rtt, minRTT time.Duration, unacked int) {
 	return rtt, minRTT, unacked
 }
 
-// sentBytes does not use the retransmission counter, which misses packets that the local firewall drops.
+// sentBytes implements SentBytes. It doesn't use the retransmission counter, which misses packets that the local
+// firewall drops.
 func (t systemTCP) sentBytes() (sent, lost int64) {
 	t.control(func(fd uintptr) {
 		queued, _ := unix.IoctlGetUint32(int(fd), unix.SIOCOUTQ)

@@ -14,23 +14,24 @@ import (
 const (
 	// MaxTimeout is the upper bound of a Timeout.
 	MaxTimeout = time.Minute
-	// roundTrips leaves TCP time for about five transmissions of one packet, with exponential backoff.
+	// rttMultiplier scales the round-trip time to a timeout that lets TCP transmit a packet about five times with
+	// exponential backoff.
 	roundTrips = 32
-	// grownFor is how long a timeout stays doubled after it has expired.
+	// backoffPeriod is how long a timeout stays doubled after it has expired.
 	grownFor = time.Minute
 )
 
 // Timeout is how long successive connections to one server wait for an acknowledgement or a ping response. It is
-// ackWithin on a fast link, because after an outage a new connection recovers sooner than TCP's backoff. It scales with
-// the round-trip time. It also doubles when it expires, because TCP cannot measure a link behind a proxy.
-// The zero value is ready to use.
+// ackTimeout on a fast link, because after an outage a new connection recovers sooner than TCP's backoff. It scales
+// with the round-trip time. It also doubles when it expires, because TCP cannot measure a link behind a proxy. The zero
+// value is ready to use.
 type Timeout struct {
 	mu         sync.Mutex
 	grown      growth
 	shortUntil time.Time
 }
 
-// growth is a temporary lower bound of a Timeout.
+// timeoutFloor is a temporary lower bound on a Timeout.
 type growth struct {
 	timeout time.Duration
 	until   time.Time
@@ -79,10 +80,10 @@ func WithTimeout(ctx context.Context, t *Timeout) context.Context {
 type watchedConn struct {
 	net.Conn
 	watchdog *Watchdog
-	silent   atomic.Bool // the watchdog has closed it
+	silent   atomic.Bool // set when the watchdog closes the connection
 }
 
-// errSilent keeps the text that gRPC has for this case, because the text appears in logs.
+// errPingTimeout uses gRPC's own error text for this case, because the text appears in logs.
 var errSilent = fmt.Errorf("keepalive ping failed to receive ACK within timeout: %w", net.ErrClosed)
 
 func watch(conn net.Conn, t *Timeout) net.Conn {

@@ -12,24 +12,27 @@ import (
 // PingAfter is how long a connection may be silent before its owner must ping the other end.
 const PingAfter = 10 * time.Second
 
-// adaptEvery is how often an adaptive Watchdog recalculates its timeout.
+// adaptInterval is how often an adaptive Watchdog recalculates its timeout.
 const adaptEvery = time.Second
 
-// Watchdog closes a connection that stays silent for PingAfter and a timeout. It replaces gRPC's keepalive timeout,
-// which is fixed and the same for all connections of a port. The timeout is ackWithin until Adapt is called.
+// Watchdog closes a connection that stays silent for PingAfter plus a timeout. It replaces gRPC's keepalive timeout,
+// which is fixed and the same for all connections on a port. The timeout is ackTimeout until Adapt is called.
 type Watchdog struct {
 	tcp     host.TCP
 	expire  func()
 	started time.Time
-	heard   atomic.Int64 // since started
+	heard   atomic.Int64 // when data last arrived, as a duration since started
 
 	mu       sync.Mutex
 	timer    *time.Timer // nil after Stop
-	adaptive *Timeout    // nil: the timeout is fixed
-	grown    growth      // when Adapt was called, so that an outage that ends several connections counts once
-	setsAcks bool        // the timeout also applies to TCP's acknowledgements
+	adaptive *Timeout    // nil if the timeout is fixed
+	// Floor is captured when Adapt is called, so that one outage that closes several connections doubles the timeout
+	// only once.
+	grown    growth
+	setsAcks bool // whether the timeout also applies to TCP acknowledgements
 	timeout  time.Duration
-	// when the last silence was noticed, so that a pause of this process isn't blamed on the peer
+	// silenceNoticedAt is when check first noticed the current silence. The timeout runs from then, so that a pause of
+	// this process isn't blamed on the peer.
 	pinged time.Duration
 }
 
@@ -42,7 +45,7 @@ func NewWatchdog(conn net.Conn, expire func()) *Watchdog {
 	return w
 }
 
-// Heard records that something has arrived.
+// Heard records that data has arrived on the connection.
 func (w *Watchdog) Heard() { w.heard.Store(int64(time.Since(w.started))) }
 
 // Adapt makes the timeout follow the speed of the link. Only connections between servers use it.
@@ -76,7 +79,7 @@ func (w *Watchdog) check() {
 	}
 }
 
-// isOverdue schedules the next check unless it returns true.
+// isOverdue reports whether the connection has been silent for too long. If not, it schedules the next check.
 func (w *Watchdog) isOverdue() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
