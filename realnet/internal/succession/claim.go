@@ -21,20 +21,20 @@ import (
 	"parley/realnet/trust"
 )
 
-// Grant is what a member of the old cluster signs.
+// Grant is the statement that a member of the old cluster signs to authorise the heir key.
 type Grant struct {
-	Cluster string            `json:"cluster"` // the old one
+	Cluster string            `json:"cluster"` // the old cluster's ID
 	Signer  raft.ID           `json:"signer"`
-	Public  ed25519.PublicKey `json:"public"`            // the signer's
-	Voucher []byte            `json:"voucher,omitempty"` // for old servers that were away when the signer joined
+	Public  ed25519.PublicKey `json:"public"`            // the signer's public key
+	Voucher []byte            `json:"voucher,omitempty"` // for old servers that missed the signer's join
 	Heir    ed25519.PublicKey `json:"heir"`
 
-	// InPlace is how far the signer's store had come when its own directory was recovered. Nil: the new cluster was
-	// made of a backup or a copy, so the signer may live on.
+	// InPlace is the position of the signer's store when its own directory was recovered. It is nil if the new cluster
+	// was created from a backup or a copy, in which case the signer may still be running.
 	InPlace *Position `json:"in_place,omitempty"`
 }
 
-// Position is how far a store has come: replica.Kept, in a form that stays.
+// Position is the persistent Raft position of a store. It mirrors replica.Kept in a stable JSON format.
 type Position struct {
 	Boot uint64     `json:"boot"`
 	Term raft.Term  `json:"term"`
@@ -42,7 +42,7 @@ type Position struct {
 	Last raft.Index `json:"last"`
 }
 
-// Kept converts the position. It gives nil for nil.
+// Kept converts p to a replica.Kept. It returns nil if p is nil.
 func (p *Position) Kept() *replica.Kept {
 	if p == nil {
 		return nil
@@ -50,23 +50,24 @@ func (p *Position) Kept() *replica.Kept {
 	return &replica.Kept{Boot: p.Boot, Hard: raft.Hard{Term: p.Term, Vote: raft.ID(p.Vote)}, Last: p.Last}
 }
 
-// SignerKey is the key by which the old cluster knows the signer.
+// SignerKey returns the fingerprint by which the old cluster knows the signer.
 func (g *Grant) SignerKey() trust.Key { return fingerprint.OfPublic(g.Public) }
 
-// signed is JSON with a signature.
+// signedJSON is a JSON document with its Ed25519 signature.
 type signed struct {
 	Text      json.RawMessage `json:"text"`
 	Signature []byte          `json:"signature"`
 }
 
-// The purposes keep these signatures apart from each other, and from those of vouchers and TLS.
+// These prefixes provide domain separation: a signature for one purpose is invalid for the other, for vouchers and for
+// TLS.
 const (
 	ofGrant = "parley successor grant\n"
 	ofProof = "parley successor proof\n"
 )
 
 func sign(key ed25519.PrivateKey, purpose string, v any) *signed {
-	text, _ := json.Marshal(v) // plain data
+	text, _ := json.Marshal(v) // marshalling plain data can't fail
 	return &signed{text, ed25519.Sign(key, slices.Concat([]byte(purpose), text))}
 }
 
@@ -81,19 +82,20 @@ type Server struct {
 	Key     trust.Key `json:"key"`
 }
 
-// Claim is what a new cluster keeps of an old one. It is a secret.
+// Claim is the information that a new cluster keeps about the cluster that it replaces. It must be kept secret.
 type Claim struct {
 	Servers []Server `json:"servers"`
-	InPlace bool     `json:"in_place,omitempty"` // it was made of a server's own directory, so it is no trial
+	// InPlace is true if the new cluster was recovered from a server's own directory, so it can't be a test restore.
+	InPlace bool `json:"in_place,omitempty"`
 
-	Grant *signed `json:"grant,omitempty"` // nil: it stops nobody
-	Seed  []byte  `json:"seed,omitempty"`  // of the heir's key
+	Grant *signed `json:"grant,omitempty"` // if nil, the claim can't stop any old server
+	Seed  []byte  `json:"seed,omitempty"`  // seed of the heir's private key
 }
 
-// Sign gives the claim a grant. It fills in the grant's keys.
+// Sign fills in the keys of g, signs it with an old member's key and adds it to the claim.
 func (c *Claim) Sign(g Grant, member ed25519.PrivateKey) {
-	// Derived from the grant, so that two backups of the same rows are the same bytes, and no backup has
-	// the key of a recovery.
+	// Derive the seed from the grant, so that two backups of the same rows are byte-identical and no backup contains
+	// the heir key of a recovery.
 	terms, _ := json.Marshal(g)
 	mac := hmac.New(sha256.New, member.Seed())
 	mac.Write(slices.Concat([]byte(ofGrant), terms))
@@ -103,13 +105,13 @@ func (c *Claim) Sign(g Grant, member ed25519.PrivateKey) {
 	c.Grant = sign(member, ofGrant, g)
 }
 
-// Encode gives the claim as it is stored.
+// Encode returns the stored form of the claim.
 func (c *Claim) Encode() string {
-	text, _ := json.Marshal(c) // plain data
+	text, _ := json.Marshal(c) // marshalling plain data can't fail
 	return string(text)
 }
 
-// DecodeClaim reads a claim again. What cannot be read claims nothing.
+// DecodeClaim parses the result of Encode. It returns the zero Claim if text is invalid.
 func DecodeClaim(text string) Claim {
 	var c Claim
 	if json.Unmarshal([]byte(text), &c) != nil {
@@ -123,7 +125,7 @@ type Successor struct {
 	Cluster string    `json:"cluster"`
 	Epoch   uint64    `json:"epoch"`
 	Address string    `json:"address"`
-	Key     trust.Key `json:"key"` // that it shows in TLS
+	Key     trust.Key `json:"key"` // the key that the server presents in TLS
 }
 
 type proofFile struct {
@@ -131,24 +133,24 @@ type proofFile struct {
 	Successor signed `json:"successor"`
 }
 
-// Prove makes the proof of one server; nil if the claim has no grant.
+// Prove returns the encoded proof for one server of the new cluster, or nil if the claim has no grant.
 func (c *Claim) Prove(s Successor) []byte {
 	if c.Grant == nil || len(c.Seed) != ed25519.SeedSize {
 		return nil
 	}
-	text, _ := json.Marshal(proofFile{*c.Grant, *sign(ed25519.NewKeyFromSeed(c.Seed), ofProof, s)}) // plain data
+	text, _ := json.Marshal(proofFile{*c.Grant, *sign(ed25519.NewKeyFromSeed(c.Seed), ofProof, s)}) // can't fail
 	return text
 }
 
-// Proof is a grant and a successor whose signatures are right. Whether the signer is a member is for the
-// old server to say.
+// Proof is a grant and a successor with valid signatures. The old server must still check that the signer is a member
+// of its cluster.
 type Proof struct {
 	Grant     Grant
 	Successor Successor
-	Bytes     []byte // as it came
+	Bytes     []byte // the proof as received
 }
 
-// mostProof is how many bytes a proof may have.
+// maxProofBytes is the maximum size of an encoded proof.
 const mostProof = 16 << 10
 
 var errForged = errors.New("the proof of succession is damaged or forged")

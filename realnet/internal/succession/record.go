@@ -11,16 +11,17 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// RecordName is the file in an old server's directory. There is none until it has met a successor.
+// RecordName is the name of the Record's file in an old server's data directory. The file exists only once the server
+// has encountered a successor.
 const RecordName = "successors.json"
 
-// Record is what an old server has decided.
+// Record stores an old server's decisions about clusters that claim to replace its own.
 type Record struct {
-	Dismissed []string `json:"dismissed,omitempty"`  // clusters
-	StoppedBy []byte   `json:"stopped_by,omitempty"` // a proof
+	Dismissed []string `json:"dismissed,omitempty"`  // IDs of the clusters whose claims were dismissed
+	StoppedBy []byte   `json:"stopped_by,omitempty"` // the encoded Proof that stopped this server
 }
 
-// ReadRecord gives the record in dir.
+// ReadRecord returns the record in dir, or the zero Record if the file doesn't exist.
 func ReadRecord(d disk.Disk, dir string) (Record, error) {
 	var r Record
 	path := filepath.Join(dir, RecordName)
@@ -35,8 +36,8 @@ func ReadRecord(d disk.Disk, dir string) (Record, error) {
 	return r, nil
 }
 
-// Write makes the record durable.
+// Write durably stores the record in dir.
 func (r Record) Write(d disk.Disk, dir string) error {
-	text, _ := json.Marshal(r) // plain data
+	text, _ := json.Marshal(r) // marshalling plain data can't fail
 	return datadir.ReplaceFileOn(d, filepath.Join(dir, RecordName), append(text, '\n'))
 }
