@@ -13,8 +13,8 @@ import (
 	"parley/realnet/loopback"
 )
 
-// freeAddress stays this test's while its server is down.
-// FreeAddress finds a port that nobody listens on, and that no other test takes until this one ends.
+// FreeAddress returns a loopback address with an unused port. The port stays reserved until the test ends, even while
+// the test's server is down.
 func FreeAddress(t *testing.T) string {
 	addresses, release, err := loopback.Reserve(1)
 	if err != nil {
@@ -34,10 +34,11 @@ func Listen(t *testing.T) net.Listener {
 	return l
 }
 
-// Far spells an address on loopback so that clients take it for another machine's.
+// Far rewrites a loopback address so that clients treat it as the address of a remote machine.
 func Far(address string) string { return strings.Replace(address, "127.0.0.1", "LOCALHOST", 1) }
 
-// Answer has a port answer each connection with a TLS handshake, or like an older version if there is no certificate.
+// Answer accepts connections on port until the test ends, and returns its address. It performs a TLS handshake on each
+// one or, without certificates, responds in plaintext HTTP/2 like an older server.
 func Answer(t *testing.T, port net.Listener, certs ...tls.Certificate) string {
 	var running sync.WaitGroup
 	t.Cleanup(func() { _ = port.Close(); running.Wait() })
@@ -49,7 +50,7 @@ func Answer(t *testing.T, port net.Listener, certs ...tls.Certificate) string {
 					_ = tls.Server(conn, transport.TLSConfig(certs...)).Handshake()
 					return
 				}
-				_, _ = conn.Write([]byte{0, 0, 0, 4, 0, 0, 0, 0, 0}) // empty SETTINGS
+				_, _ = conn.Write([]byte{0, 0, 0, 4, 0, 0, 0, 0, 0}) // an empty HTTP/2 SETTINGS frame
 				_, _ = io.Copy(io.Discard, conn)
 			})
 		}
