@@ -11,42 +11,45 @@ import (
 	"parley/realnet/internal/blob"
 )
 
-// Download is a file that somebody may read. It never gives a wrong byte: where the copy is damaged, it waits for a
-// good one and goes on. Its reads fail with io.EOF or a *Refusal. It is for one goroutine, but for ReadAt.
+// Download reads an attachment for an authorised client. It never returns corrupt data: if the local copy is corrupt,
+// it waits for a repaired copy and continues. Reads fail only with io.EOF or a *Refusal. Only ReadAt is safe for
+// concurrent use.
 type Download struct {
 	File chat.File
 
-	// SetDeadline makes writes to the client fail after the given time. If it is set, each Read moves that deadline, so
-	// that a client that reads too slowly is cut off.
+	// SetDeadline sets the deadline for writes to the client. If it is not nil, each Read advances the deadline, so
+	// that a client that reads too slowly is disconnected.
 	SetDeadline func(time.Time) error
 
 	source  Source
 	section *io.SectionReader
 	pace    Pace
-	given   int       // bytes of the last Read …
-	givenAt time.Time // … and when
+	given   int       // number of bytes that the last Read returned
+	givenAt time.Time // when the last Read returned
 
 	mu      disk.Mutex
-	copy    *blob.Reader // nil: not opened yet
+	copy    *blob.Reader // nil until the copy is opened
 	repairs int
 }
 
-// Source is where a Download gets its bytes.
+// Source gives a Download access to the server's attachment storage.
 type Source struct {
-	Store   *blob.Store
-	Reads   *blob.Monitor     // nil: wait for a stalled disk
-	Pause   time.Duration     // see Pace
-	Fetch   func() error      // waits for a copy that this server may never have had; nil once it has
-	Repair  func() error      // reports the copy as wrong or gone, and waits for another
-	Refuse  func(error) error // makes a *Refusal of the store's error
-	HasRoom func(int64) bool  // for a preview of so many bytes
-	Release func()            // is called by Close
+	Store *blob.Store
+	Reads *blob.Monitor // if nil, reads wait for a stalled disk
+	Pause time.Duration // the longest allowed pause; see Pace
+	// Fetch waits for a copy that this server has not received yet. It is nil if the server has had one.
+	Fetch   func() error
+	Repair  func() error      // reports a corrupt or missing copy and waits for a new one
+	Refuse  func(error) error // converts a storage error to a *Refusal
+	HasRoom func(int64) bool  // reports whether a preview of this size fits on the disk
+	Release func()            // called by Close
 }
 
-// mostRepairs ends a download from a disk that damages each new copy.
+// maxRepairs limits the repairs during one download, in case the disk corrupts every new copy.
 const mostRepairs = 3
 
-// NewDownload opens nothing yet: a client that has the file in its cache, or wants a preview, needs none of its bytes.
+// NewDownload returns a Download that opens the file lazily. The data isn't needed if the client has it cached or only
+// wants a preview.
 func NewDownload(file chat.File, from Source) *Download {
 	d := &Download{File: file, source: from, pace: Pace{Pause: from.Pause}}
 	d.section = io.NewSectionReader(readerAt(d.readAt), 0, file.Size)
@@ -57,10 +60,11 @@ type readerAt func([]byte, int64) (int, error)
 
 func (f readerAt) ReadAt(b []byte, at int64) (int, error) { return f(b, at) }
 
-// Key is the file's key.
+// Key returns the file's key as a string.
 func (d *Download) Key() string { return d.File.Key().String() }
 
-// Open makes sure that a good copy is here. The first read does that too, but by then an answer may have begun.
+// Open waits until an intact copy is available locally. The first read does that too, but by then the response may
+// already have started.
 func (d *Download) Open() error {
 	_, err := d.readAt(nil, 0)
 	return err
@@ -97,7 +101,8 @@ func (d *Download) readAt(b []byte, at int64) (n int, err error) {
 	}
 }
 
-// Read counts the time since the last Read as spent on giving its bytes to the client.
+// Read implements io.Reader. It treats the time since the previous Read as spent sending that data to the client, and
+// updates the write deadline accordingly.
 func (d *Download) Read(b []byte) (int, error) {
 	if d.SetDeadline == nil {
 		return d.section.Read(b)
@@ -105,11 +110,11 @@ func (d *Download) Read(b []byte) (int, error) {
 	if d.given > 0 {
 		d.pace.Moved(d.given, time.Since(d.givenAt))
 	}
-	_ = d.SetDeadline(time.Time{}) // a repair is not the client's fault
+	_ = d.SetDeadline(time.Time{}) // time spent on a repair doesn't count against the client
 	n, err := d.section.Read(b)
 	d.given = n
 	d.givenAt = time.Now()
-	_ = d.SetDeadline(d.givenAt.Add(d.pace.Left())) // if the connection is closed, the write says so
+	_ = d.SetDeadline(d.givenAt.Add(d.pace.Left())) // the next write reports a closed connection
 	return n, err
 }
 
@@ -121,7 +126,8 @@ func (d *Download) Seek(offset int64, whence int) (int64, error) {
 	return d.section.Seek(offset, whence)
 }
 
-// Preview gives the file's preview of a kind, and has draw make it if none is kept. kind has only letters and digits.
+// Preview returns the file's cached preview of the given kind, calling draw to generate it on a cache miss. kind must
+// contain only letters and digits.
 func (d *Download) Preview(kind string, draw func() ([]byte, error)) ([]byte, error) {
 	store := d.source.Store
 	read := func() ([]byte, error) { return store.Preview(d.File.Key(), kind) }
@@ -130,12 +136,13 @@ func (d *Download) Preview(kind string, draw func() ([]byte, error)) ([]byte, er
 	}
 	data, err := draw()
 	if err == nil && !store.IO.Stalled() && d.source.HasRoom(int64(len(data))) {
-		store.IO.Run(func() { _ = store.KeepPreview(d.File.Key(), kind, data) }) // else it is drawn again
+		// If caching fails, the preview is generated again next time.
+		store.IO.Run(func() { _ = store.KeepPreview(d.File.Key(), kind, data) })
 	}
 	return data, err
 }
 
-// Close makes room for another download.
+// Close closes the file and releases the download's slot.
 func (d *Download) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -146,7 +153,7 @@ func (d *Download) Close() error {
 
 func (d *Download) closeCopy() {
 	if d.copy != nil {
-		_ = d.copy.Close() // it was only read
+		_ = d.copy.Close() // read-only, so errors don't matter
 		d.copy = nil
 	}
 }

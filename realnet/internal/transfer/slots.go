@@ -8,8 +8,8 @@ import (
 	"parley/core/chat"
 )
 
-// Slots bounds the transfers in progress, in all and for each person. Who finds none free waits, in the
-// order of arrival.
+// Slots limits the number of concurrent transfers, both in total and per user. Callers wait for a free slot in FIFO
+// order.
 type Slots struct {
 	ofOne int
 	all   chan struct{}
@@ -18,26 +18,27 @@ type Slots struct {
 	people map[chat.UID]*person
 }
 
+// userSlots is the semaphore that limits one user's transfers.
 type person struct {
 	slots chan struct{}
-	users int // who hold one or wait for one
+	users int // number of callers that hold or are waiting for a slot
 }
 
-// Why no slot became free.
+// The errors that Take returns when no slot becomes free in time.
 var (
 	ErrAllBusy    = errors.New("all slots are taken")
 	ErrPersonBusy = errors.New("all slots of this person are taken")
 )
 
-// NewSlots makes so many slots, of which one person may have ofOne.
+// NewSlots returns a limiter with all slots in total, of which one user may hold at most ofOne.
 func NewSlots(all, ofOne int) *Slots {
 	return &Slots{ofOne: ofOne, all: make(chan struct{}, all), people: map[chat.UID]*person{}}
 }
 
-// Most is how many slots there are, and how many of them one person may have.
+// Most returns the total number of slots and the limit per user.
 func (s *Slots) Most() (all, ofOne int) { return cap(s.all), s.ofOne }
 
-// Take waits for a slot until ctx ends. release may be called more than once.
+// Take waits for a slot until ctx is cancelled. release may be called more than once.
 func (s *Slots) Take(ctx context.Context, uid chat.UID) (release func(), err error) {
 	p := s.count(uid, 1)
 	if !take(ctx, p.slots) {
@@ -70,7 +71,8 @@ func (s *Slots) count(uid chat.UID, more int) *person {
 	return p
 }
 
-// take prefers a free slot to the end of ctx.
+// acquire takes a slot from a semaphore and reports whether it succeeded. It takes a free slot even if ctx is already
+// cancelled.
 func take(ctx context.Context, slots chan<- struct{}) bool {
 	select {
 	case slots <- struct{}{}:

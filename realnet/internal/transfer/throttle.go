@@ -6,32 +6,34 @@ import (
 	"time"
 )
 
-// Throttle slows the files of one server down while they delay the chat, with which they share the disk and the
-// processors. All transfers take turns, a mebibyte each. A slow save doubles the gap between two turns, and time
-// shrinks it again, as TCP finds the speed of a line. Times are those of any clock that does not go back. The zero
-// value is ready, and delays nothing.
+// Throttle slows a server's attachment transfers while they delay chat traffic, with which they share the disk and
+// CPUs. All transfers take turns, moving one mebibyte per turn. As in TCP congestion control, a slow save of the store
+// doubles the gap between turns, and the gap then decays over time. Times may come from any monotonic clock. The zero
+// value is ready to use and imposes no delay.
 type Throttle struct {
-	mu      sync.Mutex
-	saving  bool
-	began   time.Duration // the last save
-	usual   time.Duration // what a save takes while no files move. A disk that is always slow is no reason to wait
-	gap     time.Duration // as it was at widened
+	mu     sync.Mutex
+	saving bool
+	began  time.Duration // when the latest save began
+	// baselineSave is the average duration of a save while no transfers are running. Comparing against it avoids
+	// throttling on a disk that is always slow.
+	usual   time.Duration
+	gap     time.Duration // the gap between turns as of widenedAt, before decay
 	widened time.Duration
-	turn    time.Duration // the last one that was given; 0: none
+	turn    time.Duration // the time of the latest turn granted, or 0
 }
 
 const (
-	slowSave = 8 * time.Millisecond // longer than twice the usual time
+	slowSave = 8 * time.Millisecond // a save is slow if it exceeds twice the baseline by this much
 
 	leastGap    = 4 * time.Millisecond
-	mostGap     = 64 * time.Millisecond // so files always move at 16 MiB a second
+	mostGap     = 64 * time.Millisecond // guarantees transfers 16 MiB/s in total
 	gapHalfLife = 2 * time.Second
-	widenEvery  = 100 * time.Millisecond // a wider gap needs time to show
+	widenEvery  = 100 * time.Millisecond // gives a wider gap time to take effect
 
 	atRestAfter = time.Second
 )
 
-// Saving takes note that a save of the store begins.
+// Saving records that a save of the store has begun.
 func (t *Throttle) Saving(now time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -39,7 +41,8 @@ func (t *Throttle) Saving(now time.Duration) {
 	t.began = now
 }
 
-// SaveIsLate says that a save is under way, and already slow. Its sync may not end while files go on being written.
+// SaveIsLate reports whether a save is in progress and already slow. Its sync might never finish while attachments
+// continue to be written.
 func (t *Throttle) SaveIsLate(now time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -48,7 +51,7 @@ func (t *Throttle) SaveIsLate(now time.Duration) bool {
 
 func (t *Throttle) slow(now time.Duration) bool { return now-t.began >= 2*t.usual+slowSave }
 
-// Saved takes note that the save has ended.
+// Saved records that the save has finished, and widens the gap if it was slow.
 func (t *Throttle) Saved(now time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -66,7 +69,7 @@ func (t *Throttle) gapAt(now time.Duration) time.Duration {
 	return time.Duration(float64(t.gap) * math.Exp2(-float64(now-t.widened)/float64(gapHalfLife)))
 }
 
-// Turn says how long a transfer waits before its next mebibyte.
+// Turn reserves the next turn and returns how long the transfer must wait before moving its next mebibyte.
 func (t *Throttle) Turn(now time.Duration) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -9,32 +9,33 @@ import (
 	"parley/core/session"
 )
 
-// Caller is the device that asks for a transfer.
+// Caller identifies the device that requests a transfer.
 type Caller struct {
 	Device session.DeviceID
 	Token  session.Token
-	Bot    bool // as in replica.Call
+	Bot    bool // see replica.Call
 }
 
-// Upload is a file that a client offers.
+// Upload is a client's request to upload a file.
 type Upload struct {
-	Key  uint64 // drawn by the client, and the same in each attempt
+	Key  uint64 // idempotency key, chosen randomly by the client and reused on retries
 	Size int64
 	Name string
-	Body io.Reader // is read only if the file may be uploaded
+	Body io.Reader // read only after the upload has been authorised
 
-	ForEmoji bool // the file is for a chat.AddEmoji of Name
+	ForEmoji bool // the file is the image for a chat.AddEmoji named Name
 
-	SetDeadline func(time.Time) error // makes a Read of Body fail that waits beyond that time; the zero time is none
-	Sum         func() []byte         // the client's SHA-256, once Body has ended; nil: it sends none
+	SetDeadline func(time.Time) error // sets the read deadline for Body; the zero time clears it
+	// Sum returns the SHA-256 that the client sent, once Body has been read. It is nil if the client sends none.
+	Sum func() []byte
 }
 
-// Refusal is the error of a transfer, for the client.
+// Refusal is a transfer error that is reported to the client.
 type Refusal struct {
 	Code  string
-	Label string // the limit that was met, such as max-file=100MiB
+	Label string // the limit that was exceeded, such as max-file=100MiB
 	Why   string
-	Again bool // another attempt may succeed, perhaps at another server
+	Again bool // a retry may succeed, possibly on another server
 }
 
 func (r *Refusal) Error() string {
@@ -44,7 +45,7 @@ func (r *Refusal) Error() string {
 	return r.Code + ": " + r.Why
 }
 
-// The codes that only transfers have. All others are those of the replica and the chat.
+// The error codes that are specific to transfers. All other codes come from packages replica and chat.
 const (
 	// Stalled means that an upload or download was too slow, or its connection was closed.
 	// Not applied: try again, on a faster connection if you can.
