@@ -13,52 +13,54 @@ import (
 	"google.golang.org/grpc/backoff"
 )
 
-// A connection is made in four steps: the name is looked up, TCP connects, TLS shakes hands, and the server begins
-// HTTP/2. Package socket bounds the first two. Each of the others has a deadline of its own, which is short at first,
-// so that a server that hangs is noticed, and grows after each time-out, so that a slow one is reached.
+// Connecting has four steps: the DNS lookup, the TCP handshake, the TLS handshake and the server's first HTTP/2 frame.
+// Package socket limits the duration of the first two. Each of the others has its own deadline, which starts short so
+// that a hung server is detected quickly, and grows after each timeout so that a slow server can still be reached.
 const (
 	firstDeadline   = 2 * time.Second
 	deadlineGrowth  = 4
-	longestDeadline = 12 * time.Second // keepalive ends a silent connection a second later
+	longestDeadline = 12 * time.Second // keepalive closes a silent connection one second later
 
-	// ConnectWithin bounds all steps together.
+	// ConnectWithin is the time limit for all steps of a connection attempt together.
 	ConnectWithin = time.Minute
 )
 
-// The pauses between attempts to connect.
+// The bounds of the exponential backoff between connection attempts.
 const (
 	MinBackoff = 50 * time.Millisecond
 	MaxBackoff = time.Second
 )
 
-// deadline is that of one step, for attempts that follow each other.
+// adaptiveDeadline is the time limit for a connection step. It is shared by successive attempts and grows after each
+// timeout.
 type deadline struct{ grown atomic.Int64 }
 
 func (d *deadline) get() time.Duration { return max(firstDeadline, time.Duration(d.grown.Load())) }
 
 const noAnswer = "no answer within"
 
-// missed lets the deadline grow, and says that a step ended with err because its time was up.
+// recordTimeout extends the deadline for the next attempt, and wraps err in an error that TimedOut recognises.
 func (d *deadline) missed(err error) error {
 	was := d.get()
 	d.grown.Store(int64(min(deadlineGrowth*was, longestDeadline)))
 	return fmt.Errorf("%s %v: %w", noAnswer, was, err)
 }
 
-// TimedOut says that a server took a connection and missed a deadline, so that the next attempt has more time.
+// TimedOut reports whether err means that the server accepted a connection but missed a deadline. The next attempt then
+// has more time.
 func TimedOut(err error) bool {
-	return err != nil && strings.Contains(err.Error(), noAnswer) // gRPC keeps only the text
+	return err != nil && strings.Contains(err.Error(), noAnswer) // gRPC preserves only the error's text
 }
 
 type deadlineKey struct{}
 
-// WithGrowingDeadline is for who tries again and again: StartTLS gives up early at first, and later after each
-// time-out. Without it, only the context ends a handshake.
+// WithGrowingDeadline returns a context for callers that retry. With it, StartTLS times out quickly at first and waits
+// longer after each timeout. Without it, only cancelling the context aborts a handshake.
 func WithGrowingDeadline(ctx context.Context) context.Context {
 	return context.WithValue(ctx, deadlineKey{}, new(deadline))
 }
 
-// step runs a step within the growing deadline of ctx, if that has one.
+// runStep calls do under the adaptive deadline in ctx, if there is one.
 func step(ctx context.Context, do func(context.Context) error) error {
 	d, ok := ctx.Value(deadlineKey{}).(*deadline)
 	if !ok {
@@ -73,10 +75,10 @@ func step(ctx context.Context, do func(context.Context) error) error {
 	return err
 }
 
-// dialer makes a *Conn.
+// dialFunc connects to address. The connection that it returns must be a *Conn.
 type dialer = func(ctx context.Context, address string) (net.Conn, error)
 
-// withDeadlines gives the steps of a dialer, and the server's first bytes after them, a growing deadline.
+// withDeadlines wraps dial so that its steps, and the wait for the server's first bytes, have an adaptive deadline.
 func withDeadlines(dial dialer) dialer {
 	d := new(deadline)
 	return func(ctx context.Context, address string) (net.Conn, error) {
@@ -90,7 +92,7 @@ func withDeadlines(dial dialer) dialer {
 	}
 }
 
-// awaitedConn is closed if its first bytes come too late.
+// firstByteConn is a connection that is closed if its first bytes don't arrive before the deadline.
 type awaitedConn struct {
 	net.Conn
 	deadline *deadline
@@ -111,16 +113,17 @@ func (c *awaitedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// newClient does not wait, and connects whenever a call needs it. No proxy of the environment is used.
+// newClient returns a gRPC client without blocking. The client connects whenever a call needs a connection, and ignores
+// proxy settings in the environment.
 func newClient(address string, dial dialer, options ...grpc.DialOption) (*grpc.ClientConn, error) {
-	target := url.URL{Scheme: "passthrough", Path: "/" + address} // which escapes the % of an IPv6 zone
+	target := url.URL{Scheme: "passthrough", Path: "/" + address} // url.URL escapes the % of an IPv6 zone
 	return grpc.NewClient(target.String(), append(options, grpc.WithContextDialer(dial),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{BaseDelay: MinBackoff, Multiplier: 1.6, Jitter: 0.2,
 				MaxDelay: MaxBackoff},
 			MinConnectTimeout: ConnectWithin,
 		}),
-		// Static windows: gRPC would otherwise ping to estimate them.
+		// Use static flow-control windows, because gRPC would otherwise send pings to estimate them.
 		grpc.WithInitialWindowSize(1<<20), grpc.WithInitialConnWindowSize(4<<20),
 		grpc.WithIdleTimeout(0), grpc.WithDisableRetry(), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())...)
 }

@@ -2,9 +2,9 @@ package transport
 
 import "google.golang.org/protobuf/proto"
 
-// Copy gives a frame, or a part of one, that shares nothing with it. It is for frames that pass within a process, where
-// no encoding makes a copy.
+// Copy returns a deep copy of a frame or of a message within it. It is for frames that are passed within a process, and
+// so aren't copied by being encoded.
 func Copy[M proto.Message](m M) M { return proto.CloneOf(m) }
 
-// Size is how many bytes a frame would have on the wire.
+// Size returns the encoded size of a frame in bytes.
 func Size(m proto.Message) int { return proto.Size(m) }

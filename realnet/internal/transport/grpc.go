@@ -15,22 +15,22 @@ import (
 	"parley/realnet/wire"
 )
 
-// gRPC's defaults were made for someone else's network; these are ours. (docs: dependencies)
+// This file overrides gRPC's defaults with settings that suit Parley's traffic.
 
-// Each of a thousand connections holds a buffer to read, and after a commit one to write. Most frames are short, long
-// ones are read past the buffer, and TLS has buffers of its own.
+// The buffers are small, because each of thousands of connections holds a read buffer, and after a commit also a write
+// buffer. Most frames are short, long frames bypass the buffer, and TLS does its own buffering.
 const (
 	readBuffer  = 1 << 10
 	writeBuffer = 8 << 10
 )
 
-// What one session may hold at a server. Honest clients that share one keep within.
+// A server's limits for one session. Well-behaved clients that share a session stay within them.
 const (
 	MaxFeeds     = 4096
-	MaxOpenCalls = 16 << 10 // that are not answered
+	MaxOpenCalls = 16 << 10 // calls awaiting a response
 )
 
-// ServerOptions are those of a server that closes a connection which has had no stream for the time idle.
+// ServerOptions returns the gRPC options for a server that closes a connection after it has had no stream for idle.
 // gRPC sends the keepalive pings, but the server needs a socket.Watchdog to close a silent connection promptly.
 func ServerOptions(idle time.Duration) []grpc.ServerOption {
 	return []grpc.ServerOption{
@@ -38,7 +38,7 @@ func ServerOptions(idle time.Duration) []grpc.ServerOption {
 		grpc.MaxRecvMsgSize(wire.MaxFrame), grpc.MaxSendMsgSize(wire.MaxServerFrame),
 		grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(longestDeadline),
 		grpc.MaxHeaderListSize(16 << 10),
-		// Static windows: gRPC would otherwise ping to estimate them.
+		// Use static flow-control windows, because gRPC would otherwise send pings to estimate them.
 		grpc.InitialWindowSize(1 << 20), grpc.InitialConnWindowSize(4 << 20),
 		grpc.ReadBufferSize(readBuffer), grpc.WriteBufferSize(writeBuffer),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: socket.PingAfter, Timeout: socket.MaxTimeout,
@@ -53,8 +53,8 @@ func ServerOptions(idle time.Duration) []grpc.ServerOption {
 // maxStreams is how many sessions one TCP connection may carry.
 const maxStreams = 4096
 
-// DialPeer makes a connection to another server. It does not wait, and goes on trying for ever. dial makes a *Conn.
-// It must pass its context to socket.Dial, which closes the connection if the other server stops responding.
+// DialPeer returns a gRPC connection to another server. It doesn't block, and reconnects indefinitely. dial must return
+// a *Conn, and must pass its context to socket.Dial, which closes the connection if the other server stops responding.
 func DialPeer(address string, dial func(context.Context, string) (net.Conn, error)) (*grpc.ClientConn, error) {
 	timeout := new(socket.Timeout)
 	return DialPeerOnce(address, withDeadlines(func(ctx context.Context, address string) (net.Conn, error) {
@@ -62,7 +62,8 @@ func DialPeer(address string, dial func(context.Context, string) (net.Conn, erro
 	}))
 }
 
-// DialPeerOnce is DialPeer without deadlines of its own, for a single call whose context has one.
+// DialPeerOnce is like DialPeer, but sets no deadlines of its own. It is for a single call whose context has a
+// deadline.
 func DialPeerOnce(address string, dial func(context.Context, string) (net.Conn, error)) (*grpc.ClientConn, error) {
 	return newClient(address, dial, grpc.WithTransportCredentials(dialerCredentials{insecure.NewCredentials()}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{
@@ -72,7 +73,7 @@ func DialPeerOnce(address string, dial func(context.Context, string) (net.Conn, 
 			grpc.MaxCallRecvMsgSize(wire.MaxFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)))
 }
 
-// SmallBuffers are the options for a connection that only one client uses.
+// SmallBuffers returns the dial options for a connection that only one client uses.
 func SmallBuffers() []grpc.DialOption {
 	return []grpc.DialOption{grpc.WithReadBufferSize(readBuffer), grpc.WithWriteBufferSize(writeBuffer)}
 }

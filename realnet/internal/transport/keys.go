@@ -7,24 +7,26 @@ import (
 	"parley/realnet/wire"
 )
 
-// Keys is the side of a trust.Keyring that connections use, and users do not see. Package trust imports this one, so
-// the keyring cannot be named here.
+// Keys is the internal interface of a trust.Keyring, which connections use and the public API hides. Package trust
+// imports this package, so the Keyring type can't be named here.
 type Keys interface {
-	// Dial connects to a server, with TLS unless it may have no key.
+	// Dial connects to a server. It uses TLS unless the server is allowed to have no key.
 	Dial(ctx context.Context, address string, insecure bool) (*Conn, error)
-	// LearnHello and LearnStatus take what a server has told of its cluster's keys. shown is its own key in TLS.
+	// LearnHello and LearnStatus record the cluster keys that a server has announced. shown is the key that the server
+	// presented in TLS.
 	LearnHello(address string, shown fingerprint.Key, h *wire.ServerHello)
 	LearnStatus(address string, shown fingerprint.Key, r *wire.StatusReply)
-	// Explain gives the *trust.TLSError for which the last Dial to an address failed, or else err.
+	// Explain returns the *trust.TLSError with which the last Dial to address failed, or err if there is none.
 	Explain(address string, err error) error
-	// WhomToAsk gives the servers that may know more about a key that was refused; once a second.
+	// WhomToAsk returns the servers that may know about a key that was rejected. It returns them at most once per
+	// second.
 	WhomToAsk() []string
-	// SpeakClearOnLoopback has Dial use no TLS on loopback, whatever is known. Call it before the first Dial.
+	// SpeakClearOnLoopback makes Dial use plaintext on loopback, even if keys are known. Call it before the first Dial.
 	SpeakClearOnLoopback()
 }
 
-// Handle carries Keys inside a trust.Keyring, which embeds it. It has no exported field or method, so the
-// keyring gains none.
+// Handle stores Keys inside a trust.Keyring, which embeds it. It has no exported fields or methods, so it adds nothing
+// to the Keyring's public API.
 type Handle struct{ keys Keys }
 
 // NewHandle wraps keys.
@@ -32,5 +34,5 @@ func NewHandle(keys Keys) Handle { return Handle{keys} }
 
 func (h *Handle) unwrap() Keys { return h.keys }
 
-// KeysOf gives the Keys of a *trust.Keyring.
+// KeysOf returns the Keys of a *trust.Keyring.
 func KeysOf(keyring interface{ unwrap() Keys }) Keys { return keyring.unwrap() }

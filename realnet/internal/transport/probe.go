@@ -9,13 +9,13 @@ import (
 	"parley/realnet/wire"
 )
 
-// probeDevice is the device that probes name. If somebody signs in with it, probes still are not theirs:
-// the secret differs.
+// probeDevice is the device ID that probes use. If a user signs in with this ID, probes still don't authenticate as
+// that user, because their secret differs.
 const probeDevice = "parley:the probe"
 
-// NewProbe makes the call by which a client learns whether a server is current. It is a linearizable read by a device
-// that does not exist, so it counts for no account. A server of any version answers E_NO_SESSION once it has applied
-// all that was acknowledged before, or E_UNAVAILABLE or E_NOT_LEADER if it cannot within a second.
+// NewProbe returns a call that tests whether a server is up to date. It is a linearizable read by a nonexistent device,
+// so it isn't charged to any account. A server of any version responds with E_NO_SESSION once it has applied every
+// previously acknowledged write, or with E_UNAVAILABLE or E_NOT_LEADER if it can't do that within a second.
 func NewProbe(id uint64) *wire.Call {
 	secret := make([]byte, wire.SecretLen)
 	_, _ = rand.Read(secret) // never fails
@@ -23,27 +23,29 @@ func NewProbe(id uint64) *wire.Call {
 		What: &wire.Call_Whoami{Whoami: &wire.Whoami{}}}
 }
 
-// IsProbe says whether a call is one of NewProbe.
+// IsProbe reports whether w was created by NewProbe.
 func IsProbe(w *wire.Call) bool {
 	return w.GetWhoami() != nil && !w.GetStale() && string(w.GetDevice()) == probeDevice
 }
 
-// Freshness answers all probes of a server with one linearizable read at a time. The zero value is ready, and is safe
-// for concurrent use.
+// Freshness coalesces the probes that a server receives, so that at most one linearizable read runs at a time. The zero
+// value is ready to use, and it is safe for concurrent use.
 type Freshness struct {
 	mu      sync.Mutex
-	until   time.Duration        // the last read serves probes before this time
-	waiting []func(current bool) // for the read that is under way
-	reads   []time.Duration      // when those reads of the store began that have not ended, oldest first
+	until   time.Duration        // probes before this time reuse the last read's result
+	waiting []func(current bool) // callbacks of the probes waiting for the current read
+	reads   []time.Duration      // start times of the store reads in progress, oldest first
 }
 
 const (
-	freshFor  = 100 * time.Millisecond
-	readLimit = 1500 * time.Millisecond // for the store: feeds that catch up wait for it, though the replica is current
+	freshFor = 100 * time.Millisecond
+	// A store read that exceeds maxStoreReadTime makes probes fail. Feeds that are catching up wait for the store, even
+	// if the replica is up to date.
+	readLimit = 1500 * time.Millisecond
 )
 
-// Probe has answer called once, now or by Answered. If ask is true, the caller makes a linearizable read
-// and then calls Answered.
+// Probe handles one probe by calling answer exactly once, either immediately or from Answered. If ask is true, the
+// caller must perform a linearizable read and then call Answered.
 func (f *Freshness) Probe(now time.Duration, answer func(current bool)) (ask bool) {
 	f.mu.Lock()
 	stuck := len(f.reads) > 0 && now >= f.reads[0]+readLimit
@@ -57,7 +59,7 @@ func (f *Freshness) Probe(now time.Duration, answer func(current bool)) (ask boo
 	return len(f.waiting) == 1
 }
 
-// Answered takes the result of the read that Probe has asked for.
+// Answered delivers the result of the read that Probe requested to all waiting probes.
 func (f *Freshness) Answered(now time.Duration, current bool) {
 	f.mu.Lock()
 	waiting := f.waiting
@@ -71,7 +73,7 @@ func (f *Freshness) Answered(now time.Duration, current bool) {
 	}
 }
 
-// Reading notes that a read of the store begins. Call done when it has ended.
+// Reading records the start of a store read. Call done when the read has finished.
 func (f *Freshness) Reading(now time.Duration) (done func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -8,11 +8,11 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 )
 
-// Received counts the bytes that a connection has read. gRPC tells of a message only when all of it is there, and on a
-// slow line that takes long enough to look like silence.
+// Received counts the bytes that a connection has read. gRPC delivers a message only once it is complete, and on a slow
+// link that takes long enough to be mistaken for a dead connection.
 type Received struct{ bytes atomic.Uint64 }
 
-// Bytes is the count so far; 0 for nil.
+// Bytes returns the number of bytes read so far, or 0 if r is nil.
 func (r *Received) Bytes() uint64 {
 	if r == nil {
 		return 0
@@ -20,7 +20,7 @@ func (r *Received) Bytes() uint64 {
 	return r.bytes.Load()
 }
 
-// ReceivedOn finds the count for the connection of a client's stream; nil if it has none.
+// ReceivedOn returns the byte counter of the connection that carries a client stream, or nil if it has none.
 func ReceivedOn(stream context.Context) *Received {
 	if p, ok := grpcpeer.FromContext(stream); ok {
 		if a, ok := p.LocalAddr.(countedAddr); ok {
@@ -30,14 +30,14 @@ func ReceivedOn(stream context.Context) *Received {
 	return nil
 }
 
-// countedConn is a connection with a count.
+// countedConn is a connection that counts the bytes that it reads.
 type countedConn struct {
 	net.Conn
 	received Received
 }
 
-// countedAddr carries the count to streams. Whatever the credentials, the addresses are all that gRPC
-// tells them of a connection.
+// countedAddr is a local address that carries the connection's byte counter. Addresses are the only connection details
+// that gRPC exposes to streams regardless of the credentials in use.
 type countedAddr struct {
 	net.Addr
 	received *Received
@@ -51,8 +51,8 @@ func (c *countedConn) Read(b []byte) (int, error) {
 
 func (c *countedConn) LocalAddr() net.Addr { return countedAddr{c.Conn.LocalAddr(), &c.received} }
 
-// counted puts a count on a connection, unless it has one below its TLS. That is the better place: TLS hands on whole
-// records only.
+// withByteCount adds a byte counter to conn, unless it already has one below its TLS layer. Counting below TLS is more
+// precise, because TLS delivers only complete records.
 func counted(conn net.Conn) net.Conn {
 	if _, ok := conn.LocalAddr().(countedAddr); ok {
 		return conn

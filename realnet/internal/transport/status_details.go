@@ -10,9 +10,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// AskDetails is AskStatus for a caller that may have a wire.StatusKey. The proof depends on the key that the server
-// shows, so a first call finds that out, and a second one brings the proof. If only the second fails, the reply has no
-// details.
+// AskDetails is like AskStatus, but also requests the protected details if the caller has a wire.StatusKey. The proof
+// of that key depends on the server's TLS key, so a first call learns the TLS key and a second call sends the proof. If
+// only the second call fails, AskDetails returns the status without details.
 func (t Target) AskDetails(ctx context.Context, cc *grpc.ClientConn, statusKey []byte) (*wire.StatusReply, error) {
 	var server grpcpeer.Peer
 	public, err := t.AskStatus(ctx, cc, grpc.Peer(&server))

@@ -18,20 +18,21 @@ import (
 	"parley/realnet/wire"
 )
 
-// Target is a server, and how a client speaks to it. Clients may share a connection only if their targets are equal.
+// Target is a server's address and the settings with which a client connects to it. Clients may share a connection only
+// if their targets are equal.
 type Target struct {
 	Address  string
-	TLS      *tls.Config // nil: Keys decide
+	TLS      *tls.Config // if nil, Keys determines how the connection is secured
 	Keys     Keys        // nil if TLS is set
 	Insecure bool
-	Network  host.Network // nil: the system's
-	TestDisk bool         // AskStatus has the server test its disk first
+	Network  host.Network // nil for the operating system's network
+	TestDisk bool         // makes AskStatus request a disk test first
 }
 
-// Dial makes a connection for a single call, whose context says how long that may take.
+// Dial returns a connection for a single call. The call's context sets the time limit.
 func (t Target) Dial() (*grpc.ClientConn, error) { return t.newClient(t.connect) }
 
-// DialLasting makes a connection that is kept: quick to notice a server that hangs, and quick to try again.
+// DialLasting returns a long-lived connection, which detects a hung server and retries quickly.
 func (t Target) DialLasting(more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	return t.newClient(withDeadlines(t.connect), more...)
 }
@@ -50,7 +51,7 @@ func (t Target) connect(ctx context.Context, address string) (net.Conn, error) {
 
 func (t Target) newClient(dial dialer, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
-	if t.TLS != nil || (!t.Insecure && !hostport.IsLoopback(t.Address)) { // a proxy may want to see the scheme https
+	if t.TLS != nil || (!t.Insecure && !hostport.IsLoopback(t.Address)) { // a proxy may require the https scheme
 		creds = credentials.NewTLS(t.TLS)
 	}
 	if t.TLS == nil {
@@ -62,7 +63,7 @@ func (t Target) newClient(dial dialer, more ...grpc.DialOption) (*grpc.ClientCon
 			grpc.MaxCallRecvMsgSize(wire.MaxServerFrame), grpc.MaxCallSendMsgSize(wire.MaxFrame)))...)
 }
 
-// AskStatus asks the server how it is, and learns the keys that it tells.
+// AskStatus requests the server's status and records the cluster keys that the response lists.
 func (t Target) AskStatus(
 	ctx context.Context, cc *grpc.ClientConn, options ...grpc.CallOption,
 ) (*wire.StatusReply, error) {
@@ -78,7 +79,7 @@ func (t Target) AskStatus(
 	return r, nil
 }
 
-// Learn takes the keys that the server tells in its hello on a stream.
+// Learn records the cluster keys in the hello that the server sent on stream.
 func (t Target) Learn(stream grpc.ClientStream, h *wire.ServerHello) {
 	if t.Keys != nil {
 		server, _ := grpcpeer.FromContext(stream.Context())
@@ -86,7 +87,8 @@ func (t Target) Learn(stream grpc.ClientStream, h *wire.ServerHello) {
 	}
 }
 
-// Explain gives the reason for which a call failed with err: gRPC keeps only the text of a dialer's error.
+// Explain returns the typed cause of a call's error, if there is one, and otherwise err. gRPC preserves only the text
+// of a dialer's error.
 func (t Target) Explain(err error) error {
 	if t.Keys == nil {
 		return err

@@ -13,7 +13,8 @@ import (
 	"parley/realnet/internal/fingerprint"
 )
 
-// TLSConfig is what both ends have in common. Connections last long, so sessions are not resumed.
+// TLSConfig returns the TLS settings that clients and servers share. Connections are long-lived, so session resumption
+// is disabled.
 func TLSConfig(own ...tls.Certificate) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{"h2"}, Certificates: own,
@@ -21,13 +22,13 @@ func TLSConfig(own ...tls.Certificate) *tls.Config {
 	}
 }
 
-// StartTLS encrypts a connection to a server whose certificates accept takes, or closes it. noTLS is the error for a
-// server that speaks clear text.
+// StartTLS performs a client handshake on conn, using accept to verify the server's certificates. It closes conn on
+// failure. If the server speaks plaintext, the error is noTLS.
 func StartTLS(ctx context.Context, conn net.Conn, address string, noTLS error, accept func([]*x509.Certificate) error,
 	own ...tls.Certificate) (*Conn, error) {
 	cfg := TLSConfig(own...)
 	cfg.ServerName, _, _ = net.SplitHostPort(address)
-	cfg.InsecureSkipVerify = true // VerifyConnection does it instead
+	cfg.InsecureSkipVerify = true // VerifyConnection verifies the certificates instead
 	cfg.VerifyConnection = func(s tls.ConnectionState) error { return accept(s.PeerCertificates) }
 	c := tls.Client(counted(conn), cfg)
 	if err := step(ctx, c.HandshakeContext); err != nil {
@@ -40,16 +41,16 @@ func StartTLS(ctx context.Context, conn net.Conn, address string, noTLS error, a
 	return &Conn{Conn: c, Key: fingerprint.Of(c.ConnectionState().PeerCertificates[0])}, nil
 }
 
-// Conn is a connection to a server. It is also what gRPC tells a stream of its connection.
+// Conn is a connection to a server. It also serves as the credentials.AuthInfo that gRPC exposes to streams.
 type Conn struct {
 	net.Conn
-	Key fingerprint.Key // that the server has shown; none: clear text
+	Key fingerprint.Key // the key that the server presented, or zero for plaintext
 }
 
 // AuthType implements credentials.AuthInfo.
 func (*Conn) AuthType() string { return "parley" }
 
-// ShownKey is the key that the server of a call has shown.
+// ShownKey returns the key that a call's server presented in TLS, or the zero Key if there is none.
 func ShownKey(p *grpcpeer.Peer) fingerprint.Key {
 	if p != nil {
 		if c, ok := p.AuthInfo.(*Conn); ok {
@@ -59,7 +60,8 @@ func ShownKey(p *grpcpeer.Peer) fingerprint.Key {
 	return fingerprint.Key{}
 }
 
-// dialerCredentials are for dialers that make a *Conn. They choose between TLS and clear text anew for each connection.
+// dialerCredentials are gRPC credentials that skip the handshake, for dialers that return a *Conn. Such a dialer
+// chooses between TLS and plaintext for each connection.
 type dialerCredentials struct {
 	credentials.TransportCredentials
 }
@@ -70,7 +72,8 @@ func (dialerCredentials) ClientHandshake(
 	return counted(conn), conn.(*Conn), nil
 }
 
-// OfOtherCluster says that a certificate names a cluster, and not the given one. An empty cluster is not known.
+// OfOtherCluster reports whether cert names a different cluster from the given one. It returns false if either cluster
+// ID is empty, which means unknown.
 func OfOtherCluster(cert *x509.Certificate, cluster string) bool {
 	says := cert.Subject.SerialNumber
 	return cluster != "" && says != "" && says != cluster
