@@ -7,8 +7,9 @@ import (
 	"syscall"
 )
 
-// refusePrivate runs before each connect, with the address that the name has resolved to. A check of an earlier look-up
-// would not hold if the name changed its address in between.
+// rejectPrivateAddress is a dialer control function that blocks connections to non-public addresses (SSRF protection).
+// It checks the resolved address just before connecting, because DNS rebinding would defeat a check of an earlier
+// lookup.
 func refusePrivate(_, address string, _ syscall.RawConn) error {
 	if to, err := netip.ParseAddrPort(address); err != nil || !isPublic(to.Addr()) {
 		return privateAddressError{}
@@ -16,7 +17,7 @@ func refusePrivate(_, address string, _ syscall.RawConn) error {
 	return nil
 }
 
-// privateAddressError does not name the address, because members see the text.
+// privateAddressError rejects a non-public address. Its text omits the address, because ordinary users can see it.
 type privateAddressError struct{}
 
 func (privateAddressError) Error() string {
@@ -25,12 +26,13 @@ func (privateAddressError) Error() string {
 
 var (
 	globalIPv6 = netip.MustParsePrefix("2000::/3")
-	nat64      = netip.MustParsePrefix("64:ff9b::/96") // how a network with only IPv6 reaches IPv4
+	nat64      = netip.MustParsePrefix("64:ff9b::/96") // used by IPv6-only networks to reach IPv4
 
-	// notPublic follows IANA's registries of special-purpose addresses. IPv6 outside globalIPv6 needs no entries.
+	// nonPublicPrefixes follows IANA's special-purpose address registries. IPv6 addresses outside globalIPv6 need no
+	// entries.
 	notPublic = prefixes(
 		"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", // private, and carrier-grade NAT
-		"0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", // this machine, and its link
+		"0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", // unspecified, loopback and link-local
 		"192.0.0.0/24", "198.18.0.0/15", "2001::/23", // protocols such as Teredo, and benchmarks
 		"192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24", "2001:db8::/32", "3fff::/20", // documentation
 		"192.88.99.0/24", "2002::/16", // 6to4, which can wrap any IPv4 address
@@ -45,7 +47,8 @@ func prefixes(texts ...string) (list []netip.Prefix) {
 	return list
 }
 
-// isPublic judges an IPv6 address that stands for an IPv4 address by the latter.
+// isPublic reports whether ip is a public address. For an IPv4-mapped or NAT64 address, it checks the embedded IPv4
+// address.
 func isPublic(ip netip.Addr) bool {
 	if ip = ip.Unmap(); nat64.Contains(ip) {
 		ip = netip.AddrFrom4([4]byte(ip.AsSlice()[12:]))
@@ -60,7 +63,8 @@ var localDomains = strings.Fields(
 	"localhost localdomain local internal intranet private corp home lan arpa test example invalid onion alt",
 )
 
-// isPublicName says whether host looks like a name in the public DNS. An IP address does not, however it is written.
+// isPublicName reports whether host looks like a name in the public DNS. It returns false for an IP address in any
+// notation.
 func isPublicName(host string) bool {
 	labels := strings.Split(strings.ToLower(strings.TrimSuffix(host, ".")), ".")
 	for _, label := range labels {

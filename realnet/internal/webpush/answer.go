@@ -24,10 +24,10 @@ const (
 	maxRetryAfter   = time.Hour
 )
 
-// readAnswer says what became of a request. Why ends up in logs and in the status, and a service may quote the endpoint
-// in its answer. So no free text of the service is passed on.
+// classifyResponse converts a push service's response into the outcome of a notification. The Why field appears in logs
+// and in the status, and a service may quote the secret endpoint, so no free text from the response is included.
 func readAnswer(host string, resp *http.Response, now time.Time) replica.NotificationDone {
-	// The status counts even if the body breaks off. Reading the body frees the connection for the next request.
+	// The status code is valid even if reading the body fails. Reading the body lets the connection be reused.
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBody))
 	status := resp.StatusCode
 	if status/100 == 2 {
@@ -41,7 +41,7 @@ func readAnswer(host string, resp *http.Response, now time.Time) replica.Notific
 	case status == http.StatusRequestEntityTooLarge:
 		done.Outcome = replica.TooLong
 	case status == http.StatusTooManyRequests, status == http.StatusServiceUnavailable,
-		status == http.StatusNotAcceptable: // Microsoft's 429
+		status == http.StatusNotAcceptable: // Microsoft's equivalent of 429
 		done.RetryAfter = retryAfter(resp.Header.Get("Retry-After"), now)
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		done.Why += "; check the server's clock, or turn notifications off and on again on the device"
@@ -51,18 +51,18 @@ func readAnswer(host string, resp *http.Response, now time.Time) replica.Notific
 	return done
 }
 
-// appleReasons are the known words for an error in Apple's answers.
+// appleReasons lists the known error reasons in Apple's responses.
 var appleReasons = strings.Fields(`BadAuthorizationHeader BadDeviceToken BadJwtToken BadPath BadTtl BadUrgency BadVapidPublicKey BadWebPushRequest
 	BadWebPushToken BadWebPushTopic ExpiredToken IdleTimeout InternalServerError MethodNotAllowed PayloadTooLarge ServiceUnavailable Shutdown
 	TooManyRequests Unregistered VapidPkHashMismatch`)
 
-// errorCode finds Apple's reason, such as BadJwtToken, or Mozilla's error number.
+// errorCode extracts Apple's reason, such as BadJwtToken, or Mozilla's error number from a response body.
 func errorCode(body []byte) string {
 	var answer struct {
 		Reason string
 		Errno  uint16
 	}
-	_ = json.Unmarshal(body, &answer) // others answer in text or HTML
+	_ = json.Unmarshal(body, &answer) // other services respond with text or HTML
 	switch {
 	case slices.Contains(appleReasons, answer.Reason):
 		return " (" + answer.Reason + ")"
@@ -72,7 +72,8 @@ func errorCode(body []byte) string {
 	return ""
 }
 
-// retryAfter reads seconds or a date. It returns 0 for anything else, which leaves the wait to the replica.
+// retryAfter parses a Retry-After header, which holds seconds or a date. It returns 0 for anything else, which lets the
+// replica choose the delay.
 func retryAfter(header string, now time.Time) time.Duration {
 	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil || errors.Is(err, strconv.ErrRange) {
 		return min(time.Duration(seconds)*time.Second, maxRetryAfter)
@@ -83,8 +84,8 @@ func retryAfter(header string, now time.Time) time.Duration {
 	return 0
 }
 
-// whyUnanswered completes a sentence that begins with the service's host. It does not pass on the text of err, in which
-// net/http quotes a malformed answer.
+// describeRequestError describes a request that got no response, as the rest of a sentence that begins with the
+// service's host. It doesn't include the text of err, in which net/http may quote a malformed response.
 func whyUnanswered(err error) string {
 	var (
 		private     privateAddressError

@@ -14,23 +14,24 @@ import (
 
 const (
 	recordSize = 4096
-	// maxPayload is what remains of the 4,096 bytes that every service takes, after the header, the
-	// delimiter and GCM's tag.
+	// maxPayload is the maximum size of the plaintext: the 4,096 bytes that every service accepts, minus the header,
+	// the padding delimiter and the GCM tag.
 	maxPayload = recordSize - 86 - 1 - 16
-	// padTo hides the exact length of a text from the service.
+	// Payloads are padded to a multiple of paddingMultiple, to hide a message's exact length from the push service.
 	padTo      = 256
 	authLength = 16
 )
 
 var errBadKeys = errors.New("the subscription's keys are not valid")
 
-// ValidKey says whether raw is a public key that a browser can have: an uncompressed point of P-256.
+// ValidKey reports whether raw is a valid browser public key, which is an uncompressed P-256 point.
 func ValidKey(raw string) bool {
 	_, err := ecdh.P256().NewPublicKey([]byte(raw))
 	return err == nil
 }
 
-// encrypt returns the body of a request for the browser with these keys. plain has at most maxPayload bytes.
+// encrypt returns the encrypted request body for the browser that has the given keys. plain must not exceed maxPayload
+// bytes.
 func encrypt(plain []byte, publicKey, auth string) ([]byte, error) {
 	browser, err := ecdh.P256().NewPublicKey([]byte(publicKey))
 	if err != nil || len(auth) != authLength {
@@ -42,8 +43,8 @@ func encrypt(plain []byte, publicKey, auth string) ([]byte, error) {
 	return seal(plain, padded-len(plain), browser, []byte(auth), must(ecdh.P256().GenerateKey(rand.Reader)), salt), nil
 }
 
-// seal makes one record of aes128gcm (RFC 8188, section 2) with the keys of RFC 8291, section 3.4. own
-// and salt must be used once.
+// seal encrypts plain as a single aes128gcm record (RFC 8188, section 2), deriving the keys as in RFC 8291, section
+// 3.4. own and salt must never be reused.
 func seal(plain []byte, padding int, browser *ecdh.PublicKey, auth []byte, own *ecdh.PrivateKey, salt []byte) []byte {
 	ownPublic := own.PublicKey().Bytes()
 	secret := must(hkdf.Key(sha256.New, must(own.ECDH(browser)), auth,
@@ -58,7 +59,8 @@ func seal(plain []byte, padding int, browser *ecdh.PublicKey, auth []byte, own *
 	return must(cipher.NewGCM(must(aes.NewCipher(key)))).Seal(header, nonce, record, nil)
 }
 
-// must is for calls that fail only on arguments that are fixed here, such as the length of a key.
+// must panics on an error. It is for calls that can fail only on arguments that this package fixes, such as a key
+// length.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic("webpush: " + err.Error())

@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	// The limits count the bytes of a text in JSON, without its quotes.
-	maxName   = 160 // of an author or a conversation in the title
-	shortBody = 200 // after a service has refused a notification as too long
+	// These limits count the bytes of a JSON-encoded string, excluding its quotes.
+	maxName   = 160 // an author's or conversation's name in the title
+	shortBody = 200 // the body, after a service has rejected a notification as too long
 	ellipsis  = "…"
 )
 
-// declarative is a declarative push message of the Push API. Safari shows it by itself. Other browsers
-// give it to worker.js.
+// declarativeMessage is a Push API declarative push message. Safari displays it directly, and other browsers pass it to
+// worker.js.
 type declarative struct {
 	WebPush      int          `json:"web_push"`
 	Badge        *uint64      `json:"app_badge,omitempty"`
@@ -35,9 +35,9 @@ type notification struct {
 	Body      string  `json:"body"`
 	Navigate  string  `json:"navigate"`
 	Tag       string  `json:"tag"`
-	Renotify  bool    `json:"renotify"` // or it would replace an older one without a sound
+	Renotify  bool    `json:"renotify"` // otherwise, replacing an older notification is silent
 	Timestamp int64   `json:"timestamp,omitempty"`
-	Badge     *uint64 `json:"app_badge,omitempty"` // where the first versions of Safari with this format look for it
+	Badge     *uint64 `json:"app_badge,omitempty"` // early Safari versions read the badge from here
 	Data      place   `json:"data"`
 }
 
@@ -48,7 +48,7 @@ type place struct {
 	Root         uint64 `json:"root"`
 }
 
-// payload returns what the browser gets to read, in at most maxPayload bytes.
+// buildPayload returns the JSON that the browser receives, which is at most maxPayload bytes long.
 func payload(n replica.Notification) ([]byte, error) {
 	c := n.Content
 	title, body := wording(c)
@@ -71,7 +71,7 @@ func payload(n replica.Notification) ([]byte, error) {
 	return marshal(d), nil
 }
 
-// tag is the same for notifications that replace each other.
+// replacementTag returns the notification's tag. A notification replaces an earlier one with the same tag.
 func tag(c replica.Content) string {
 	switch c.Kind {
 	case replica.OfSummary:
@@ -82,8 +82,8 @@ func tag(c replica.Content) string {
 	return fmt.Sprintf("c%d", c.Conversation)
 }
 
-// link names the account, because Safari opens it without asking the worker, and somebody else may have
-// logged in since.
+// targetURL returns the URL that a notification opens. It includes the account, because Safari opens it without
+// consulting the service worker, and another user may have signed in since.
 func link(n replica.Notification) string {
 	page := fmt.Sprintf("%s/?account=%d", n.Page, n.Account)
 	switch c := n.Content; {
@@ -96,7 +96,8 @@ func link(n replica.Notification) string {
 	}
 }
 
-// wording follows the notifications that the page shows by itself. The title is never empty, which Safari would refuse.
+// titleAndBody returns a notification's text, matching the notifications that the web app displays itself. The title is
+// never empty, because Safari would reject that.
 func wording(c replica.Content) (title, body string) {
 	switch c.Kind {
 	case replica.OfTest:
@@ -128,8 +129,8 @@ func wording(c replica.Content) (title, body string) {
 	return title, body
 }
 
-// lastText holds a message and its plain text. The notifications of an @channel follow each other, and parsing costs
-// more than encrypting.
+// plainTextCache holds the most recent message and its plain text. An @channel mention produces many consecutive
+// notifications for one message, and parsing costs more than encrypting.
 var lastText atomic.Pointer[[2]string]
 
 func plainText(message string) string {
@@ -148,8 +149,8 @@ func count(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// author keeps the end of "Ada (@ada2)" whole and in its place: only the account's name tells people with
-// one display name apart.
+// formatAuthor formats an author label such as "Ada (@ada2)" for the title. It truncates the two parts separately,
+// because only the account name distinguishes users with the same display name.
 func author(label string) string {
 	if i := strings.LastIndex(label, " (@"); i >= 0 {
 		return name(label[:i]) + " " + name(label[i+1:])
@@ -157,8 +158,8 @@ func author(label string) string {
 	return name(label)
 }
 
-// name prepares a name for the title. One that is written from right to left is isolated, or it would
-// reorder the words around it.
+// formatName sanitises and truncates a name for the title. It wraps right-to-left text in Unicode isolates, so that it
+// doesn't reorder the surrounding words.
 func name(s string) string {
 	s = shorten(strings.Join(strings.Fields(readable(s)), " "), maxName)
 	if strings.ContainsFunc(s, isRightToLeft) {
@@ -167,14 +168,14 @@ func name(s string) string {
 	return s
 }
 
-// isRightToLeft covers the blocks that Unicode reserves for such scripts.
+// isRightToLeft reports whether r is in a Unicode block that is reserved for right-to-left scripts.
 func isRightToLeft(r rune) bool {
 	isPresentationForm := (0xfb1d <= r && r <= 0xfdff) || (0xfe70 <= r && r <= 0xfefc)
 	isSupplementary := (0x10800 <= r && r <= 0x10fff) || (0x1e800 <= r && r <= 0x1efff)
 	return (0x590 <= r && r <= 0x8ff) || isPresentationForm || isSupplementary
 }
 
-// readable returns valid UTF-8 without control characters, except for line ends and tabs.
+// stripControls returns s as valid UTF-8, without control characters other than newlines and tabs.
 func readable(s string) string {
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {
@@ -184,8 +185,9 @@ func readable(s string) string {
 	}, s))
 }
 
-// shorten returns s, or its beginning and an ellipsis, so that it takes at most limit bytes in JSON. It asks the
-// encoder, because an escaped character takes up to six bytes. s is valid UTF-8, and limit has room for the ellipsis.
+// truncateForJSON shortens s with an ellipsis, if necessary, so that its JSON encoding takes at most limit bytes. It
+// measures with the encoder, because an escaped character takes up to six bytes. s must be valid UTF-8, and limit must
+// have room for the ellipsis.
 func shorten(s string, limit int) string {
 	size := func(s string) int { return len(marshal(s)) - len(`""`) }
 	escapes := size(s) - len(s)
@@ -204,8 +206,8 @@ func runeStart(s string, i int) int {
 	return i
 }
 
-// characterStart moves a cut back so that it parts no accent from its letter, and splits no emoji or flag. It gives up
-// on a character that is longer than any real one.
+// graphemeStart moves the offset cut back to a grapheme boundary, so that truncation doesn't separate an accent from
+// its letter or split an emoji or flag. It returns cut unchanged if the grapheme is longer than any real one.
 func characterStart(s string, cut int) int {
 	const (
 		joiner  = '\u200d'
@@ -232,7 +234,7 @@ func characterStart(s string, cut int) int {
 func marshal(v any) []byte {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false) // which would take six bytes for each < and &
+	e.SetEscapeHTML(false) // HTML escaping would take six bytes for each < and &
 	if err := e.Encode(v); err != nil {
 		panic("webpush: " + err.Error())
 	}

@@ -24,25 +24,26 @@ import (
 const (
 	connectTimeout = 10 * time.Second
 
-	// A service keeps a notification for this long while the device is off.
+	// These are how long a push service stores a notification while the device is offline.
 	messageTTL = 3 * 24 * time.Hour
 	testTTL    = time.Minute
 
-	// maxConnections to one host is as many as the replica has notifications under way. HTTP/2 needs only
-	// one or two of them.
+	// maxConnections is the connection limit per host, which equals the replica's limit on notifications in flight.
+	// HTTP/2 needs only one or two connections.
 	maxConnections = 128
 )
 
-// A Sender keeps connections and tokens between notifications. It is safe for concurrent use.
+// Sender posts notifications to push services, reusing connections and VAPID tokens. It is safe for concurrent use.
 type Sender struct {
-	// Two pools, so that a connection whose address was not checked never carries a request that needs the check.
+	// There are two connection pools, so that a request that needs the address check never reuses an unchecked
+	// connection.
 	public   *http.Transport // dials only public addresses
-	anywhere *http.Transport // for hosts that the operator has added, and for the proxy
+	anywhere *http.Transport // for hosts that the operator has allowed, and for the proxy
 	tokens   tokenCache
 }
 
-// NewSender returns a Sender that uses the proxy named by HTTPS_PROXY and NO_PROXY, if any. It connects
-// to nothing until Send.
+// NewSender returns a Sender that uses the proxy configured by HTTPS_PROXY and NO_PROXY, if any. It doesn't connect
+// until Send is called.
 func NewSender() *Sender {
 	s := &Sender{public: newTransport(refusePrivate), anywhere: newTransport(nil)}
 	s.anywhere.Proxy = http.ProxyFromEnvironment
@@ -63,19 +64,19 @@ func newTransport(control func(network, address string, c syscall.RawConn) error
 		DisableCompression:     true,
 
 		ForceAttemptHTTP2: true,
-		// Without pings, all requests would go on waiting on a connection that a firewall has dropped.
+		// Without pings, all requests would keep waiting on a connection that a firewall has dropped.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: connectTimeout, PingTimeout: connectTimeout / 2,
 			MaxReceiveBufferPerStream: 64 << 10},
 	}
 }
 
-// Close ends the connections. Call it after every Send has returned.
+// Close closes the Sender's connections. Call it after every Send has returned.
 func (s *Sender) Close() {
 	s.public.CloseIdleConnections()
 	s.anywhere.CloseIdleConnections()
 }
 
-// Send hands n to its push service, and returns within n.Timeout().
+// Send posts n to its push service, and returns the outcome within n.Timeout().
 func (s *Sender) Send(ctx context.Context, n replica.Notification) replica.NotificationDone {
 	ctx, cancel := context.WithTimeout(ctx, n.Timeout())
 	defer cancel()
@@ -86,7 +87,7 @@ func (s *Sender) Send(ctx context.Context, n replica.Notification) replica.Notif
 
 func (s *Sender) send(ctx context.Context, n replica.Notification) replica.NotificationDone {
 	req, err := s.request(ctx, n)
-	if errors.Is(err, errBadKeys) || errors.Is(err, errBadEndpoint) { // trying again would not help
+	if errors.Is(err, errBadKeys) || errors.Is(err, errBadEndpoint) { // retrying wouldn't help
 		return replica.NotificationDone{Outcome: replica.Gone, Why: err.Error()}
 	} else if err != nil {
 		return failed("%v", err)
@@ -95,7 +96,7 @@ func (s *Sender) send(ctx context.Context, n replica.Notification) replica.Notif
 	if err != nil {
 		return failed("%v", err)
 	}
-	resp, err := transport.RoundTrip(req) // unlike an http.Client, it follows no redirect
+	resp, err := transport.RoundTrip(req) // unlike http.Client, this doesn't follow redirects
 	if err != nil {
 		return failed("%s %s", req.URL.Host, whyUnanswered(err))
 	}
@@ -107,8 +108,9 @@ func failed(format string, args ...any) replica.NotificationDone {
 	return replica.NotificationDone{Outcome: replica.Failed, Why: fmt.Sprintf(format, args...)}
 }
 
-// transport chooses the pool. A proxy resolves the name itself, so there is no address to check. What remains then is
-// that the replica allows only the names of known services, and that the service must have a certificate for its name.
+// chooseTransport selects the connection pool for a request. A proxy resolves the name itself, so its address can't be
+// checked. Two protections remain in that case: the replica allows only the names of known services, and the service
+// must have a certificate for its name.
 func (s *Sender) transport(req *http.Request, trusted bool) (*http.Transport, error) {
 	if trusted {
 		return s.anywhere, nil
@@ -118,7 +120,7 @@ func (s *Sender) transport(req *http.Request, trusted bool) (*http.Transport, er
 	}
 	proxy, err := s.anywhere.Proxy(req)
 	if err != nil {
-		return nil, errors.New("HTTPS_PROXY is not a valid address") // err may show its password
+		return nil, errors.New("HTTPS_PROXY is not a valid address") // err may contain the proxy's password
 	}
 	if proxy != nil && isPublicName(req.URL.Hostname()) {
 		return s.anywhere, nil
@@ -126,7 +128,8 @@ func (s *Sender) transport(req *http.Request, trusted bool) (*http.Transport, er
 	return s.public, nil
 }
 
-// request returns errors that do not show the endpoint, which is a secret of its device.
+// buildRequest returns the encrypted and signed HTTP request for n. Its errors never include the endpoint, which is a
+// secret of the device.
 func (s *Sender) request(ctx context.Context, n replica.Notification) (*http.Request, error) {
 	endpoint, err := url.Parse(n.Endpoint)
 	isHTTP := err == nil && (endpoint.Scheme == "https" || endpoint.Scheme == "http")
@@ -158,9 +161,10 @@ func (s *Sender) request(ctx context.Context, n replica.Notification) (*http.Req
 		"Content-Encoding": {"aes128gcm"},
 		"Content-Type":     {"application/octet-stream"},
 		"Ttl":              {strconv.Itoa(int(ttl.Seconds()))},
-		"Urgency":          {"high"}, // or a phone that saves power gets it late
+		"Urgency":          {"high"}, // otherwise, a phone in power-saving mode receives it late
 		"User-Agent":       {"Parley"},
-		// Not sent. It lets net/http repeat the request if the service has just closed the idle connection.
+		// A nil header isn't sent, but it lets net/http retry the request if the service has just closed the idle
+		// connection.
 		"Idempotency-Key": nil,
 	}
 	if !isGoogle(endpoint.Hostname()) {
@@ -169,9 +173,9 @@ func (s *Sender) request(ctx context.Context, n replica.Notification) (*http.Req
 	return req, nil
 }
 
-// isGoogle says that a service takes a topic for a collapse key. It keeps only four of those for a device that is
-// offline, and slows such messages down. The host decides, because the service has another name if an operator lists it
-// in push-hosts.
+// isGoogle reports whether host is Google's push service, which treats a topic as a collapse key. It keeps only four
+// collapse keys for an offline device, and throttles such messages. The check uses the host, because the service has a
+// different name if an operator lists it in push-hosts.
 func isGoogle(host string) bool {
 	host = strings.ToLower(host)
 	return strings.HasSuffix(host, ".googleapis.com") || strings.HasSuffix(host, ".google.com")
@@ -179,9 +183,9 @@ func isGoogle(host string) bool {
 
 var errBadEndpoint = errors.New("the endpoint is not a valid URL")
 
-// topic lets a notification replace an older one that still waits at the service (RFC 8030, section 5.4). It is keyed
-// with the subscription's secret, so the service cannot tell which devices share a conversation. Apple decodes it, so
-// it is real base64url.
+// topic returns the Topic header, which lets a notification replace an older one that is still queued at the service
+// (RFC 8030, section 5.4). It is an HMAC keyed with the subscription's secret, so the service can't tell which devices
+// share a conversation. It must be valid base64url, because Apple decodes it.
 func topic(tag, auth string) string {
 	mac := hmac.New(sha256.New, []byte(auth))
 	mac.Write([]byte("Parley topic\x00" + tag))

@@ -8,7 +8,7 @@ import (
 	"parley/realnet/emoji"
 )
 
-// serversLabel is the author of reminders and of notices about scheduled messages.
+// systemAuthor is the author label of reminders and of notices about scheduled messages.
 const serversLabel = "Parley"
 
 var (
@@ -26,8 +26,8 @@ func withoutIDs(text string) string {
 	return detailPattern.ReplaceAllString(itemPattern.ReplaceAllString(text, "The scheduled $1"), "")
 }
 
-// withoutMarks returns a message's text as a notification shows it: with its emoji, and without the marks of styles,
-// code and links.
+// stripMarkup returns a message's text as a notification displays it: with emoji rendered, and without the markup for
+// styles, code and links.
 func withoutMarks(text string) string {
 	var lines []string
 	for _, l := range markup.Parse(text) {

@@ -18,27 +18,28 @@ import (
 )
 
 const (
-	// A token may hold for 24 hours. Half of that, renewed at half its life, also works with a clock that is hours off.
+	// A VAPID token may be valid for at most 24 hours. Using half of that, and renewing the token halfway through its
+	// lifetime, tolerates a clock that is several hours off.
 	tokenLife  = 12 * time.Hour
 	tokenReuse = 6 * time.Hour
-	// maxTokens bounds the cache, because members choose their endpoint's host and their page.
+	// maxTokens bounds the cache, because users control the endpoint host and web app origin in its keys.
 	maxTokens = 1024
 
-	// noContact is the subject for a page without a public name. Apple refuses a token that names localhost or a
-	// reserved top-level domain, and one without a subject.
+	// fallbackSubject is the token's subject if the web app has no public name. Apple rejects a token that has no
+	// subject, or whose subject is localhost or a reserved top-level domain.
 	noContact = "mailto:parley@example.com"
 )
 
 var base64url = base64.RawURLEncoding
 
-// NewKey draws a key by which push services know a cluster.
+// NewKey generates the VAPID key pair that identifies a cluster to push services.
 func NewKey() chat.PushKey {
 	key := must(ecdh.P256().GenerateKey(rand.Reader))
 	return chat.PushKey{Private: base64url.EncodeToString(key.Bytes()),
 		Public: base64url.EncodeToString(key.PublicKey().Bytes())}
 }
 
-// tokenCache reuses tokens, because Apple asks for at most one new token an hour.
+// tokenCache caches signed VAPID tokens, because Apple asks senders to create at most one token per hour.
 type tokenCache struct {
 	mu     sync.Mutex
 	tokens map[tokenKey]token
@@ -51,11 +52,12 @@ type tokenKey struct {
 
 type token struct {
 	authorization string
-	// signed is wall time, as the expiry is: the monotonic clock stands still while a machine sleeps.
+	// signedAt is a wall-clock time, like the token's expiry, because the monotonic clock stops while a machine is
+	// suspended.
 	signed time.Time
 }
 
-// authorization returns the value of the header Authorization (RFC 8292, section 3).
+// authorization returns the value of the Authorization header (RFC 8292, section 3), signing a new token if necessary.
 func (c *tokenCache) authorization(key chat.PushKey, audience, subject string, now time.Time) (string, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -81,9 +83,9 @@ func (c *tokenCache) authorization(key chat.PushKey, audience, subject string, n
 	return c.tokens[k].authorization, nil
 }
 
-// sign returns a JSON Web Token with ES256.
+// sign returns a JSON Web Token signed with ES256.
 func sign(k tokenKey, expiry time.Time) (string, error) {
-	raw, _ := base64url.DecodeString(k.key.Private) // the next line refuses what is left of a bad text
+	raw, _ := base64url.DecodeString(k.key.Private) // the next call rejects a partly decoded key
 	private, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), raw)
 	if err != nil {
 		return "", errors.New("the cluster's key for Web Push is not valid")
@@ -101,7 +103,7 @@ func sign(k tokenKey, expiry time.Time) (string, error) {
 	return signed + "." + base64url.EncodeToString(signature), nil
 }
 
-// audience is the endpoint's origin, written as RFC 6454 does: in lower case, and without the scheme's own port.
+// audience returns the endpoint's origin, serialised as in RFC 6454: in lower case and without the default port.
 func audience(endpoint *url.URL) string {
 	port := ":443"
 	if endpoint.Scheme == "http" {
@@ -110,7 +112,7 @@ func audience(endpoint *url.URL) string {
 	return endpoint.Scheme + "://" + strings.TrimSuffix(strings.ToLower(endpoint.Host), port)
 }
 
-// subject tells a service whom to contact about the sender.
+// subject returns the token's "sub" claim, which is the contact address that push services have for the sender.
 func subject(page string) string {
 	if u, err := url.Parse(page); err == nil && isPublicName(u.Hostname()) {
 		return "https://" + strings.ToLower(strings.TrimSuffix(u.Hostname(), "."))
