@@ -28,11 +28,11 @@ const maxBody = 4096
 
 var base64url = base64.RawURLEncoding.Strict()
 
-// A Push is a valid request. That of a relay has only Header, Subject and Status.
+// Push is a valid request that the service has received. For a relay device, only Header, Subject and Status are set.
 type Push struct {
 	Header  http.Header
-	Subject string // of the token
-	Status  int    // of the service's answer
+	Subject string // the VAPID token's subject
+	Status  int    // the HTTP status of the service's response
 	Payload string // decrypted
 
 	Title, Body, Navigate, Tag string
@@ -59,7 +59,7 @@ func (d *Device) read(r *http.Request, body []byte) (push Push, err error) {
 	return push, err
 }
 
-// checkHeaders follows RFC 8030, section 5.
+// checkHeaders validates a request's method, size and headers against RFC 8030, section 5.
 func checkHeaders(r *http.Request, size int) error {
 	ttl, ttlErr := strconv.ParseUint(r.Header.Get("TTL"), 10, 31)
 	topic, topicErr := base64url.DecodeString(r.Header.Get("Topic"))
@@ -70,9 +70,9 @@ func checkHeaders(r *http.Request, size int) error {
 		return fmt.Errorf("the body has more than %d bytes", maxBody)
 	case r.Header.Get("Content-Encoding") != "aes128gcm":
 		return fmt.Errorf("the content encoding is %q", r.Header.Get("Content-Encoding"))
-	case ttlErr != nil || ttl == 0: // Microsoft refuses 0
+	case ttlErr != nil || ttl == 0: // Microsoft rejects a TTL of 0
 		return fmt.Errorf("the TTL is %q", r.Header.Get("TTL"))
-	case topicErr != nil || len(topic) > 24: // Apple decodes it
+	case topicErr != nil || len(topic) > 24: // Apple decodes the topic
 		return fmt.Errorf("the topic %q is not base64url of at most 32 characters", r.Header.Get("Topic"))
 	case !slices.Contains([]string{"", "very-low", "low", "normal", "high"}, r.Header.Get("Urgency")):
 		return fmt.Errorf("the urgency is %q", r.Header.Get("Urgency"))
@@ -83,10 +83,10 @@ func checkHeaders(r *http.Request, size int) error {
 var (
 	vapid   = regexp.MustCompile(`^vapid t=(([\w-]+)\.([\w-]+))\.([\w-]{86}), ?k=([\w-]+)$`)
 	contact = regexp.MustCompile(`^(https://|mailto:[^@]+@)[a-z0-9.-]+\.[a-z][a-z0-9-]+$`)
-	local   = regexp.MustCompile(`\.(localhost|local|invalid|test)$`) // which Apple refuses
+	local   = regexp.MustCompile(`\.(localhost|local|invalid|test)$`) // Apple rejects these domains
 )
 
-// CheckToken verifies the header Authorization as RFC 8292 asks, and returns the token's subject.
+// CheckToken verifies an Authorization header according to RFC 8292, and returns the token's subject.
 func CheckToken(authorization, serverKey, origin string, now time.Time) (string, error) {
 	m := vapid.FindStringSubmatch(authorization)
 	if m == nil {
@@ -96,7 +96,7 @@ func CheckToken(authorization, serverKey, origin string, now time.Time) (string,
 		return "", fmt.Errorf("the device has subscribed for the key %s, not %s", serverKey, m[5])
 	}
 	decode := func(s string) []byte {
-		b, _ := base64url.DecodeString(s) // what is left fails a later check
+		b, _ := base64url.DecodeString(s) // a partial result fails a later check
 		return b
 	}
 	key, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), decode(serverKey))
@@ -129,7 +129,7 @@ func CheckToken(authorization, serverKey, origin string, now time.Time) (string,
 	return token.Sub, nil
 }
 
-// Decrypt does what a browser does with the body of a request (RFC 8291).
+// Decrypt decrypts a request body as a browser does (RFC 8291).
 func Decrypt(body []byte, private *ecdh.PrivateKey, auth []byte) ([]byte, error) {
 	if len(body) < 86 || body[20] != 65 {
 		return nil, errors.New("the body has no header with a key")
@@ -157,7 +157,7 @@ func Decrypt(body []byte, private *ecdh.PrivateKey, auth []byte) ([]byte, error)
 	ikm := mac(mac(auth, string(shared)),
 		"WebPush: info\x00"+string(private.PublicKey().Bytes())+string(senderKey)+"\x01")
 	prk := mac(salt, string(ikm))
-	block, _ := aes.NewCipher(mac(prk, "Content-Encoding: aes128gcm\x00\x01")[:16]) // the sizes are right
+	block, _ := aes.NewCipher(mac(prk, "Content-Encoding: aes128gcm\x00\x01")[:16]) // the key size is always valid
 	gcm, _ := cipher.NewGCM(block)
 	padded, err := gcm.Open(nil, mac(prk, "Content-Encoding: nonce\x00\x01")[:12], record, nil)
 	if err != nil {
@@ -170,7 +170,7 @@ func Decrypt(body []byte, private *ecdh.PrivateKey, auth []byte) ([]byte, error)
 	return plain, nil
 }
 
-// parse reads a declarative push message, and wants what Safari wants of it.
+// parse decodes a declarative push message and checks that it meets Safari's requirements.
 func (p *Push) parse(plain []byte) error {
 	var message struct {
 		WebPush      int  `json:"web_push"`

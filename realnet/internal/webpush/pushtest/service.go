@@ -18,9 +18,9 @@ import (
 
 const patience = time.Minute
 
-// A Service accepts every valid request, until it is told to answer otherwise.
+// Service is a fake push service. It accepts every valid request unless it is configured to respond differently.
 type Service struct {
-	// Origin is http://127.0.0.1:PORT, which is also the value for the setting push-hosts.
+	// Origin is the service's address, http://127.0.0.1:PORT. Use it as the value of the push-hosts setting.
 	Origin string
 
 	t           testing.TB
@@ -32,15 +32,15 @@ type Service struct {
 	usual   Answer
 }
 
-// An Answer is what the service does with a valid request. The zero Answer accepts it.
+// Answer describes how the service responds to a valid request. The zero Answer accepts the request.
 type Answer struct {
 	Status int // 0 means 201
 	Header http.Header
 	Body   string
-	Hold   <-chan struct{} // delays the answer until it is closed
+	Hold   <-chan struct{} // if set, the response is delayed until this is closed
 }
 
-// Never keeps a request waiting until its sender gives up.
+// Never is an Answer that makes a request hang until the sender gives up.
 var Never = Answer{Hold: make(chan struct{})}
 
 // Start runs a service until the test ends.
@@ -61,7 +61,7 @@ func Start(t testing.TB) *Service {
 	return s
 }
 
-// AnswerAll sets the answer to all requests for which their device has no answer of its own.
+// AnswerAll sets the default response, which is used when a device has no queued response.
 func (s *Service) AnswerAll(a Answer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -71,7 +71,8 @@ func (s *Service) AnswerAll(a Answer) {
 // Connections returns how many connections the service has accepted.
 func (s *Service) Connections() int { return int(s.connections.Load()) }
 
-// A Device is one subscription. Its exported fields are what a page sends to the cluster; the keys are raw bytes.
+// Device is one push subscription. Its exported fields hold the values that the web app sends to the cluster, with the
+// keys as raw bytes.
 type Device struct {
 	Endpoint, PublicKey, Auth string
 
@@ -82,11 +83,11 @@ type Device struct {
 
 	answers []Answer
 	pushes  []Push
-	taken   int           // of pushes, by Next
+	taken   int           // number of pushes that Next has returned
 	arrived chan struct{} // closed and replaced when pushes grows
 }
 
-// NewDevice subscribes for the cluster whose public key is serverKey, in base64url.
+// NewDevice creates a subscription for the cluster whose base64url-encoded public key is serverKey.
 func (s *Service) NewDevice(serverKey string) *Device {
 	private, err := ecdh.P256().GenerateKey(rand.Reader)
 	if err != nil {
@@ -98,8 +99,8 @@ func (s *Service) NewDevice(serverKey string) *Device {
 		serverKey: serverKey, private: private})
 }
 
-// NewRelay subscribes for a real browser, which keeps its keys to itself. The body of each accepted
-// request goes to relay.
+// NewRelay creates a subscription for a real browser, whose private keys the service doesn't have. The encrypted body
+// of each accepted request is passed to relay.
 func (s *Service) NewRelay(serverKey string, relay func(body []byte)) *Device {
 	return s.add(&Device{serverKey: serverKey, relay: relay})
 }
@@ -115,7 +116,7 @@ func (s *Service) add(d *Device) *Device {
 	return d
 }
 
-// Answer adds answers for the device's next requests, one for each.
+// Answer queues responses for the device's next requests, one per request.
 func (d *Device) Answer(answers ...Answer) {
 	d.service.mu.Lock()
 	defer d.service.mu.Unlock()
@@ -129,7 +130,8 @@ func (d *Device) Requests() int {
 	return len(d.pushes)
 }
 
-// Next waits for the oldest request that it has not returned yet. The sender may not have its answer yet.
+// Next returns the oldest request that it hasn't returned yet, waiting for one if necessary. The sender may not have
+// received the response yet.
 func (d *Device) Next(t testing.TB) Push {
 	t.Helper()
 	for timeout := time.After(patience); ; {
@@ -152,7 +154,7 @@ func (d *Device) Next(t testing.TB) Push {
 func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBody+1))
 	if err != nil {
-		return // the sender has died or given up
+		return // the sender has crashed or given up
 	}
 	s.mu.Lock()
 	d := s.devices[r.URL.Path]
@@ -174,7 +176,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 		case <-r.Context().Done():
 			return
 		case <-s.stopping:
-			panic(http.ErrAbortHandler) // returning would answer 200
+			panic(http.ErrAbortHandler) // returning would send a 200 response
 		}
 	}
 	if d.relay != nil && answer.Status/100 == 2 {
@@ -184,10 +186,10 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 		w.Header()[name] = values
 	}
 	w.WriteHeader(answer.Status)
-	_, _ = io.WriteString(w, answer.Body) // the sender need not read it
+	_, _ = io.WriteString(w, answer.Body) // the sender may not read the body
 }
 
-// record notes a request, and chooses its answer.
+// record stores a request and returns the response to send.
 func (d *Device) record(push Push) Answer {
 	d.service.mu.Lock()
 	defer d.service.mu.Unlock()
