@@ -7,15 +7,16 @@ import (
 	"parley/realnet/emoji"
 )
 
-// People see 🎉 where a text has :tada:. Such a text is indexed twice, as it is typed and as it is shown. A query is
-// taken as it is shown.
+// Users see 🎉 where a message contains the shortcode :tada:. Such a message is indexed twice, as typed and as
+// displayed. A query is always converted to its displayed form.
 
 var (
 	emojiRun  = regexp.MustCompile(`(?::[a-z0-9_+-]+:)+`)
 	emojiCode = regexp.MustCompile(`:[^:]+:(?::skin-tone-[2-6]:)?`)
 )
 
-// namedEmoji lists the emoji that a text has by their names. As in messages, 12:100:5 and a::b::c have none.
+// findShortcodes returns the emoji that text contains as shortcodes. As in message rendering, 12:100:5 and a::b::c
+// contain none.
 func namedEmoji(text string) (list []term) {
 	touches := func(i int) bool {
 		if i < 0 || i >= len(text) {
@@ -40,7 +41,7 @@ func namedEmoji(text string) (list []term) {
 	return list
 }
 
-// withEmoji replaces the names of emoji.
+// expandShortcodes replaces the emoji shortcodes in text with the emoji themselves.
 func withEmoji(text string) string {
 	shown := ""
 	end := 0
@@ -51,7 +52,7 @@ func withEmoji(text string) string {
 	return shown + text[end:]
 }
 
-// shownWords gives the words of a text with each emoji in the place of its name. It gives nil if the text names none.
+// displayedWords returns the words of text with each shortcode replaced by its emoji, or nil if text has no shortcodes.
 func shownWords(text string, typed []term) (shown []term) {
 	named := namedEmoji(text)
 	if named == nil {

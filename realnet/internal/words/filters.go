@@ -12,20 +12,22 @@ import (
 	"parley/core/replica"
 )
 
-// Filters is a search as a person has typed it, taken apart. The zero value of a field is no filter.
+// Filters is a user's search, split into its words and its filters. A field's zero value means that the filter is
+// unset.
 type Filters struct {
-	Words string // all that is no filter
-	From  string // a name
-	In    string // a name or a #room
-	Since int64  // the first millisecond that is searched, counted from 1970
-	Until int64  // the first one that is not
+	Words string // the search text without the filters
+	From  string // an account name
+	In    string // an account name or a #room
+	Since int64  // inclusive start of the date range, in Unix milliseconds
+	Until int64  // exclusive end of the date range
 
 	With, Without  replica.Traits
-	NotFrom, NotIn string // as From and In, one on each line
+	NotFrom, NotIn string // exclusions in the format of From and In, one per line
 }
 
-// filterPattern matches a phrase in quotes, which is no filter, or a filter: its minus, its key and its value. A space
-// may follow the colon only before what is plainly a value, so "From: the team" stays words.
+// filterPattern returns a pattern that matches either a quoted phrase, which is never a filter, or a filter, capturing
+// its minus sign, key and value. A space may follow the colon only before an unambiguous value, so "From: the team" is
+// treated as words.
 func filterPattern(keys, valuesAfterSpace string) *regexp.Regexp {
 	return regexp.MustCompile(`(?i)"[^"]*"?|(?:^|[\s\pZ])(-?)(` + keys + `):` +
 		`("[^"]*"?| [@#][^\s\pZ"]+| \d{4}[-/][^\s\pZ"]+| (?:` + valuesAfterSpace + `)\b|[^\s\pZ"]+)`)
@@ -33,14 +35,16 @@ func filterPattern(keys, valuesAfterSpace string) *regexp.Regexp {
 
 var (
 	exactFilters = filterPattern("from|in|before|after", "me|today|yesterday")
-	// The last five keys are Slack's, and only get an error. The page's query.js has this list too.
+	// The last five keys are Slack filters, which are recognised only to report an error. The web app's query.js has
+	// the same list.
 	forgivingFilters = filterPattern("from|in|before|after|on|during|has|is|hasmy|to|with|creator|type",
 		"me|today|yesterday|link|file|thread")
 	wideSigns = strings.NewReplacer("：", ":", "＠", "@", "＃", "#", "－", "-", "−", "-")
 )
 
-// CutFilters takes from:, in:, before: and after: out of a search, and out of a forgiving one also on:, during:, has:,
-// is:, -from: and -in:. me is the name of who searches, and now has their time zone. Its errors are for that person.
+// CutFilters extracts the from:, in:, before: and after: filters from a search. If forgiving is true, it also extracts
+// on:, during:, has:, is:, -from: and -in:. me is the searching user's name, and now must be in that user's time zone.
+// Errors are worded for the user.
 func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error) {
 	var f Filters
 	pattern := exactFilters
@@ -150,7 +154,7 @@ func (f *Filters) exclude(key, value, me string) error {
 	return err
 }
 
-// setDates narrows the dates, so the order of filters does not matter.
+// setDates intersects the date range with that of a filter, so the order of filters doesn't matter.
 func (f *Filters) setDates(key, value string, now time.Time) error {
 	first, next, ok := period(strings.ToLower(value), now)
 	if !ok && (key == "on" || key == "during") {
@@ -175,7 +179,8 @@ func (f *Filters) setDates(key, value string, now time.Time) error {
 	return nil
 }
 
-// presentPeriod is period for the words week, month and year. A week begins on Monday.
+// parseCurrentPeriod is like parsePeriod, but parses "week", "month" and "year" as the current one. A week begins on
+// Monday.
 func presentPeriod(text string, now time.Time) (first, next time.Time, ok bool) {
 	switch text {
 	case "week":
@@ -189,9 +194,9 @@ func presentPeriod(text string, now time.Time) (first, next time.Time, ok bool) 
 	return first, next, false
 }
 
-// period reads a day, a month or a year. It gives the first day and the one that follows the last, as dates in UTC. A
-// weekday or a month without a year is the latest one that has begun. 3/4/2026 is refused, because countries read it
-// differently.
+// parsePeriod parses a day, month or year, and returns its first day and the day after its last, as UTC dates. A
+// weekday, or a month without a year, means the most recent one that has begun. A date such as 3/4/2026 is rejected,
+// because its meaning varies between countries.
 func period(text string, now time.Time) (first, next time.Time, ok bool) {
 	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
 	isCalled := func(name string) bool { return strings.EqualFold(text, name) || strings.EqualFold(text, name[:3]) }
@@ -217,10 +222,11 @@ func period(text string, now time.Time) (first, next time.Time, ok bool) {
 	return year, year.AddDate(1, 0, 0), err == nil
 }
 
-// startOf is the first millisecond of a day in a time zone. It is above 0, which would be no filter.
+// startOfDayMs returns the start of a day in the given time zone, in Unix milliseconds. The result is at least 1,
+// because 0 means that a filter is unset.
 func startOf(day time.Time, zone *time.Location) int64 {
 	t := time.Date(day.Year(), day.Month(), day.Day(), 0, 0, 0, 0, zone)
-	if t.Day() != day.Day() { // summer time has begun at midnight, and the day at one
+	if t.Day() != day.Day() { // daylight saving time began at midnight, so the day starts at 01:00
 		_, t = t.ZoneBounds()
 	}
 	return max(t.UnixMilli(), 1)

@@ -9,31 +9,33 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// class says what a character does to the term that is being read.
+// charClass determines how a character affects the term that the scanner is reading.
 type class uint8
 
 const (
 	separator class = iota
-	letter          // or a digit: it goes on with a word
-	unspaced        // of a script in which spaces do not tell where a word ends: it is a term of its own
-	symbol          // the same for emoji and other signs
-	// it makes another word, and stays with its letter: the vowels of Hindi, the tones of Thai, the dots of が
+	letter          // a letter or digit, which continues a word
+	unspaced        // from a script without spaces between words; forms a term on its own
+	symbol          // an emoji or other symbol; forms a term on its own
+	// A mark is a combining character that changes the word and so stays with its letter, such as a Hindi vowel sign, a
+	// Thai tone mark or the dakuten in が.
 	mark
-	accent     // people leave it out; also what is invisible and means nothing
-	joiner     // invisible, where some people put a space and some nothing
-	apostrophe // it parts a word, and people leave it out
-	modifier   // a skin tone: 👍 finds 👍🏽
-	tag        // it makes the flag of a region out of 🏴
-	trademark  // ™ and its like
+	accent     // a diacritic that users often omit, or a meaningless invisible character
+	joiner     // an invisible character, for which users type either a space or nothing
+	apostrophe // splits a word, but users often omit it
+	modifier   // a skin tone, which is ignored so that 👍 finds 👍🏽
+	tag        // a tag character, which turns 🏴 into a regional flag
+	trademark  // ™ and similar signs
 )
 
-// char is one character after folding.
+// foldedChar is one character of the output of fold, with its class.
 type char struct {
 	r     rune
 	class class
 }
 
-// folded caches fold, 256 characters at a time. It ends where the scripts and emoji do, which bounds its memory.
+// foldCache caches the results of fold in pages of 256 characters. To bound its size, it covers only the first two
+// Unicode planes, which include the emoji.
 var folded [0x200]atomic.Pointer[[256][]char]
 
 func foldCached(r rune) []char {
@@ -51,10 +53,10 @@ func foldCached(r rune) []char {
 	return page[r&0xff]
 }
 
-// fold removes differences of case, width and spelling from one character, and takes its marks off as
-// characters of their own.
+// fold normalises the case, width and spelling variants of a character, and decomposes it so that its combining marks
+// become separate characters.
 func fold(r rune) (chars []char) {
-	// Decomposing would turn ‼ into punctuation, ™ into letters, and ㅋㅠ into a syllable.
+	// Don't decompose these characters: ‼ would become punctuation, ™ letters, and ㅋㅠ a syllable.
 	c := classOf(r)
 	isSign := c == trademark || c == apostrophe || c == accent
 	isHangul := c == unspaced && 0x3131 <= r && r <= 0xd7a3 && unicode.Is(unicode.Hangul, r)
@@ -62,7 +64,8 @@ func fold(r rune) (chars []char) {
 		return []char{{r, c}}
 	}
 	for _, part := range norm.NFKD.String(string(r)) {
-		if classOf(part) == accent { // before the case is folded, which makes a letter of the iota below ᾳ
+		// Check before case folding, which would turn the iota subscript in ᾳ into a letter.
+		if classOf(part) == accent {
 			chars = append(chars, char{part, accent})
 			continue
 		}
@@ -73,13 +76,13 @@ func fold(r rune) (chars []char) {
 		}
 	}
 	isSuperscript := strings.ContainsRune("¹²³", r) || ('⁰' <= r && r <= '⁹')
-	if isSuperscript { // m² is m2, and note¹ is a note
+	if isSuperscript { // the joiner lets "m2" find m², and "note" find note¹
 		return append([]char{{r, joiner}}, chars...)
 	}
 	return chars
 }
 
-// plainLetters are what people type for letters that Unicode does not decompose.
+// letterSubstitutes maps letters that Unicode doesn't decompose to the letters that users type instead.
 var plainLetters = map[rune]string{
 	'ı': "i", 'ł': "l", 'ø': "o", 'đ': "d", 'ð': "d", 'þ': "th", 'æ': "ae", 'œ': "oe", 'ħ': "h", 'ŧ': "t",
 	'ŋ': "n", 'ǥ': "g", 'ĸ': "k",
@@ -88,7 +91,7 @@ var plainLetters = map[rune]string{
 	'ґ': "г",
 	// Arabic, Persian and Urdu. The forms of alef with hamza or madda decompose.
 	'ٱ': "ا", 'ى': "ي", 'ی': "ي", 'ک': "ك", 'ة': "ه", 'ە': "ه", 'ہ': "ه", 'ۃ': "ه",
-	// Hebrew letters at the end of a word, so that a prefix finds them, and the ligatures of Yiddish.
+	// Hebrew final forms, so that a prefix search finds them, and Yiddish ligatures.
 	'ך': "כ", 'ם': "מ", 'ן': "נ", 'ף': "פ", 'ץ': "צ", 'װ': "וו", 'ױ': "וי", 'ײ': "יי",
 	// Malayalam and Bengali letters that older keyboards write as a consonant, a virama and a joiner.
 	'ൺ': "ണ്", 'ൻ': "ന്", 'ർ': "ര്", 'ൽ': "ല്", 'ൾ': "ള്", 'ൿ': "ക്", 'ৎ': "ত্",
@@ -99,7 +102,7 @@ func plainOf(r rune) string {
 	if plain, ok := plainLetters[r]; ok {
 		return plain
 	}
-	if unicode.IsDigit(r) { // each script has its ten in a row
+	if unicode.IsDigit(r) { // each script's ten digits are consecutive code points
 		first := r
 		for unicode.IsDigit(first - 1) {
 			first--
@@ -109,8 +112,8 @@ func plainOf(r rune) string {
 	return string(r)
 }
 
-// makesLetter reports whether an accent makes a Cyrillic letter that nobody writes without it: мой is not
-// мои. ё is not among them.
+// formsDistinctLetter reports whether base and accent form a distinct Cyrillic letter whose accent is never omitted:
+// мой is not мои. This doesn't apply to ё.
 func makesLetter(base, accent rune) bool {
 	switch accent {
 	case '\u0306':
@@ -141,10 +144,10 @@ func classOf(r rune) class {
 	case isEmoji(r) || unicode.Is(unicode.So, r):
 		return symbol
 	case unicode.IsMark(r) || (0x1160 <= r && r <= 0x11ff):
-		// with the vowels and final consonants of a decomposed Hangul syllable
+		// The range holds the vowels and final consonants of decomposed Hangul syllables.
 		return mark
 	case r == 'ー' || unicode.In(r, unspacedScripts...) || (0x20000 <= r && r <= 0x3ffff):
-		// two planes are reserved for Han
+		// Unicode planes 2 and 3 are reserved for Han characters.
 		return unspaced
 	case unicode.IsLetter(r) || unicode.IsNumber(r):
 		return letter
@@ -163,8 +166,8 @@ func isAccent(r rune) bool {
 	return unicode.In(r, unicode.Cf, unicode.Variation_Selector)
 }
 
-// isEmoji covers Extended_Pictographic where category So does not: the blocks that Unicode reserves for future emoji,
-// and the emoji that are punctuation or have a decomposition.
+// isEmoji reports whether r is an Extended_Pictographic character that category So alone doesn't identify. These are
+// the blocks that Unicode reserves for future emoji, and the emoji that are punctuation or have a decomposition.
 func isEmoji(r rune) bool {
 	const (
 		squaredLetters    = 0x1f100

@@ -1,8 +1,8 @@
 package words
 
-// A forgiving search finds the forms of a word. The index has words as they are written, so the query is widened
-// instead: a word's ending is exchanged for each other ending of a language, and that language's Snowball stemmer says
-// which results are the same word.
+// A forgiving search also finds the inflected forms of a word. The index stores unstemmed words, so the query is
+// expanded instead: the word's suffix is replaced with every other suffix of a language, and the language's Snowball
+// stemmer determines which of the candidates have the same stem.
 
 import (
 	"slices"
@@ -13,18 +13,20 @@ import (
 	"github.com/blevesearch/snowballstem"
 )
 
-// language has what is needed to guess and to check the forms of a word.
+// language holds the rules for generating and verifying the inflected forms of a word in one language.
 type language struct {
 	script  *unicode.RangeTable
 	stemmer func(*snowballstem.Env) bool
-	endings []ending                   // the first is the empty one
-	more    func(word string) []string // if set, it gives the forms that the stemmer does not know
+	endings []ending                   // the first is the empty suffix
+	more    func(word string) []string // optional; returns forms that the stemmer doesn't recognise
 
-	// notInEnglish keeps its forms out of English texts. To the German stemmer, "note" is a form of "not".
+	// notInEnglish prevents this language's forms from matching English messages. The German stemmer, for example,
+	// treats "note" as a form of "not".
 	notInEnglish bool
 }
 
-// ending is kept twice, because stemmers need accents, and terms have none.
+// suffix is an inflectional ending. It is stored in two spellings, because stemmers need accents and index terms have
+// none.
 type ending struct{ spelled, folded string }
 
 func endingsOf(list string) []ending {
@@ -35,11 +37,11 @@ func endingsOf(list string) []ending {
 	return endings
 }
 
-// minRoot is how many letters a word keeps without its ending, as "us" in "using".
+// minRootLetters is the minimum length of a word without its suffix, such as "us" in "using".
 const minRoot = 2
 
-// forms lists the other forms of a folded word, as far as mayExist lets them pass. It is asked first,
-// because stemming is slower.
+// forms returns the inflected forms of a folded word that mayExist accepts. mayExist is called before the stemmer,
+// which is slower.
 func (l *language) forms(word string, mayExist func(term string) bool) (forms []string) {
 	if l.more != nil {
 		forms = slices.DeleteFunc(l.more(word), func(form string) bool { return !mayExist(form) })
@@ -67,7 +69,7 @@ func (l *language) stem(word string) string {
 	return Terms(env.Current())
 }
 
-// spellingsOf gives a root with a single and with a doubled last consonant: "run" and "runn".
+// rootSpellings returns root with its final consonant both single and doubled, such as "run" and "runn".
 func spellingsOf(root string) []string {
 	last := root[len(root)-1:]
 	switch {
@@ -94,8 +96,8 @@ func (q Query) ExcludingForms() Query {
 	return q
 }
 
-// WithForms lets the words of a forgiving query find their other forms. mayExist spares the query the terms that no
-// text has. Excluded words get forms only after ExcludingForms.
+// WithForms expands the words of a forgiving query with their inflected forms. It omits the forms for which mayExist
+// reports that no message contains them. Excluded words are expanded only after a call to ExcludingForms.
 func (q Query) WithForms(mayExist func(term string) bool) Query {
 	q.phrases = slices.Clone(q.phrases)
 	for i := range q.phrases {

@@ -12,8 +12,9 @@ import (
 	"github.com/blevesearch/snowballstem/spanish"
 )
 
-// languages has those whose forms a search knows. English comes first, so a form that it shares with another language
-// counts in all texts. An ending too many does no harm, because the stemmer has the last word.
+// languages returns the languages whose inflections search supports. English comes first, so that a form that it shares
+// with another language matches in all messages. Superfluous suffixes are harmless, because the stemmer verifies every
+// candidate.
 var languages = sync.OnceValue(func() []language {
 	return []language{
 		{script: unicode.Latin, stemmer: english.Stem, endings: endingsOf(englishEndings)},
@@ -26,7 +27,7 @@ var languages = sync.OnceValue(func() []language {
 	}
 })
 
-// englishWords are common in English, and rare in the other languages.
+// englishWords identify a message as English. They are common in English and rare in the other supported languages.
 var englishWords = strings.Fields("the to and of is for that you we this with not are have can them off from what just")
 
 const (
@@ -49,7 +50,8 @@ const (
 		уй уйте ую ует уют н на но ны ен ена ено ены нный нная нное нные `
 )
 
-// germanVerbForms conjugates what may be the infinitive of a regular verb. Snowball leaves a verb's t alone.
+// germanVerbForms conjugates word if it could be the infinitive of a regular verb. The Snowball stemmer doesn't strip a
+// verb's -t ending.
 func germanVerbForms(word string) (forms []string) {
 	root, isInfinitive := strings.CutSuffix(word, "en")
 	if !isInfinitive || !hasLongerForms(root) {
@@ -61,7 +63,7 @@ func germanVerbForms(word string) (forms []string) {
 	return []string{root + "t", root + "te", root + "ten", root + "test", "ge" + root + "t"}
 }
 
-// reflexive gives the endings of Russian verbs with their reflexive suffix.
+// reflexive appends the reflexive suffix to each Russian verb ending in a space-separated list.
 func reflexive(endings string) (list string) {
 	for e := range strings.FieldsSeq(endings) {
 		suffix := "ся "

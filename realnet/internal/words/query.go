@@ -15,28 +15,29 @@ const (
 	maxWords      = 16
 	maxTerms      = 64
 	maxAliases    = 32
-	minPrefix     = 3 // characters: FTS5 reads all messages that have a word with the prefix
+	minPrefix     = 3 // short prefixes are slow, as FTS5 reads every message that matches
 )
 
-// Query is what a person has typed. A text matches if it has all phrases, and none of the excluded ones.
+// Query is a parsed search. A text matches if it contains all the phrases and none of the excluded ones.
 type Query struct {
 	phrases, excluded []phrase
-	english           []string // the words that keep foreign forms out of a text
+	english           []string // a text that contains any of these doesn't match foreign forms
 }
 
-// phrase is one word of a query, or one part in quotes.
+// phrase is a single word or a quoted part of a query.
 type phrase struct {
-	words  []string // adjacent
-	prefix bool     // the last one is only the beginning of a word
-	names  []phrase // the text must have these too: C++ is the word c, and the name c++
+	words  []string // terms that must appear consecutively
+	prefix bool     // the last word matches as a prefix
+	names  []phrase // also required: C++ needs both the word c and the signed word c++
 
 	starred  bool     // prefix is set because the user typed a *
-	inflects bool     // the last word has other forms
-	others   []phrase // each of these will do as well …
-	foreign  []phrase // … and of these, in a text that is not English
+	inflects bool     // the last word also matches its inflected forms
+	others   []phrase // phrases that match in place of this one
+	foreign  []phrase // alternatives that match only in non-English texts
 }
 
-// ParseQuery reads a query. Its errors are for the person who typed it. forgiving is replica.Search.Forgiving.
+// ParseQuery parses a search query. Its errors are worded for the user. See replica.Search.Forgiving for the meaning of
+// forgiving.
 func ParseQuery(text string, forgiving bool) (q Query, err error) {
 	if len(text) > maxQueryBytes {
 		return q, fmt.Errorf("the search has %d bytes, at most %d", len(text), maxQueryBytes)
@@ -66,17 +67,17 @@ func ParseQuery(text string, forgiving bool) (q Query, err error) {
 
 var keyboardSigns = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`, "«", `"`, "»", `"`, "＂", `"`, "＊", "*")
 
-// part is a word of a query, or what stands in quotes.
+// queryPart is a single word or a quoted section of the query text.
 type part struct {
 	text   string
 	quoted bool
-	minus  bool // one minus sign stands before it. --force has none
+	minus  bool // preceded by exactly one minus sign, so not set for --force
 }
 
-// minusSigns has those that input methods write.
+// minusSigns lists the minus characters that input methods produce.
 const minusSigns = "-−－"
 
-// split cuts a query at spaces outside of quotes.
+// splitQuery splits a query at the spaces outside quotes.
 func split(query string) (parts []part) {
 	pieces := strings.Split(keyboardSigns.Replace(query), `"`)
 	for i, piece := range pieces {
@@ -99,7 +100,8 @@ func hasMinus(word string) bool {
 	return utf8.RuneCountInString(strings.TrimSuffix(word, rest)) == 1 && !strings.HasPrefix(rest, ">")
 }
 
-// hasLongerForms is false for short words, and for numbers: 404 does not find 4040.
+// allowsPrefixMatch reports whether word should also match longer words. It is false for short words and for numbers,
+// so that 404 doesn't find 4040.
 func hasLongerForms(word string) bool {
 	letters := 0
 	for _, r := range word {
@@ -125,7 +127,7 @@ func parsePhrase(text string, longerForms bool) (p phrase, err error) {
 	first, _ := utf8.DecodeRuneInString(last.text)
 	p.prefix = (strings.HasSuffix(text, "*") || (longerForms && hasLongerForms(last.text))) && classOf(first) == letter
 	for _, name := range t.names {
-		if name.End > last.End { // C++* is C++
+		if name.End > last.End { // treat C++* as C++
 			p.prefix = false
 		}
 	}
@@ -140,8 +142,8 @@ func parsePhrase(text string, longerForms bool) (p phrase, err error) {
 	return p, nil
 }
 
-// WithAliases lets some words of a query find a second word too. aliases is replica.Search.Aliases.
-// Excluded words get none.
+// WithAliases adds alternative words that some of the query's words also match. See replica.Search.Aliases for the
+// format. Excluded words get no aliases.
 func (q Query) WithAliases(aliases string) Query {
 	q.phrases = slices.Clone(q.phrases)
 	lines := strings.Split(aliases, "\n")
@@ -150,7 +152,7 @@ func (q Query) WithAliases(aliases string) Query {
 			continue
 		}
 		alias, typed, _ := strings.Cut(line, " ")
-		other, _ := parsePhrase(strings.TrimRight(alias, "*"), false) // only a * can be wrong
+		other, _ := parsePhrase(strings.TrimRight(alias, "*"), false) // only a trailing * can cause an error
 		meant, _ := parsePhrase(strings.TrimRight(typed, "*"), false)
 		for i := range q.phrases {
 			if p := &q.phrases[i]; len(other.words) > 0 && slices.Equal(p.words, meant.words) {
@@ -161,7 +163,8 @@ func (q Query) WithAliases(aliases string) Query {
 	return q
 }
 
-// FTS5 is the query as an expression for an index of Terms. It finds only what the expression among finds.
+// FTS5 returns the query as an FTS5 expression over an index of Terms, restricted to the rows that match the expression
+// among.
 func (q Query) FTS5(among string) string {
 	expression := ""
 	for _, p := range q.phrases {
@@ -174,7 +177,7 @@ func (q Query) FTS5(among string) string {
 	return expression
 }
 
-// alternatives is the expression of a phrase and of all that will do in its place.
+// alternativesExpr returns the FTS5 expression that matches p or any of its alternatives.
 func (q Query) alternatives(p phrase) string {
 	expression := anyOf(append([]phrase{p}, p.others...))
 	if len(p.foreign) == 0 {
@@ -206,7 +209,8 @@ func (p phrase) fts5() string {
 	return text
 }
 
-// Matches lists the parts of a text that the query's phrases find, in any form. They are in order, and do not touch.
+// Matches returns the spans of text that the query's phrases match, including inflected forms. The spans are sorted,
+// and neither overlap nor touch.
 func (q Query) Matches(text string) (merged []Span) {
 	t := scan(text)
 	others := slices.Concat(t.names, t.trademarks, t.aliases)
@@ -232,7 +236,8 @@ func (q Query) Matches(text string) (merged []Span) {
 	return merged
 }
 
-// soughtIn lists the phrases that count in a text with these terms, with their forms.
+// phrasesFor returns the phrases to look for in a text with the given terms, including their alternatives and inflected
+// forms.
 func (q Query) soughtIn(terms []term) (sought []phrase) {
 	has := map[string]bool{}
 	for _, t := range terms {
@@ -254,7 +259,7 @@ func inOrder(spans []Span) []Span {
 	return spans
 }
 
-// find lists where the phrase's words follow each other.
+// find returns the spans in which the phrase's words appear consecutively in terms.
 func (p phrase) find(terms []term) (spans []Span) {
 	last := len(p.words) - 1
 	for i := 0; i+last < len(terms); i++ {
@@ -269,7 +274,8 @@ func (p phrase) find(terms []term) (spans []Span) {
 	return spans
 }
 
-// withName keeps the spans that overlap a name, and widens them to its signs. Both lists are in order.
+// extendToSigns keeps the spans that overlap a signed word such as C++, and extends them to include its signs. Both
+// lists must be sorted.
 func withName(spans, names []Span) (kept []Span) {
 	for _, s := range spans {
 		for len(names) > 0 && names[0].End <= s.Start {

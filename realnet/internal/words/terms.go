@@ -11,38 +11,39 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Version names the rules. An index that was made by other rules is of no use, so any change to the terms needs a new
-// number. It has the versions of Unicode, because another Go may bring other tables.
+// Version identifies the tokenisation rules. An index built with different rules is unusable, so any change to the
+// terms needs a new number. It includes the Unicode versions, because another Go release may have different tables.
 const Version = "3/" + unicode.Version + "/" + norm.Version
 
-// Span is a part of a text, in bytes.
+// Span is a range of byte offsets in a text.
 type Span struct{ Start, End int }
 
-// term is a folded word, or one character of an unspaced script, or one emoji. Of ASCII it has only letters and digits,
-// so it means nothing to FTS5's query syntax.
+// term is a folded word, one character of a script without spaces, or one emoji. Its only ASCII characters are letters
+// and digits, so it never has a special meaning in FTS5's query syntax.
 type term struct {
 	text string
 	Span
 }
 
-// The signs in the terms of names such as C++, C# and .NET. Folding leaves no full-width form, so no word has these.
+// These represent the signs in the terms for words such as C++, C# and .NET. Folding removes full-width forms, so no
+// ordinary word contains them.
 const (
 	plus  = "＋"
 	sharp = "＃"
 	dot   = "．"
 )
 
-// terms are those of one text.
+// termSet holds all the terms of one text.
 type terms struct {
-	words []term // in order, for phrases
+	words []term // in text order, for phrase matching
 
-	// The others stand outside of phrases.
-	names      []term // words with their signs: C++, .NET, +1. A query that has one demands it
-	trademarks []term // a query demands one only if it stands alone
-	aliases    []term // what else finds the text: dont for don't, .NET for ASP.NET
+	// The remaining terms are never part of a phrase.
+	names      []term // words with signs (C++, .NET, +1), which a query matches exactly
+	trademarks []term // required only if the sign stands alone in the query
+	aliases    []term // other terms that find the text: dont for don't, .NET for ASP.NET
 }
 
-// Terms gives all terms of a text, separated by spaces: its words in order, then the others.
+// Terms returns the index terms of a text, separated by spaces: first its words in order, then all other terms.
 func Terms(text string) string {
 	t := scan(text)
 	var b strings.Builder
@@ -59,7 +60,8 @@ func Terms(text string) string {
 	}
 	for _, list := range [][]term{t.names, t.trademarks, t.aliases} {
 		for _, w := range list {
-			if !strings.ContainsAny(w.text, plus+sharp+dot) { // no phrase has a sign, so none reaches across one
+			// Separate the term with a sign. No phrase contains a sign, so no phrase can match across one.
+			if !strings.ContainsAny(w.text, plus+sharp+dot) {
 				b.WriteString(dot + " ")
 			}
 			b.WriteString(w.text)
@@ -69,23 +71,23 @@ func Terms(text string) string {
 	return strings.TrimSuffix(b.String(), " ")
 }
 
-// scanner cuts a text into terms. FTS5's own tokenizers would take a Chinese sentence for one word.
+// scanner splits a text into terms. FTS5's built-in tokenisers would treat a Chinese sentence as a single word.
 type scanner struct {
 	terms
 	text string
 
-	open     class  // of the term that is being read: letter, unspaced or symbol; separator if there is none
-	buf      []byte // its text so far
+	open     class  // class of the current term (letter, unspaced, symbol), or separator if none
+	buf      []byte // the current term's text so far
 	span     Span
-	last     rune // its last character
-	composes bool // it has marks
+	last     rune // the current term's last character
+	composes bool // the current term contains combining marks
 
-	parts  []cut // where joiners part it
-	elided term  // the words before it that apostrophes tie to it, as one
-	tied   bool  // an apostrophe has ended the last word
+	parts  []cut // positions of the joiners in the current term
+	elided term  // concatenation of the preceding words that apostrophes connect
+	tied   bool  // the previous word ended with an apostrophe
 }
 
-// cut is a joiner's place in a word's term, and in the text.
+// joinerPosition locates a joiner within the current term and within the text.
 type cut struct {
 	inTerm int
 	Span
@@ -94,7 +96,7 @@ type cut struct {
 func scan(text string) terms {
 	s := scanner{text: text, terms: terms{words: make([]term, 0, len(text)/6+1)}}
 	for i := 0; i < len(text); {
-		if c := text[i]; s.open == letter && 'a' <= c && c <= 'z' { // most of most texts
+		if c := text[i]; s.open == letter && 'a' <= c && c <= 'z' { // fast path for the most common case
 			i++
 			s.buf = append(s.buf, c)
 			s.last = rune(c)
@@ -118,7 +120,7 @@ func scan(text string) terms {
 	return s.terms
 }
 
-// keycapLen is the length of an emoji such as 1️⃣ or #️⃣ at the beginning of a text, or 0.
+// keycapLen returns the length of a keycap emoji such as 1️⃣ or #️⃣ at the start of text, or 0 if there is none.
 func keycapLen(text string) int {
 	if len(text) < 4 || text[1] < utf8.RuneSelf || !strings.Contains("0123456789#*", text[:1]) {
 		return 0
@@ -129,7 +131,7 @@ func keycapLen(text string) int {
 	return 0
 }
 
-// take reads one folded character, which comes from a part of the text.
+// consume processes one folded character, which originates from the span at.
 func (s *scanner) take(c char, at Span) {
 	switch c.class {
 	case letter:
@@ -176,7 +178,7 @@ func (s *scanner) take(c char, at Span) {
 	}
 }
 
-// isRegional reports whether r is one of the two letters of a country's flag.
+// isRegionalIndicator reports whether r is a regional indicator symbol. A pair of them forms a country's flag.
 func isRegional(r rune) bool { return 0x1f1e6 <= r && r <= 0x1f1ff }
 
 func (s *scanner) begin(c class, start int) {
@@ -193,11 +195,11 @@ func (s *scanner) add(r rune, end int) {
 	s.span.End = end
 }
 
-// end ends the open term, if there is one. ties says that an apostrophe ends it.
+// end finishes the current term, if there is one. ties is true if an apostrophe ends it.
 func (s *scanner) end(ties bool) {
 	if s.open != separator {
 		w := term{s.text[s.span.Start:s.span.End], s.span}
-		if s.composes || w.text != string(s.buf) { // most words need no copy
+		if s.composes || w.text != string(s.buf) { // most words can share the text's memory
 			w.text = s.compose(s.buf)
 		}
 		s.words = append(s.words, w)
@@ -221,7 +223,7 @@ func (s *scanner) compose(b []byte) string {
 	return string(b)
 }
 
-// addParts lets each part of a word with joiners find it.
+// addParts adds each part of a word that contains joiners as an alias.
 func (s *scanner) addParts(w term) {
 	if len(s.parts) == 0 {
 		return
@@ -235,10 +237,10 @@ func (s *scanner) addParts(w term) {
 	}
 }
 
-// maxElided bounds a word with apostrophes, in bytes. Each of its apostrophes makes one more term.
+// maxElidedBytes limits the length of a word with apostrophes, each of which adds another term.
 const maxElided = 48
 
-// addElided lets a word with apostrophes be found without them.
+// addElided adds an alias without the apostrophes for a word that contains them.
 func (s *scanner) addElided(w term) {
 	if !s.tied || len(s.elided.text)+len(w.text) > maxElided {
 		s.elided = w
@@ -249,8 +251,9 @@ func (s *scanner) addElided(w term) {
 	s.aliases = append(s.aliases, s.elided)
 }
 
-// addNames adds the word with the signs that touch it. Where a sign stands between two words, as in ASP.NET or
-// issue#12, it may be mere punctuation: then the name finds the text, but a query does not demand it.
+// addSignedWords adds terms for w together with its adjacent signs. A sign between two words, as in ASP.NET or
+// issue#12, may just be punctuation. That term becomes an alias, so it finds the text but isn't required when it
+// appears in a query.
 func (s *scanner) addNames(w term) {
 	add := func(name term, beyond char) {
 		if beyond.class == letter {
@@ -281,7 +284,7 @@ func (s *scanner) addNames(w term) {
 	}
 }
 
-// charAfter gives the character that begins at an offset, and its end.
+// charAfter returns the character that starts at offset, and its end offset.
 func (s *scanner) charAfter(offset int) (char, int) {
 	r, size := utf8.DecodeRuneInString(s.text[offset:])
 	if keycapLen(s.text[offset:]) > 0 {
@@ -290,15 +293,16 @@ func (s *scanner) charAfter(offset int) (char, int) {
 	return single(r), offset + size
 }
 
-// charBefore gives the character that ends at an offset, and its start.
+// charBefore returns the character that ends at offset, and its start offset.
 func (s *scanner) charBefore(offset int) (char, int) {
 	r, size := utf8.DecodeLastRuneInString(s.text[:offset])
 	return single(r), offset - size
 }
 
-// single gives r as one character. Whatever belongs to a word counts as a letter, and … is no dot.
+// foldToOne folds r to a single character. Any character that is part of a word is returned as a letter. Other
+// characters that fold to several are returned as separators, so that … isn't mistaken for a dot.
 func single(r rune) char {
-	if r == utf8.RuneError { // also the end of the text
+	if r == utf8.RuneError { // also returned at either end of the text
 		return char{}
 	}
 	switch chars := foldCached(r); {
