@@ -13,17 +13,18 @@ import (
 	"parley/core/replica"
 )
 
-// Repair may delete what nobody else has: all servers can be damaged at once. So before anything is changed in a
-// damaged store, or in rows that were condemned, database and WAL are copied as they are. The copy goes when a majority
-// is known to hold everything. While there is one, no other takes its place: the first has most.
+// A repair can delete the only copy of some data, because all servers may be corrupt at the same time. The database and
+// WAL are therefore copied unchanged ("set aside") before a corrupt store or its condemned rows are modified. The copy
+// is removed once a majority is known to hold all the data. An existing copy is never replaced, because the earliest
+// one contains the most data.
 
 const (
-	asideName  = "before-repair" // in the store's directory
+	asideName  = "before-repair" // a subdirectory of the store
 	asideDraft = asideName + ".part"
 	asideNote  = "README.txt"
 )
 
-// Aside is where in a store's directory the copy is.
+// Aside is the name of the subdirectory in which a store keeps the copy of its database from before a repair.
 const Aside = asideName
 
 func (s *Store) hasAside() bool {
@@ -31,13 +32,13 @@ func (s *Store) hasAside() bool {
 	return err == nil
 }
 
-// setAside makes the copy, unless there is one. Nobody may write to the files meanwhile.
+// setAside makes the pre-repair copy of the database and WAL, unless one exists. Neither file may be written meanwhile.
 func (s *Store) setAside(why string) error {
 	if s.hasAside() {
 		return nil
 	}
 	draft := filepath.Join(s.dir, asideDraft)
-	err := s.disk.RemoveAll(draft) // an earlier attempt's
+	err := s.disk.RemoveAll(draft) // left over from an earlier attempt
 	if err == nil {
 		err = s.roomAside()
 	}
@@ -46,21 +47,22 @@ func (s *Store) setAside(why string) error {
 			err = errors.Join(s.disk.Rename(draft, filepath.Join(s.dir, asideName)), s.disk.Sync(s.dir))
 		}
 	}
-	if err != nil { // for want of room, say: then it gives back what it took
+	if err != nil { // remove the partial copy, since the disk may be full
 		return fmt.Errorf("copy the database before it is repaired, into %s: %w",
 			draft, errors.Join(err, s.disk.RemoveAll(draft)))
 	}
 	return nil
 }
 
-// asideSize is how much the copy takes.
+// asideSize returns the number of bytes that the pre-repair copy needs.
 func (s *Store) asideSize() (int64, error) {
 	database, err := s.disk.Size(s.path)
 	wal, walErr := s.walSize()
 	return database + wal, errors.Join(err, walErr)
 }
 
-// roomAside refuses a copy for which there is no room: it would fill the disk first, on which others may write, too.
+// checkAsideSpace returns an error if the copy would not fit. Attempting it would fill a disk that other programs may
+// also be using.
 func (s *Store) roomAside() error {
 	free, _, unknown := s.disk.Space(s.dir)
 	if unknown != nil {
@@ -93,7 +95,7 @@ func (s *Store) fillAside(dir, why string) error {
 	return errors.Join(s.write(filepath.Join(dir, asideNote), strings.NewReader(note)), s.disk.Sync(dir))
 }
 
-// write makes a file of what from has, and syncs it.
+// write creates the file at path with the contents of from, and syncs it.
 func (s *Store) write(path string, from io.ReaderAt) error {
 	f, err := s.disk.Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
@@ -106,7 +108,7 @@ func (s *Store) write(path string, from io.ReaderAt) error {
 	return errors.Join(err, f.Close(), s.disk.Sync(path))
 }
 
-// each gives fn all bytes of a file, a piece at a time.
+// each reads f in chunks and calls fn with each chunk and its offset.
 func each(f io.ReaderAt, fn func(b []byte, at int64) error) error {
 	b := make([]byte, 64<<10)
 	for at := int64(0); ; {
@@ -126,17 +128,18 @@ func each(f io.ReaderAt, fn func(b []byte, at int64) error) error {
 	}
 }
 
-// releaseAside removes the copy.
+// releaseAside removes the pre-repair copy, if there is one.
 func (s *Store) releaseAside() error {
 	if !s.hasAside() {
 		return nil
 	}
-	draft := filepath.Join(s.dir, asideDraft) // half a copy must never pass for one
+	// Rename the copy first, so that a partly deleted one is never mistaken for a complete one.
+	draft := filepath.Join(s.dir, asideDraft)
 	return errors.Join(s.disk.Rename(filepath.Join(s.dir, asideName), draft), s.disk.RemoveAll(draft))
 }
 
-// keepDamaged sets the store aside before a snapshot takes the place of rows that are damaged or were condemned. What
-// else a Save drops is not needed: entries go once sound rows hold what they led to.
+// keepDamaged makes the pre-repair copy before a snapshot replaces corrupt or condemned rows. Nothing else that a Save
+// deletes needs a copy: log entries are deleted only once intact rows contain their effects.
 func (s *Store) keepDamaged(v *replica.Save) error {
 	if v.Condemn {
 		why := "its rows were condemned: they were not those of the other servers"

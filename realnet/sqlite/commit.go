@@ -7,16 +7,18 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// SQLite writes each frame of the WAL with two system calls, one for its header and one for its page. For a Save these
-// cost more processor time than its sync. So while a Save commits, writes that follow each other in the WAL are joined
-// into one. They reach the file before it is read or synced. Readers learn of new frames only after that sync, so this
-// needs synchronous=FULL.
+// SQLite writes each WAL frame with two system calls, one for its header and one for its page. For a Save, these calls
+// use more CPU time than the sync. This file therefore coalesces contiguous WAL writes while a Save commits. The buffer
+// is flushed before the WAL is read or synced. This requires synchronous=FULL, under which readers see new frames only
+// after that sync.
 
-// walBuffer is SQLite's table of methods for the WAL, with another xWrite, xRead and xSync. It lies in SQLite's memory.
+// walBuffer is a write buffer for the WAL. It replaces the file's sqlite3_io_methods with a copy that overrides xWrite,
+// xRead and xSync. It is allocated in SQLite's memory, outside the Go heap.
 type walBuffer struct {
-	methods lib.Tsqlite3_io_methods // first, so that the file's pointer to it leads to the rest
-	plain   uintptr                 // the table that it replaces
-	offset  int64                   // where data belongs in the file
+	// methods must be the first field, so that the file's pointer to it also points to the walBuffer.
+	methods lib.Tsqlite3_io_methods
+	plain   uintptr // the file's original method table
+	offset  int64   // file offset of the buffered data
 	n       int32
 	data    [124 << 10]byte // SQLite writes less than 128 KiB at once
 }
@@ -24,7 +26,7 @@ type walBuffer struct {
 // commit commits the open transaction through a walBuffer.
 func (c *conn) commit() error { return c.joiningWrites(func() error { return c.run("COMMIT") }) }
 
-// joiningWrites runs a part of the open transaction through a walBuffer.
+// joiningWrites calls work, which is part of the open transaction, with its WAL writes coalesced by a walBuffer.
 func (c *conn) joiningWrites(work func() error) error {
 	if c.walBuffer == 0 {
 		if c.walBuffer = libc.Xcalloc(c.tls, 1, libc.Tsize_t(unsafe.Sizeof(walBuffer{}))); c.walBuffer == 0 {
@@ -48,12 +50,13 @@ func (c *conn) joiningWrites(work func() error) error {
 	if err := work(); err != nil {
 		return err
 	}
-	return c.fault(flushWAL(c.tls, address)) // nothing is left after a commit with synchronous=FULL
+	// With synchronous=FULL, a commit has already flushed the buffer.
+	return c.fault(flushWAL(c.tls, address))
 }
 
 type syncMethod = func(tls *libc.TLS, file uintptr, flags int32) int32
 
-// typed gives an entry of a table of methods its type.
+// methodPointer casts an entry of a method table to a pointer to its function type.
 func typed[F any](entry *uintptr) *F { return (*F)(unsafe.Pointer(entry)) }
 
 func bufferOf(file uintptr) (*walBuffer, *lib.Tsqlite3_io_methods) {

@@ -10,11 +10,12 @@ import (
 	"parley/core/replica"
 )
 
-// lookTwice reads the whole store, and once more if it seems damaged, before anything follows from that: for a disk
-// that does not answer SQLite says the same as for a damaged one, and memory may differ from the disk. The second look
-// has connections of its own, and bytes from the disk. What is damaged both times is an error, unless it may be mended.
+// lookTwice checks the whole store, and checks it again before acting on apparent corruption. SQLite reports a failing
+// read with the same error as corruption, and cached pages may differ from the disk, so the second check uses new
+// connections and rereads the bytes from disk. Corruption that both checks find is an error, unless mend permits a
+// repair.
 func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
-	var damage error // of the look before
+	var damage error // the corruption that the previous check found
 	seen, err := replica.LookTwice(func() replica.Look {
 		if damage != nil {
 			if err := errors.Join(s.leaveDatabase(), s.leaveMarker(), s.reread()); err != nil {
@@ -45,9 +46,9 @@ func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 	return u, err
 }
 
-// doubt says what speaks against damage that was found; nil: nothing. The system must give all bytes of the files
-// without an error. If only SQLite saw the damage, the pages must bear it out, as far as they can be told without
-// SQLite.
+// confirmCorruption returns nil if the corruption in found is credible, and otherwise an error that blames the disk.
+// The operating system must read both files completely without an error. If only SQLite reported the corruption, a
+// direct check of the pages must confirm it, where such a check is possible.
 func (s *Store) doubt(found error) error {
 	err := s.readable()
 	if err == nil && bySQLite(found) {
@@ -59,10 +60,11 @@ func (s *Store) doubt(found error) error {
 	case errors.Is(err, errSound):
 		return fmt.Errorf("the disk does not answer (%v): %w", found, err)
 	}
-	return fmt.Errorf("the disk does not answer: %w", err) // what SQLite makes of that would mislead
+	// Omit SQLite's error, which would wrongly suggest corruption.
+	return fmt.Errorf("the disk does not answer: %w", err)
 }
 
-// readable reads all bytes of database and WAL. Its errors are the system's own.
+// readable reads the whole database and WAL, bypassing SQLite, and returns the operating system's error, if any.
 func (s *Store) readable() error {
 	if err := s.openPages(); err != nil {
 		return err
@@ -82,10 +84,11 @@ func (s *Store) readable() error {
 
 func readThrough(f io.ReaderAt) error { return each(f, func([]byte, int64) error { return nil }) }
 
-// errSound is the error of a database in which nothing is wrong though SQLite says so.
+// errNotCorrupt means that SQLite reported corruption, but a direct check of the pages found none.
 var errSound = errors.New("all rows and pages are sound")
 
-// unsound returns nil if pages or rows bear out that something is damaged, as far as they can be told without SQLite.
+// unsound checks the pages and rows without SQLite. It returns errNotCorrupt if they are intact, and nil if they are
+// corrupt or too broken to be checked.
 func (s *Store) unsound() error {
 	if s.w == nil {
 		return nil
@@ -105,7 +108,7 @@ func (s *Store) unsound() error {
 	switch {
 	case err == nil:
 		return errSound
-	case errors.Is(err, errUnsound), errors.Is(err, io.EOF): // it is cut short
+	case errors.Is(err, errUnsound), errors.Is(err, io.EOF): // io.EOF: the file is truncated
 		return nil
 	}
 	return err

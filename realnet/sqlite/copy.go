@@ -13,8 +13,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// Copy copies the store in dir into the new directory to, for who wants to look at it and go on from it. Nothing
-// in dir is changed, and no right to change it is needed. A store that is in use is refused.
+// Copy copies the store in dir into the new directory to, where it can be inspected or opened. It neither changes dir
+// nor needs write permission there. It fails if the store is in use.
 func Copy(ctx context.Context, dir, to string) error {
 	defer progress.From(ctx).Poll("copying the store", DatabaseSize(dir), progress.Bytes, func() int64 {
 		return DatabaseSize(to)
@@ -43,7 +43,7 @@ func copyStore(ctx context.Context, dir, to string) (err error) {
 		err = os.Mkdir(to, 0o700)
 	}
 	for _, e := range entries {
-		// SQLite makes that anew
+		// Skip the shared-memory index, which SQLite recreates.
 		if shared := strings.HasSuffix(e.Name(), "-shm"); err == nil && e.Type().IsRegular() && !shared {
 			err = copyFile(ctx, filepath.Join(dir, e.Name()), filepath.Join(to, e.Name()))
 		}
@@ -51,7 +51,7 @@ func copyStore(ctx context.Context, dir, to string) (err error) {
 	return err
 }
 
-// holdStill keeps servers from starting in dir, without a right to write there, until what it returns is closed.
+// lockStoreDir prevents a server from starting in dir until the result is closed. It needs no write permission.
 func holdStill(dir string) (io.Closer, error) {
 	lock, err := os.Open(filepath.Join(dir, lockName))
 	if err != nil {
@@ -64,7 +64,8 @@ func holdStill(dir string) (io.Closer, error) {
 	return held, err
 }
 
-// copyFile leaves the work to the system, where it can do it, a part at a time.
+// copyFile copies a file in chunks, checking ctx between them. The kernel does the copying where the system supports
+// that.
 func copyFile(ctx context.Context, from, to string) error {
 	const part = 64 << 20
 	source, err := os.Open(from)

@@ -16,11 +16,11 @@ import (
 	"parley/realnet/progress"
 )
 
-// ErrChanging says that a store was written to each time that it was being copied.
+// ErrChanging means that the store was modified during every attempt to copy it.
 var ErrChanging = errors.New("the store keeps changing")
 
-// CopyRunning is Copy for a store that another process has open. It takes no lock. Instead it reads all files a second
-// time: if none has changed, the copy is what a crash of that process would have left.
+// CopyRunning is like Copy, but for a store that another process has open. Instead of taking a lock, it reads all files
+// a second time. If none has changed, the copy equals what a crash of that process would have left on disk.
 func CopyRunning(ctx context.Context, dir, to string) (err error) {
 	defer progress.From(ctx).Poll("copying the store", DatabaseSize(dir), progress.Bytes, func() int64 {
 		return DatabaseSize(to)
@@ -53,7 +53,7 @@ func copyUnchanged(ctx context.Context, dir, to string) error {
 	return err
 }
 
-// sumFiles gives a SHA-256 for each file of the store in dir. path says which file to read for a name.
+// hashFiles returns the SHA-256 of each file of the store in dir, by name. path maps a name to the file to read.
 func sumFiles(dir string, path func(name string) (string, error)) (map[string]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -61,7 +61,7 @@ func sumFiles(dir string, path func(name string) (string, error)) (map[string]st
 	}
 	sums := map[string]string{}
 	for _, e := range entries {
-		if !e.Type().IsRegular() || strings.HasSuffix(e.Name(), "-shm") { // SQLite makes that anew
+		if !e.Type().IsRegular() || strings.HasSuffix(e.Name(), "-shm") { // SQLite recreates the -shm file
 			continue
 		}
 		file, err := path(e.Name())

@@ -11,10 +11,13 @@ import (
 	"parley/core/replica"
 )
 
-// fault is an error of SQLite's. It unwraps to what the system said.
+// This file classifies storage errors. Each error is assigned a replica.Ending, which tells the server whether to
+// restart, wait for free resources or stay down.
+
+// fault is an error returned by SQLite. It unwraps to the underlying system error.
 type fault struct {
-	code  int32         // extended
-	errno syscall.Errno // 0: SQLite does not tell
+	code  int32         // SQLite's extended result code
+	errno syscall.Errno // 0 if SQLite doesn't report one
 	text  string
 }
 
@@ -27,12 +30,12 @@ func (f *fault) Unwrap() error {
 	return f.errno
 }
 
-// telling says whether sqlite3_system_errno belongs to an error with this code.
+// telling reports whether sqlite3_system_errno is meaningful for an error with this result code.
 func telling(code int32) bool {
 	return code&0xff == lib.SQLITE_IOERR || code&0xff == lib.SQLITE_CANTOPEN
 }
 
-// ending gives an error the ending that it has for the server.
+// ending wraps err in a replica.Failure that tells the server how to react, unless err is nil or already wrapped.
 func ending(err error) error {
 	if err == nil || errors.As(err, new(*replica.Failure)) {
 		return err
@@ -40,8 +43,8 @@ func ending(err error) error {
 	return &replica.Failure{Ending: endingOf(err), Err: err}
 }
 
-// endingInUse is ending for a store that was open. Damage ends only that life: the next start reads everything, and
-// repairs what is damaged or refuses.
+// endingInUse is like ending, but for a store that is already open. Corruption then only restarts the server, because
+// the next start checks all data and either repairs it or refuses to open it.
 func endingInUse(err error) error {
 	if isDamage(err) {
 		return &replica.Failure{Ending: replica.TryAgain, Err: err}
@@ -61,18 +64,18 @@ func endingOf(err error) replica.Ending {
 	case errors.As(err, &theirs) && slices.Contains(unanswered, theirs.code&0xff), errors.As(err, new(syscall.Errno)):
 		return replica.TryAgain
 	}
-	return replica.StayOff // a mistake of ours
+	return replica.StayOff // any other error is a bug in Parley
 }
 
-// unanswered are SQLite's codes for a disk, or somebody who holds the database, that may answer the next time.
+// transientCodes are SQLite's result codes for disk errors and lock conflicts that may not recur on a retry.
 var unanswered = []int32{lib.SQLITE_IOERR, lib.SQLITE_CORRUPT, lib.SQLITE_NOTADB, lib.SQLITE_CANTOPEN, lib.SQLITE_BUSY,
-	// the last: WAL or index could be opened for reading only
+	// SQLITE_READONLY means that the WAL or its index could be opened only for reading.
 	lib.SQLITE_LOCKED, lib.SQLITE_PROTOCOL, lib.SQLITE_READONLY}
 
-// shortages are what the system says when something ran out.
+// exhaustionErrors are the system errors that indicate an exhausted resource.
 var shortages = []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, errNoMemory}
 
-// ranOut says whether err is a lack of room, of descriptors or of memory.
+// isResourceExhausted reports whether err indicates a lack of disk space, file descriptors or memory.
 func ranOut(err error) bool {
 	if slices.ContainsFunc(shortages, func(s error) bool { return errors.Is(err, s) }) {
 		return true
@@ -84,13 +87,13 @@ func ranOut(err error) bool {
 	switch theirs.code {
 	case lib.SQLITE_IOERR_NOMEM:
 		return true
-	case lib.SQLITE_IOERR_SHMSIZE: // the index of the WAL could not grow
+	case lib.SQLITE_IOERR_SHMSIZE: // the WAL index could not grow
 		return theirs.errno == 0
 	}
 	return theirs.code&0xff == lib.SQLITE_FULL || theirs.code&0xff == lib.SQLITE_NOMEM
 }
 
-// isDamage says whether err means that something is not what was written.
+// isDamage reports whether err indicates corrupt data.
 func isDamage(err error) bool {
 	var refused *Refused
 	if errors.As(err, &refused) {
@@ -99,8 +102,9 @@ func isDamage(err error) bool {
 	return bySQLite(err)
 }
 
-// bySQLite says whether that is SQLite's word. It says the same of a disk that gives EIO: its files for Unix make
-// SQLITE_IOERR_CORRUPTFS of that, and its statements SQLITE_CORRUPT.
+// bySQLite reports whether err is a corruption error from SQLite itself, including a failed quick_check. SQLite returns
+// the same error for a read that fails with EIO: its Unix VFS maps EIO to SQLITE_IOERR_CORRUPTFS, which statements
+// report as SQLITE_CORRUPT.
 func bySQLite(err error) bool {
 	var theirs *fault
 	return (errors.As(err, &theirs) && corrupt(theirs.code)) || errors.Is(err, errPages)

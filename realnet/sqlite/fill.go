@@ -8,7 +8,7 @@ import (
 	"parley/core/row"
 )
 
-// fill inserts all rows of a snapshot, as many at a time as one statement takes.
+// fill inserts all rows of a snapshot, in batches of as many rows as one statement accepts.
 func (c *conn) fill(tables []*row.Table, s replica.Snapshot, from replica.Pieces) error {
 	b := rowBatch{conn: c}
 	if err := replica.ScanSnapshot(s, from, tables, stringOf, b.add); err != nil {

@@ -10,30 +10,34 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// With secure_delete SQLite overwrites a cell that it deletes, and a page that it frees. That is not enough. When it
-// balances a tree it moves live cells, and leaves their old copies in the gap between a page's cell pointers and its
-// cells. Such a copy outlasts the deletion of its row.
+// This file removes stale copies of deleted rows from the unused space inside pages.
 //
-// So each connection that writes zeroes the gap of every page on its way from the WAL into the database. That takes no
-// further read or write. SQLite never reads a gap, so it does not matter that its caches and the WAL
-// still have the old one.
+// With secure_delete, SQLite overwrites the cells that it deletes and the pages that it frees, but that is not enough.
+// When it rebalances a B-tree, it moves live cells and leaves their old copies in the gap between a page's cell pointer
+// array and its cells. Such a copy survives the deletion of its row.
+//
+// Each writing connection therefore zeroes the gap of every page that a checkpoint copies from the WAL into the
+// database. This needs no extra reads or writes. SQLite never reads a gap, so the old contents in its caches and in the
+// WAL do no harm.
 
-// mostPages is the size up to which the first byte of a page tells a page of a tree from all others. Overflow pages and
-// trunks of the free list begin with a page number, whose first byte is 0 or 1 below 1<<25. The margin is for saves
-// beside a checkpoint.
+// maxWipablePages is the database size, in pages, below which the first byte of a page distinguishes B-tree pages from
+// all others. Overflow pages and freelist trunk pages begin with a page number, whose first byte is 0 or 1 below 1<<25.
+// The margin allows for saves that grow the database during a checkpoint.
 const mostPages = 1<<25 - 1<<20
 
-// gapWiper is SQLite's table of methods for the database file, with another xWrite. It lies in SQLite's memory.
+// gapWiper zeroes the gap of each page that is written to the database file. It replaces the file's sqlite3_io_methods
+// with a copy that overrides xWrite. It is allocated in SQLite's memory, outside the Go heap.
 type gapWiper struct {
-	methods lib.Tsqlite3_io_methods // first, so that the file's pointer to it leads to the rest
-	write   uintptr                 // the xWrite that it replaces
-	off     bool                    // the database has mostPages or more
-	written atomic.Int64            // bytes, for showing progress
+	// methods must be the first field, so that the file's pointer to it also points to the gapWiper.
+	methods lib.Tsqlite3_io_methods
+	write   uintptr      // the file's original xWrite
+	off     bool         // set while the database has maxWipablePages pages or more
+	written atomic.Int64 // bytes written, for progress reports
 }
 
 type writeMethod = func(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32
 
-// wipeGaps puts a gapWiper between c and its database file.
+// wipeGaps installs a gapWiper on c's database file.
 func (c *conn) wipeGaps() error {
 	if err := c.fault(lib.Xsqlite3_file_control(c.tls, c.db, 0, lib.SQLITE_FCNTL_FILE_POINTER, c.out)); err != nil {
 		return err
@@ -50,7 +54,7 @@ func (c *conn) wipeGaps() error {
 	return nil
 }
 
-// writeWiped is the xWrite of a gapWiper.
+// writeWiped implements xWrite for a gapWiper: it zeroes the page's gap and then writes the page.
 func writeWiped(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 {
 	w := at[gapWiper](at[lib.Tsqlite3_file](file).FpMethods)
 	if page := uint32(offset/usualPage) + 1; !w.off && n == usualPage && offset%usualPage == 0 &&
@@ -61,7 +65,7 @@ func writeWiped(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 
 	return (*(*writeMethod)(unsafe.Pointer(&w.write)))(tls, file, from, n, offset)
 }
 
-// limitWiper turns the wiper off while the database is too large for it.
+// limitWiper disables the gapWiper if the database has maxWipablePages pages or more, and enables it otherwise.
 func (c *conn) limitWiper() error {
 	pages, err := c.number("PRAGMA page_count")
 	if err == nil {
@@ -70,8 +74,8 @@ func (c *conn) limitWiper() error {
 	return err
 }
 
-// gapOf returns the bytes between the cell pointers and the cells. It returns nil if b is no page of a tree, or a
-// damaged one, in whose gap a repair may find rows.
+// gapOf returns the unused bytes between the cell pointer array and the cells of page b. It returns nil if b is not a
+// B-tree page, or if b is corrupt, because a repair may then find rows in the gap.
 func gapOf(page uint32, b []byte) []byte {
 	n := treePage{page: b}
 	if page == 1 {
@@ -94,14 +98,15 @@ func gapOf(page uint32, b []byte) []byte {
 
 var zeroPage [1 << 16]byte
 
-// wantZeros notes if b, which is not in use, holds anything.
+// wantZeros marks the file as containing stale data if the unused space b is not all zeros.
 func (p *pageFile) wantZeros(b []byte) {
 	if !bytes.Equal(b, zeroPage[:len(b)]) {
 		p.stale.Store(true)
 	}
 }
 
-// wantPageNumbers is wantZeros for the end of a page that is or was a trunk of the free list, where page numbers stay.
+// wantPageNumbers is like wantZeros, but also accepts page numbers. These remain at the end of a page that is or was a
+// freelist trunk page.
 func (p *pageFile) wantPageNumbers(b []byte) {
 	for b = b[len(b)%4:]; len(b) > 0; b = b[4:] {
 		if binary.BigEndian.Uint32(b) >= mostPages {

@@ -2,15 +2,15 @@ package sqlite
 
 import "parley/core/row"
 
-// A table that is marked Later is made with its first row, in the same transaction. Earlier versions refuse a store
-// with a table that they do not know, and a server can go back to one until a newer feature level is in force.
+// A table that is marked Later is created lazily, in the transaction that inserts its first row. Earlier versions
+// reject a store that has an unknown table, and a downgrade must remain possible until a newer feature level is active.
 
-// lacks says whether t is not made yet. Then it counts as empty.
+// lacks reports whether t is a lazy table that has not been created yet. Such a table is treated as empty.
 func (c *conn) lacks(t *row.Table) (bool, error) {
 	if !t.Later || c.made[t.Name] != 0 {
 		return false, nil
 	}
-	// far cheaper than the list, and a read may ask for each of its ranges
+	// Checking the schema version is far cheaper than listing the tables, and a read may call this once per key range.
 	version, err := c.number("PRAGMA schema_version")
 	if err != nil || (c.made != nil && version == c.madeAt) {
 		return err == nil, err
@@ -24,7 +24,7 @@ func (c *conn) lacks(t *row.Table) (bool, error) {
 	return made[t.Name] == 0, nil
 }
 
-// provide makes t if it is not made yet.
+// provide creates the lazy table t if it does not exist yet.
 func (c *conn) provide(t *row.Table) error {
 	if lacks, err := c.lacks(t); !lacks || err != nil {
 		return err

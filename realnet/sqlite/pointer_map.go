@@ -2,11 +2,11 @@ package sqlite
 
 import "encoding/binary"
 
-// A database with auto_vacuum has a pointer map: for each page its role, and the page that points to it. SQLite needs
-// that to move pages from the end of the file into free ones. See
+// A database with auto_vacuum has a pointer map, which records each page's type and the parent page that points to it.
+// SQLite needs the map to move pages from the end of the file into free pages. See
 // https://sqlite.org/fileformat2.html#pointer_map_or_ptrmap_pages.
 
-// The roles of pages.
+// The page types in a pointer map entry.
 const (
 	rootPage = iota + 1
 	freePage
@@ -17,10 +17,11 @@ const (
 
 const (
 	mapEntrySize = 5
-	mapStep      = usualPage/mapEntrySize + 1 // a page of the map, and the pages that it describes
+	mapStep      = usualPage/mapEntrySize + 1 // one pointer map page plus the pages that it describes
 )
 
-// mapPageOf returns the page of the map that describes a page. For a page of the map that is the page itself.
+// pointerMapPageOf returns the number of the pointer map page that describes page. For a pointer map page, it returns
+// page itself.
 func mapPageOf(page uint32) uint32 {
 	if page < 2 {
 		return 0
@@ -32,7 +33,7 @@ func mapPageOf(page uint32) uint32 {
 	return first
 }
 
-// readMap reads the whole map, which is an 820th of the file.
+// readMap loads the whole pointer map, which takes up 1/820 of the file.
 func (p *pageFile) readMap() error {
 	if p.usable != usualPage {
 		return errUnsound
@@ -50,7 +51,8 @@ func (p *pageFile) readMap() error {
 	return nil
 }
 
-// mapped says whether the map gives a page this role and this parent. Without a map that is true.
+// mapped reports whether the pointer map lists page with the given type and parent. It returns true if the database has
+// no pointer map.
 func (p *pageFile) mapped(page uint32, role byte, parent uint32) bool {
 	if p.pointers == nil || page == 1 {
 		return true

@@ -9,20 +9,21 @@ import (
 	"parley/realnet/progress"
 )
 
-// OpenWithProgress is Open, and shows on the context's progress line how much of the database is checked.
+// OpenWithProgress is like Open, but shows the progress of the integrity check on the context's progress line.
 func OpenWithProgress(ctx context.Context, dir string, want Identity, tables []*row.Table) (*Store, error) {
 	line := progress.From(ctx)
 	defer line.Start("checking the store", DatabaseSize(dir), progress.Bytes)()
 	return OpenOn(countingDisk{line: line}, dir, want, tables)
 }
 
-// DatabaseSize is the length of the database file of the store in dir, or 0 if that cannot be seen.
+// DatabaseSize returns the size of the database file of the store in dir, or 0 if it can't be determined.
 func DatabaseSize(dir string) int64 {
 	n, _ := disk.System{}.Size(filepath.Join(dir, databaseName))
 	return n
 }
 
-// countingDisk counts what is read from the database file beside SQLite: each page once, when the store opens.
+// countingDisk reports direct reads of the database file (those that bypass SQLite) as progress. Opening a store reads
+// each page once in this way.
 type countingDisk struct {
 	disk.System
 	line *progress.Line

@@ -12,29 +12,31 @@ import (
 )
 
 const (
-	stepTime  = 2 * time.Millisecond // a step of a purge works so long, and then commits
-	stepPages = 256                  // it gives back so many pages at most
-	// pages by which one checkpoint cuts the database: the file system takes time for each
+	stepTime  = 2 * time.Millisecond // how long one purge step works before it commits
+	stepPages = 256                  // maximum number of pages that one purge step releases
+	// maxShrinkPages is the number of released pages that triggers a checkpoint. Truncating the file takes time for
+	// each page, so one checkpoint must not remove too many.
 	shrinkMost = 2048
-	longPause  = 50 * time.Millisecond // between two looks at a reader that takes long
+	longPause  = 50 * time.Millisecond // interval between checks for long-running readers
 )
 
-// Purge makes the store forget. When it returns nil, no file holds a byte of a row or entry that was deleted or
-// overwritten before the call, no snapshot below through is in the stage, and the free pages are back with the file
-// system. A copy that was set aside for a repair stays.
+// Purge erases deleted data from the disk. When it returns nil, no file contains any byte of a row or log entry that
+// was deleted or overwritten before the call, no staged snapshot has an index below through, and the free pages have
+// been returned to the file system. A pre-repair copy (see Aside) is kept.
 //
-// It may run beside all other methods, and holds up a Save for one short step at most. After an error it can be called
-// again. If the database itself could not be written, the store is poisoned, as by a Save.
+// Purge may run concurrently with all other methods, and delays a Save by at most one short step. It can be retried
+// after an error. If writing to the database itself fails, the store is poisoned, as after a failed Save.
 //
 // Deleted cells and freed pages are zeroed by the Save that deletes them, and gaps in pages by the checkpoint
-// (gaps.go). So what is left to do depends only on what has changed: to cut off the free pages, and to empty the WAL.
+// (gaps.go). Purge only has to truncate the free pages and empty the WAL, so its cost depends only on how much has
+// changed.
 func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 	s.purging.Lock()
 	defer s.purging.Unlock()
 	if err := cmp.Or(ctx.Err(), s.ready()); err != nil {
 		return fmt.Errorf("purge the store: %w", err)
 	}
-	// Each part is done even if an earlier one cannot be: it may free the room that the other lacks.
+	// Run every step even if an earlier one fails, because it may free the disk space that the failed step needs.
 	err := cmp.Or(s.rewriteIfStale(ctx), s.shrink(ctx), s.cutWAL(ctx), ending(s.purgeStage(through)),
 		ending(s.disk.Sync(s.dir)))
 	if err == nil {
@@ -54,7 +56,8 @@ var (
 		int64(mostPages)*usualPage>>30)
 )
 
-// betweenSaves runs do as the owner of the writer.
+// betweenSaves calls do with the writing lock held, so that do can use the write connection. It fails if the store is
+// poisoned or is waiting for a repair.
 func (s *Store) betweenSaves(ctx context.Context, do func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -73,7 +76,7 @@ func (s *Store) betweenSaves(ctx context.Context, do func() error) error {
 	return do()
 }
 
-// failed poisons the store if the writer has met an error.
+// poisonOnError poisons the store if err, an error from the write connection, is not nil.
 func (s *Store) failed(doing string, err error) error {
 	if err == nil {
 		return nil
@@ -92,7 +95,8 @@ func (s *Store) pageCounts() (all, free int64, err error) {
 	return all, free, s.failed("count pages", err)
 }
 
-// shrink gives back as many pages as are free now. Saves may free more meanwhile, without end.
+// shrink returns the pages that are currently free to the file system. It ignores pages that saves free meanwhile,
+// because it might otherwise never finish.
 func (s *Store) shrink(ctx context.Context) error {
 	var left, uncut int64
 	err := s.betweenSaves(ctx, func() (err error) { _, left, err = s.pageCounts(); return err })
@@ -109,7 +113,7 @@ func (s *Store) shrink(ctx context.Context) error {
 			uncut += n
 			if n == 0 {
 				left = 0
-				return nil // nothing was written, so no copy may begin
+				return nil // nothing was written, so don't start a checkpoint
 			}
 			s.unseen = 0
 			s.checkpointIfDue(replica.Save{})
@@ -127,8 +131,8 @@ func (s *Store) shrink(ctx context.Context) error {
 	return err
 }
 
-// vacuum moves up to most pages from the end of the database into free ones, and returns by how many it has shrunk.
-// Like a Save it is one synced transaction, which the scan of the WAL relies on.
+// vacuum moves up to most pages from the end of the database into free pages, and returns the number of pages released.
+// Like a Save, it is a single synced transaction, which the WAL scan at startup relies on.
 func (c *conn) vacuum(most int64) (n int64, err error) {
 	if err := c.run("BEGIN IMMEDIATE"); err != nil {
 		return 0, err
@@ -136,19 +140,19 @@ func (c *conn) vacuum(most int64) (n int64, err error) {
 	free, err := c.number("PRAGMA freelist_count")
 	for i, begun := int64(0), time.Now(); err == nil && i < min(most, free) &&
 		(i == 0 || time.Since(begun) < stepTime); i++ {
-		err = c.run("PRAGMA incremental_vacuum(1)") // which does nothing without a pointer map
+		err = c.run("PRAGMA incremental_vacuum(1)") // a no-op if the database has no pointer map
 	}
 	if err == nil {
 		n, err = c.number("PRAGMA freelist_count")
 	}
 	if err != nil {
-		_ = c.exec("ROLLBACK") // as in save
+		_ = c.exec("ROLLBACK") // the rollback error is ignored, as in save
 		return 0, err
 	}
 	return free - n, c.run("COMMIT")
 }
 
-// copyBeside has the WAL copied into the database beside saves, and waits for that.
+// checkpointConcurrently runs a checkpoint in the background, so that saves can continue, and waits for it to finish.
 func (s *Store) copyBeside(ctx context.Context) error {
 	var over <-chan struct{}
 	err := s.betweenSaves(ctx, func() error {
@@ -156,7 +160,8 @@ func (s *Store) copyBeside(ctx context.Context) error {
 			return errNoRoomForWAL
 		}
 		if s.copying == nil {
-			// The next save would begin a WAL anew that is all copied, and the copy could miss its head: see copyWAL.
+			// If the WAL is already fully checkpointed, the next save restarts it, and a concurrent checkpoint could
+			// miss the new WAL header. See copyWAL.
 			if left, err := s.w.uncopied(); err != nil || !left {
 				return s.failed("look at the WAL", err)
 			}
@@ -180,12 +185,12 @@ func (s *Store) copyBeside(ctx context.Context) error {
 	})
 }
 
-// cutWAL copies all of the WAL into the database and cuts it to nothing.
+// emptyWAL checkpoints the whole WAL and truncates it to zero bytes.
 func (s *Store) cutWAL(ctx context.Context) error {
 	return s.alone(ctx, func() error { return s.copyBeside(ctx) }, s.truncateWAL)
 }
 
-// truncateWAL is for a moment in which nobody reads or copies.
+// truncateWAL runs a TRUNCATE checkpoint and syncs the WAL. No reader or other checkpoint may be running.
 func (s *Store) truncateWAL() error {
 	busy, err := s.copyWAL(s.w, "TRUNCATE")
 	if err == nil && busy {
@@ -198,8 +203,9 @@ func (s *Store) truncateWAL() error {
 	return s.failed("empty the WAL", err)
 }
 
-// alone runs do between two saves, while nobody reads and no checkpoint runs. Short readers are held up for that, and
-// long ones are waited for. After such a wait it calls prepare again, which is to leave little work for do.
+// runExclusive calls do between two saves, while no reader or checkpoint is running. It blocks short reads to achieve
+// this, but waits for long ones to finish. It calls prepare first, and again after each such wait, so that little work
+// is left for do.
 func (s *Store) alone(ctx context.Context, prepare, do func() error) error {
 	defer s.gate.release()
 	for prepared, done := false, false; !done; {
@@ -238,7 +244,7 @@ func (s *Store) alone(ctx context.Context, prepare, do func() error) error {
 	return nil
 }
 
-// pause waits, and says whether to go on.
+// pause sleeps for d. It returns an error if ctx is cancelled or the store has become unusable.
 func (s *Store) pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

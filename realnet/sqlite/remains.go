@@ -16,23 +16,25 @@ import (
 	"parley/internal/disk"
 )
 
-// Remains are what is sound in a store, however damaged. Each row has a sum in which its table's name is counted, so
-// that it is known wherever it lies: pages need not hang together. All is in memory.
+// Remains is the intact data that can be salvaged from a store, however corrupt it is. Each row has a checksum that
+// also covers its table's name, so a row can be identified on any page, even if the B-trees are broken. All the data is
+// held in memory.
 type Remains struct {
-	Rows    []row.Row    // replicated ones, table by table, by key
-	Entries []raft.Entry // by index; some may be missing
+	Rows    []row.Row    // replicated rows, sorted by table and key
+	Entries []raft.Entry // sorted by index, possibly with gaps
 	Recover replica.Recovered
-	Known   bool     // Recover says where everything stands; else nothing does
-	Damage  []string // pages that cannot be read, or of which something does not have its sum
+	// Known is true if the Raft state was salvaged. Otherwise Recover is invalid and the log position is unknown.
+	Known  bool
+	Damage []string // descriptions of unreadable pages and checksum mismatches
 }
 
-// ReadRemains reads them from the files in dir, which it does not change. A store that is in use is refused.
+// ReadRemains salvages the intact data from the files in dir without changing them. It fails if the store is in use.
 func ReadRemains(dir string, tables []*row.Table) (left *Remains, err error) {
 	lock, err := holdStill(dir)
 	if err == nil {
 		left, err = readRemains(disk.System{}, dir, tables)
 		err = errors.Join(err, lock.Close())
-	} else if missing(err) { // it is damaged: why not that, too
+	} else if missing(err) { // a corrupt store may have lost its lock file too
 		left, err = readRemains(disk.System{}, dir, tables)
 	}
 	if err != nil {
@@ -49,7 +51,7 @@ func readRemains(d disk.Disk, dir string, tables []*row.Table) (*Remains, error)
 	return left, err
 }
 
-// glean reads what is sound in the database in dir and in its WAL.
+// glean salvages the intact rows from the database in dir and its WAL.
 func glean(d disk.Disk, dir string, tables []*row.Table) (*Remains, error) {
 	path := filepath.Join(dir, databaseName)
 	f, err := d.Open(path, os.O_RDONLY)
@@ -74,23 +76,24 @@ func glean(d disk.Disk, dir string, tables []*row.Table) (*Remains, error) {
 	return r.remains(tables), nil
 }
 
-// defaultPage is the size of the pages of every store that this package made.
+// defaultPageSize is the page size of every store that this package creates.
 const defaultPage = 4096
 
-// layers are a database and its WAL, which has newer pages. It need not be whole.
+// pageOverlay reads pages from a database overlaid with the newer versions in its WAL. The WAL may be corrupt.
 type layers struct {
 	db, wal io.ReaderAt
 	size    int
 	count   uint32
-	// newer is where in the WAL a page is. A frame that is damaged is not all wrong, and the one before
-	// has what it lacks.
+	// walOffsets maps a page number to the offsets of its versions in the WAL, oldest first. Earlier versions are
+	// listed only if the later ones are corrupt: a corrupt frame may still have intact rows, and its predecessor has
+	// the rest.
 	newer  map[uint32][]int64
 	damage []string
 }
 
-// extent gives the head of a WAL, and where its last frame ends. Frames of an older WAL may follow, with other salts.
-// If the head is damaged the first frame has its salts, and a frame in between belongs to this WAL whatever its own
-// say.
+// walExtent returns the WAL's header and the end offset of its last frame. Frames from an earlier WAL, which have
+// different salts, may follow. If the header is corrupt, the salts are taken from the first frame. Every frame before
+// the last matching one belongs to this WAL, even if its own salts differ.
 func (l *layers) extent(f io.ReaderAt) (head walHead, end int64) {
 	_, err := f.ReadAt(head[:], 0)
 	_, _, known := head.check()
@@ -110,8 +113,8 @@ func (l *layers) extent(f io.ReaderAt) (head walHead, end int64) {
 	return head, end
 }
 
-// readWAL notes the pages of all transactions that have ended. Each frame has a sum that goes on from the one before,
-// so that those behind a damaged one are known, too.
+// readWAL indexes the pages of all committed transactions in the WAL. Each frame's checksum continues from the one
+// stored in the previous frame, so the frames after a corrupt one can still be verified.
 func (l *layers) readWAL(f io.ReaderAt) {
 	head, end := l.extent(f)
 	order := binary.ByteOrder(binary.LittleEndian)
@@ -149,7 +152,7 @@ func (l *layers) readWAL(f io.ReaderAt) {
 			damaged[at+frameHeaderSize] = true
 			pending[page] = append(pending[page], at+frameHeaderSize)
 		}
-		if pages := binary.BigEndian.Uint32(frame[4:]); pages != 0 { // the transaction ends
+		if pages := binary.BigEndian.Uint32(frame[4:]); pages != 0 { // a commit frame
 			for page, list := range pending {
 				if !damaged[list[0]] {
 					l.newer[page] = nil
@@ -164,7 +167,7 @@ func (l *layers) readWAL(f io.ReaderAt) {
 	}
 }
 
-// page reads the newest version of a page.
+// readPage reads the newest version of page n into b.
 func (l *layers) page(n uint32, b []byte) error {
 	if in := l.newer[n]; len(in) > 0 {
 		_, err := l.wal.ReadAt(b, in[len(in)-1])
@@ -174,11 +177,11 @@ func (l *layers) page(n uint32, b []byte) error {
 	return err
 }
 
-// gleaner finds rows page by page.
+// rowSalvager finds rows with valid checksums by scanning every page, without following the B-trees.
 type gleaner struct {
 	layers
 	tables []*row.Table
-	found  map[string]row.Row // by table and key
+	found  map[string]row.Row // keyed by table name and primary key
 	walk   pageWalk
 }
 
@@ -195,7 +198,8 @@ func (g *gleaner) all() {
 		} else if lacking := g.rows(n, b); lacking > 0 {
 			g.damage = append(g.damage, fmt.Sprintf("page %d of the database has %d damaged rows", n, lacking))
 		}
-		for in := g.newer[n]; len(in) > 1; in = in[:len(in)-1] { // all but the first are damaged
+		// The newer versions are corrupt, so scan the older ones too.
+		for in := g.newer[n]; len(in) > 1; in = in[:len(in)-1] {
 			if _, err := g.wal.ReadAt(b, in[len(in)-2]); err == nil {
 				g.rows(n, b)
 			}
@@ -203,7 +207,7 @@ func (g *gleaner) all() {
 	}
 }
 
-// free gives the pages that are in no use, as far as they are known. They have rows as they once were.
+// freePages returns the pages on the freelist, as far as the list is readable. They may contain outdated rows.
 func (g *gleaner) free() map[uint32]bool {
 	free := map[uint32]bool{}
 	b := make([]byte, g.size)
@@ -223,16 +227,16 @@ func (g *gleaner) free() map[uint32]bool {
 	return free
 }
 
-// rows takes those of a page that have their sums, and counts the others.
+// scanRows collects the rows of a page that have valid checksums, and returns the number of invalid cells.
 func (g *gleaner) rows(page uint32, b []byte) (lacking int) {
 	n := treePage{page: b}
 	if page == 1 {
-		return 0 // the schema
+		return 0 // page 1 holds the schema
 	}
 	n.kind = b[0]
 	n.cells = int(binary.BigEndian.Uint16(b[3:]))
 	if (n.kind != leafTable && n.kind != leafIndex && n.kind != interiorIndex) || n.begin()+2*n.cells > len(b) {
-		return 0 // no rows, or no page of a tree
+		return 0 // not a B-tree page that holds rows
 	}
 	for i := range n.cells {
 		at := int(binary.BigEndian.Uint16(b[n.begin()+2*i:]))
@@ -243,7 +247,7 @@ func (g *gleaner) rows(page uint32, b []byte) (lacking int) {
 	return lacking
 }
 
-// cell takes the row in a cell, if it is one.
+// scanCell collects the row in a cell, and reports whether the cell is valid.
 func (g *gleaner) cell(n *treePage, cell []byte) bool {
 	if !n.leaf() {
 		cell = cell[4:]
@@ -279,10 +283,10 @@ func (g *gleaner) cell(n *treePage, cell []byte) bool {
 			return true
 		}
 	}
-	return bytes.Contains(payload, []byte("CREATE TABLE")) // the schema has no sums
+	return bytes.Contains(payload, []byte("CREATE TABLE")) // schema rows have no checksums
 }
 
-// payload gives all of it, from whatever pages it is in.
+// payload returns a cell's complete payload, including the part on overflow pages.
 func (g *gleaner) payload(n *treePage, cell []byte, size int) ([]byte, bool) {
 	local := g.walk.local(n, size)
 	switch {
@@ -302,7 +306,8 @@ func (g *gleaner) payload(n *treePage, cell []byte, size int) ([]byte, bool) {
 	return whole, true
 }
 
-// keep takes a row. Where pages are not known to be free, rows are there as they once were: numbers only grow.
+// addRow records a salvaged row. If the freelist is corrupt, outdated versions of the row may turn up too. Integer
+// columns only increase, so the version with the higher value in the first differing one wins.
 func (g *gleaner) keep(r row.Row) {
 	key := string(row.Row{Table: r.Table, Values: r.Key()}.Append([]byte(r.Table.Name + "\x00")))
 	if old, ok := g.found[key]; ok {

@@ -9,17 +9,17 @@ import (
 	"parley/core/row"
 )
 
-// SQLite frees a page only when less than a third of it is used. So rows that were blanked, or deleted between others,
-// leave space inside pages, which new messages never fill. A purge gets that space back by a rewrite, once saves have
-// shed a quarter of the database. That keeps the work in proportion to what was deleted.
+// SQLite frees a page only when less than a third of it is used. Rows that are blanked, or deleted between other rows,
+// therefore leave free space inside pages, which new messages never fill. A purge reclaims that space by rewriting the
+// database once saves have deleted a quarter of its size. This keeps the work proportional to the amount deleted.
 
 const (
-	shedPart     = 4       // a rewrite must gain this part of the database
-	repackMost   = 1 << 30 // bytes: to rewrite more would hold up the next purge for too long
+	shedPart     = 4       // a rewrite must reclaim at least 1/4 of the database
+	repackMost   = 1 << 30 // rewriting a larger database would delay the next purge for too long
 	sampledPages = 256
 )
 
-// weight is roughly how many bytes a row takes.
+// weight estimates the size of a row in bytes.
 func weight(r row.Row) (n int64) {
 	for _, v := range r.Values {
 		n += 4 + int64(len(v.Str))
@@ -27,7 +27,8 @@ func weight(r row.Row) (n int64) {
 	return n
 }
 
-// repack rewrites the database if that gains much, and there is room. The WAL was just emptied.
+// repack rewrites the database if that would reclaim enough space and the disk has room for the copy. The caller must
+// have just emptied the WAL.
 func (s *Store) repack(ctx context.Context) error {
 	var pages int64
 	err := s.betweenSaves(ctx, func() error {
@@ -52,15 +53,16 @@ func (s *Store) repack(ctx context.Context) error {
 	if err != nil || !sparse {
 		return err
 	}
-	if err := s.rewrite(ctx); err != nil && !errors.Is(err, errInstalled) { // a snapshot's rows are packed anyway
+	// Installing a snapshot packs the rows anyway.
+	if err := s.rewrite(ctx); err != nil && !errors.Is(err, errInstalled) {
 		return fmt.Errorf("copy the database into a smaller file: %w", endingInUse(err))
 	}
 	return nil
 }
 
-// sparse says whether a sample of the first pages is empty enough. It is not where whole pages were freed and used
-// again, as with retention. It reads beside checkpoints: a torn page, or one that cannot be read, only makes the
-// estimate worse.
+// isSparse samples the given number of pages at the start of the file, and reports whether they have enough unused
+// space to justify a rewrite. They don't if whole pages were freed and reused, as happens with retention. It may run
+// concurrently with a checkpoint, because a torn or unreadable page only makes the estimate less accurate.
 func (s *Store) sparse(pages int64) bool {
 	b := make([]byte, usualPage)
 	empty := 0
@@ -73,7 +75,7 @@ func (s *Store) sparse(pages int64) bool {
 	return empty >= sampledPages*usualPage/shedPart
 }
 
-// unusedIn counts the bytes in the gap and the free blocks of a page of a tree, which is not the first.
+// unusedBytes returns the size of the gap and the freeblocks of a B-tree page. It can't be used for page 1.
 func unusedIn(page uint32, b []byte) int {
 	gap := gapOf(page, b)
 	if gap == nil {

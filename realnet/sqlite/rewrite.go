@@ -13,23 +13,27 @@ import (
 	"parley/internal/disk"
 )
 
-// A database that an earlier version wrote has old bytes in its free pages and gaps, and no pointer map, without which
-// it cannot shrink. A start sees that in the pages. Then the first purge copies what is live into a new database, a
-// piece at a time, beside saves. Saves note which keys they change, and those rows are copied again. At the end the new
-// database takes the place of the old one, between two saves and with the same digest. Until that rename it is a draft,
-// which a start removes.
+// This file rewrites the database into a new file while saves continue.
+//
+// A database written by an earlier version has stale bytes in its free pages and gaps, and can't shrink because it has
+// no pointer map. The page check at startup detects this, and the first purge then copies the live data into a new
+// database in batches. Saves record which keys they change, and those rows are copied again. Finally, between two
+// saves, the new database replaces the old one, provided that their digests match. Until that rename, the new file is
+// only a draft, which is removed at startup.
 
 const (
-	pieceRows    = 1024 // are copied in one view
+	pieceRows    = 1024 // rows copied per read transaction
 	pieceEntries = 256
-	draftWAL     = 256 // frames: the draft's checkpoints are small, so that its syncs do not hold up those of saves
-	lastRounds   = 16  // of catching up, after which saves wait for the rest, however much it is
+	// draftCheckpointFrames keeps the draft's checkpoints small, so that its syncs don't delay those of saves.
+	draftWAL = 256
+	// After maxCatchUpRounds rounds of catching up, saves are blocked until the rest is copied, however large it is.
+	lastRounds = 16
 )
 
-// changes is what saves have done to the rows and the log since a rewrite last looked.
+// changes records how saves have modified the rows and the log since the previous round of a rewrite.
 type changes struct {
-	keys      []row.Row  // each with its key only
-	cutFrom   raft.Index // the first entry that was cut or mended; 0: none
+	keys      []row.Row  // the changed rows, with only their key columns
+	cutFrom   raft.Index // the first log entry that was truncated or repaired, or 0
 	installed bool
 }
 
@@ -43,19 +47,19 @@ func (ch *changes) note(effects []row.Effect, cutFrom raft.Index, installed bool
 	ch.installed = ch.installed || installed
 }
 
-// rewrite is a draft, and how far it has come.
+// rewrite is the state of a running rewrite: the draft database and the position up to which it has been filled.
 type rewrite struct {
 	store  *Store
-	draft  *conn       // nil: closed
-	table  int         // the tables before this one are copied …
-	after  []row.Value // … and this one up to this key; nil: nothing of it
-	logged raft.Index  // the log is copied up to here
-	digest row.Digest  // of the draft's rows
+	draft  *conn       // nil once closed
+	table  int         // index of the table being copied; earlier tables are complete
+	after  []row.Value // last key copied from that table, or nil if there is none yet
+	logged raft.Index  // index of the last log entry copied
+	digest row.Digest  // digest of the draft's rows
 }
 
 var errInstalled = errors.New("a snapshot was installed meanwhile")
 
-// rewriteIfStale replaces a database that may hold old bytes by one that holds none.
+// rewriteIfStale rewrites the database if it may contain stale bytes of deleted rows.
 func (s *Store) rewriteIfStale(ctx context.Context) error {
 	for {
 		var stale bool
@@ -83,7 +87,7 @@ func (s *Store) rewriteIfStale(ctx context.Context) error {
 	}
 }
 
-// roomToRewrite refuses to write so many bytes if saves would lack room then.
+// checkRewriteSpace returns an error if writing size bytes would leave too little disk space for saves.
 func (s *Store) roomToRewrite(size int64) error {
 	r := s.room.Load()
 	left := r.left
@@ -108,14 +112,14 @@ func (s *Store) rewrite(ctx context.Context) (err error) {
 		s.writing.Lock()
 		s.changes = nil
 		s.writing.Unlock()
-		if old != nil { // only now does the file system free its blocks, which takes long
+		if old != nil { // closing frees the old file's blocks, which is slow, so do it without the lock
 			err = errors.Join(err, old.Close())
 		}
 		if err != nil {
 			err = errors.Join(err, r.close(), clearDraft(s.disk, s.dir))
 		}
 	}()
-	// If another process reads, the WAL cannot be cut. That is better found out before the work than after it.
+	// The WAL can't be truncated while another process is reading the database. Detect that before doing the work.
 	if err := cmp.Or(s.cutWAL(ctx), clearDraft(s.disk, s.dir)); err != nil {
 		return err
 	}
@@ -138,7 +142,7 @@ func (s *Store) rewrite(ctx context.Context) (err error) {
 	})
 }
 
-// catchUp copies until the draft lacks only what the last few saves did.
+// catchUp copies data until the draft is missing only the changes of the last few saves.
 func (r *rewrite) catchUp(ctx context.Context) error {
 	s := r.store
 	for pace := s.pace(); r.table < len(s.tables); {
@@ -160,8 +164,8 @@ func (r *rewrite) catchUp(ctx context.Context) error {
 	return nil
 }
 
-// round copies what saves have changed, and then the next piece of the rows, or else the log. It returns how many rows
-// and entries it has copied to catch up.
+// copyRound copies the rows that saves have changed, followed by the next batch of rows or, once all tables are copied,
+// the log. It returns the number of changed rows and new log entries, which measures how far the draft was behind.
 func (r *rewrite) round(ctx context.Context) (n int, err error) {
 	s := r.store
 	var ch changes
@@ -175,7 +179,7 @@ func (r *rewrite) round(ctx context.Context) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	// The draft is written between views, so that readers stay short.
+	// Write the draft between read transactions, to keep those short.
 	read := func(fn func(*conn, head) error) error {
 		if err := errors.Join(ctx.Err(), s.roomToRewrite(0), r.commit()); err != nil {
 			return err
@@ -192,10 +196,11 @@ func (r *rewrite) round(ctx context.Context) (n int, err error) {
 	return n, errors.Join(r.copyLog(last, read), r.commit())
 }
 
-// source runs fn on a view of the old database.
+// viewFunc calls fn with a consistent view of the old database.
 type source func(fn func(*conn, head) error) error
 
-// copyChanged copies the rows again that have changed since they were copied, and drops the entries that were cut.
+// copyChanged recopies the rows that have changed since they were copied, and deletes truncated log entries from the
+// draft.
 func (r *rewrite) copyChanged(ch changes, read source) error {
 	if ch.installed {
 		return errInstalled
@@ -231,7 +236,7 @@ func (r *rewrite) copyChanged(ch changes, read source) error {
 	return nil
 }
 
-// ahead says whether a later piece will have the row with this key.
+// isAheadOfCursor reports whether the copy has not reached this key yet, so that a later batch will include its row.
 func (r *rewrite) ahead(key row.Row) bool {
 	if i := slices.Index(r.store.tables, key.Table); i != r.table {
 		return i > r.table
@@ -259,7 +264,7 @@ func (r *rewrite) copyPiece(read source) error {
 	return r.draft.apply(r.store.tables, effects, &r.digest)
 }
 
-// copyLog copies the entries up to last, as far as the log still has them, and drops those that were compacted.
+// copyLog copies the log entries up to last that still exist, and deletes compacted entries from the draft.
 func (r *rewrite) copyLog(last raft.Index, read source) error {
 	for {
 		var entries []raft.Entry
@@ -287,7 +292,7 @@ func (r *rewrite) copyLog(last raft.Index, read source) error {
 	}
 }
 
-// commit ends the draft's transaction and begins the next.
+// commit commits the draft's transaction, checkpoints its WAL if necessary, and begins a new transaction.
 func (r *rewrite) commit() error {
 	if err := r.draft.run("COMMIT"); err != nil {
 		return err
@@ -302,7 +307,8 @@ func (r *rewrite) commit() error {
 	return r.draft.run("BEGIN IMMEDIATE")
 }
 
-// finish makes the draft equal to the database, and one synced file. The caller owns the writer.
+// finish copies the remaining changes and leaves the draft as a single synced file that matches the database. The
+// caller must hold the writing lock.
 func (r *rewrite) finish() error {
 	s := r.store
 	c := r.draft
@@ -337,7 +343,7 @@ func (r *rewrite) close() error {
 	return closeReader(c)
 }
 
-// takeDraft puts the draft in the place of the database, whose WAL is empty. Nobody reads.
+// switchToDraft replaces the database with the draft. The WAL must be empty, and no reader may be running.
 func (s *Store) takeDraft() error {
 	if err := s.renewReaders(); err != nil {
 		return err
@@ -349,5 +355,6 @@ func (s *Store) takeDraft() error {
 	if err := errors.Join(s.openPages(), s.openCopier()); err != nil {
 		return err
 	}
-	return s.disk.Sync(s.dir) // for the name of the new WAL: SQLite ignores it if its own sync fails
+	// Make the new WAL's directory entry durable. SQLite ignores a failure of its own directory sync.
+	return s.disk.Sync(s.dir)
 }

@@ -13,7 +13,8 @@ import (
 // An export decodes rows directly from the database's pages, as the check at startup does (pages.go). It gets the pages
 // from SQLite, so they belong to the reader's transaction even if they are still in the WAL.
 
-// exportPages writes all rows to w. After errUnsound, exportRows must find out what is wrong.
+// exportPages writes all rows to w. If it returns errUnsound, the caller must use exportRows to identify the
+// corruption.
 func (s *Store) exportPages(c *conn, w *replica.SnapshotWriter) error {
 	roots, err := c.roots()
 	if err != nil {
@@ -26,7 +27,8 @@ func (s *Store) exportPages(c *conn, w *replica.SnapshotWriter) error {
 	file.task = s.tasks.Start("creating a snapshot", 0, int64(file.count)*usualPage)
 	defer file.task.End()
 	emit := func(r row.Row) error {
-		for i, v := range r.Key() { // w compares the key with the next row's, which may be on another page
+		// Clone the key, because w compares it with the next row's key, which may be on another page.
+		for i, v := range r.Key() {
 			r.Values[i].Str = strings.Clone(v.Str)
 		}
 		return w.Row(r)
@@ -63,7 +65,7 @@ func (c *conn) viewPages() (*pageFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := pagesOf(pageQuery{query}, count*usualPage) // any other page size is errUnsound
+	file, err := pagesOf(pageQuery{query}, count*usualPage) // fails with errUnsound for any other page size
 	if err != nil {
 		return nil, err
 	}

@@ -7,14 +7,15 @@ import (
 	"parley/core/row"
 )
 
-// A Save overwrites the pages that it frees with zeros, and these go through the WAL. But deleting must not need much
-// room: it is how a full disk gets some. So in two cases a Save leaves the old bytes, and the next purge rewrites the
-// database.
+// A Save overwrites the pages that it frees with zeros, which pass through the WAL. But deleting data is how a full
+// disk is freed, so it must not need much space. A Save therefore skips the zeroing in two cases: when the disk is
+// nearly full, and when a snapshot replaces a much larger database. The next purge then rewrites the database.
 
-// largeRow is how many bytes a deleted row is taken to have on a disk that fills up.
+// deletedRowEstimate is the assumed size in bytes of a deleted row, for estimating the zeros written on a nearly full
+// disk.
 const largeRow = 16 << 10
 
-// zeroingIfRoom calls save, without secure_delete if the zeros would take too much room.
+// zeroingIfRoom calls save, disabling secure_delete if zeroing the freed pages would need too much disk space.
 func (s *Store) zeroingIfRoom(v replica.Save, save func(replica.Save) (replica.Saved, error)) (replica.Saved, error) {
 	skip, err := s.tooManyZeros(&v)
 	if err != nil {
@@ -33,11 +34,11 @@ func (s *Store) zeroingIfRoom(v replica.Save, save func(replica.Save) (replica.S
 
 func (s *Store) tooManyZeros(v *replica.Save) (bool, error) {
 	if v.Install != nil {
-		has, _ := s.disk.Size(s.path) // not known: nothing
+		has, _ := s.disk.Size(s.path) // an unknown size counts as 0
 		return s.dwarfs(has, v.Install), nil
 	}
 	left := s.room.Load().left
-	if left > 8*walLimit { // more than a Save deletes
+	if left > 8*walLimit { // more free space than any Save deletes
 		return false, nil
 	}
 	var zeros int64
@@ -49,15 +50,15 @@ func (s *Store) tooManyZeros(v *replica.Save) (bool, error) {
 		zeros = 2 * data // pages are at least half full
 	}
 	for _, e := range v.Effects {
-		if e.Op == row.Delete && e.Row.Table.Sequential { // rows with bodies
+		if e.Op == row.Delete && e.Row.Table.Sequential { // sequential tables hold the rows with large bodies
 			zeros += largeRow
 		}
 	}
 	return zeros > max(left/2, 0), nil
 }
 
-// dwarfs says whether a database of so many bytes is far larger than the snapshot that replaces its rows. Then a
-// rewrite is also less work than to zero its pages and give them back.
+// dwarfs reports whether a database whose size is has bytes is far larger than the snapshot that replaces its rows. In
+// that case, a rewrite is also cheaper than zeroing and releasing its pages.
 func (s *Store) dwarfs(has int64, snap *replica.Snapshot) bool {
 	return has > 2*int64(snap.Size)+8*s.walLimit
 }
