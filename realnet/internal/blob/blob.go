@@ -59,19 +59,19 @@ type Store struct {
 	dir  string
 	// draftPrefix starts the names of this Store's temporary files. Files with other names were left by an earlier
 	// process.
-	prefix   string
-	drafts   atomic.Uint64
-	made     sync.Map // set of directories whose creation has been synced
-	stuck    sync.Map // set of paths of temporary files whose removal failed
-	unsynced sync.Map // set of directories whose sync failed after a removal
-	sums     sumCache
+	draftPrefix     string
+	draftCounter    atomic.Uint64
+	durableDirs     sync.Map // set of directories whose creation has been synced
+	undeletedDrafts sync.Map // set of paths of temporary files whose removal failed
+	unsyncedDirs    sync.Map // set of directories whose sync failed after a removal
+	sums            checksumCache
 
 	mu disk.Mutex // held while a copy is renamed or removed; also guards pendingRemovals
 	// pendingRemovals contains the files whose removal has failed or is deferred until all holds are released.
-	heldBack map[chat.FileKey]struct{}
+	pendingRemovals map[chat.FileKey]struct{}
 	// pendingRemovalCount is len(pendingRemovals). It can be read without mu, which is held during disk I/O.
-	held     atomic.Int64
-	retrying atomic.Int64 // number of RemoveHeldBack calls in progress
+	pendingRemovalCount atomic.Int64
+	retrying            atomic.Int64 // number of RemoveHeldBack calls in progress
 }
 
 // Open returns a Store for dir without changing anything there. The directory is created when the first copy is stored,
@@ -83,8 +83,8 @@ func OpenOn(d disk.Disk, dir string) (*Store, error) {
 	if info, err := d.Stat(dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
 	}
-	return &Store{disk: d, dir: filepath.Clean(dir), prefix: rand.Text()[:8] + "-",
-		heldBack: map[chat.FileKey]struct{}{}}, nil
+	return &Store{disk: d, dir: filepath.Clean(dir), draftPrefix: rand.Text()[:8] + "-",
+		pendingRemovals: map[chat.FileKey]struct{}{}}, nil
 }
 
 // Path returns the path at which a file's copy is stored. The copy need not exist.
@@ -99,7 +99,7 @@ func (s *Store) makeDir(dir string) error {
 	if err := s.Mounted(); err != nil {
 		return err
 	}
-	if _, ok := s.made.Load(dir); ok && s.exists(dir) {
+	if _, ok := s.durableDirs.Load(dir); ok && s.exists(dir) {
 		return nil
 	}
 	if dir != s.dir {
@@ -117,7 +117,7 @@ func (s *Store) makeDir(dir string) error {
 	if err := s.syncDir(filepath.Dir(dir)); err != nil {
 		return err
 	}
-	s.made.Store(dir, true)
+	s.durableDirs.Store(dir, true)
 	return nil
 }
 
@@ -143,7 +143,7 @@ func (s *Store) List() ([]Copy, error) { return s.list(context.Background(), fal
 func (s *Store) Recover(ctx context.Context) ([]Copy, error) {
 	drafts, _ := s.disk.Names(filepath.Join(s.dir, tempName)) // after an error, the next call tries again
 	for _, name := range drafts {
-		if !strings.HasPrefix(name, s.prefix) {
+		if !strings.HasPrefix(name, s.draftPrefix) {
 			s.removeDraft(filepath.Join(s.dir, tempName, name))
 		}
 	}

@@ -61,7 +61,7 @@ func wantList(t *testing.T, s *Store, want ...Copy) {
 func TestCopiesReadBack(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "files")
 	s := openStore(t, dir)
-	for i, size := range []int{1, blockSize - 1, blockSize, blockSize + 1, 2*step + 5} {
+	for i, size := range []int{1, blockSize - 1, blockSize, blockSize + 1, 2*writebackChunk + 5} {
 		key, data := put(t, s, chat.FileID(i+255), size)
 		for _, s := range []*Store{s, openStore(t, dir)} {
 			r, err := s.Open(key, int64(size))
@@ -219,7 +219,7 @@ func TestRecoverRemovesOldDrafts(t *testing.T) {
 
 // The checksums of many files stay within their bound, and those that were used last stay.
 func TestChecksumCacheIsBounded(t *testing.T) {
-	var c sumCache
+	var c checksumCache
 	blocks := make([]uint64, 1<<14)
 	for id := range chat.FileID(100) {
 		c.put(chat.FileKey{ID: id}, blocks)
@@ -228,7 +228,7 @@ func TestChecksumCacheIsBounded(t *testing.T) {
 			return nil, nil
 		})
 	}
-	if c.bytes > cacheBytes || len(c.byKey) != c.order.Len() || len(c.byKey) > cacheBytes/(8<<14) {
+	if c.bytes > checksumCacheBytes || len(c.byKey) != c.order.Len() || len(c.byKey) > checksumCacheBytes/(8<<14) {
 		t.Fatalf("%d bytes for %d files", c.bytes, len(c.byKey))
 	}
 }

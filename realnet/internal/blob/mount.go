@@ -13,7 +13,7 @@ import (
 // store on another disk contains a marker file, and a note file next to the store's directory records that the marker
 // must exist.
 
-const markName = "mounted"
+const mountMarkerName = "mounted"
 
 // ErrAway means that the disk that holds the store's directory is not mounted.
 var ErrAway = errors.New("the disk for files is not mounted")
@@ -31,7 +31,7 @@ func (s *Store) Mounted() error {
 	}
 	_, err := s.disk.Stat(s.dir)
 	if err == nil && s.exists(s.NotePath()) {
-		_, err = s.disk.Stat(filepath.Join(s.dir, markName))
+		_, err = s.disk.Stat(filepath.Join(s.dir, mountMarkerName))
 	}
 	if err != nil {
 		return fmt.Errorf("%w (%v)", ErrAway, err) // not wrapped, or fs.ErrNotExist would suggest a missing copy
@@ -44,16 +44,16 @@ func (s *Store) Mark() error {
 	if s.exists(s.NotePath()) {
 		return nil
 	}
-	if err := datadir.ReplaceFileOn(s.disk, filepath.Join(s.dir, markName), nil); err != nil {
+	if err := datadir.ReplaceFileOn(s.disk, filepath.Join(s.dir, mountMarkerName), nil); err != nil {
 		return err
 	}
 	return datadir.ReplaceFileOn(s.disk, s.NotePath(),
-		[]byte("The files are on another disk. The server uses it only while files/"+markName+" exists.\n"))
+		[]byte("The files are on another disk. The server uses it only while files/"+mountMarkerName+" exists.\n"))
 }
 
 // Unmark reverses Mark, for a directory that is no longer on another disk.
 func (s *Store) Unmark() {
 	if s.exists(s.NotePath()) && s.disk.Remove(s.NotePath()) == nil && s.syncDir(filepath.Dir(s.dir)) == nil {
-		_ = s.disk.Remove(filepath.Join(s.dir, markName)) // a leftover marker is ignored without the note file
+		_ = s.disk.Remove(filepath.Join(s.dir, mountMarkerName)) // a leftover marker is ignored without the note file
 	}
 }

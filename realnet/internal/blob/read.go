@@ -22,7 +22,7 @@ import (
 // that is read later is verified against them.
 const blockSize = 64 << 10
 
-var seed = maphash.MakeSeed()
+var blockHashSeed = maphash.MakeSeed()
 
 // Reader reads a stored copy and returns ErrDamaged for any part that differs from the original file. ReadAt may be
 // called concurrently.
@@ -36,7 +36,7 @@ type Reader struct {
 func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 	f, err := s.openFile(s.Path(key))
 	if err != nil {
-		return nil, asDamage(err)
+		return nil, wrapCorruption(err)
 	}
 	blocks, err := s.sums.get(key, func() ([]uint64, error) {
 		return s.hashCopy(context.Background(), f, key, size, nil)
@@ -51,8 +51,8 @@ func (s *Store) Open(key chat.FileKey, size int64) (*Reader, error) {
 		_ = f.Close()
 		return nil, err
 	}
-	return &Reader{io.NewSectionReader(&checked{store: s, file: f, size: size, blocks: blocks, buffered: -1}, 0, size),
-		f}, nil
+	return &Reader{io.NewSectionReader(
+		&verifyingReader{store: s, file: f, size: size, blockSums: blocks, bufferOffset: -1}, 0, size), f}, nil
 }
 
 // OpenUnlessStalled is like Open, but returns ErrStalled if m detects a disk stall. m may be nil.
@@ -82,11 +82,11 @@ func checkSize(f namedFile, size int64) error {
 	if err == nil && info.Size() != size {
 		return fmt.Errorf("%s: %w: it has %d bytes, not %d", f.Name(), ErrDamaged, info.Size(), size)
 	}
-	return asDamage(err)
+	return wrapCorruption(err)
 }
 
 // wrapCorruption wraps err in ErrDamaged if it is an error with which a disk or file system reports data loss.
-func asDamage(err error) error {
+func wrapCorruption(err error) error {
 	if errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
@@ -94,19 +94,19 @@ func asDamage(err error) error {
 }
 
 // verifyingReader is an io.ReaderAt that reads whole blocks and verifies their checksums.
-type checked struct {
-	store  *Store
-	file   namedFile
-	size   int64
-	blocks []uint64
+type verifyingReader struct {
+	store     *Store
+	file      namedFile
+	size      int64
+	blockSums []uint64
 
-	mu       disk.Mutex
-	buffer   []byte // holds one block, for reads of partial blocks
-	buffered int64  // file offset of the block in buffer, or -1
+	mu           disk.Mutex
+	buffer       []byte // holds one block, for reads of partial blocks
+	bufferOffset int64  // file offset of the block in buffer, or -1
 }
 
 // ReadAt implements io.ReaderAt. The requested range must lie within the file.
-func (c *checked) ReadAt(b []byte, at int64) (n int, err error) {
+func (c *verifyingReader) ReadAt(b []byte, at int64) (n int, err error) {
 	for n < len(b) {
 		rest := b[n:]
 		from := at + int64(n)
@@ -128,7 +128,7 @@ func (c *checked) ReadAt(b []byte, at int64) (n int, err error) {
 	return n, nil
 }
 
-func (c *checked) readPart(b []byte, at int64) (int, error) {
+func (c *verifyingReader) readPart(b []byte, at int64) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.buffer == nil {
@@ -136,25 +136,25 @@ func (c *checked) readPart(b []byte, at int64) (int, error) {
 	}
 	begin := at - at%blockSize
 	block := c.buffer[:min(blockSize, c.size-begin)]
-	if c.buffered != begin {
-		c.buffered = -1
+	if c.bufferOffset != begin {
+		c.bufferOffset = -1
 		if err := c.readBlocks(block, begin); err != nil {
 			return 0, err
 		}
-		c.buffered = begin
+		c.bufferOffset = begin
 	}
 	return copy(b, block[at-begin:]), nil
 }
 
-func (c *checked) readBlocks(b []byte, at int64) error {
+func (c *verifyingReader) readBlocks(b []byte, at int64) error {
 	defer c.store.BeginRead()()
 	if _, err := c.file.ReadAt(b, at); err == io.EOF {
 		return fmt.Errorf("%s: %w: it has become shorter", c.file.Name(), ErrDamaged)
 	} else if err != nil {
-		return asDamage(err)
+		return wrapCorruption(err)
 	}
 	for ; len(b) > 0; b, at = b[min(len(b), blockSize):], at+blockSize {
-		if maphash.Bytes(seed, b[:min(len(b), blockSize)]) != c.blocks[at/blockSize] {
+		if maphash.Bytes(blockHashSeed, b[:min(len(b), blockSize)]) != c.blockSums[at/blockSize] {
 			return fmt.Errorf("%s: %w: the block at byte %d has changed", c.file.Name(), ErrDamaged, at)
 		}
 	}
@@ -168,11 +168,11 @@ func (s *Store) hashCopy(ctx context.Context, f namedFile, key chat.FileKey, siz
 		return nil, err
 	}
 	r := timedReader{s, io.NewSectionReader(f, 0, size+1)} // one extra byte, because hashStream must read until EOF
-	sum, blocks, err := digest(ctx, size, r, yield, func([]byte) error { return nil })
+	sum, blocks, err := hashStream(ctx, size, r, yield, func([]byte) error { return nil })
 	if errors.Is(err, ErrWrong) || (err == nil && sum != key.Sum) {
 		return nil, fmt.Errorf("%s: %w: its SHA-256 is not the one in its name", f.Name(), ErrDamaged)
 	}
-	return blocks, asDamage(err)
+	return blocks, wrapCorruption(err)
 }
 
 // Verify rehashes a copy without changing anything. It returns fs.ErrNotExist if the copy is missing and ErrDamaged if
@@ -184,7 +184,7 @@ func (s *Store) Verify(ctx context.Context, key chat.FileKey, size int64) error 
 func (s *Store) verify(ctx context.Context, path string, key chat.FileKey, size int64) error {
 	f, err := s.openFile(path)
 	if err != nil {
-		return asDamage(err)
+		return wrapCorruption(err)
 	}
 	defer f.Close()
 	dropCache(f.File)
@@ -198,16 +198,16 @@ func (s *Store) verify(ctx context.Context, path string, key chat.FileKey, size 
 func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	path := s.Path(key)
 	s.mu.Lock()
-	s.unhold(key)
+	s.cancelRemoval(key)
 	s.mu.Unlock()
 	before, _ := s.disk.Stat(path)
 	err := s.Verify(ctx, key, size)
 	if errors.Is(err, fs.ErrNotExist) {
 		defer s.removeStrayPreviews(key)
-		return s.bringBack(ctx, key, size)
+		return s.restoreQuarantined(ctx, key, size)
 	}
 	if err == nil {
-		s.removeSetAside(path)
+		s.removeQuarantined(path)
 	}
 	if !errors.Is(err, ErrDamaged) {
 		return err
@@ -228,8 +228,8 @@ func (s *Store) Check(ctx context.Context, key chat.FileKey, size int64) error {
 	return err
 }
 
-// removeSetAside removes a corrupt copy that Keep has failed to remove, as long as the good one is still at path.
-func (s *Store) removeSetAside(path string) {
+// removeQuarantined removes a corrupt copy that Keep has failed to remove, as long as the good one is still at path.
+func (s *Store) removeQuarantined(path string) {
 	if !s.exists(path + damagedSuffix) {
 		return
 	}
@@ -241,7 +241,7 @@ func (s *Store) removeSetAside(path string) {
 	}
 }
 
-func (s *Store) bringBack(ctx context.Context, key chat.FileKey, size int64) error {
+func (s *Store) restoreQuarantined(ctx context.Context, key chat.FileKey, size int64) error {
 	path := s.Path(key)
 	if err := s.verify(ctx, path+damagedSuffix, key, size); err != nil {
 		return err
@@ -253,7 +253,7 @@ func (s *Store) bringBack(ctx context.Context, key chat.FileKey, size int64) err
 }
 
 // checksumCache is an LRU cache of the block checksums of files.
-type sumCache struct {
+type checksumCache struct {
 	mu      sync.Mutex
 	byKey   map[chat.FileKey]*list.Element
 	order   list.List // *checksumEntry values, most recently used first
@@ -261,19 +261,19 @@ type sumCache struct {
 	hashing map[chat.FileKey]chan struct{} // files being hashed; the channel is closed on completion
 }
 
-type cachedSums struct {
+type checksumEntry struct {
 	key    chat.FileKey
 	blocks []uint64
 }
 
 // checksumCacheBytes is the capacity of a checksumCache. It covers 30 GiB of large files, or 15,000 small files.
-const cacheBytes = 4 << 20
+const checksumCacheBytes = 4 << 20
 
-func (e *cachedSums) bytes() int { return 256 + 8*cap(e.blocks) }
+func (e *checksumEntry) bytes() int { return 256 + 8*cap(e.blocks) }
 
 // get returns a file's block checksums, calling hash on a cache miss. Concurrent calls for the same file wait for each
 // other, so only one of them hashes at a time.
-func (c *sumCache) get(key chat.FileKey, hash func() ([]uint64, error)) ([]uint64, error) {
+func (c *checksumCache) get(key chat.FileKey, hash func() ([]uint64, error)) ([]uint64, error) {
 	c.mu.Lock()
 	for c.hashing[key] != nil {
 		done := c.hashing[key]
@@ -284,7 +284,7 @@ func (c *sumCache) get(key chat.FileKey, hash func() ([]uint64, error)) ([]uint6
 	if e := c.byKey[key]; e != nil {
 		defer c.mu.Unlock()
 		c.order.MoveToFront(e)
-		return e.Value.(*cachedSums).blocks, nil
+		return e.Value.(*checksumEntry).blocks, nil
 	}
 	if c.hashing == nil {
 		c.hashing = map[chat.FileKey]chan struct{}{}
@@ -304,29 +304,29 @@ func (c *sumCache) get(key chat.FileKey, hash func() ([]uint64, error)) ([]uint6
 	return blocks, err
 }
 
-func (c *sumCache) put(key chat.FileKey, blocks []uint64) {
+func (c *checksumCache) put(key chat.FileKey, blocks []uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byKey == nil {
 		c.byKey = map[chat.FileKey]*list.Element{}
 	}
 	c.remove(c.byKey[key])
-	entry := &cachedSums{key, blocks}
+	entry := &checksumEntry{key, blocks}
 	c.byKey[key] = c.order.PushFront(entry)
-	for c.bytes += entry.bytes(); c.bytes > cacheBytes && c.order.Len() > 1; {
+	for c.bytes += entry.bytes(); c.bytes > checksumCacheBytes && c.order.Len() > 1; {
 		c.remove(c.order.Back())
 	}
 }
 
-func (c *sumCache) forget(key chat.FileKey) {
+func (c *checksumCache) forget(key chat.FileKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.remove(c.byKey[key])
 }
 
-func (c *sumCache) remove(e *list.Element) {
+func (c *checksumCache) remove(e *list.Element) {
 	if e != nil {
-		entry := c.order.Remove(e).(*cachedSums)
+		entry := c.order.Remove(e).(*checksumEntry)
 		delete(c.byKey, entry.key)
 		c.bytes -= entry.bytes()
 	}

@@ -28,8 +28,8 @@ func (s *Store) Hold() (release func(), err error) {
 // process exits first.
 func (s *Store) Remove(key chat.FileKey) error {
 	s.mu.Lock()
-	s.heldBack[key] = struct{}{}
-	s.held.Store(int64(len(s.heldBack)))
+	s.pendingRemovals[key] = struct{}{}
+	s.pendingRemovalCount.Store(int64(len(s.pendingRemovals)))
 	s.mu.Unlock()
 	_, err := s.removeDurably(key)
 	return err
@@ -47,21 +47,21 @@ func (s *Store) removeDurably(key chat.FileKey) (tried bool, err error) {
 // syncRemovals syncs dir after a removal. It records a failure for a retry, because a power failure could otherwise
 // bring back an erased file.
 func (s *Store) syncRemovals(dir string) error {
-	s.unsynced.Delete(dir)
+	s.unsyncedDirs.Delete(dir)
 	err := ignoreMissing(s.syncDir(dir))
 	if err != nil {
-		s.unsynced.Store(dir, true)
+		s.unsyncedDirs.Store(dir, true)
 	}
 	return err
 }
 
 // HeldBack returns the number of removals that have failed or that a Hold has deferred.
 func (s *Store) HeldBack() int {
-	n := int(s.held.Load())
-	for range s.stuck.Range {
+	n := int(s.pendingRemovalCount.Load())
+	for range s.undeletedDrafts.Range {
 		n++
 	}
-	for range s.unsynced.Range {
+	for range s.unsyncedDirs.Range {
 		n++
 	}
 	// Count running retries too, because a retry takes its removal off the lists before the sync.
@@ -69,9 +69,9 @@ func (s *Store) HeldBack() int {
 }
 
 // cancelRemoval takes a file off the set of pending removals. The caller must hold s.mu.
-func (s *Store) unhold(key chat.FileKey) {
-	delete(s.heldBack, key)
-	s.held.Store(int64(len(s.heldBack)))
+func (s *Store) cancelRemoval(key chat.FileKey) {
+	delete(s.pendingRemovals, key)
+	s.pendingRemovalCount.Store(int64(len(s.pendingRemovals)))
 }
 
 // RemoveHeldBack attempts one deferred or failed removal, and reports whether it succeeded. It also retries failed
@@ -82,18 +82,18 @@ func (s *Store) RemoveHeldBack() bool {
 	}
 	s.retrying.Add(1)
 	defer s.retrying.Add(-1)
-	for path := range s.stuck.Range {
+	for path := range s.undeletedDrafts.Range {
 		s.removeDraft(path.(string))
 	}
-	for dir := range s.unsynced.Range {
+	for dir := range s.unsyncedDirs.Range {
 		if s.syncRemovals(dir.(string)) != nil {
 			break
 		}
 	}
 	var key chat.FileKey
 	s.mu.Lock()
-	waiting := len(s.heldBack)
-	for key = range s.heldBack {
+	waiting := len(s.pendingRemovals)
+	for key = range s.pendingRemovals {
 		break
 	}
 	s.mu.Unlock()
@@ -108,9 +108,9 @@ func (s *Store) RemoveHeldBack() bool {
 // that has to be erased later.
 func (s *Store) removeDraft(path string) {
 	if ignoreMissing(s.timed(func() error { return s.disk.Remove(path) })) == nil {
-		s.stuck.Delete(path)
+		s.undeletedDrafts.Delete(path)
 	} else {
-		s.stuck.Store(path, true)
+		s.undeletedDrafts.Store(path, true)
 	}
 }
 
@@ -122,7 +122,7 @@ func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, wanted := s.heldBack[key]; !wanted { // a new copy has been stored meanwhile
+	if _, wanted := s.pendingRemovals[key]; !wanted { // a new copy has been stored meanwhile
 		return true, nil
 	}
 	if lock, err := filelock.OpenDir(s.dir); err == nil {
@@ -135,7 +135,7 @@ func (s *Store) removeUnlessHeld(key chat.FileKey) (tried bool, err error) {
 	err = errors.Join(s.removePreviews(key), ignoreMissing(s.disk.Remove(s.Path(key))),
 		ignoreMissing(s.disk.Remove(s.Path(key)+damagedSuffix)))
 	if err == nil {
-		s.unhold(key)
+		s.cancelRemoval(key)
 	}
 	return true, err
 }

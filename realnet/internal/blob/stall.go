@@ -14,9 +14,9 @@ const (
 	// A disk operation counts as stalled after minStall, which is longer than the slowest supported fsync. For
 	// slowPeriod after a slow operation completes, the limit is twice that operation's duration, up to maxStall, so
 	// that a disk that is always slow remains usable.
-	minStall = 7 * time.Second
-	maxStall = 30 * time.Second
-	slowFor  = time.Minute
+	minStall   = 7 * time.Second
+	maxStall   = 30 * time.Second
+	slowPeriod = time.Minute
 )
 
 // Monitor times disk operations, which cannot be interrupted, so that callers can stop waiting for them.
@@ -50,7 +50,7 @@ func (m *Monitor) countOverdue(change int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.overdue == 0 {
-		close(m.signal())
+		close(m.stalledChan())
 	}
 	m.overdue += change
 	if m.overdue == 0 {
@@ -59,7 +59,7 @@ func (m *Monitor) countOverdue(change int) {
 }
 
 // stalledChan returns the channel that is closed while the disk is stalled. The caller must hold m.mu.
-func (m *Monitor) signal() chan struct{} {
+func (m *Monitor) stalledChan() chan struct{} {
 	if m.stalled == nil {
 		m.stalled = make(chan struct{})
 	}
@@ -69,7 +69,7 @@ func (m *Monitor) signal() chan struct{} {
 func (m *Monitor) record(took time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if took >= m.slowest/2 || time.Since(m.slowAt) > slowFor {
+	if took >= m.slowest/2 || time.Since(m.slowAt) > slowPeriod {
 		m.slowest = min(took, maxStall)
 		m.slowAt = time.Now()
 	}
@@ -79,7 +79,7 @@ func (m *Monitor) record(took time.Duration) {
 func (m *Monitor) Slowest() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if time.Since(m.slowAt) > slowFor {
+	if time.Since(m.slowAt) > slowPeriod {
 		return 0
 	}
 	return m.slowest
@@ -125,7 +125,7 @@ func Await[T any](m *Monitor, work func() (T, error), discard func(T)) (none T, 
 // work has returned.
 func (m *Monitor) Run(work func()) (done <-chan struct{}) {
 	m.mu.Lock()
-	stalled := m.signal()
+	stalled := m.stalledChan()
 	m.mu.Unlock()
 	returned := make(chan struct{})
 	go func() {

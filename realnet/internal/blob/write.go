@@ -20,7 +20,7 @@ import (
 
 // writebackChunk is the number of bytes written between requests for writeback. At most two chunks are dirty at a time,
 // which keeps the final sync short and stops database syncs from queueing behind a whole file.
-const step = 1 << 20
+const writebackChunk = 1 << 20
 
 // Put durably stores the data from r as the copy of a file. If the size or hash doesn't match, it returns ErrWrong and
 // leaves nothing on disk.
@@ -54,12 +54,12 @@ func (s *Store) Receive(ctx context.Context, size int64, r io.Reader) (*Draft, e
 		return nil, err
 	}
 	var written int64
-	d.Sum, d.blocks, err = digest(ctx, size, r, s.Yield, func(b []byte) error {
+	d.Sum, d.blocks, err = hashStream(ctx, size, r, s.Yield, func(b []byte) error {
 		defer s.IO.Begin()()
 		if _, err := d.file.WriteAt(b, written); err != nil {
 			return err
 		}
-		if written += int64(len(b)); written%step != 0 {
+		if written += int64(len(b)); written%writebackChunk != 0 {
 			return nil
 		}
 		return writeBack(d.file, written)
@@ -79,7 +79,7 @@ func (s *Store) newDraft() (*Draft, error) {
 	if err := s.makeDir(dir); err != nil {
 		return nil, err
 	}
-	path := filepath.Join(dir, s.prefix+strconv.FormatUint(s.drafts.Add(1), 10))
+	path := filepath.Join(dir, s.draftPrefix+strconv.FormatUint(s.draftCounter.Add(1), 10))
 	defer s.IO.Begin()()
 	f, err := s.disk.Open(path, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 	if err != nil {
@@ -109,13 +109,13 @@ func (d *Draft) Keep(key chat.FileKey) error {
 	}
 	s.mu.Lock()
 	end := s.IO.Begin()
-	_, isUnwanted := s.heldBack[key]
+	_, isUnwanted := s.pendingRemovals[key]
 	_, missing := s.disk.Lstat(path)
 	isNew := isUnwanted || errors.Is(missing, fs.ErrNotExist)
 	err := s.disk.Rename(d.path, path)
 	if err == nil {
 		d.path = ""
-		s.unhold(key)
+		s.cancelRemoval(key)
 		_ = s.disk.Remove(path + damagedSuffix) // there is usually no quarantined copy
 	}
 	end()
@@ -146,40 +146,40 @@ func (d *Draft) Discard() {
 
 // ioBuffer is the unit of reading and writing. Its size must be a multiple of blockSize and a divisor of
 // writebackChunk.
-type piece [4 * blockSize]byte
+type ioBuffer [4 * blockSize]byte
 
-var pieces = sync.Pool{New: func() any { return new(piece) }}
+var ioBufferPool = sync.Pool{New: func() any { return new(ioBuffer) }}
 
 // hashStream reads r, which must contain exactly size bytes, and returns the data's SHA-256 and block checksums. It
 // passes each buffer of data to take.
-func digest(ctx context.Context, size int64, r io.Reader, yield func(context.Context),
+func hashStream(ctx context.Context, size int64, r io.Reader, yield func(context.Context),
 	take func([]byte) error) (sum [sha256.Size]byte, blocks []uint64, err error) {
-	buffer := pieces.Get().(*piece)
-	defer pieces.Put(buffer)
+	buffer := ioBufferPool.Get().(*ioBuffer)
+	defer ioBufferPool.Put(buffer)
 	hash := sha256.New()
 	for done := int64(0); done < size; {
-		if done%step == 0 && done > 0 && yield != nil {
+		if done%writebackChunk == 0 && done > 0 && yield != nil {
 			yield(ctx)
 		}
 		if ctx.Err() != nil {
 			return sum, nil, context.Cause(ctx)
 		}
 		b := buffer[:min(size-done, int64(len(buffer)))]
-		if n, err := fill(r, b); err == io.EOF {
+		if n, err := readFull(r, b); err == io.EOF {
 			return sum, nil, fmt.Errorf("%w: they end after %d of %d", ErrWrong, done+int64(n), size)
 		} else if err != nil {
 			return sum, nil, err
 		}
 		hash.Write(b)
 		for rest := b; len(rest) > 0; rest = rest[min(len(rest), blockSize):] {
-			blocks = append(blocks, maphash.Bytes(seed, rest[:min(len(rest), blockSize)]))
+			blocks = append(blocks, maphash.Bytes(blockHashSeed, rest[:min(len(rest), blockSize)]))
 		}
 		if err := take(b); err != nil {
 			return sum, nil, err
 		}
 		done += int64(len(b))
 	}
-	if _, err := fill(r, buffer[:1]); err == nil {
+	if _, err := readFull(r, buffer[:1]); err == nil {
 		return sum, nil, fmt.Errorf("%w: there are more than %d", ErrWrong, size)
 	} else if !errors.Is(err, io.EOF) {
 		return sum, nil, err
@@ -190,7 +190,7 @@ func digest(ctx context.Context, size int64, r io.Reader, yield func(context.Con
 
 // readFull is like io.ReadFull, but returns io.EOF after a partial read. That distinguishes a short stream from a
 // reader that itself fails with io.ErrUnexpectedEOF, such as a broken connection.
-func fill(r io.Reader, b []byte) (n int, err error) {
+func readFull(r io.Reader, b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var more int
 		more, err = r.Read(b[n:])

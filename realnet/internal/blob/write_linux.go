@@ -16,9 +16,9 @@ func writeBack(file disk.File, end int64) error {
 	if !ok {
 		return nil
 	}
-	err := unix.SyncFileRange(int(f.Fd()), end-step, step, unix.SYNC_FILE_RANGE_WRITE)
-	if err == nil && end >= 2*step {
-		err = unix.SyncFileRange(int(f.Fd()), end-2*step, step, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
+	err := unix.SyncFileRange(int(f.Fd()), end-writebackChunk, writebackChunk, unix.SYNC_FILE_RANGE_WRITE)
+	if err == nil && end >= 2*writebackChunk {
+		err = unix.SyncFileRange(int(f.Fd()), end-2*writebackChunk, writebackChunk, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
 	}
 	if errors.Is(err, errors.ErrUnsupported) || err == unix.EINVAL || err == unix.EPERM || err == unix.EINTR {
 		return f.Sync()

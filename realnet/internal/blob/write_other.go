@@ -6,7 +6,7 @@ import "parley/internal/disk"
 
 // writeBack syncs the file after every eighth chunk, because this system has no cheaper way to start writeback.
 func writeBack(f disk.File, end int64) error {
-	if end%(8*step) != 0 {
+	if end%(8*writebackChunk) != 0 {
 		return nil
 	}
 	return f.Sync()
