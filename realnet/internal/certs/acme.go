@@ -37,17 +37,17 @@ func parseKey(text string) (crypto.Signer, error) {
 			return signer, nil
 		}
 	}
-	return nil, refusal(
+	return nil, permanentError(
 		"the cluster's key for the CA cannot be read. Turn the domain off with parleyd domain off, and set it again",
 	)
 }
 
 // permanentError is a failure that a prompt retry won't fix. Its text tells the operator what to do.
-type refusal string
+type permanentError string
 
-func (r refusal) Error() string { return string(r) }
+func (r permanentError) Error() string { return string(r) }
 
-const requestWithin = 20 * time.Second
+const requestTimeout = 20 * time.Second
 
 func newClient(d *chat.Domain) (*acme.Client, error) {
 	key, err := parseKey(d.AccountKey)
@@ -61,14 +61,14 @@ func newClient(d *chat.Domain) (*acme.Client, error) {
 	roots.AppendCertsFromPEM([]byte(d.Root))
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: roots}}
 	return &acme.Client{
-		Key: key, DirectoryURL: d.Directory, UserAgent: "parley/" + buildinfo.Version(), RetryBackoff: retrySoon,
-		HTTPClient: &http.Client{Transport: transport, Timeout: requestWithin},
+		Key: key, DirectoryURL: d.Directory, UserAgent: "parley/" + buildinfo.Version(), RetryBackoff: retryBackoff,
+		HTTPClient: &http.Client{Transport: transport, Timeout: requestTimeout},
 	}, nil
 }
 
 // retryBackoff returns the ACME client's delay before retrying a request after a stale nonce or a transient error, or 0
 // to give up. Longer delays are left to the cluster's replicated backoff.
-func retrySoon(tries int, _ *http.Request, answer *http.Response) time.Duration {
+func retryBackoff(tries int, _ *http.Request, answer *http.Response) time.Duration {
 	if tries > 5 || answer.StatusCode == http.StatusTooManyRequests || answer.Header.Get("Retry-After") != "" {
 		return 0
 	}
@@ -85,16 +85,16 @@ func isReserved(name string) bool {
 }
 
 // proxyAdvice is appended to advice about DNS records. A proxy that terminates TLS can't forward the challenge.
-const noProxy = `A record must not lead through a proxy: at Cloudflare, choose "DNS only"`
+const proxyAdvice = `A record must not lead through a proxy: at Cloudflare, choose "DNS only"`
 
 // orderCertificate obtains a certificate for name from the CA. publish must not return until all servers can respond to
 // the challenge with the given token.
-func obtain(
+func orderCertificate(
 	ctx context.Context, d *chat.Domain, name string, publish func(token string) error,
 ) (chat.UpdateOrder, error) {
 	var none chat.UpdateOrder
 	if d.Directory == chat.LetsEncrypt && isReserved(name) {
-		return none, refusal("Let's Encrypt issues none for examples and private names. " +
+		return none, permanentError("Let's Encrypt issues none for examples and private names. " +
 			"Choose a name of your own, or a private CA: parleyd domain set NAME --acme-directory URL")
 	}
 	client, err := newClient(d)
@@ -128,7 +128,7 @@ func obtain(
 	if err != nil {
 		return none, err
 	}
-	return issued(name, chain, keyPEM)
+	return validateIssued(name, chain, keyPEM)
 }
 
 // authorize proves control of a name with the TLS-ALPN-01 challenge (RFC 8737), which needs only port 443.
@@ -138,10 +138,10 @@ func authorize(ctx context.Context, client *acme.Client, url string, publish fun
 		return err
 	}
 	i := slices.IndexFunc(authorization.Challenges, func(c *acme.Challenge) bool {
-		return c.Type == "tls-alpn-01" && len(c.Token) <= maxError
+		return c.Type == "tls-alpn-01" && len(c.Token) <= maxErrorLength
 	})
 	if i < 0 {
-		return refusal("the CA does not offer the challenge tls-alpn-01. Turn that on at the CA")
+		return permanentError("the CA does not offer the challenge tls-alpn-01. Turn that on at the CA")
 	}
 	if err := publish(authorization.Challenges[i].Token); err != nil {
 		return err
@@ -154,13 +154,13 @@ func authorize(ctx context.Context, client *acme.Client, url string, publish fun
 }
 
 const (
-	maxChain     = 64 << 10
-	shortestLife = 10 * time.Second
+	maxChainBytes   = 64 << 10
+	minCertLifetime = 10 * time.Second
 )
 
 // validateIssued checks the chain that the CA has issued, because it will replace a working certificate, and returns
 // the command that stores it.
-func issued(name string, ders [][]byte, key string) (chat.UpdateOrder, error) {
+func validateIssued(name string, ders [][]byte, key string) (chat.UpdateOrder, error) {
 	var chain []byte
 	for _, der := range ders {
 		chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
@@ -168,16 +168,16 @@ func issued(name string, ders [][]byte, key string) (chat.UpdateOrder, error) {
 	pair, err := tls.X509KeyPair(chain, []byte(key))
 	switch {
 	case err != nil:
-	case len(chain) > maxChain:
+	case len(chain) > maxChainBytes:
 		err = fmt.Errorf("its chain has %d bytes", len(chain))
-	case pair.Leaf.NotAfter.Sub(pair.Leaf.NotBefore) < shortestLife:
-		err = fmt.Errorf("it lasts less than %v", shortestLife)
+	case pair.Leaf.NotAfter.Sub(pair.Leaf.NotBefore) < minCertLifetime:
+		err = fmt.Errorf("it lasts less than %v", minCertLifetime)
 	default:
 		err = pair.Leaf.VerifyHostname(name)
 	}
 	if err != nil {
 		return chat.UpdateOrder{},
-			refusal(fmt.Sprintf("the CA has sent a certificate that cannot be used (%s). Check the CA",
+			permanentError(fmt.Sprintf("the CA has sent a certificate that cannot be used (%s). Check the CA",
 				oneLine(err.Error())))
 	}
 	return chat.UpdateOrder{Chain: string(chain), Key: key, NotBeforeMs: pair.Leaf.NotBefore.UnixMilli(),
@@ -186,8 +186,8 @@ func issued(name string, ders [][]byte, key string) (chat.UpdateOrder, error) {
 
 // describeOrderFailure converts the error of a failed order into a command whose message says what went wrong and what
 // to do next.
-func explain(err error, directory, name string) chat.UpdateOrder {
-	if r, ok := errors.AsType[refusal](err); ok {
+func describeOrderFailure(err error, directory, name string) chat.UpdateOrder {
+	if r, ok := errors.AsType[permanentError](err); ok {
 		return chat.UpdateOrder{Error: string(r)}
 	}
 	failed := func(away bool, format, detail string) chat.UpdateOrder {
@@ -196,8 +196,8 @@ func explain(err error, directory, name string) chat.UpdateOrder {
 	if invalid, ok := errors.AsType[*acme.AuthorizationError](err); ok {
 		return failed(false,
 			"the CA could not validate the name (%s). Check the DNS records of %[2]s, and that the CA reaches port 443 at each of "+
-				"their addresses, from all countries. "+noProxy+". Then parleyd domain renew tries at once",
-			detailOf(errors.Join(invalid.Errors...)))
+				"their addresses, from all countries. "+proxyAdvice+". Then parleyd domain renew tries at once",
+			errorDetail(errors.Join(invalid.Errors...)))
 	}
 	if invalid, ok := errors.AsType[*acme.OrderError](err); ok && invalid.Problem != nil {
 		err = invalid.Problem
@@ -212,22 +212,22 @@ func explain(err error, directory, name string) chat.UpdateOrder {
 			err.Error())
 	case limited || (answered && problem.StatusCode == http.StatusTooManyRequests):
 		u = failed(false, "a rate limit of the CA is reached (%[1]s). The servers wait as long as the CA asks",
-			detailOf(err))
+			errorDetail(err))
 	case answered && problem.StatusCode < 500 && problem.ProblemType != "":
 		u = failed(false,
 			"the CA refuses (%[1]s). Remove that cause, and run parleyd domain renew; or choose another name or CA with parleyd domain set NAME",
-			detailOf(err))
+			errorDetail(err))
 	default:
 		u = failed(true,
 			"no CA answers at %[3]s (%[1]s). Check that address, and that this server may reach it. The servers keep trying",
-			detailOf(err))
+			errorDetail(err))
 	}
 	u.HoldNs = int64(hold)
 	return u
 }
 
 // errorDetail returns the CA's own description of an error if there is one, and otherwise a generic one.
-func detailOf(err error) string {
+func errorDetail(err error) string {
 	problem, ok := errors.AsType[*acme.Error](err)
 	switch {
 	case err == nil:
@@ -240,12 +240,12 @@ func detailOf(err error) string {
 	return problem.Detail
 }
 
-const maxError = 300
+const maxErrorLength = 300
 
 // oneLine sanitises and truncates text from a CA, so that it is safe to print in terminals and logs.
 func oneLine(text string) string {
 	words := strings.FieldsFunc(strings.ToValidUTF8(text, "?"), func(r rune) bool {
 		return unicode.IsSpace(r) || !unicode.IsPrint(r)
 	})
-	return fmt.Sprintf("%.*s", maxError, strings.Join(words, " "))
+	return fmt.Sprintf("%.*s", maxErrorLength, strings.Join(words, " "))
 }

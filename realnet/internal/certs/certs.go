@@ -47,11 +47,11 @@ type Cluster struct {
 	// Look returns the current state of the cluster. It returns false only if the server is stopping.
 	Look func(context.Context) (Situation, bool)
 
-	domain    atomic.Pointer[version]
-	requested atomic.Pointer[chat.SetDomain] // the pending domain request; see TakeRequest
-	report    atomic.Pointer[report]
-	flag      atomic.Value // the value of --domain; see StartedWith
-	uses      sync.Map     // maps an oldNameUse to its latest time, in Unix milliseconds
+	domain      atomic.Pointer[domainVersion]
+	requested   atomic.Pointer[chat.SetDomain] // the pending domain request; see TakeRequest
+	report      atomic.Pointer[statusReport]
+	domainFlag  atomic.Value // the value of --domain; see StartedWith
+	oldNameUses sync.Map     // maps an oldNameUse to its latest time, in Unix milliseconds
 }
 
 // Situation is one server's view of the cluster at a point in time.
@@ -69,13 +69,13 @@ type Member struct {
 	Shared  string // the web origin that it shares with other servers; see wire.PageNote
 }
 
-// version is one published state of the domain. outdated is closed when a newer state replaces it.
-type version struct {
+// domainVersion is one published state of the domain. outdated is closed when a newer state replaces it.
+type domainVersion struct {
 	domain   *chat.Domain
 	outdated chan struct{}
 }
 
-type report struct {
+type statusReport struct {
 	certificates []*wire.CertificateStatus
 	records      []*wire.DNSRecord
 }
@@ -84,9 +84,9 @@ type report struct {
 // must be called before any other method.
 func (c *Cluster) Publish(d *chat.Domain) {
 	if old := c.domain.Load(); old == nil {
-		c.domain.Store(&version{d, make(chan struct{})})
+		c.domain.Store(&domainVersion{d, make(chan struct{})})
 	} else if old.domain != d {
-		close(c.domain.Swap(&version{d, make(chan struct{})}).outdated)
+		close(c.domain.Swap(&domainVersion{d, make(chan struct{})}).outdated)
 	}
 }
 
@@ -98,19 +98,19 @@ func (c *Cluster) Domain() (*chat.Domain, <-chan struct{}) {
 
 // ShowCertificate adds an externally managed certificate to the server's status.
 func (c *Cluster) ShowCertificate(cert *wire.CertificateStatus) {
-	c.report.Store(&report{certificates: []*wire.CertificateStatus{cert}})
+	c.report.Store(&statusReport{certificates: []*wire.CertificateStatus{cert}})
 }
 
 // StartedWith records the value of the server's --domain flag, so that the status can show when restarting with the
 // same flags would revert a change of domain.
-func (c *Cluster) StartedWith(flag string) { c.flag.Store(flag) }
+func (c *Cluster) StartedWith(flag string) { c.domainFlag.Store(flag) }
 
 // Describe adds the domain, certificates and DNS records to status. It never includes private keys.
 func (c *Cluster) Describe(status *wire.StatusReply) {
 	if d, _ := c.Domain(); d != nil {
 		status.Domain = &wire.DomainStatus{Name: d.Name, Directory: d.Directory}
 		c.describeOldNames(status, d, time.Now())
-		if flag, _ := c.flag.Load().(string); flag != d.Name && c.requested.Load() == nil {
+		if flag, _ := c.domainFlag.Load().(string); flag != d.Name && c.requested.Load() == nil {
 			status.Domain.Flag = flag
 		}
 	} else if asked := c.requested.Load(); asked != nil && asked.Name != "" {
@@ -125,7 +125,7 @@ func (c *Cluster) Describe(status *wire.StatusReply) {
 }
 
 // sleepOrWake waits for d or until wake is closed. It returns false if ctx has been cancelled.
-func pause(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
+func sleepOrWake(ctx context.Context, d time.Duration, wake <-chan struct{}) bool {
 	select {
 	case <-ctx.Done():
 	case <-wake:

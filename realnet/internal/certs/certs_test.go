@@ -53,9 +53,9 @@ func TestFailuresOfTheCA(t *testing.T) {
 		if c.status != 0 {
 			d.Root = string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate().Raw}))
 		}
-		_, err := obtain(t.Context(), d, "chat.example.test", nil)
+		_, err := orderCertificate(t.Context(), d, "chat.example.test", nil)
 		ca.Close()
-		got := explain(err, d.Directory, "chat.example.test")
+		got := describeOrderFailure(err, d.Directory, "chat.example.test")
 		explainsBriefly := strings.Contains(got.Error, c.want) && !strings.Contains(got.Error, "%!") &&
 			len(got.Error) <= 600
 		if !explainsBriefly || got.Away != c.away || got.HoldNs != int64(c.hold) {
@@ -69,7 +69,7 @@ func TestFailuresOfTheCA(t *testing.T) {
 func TestReservedNamesAreNotOrdered(t *testing.T) {
 	for name, reserved := range map[string]bool{"chat.example.com": true, "example.org": true, "n1.chat.internal": true,
 		"myexample.com": false, "a.contest": false} {
-		if _, err := obtain(
+		if _, err := orderCertificate(
 			t.Context(), &chat.Domain{Directory: chat.LetsEncrypt}, name, nil,
 		); strings.Contains(err.Error(), "--acme-directory") != reserved {
 			t.Errorf("%s: %v", name, err)
@@ -80,8 +80,8 @@ func TestReservedNamesAreNotOrdered(t *testing.T) {
 // n1 is advertised as 10.0.0.1. Addresses that end in 1 lead to it, those that end in 7 may, and n2's
 // name has 10.0.0.2.
 func TestRecordsAreJudged(t *testing.T) {
-	answerOf := func(text string) answer {
-		a := answer{known: text != "?"}
+	answerOf := func(text string) lookupResult {
+		a := lookupResult{isReliable: text != "?"}
 		for _, ip := range strings.Fields(strings.Trim(text, "?")) {
 			a.ips = append(a.ips, netip.MustParseAddr(ip))
 		}
@@ -97,15 +97,16 @@ func TestRecordsAreJudged(t *testing.T) {
 		{"10.0.0.1", "10.0.0.1 2001:db8::9", "chat A 10.0.0.1 ok, n1 A 10.0.0.1 ok, n1 AAAA 2001:db8::9 wrong"},
 		{"192.0.2.7", "192.0.2.7", "chat A 192.0.2.7 unknown, n1 A 192.0.2.7 unknown"},
 	} {
-		e := evidence{self: Member{ID: 1, Address: "10.0.0.1:2056"}, shared: "chat", own: "n1",
-			leads:   map[netip.Addr]string{},
-			answers: map[string]answer{"chat": answerOf(c[0]), "n1": answerOf(c[1]), "n2": answerOf("10.0.0.2")}}
+		e := dnsObservations{self: Member{ID: 1, Address: "10.0.0.1:2056"}, sharedName: "chat", ownName: "n1",
+			probeStates: map[netip.Addr]string{},
+			lookups:     map[string]lookupResult{"chat": answerOf(c[0]), "n1": answerOf(c[1]), "n2": answerOf("10.0.0.2")}}
 		for _, ip := range answerOf(strings.Trim(c[0]+" "+c[1], "? ")).ips {
 			text := ip.String()
-			e.leads[ip] = map[byte]string{'1': right, '7': unknown, '2': wrong, '9': wrong}[text[len(text)-1]]
+			e.probeStates[ip] = map[byte]string{'1': recordOK, '7': recordUnknown,
+				'2': recordWrong, '9': recordWrong}[text[len(text)-1]]
 		}
 		var got []string
-		for _, r := range e.judge() {
+		for _, r := range e.classifyRecords() {
 			got = append(got, fmt.Sprintf("%s %s %s %s%s", r.Name, r.Type, r.Value, r.State,
 				map[uint64]string{0: " of nobody"}[r.Server]))
 		}
@@ -127,7 +128,7 @@ func TestWarningsAboutACertificate(t *testing.T) {
 		{91, "invalid", "so browsers refuse that name"},
 	} {
 		cert := chat.Certificate{Name: "chat", Chain: "x", NotAfterMs: 90 * 86400e3, Error: c.failure}
-		got := trouble(cert, []Member{{ID: 1, Up: true}, {ID: 2}}, time.Unix(c.days*86400, 0))
+		got := certificateWarning(cert, []Member{{ID: 1, Up: true}, {ID: 2}}, time.Unix(c.days*86400, 0))
 		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
 			t.Errorf("day %d: got %q", c.days, got)
 		}
@@ -137,8 +138,8 @@ func TestWarningsAboutACertificate(t *testing.T) {
 // The first server that is up reports the shared certificate and stray records, under topics of the cluster.
 func TestOneServerWarnsForAll(t *testing.T) {
 	d := &chat.Domain{Name: "chat", Certificates: []chat.Certificate{{Name: "chat", Error: "refused"}}}
-	dns := &findings{
-		records: []*wire.DNSRecord{{Name: "chat", State: wrong}, {Name: "chat", Server: 2, State: missing}},
+	dns := &dnsCheckResult{
+		records: []*wire.DNSRecord{{Name: "chat", State: recordWrong}, {Name: "chat", Server: 2, State: recordMissing}},
 	}
 	for firstIsUp, want := range map[bool]string{
 		true: "records of chat", false: "cluster certificate of chat, cluster records of chat, records of chat",
@@ -164,9 +165,9 @@ func TestRestoredClusterOrdersNothingUntilConfirmed(t *testing.T) {
 			began = true
 			return chat.OrderNotDue, nil
 		}}, d)
-		k.dns.Store(&findings{listened: true})
+		k.dns.Store(&dnsCheckResult{wasListening: true})
 		k.orderNext(t.Context(), d, Situation{})
-		warning := k.warnings(d, nil, &findings{})["cluster restore of chat"]
+		warning := k.warnings(d, nil, &dnsCheckResult{})["cluster restore of chat"]
 		if began != c.orders || strings.Contains(warning, "parleyd confirm-restore") == c.orders {
 			t.Errorf("%+v: began an order: %t, warns %q", c, began, warning)
 		}

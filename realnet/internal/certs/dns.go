@@ -24,36 +24,36 @@ import (
 
 // The possible results of checking a DNS record.
 const (
-	right   = "ok"
-	missing = "missing"
-	wrong   = "wrong"
-	unknown = "unknown" // the lookup failed, or this server can't tell where the address leads
+	recordOK      = "ok"
+	recordMissing = "missing"
+	recordWrong   = "wrong"
+	recordUnknown = "unknown" // the lookup failed, or this server can't tell where the address leads
 )
 
 // dnsCheckResult is the result of one check of the server's DNS records.
-type findings struct {
-	records   []*wire.DNSRecord
-	addresses map[string]string // maps each name to its IP addresses, formatted as one string
-	listened  bool              // whether the server was listening on its HTTPS port
+type dnsCheckResult struct {
+	records      []*wire.DNSRecord
+	addresses    map[string]string // maps each name to its IP addresses, formatted as one string
+	wasListening bool              // whether the server was listening on its HTTPS port
 }
 
-func (f *findings) faults(name string) []*wire.DNSRecord {
+func (f *dnsCheckResult) badRecords(name string) []*wire.DNSRecord {
 	return slices.DeleteFunc(slices.Clone(f.records), func(r *wire.DNSRecord) bool {
-		return r.GetName() != name || (r.GetState() != missing && r.GetState() != wrong)
+		return r.GetName() != name || (r.GetState() != recordMissing && r.GetState() != recordWrong)
 	})
 }
 
 // recordAdvice describes what is wrong with a DNS record and how to fix it.
-func advise(r *wire.DNSRecord) string {
+func recordAdvice(r *wire.DNSRecord) string {
 	record := fmt.Sprintf("the DNS record %q", r.GetName()+" "+r.GetType()+" "+r.GetValue())
 	switch {
-	case r.GetState() == missing:
+	case r.GetState() == recordMissing:
 		return record + " is missing: create it"
 	case r.GetServer() == 0:
 		return record +
 			" belongs to no server that serves the page: delete it, or let that server join and give it a record of its own"
 	}
-	return record + " does not lead to this server: correct it, or let port 443 through to this server. " + noProxy
+	return record + " does not lead to this server: correct it, or let port 443 through to this server. " + proxyAdvice
 }
 
 // Record returns the DNS record that points name to a server whose peer address is address. If that isn't a usable IP
@@ -61,12 +61,12 @@ func advise(r *wire.DNSRecord) string {
 func Record(name string, server uint64, address string) *wire.DNSRecord {
 	host, _, _ := net.SplitHostPort(address)
 	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsLoopback() {
-		return recordOf(name, server, ip.WithZone(""), "")
+		return newRecord(name, server, ip.WithZone(""), "")
 	}
 	return &wire.DNSRecord{Name: name, Type: "A", Value: fmt.Sprintf("(the IP address of n%d)", server), Server: server}
 }
 
-func recordOf(name string, server uint64, ip netip.Addr, state string) *wire.DNSRecord {
+func newRecord(name string, server uint64, ip netip.Addr, state string) *wire.DNSRecord {
 	r := &wire.DNSRecord{Name: name, Type: "AAAA", Value: ip.String(), Server: server, State: state}
 	if ip.Is4() {
 		r.Type = "A"
@@ -75,43 +75,43 @@ func recordOf(name string, server uint64, ip netip.Addr, state string) *wire.DNS
 }
 
 // lookupResult holds the IP addresses that a name resolves to. isReliable is false if the lookup failed or was ignored.
-type answer struct {
-	ips   []netip.Addr
-	known bool
+type lookupResult struct {
+	ips        []netip.Addr
+	isReliable bool
 }
 
 // dnsObservations holds the lookup and probe results from which a server classifies its DNS records.
-type evidence struct {
-	self        Member
-	shared, own string
-	answers     map[string]answer     // by name: the two names above, and each member's name and host
-	leads       map[netip.Addr]string // by address of the two names: whether it reaches this server
+type dnsObservations struct {
+	self                Member
+	sharedName, ownName string
+	lookups             map[string]lookupResult // by name: the two names above, and each member's name and host
+	probeStates         map[netip.Addr]string   // by address of the two names: whether it reaches this server
 }
 
 // classifyRecords returns the records that point to this server or should do so, and the records of the shared name
 // that point to no server.
-func (e evidence) judge() (records []*wire.DNSRecord) {
+func (e dnsObservations) classifyRecords() (records []*wire.DNSRecord) {
 	var claimed []netip.Addr
-	for name, a := range e.answers {
-		if name != e.shared {
+	for name, a := range e.lookups {
+		if name != e.sharedName {
 			claimed = append(claimed, a.ips...)
 		}
 	}
-	for _, name := range []string{e.shared, e.own} {
+	for _, name := range []string{e.sharedName, e.ownName} {
 		found := false
-		for _, ip := range e.answers[name].ips {
-			switch state := e.leads[ip]; {
-			case state == right, state == unknown && slices.Contains(e.answers[e.own].ips, ip):
-				records = append(records, recordOf(name, e.self.ID, ip, state))
+		for _, ip := range e.lookups[name].ips {
+			switch state := e.probeStates[ip]; {
+			case state == recordOK, state == recordUnknown && slices.Contains(e.lookups[e.ownName].ips, ip):
+				records = append(records, newRecord(name, e.self.ID, ip, state))
 				found = true
-			case name == e.own:
-				records = append(records, recordOf(name, e.self.ID, ip, wrong))
-			case state == wrong && !slices.Contains(claimed, ip):
-				records = append(records, recordOf(name, 0, ip, wrong))
+			case name == e.ownName:
+				records = append(records, newRecord(name, e.self.ID, ip, recordWrong))
+			case state == recordWrong && !slices.Contains(claimed, ip):
+				records = append(records, newRecord(name, 0, ip, recordWrong))
 			}
 		}
 		if !found {
-			records = append(records, e.needed(name))
+			records = append(records, e.expectedRecord(name))
 		}
 	}
 	return records
@@ -119,35 +119,35 @@ func (e evidence) judge() (records []*wire.DNSRecord) {
 
 // expectedRecord returns the record that name needs in order to point to this server. It prefers an address that a
 // probe has confirmed to the advertised one.
-func (e evidence) needed(name string) *wire.DNSRecord {
+func (e dnsObservations) expectedRecord(name string) *wire.DNSRecord {
 	r := Record(name, e.self.ID, e.self.Address)
-	for _, ip := range slices.Concat(e.answers[e.shared].ips, e.answers[e.own].ips) {
-		if e.leads[ip] == right {
-			r = recordOf(name, e.self.ID, ip, "")
+	for _, ip := range slices.Concat(e.lookups[e.sharedName].ips, e.lookups[e.ownName].ips) {
+		if e.probeStates[ip] == recordOK {
+			r = newRecord(name, e.self.ID, ip, "")
 		}
 	}
 	// If the record already exists, the probe failed because the port is closed.
 	isWrong := func(ip netip.Addr) bool { return ip.String() == r.GetValue() }
-	r.State = missing
-	if !e.answers[name].known || slices.ContainsFunc(e.answers[name].ips, isWrong) {
-		r.State = unknown
+	r.State = recordMissing
+	if !e.lookups[name].isReliable || slices.ContainsFunc(e.lookups[name].ips, isWrong) {
+		r.State = recordUnknown
 	}
 	return r
 }
 
 const (
-	checkEvery = 30 * time.Second
+	dnsCheckInterval = 30 * time.Second
 	// dnsRecheckInterval applies while a record is missing or wrong, because an operator is probably waiting.
-	checkAgainEvery = 3 * time.Second
-	lookupWithin    = 3 * time.Second
-	probeWithin     = 2 * time.Second
+	dnsRecheckInterval = 3 * time.Second
+	lookupTimeout      = 3 * time.Second
+	probeTimeout       = 2 * time.Second
 )
 
 func (k *Keeper) watchDNS(ctx context.Context) {
 	var next time.Time
 	var members int
-	k.each(ctx, func(d *chat.Domain, now Situation) {
-		if last := k.dns.Load(); last != nil && last.listened == k.listens.Load() && members == len(now.Members) &&
+	k.poll(ctx, func(d *chat.Domain, now Situation) {
+		if last := k.dns.Load(); last != nil && last.wasListening == k.listening.Load() && members == len(now.Members) &&
 			time.Now().Before(next) {
 			return
 		}
@@ -156,16 +156,16 @@ func (k *Keeper) watchDNS(ctx context.Context) {
 			return
 		}
 		k.dns.Store(f)
-		next = time.Now().Add(checkEvery)
+		next = time.Now().Add(dnsCheckInterval)
 		members = len(now.Members)
-		if len(f.faults(k.shared))+len(f.faults(k.own)) > 0 {
-			next = time.Now().Add(checkAgainEvery)
+		if len(f.badRecords(k.sharedName))+len(f.badRecords(k.ownName)) > 0 {
+			next = time.Now().Add(dnsRecheckInterval)
 		}
 	})
 }
 
-func (k *Keeper) checkDNS(ctx context.Context, d *chat.Domain, members []Member) *findings {
-	e := evidence{self: Member{ID: k.cluster.Self}, shared: k.shared, own: k.own}
+func (k *Keeper) checkDNS(ctx context.Context, d *chat.Domain, members []Member) *dnsCheckResult {
+	e := dnsObservations{self: Member{ID: k.cluster.Self}, sharedName: k.sharedName, ownName: k.ownName}
 	names := k.names()
 	for _, m := range members {
 		host, _, _ := net.SplitHostPort(m.Address)
@@ -174,27 +174,27 @@ func (k *Keeper) checkDNS(ctx context.Context, d *chat.Domain, members []Member)
 			e.self = m
 		}
 	}
-	f := &findings{addresses: map[string]string{}, listened: k.listens.Load()}
-	e.answers = inParallel(names, func(name string) answer { return lookUp(ctx, name) })
+	f := &dnsCheckResult{addresses: map[string]string{}, wasListening: k.listening.Load()}
+	e.lookups = inParallel(names, func(name string) lookupResult { return lookUp(ctx, name) })
 	for _, name := range k.names() {
-		if ips := e.answers[name].ips; len(ips) > 0 {
+		if ips := e.lookups[name].ips; len(ips) > 0 {
 			f.addresses[name] = fmt.Sprint(ips)
 		}
 	}
-	proven := strings.Fields(strings.Trim(d.Certificate(k.own).Proven, "[]"))
-	e.leads = inParallel(slices.Concat(e.answers[k.shared].ips, e.answers[k.own].ips), func(ip netip.Addr) string {
+	proven := strings.Fields(strings.Trim(d.Certificate(k.ownName).Proven, "[]"))
+	e.probeStates = inParallel(slices.Concat(e.lookups[k.sharedName].ips, e.lookups[k.ownName].ips), func(ip netip.Addr) string {
 		switch {
-		case !f.listened:
-			return unknown
+		case !f.wasListening:
+			return recordUnknown
 		case k.probe(ctx, ip):
-			return right
+			return recordOK
 		case slices.Contains(proven, ip.String()) && behindNAT(ip):
 			// The CA has reached this address, and many routers don't support NAT hairpinning.
-			return unknown
+			return recordUnknown
 		}
-		return wrong
+		return recordWrong
 	})
-	f.records = e.judge()
+	f.records = e.classifyRecords()
 	return f
 }
 
@@ -218,33 +218,33 @@ func inParallel[K comparable, V any](keys []K, f func(K) V) map[K]V {
 const (
 	maxAddresses = 32
 	// lameReferralError is Go's error text for an empty DNS response that is neither authoritative nor recursive.
-	emptyAnswer = "lame referral"
+	lameReferralError = "lame referral"
 )
 
 // lookUp resolves name. It ignores results that contain a loopback address, because many systems map their own name to
 // loopback in /etc/hosts, regardless of DNS.
-func lookUp(ctx context.Context, name string) answer {
-	ctx, cancel := context.WithTimeout(ctx, lookupWithin)
+func lookUp(ctx context.Context, name string) lookupResult {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
-	if failure, ok := errors.AsType[*net.DNSError](err); ok && (failure.IsNotFound || failure.Err == emptyAnswer) {
-		return answer{known: true}
+	if failure, ok := errors.AsType[*net.DNSError](err); ok && (failure.IsNotFound || failure.Err == lameReferralError) {
+		return lookupResult{isReliable: true}
 	}
 	for i := range ips {
 		ips[i] = ips[i].Unmap()
 	}
 	if err != nil || slices.ContainsFunc(ips, netip.Addr.IsLoopback) {
-		return answer{}
+		return lookupResult{}
 	}
 	slices.SortFunc(ips, netip.Addr.Compare)
 	ips = slices.Compact(ips)
-	return answer{ips[:min(len(ips), maxAddresses)], true}
+	return lookupResult{ips[:min(len(ips), maxAddresses)], true}
 }
 
 // probe reports whether port 443 at ip reaches this server. It starts a TLS handshake with a random server name and
 // checks whether this server's listener has seen that name.
 func (k *Keeper) probe(ctx context.Context, ip netip.Addr) bool {
-	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	name := strings.ToLower(rand.Text()) + ".invalid"
 	k.probes.Store(name, false)

@@ -21,71 +21,71 @@ import (
 
 // Keeper manages one server's certificates for a domain. A change of the domain's name requires a new Keeper.
 type Keeper struct {
-	cluster     *Cluster
-	shared, own string // the cluster-wide name and this server's own name
+	cluster             *Cluster
+	sharedName, ownName string // the cluster-wide name and this server's own name
 
-	listens atomic.Bool // whether the server is listening on its HTTPS port
-	dns     atomic.Pointer[findings]
-	probes  sync.Map // maps the server name of each running probe to whether it has arrived
-	pairs   sync.Map // maps a name to its most recently parsed *parsedCert
-	advice  sync.Map // maps a name to its latest renewalInfo
+	listening    atomic.Bool // whether the server is listening on its HTTPS port
+	dns          atomic.Pointer[dnsCheckResult]
+	probes       sync.Map // maps the server name of each running probe to whether it has arrived
+	parsedCerts  sync.Map // maps a name to its most recently parsed *parsedCert
+	renewalInfos sync.Map // maps a name to its latest renewalInfo
 
 	// catchUpSlot allows only one catch-up at a time, because any client can pretend to be the CA and trigger one.
-	catchingUp chan struct{}
+	catchUpSlot chan struct{}
 }
 
-type pair struct {
+type parsedCert struct {
 	chain string
 	cert  *tls.Certificate
 }
 
 // NewKeeper returns a Keeper for the current name of d.
 func NewKeeper(c *Cluster, d *chat.Domain) *Keeper {
-	return &Keeper{cluster: c, shared: d.Name, own: d.ServerName(c.Self), catchingUp: make(chan struct{}, 1)}
+	return &Keeper{cluster: c, sharedName: d.Name, ownName: d.ServerName(c.Self), catchUpSlot: make(chan struct{}, 1)}
 }
 
 // Listens records that the server is listening on its HTTPS port. No certificate is ordered before then, because the CA
 // couldn't validate the name.
-func (k *Keeper) Listens() { k.listens.Store(true) }
+func (k *Keeper) Listens() { k.listening.Store(true) }
 
 // Run orders certificates, checks the DNS records and updates the status and warnings until ctx is cancelled.
 func (k *Keeper) Run(ctx context.Context) {
 	var work sync.WaitGroup
 	work.Go(func() { k.watchDNS(ctx) })
-	work.Go(func() { k.each(ctx, func(d *chat.Domain, now Situation) { k.orderNext(ctx, d, now) }) })
-	work.Go(func() { k.each(ctx, func(d *chat.Domain, _ Situation) { k.followAdvice(ctx, d, time.Now()) }) })
-	k.each(ctx, k.report)
+	work.Go(func() { k.poll(ctx, func(d *chat.Domain, now Situation) { k.orderNext(ctx, d, now) }) })
+	work.Go(func() { k.poll(ctx, func(d *chat.Domain, _ Situation) { k.checkRenewalInfo(ctx, d, time.Now()) }) })
+	k.poll(ctx, k.updateStatus)
 	work.Wait()
 	k.cluster.report.Store(nil)
-	for topic := range k.warnings(&chat.Domain{}, nil, &findings{}) {
+	for topic := range k.warnings(&chat.Domain{}, nil, &dnsCheckResult{}) {
 		k.cluster.Warn(topic, "")
 	}
 }
 
-func (k *Keeper) names() []string { return []string{k.shared, k.own} }
+func (k *Keeper) names() []string { return []string{k.sharedName, k.ownName} }
 
 // poll calls f every second and whenever the domain changes, until ctx is cancelled.
-func (k *Keeper) each(ctx context.Context, f func(*chat.Domain, Situation)) {
+func (k *Keeper) poll(ctx context.Context, f func(*chat.Domain, Situation)) {
 	for {
 		d, changed := k.cluster.Domain()
-		if now, ok := k.look(ctx); ok && d != nil && d.Name == k.shared {
+		if now, ok := k.servingSituation(ctx); ok && d != nil && d.Name == k.sharedName {
 			f(d, now)
 		}
-		if !pause(ctx, time.Second, changed) {
+		if !sleepOrWake(ctx, time.Second, changed) {
 			return
 		}
 	}
 }
 
 // servingSituation returns the cluster's state, omitting the members that don't serve the domain.
-func (k *Keeper) look(ctx context.Context) (Situation, bool) {
+func (k *Keeper) servingSituation(ctx context.Context) (Situation, bool) {
 	now, ok := k.cluster.Look(ctx)
-	now.Members = slices.DeleteFunc(now.Members, func(m Member) bool { return m.Shared != "https://"+k.shared })
+	now.Members = slices.DeleteFunc(now.Members, func(m Member) bool { return m.Shared != "https://"+k.sharedName })
 	return now, ok
 }
 
 // beginCommand returns the command that this server would propose to begin an order for name now.
-func (k *Keeper) beginning(d *chat.Domain, name string, now Situation) chat.BeginOrder {
+func (k *Keeper) beginCommand(d *chat.Domain, name string, now Situation) chat.BeginOrder {
 	begin := chat.BeginOrder{Name: name, Server: k.cluster.Self, Order: rand.Uint64(), DateMs: time.Now().UnixMilli()}
 	begin.Down = d.Certificate(name).Server
 	for _, m := range now.Members {
@@ -98,14 +98,14 @@ func (k *Keeper) beginning(d *chat.Domain, name string, now Situation) chat.Begi
 	}
 	if dns := k.dns.Load(); dns != nil {
 		begin.Addresses = dns.addresses[name]
-		begin.BadRecords = len(dns.faults(name)) > 0
+		begin.BadRecords = len(dns.badRecords(name)) > 0
 	}
 	return begin
 }
 
 // orderNext places one certificate order, if one is due.
 func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
-	if dns := k.dns.Load(); dns == nil || !dns.listened {
+	if dns := k.dns.Load(); dns == nil || !dns.wasListening {
 		return
 	}
 	// A test restore shares the original cluster's ACME account, so its orders would use up the original's rate limit.
@@ -119,7 +119,7 @@ func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
 				Error: "the order was interrupted. The servers try again"})
 			return
 		}
-		if begin := k.beginning(d, name, now); d.Wait(begin, now.Time) <= 0 {
+		if begin := k.beginCommand(d, name, now); d.Wait(begin, now.Time) <= 0 {
 			if code, err := k.cluster.Decide(ctx, begin); err == nil && code == chat.OK {
 				k.order(ctx, begin)
 				return
@@ -136,15 +136,15 @@ func (k *Keeper) order(ctx context.Context, begin chat.BeginOrder) {
 	}
 	limited, cancel := context.WithTimeout(ctx, chat.OrderWithin)
 	defer cancel()
-	end, err := obtain(limited, d, begin.Name, func(token string) error {
+	end, err := orderCertificate(limited, d, begin.Name, func(token string) error {
 		code, err := k.cluster.Decide(limited, chat.UpdateOrder{Name: begin.Name, Order: begin.Order, Token: token})
 		if err != nil || code != chat.OK {
-			return refusal("the challenge did not reach the other servers. Check that a majority runs")
+			return permanentError("the challenge did not reach the other servers. Check that a majority runs")
 		}
 		return nil
 	})
 	if err != nil {
-		end = explain(err, d.Directory, begin.Name)
+		end = describeOrderFailure(err, d.Directory, begin.Name)
 	}
 	end.Name = begin.Name
 	end.Order = begin.Order
@@ -153,9 +153,9 @@ func (k *Keeper) order(ctx context.Context, begin chat.BeginOrder) {
 }
 
 // updateStatus publishes the state of the certificates and DNS records, and the related warnings.
-func (k *Keeper) report(d *chat.Domain, now Situation) {
-	dns := cmp.Or(k.dns.Load(), &findings{})
-	r := &report{records: dns.records}
+func (k *Keeper) updateStatus(d *chat.Domain, now Situation) {
+	dns := cmp.Or(k.dns.Load(), &dnsCheckResult{})
+	r := &statusReport{records: dns.records}
 	for _, name := range k.names() {
 		cert := d.Certificate(name)
 		status := &wire.CertificateStatus{Name: name, NotBeforeMs: cert.NotBeforeMs, NotAfterMs: cert.NotAfterMs,
@@ -163,7 +163,7 @@ func (k *Keeper) report(d *chat.Domain, now Situation) {
 		if d.Inherited(k.cluster.Fork) {
 			status.Ordering = false // the open order belongs to the cluster that was backed up
 		} else if !cert.Open && (cert.Error != "" || cert.Wanted) {
-			status.RetryInMs = max(0, d.Wait(k.beginning(d, name, now), now.Time).Milliseconds())
+			status.RetryInMs = max(0, d.Wait(k.beginCommand(d, name, now), now.Time).Milliseconds())
 		}
 		r.certificates = append(r.certificates, status)
 	}
@@ -177,12 +177,12 @@ func (k *Keeper) report(d *chat.Domain, now Situation) {
 // Cluster-wide problems are reported only by the first server that is up, so that they appear in the status once. Their
 // topics begin with "cluster", which stops parleyd from adding a server name, so administrators aren't warned again
 // when another server takes over.
-func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *findings) map[string]string {
+func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *dnsCheckResult) map[string]string {
 	advice := func(name string, server uint64) string {
 		var list []string
-		for _, record := range dns.faults(name) {
+		for _, record := range dns.badRecords(name) {
 			if record.GetServer() == server {
-				list = append(list, advise(record))
+				list = append(list, recordAdvice(record))
 			}
 		}
 		return strings.Join(list, "; ")
@@ -190,28 +190,28 @@ func (k *Keeper) warnings(d *chat.Domain, members []Member, dns *findings) map[s
 	var sharedCertificate, strayRecords, unconfirmed string
 	if first := slices.IndexFunc(members, func(m Member) bool { return m.Up }); first < 0 ||
 		members[first].ID == k.cluster.Self {
-		sharedCertificate = trouble(d.Certificate(k.shared), members, time.Now())
-		strayRecords = advice(k.shared, 0)
+		sharedCertificate = certificateWarning(d.Certificate(k.sharedName), members, time.Now())
+		strayRecords = advice(k.sharedName, 0)
 		if d.Inherited(k.cluster.Fork) {
-			unconfirmed = "this cluster was restored, so it orders and renews no certificates of " + k.shared +
+			unconfirmed = "this cluster was restored, so it orders and renews no certificates of " + k.sharedName +
 				". If it replaces the old cluster, say so with parleyd confirm-restore"
 		}
 	}
 	return map[string]string{
-		"cluster certificate of " + k.shared: sharedCertificate,
-		"cluster restore of " + k.shared:     unconfirmed,
-		"cluster recall of " + k.shared:      k.recalled(d.Certificate(k.shared), time.Now()),
-		"recall of " + k.own:                 k.recalled(d.Certificate(k.own), time.Now()),
-		"cluster records of " + k.shared:     strayRecords,
-		"certificate of " + k.own:            trouble(d.Certificate(k.own), nil, time.Now()),
-		"records of " + k.shared:             advice(k.shared, k.cluster.Self),
-		"records of " + k.own:                advice(k.own, k.cluster.Self),
+		"cluster certificate of " + k.sharedName: sharedCertificate,
+		"cluster restore of " + k.sharedName:     unconfirmed,
+		"cluster recall of " + k.sharedName:      k.earlyRenewalWarning(d.Certificate(k.sharedName), time.Now()),
+		"recall of " + k.ownName:                 k.earlyRenewalWarning(d.Certificate(k.ownName), time.Now()),
+		"cluster records of " + k.sharedName:     strayRecords,
+		"certificate of " + k.ownName:            certificateWarning(d.Certificate(k.ownName), nil, time.Now()),
+		"records of " + k.sharedName:             advice(k.sharedName, k.cluster.Self),
+		"records of " + k.ownName:                advice(k.ownName, k.cluster.Self),
 	}
 }
 
 // certificateWarning returns the warning about a certificate, or "" if there is none. servers lists the members that
 // the CA may reach under the certificate's name.
-func trouble(cert chat.Certificate, servers []Member, now time.Time) string {
+func certificateWarning(cert chat.Certificate, servers []Member, now time.Time) string {
 	end := time.UnixMilli(cert.NotAfterMs)
 	date := end.UTC().Format("2006-01-02 15:04 UTC")
 	overdue := cert.Chain != "" && now.UnixMilli() > (cert.RenewAtMs()+cert.NotAfterMs)/2
@@ -258,34 +258,34 @@ func (k *Keeper) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, erro
 		return nil, errors.New("the domain is off")
 	}
 	cert := d.Certificate(strings.ToLower(hello.ServerName))
-	if another := cert.Name != k.own && cert.Name == d.ServerName(cert.Server); cert.Chain == "" || another {
-		cert = d.Certificate(k.shared)
+	if another := cert.Name != k.ownName && cert.Name == d.ServerName(cert.Server); cert.Chain == "" || another {
+		cert = d.Certificate(k.sharedName)
 	}
 	if cert.Chain == "" {
-		return nil, fmt.Errorf("%s has no certificate yet", k.shared)
+		return nil, fmt.Errorf("%s has no certificate yet", k.sharedName)
 	}
-	if p, ok := k.pairs.Load(cert.Name); ok && p.(*pair).chain == cert.Chain {
-		return p.(*pair).cert, nil
+	if p, ok := k.parsedCerts.Load(cert.Name); ok && p.(*parsedCert).chain == cert.Chain {
+		return p.(*parsedCert).cert, nil
 	}
 	parsed, err := tls.X509KeyPair([]byte(cert.Chain), []byte(cert.Key))
 	if err != nil {
 		return nil, err
 	}
-	k.pairs.Store(cert.Name, &pair{cert.Chain, &parsed})
+	k.parsedCerts.Store(cert.Name, &parsedCert{cert.Chain, &parsed})
 	return &parsed, nil
 }
 
-const catchUpWithin = 3 * time.Second
+const catchUpTimeout = 3 * time.Second
 
 // challenge returns the certificate for a TLS-ALPN-01 challenge. Another server may have only just published the token,
 // so this server first catches up with the log.
 func (k *Keeper) challenge(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	ctx, cancel := context.WithTimeout(hello.Context(), catchUpWithin)
+	ctx, cancel := context.WithTimeout(hello.Context(), catchUpTimeout)
 	defer cancel()
 	select {
-	case k.catchingUp <- struct{}{}:
+	case k.catchUpSlot <- struct{}{}:
 		k.cluster.CatchUp(ctx)
-		<-k.catchingUp
+		<-k.catchUpSlot
 	case <-ctx.Done():
 	}
 	d, _ := k.cluster.Domain()

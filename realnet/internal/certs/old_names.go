@@ -24,34 +24,34 @@ const (
 	Page
 )
 
-type use struct {
+type oldNameUse struct {
 	name string
 	by   User
 }
 
 const (
-	warnBeforeEnd = 14 * 24 * time.Hour
-	inUseFor      = 8 * 24 * time.Hour // long enough for a weekly job to count as a current user
+	warnBeforeExpiry = 14 * 24 * time.Hour
+	recentUseWindow  = 8 * 24 * time.Hour // long enough for a weekly job to count as a current user
 )
 
 var serverLabel = regexp.MustCompile(`^n\d+\.`)
 
 // isForOldDomain reports whether cert was issued for a previous domain, or for a server name under one.
-func isOld(d *chat.Domain, cert chat.Certificate) bool {
+func isForOldDomain(d *chat.Domain, cert chat.Certificate) bool {
 	return cert.Chain != "" && cert.Name != d.Name && serverLabel.ReplaceAllString(cert.Name, "") != d.Name
 }
 
 // NoteUse records a request for name, if name belongs to a previous domain.
 func (c *Cluster) NoteUse(name string, by User) {
 	if d, _ := c.Domain(); d != nil && name != d.Name {
-		if cert := d.Certificate(strings.ToLower(name)); isOld(d, cert) {
-			c.uses.Store(use{cert.Name, by}, time.Now().UnixMilli())
+		if cert := d.Certificate(strings.ToLower(name)); isForOldDomain(d, cert) {
+			c.oldNameUses.Store(oldNameUse{cert.Name, by}, time.Now().UnixMilli())
 		}
 	}
 }
 
 func (c *Cluster) lastUseMs(name string, by User) int64 {
-	stored, _ := c.uses.Load(use{name, by})
+	stored, _ := c.oldNameUses.Load(oldNameUse{name, by})
 	ms, _ := stored.(int64)
 	return ms
 }
@@ -60,7 +60,7 @@ func (c *Cluster) lastUseMs(name string, by User) int64 {
 // its certificate expires. It omits per-server names that no bot, webhook or browser has used.
 func (c *Cluster) describeOldNames(status *wire.StatusReply, d *chat.Domain, now time.Time) {
 	for _, cert := range d.Certificates {
-		if !isOld(d, cert) {
+		if !isForOldDomain(d, cert) {
 			continue
 		}
 		old := &wire.OldName{Name: cert.Name, NotAfterMs: cert.NotAfterMs,
@@ -75,7 +75,7 @@ func (c *Cluster) describeOldNames(status *wire.StatusReply, d *chat.Domain, now
 			continue
 		}
 		status.Domain.OldNames = append(status.Domain.OldNames, old)
-		if old.Urgent = now.Sub(time.UnixMilli(used)) < inUseFor && end.Sub(now) < warnBeforeEnd; old.Urgent {
+		if old.Urgent = now.Sub(time.UnixMilli(used)) < recentUseWindow && end.Sub(now) < warnBeforeExpiry; old.Urgent {
 			status.WarningTopics = append(status.WarningTopics, "cluster old name "+cert.Name)
 			status.Warnings = append(status.Warnings,
 				fmt.Sprintf("the old name %s is still used, and does not work after %s. "+

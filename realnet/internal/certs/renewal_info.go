@@ -20,72 +20,72 @@ import (
 // server polls that information for the two certificates that it serves. Package acme doesn't implement the request.
 
 const (
-	askEvery      = 6 * time.Hour // the default; the CA may request a shorter interval
-	askAtMost     = time.Minute
-	askAfterError = time.Hour
+	maxPollInterval        = 6 * time.Hour // the default; the CA may request a shorter interval
+	minPollInterval        = time.Minute
+	pollIntervalAfterError = time.Hour
 )
 
 // renewalWindow is the period in which the CA suggests renewing a certificate.
-type window struct{ Start, End time.Time }
+type renewalWindow struct{ Start, End time.Time }
 
 // isEarly reports whether the window has begun and ends before the certificate's regular renewal time.
-func (w window) isEarly(cert chat.Certificate, now time.Time) bool {
+func (w renewalWindow) isEarly(cert chat.Certificate, now time.Time) bool {
 	return !w.Start.IsZero() && w.End.After(w.Start) && w.End.UnixMilli() < cert.RenewAtMs() && now.After(w.Start)
 }
 
 // renewalInfo is the CA's latest renewal information for a name. chain identifies the certificate that it applies to.
-type advice struct {
-	window
+type renewalInfo struct {
+	renewalWindow
 	chain string
 	// nextPoll is the time of the next request. It also applies to a new certificate, so that a CA that demands early
 	// renewal of every certificate can't cause a flood of orders.
-	next time.Time
+	nextPoll time.Time
 }
 
 // checkRenewalInfo polls the CA when a poll is due. If the CA wants any certificate replaced early, it requests the
 // renewal of all certificates.
-func (k *Keeper) followAdvice(ctx context.Context, d *chat.Domain, now time.Time) {
+func (k *Keeper) checkRenewalInfo(ctx context.Context, d *chat.Domain, now time.Time) {
 	for _, name := range k.names() {
 		cert := d.Certificate(name)
-		a := k.adviceOn(name)
+		a := k.renewalInfoFor(name)
 		if cert.Chain == "" || cert.Directory != d.Directory || now.UnixMilli() > cert.NotAfterMs ||
 			d.Inherited(k.cluster.Fork) {
 			continue
 		}
-		if now.After(a.next) {
-			w, pause, err := askWindow(ctx, d, cert)
+		if now.After(a.nextPoll) {
+			w, pause, err := fetchRenewalWindow(ctx, d, cert)
 			if err == nil {
-				a.window = w
+				a.renewalWindow = w
 				a.chain = cert.Chain
 			} else {
-				pause = askAfterError
+				pause = pollIntervalAfterError
 				if ctx.Err() == nil {
 					k.cluster.Log.Info("the CA does not say when to renew a certificate",
 						"name", name, "err", oneLine(err.Error()))
 				}
 			}
 			if w.isEarly(cert, now) {
-				pause = askEvery
+				pause = maxPollInterval
 			}
-			a.next = now.Add(pause)
-			k.advice.Store(name, a)
+			a.nextPoll = now.Add(pause)
+			k.renewalInfos.Store(name, a)
 		}
-		if latest, _ := k.cluster.Domain(); latest == d && !cert.Wanted && !cert.Open && k.recalled(cert, now) != "" {
+		if latest, _ := k.cluster.Domain(); latest == d && !cert.Wanted && !cert.Open && k.earlyRenewalWarning(cert, now) != "" {
 			_, _ = k.cluster.Decide(ctx, chat.RenewCertificates{}) // the next call retries after a failure
 			return
 		}
 	}
 }
 
-func (k *Keeper) adviceOn(name string) advice {
-	stored, _ := k.advice.Load(name)
-	a, _ := stored.(advice)
+func (k *Keeper) renewalInfoFor(name string) renewalInfo {
+	stored, _ := k.renewalInfos.Load(name)
+	a, _ := stored.(renewalInfo)
 	return a
 }
 
 // earlyRenewalWarning returns a warning if the CA wants cert replaced early, and "" otherwise.
-func (k *Keeper) recalled(cert chat.Certificate, now time.Time) string {
-	if a := k.adviceOn(cert.Name); a.chain != cert.Chain || !a.isEarly(cert, now) {
+func (k *Keeper) earlyRenewalWarning(cert chat.Certificate, now time.Time) string {
+	if a := k.renewalInfoFor(cert.Name); a.chain != cert.Chain || !a.isEarly(cert, now) {
 		return ""
 	}
 	return "the CA wants the certificate of " + cert.Name +
@@ -94,10 +94,12 @@ func (k *Keeper) recalled(cert chat.Certificate, now time.Time) string {
 
 // fetchRenewalWindow requests the renewal window for cert and returns it with the delay until the next poll. The window
 // is zero if the CA doesn't support renewal information.
-func askWindow(ctx context.Context, d *chat.Domain, cert chat.Certificate) (_ window, pause time.Duration, _ error) {
+func fetchRenewalWindow(
+	ctx context.Context, d *chat.Domain, cert chat.Certificate,
+) (_ renewalWindow, pause time.Duration, _ error) {
 	client, err := newClient(d)
 	if err != nil {
-		return window{}, 0, err
+		return renewalWindow{}, 0, err
 	}
 	defer client.HTTPClient.CloseIdleConnections()
 	get := func(url string, into any) error {
@@ -115,13 +117,13 @@ func askWindow(ctx context.Context, d *chat.Domain, cert chat.Certificate) (_ wi
 		if answer.StatusCode != http.StatusOK {
 			return fmt.Errorf("HTTP status %d", answer.StatusCode)
 		}
-		return json.NewDecoder(io.LimitReader(answer.Body, maxChain)).Decode(into)
+		return json.NewDecoder(io.LimitReader(answer.Body, maxChainBytes)).Decode(into)
 	}
 	var directory struct{ RenewalInfo string }
 	if err := get(d.Directory, &directory); err != nil || directory.RenewalInfo == "" {
-		return window{}, askEvery, err
+		return renewalWindow{}, maxPollInterval, err
 	}
-	var info struct{ SuggestedWindow window }
+	var info struct{ SuggestedWindow renewalWindow }
 	id, err := renewalID(cert)
 	if err == nil {
 		err = get(strings.TrimSuffix(directory.RenewalInfo, "/")+"/"+id, &info)
@@ -130,13 +132,13 @@ func askWindow(ctx context.Context, d *chat.Domain, cert chat.Certificate) (_ wi
 }
 
 func retryAfter(header string) time.Duration {
-	pause := askEvery
+	pause := maxPollInterval
 	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
 		pause = time.Duration(seconds) * time.Second
 	} else if date, err := http.ParseTime(header); err == nil {
 		pause = time.Until(date)
 	}
-	return min(max(pause, askAtMost), askEvery)
+	return min(max(pause, minPollInterval), maxPollInterval)
 }
 
 // renewalID returns the certificate's identifier, which consists of its authority key ID and its DER-encoded serial

@@ -75,7 +75,7 @@ func (c *Cluster) TakeRequest(ctx context.Context) {
 			c.Warn(topic, fmt.Sprintf("the domain %s waits for parleyd upgrade, once all servers run this version",
 				cmd.Name))
 		}
-		pause(ctx, 250*time.Millisecond, nil)
+		sleepOrWake(ctx, 250*time.Millisecond, nil)
 	}
 	c.requested.Store(nil)
 	c.Warn(topic, "")

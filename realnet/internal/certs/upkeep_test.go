@@ -65,10 +65,10 @@ func TestRenewalInformation(t *testing.T) {
 		c.Publish(d)
 		k := NewKeeper(c, d)
 		for _, later := range []time.Duration{0, time.Minute, 7 * time.Hour} {
-			k.followAdvice(t.Context(), d, now.Add(later))
+			k.checkRenewalInfo(t.Context(), d, now.Add(later))
 		}
 		ca.Close()
-		if warning := k.warnings(d, nil, &findings{})["cluster recall of chat"]; renewed != want ||
+		if warning := k.warnings(d, nil, &dnsCheckResult{})["cluster recall of chat"]; renewed != want ||
 			(warning != "") != want || asked != 2 {
 			t.Errorf("%s: renewed: %t, after %d questions, with the warning %q", answer, renewed, asked, warning)
 		}
