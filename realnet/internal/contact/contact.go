@@ -49,7 +49,7 @@ func Write(d disk.Disk, dir string, dateMs int64, cutOff time.Duration) error {
 }
 
 // maxDurationMs is a century. It keeps a wildly wrong clock from overflowing a time.Duration.
-const mostMs = 100 * 365 * 24 * 3600 * 1000
+const maxDurationMs = 100 * 365 * 24 * 3600 * 1000
 
 // CutOff returns how long the server has had no contact with a majority as of dateMs: the recorded duration plus the
 // time since the record was written. A clock that was set back doesn't reduce the recorded duration.
@@ -57,7 +57,7 @@ func (r Record) CutOff(dateMs int64) time.Duration {
 	if r == (Record{}) {
 		return 0
 	}
-	bounded := func(ms int64) int64 { return min(max(ms, 0), mostMs) }
+	bounded := func(ms int64) int64 { return min(max(ms, 0), maxDurationMs) }
 	return time.Duration(bounded(bounded(r.CutOffMs)+bounded(dateMs-r.DateMs))) * time.Millisecond
 }
 

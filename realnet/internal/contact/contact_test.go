@@ -22,7 +22,7 @@ func TestCutOffAcrossRestarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for date, want := range map[int64]time.Duration{
-		7000: 62 * time.Second, 0: time.Minute, math.MaxInt64: mostMs * time.Millisecond,
+		7000: 62 * time.Second, 0: time.Minute, math.MaxInt64: maxDurationMs * time.Millisecond,
 	} {
 		if got := r.CutOff(date); got != want {
 			t.Errorf("at %d: %v, want %v", date, got, want)
