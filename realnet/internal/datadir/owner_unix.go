@@ -18,13 +18,13 @@ import (
 
 // GiveToOwner changes the owner of all root-owned files under part to the owner of the data directory dir. part is dir
 // or a path within it. It does nothing unless the process runs as root.
-func GiveToOwner(dir, part string) error { return give(dir, part, true) }
+func GiveToOwner(dir, part string) error { return chownRootFiles(dir, part, true) }
 
 // GiveAllButCopies is like GiveToOwner for the whole directory, and is called when a server starts or stops. It skips
 // attachments, because there may be millions and each got the right owner when it was created.
-func GiveAllButCopies(dir string) error { return give(dir, dir, false) }
+func GiveAllButCopies(dir string) error { return chownRootFiles(dir, dir, false) }
 
-func give(dir, part string, copies bool) error {
+func chownRootFiles(dir, part string, copies bool) error {
 	owner, err := statOf(dir)
 	if err != nil || os.Geteuid() != 0 || owner.Uid == 0 {
 		return err
