@@ -9,12 +9,12 @@ import (
 // Age is how long repeats of a logged message are suppressed.
 const Age = time.Minute
 
-const newsMost = 64 // bounds memory, because remote parties choose the texts
+const maxRemembered = 64 // bounds memory, because remote parties choose the texts
 
 // News remembers recently logged messages, so that repeats can be suppressed. It is safe for concurrent use.
 type News struct {
-	mu   sync.Mutex
-	said map[string]time.Duration
+	mu       sync.Mutex
+	loggedAt map[string]time.Duration
 }
 
 // IsNews reports whether text may be logged because it hasn't been logged recently. If so, it records the text as
@@ -22,12 +22,12 @@ type News struct {
 func (n *News) IsNews(text string, now time.Duration) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if at, ok := n.said[text]; ok && now-at < Age {
+	if at, ok := n.loggedAt[text]; ok && now-at < Age {
 		return false
 	}
-	if n.said == nil || len(n.said) >= newsMost {
-		n.said = map[string]time.Duration{}
+	if n.loggedAt == nil || len(n.loggedAt) >= maxRemembered {
+		n.loggedAt = map[string]time.Duration{}
 	}
-	n.said[text] = now
+	n.loggedAt[text] = now
 	return true
 }
