@@ -25,30 +25,30 @@ type connection struct {
 	relay     Relay
 	socket    *limitedConn
 	client    *smtp.Client
-	step      step // the latest step that was started
+	step      smtpStep // the latest step that was started
 	idleSince time.Time
 }
 
 // smtpStep is a phase of an SMTP session. Its text is worded to follow "cannot" in an error message.
-type step string
+type smtpStep string
 
 const (
-	connecting      step = "connect to"
-	greeting        step = "get a greeting from"
-	securing        step = "start TLS with"
-	authenticating  step = "authenticate to"
-	namingSender    step = "set the sender at"
-	namingRecipient step = "set the recipient at"
-	sendingData     step = "submit the email to"
+	connecting      smtpStep = "connect to"
+	greeting        smtpStep = "get a greeting from"
+	securing        smtpStep = "start TLS with"
+	authenticating  smtpStep = "authenticate to"
+	namingSender    smtpStep = "set the sender at"
+	namingRecipient smtpStep = "set the recipient at"
+	sendingData     smtpStep = "submit the email to"
 )
 
 // handshakeTimeout applies to connecting, and again to the greeting, which some relays delay on purpose.
 const handshakeTimeout = 10 * time.Second
 
 var (
-	errNoStartTLS  = errors.New("the relay doesn't offer STARTTLS")
-	errNoMechanism = errors.New("the relay offers neither AUTH PLAIN nor AUTH LOGIN")
-	errTooLong     = errors.New("the relay's response is too long")
+	errNoStartTLS      = errors.New("the relay doesn't offer STARTTLS")
+	errNoMechanism     = errors.New("the relay offers neither AUTH PLAIN nor AUTH LOGIN")
+	errResponseTooLong = errors.New("the relay's response is too long")
 )
 
 // open connects, authenticates and begins a transaction.
@@ -67,11 +67,11 @@ func (c *connection) open(ctx context.Context) error {
 // run performs exchanges with the relay in order. It closes the connection if one fails or if ctx ends.
 func (c *connection) run(ctx context.Context, exchanges ...func() error) error {
 	defer context.AfterFunc(ctx, func() { _ = c.socket.Close() })()
-	c.socket.left = 256 << 10
+	c.socket.remaining = 256 << 10
 	for _, exchange := range exchanges {
 		err := exchange()
-		if c.socket.left <= 0 { // the client would treat the truncated response as complete
-			err = errTooLong
+		if c.socket.remaining <= 0 { // the client would treat the truncated response as complete
+			err = errResponseTooLong
 		}
 		if err != nil {
 			_ = c.socket.Close()
@@ -183,14 +183,14 @@ func (c *connection) host() string {
 // limitedConn bounds what the relay can send, because the SMTP client buffers responses of any length.
 type limitedConn struct {
 	net.Conn
-	left int
+	remaining int
 }
 
 func (c *limitedConn) Read(b []byte) (int, error) {
-	if c.left <= 0 {
-		return 0, errTooLong
+	if c.remaining <= 0 {
+		return 0, errResponseTooLong
 	}
 	n, err := c.Conn.Read(b)
-	c.left -= n
+	c.remaining -= n
 	return n, err
 }

@@ -24,7 +24,7 @@ type Failure struct {
 	Hint    string // what the operator can do; may be empty
 }
 
-func explain(at step, err error, relay Relay, m Message) *Failure {
+func explain(at smtpStep, err error, relay Relay, m Message) *Failure {
 	f := &Failure{Outcome: replica.MailFailed}
 	reason := err.Error()
 	if response, ok := errors.AsType[*textproto.Error](err); ok {
@@ -44,8 +44,8 @@ func explain(at step, err error, relay Relay, m Message) *Failure {
 
 var (
 	// These match the enhanced status codes of RFC 3463.
-	badMailbox = regexp.MustCompile(`^5\.(1\.([12346]|10)|2\.1)\b`)
-	badPolicy  = regexp.MustCompile(`^5\.(7\.\d+|1\.[78]|4\.5)\b`)
+	badMailboxCode = regexp.MustCompile(`^5\.(1\.([12346]|10)|2\.1)\b`)
+	policyCode     = regexp.MustCompile(`^5\.(7\.\d+|1\.[78]|4\.5)\b`)
 
 	// These match the error text of relays that don't send enhanced status codes.
 	mailboxWords = regexp.MustCompile(
@@ -58,7 +58,7 @@ var (
 // relays report problems with the client or sender only after RCPT. Mistaking those for a bad address would permanently
 // stop every user's email. They are classified as MailRejected instead of MailFailed, because a policy may also reject
 // just one recipient, which must not delay email to the others.
-func classify(at step, response *textproto.Error) (_ replica.MailOutcome, hint string) {
+func classify(at smtpStep, response *textproto.Error) (_ replica.MailOutcome, hint string) {
 	const credentials = "check --user and this server's password. Many providers require an app password"
 	const policy = "check that the relay allows this server and --user to send from the --from address to this recipient"
 	isTemporary := response.Code < 500
@@ -79,17 +79,17 @@ func classify(at step, response *textproto.Error) (_ replica.MailOutcome, hint s
 }
 
 func isBadMailbox(response *textproto.Error) bool {
-	if badMailbox.MatchString(response.Msg) {
+	if badMailboxCode.MatchString(response.Msg) {
 		return true
 	}
 	words := anyAddress.ReplaceAllString(response.Msg, "")
-	if badPolicy.MatchString(words) || policyWords.MatchString(words) || !mailboxWords.MatchString(words) {
+	if policyCode.MatchString(words) || policyWords.MatchString(words) || !mailboxWords.MatchString(words) {
 		return false
 	}
 	return response.Code == 550 || response.Code == 551 || response.Code == 553
 }
 
-func connectionHint(at step, err error, options mailconfig.Options) string {
+func connectionHint(at smtpStep, err error, options mailconfig.Options) string {
 	switch {
 	case at == connecting:
 		return "check --relay, and that the network allows outgoing connections to that port"
