@@ -34,23 +34,23 @@ type Info struct {
 }
 
 // imageFormat holds the decoding functions for one image format.
-type format struct {
+type imageFormat struct {
 	config func(io.Reader) (image.Config, error)
 	decode func(*io.SectionReader) (image.Image, error)
 	meta   imagemeta.ImageFormat
 }
 
 // imageFormats maps a MIME type to its decoder.
-var pictures = map[string]format{
-	"image/png":  {png.DecodeConfig, streamed(png.Decode), imagemeta.PNG},
-	"image/jpeg": {jpeg.DecodeConfig, streamed(jpeg.Decode), imagemeta.JPEG},
-	"image/gif":  {gif.DecodeConfig, streamed(gif.Decode), imagemeta.GIF},
+var imageFormats = map[string]imageFormat{
+	"image/png":  {png.DecodeConfig, withShortReads(png.Decode), imagemeta.PNG},
+	"image/jpeg": {jpeg.DecodeConfig, withShortReads(jpeg.Decode), imagemeta.JPEG},
+	"image/gif":  {gif.DecodeConfig, withShortReads(gif.Decode), imagemeta.GIF},
 	"image/webp": {webp.DecodeConfig, decodeWebP, imagemeta.WebP},
 }
 
 // browserTypes maps the types that package mimetype detects to MIME types that browsers accept. Any other type is
 // served as a download: SVG and HTML can run scripts, and most browsers can't display HEIC.
-var types = map[string]string{
+var browserTypes = map[string]string{
 	"image/png": "image/png", "image/apng": "image/png", "image/jpeg": "image/jpeg", "image/gif": "image/gif",
 	"image/webp": "image/webp",
 
@@ -64,8 +64,8 @@ var types = map[string]string{
 }
 
 const (
-	sniffBytes  = 4096
-	headerBytes = 16 << 20 // an image's dimensions must appear within this many bytes
+	sniffBytes     = 4096
+	maxHeaderBytes = 16 << 20 // an image's dimensions must appear within this many bytes
 )
 
 // Describe determines a file's type and dimensions from its headers, without decoding any pixels. An unreadable or
@@ -80,8 +80,8 @@ func Describe(r io.ReaderAt, size int64) (info Info) {
 	if n, _ := r.ReadAt(head, 0); n < len(head) {
 		return Info{Type: Download}
 	}
-	kind, known := types[mimetype.Detect(head).String()]
-	f, isPicture := pictures[kind]
+	kind, known := browserTypes[mimetype.Detect(head).String()]
+	f, isPicture := imageFormats[kind]
 	switch {
 	case !known:
 		return Info{Type: Download}
@@ -90,7 +90,7 @@ func Describe(r io.ReaderAt, size int64) (info Info) {
 	case !isPicture:
 		return Info{Type: kind}
 	}
-	c, err := f.config(io.NewSectionReader(r, 0, min(size, headerBytes)))
+	c, err := f.config(io.NewSectionReader(r, 0, min(size, maxHeaderBytes)))
 	if err != nil || c.Width <= 0 || c.Height <= 0 {
 		return Info{Type: Download}
 	}
@@ -100,7 +100,7 @@ func Describe(r io.ReaderAt, size int64) (info Info) {
 
 // IsPicture reports whether the file is an image of at most MaxPixels pixels.
 func (i Info) IsPicture() bool {
-	_, known := pictures[i.Type]
+	_, known := imageFormats[i.Type]
 	return known && uint64(i.Width)*uint64(i.Height) <= MaxPixels
 }
 
@@ -110,5 +110,5 @@ func (i Info) Inline() bool {
 	if strings.HasPrefix(i.Type, "image/") {
 		return i.IsPicture()
 	}
-	return i.Type != "" && types[i.Type] == i.Type
+	return i.Type != "" && browserTypes[i.Type] == i.Type
 }

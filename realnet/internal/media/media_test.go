@@ -362,7 +362,7 @@ func TestOneDecodeAtATime(t *testing.T) {
 func TestTimeoutIsForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		data := turnedJPEG(1)
-		delay := decodeWithin
+		delay := decodeTimeout
 		f := &memoryFile{ReaderAt: readerFunc(func(p []byte, at int64) (int, error) {
 			time.Sleep(delay)
 			return bytes.NewReader(data).ReadAt(p, at)
@@ -372,7 +372,7 @@ func TestTimeoutIsForgotten(t *testing.T) {
 				t.Errorf("request %d: got %v, want %v", i, err, want)
 			}
 			delay = 0
-			time.Sleep(slowFor * 2 / 3)
+			time.Sleep(slowRetryDelay * 2 / 3)
 		}
 	})
 }
@@ -395,15 +395,15 @@ func TestPhoto(t *testing.T) {
 // A decoder's panic is an error, and a decoder that has had its time gets no more bytes.
 func TestDecoderIsContained(t *testing.T) {
 	data := turnedJPEG(1)
-	faulty := format{decode: func(*io.SectionReader) (image.Image, error) { panic("a bug") }}
+	faulty := imageFormat{decode: func(*io.SectionReader) (image.Image, error) { panic("a bug") }}
 	if _, err := render(
 		io.NewSectionReader(bytes.NewReader(data), 0, 10), faulty, Info{}, Fitted,
 	); !strings.Contains(fmt.Sprint(err), "a bug") {
 		t.Errorf("a panic gave %v", err)
 	}
-	late := io.NewSectionReader(&source{r: bytes.NewReader(data)}, 0, int64(len(data)))
+	late := io.NewSectionReader(&deadlineReader{r: bytes.NewReader(data)}, 0, int64(len(data)))
 	if _, err := render(
-		late, pictures["image/jpeg"], Info{}, Fitted,
+		late, imageFormats["image/jpeg"], Info{}, Fitted,
 	); !strings.Contains(fmt.Sprint(err), "more than 30s") {
 		t.Errorf("a late decoder gave %v", err)
 	}
@@ -420,7 +420,7 @@ func FuzzDescribeAndPreview(f *testing.F) {
 		describeMovie(file, "video/mp4") // here no panic is recovered
 		jpegBitsPerPixel(file)
 		info := Describe(file, file.Size())
-		if info.Type != Download && types[info.Type] != info.Type {
+		if info.Type != Download && browserTypes[info.Type] != info.Type {
 			t.Fatalf("the type is %q", info.Type)
 		}
 		if max(info.Width, info.Height) > 100 { // they would only slow the search

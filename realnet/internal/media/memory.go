@@ -6,7 +6,7 @@ import (
 )
 
 // estimateDecodeMemory estimates the number of bytes needed to decode an image.
-func decodeBytes(file *io.SectionReader, info Info) int64 {
+func estimateDecodeMemory(file *io.SectionReader, info Info) int64 {
 	pixels := int64(min(uint64(info.Width)*uint64(info.Height), MaxPixels))
 	rows := 32 * int64(max(info.Width, info.Height)) // row buffers and block padding
 	switch info.Type {
@@ -33,7 +33,7 @@ func jpegBitsPerPixel(file *io.SectionReader) int64 {
 		progressive = 0xc2
 		worst       = 8 * (4*5 + 4)
 	)
-	for at := int64(2); at < headerBytes; {
+	for at := int64(2); at < maxHeaderBytes; {
 		b := bytesAt(file, at, 19)
 		marker := b[1]
 		startsSegment := b[0] == 0xff && marker >= baseline && marker != 0xff

@@ -13,7 +13,7 @@ type orientation uint16
 const upright orientation = 1
 
 // readOrientation returns an image's EXIF orientation. Like browsers, it treats a missing or invalid tag as upright.
-func readOrientation(r io.ReadSeeker, f format) orientation {
+func readOrientation(r io.ReadSeeker, f imageFormat) orientation {
 	o := upright
 	_, _ = imagemeta.Decode(imagemeta.Options{
 		R: r, ImageFormat: f.meta, Sources: imagemeta.EXIF,

@@ -6,7 +6,7 @@ import (
 )
 
 // profilePhoto is the central square of an image, at most photoSide pixels wide. The web app crops photos the same way.
-const photo Shape = "photo"
+const profilePhoto Shape = "photo"
 
 const photoSide = 512
 
@@ -17,5 +17,5 @@ func Photo(r io.ReaderAt, size int64) ([]byte, error) {
 	if !info.IsPicture() {
 		return nil, fmt.Errorf("it is no PNG, JPEG, GIF or WebP of at most %d million pixels", MaxPixels/1_000_000)
 	}
-	return render(io.NewSectionReader(r, 0, size), pictures[info.Type], info, photo)
+	return render(io.NewSectionReader(r, 0, size), imageFormats[info.Type], info, profilePhoto)
 }

@@ -27,37 +27,37 @@ const (
 
 // cacheKey returns the name under which a preview of this shape is cached. Increase the version suffix to invalidate
 // all cached previews and cached failures.
-func (s Shape) kind() string { return string(s) + "2" }
+func (s Shape) cacheKey() string { return string(s) + "2" }
 
 const (
 	fittedSide = 800
 	squareSide = 192
 
-	maxDecodeBytes = 256 << 20
-	decodeWithin   = 30 * time.Second
-	slowFor        = 5 * time.Minute // how long an image is not retried after its decode timed out
-	releaseAbove   = 16 << 20        // a decode that needs more memory returns it to the OS afterwards
-	maxOpaquePNG   = 128 << 10       // opaque previews up to this size stay PNG, to keep screenshots sharp
+	maxDecodeBytes      = 256 << 20
+	decodeTimeout       = 30 * time.Second
+	slowRetryDelay      = 5 * time.Minute // how long an image is not retried after its decode timed out
+	freeMemoryThreshold = 16 << 20        // a decode that needs more memory returns it to the OS afterwards
+	maxOpaquePNG        = 128 << 10       // opaque previews up to this size stay PNG, to keep screenshots sharp
 )
 
 // ErrNoPreview means that no preview can be generated for a file, and that retrying soon won't help.
 var ErrNoPreview = errors.New("no preview")
 
-var errSlow = fmt.Errorf("%w: decoding takes more than %v", ErrNoPreview, decodeWithin)
+var errDecodeTimeout = fmt.Errorf("%w: decoding takes more than %v", ErrNoPreview, decodeTimeout)
 
 // Previewer generates the image previews for one server.
 type Previewer struct {
 	// decodeSlot is a semaphore that allows one decode at a time. This bounds memory use and leaves the other CPUs for
 	// chat traffic.
-	decoding chan struct{}
+	decodeSlot chan struct{}
 	// timedOut maps the key of each file whose decode timed out to the time of the timeout. The cause may have been a
 	// busy machine, so the failure is not cached with the file. It is guarded by decodeSlot.
-	slow map[string]time.Time
+	timedOut map[string]time.Time
 }
 
 // NewPreviewer returns an idle Previewer.
 func NewPreviewer() *Previewer {
-	return &Previewer{decoding: make(chan struct{}, 1), slow: map[string]time.Time{}}
+	return &Previewer{decodeSlot: make(chan struct{}, 1), timedOut: map[string]time.Time{}}
 }
 
 // File is a stored attachment together with a cache for its previews.
@@ -78,9 +78,9 @@ type File interface {
 // except the colour profile. The preview is generated once and cached with the file, as is a permanent failure. Preview
 // waits for other decodes to finish until ctx is cancelled.
 func (p *Previewer) Preview(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
-	kept, err := f.Preview(shape.kind(), func() ([]byte, error) { return nil, fs.ErrNotExist })
+	kept, err := f.Preview(shape.cacheKey(), func() ([]byte, error) { return nil, fs.ErrNotExist })
 	if err != nil {
-		kept, err = p.makeInTurn(ctx, f, size, shape)
+		kept, err = p.generateExclusive(ctx, f, size, shape)
 	}
 	if why, refused := bytes.CutPrefix(kept, []byte(ErrNoPreview.Error())); refused {
 		return nil, fmt.Errorf("%w%s", ErrNoPreview, why)
@@ -90,29 +90,29 @@ func (p *Previewer) Preview(ctx context.Context, f File, size int64, shape Shape
 
 // generateExclusive generates a preview while holding decodeSlot. It checks the cache again after acquiring the slot,
 // because all members of a room request a new image at the same time.
-func (p *Previewer) makeInTurn(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
+func (p *Previewer) generateExclusive(ctx context.Context, f File, size int64, shape Shape) ([]byte, error) {
 	if err := f.Open(); err != nil { // fetch the file first, so that other previews don't wait for it
 		return nil, err
 	}
 	select {
-	case p.decoding <- struct{}{}:
-		defer func() { <-p.decoding }()
+	case p.decodeSlot <- struct{}{}:
+		defer func() { <-p.decodeSlot }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	return f.Preview(shape.kind(), func() ([]byte, error) {
-		maps.DeleteFunc(p.slow, func(_ string, at time.Time) bool { return time.Since(at) > slowFor })
-		if _, is := p.slow[f.Key()]; is {
-			return nil, errSlow
+	return f.Preview(shape.cacheKey(), func() ([]byte, error) {
+		maps.DeleteFunc(p.timedOut, func(_ string, at time.Time) bool { return time.Since(at) > slowRetryDelay })
+		if _, is := p.timedOut[f.Key()]; is {
+			return nil, errDecodeTimeout
 		}
-		source := &source{r: f, deadline: time.Now().Add(decodeWithin)}
+		source := &deadlineReader{r: f, deadline: time.Now().Add(decodeTimeout)}
 		made, err := makePreview(io.NewSectionReader(source, 0, size), shape)
 		switch {
 		case source.err != nil:
 			return nil, source.err
-		case err != nil && source.late:
-			p.slow[f.Key()] = time.Now()
-			return nil, errSlow
+		case err != nil && source.timedOut:
+			p.timedOut[f.Key()] = time.Now()
+			return nil, errDecodeTimeout
 		case err != nil:
 			return fmt.Appendf(nil, "%v: %v", ErrNoPreview, err), nil
 		}
@@ -122,8 +122,8 @@ func (p *Previewer) makeInTurn(ctx context.Context, f File, size int64, shape Sh
 
 func makePreview(file *io.SectionReader, shape Shape) ([]byte, error) {
 	info := Describe(file, file.Size())
-	f, known := pictures[info.Type]
-	need := decodeBytes(file, info)
+	f, known := imageFormats[info.Type]
+	need := estimateDecodeMemory(file, info)
 	switch {
 	case !known:
 		return nil, errors.New("the file is no PNG, JPEG, GIF or WebP")
@@ -133,13 +133,13 @@ func makePreview(file *io.SectionReader, shape Shape) ([]byte, error) {
 	case need > maxDecodeBytes:
 		return nil, fmt.Errorf("decoding the picture takes %d MiB, and the limit is %d MiB",
 			need>>20, maxDecodeBytes>>20)
-	case need > releaseAbove:
+	case need > freeMemoryThreshold:
 		defer debug.FreeOSMemory()
 	}
 	return render(file, f, info, shape)
 }
 
-func render(file *io.SectionReader, f format, info Info, shape Shape) (preview []byte, err error) {
+func render(file *io.SectionReader, f imageFormat, info Info, shape Shape) (preview []byte, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			preview = nil
@@ -164,7 +164,7 @@ func shrink(picture image.Image, o orientation, w, h int, shape Shape) *image.RG
 	if longer := max(w, h); shape == Square {
 		part = image.Pt(min(w, h), min(w, h))
 		to = image.Pt(squareSide, squareSide)
-	} else if side := min(w, h); shape == photo {
+	} else if side := min(w, h); shape == profilePhoto {
 		part = image.Pt(side, side)
 		to = image.Pt(min(side, photoSide), min(side, photoSide))
 	} else if longer > fittedSide {
@@ -199,17 +199,17 @@ func encode(small *image.RGBA, kind string) ([]byte, error) {
 
 // deadlineReader wraps a file during decoding. It aborts a decode that exceeds the deadline, and records read errors so
 // that a disk failure isn't mistaken for an invalid image.
-type source struct {
+type deadlineReader struct {
 	r        io.ReaderAt
 	deadline time.Time
-	late     bool  // set if a read was attempted after the deadline
+	timedOut bool  // set if a read was attempted after the deadline
 	err      error // the first error from r
 }
 
-func (s *source) ReadAt(p []byte, at int64) (int, error) {
+func (s *deadlineReader) ReadAt(p []byte, at int64) (int, error) {
 	if time.Now().After(s.deadline) {
-		s.late = true
-		return 0, errSlow
+		s.timedOut = true
+		return 0, errDecodeTimeout
 	}
 	n, err := s.r.ReadAt(p, at)
 	if err != nil && err != io.EOF && s.err == nil {
@@ -220,7 +220,7 @@ func (s *source) ReadAt(p []byte, at int64) (int, error) {
 
 // withShortReads wraps a decoder so that it reads in small chunks and therefore hits the deadline check often. A few
 // bytes of a progressive JPEG can make the decoder process every pixel.
-func streamed(decode func(io.Reader) (image.Image, error)) func(*io.SectionReader) (image.Image, error) {
+func withShortReads(decode func(io.Reader) (image.Image, error)) func(*io.SectionReader) (image.Image, error) {
 	return func(file *io.SectionReader) (image.Image, error) { return decode(shortReads{file}) }
 }
 

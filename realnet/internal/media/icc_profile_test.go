@@ -51,7 +51,7 @@ func FuzzProfile(f *testing.F) {
 	f.Add(withProfile(turnedPNG(1), someProfile("RGB ", 504)))
 	plain := turnedJPEG(1)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		for kind := range pictures {
+		for kind := range imageFormats {
 			if p := profileOf(data, kind); !bytes.Equal(profileOf(withProfile(plain, p), "image/jpeg"), p) {
 				t.Fatalf("a profile of %d bytes is not kept", len(p))
 			}

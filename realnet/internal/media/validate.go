@@ -21,8 +21,8 @@ const maxScans = 100
 func CheckWhole(file []byte, side uint32) error {
 	const kinds = "PNG, GIF, JPEG or WebP"
 	found := mimetype.Detect(file)
-	kind := types[found.String()]
-	f, isPicture := pictures[kind]
+	kind := browserTypes[found.String()]
+	f, isPicture := imageFormats[kind]
 	name := strings.ToUpper(strings.TrimPrefix(found.Extension(), "."))
 	switch {
 	case !isPicture && name == "TXT":
@@ -41,13 +41,13 @@ func CheckWhole(file []byte, side uint32) error {
 	if kind == "image/jpeg" && bytes.Count(file, []byte(startOfScan)) > maxScans {
 		return fmt.Errorf("the JPEG has more than %d scans: save it again", maxScans)
 	}
-	if info.Type != kind || !framesAreWhole(file, kind, side) || !decodes(r, f) {
+	if info.Type != kind || !framesAreComplete(file, kind, side) || !canDecode(r, f) {
 		return fmt.Errorf("the %s is cut off or damaged", name)
 	}
 	return nil
 }
 
-func decodes(r *io.SectionReader, f format) (ok bool) {
+func canDecode(r *io.SectionReader, f imageFormat) (ok bool) {
 	defer func() { _ = recover() }() // after a panic, ok stays false
 	_, err := f.decode(r)
 	return err == nil
@@ -55,10 +55,10 @@ func decodes(r *io.SectionReader, f format) (ok bool) {
 
 // framesAreComplete reports whether the data after the first frame is complete. PNG and JPEG need no check, because
 // their decoders read to the end of the file.
-func framesAreWhole(file []byte, kind string, side uint32) bool {
+func framesAreComplete(file []byte, kind string, side uint32) bool {
 	switch kind {
 	case "image/gif":
-		return gifIsWhole(file, side)
+		return gifIsComplete(file, side)
 	case "image/webp":
 		return int64(binary.LittleEndian.Uint32(file[4:]))+8 <= int64(len(file))
 	}
@@ -67,7 +67,7 @@ func framesAreWhole(file []byte, kind string, side uint32) bool {
 
 // gifIsComplete reports whether a GIF's blocks lead to its trailer (GIF89a, sections 15 to 27) and all frames fit
 // within side×side pixels. The file must have a complete header.
-func gifIsWhole(file []byte, side uint32) bool {
+func gifIsComplete(file []byte, side uint32) bool {
 	const (
 		extension = 0x21
 		frame     = 0x2c
