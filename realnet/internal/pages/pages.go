@@ -56,12 +56,12 @@ type View struct {
 	outdated chan struct{} // closed when there is a newer view
 }
 
-type file struct {
-	Members         map[uint64]addresses `json:"members,omitempty"`
-	LoopbackOrigins []string             `json:"loopback_origins,omitempty"`
+type savedDirectory struct {
+	Members         map[uint64]savedAddresses `json:"members,omitempty"`
+	LoopbackOrigins []string                  `json:"loopback_origins,omitempty"`
 }
 
-type addresses struct {
+type savedAddresses struct {
 	Address string `json:"address,omitempty"`
 	Shared  string `json:"shared,omitempty"`
 }
@@ -78,7 +78,7 @@ func Open(on disk.Disk, dir string, self uint64) (*Directory, error) {
 	} else if err != nil {
 		return d, err
 	}
-	var f file
+	var f savedDirectory
 	if err := json.Unmarshal(text, &f); err != nil {
 		return d, fmt.Errorf("read %s: %w", d.path, err)
 	}
@@ -92,9 +92,9 @@ func Open(on disk.Disk, dir string, self uint64) (*Directory, error) {
 
 // Save writes v to the file if the addresses have changed. Ticket keys are never written to disk.
 func (d *Directory) Save(v *View) error {
-	f := file{map[uint64]addresses{}, v.LoopbackOrigins}
+	f := savedDirectory{map[uint64]savedAddresses{}, v.LoopbackOrigins}
 	for id, note := range v.Notes {
-		f.Members[id] = addresses{note.GetAddress(), note.GetShared()}
+		f.Members[id] = savedAddresses{note.GetAddress(), note.GetShared()}
 	}
 	text, _ := json.MarshalIndent(f, "", "  ") // marshalling plain data can't fail
 	if bytes.Equal(text, d.saved) {
