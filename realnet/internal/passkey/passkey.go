@@ -23,7 +23,7 @@ import (
 	"parley/core/chat"
 )
 
-const challengeLife = 10 * time.Minute
+const challengeLifetime = 10 * time.Minute
 
 // ErrExpired means that the response to a challenge arrived too late.
 var ErrExpired = errors.New("the challenge has expired, or the servers' clocks differ")
@@ -36,7 +36,7 @@ type Party struct {
 }
 
 // challengeHeader is the fixed-size part of a challenge. A challenge consists of a signature, this header and the host.
-type head struct {
+type challengeHeader struct {
 	Position uint64
 	Issued   int64 // Unix seconds
 	Random   [16]byte
@@ -51,7 +51,7 @@ func (p Party) Challenge(origin, host string, position uint64, now time.Time) ([
 	case err != nil || host == "" || len(host) > 253 || !strings.HasSuffix("."+u.Hostname(), "."+host):
 		return nil, fmt.Errorf("a page at %.80q cannot use the passkeys of %.80q", origin, host)
 	}
-	h := head{Position: position, Issued: now.Unix()}
+	h := challengeHeader{Position: position, Issued: now.Unix()}
 	rand.Read(h.Random[:])                             // never fails
 	body, _ := binary.Append(nil, binary.BigEndian, h) // can't fail for a fixed-size struct
 	body = append(body, host...)
@@ -66,14 +66,14 @@ func (p Party) sign(origin string, body []byte) []byte {
 
 // verifyChallenge checks that this cluster issued the challenge in c for the same origin, and that it hasn't expired.
 // It returns the log position and host that the challenge contains.
-func (p Party) open(c *protocol.CollectedClientData, now time.Time) (position uint64, host string, _ error) {
+func (p Party) verifyChallenge(c *protocol.CollectedClientData, now time.Time) (position uint64, host string, _ error) {
 	b, err := base64.RawURLEncoding.DecodeString(c.Challenge)
 	if err != nil || len(b) < sha256.Size || !hmac.Equal(b[:sha256.Size], p.sign(c.Origin, b[sha256.Size:])) {
 		return 0, "", fmt.Errorf("this cluster has not issued the challenge to a page at %.80q", c.Origin)
 	}
-	var h head
+	var h challengeHeader
 	n, err := binary.Decode(b[sha256.Size:], binary.BigEndian, &h)
-	if err != nil || now.Sub(time.Unix(h.Issued, 0)).Abs() > challengeLife {
+	if err != nil || now.Sub(time.Unix(h.Issued, 0)).Abs() > challengeLifetime {
 		return 0, "", ErrExpired
 	}
 	return h.Position, string(b[sha256.Size+n:]), nil
@@ -98,11 +98,11 @@ const (
 func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error) {
 	a, err := protocol.ParseCredentialCreationResponseBytes(answer)
 	if err != nil {
-		return proof, explain(err)
+		return proof, withDetails(err)
 	}
 	c := &a.Response.CollectedClientData
 	object := &a.Response.AttestationObject
-	position, host, err := p.open(c, now)
+	position, host, err := p.verifyChallenge(c, now)
 	if err != nil {
 		return proof, err
 	}
@@ -112,11 +112,11 @@ func (p Party) Register(answer []byte, now time.Time) (proof chat.Proof, _ error
 	if _, err := a.Verify(c.Challenge, host, []string{c.Origin}, nil, nil, protocol.TopOriginExplicitVerificationMode,
 		allowFrames, verifyUser, verifyPresence, nil, algorithms, protocol.AttestationPolicy{},
 		protocol.SignaturePolicy{}); err != nil {
-		return proof, explain(err)
+		return proof, withDetails(err)
 	}
 	key := object.AuthData.AttData.CredentialPublicKey
 	if _, err := webauthncose.ParsePublicKey(key); err != nil { // an unusable key would lock the user out
-		return proof, explain(err)
+		return proof, withDetails(err)
 	}
 	proof.Factor.Passkey = chat.Passkey{Credential: string(a.RawID), Key: string(key), Host: host}
 	proof.Counter = uint64(object.AuthData.Counter)
@@ -137,10 +137,10 @@ func Credential(answer []byte) string {
 func (p Party) Verify(answer []byte, key chat.Passkey, now time.Time) (proof chat.Proof, _ error) {
 	a, err := protocol.ParseCredentialRequestResponseBytes(answer)
 	if err != nil {
-		return proof, explain(err)
+		return proof, withDetails(err)
 	}
 	c := &a.Response.CollectedClientData
-	position, host, err := p.open(c, now)
+	position, host, err := p.verifyChallenge(c, now)
 	switch {
 	case err != nil:
 		return proof, err
@@ -151,14 +151,14 @@ func (p Party) Verify(answer []byte, key chat.Passkey, now time.Time) (proof cha
 	}
 	if err := a.Verify(c.Challenge, host, "", []string{c.Origin}, nil, nil, protocol.TopOriginExplicitVerificationMode,
 		allowFrames, verifyUser, verifyPresence, []byte(key.Key), protocol.SignaturePolicy{}); err != nil {
-		return proof, explain(err)
+		return proof, withDetails(err)
 	}
 	return chat.Proof{Counter: uint64(a.Response.AuthenticatorData.Counter), Challenge: position}, nil
 }
 
 // withDetails adds the cause, which the WebAuthn library stores separately, to an error's text. The text is truncated
 // because unauthenticated clients control parts of it.
-func explain(err error) error {
+func withDetails(err error) error {
 	if e, ok := errors.AsType[*protocol.Error](err); ok && e.DevInfo != "" {
 		return fmt.Errorf("%.100s: %.100s", e.Details, e.DevInfo)
 	}
