@@ -16,7 +16,7 @@ const byteOrderMark = "\ufeff"
 
 // punctuationReplacer converts the typographic quotes and dashes that phones and word processors substitute back to
 // ASCII. An em dash becomes two hyphens, which is what the user typed.
-var typographic = strings.NewReplacer("‘", "'", "’", "'", "‚", "'", "‛", "'", "ʼ", "'", "“", `"`, "”",
+var punctuationReplacer = strings.NewReplacer("‘", "'", "’", "'", "‚", "'", "‛", "'", "ʼ", "'", "“", `"`, "”",
 	`"`, "„", `"`, "‟", `"`,
 	"‐", "-", "‒", "-", "–", "-", "−", "-", "—", "--")
 
@@ -32,13 +32,13 @@ func Canonical(typed string) string {
 			return ' '
 		}
 		return r
-	}, bare(typed))
+	}, trimFileArtefacts(typed))
 	// Fall back to the input, or all passwords that consist only of invisible characters would be equal.
-	return cmp.Or(typographic.Replace(norm.NFKC.String(visible)), typed)
+	return cmp.Or(punctuationReplacer.Replace(norm.NFKC.String(visible)), typed)
 }
 
 // trimFileArtefacts removes the byte-order mark and trailing newlines of a password that was read from a file.
-func bare(typed string) string {
+func trimFileArtefacts(typed string) string {
 	return strings.TrimRight(strings.TrimPrefix(typed, byteOrderMark), "\r\n")
 }
 
@@ -47,7 +47,7 @@ func bare(typed string) string {
 // exactly as received, even with a byte-order mark. The list doesn't depend on the hash, so the time taken by a wrong
 // guess reveals nothing about the account.
 func Forms(typed string) (forms []string) {
-	text := bare(typed)
+	text := trimFileArtefacts(typed)
 	for _, form := range []string{
 		Canonical(typed), typed, norm.NFC.String(text), norm.NFD.String(text), byteOrderMark + text,
 	} {
