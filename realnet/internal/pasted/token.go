@@ -40,29 +40,29 @@ const (
 )
 
 var (
-	start = regexp.MustCompile(`(?i)parleyd?://|https?://|parley\d-`)
+	tokenStart = regexp.MustCompile(`(?i)parleyd?://|https?://|parley\d-`)
 
-	withCode  = regexp.MustCompile(`^(?:parleyd?://[^/#]+/?#[\w-]+\.|https?://[^/#]+/join(?:\?[^#]*)?#)[\w-]{22}`)
-	resetLink = regexp.MustCompile( // also matches email confirmation links
+	inviteWithCode = regexp.MustCompile(`^(?:parleyd?://[^/#]+/?#[\w-]+\.|https?://[^/#]+/join(?:\?[^#]*)?#)[\w-]{22}`)
+	resetLink      = regexp.MustCompile( // also matches email confirmation links
 		`^(?:parley://[^/#]+/reset#[\w-]+\.|https?://[^/#]+/(?:reset|email)(?:\?[^#]*)?#)[\w.-]{1,32}?\.[\w-]{21}[AQgw]`,
 	)
-	withoutCode = regexp.MustCompile(`^(?:parley://[^/#]+/?#([\w-]+)|https?://[^/#]+/join)`)
-	founder     = regexp.MustCompile(`^(parley\d-)([\w-]*)`)
+	inviteWithoutCode = regexp.MustCompile(`^(?:parley://[^/#]+/?#([\w-]+)|https?://[^/#]+/join)`)
+	founderToken      = regexp.MustCompile(`^(parley\d-)([\w-]*)`)
 	// maxExtent matches up to the first character that can't be part of a token.
-	extent = regexp.MustCompile("^[^#'\"`<()“”‘’«»]*(?:#[\\w.-]*)?")
+	maxExtent = regexp.MustCompile("^[^#'\"`<()“”‘’«»]*(?:#[\\w.-]*)?")
 
 	// newlineNormaliser converts line endings to "\n" and removes the continuation characters that shells and
 	// quoted-printable email put before them.
-	lineEnds = strings.NewReplacer("\\\r\n", "\n", "\\\n", "\n", "=\r\n", "\n", "=\n", "\n", "\r\n", "\n", "\r", "\n")
+	newlineNormaliser = strings.NewReplacer("\\\r\n", "\n", "\\\n", "\n", "=\r\n", "\n", "=\n", "\n", "\r\n", "\n", "\r", "\n")
 	// urlUnescaper reverses the percent-encoding that email link scanners apply to a URL.
-	escapes = strings.NewReplacer("%3A", ":", "%3a", ":", "%2F", "/", "%2f", "/", "%23", "#", "%2C", ",", "%2c", ",")
+	urlUnescaper = strings.NewReplacer("%3A", ":", "%3a", ":", "%2F", "/", "%2f", "/", "%23", "#", "%2C", ",", "%2c", ",")
 )
 
 // Find is like Token, but also returns how complete the token is.
 func Find(text string) (token string, s State) {
-	text = lineEnds.Replace(text[:min(len(text), maxBytes)])
-	if token, s = join(text).find(); s < Codeless {
-		if unescaped, better := join(escapes.Replace(text)).find(); better > s {
+	text = newlineNormaliser.Replace(text[:min(len(text), maxBytes)])
+	if token, s = compact(text).find(); s < Codeless {
+		if unescaped, better := compact(urlUnescaper.Replace(text)).find(); better > s {
 			return unescaped, better
 		}
 	}
@@ -70,12 +70,12 @@ func Find(text string) (token string, s State) {
 }
 
 // compactText is a text from which whitespace and email quoting characters ('>' and '|') have been removed.
-type joined struct {
+type compactText struct {
 	text string
 	gaps map[int]string // the removed characters, by offset in text
 }
 
-func join(text string) joined {
+func compact(text string) compactText {
 	var b strings.Builder
 	gaps := map[int]string{}
 	for _, r := range text {
@@ -92,12 +92,12 @@ func join(text string) joined {
 			b.WriteRune(r)
 		}
 	}
-	return joined{b.String(), gaps}
+	return compactText{b.String(), gaps}
 }
 
-func (j joined) find() (best string, s State) {
+func (j compactText) find() (best string, s State) {
 	best = j.text
-	for _, at := range start.FindAllStringIndex(j.text, maxStarts) {
+	for _, at := range tokenStart.FindAllStringIndex(j.text, maxStarts) {
 		rest := strings.ToLower(j.text[at[0]:at[1]]) + j.text[at[1]:] // phones capitalise the start of a sentence
 		if token, found := j.tokenAt(at[0], rest); found > s {
 			best = token
@@ -108,11 +108,11 @@ func (j joined) find() (best string, s State) {
 }
 
 // tokenAt extracts the token at the start of rest, which is the part of the text that begins at offset.
-func (j joined) tokenAt(offset int, rest string) (string, State) {
+func (j compactText) tokenAt(offset int, rest string) (string, State) {
 	if n := completeLen(rest); n > 0 && (n == len(rest) || j.gaps[offset+n] != "" || !isBase64(rest[n])) {
 		return rest[:n], Complete
 	}
-	rest = extent.FindString(rest)
+	rest = maxExtent.FindString(rest)
 	// stops reports whether the token clearly ends after n bytes. A single line break doesn't end it, because the token
 	// may continue, with an error, on the next line.
 	stops := func(n int) bool {
@@ -134,7 +134,7 @@ func (j joined) tokenAt(offset int, rest string) (string, State) {
 // codelessLens returns the lengths of all prefixes of text that form an invite without a code: either a link, or an
 // invite with any number of keys.
 func codelessLens(text string) (lens []int) {
-	m := withoutCode.FindStringSubmatch(text)
+	m := inviteWithoutCode.FindStringSubmatch(text)
 	switch {
 	case m == nil:
 		return nil
@@ -149,9 +149,9 @@ func codelessLens(text string) (lens []int) {
 
 // completeLen returns the length of the complete token at the start of text, or 0 if there is none.
 func completeLen(text string) int {
-	m := founder.FindStringSubmatch(text)
+	m := founderToken.FindStringSubmatch(text)
 	if m == nil {
-		return max(len(withCode.FindString(text)), len(resetLink.FindString(text)))
+		return max(len(inviteWithCode.FindString(text)), len(resetLink.FindString(text)))
 	}
 	// A founder's token is the base64 encoding of JSON followed by a 4-byte checksum.
 	raw, _ := base64.RawURLEncoding.DecodeString(m[2]) // if other text follows, this decodes up to the error
