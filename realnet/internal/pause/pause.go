@@ -19,28 +19,28 @@ const (
 	// Crowd is the number of clients that take roughly Long to reconnect to a new leader.
 	Crowd = 500
 
-	lookEvery = Long / 4
-	recordFor = time.Hour   // how long the flight recorder runs after a pause
-	restFor   = time.Minute // limits the extra load on a disk that may already be slow
-	keptTime  = 5 * time.Second
-	keptBytes = 16 << 20
-	keptFiles = 3
+	checkInterval    = Long / 4
+	recordAfterPause = time.Hour   // how long the flight recorder runs after a pause
+	minTraceInterval = time.Minute // limits the extra load on a disk that may already be slow
+	traceWindow      = 5 * time.Second
+	maxTraceBytes    = 16 << 20
+	maxTraceFiles    = 3
 )
 
 // Watch detects and reports the pauses of one server.
 type Watch struct {
-	dir    string
-	log    *slog.Logger
-	when   Tracing
-	pauses chan pause
+	dir     string
+	log     *slog.Logger
+	tracing Tracing
+	pauses  chan pauseEvent
 
 	// The remaining fields are used only by Run.
-	recorder *trace.FlightRecorder // nil while not recording
-	last     time.Time             // time of the latest pause
-	written  time.Time             // time at which the latest trace was written
+	recorder  *trace.FlightRecorder // nil while not recording
+	lastPause time.Time             // time of the latest pause
+	lastTrace time.Time             // time at which the latest trace was written
 }
 
-type pause struct {
+type pauseEvent struct {
 	text  string
 	attrs []any
 }
@@ -50,23 +50,23 @@ type Tracing struct{ AfterPause, Always bool }
 
 // NewWatch returns a Watch that writes its traces to dir.
 func NewWatch(dir string, log *slog.Logger, when Tracing) *Watch {
-	return &Watch{dir: dir, log: log, when: when, pauses: make(chan pause, 8)}
+	return &Watch{dir: dir, log: log, tracing: when, pauses: make(chan pauseEvent, 8)}
 }
 
 // Note reports a pause if the operation named by of, which blocks other work, took at least Long. It never blocks.
 func (w *Watch) Note(of string, took time.Duration) {
 	if took >= Long {
-		w.add(pause{"a long pause: messages had to wait", []any{"of", of, "took", took.Round(time.Millisecond)}})
+		w.add(pauseEvent{"a long pause: messages had to wait", []any{"of", of, "took", took.Round(time.Millisecond)}})
 	}
 }
 
 // Deposed reports that this server lost leadership while it had at least Crowd clients. A short delay can cause that,
 // but all the clients must then reconnect, which they experience as a long pause. It never blocks.
 func (w *Watch) Deposed() {
-	w.add(pause{"a long pause: this server has lost the lead, and its clients move to the next leader", nil})
+	w.add(pauseEvent{"a long pause: this server has lost the lead, and its clients move to the next leader", nil})
 }
 
-func (w *Watch) add(p pause) {
+func (w *Watch) add(p pauseEvent) {
 	select {
 	case w.pauses <- p:
 	default:
@@ -76,27 +76,28 @@ func (w *Watch) add(p pause) {
 // Run logs pauses until ctx is cancelled. It also detects pauses of the whole process, by measuring how late its own
 // timer fires.
 func (w *Watch) Run(ctx context.Context) {
-	defer w.record(false)
+	defer w.setRecording(false)
 	for {
-		w.record(w.when.Always || (w.when.AfterPause && !w.last.IsZero() && time.Since(w.last) < recordFor))
-		due := time.Now().Add(lookEvery)
+		w.setRecording(w.tracing.Always ||
+			(w.tracing.AfterPause && !w.lastPause.IsZero() && time.Since(w.lastPause) < recordAfterPause))
+		due := time.Now().Add(checkInterval)
 		select {
 		case <-ctx.Done():
 			return
 		case p := <-w.pauses:
 			w.Note("the whole process", time.Since(due))
 			w.report(p)
-		case <-time.After(lookEvery):
+		case <-time.After(checkInterval):
 			w.Note("the whole process", time.Since(due))
 		}
 	}
 }
 
-func (w *Watch) record(on bool) {
+func (w *Watch) setRecording(on bool) {
 	switch {
 	case on && w.recorder == nil:
 		if r := trace.NewFlightRecorder(
-			trace.FlightRecorderConfig{MinAge: keptTime, MaxBytes: keptBytes},
+			trace.FlightRecorderConfig{MinAge: traceWindow, MaxBytes: maxTraceBytes},
 		); r.Start() == nil {
 			// Start fails if another server in this process is using the only flight recorder.
 			w.recorder = r
@@ -107,12 +108,12 @@ func (w *Watch) record(on bool) {
 	}
 }
 
-func (w *Watch) report(p pause) {
-	w.last = time.Now()
+func (w *Watch) report(p pauseEvent) {
+	w.lastPause = time.Now()
 	attrs := p.attrs
-	if w.recorder != nil && time.Since(w.written) >= restFor {
-		w.written = w.last
-		path := filepath.Join(w.dir, w.last.UTC().Format("2006-01-02T15-04-05")+".trace")
+	if w.recorder != nil && time.Since(w.lastTrace) >= minTraceInterval {
+		w.lastTrace = w.lastPause
+		path := filepath.Join(w.dir, w.lastPause.UTC().Format("2006-01-02T15-04-05")+".trace")
 		if err := w.write(path); err != nil {
 			attrs = append(attrs, "no trace", err)
 		} else {
@@ -127,7 +128,7 @@ func (w *Watch) write(path string) error {
 		return err
 	}
 	entries, _ := os.ReadDir(w.dir) // sorted oldest first; after an error, the write below fails too
-	for _, e := range entries[:max(len(entries)-keptFiles+1, 0)] {
+	for _, e := range entries[:max(len(entries)-maxTraceFiles+1, 0)] {
 		_ = os.Remove(filepath.Join(w.dir, e.Name())) // retried with the next trace
 	}
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)

@@ -47,7 +47,7 @@ func TestSecondPauseLeavesATrace(t *testing.T) {
 	}
 	kept, _ := filepath.Glob(filepath.Join(dir, "*"))
 	newest, _ := os.ReadFile(kept[len(kept)-1])
-	if len(kept) != keptFiles || filepath.Base(kept[0]) != "2002.trace" || !bytes.HasPrefix(newest, []byte("go 1.")) {
+	if len(kept) != maxTraceFiles || filepath.Base(kept[0]) != "2002.trace" || !bytes.HasPrefix(newest, []byte("go 1.")) {
 		t.Errorf("%q are kept, and the last begins with %.16q", kept, newest)
 	}
 }
