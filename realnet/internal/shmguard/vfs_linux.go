@@ -11,12 +11,12 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-const name = "parley"
+const vfsName = "parley"
 
 // VFS registers the VFS on first use and returns its name.
 func VFS() string {
 	registered.Do(register)
-	return name
+	return vfsName
 }
 
 var (
@@ -25,11 +25,11 @@ var (
 )
 
 // guardedFile extends the file object of SQLite's Unix VFS. It is allocated in SQLite's memory, outside the Go heap.
-type file struct {
+type guardedFile struct {
 	lib.TunixFile
-	plain    lib.Tsqlite3_io_methods
-	guarded  lib.Tsqlite3_io_methods
-	database uintptr // the file that owns the WAL index: this file, or this WAL's database
+	originalMethods lib.Tsqlite3_io_methods
+	guardedMethods  lib.Tsqlite3_io_methods
+	database        uintptr // the file that owns the WAL index: this file, or this WAL's database
 }
 
 type (
@@ -39,69 +39,70 @@ type (
 	mapMethod  = func(tls *libc.TLS, file uintptr, region, size, extend int32, out uintptr) int32
 )
 
-func at[T any](address uintptr) *T    { return *(**T)(unsafe.Pointer(&address)) }
-func method[F any](entry *uintptr) *F { return (*F)(unsafe.Pointer(entry)) }
+func pointerTo[T any](address uintptr) *T    { return *(**T)(unsafe.Pointer(&address)) }
+func methodPointer[F any](entry *uintptr) *F { return (*F)(unsafe.Pointer(entry)) }
 
 func register() {
 	tls := libc.NewTLS()
 	defer tls.Close()
 	unixVFS = lib.Xsqlite3_vfs_find(tls, 0)
 	address := libc.Xmalloc(tls, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_vfs{})))
-	text, err := libc.CString(name)
+	text, err := libc.CString(vfsName)
 	if unixVFS == 0 || address == 0 || err != nil {
 		panic("shmguard: no memory for a VFS")
 	}
-	vfs := at[lib.Tsqlite3_vfs](address)
-	*vfs = *at[lib.Tsqlite3_vfs](unixVFS)
+	vfs := pointerTo[lib.Tsqlite3_vfs](address)
+	*vfs = *pointerTo[lib.Tsqlite3_vfs](unixVFS)
 	vfs.FzName = text
-	vfs.FszOsFile = int32(unsafe.Sizeof(file{}))
-	*method[openMethod](&vfs.FxOpen) = open
+	vfs.FszOsFile = int32(unsafe.Sizeof(guardedFile{}))
+	*methodPointer[openMethod](&vfs.FxOpen) = open
 	if rc := lib.Xsqlite3_vfs_register(tls, address, 0); rc != lib.SQLITE_OK {
 		panic(fmt.Sprintf("shmguard: SQLite rejects the VFS with code %d", rc))
 	}
 }
 
 func open(tls *libc.TLS, _, path, address uintptr, flags int32, outFlags uintptr) int32 {
-	rc := (*method[openMethod](&at[lib.Tsqlite3_vfs](unixVFS).FxOpen))(tls, unixVFS, path, address, flags, outFlags)
+	rc := (*methodPointer[openMethod](&pointerTo[lib.Tsqlite3_vfs](unixVFS).FxOpen))(tls, unixVFS, path, address, flags, outFlags)
 	if rc != lib.SQLITE_OK || flags&(lib.SQLITE_OPEN_MAIN_DB|lib.SQLITE_OPEN_WAL) == 0 {
 		return rc
 	}
-	f := at[file](address)
-	f.plain = *at[lib.Tsqlite3_io_methods](f.FpMethod)
-	f.guarded = f.plain
-	*method[syncMethod](&f.guarded.FxSync) = syncGuarded
+	f := pointerTo[guardedFile](address)
+	f.originalMethods = *pointerTo[lib.Tsqlite3_io_methods](f.FpMethod)
+	f.guardedMethods = f.originalMethods
+	*methodPointer[syncMethod](&f.guardedMethods.FxSync) = syncGuarded
 	if flags&lib.SQLITE_OPEN_WAL != 0 {
 		f.database = lib.Xsqlite3_database_file_object(tls, path)
 	} else {
 		f.database = address
-		*method[lockMethod](&f.guarded.FxShmLock) = lockGuarded
-		*method[mapMethod](&f.guarded.FxShmMap) = mapGuarded
+		*methodPointer[lockMethod](&f.guardedMethods.FxShmLock) = lockGuarded
+		*methodPointer[mapMethod](&f.guardedMethods.FxShmMap) = mapGuarded
 	}
-	f.FpMethod = address + unsafe.Offsetof(f.guarded)
+	f.FpMethod = address + unsafe.Offsetof(f.guardedMethods)
 	return rc
 }
 
 func syncGuarded(tls *libc.TLS, address uintptr, flags int32) int32 {
-	f := at[file](address)
-	rc := (*method[syncMethod](&f.plain.FxSync))(tls, address, flags)
-	at[file](f.database).awaitWritable(tls)
+	f := pointerTo[guardedFile](address)
+	rc := (*methodPointer[syncMethod](&f.originalMethods.FxSync))(tls, address, flags)
+	pointerTo[guardedFile](f.database).awaitWritable(tls)
 	return rc
 }
 
 // lockGuarded implements xShmLock. It waits for the disk before taking an exclusive lock, so that a blocked connection
 // doesn't lock out readers.
 func lockGuarded(tls *libc.TLS, address uintptr, first, count, flags int32) int32 {
-	f := at[file](address)
+	f := pointerTo[guardedFile](address)
 	if flags == lib.SQLITE_SHM_LOCK|lib.SQLITE_SHM_EXCLUSIVE {
 		f.awaitWritable(tls)
 	}
-	return (*method[lockMethod](&f.plain.FxShmLock))(tls, address, first, count, flags)
+	return (*methodPointer[lockMethod](&f.originalMethods.FxShmLock))(tls, address, first, count, flags)
 }
 
 func mapGuarded(tls *libc.TLS, address uintptr, region, size, extend int32, out uintptr) int32 {
-	rc := (*method[mapMethod](&at[file](address).plain.FxShmMap))(tls, address, region, size, extend, out)
+	rc := (*methodPointer[mapMethod](&pointerTo[guardedFile](address).originalMethods.FxShmMap))(
+		tls, address, region, size, extend, out)
 	if rc == lib.SQLITE_OK && extend != 0 { // only a writer extends the index
-		prefault(*at[uintptr](out))
+		prefault(*pointerTo[uintptr](out))
 	}
 	return rc
 }
@@ -115,11 +116,11 @@ const (
 )
 
 // awaitWritable blocks in a system call for as long as a store to the index would block.
-func (f *file) awaitWritable(tls *libc.TLS) {
+func (f *guardedFile) awaitWritable(tls *libc.TLS) {
 	if f.FpShm == 0 {
 		return
 	}
-	index := at[lib.TunixShmNode](at[lib.TunixShm](f.FpShm).FpShmNode)
+	index := pointerTo[lib.TunixShmNode](pointerTo[lib.TunixShm](f.FpShm).FpShmNode)
 	// A freeze blocks writes, even empty ones, some time before it blocks page faults. SQLite reports any real error.
 	_, _ = unix.Pwrite(int(index.FhShm), nil, 0)
 	header := regionOf(tls, index, 0)
@@ -127,7 +128,7 @@ func (f *file) awaitWritable(tls *libc.TLS) {
 		return
 	}
 	prefault(header)
-	if last := (atomic.LoadUint32(at[uint32](header+lastFrameOffset)) + headerSlots) / framesPerRegion; last > 0 {
+	if last := (atomic.LoadUint32(pointerTo[uint32](header+lastFrameOffset)) + headerSlots) / framesPerRegion; last > 0 {
 		prefault(regionOf(tls, index, last))
 	}
 }
@@ -139,13 +140,13 @@ func regionOf(tls *libc.TLS, index *lib.TunixShmNode, region uint32) uintptr {
 	if region >= uint32(index.FnRegion) {
 		return 0
 	}
-	return unsafe.Slice(at[uintptr](index.FapRegion), index.FnRegion)[region]
+	return unsafe.Slice(pointerTo[uintptr](index.FapRegion), index.FnRegion)[region]
 }
 
 // prefault takes a region's page faults inside a system call, because they also block on a stalled journal.
 // It has no effect before Linux 5.14.
 func prefault(region uintptr) {
 	if region != 0 {
-		_ = unix.Madvise(unsafe.Slice(at[byte](region), regionSize), unix.MADV_POPULATE_WRITE)
+		_ = unix.Madvise(unsafe.Slice(pointerTo[byte](region), regionSize), unix.MADV_POPULATE_WRITE)
 	}
 }
