@@ -17,14 +17,14 @@ const (
 	// ackTimeout is how long the remote machine may take to acknowledge any packet, including the SYN. It never grows
 	// for the SYN, because the kernel retransmits with exponential backoff and a fresh attempt reaches a restarted
 	// machine sooner. For established connections between servers, see Timeout.
-	ackWithin = 3 * time.Second
+	ackTimeout = 3 * time.Second
 	// attemptDelay is the delay between connection attempts to successive addresses of a name (Happy Eyeballs, RFC
 	// 8305, section 5).
-	nextAddressAfter = 250 * time.Millisecond
+	attemptDelay = 250 * time.Millisecond
 )
 
 // lookupFunc resolves a host name to its IP addresses.
-type lookup func(ctx context.Context, name string) ([]netip.Addr, error)
+type lookupFunc func(ctx context.Context, name string) ([]netip.Addr, error)
 
 type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
 
@@ -63,27 +63,27 @@ func WithDialTime(ctx context.Context, report func(time.Duration)) context.Conte
 
 func dialHost(ctx context.Context, address string) (net.Conn, error) {
 	if n := host.From(ctx).Network; n != nil {
-		return namesOf(n).dial(ctx, address, n.Lookup, func(
+		return addressCacheFor(n).dial(ctx, address, n.Lookup, func(
 			ctx context.Context, network, address string,
 		) (net.Conn, error) {
-			return n.Dial(ctx, network, address, ackWithin)
+			return n.Dial(ctx, network, address, ackTimeout)
 		})
 	}
-	conn, err := systemNames.dial(ctx, address, systemLookup,
-		(&net.Dialer{Timeout: ackWithin, Control: endWithoutAcks}).DialContext)
+	conn, err := systemAddressCache.dial(ctx, address, systemLookup,
+		(&net.Dialer{Timeout: ackTimeout, Control: setAckTimeout}).DialContext)
 	return Raw(conn), err
 }
 
 // setAckTimeout is a dialer control function that makes the kernel close the connection when sent data stays
 // unacknowledged for ackTimeout. gRPC sets that option only on unwrapped connections.
-func endWithoutAcks(_, _ string, c syscall.RawConn) error {
-	systemTCP{c}.SetAckTimeout(ackWithin)
+func setAckTimeout(_, _ string, c syscall.RawConn) error {
+	systemTCP{c}.SetAckTimeout(ackTimeout)
 	return nil
 }
 
 // dialAny races connection attempts to all addresses of a host, starting one every attemptDelay, and returns the first
 // that succeeds. In contrast, net.Dialer tries the addresses of one family sequentially and gives each at least 2 s.
-func dialAny(ctx context.Context, address string, find lookup, dial dialFunc) (net.Conn, error) {
+func dialAny(ctx context.Context, address string, find lookupFunc, dial dialFunc) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || !hostport.IsName(host) {
 		return dial(ctx, "tcp", address)
@@ -109,7 +109,7 @@ func dialAny(ctx context.Context, address string, find lookup, dial dialFunc) (n
 			}(ips[0])
 			ips = ips[1:]
 			running++
-			next = time.After(nextAddressAfter)
+			next = time.After(attemptDelay)
 		}
 		select {
 		case <-next:

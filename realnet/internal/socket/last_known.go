@@ -13,18 +13,18 @@ import (
 )
 
 // dnsFallbackDelay is how long a dial waits for DNS before it tries the last known addresses.
-const lookupWithin = time.Second
+const dnsFallbackDelay = time.Second
 
 // addressCache stores the result of each name's last successful lookup, so that a process can reconnect during a DNS
 // outage. Callers authenticate the server, as they must for any address from DNS. The cache needs no eviction, because
 // it holds only the names of a cluster's servers.
-type lastKnown struct {
+type addressCache struct {
 	byName      sync.Map
 	prefetching sync.Map // set of names with a prefetch in progress
 	failing     sync.Map // set of names whose last lookup failed or is overdue
 }
 
-var systemNames lastKnown
+var systemAddressCache addressCache
 
 // simulatedProcess is a host.Network that belongs to a simulated process. Globals holds that process's own copies of
 // package-level state.
@@ -35,13 +35,13 @@ type simulatedProcess interface{ Globals() *sync.Map }
 func Prefetch(n host.Network, address string) {
 	switch n.(type) {
 	case nil:
-		systemNames.prefetch(address, systemLookup)
+		systemAddressCache.prefetch(address, systemLookup)
 	case simulatedProcess:
-		namesOf(n).prefetch(address, n.Lookup)
+		addressCacheFor(n).prefetch(address, n.Lookup)
 	}
 }
 
-func (k *lastKnown) prefetch(address string, find lookup) {
+func (k *addressCache) prefetch(address string, find lookupFunc) {
 	name, _, err := net.SplitHostPort(address)
 	if _, known := k.byName.Load(name); known || err != nil || !hostport.IsName(name) {
 		return
@@ -49,7 +49,7 @@ func (k *lastKnown) prefetch(address string, find lookup) {
 	if _, running := k.prefetching.LoadOrStore(name, nil); !running {
 		go func() { // the resolver's timeout bounds this goroutine
 			defer k.prefetching.Delete(name)
-			_, _ = k.storing(find)(context.Background(), name) // a later dial reports any error
+			_, _ = k.cachingLookup(find)(context.Background(), name) // a later dial reports any error
 		}()
 	}
 }
@@ -59,7 +59,7 @@ func LastKnown(n host.Network, addresses []string) map[string][]netip.Addr {
 	byName := map[string][]netip.Addr{}
 	for _, address := range addresses {
 		name, _, _ := net.SplitHostPort(address) // a malformed address is simply not found
-		if ips, ok := namesOf(n).byName.Load(name); ok {
+		if ips, ok := addressCacheFor(n).byName.Load(name); ok {
 			byName[name] = slices.SortedFunc(slices.Values(ips.([]netip.Addr)), netip.Addr.Compare)
 		}
 	}
@@ -69,7 +69,7 @@ func LastKnown(n host.Network, addresses []string) map[string][]netip.Addr {
 // IsDNSFailing reports whether this process's last lookup of the name in a HOST:PORT address failed or is overdue.
 func IsDNSFailing(n host.Network, address string) bool {
 	name, _, _ := net.SplitHostPort(address) // a malformed address is never looked up
-	_, failing := namesOf(n).failing.Load(name)
+	_, failing := addressCacheFor(n).failing.Load(name)
 	return failing
 }
 
@@ -78,35 +78,35 @@ func IsDNSFailing(n host.Network, address string) bool {
 func RestoreLastKnown(n host.Network, byName map[string][]netip.Addr) {
 	for name, ips := range byName {
 		if len(ips) > 0 && !slices.Contains(ips, netip.Addr{}) {
-			namesOf(n).byName.LoadOrStore(name, ips)
+			addressCacheFor(n).byName.LoadOrStore(name, ips)
 		}
 	}
 }
 
 // addressCacheFor returns systemAddressCache, or its equivalent for a simulated process. Any other network gets an
 // empty cache, and therefore no fallback.
-func namesOf(n host.Network) *lastKnown {
+func addressCacheFor(n host.Network) *addressCache {
 	if n == nil {
-		return &systemNames
+		return &systemAddressCache
 	}
 	process, ok := n.(simulatedProcess)
 	if !ok {
-		return new(lastKnown)
+		return new(addressCache)
 	}
-	names, _ := process.Globals().LoadOrStore(&systemNames, new(lastKnown))
-	return names.(*lastKnown)
+	names, _ := process.Globals().LoadOrStore(&systemAddressCache, new(addressCache))
+	return names.(*addressCache)
 }
 
 // dial is like dialAny, but falls back to the cached addresses if the lookup fails or is slow. If those fail too, it
 // waits for the lookup and uses its result.
-func (k *lastKnown) dial(ctx context.Context, address string, find lookup, dial dialFunc) (net.Conn, error) {
+func (k *addressCache) dial(ctx context.Context, address string, find lookupFunc, dial dialFunc) (net.Conn, error) {
 	name, _, _ := net.SplitHostPort(address) // dialAny reports a malformed address
 	known, ok := k.byName.Load(name)
 	if !ok {
-		return dialAny(ctx, address, k.storing(find), dial)
+		return dialAny(ctx, address, k.cachingLookup(find), dial)
 	}
-	result := startLookup(ctx, k.storing(find), name)
-	brief, stop := context.WithTimeout(ctx, lookupWithin)
+	result := startLookup(ctx, k.cachingLookup(find), name)
+	brief, stop := context.WithTimeout(ctx, dnsFallbackDelay)
 	defer stop()
 	if _, err := result(brief, name); err != nil {
 		stored := func(context.Context, string) ([]netip.Addr, error) { return known.([]netip.Addr), nil }
@@ -118,17 +118,17 @@ func (k *lastKnown) dial(ctx context.Context, address string, find lookup, dial 
 }
 
 // listen falls back to the cached addresses as dial does. The listener continues to track the name in DNS.
-func (k *lastKnown) listen(
-	ctx context.Context, address string, find lookup, again <-chan time.Time,
+func (k *addressCache) listen(
+	ctx context.Context, address string, find lookupFunc, again <-chan time.Time,
 ) (net.Listener, error) {
-	find = k.storing(find)
+	find = k.cachingLookup(find)
 	name, _, _ := net.SplitHostPort(address) // listen reports a malformed address
 	known, ok := k.byName.Load(name)
 	if !ok {
 		return listen(ctx, address, find, again)
 	}
 	result := startLookup(ctx, find, name)
-	brief, stop := context.WithTimeout(ctx, lookupWithin)
+	brief, stop := context.WithTimeout(ctx, dnsFallbackDelay)
 	defer stop()
 	if _, err := result(brief, name); err != nil {
 		stored := func(context.Context, string) ([]netip.Addr, error) { return slices.Clone(known.([]netip.Addr)), nil }
@@ -140,7 +140,7 @@ func (k *lastKnown) listen(
 }
 
 // firstThen uses first for one lookup and later for the rest. The result is not safe for concurrent use.
-func firstThen(first, later lookup) lookup {
+func firstThen(first, later lookupFunc) lookupFunc {
 	return func(ctx context.Context, name string) ([]netip.Addr, error) {
 		find := first
 		first = later
@@ -149,9 +149,9 @@ func firstThen(first, later lookup) lookup {
 }
 
 // cachingLookup wraps find so that it caches successful results and records failed or overdue lookups.
-func (k *lastKnown) storing(find lookup) lookup {
+func (k *addressCache) cachingLookup(find lookupFunc) lookupFunc {
 	return func(ctx context.Context, name string) ([]netip.Addr, error) {
-		overdue := time.AfterFunc(lookupWithin, func() { k.failing.Store(name, nil) })
+		overdue := time.AfterFunc(dnsFallbackDelay, func() { k.failing.Store(name, nil) })
 		ips, err := find(ctx, name)
 		overdue.Stop()
 		switch {
@@ -168,7 +168,7 @@ func (k *lastKnown) storing(find lookup) lookup {
 // startLookup starts a lookup in the background and returns a function that waits for its result. The lookup may
 // outlive the dial, until the resolver's own timeout. Otherwise a slow resolver could never correct a cached address
 // that now belongs to another machine.
-func startLookup(ctx context.Context, find lookup, name string) lookup {
+func startLookup(ctx context.Context, find lookupFunc, name string) lookupFunc {
 	var ips []netip.Addr
 	var err error
 	done := make(chan struct{})

@@ -16,7 +16,7 @@ import (
 func TestDialFallsBackToLastKnownAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const slow = 5 * time.Second
-		var names lastKnown
+		var names addressCache
 		for _, step := range []struct {
 			name, resolves, listens string
 			delay, wantAfter        time.Duration
@@ -25,11 +25,11 @@ func TestDialFallsBackToLastKnownAddress(t *testing.T) {
 			{name: "never resolved", listens: "192.0.2.1", fails: true},
 			{name: "resolves", resolves: "192.0.2.1", listens: "192.0.2.1"},
 			{name: "lookup fails", listens: "192.0.2.1"},
-			{name: "lookup hangs", listens: "192.0.2.1", delay: slow, wantAfter: lookupWithin},
+			{name: "lookup hangs", listens: "192.0.2.1", delay: slow, wantAfter: dnsFallbackDelay},
 			{name: "moved during the outage", listens: "192.0.2.2", fails: true},
 			{name: "moved, slow resolver", resolves: "192.0.2.2", listens: "192.0.2.2", delay: slow, wantAfter: slow},
 			{name: "old address reused", resolves: "192.0.2.3", listens: "192.0.2.2", delay: slow,
-				wantAfter: lookupWithin},
+				wantAfter: dnsFallbackDelay},
 			{name: "late result was stored", listens: "192.0.2.3"},
 		} {
 			find := func(ctx context.Context, name string) ([]netip.Addr, error) {

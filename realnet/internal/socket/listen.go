@@ -18,7 +18,7 @@ import (
 )
 
 // resolveInterval is how often a listener resolves its host name again.
-const lookAgainAfter = 5 * time.Second
+const resolveInterval = 5 * time.Second
 
 // Listen listens on address. If the host is a name, it listens on all of the name's IP addresses that belong to this
 // machine, including any that the name or the machine acquires later. ctx applies only to the first lookup. If that
@@ -29,7 +29,7 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	if n != nil {
 		find = n.Lookup
 	}
-	return namesOf(n).listen(ctx, address, find, time.Tick(lookAgainAfter))
+	return addressCacheFor(n).listen(ctx, address, find, time.Tick(resolveInterval))
 }
 
 // Missing reports whether Listen failed because an IP address, DNS name or network interface doesn't exist. Any of
@@ -49,23 +49,23 @@ func Missing(err error) bool {
 // nameListener is a net.Listener that accepts connections on all local addresses of a host name.
 type nameListener struct {
 	addr     net.Addr // the first address that was bound
-	accepted chan accepted
-	open     context.Context
+	accepted chan acceptResult
+	ctx      context.Context
 	stop     context.CancelFunc
 	running  sync.WaitGroup
 
 	// These fields are used by listen, and afterwards only by the goroutine that resolves the name periodically.
 	name, port string
-	find       lookup
+	find       lookupFunc
 	bound      []netip.Addr
 }
 
-type accepted struct {
+type acceptResult struct {
 	conn net.Conn
 	err  error
 }
 
-func listen(ctx context.Context, address string, find lookup, again <-chan time.Time) (net.Listener, error) {
+func listen(ctx context.Context, address string, find lookupFunc, again <-chan time.Time) (net.Listener, error) {
 	name, port, err := net.SplitHostPort(address)
 	if _, bad := net.LookupPort("tcp", port); bad != nil { // Missing would treat LookupPort's DNSError as temporary
 		return nil, &net.OpError{Op: "listen", Net: "tcp", Err: &net.AddrError{Err: "invalid port", Addr: address}}
@@ -73,8 +73,8 @@ func listen(ctx context.Context, address string, find lookup, again <-chan time.
 	if err != nil || !hostport.IsName(name) {
 		return host.Listen(context.WithoutCancel(ctx), address)
 	}
-	l := &nameListener{accepted: make(chan accepted), name: name, port: port, find: find}
-	l.open, l.stop = context.WithCancel(context.WithoutCancel(ctx))
+	l := &nameListener{accepted: make(chan acceptResult), name: name, port: port, find: find}
+	l.ctx, l.stop = context.WithCancel(context.WithoutCancel(ctx))
 	if err := l.bind(ctx); l.addr == nil {
 		l.stop()
 		return nil, err
@@ -83,8 +83,8 @@ func listen(ctx context.Context, address string, find lookup, again <-chan time.
 		for {
 			select {
 			case <-again:
-				_ = l.bind(l.open) // existing listeners are kept after an error
-			case <-l.open.Done():
+				_ = l.bind(l.ctx) // existing listeners are kept after an error
+			case <-l.ctx.Done():
 				return
 			}
 		}
@@ -104,7 +104,7 @@ func (l *nameListener) bind(ctx context.Context) error {
 		if slices.Contains(l.bound, ip) {
 			continue
 		}
-		one, failed := host.Listen(l.open, net.JoinHostPort(ip.String(), l.port))
+		one, failed := host.Listen(l.ctx, net.JoinHostPort(ip.String(), l.port))
 		switch {
 		case failed == nil:
 			l.add(ip, one)
@@ -123,15 +123,15 @@ func (l *nameListener) add(ip netip.Addr, one net.Listener) {
 		l.port = strconv.Itoa(one.Addr().(*net.TCPAddr).Port)
 	}
 	l.running.Go(func() {
-		<-l.open.Done()
+		<-l.ctx.Done()
 		_ = one.Close()
 	})
 	l.running.Go(func() {
-		for l.open.Err() == nil {
+		for l.ctx.Err() == nil {
 			conn, err := one.Accept()
 			select {
-			case l.accepted <- accepted{conn, err}:
-			case <-l.open.Done():
+			case l.accepted <- acceptResult{conn, err}:
+			case <-l.ctx.Done():
 				if err == nil {
 					_ = conn.Close()
 				}
@@ -144,7 +144,7 @@ func (l *nameListener) Accept() (net.Conn, error) {
 	select {
 	case a := <-l.accepted:
 		return a.conn, a.err
-	case <-l.open.Done():
+	case <-l.ctx.Done():
 		return nil, net.ErrClosed
 	}
 }

@@ -21,7 +21,7 @@ func parseAll(list string) (ips []netip.Addr) {
 	return ips
 }
 
-func resolvesTo(list string) lookup {
+func resolvesTo(list string) lookupFunc {
 	return func(_ context.Context, name string) ([]netip.Addr, error) {
 		if list == "" {
 			return nil, &net.DNSError{Name: name, IsNotFound: true}

@@ -17,18 +17,18 @@ import (
 type rawConn struct {
 	net.Conn
 	socket syscall.RawConn
-	in     transfer
-	out    transfer
+	in     rawOp
+	out    rawOp
 }
 
 // rawOp is the state of the Read or Write in progress on a rawConn.
-type transfer struct {
-	mu    sync.Mutex
-	try   func(fd uintptr) (done bool) // created once, to avoid allocating a closure per call
-	bytes []byte
-	count int // bytes transferred so far
-	errno syscall.Errno
-	once  bool // stop writing when the socket buffer is full
+type rawOp struct {
+	mu          sync.Mutex
+	try         func(fd uintptr) (done bool) // created once, to avoid allocating a closure per call
+	bytes       []byte
+	count       int // bytes transferred so far
+	errno       syscall.Errno
+	nonBlocking bool // stop writing when the socket buffer is full
 }
 
 // Raw wraps a *net.TCPConn so that it uses raw system calls. It returns any other connection unchanged.
@@ -62,7 +62,7 @@ func (c *rawConn) Write(b []byte) (int, error) { return c.do("write", &c.out, c.
 
 // writeNonBlocking writes as much of b as the socket accepts without blocking, and returns the number of bytes written.
 // It returns no error, because writing the remainder will hit the same error.
-func writeAtOnce(conn net.Conn, b []byte) int {
+func writeNonBlocking(conn net.Conn, b []byte) int {
 	c, ok := conn.(*rawConn)
 	if !ok || !c.out.mu.TryLock() {
 		return 0
@@ -71,16 +71,16 @@ func writeAtOnce(conn net.Conn, b []byte) int {
 	defer t.mu.Unlock()
 	t.bytes = b
 	t.count = 0
-	t.once = true
+	t.nonBlocking = true
 	_ = c.socket.Write(t.try)
 	t.bytes = nil
-	t.once = false
+	t.nonBlocking = false
 	return t.count
 }
 
 // do performs a read or write, using poll to retry whenever the socket is ready, until it completes. It returns the
 // same errors as package net.
-func (c *rawConn) do(op string, t *transfer, poll func(func(uintptr) bool) error, b []byte) (int, error) {
+func (c *rawConn) do(op string, t *rawOp, poll func(func(uintptr) bool) error, b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.bytes = b
@@ -97,22 +97,22 @@ func (c *rawConn) do(op string, t *transfer, poll func(func(uintptr) bool) error
 	return t.count, err
 }
 
-func (t *transfer) read(fd uintptr) (done bool) {
+func (t *rawOp) read(fd uintptr) (done bool) {
 	if len(t.bytes) > 0 {
 		t.call(syscall.SYS_READ, fd)
 	}
 	return t.errno != syscall.EAGAIN
 }
 
-func (t *transfer) write(fd uintptr) (done bool) {
+func (t *rawOp) write(fd uintptr) (done bool) {
 	for t.errno = 0; t.errno == 0 && t.count < len(t.bytes); {
 		t.call(syscall.SYS_WRITE, fd)
 	}
-	return t.errno != syscall.EAGAIN || t.once
+	return t.errno != syscall.EAGAIN || t.nonBlocking
 }
 
 // call makes one system call for the remaining bytes, retrying on EINTR.
-func (t *transfer) call(trap, fd uintptr) {
+func (t *rawOp) call(trap, fd uintptr) {
 	for {
 		n, _, errno := syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&t.bytes[t.count])),
 			uintptr(len(t.bytes)-t.count))

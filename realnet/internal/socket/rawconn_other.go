@@ -9,4 +9,4 @@ import "net"
 func Raw(conn net.Conn) net.Conn { return conn }
 
 // writeNonBlocking writes nothing on this platform, which leaves all writing to the Spiller's goroutine.
-func writeAtOnce(net.Conn, []byte) int { return 0 }
+func writeNonBlocking(net.Conn, []byte) int { return 0 }

@@ -34,7 +34,7 @@ func expectSilenceLimit(t *testing.T, timeout *Timeout, rtt, want time.Duration)
 	conn := newMeasuredConn(rtt)
 	begin := time.Now()
 	_, err := watch(conn, timeout).Read(make([]byte, 1))
-	if got := time.Since(begin); got != want || !errors.Is(err, errSilent) {
+	if got := time.Since(begin); got != want || !errors.Is(err, errPingTimeout) {
 		t.Errorf("round trip %v: closed after %v with %v, want %v", rtt, got, err, want)
 	}
 }
@@ -46,7 +46,7 @@ func TestTimeoutGrowsAndShrinks(t *testing.T) {
 		for _, seconds := range []time.Duration{13, 16, 22, 34, 58, 60} {
 			expectSilenceLimit(t, timeout, 0, seconds*time.Second)
 		}
-		<-time.After(grownFor)
+		<-time.After(backoffPeriod)
 		expectSilenceLimit(t, timeout, 0, 13*time.Second)
 	})
 }
@@ -69,9 +69,9 @@ func TestTimeoutFollowsRoundTrip(t *testing.T) {
 		expectSilenceLimit(t, new(Timeout), time.Second, 42*time.Second)
 		conn := newMeasuredConn(0)
 		defer watch(conn, new(Timeout)).Close()
-		for _, c := range [][2]time.Duration{{time.Second, 32 * time.Second}, {time.Hour, MaxTimeout}, {0, ackWithin}} {
+		for _, c := range [][2]time.Duration{{time.Second, 32 * time.Second}, {time.Hour, MaxTimeout}, {0, ackTimeout}} {
 			conn.rtt.Store(int64(c[0]))
-			<-time.After(2 * adaptEvery)
+			<-time.After(2 * adaptInterval)
 			if got := time.Duration(conn.ackTimeout.Load()); got != c[1] {
 				t.Errorf("round trip %v: TCP's timeout is %v, want %v", c[0], got, c[1])
 			}

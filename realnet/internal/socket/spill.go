@@ -10,21 +10,21 @@ import (
 // goroutine. That goroutine exits when the buffer is empty, the connection closes or the write deadline passes.
 type Spiller struct {
 	net.Conn
-	hold func(bytes int) // called with each change in the number of buffered bytes
+	trackMemory func(bytes int) // called with each change in the number of buffered bytes
 
-	mu       sync.Mutex
-	drained  sync.Cond
-	spilling bool
-	draining bool
-	drains   int    // number of drain goroutines that have finished
-	spilled  []byte // data queued behind the write that drain is performing
-	err      error  // drain's write error, which all later writes return
+	mu              sync.Mutex
+	drained         sync.Cond
+	spilling        bool
+	draining        bool
+	completedDrains int    // number of drain goroutines that have finished
+	spilled         []byte // data queued behind the write that drain is performing
+	err             error  // drain's write error, which all later writes return
 }
 
 // NewSpiller wraps conn. Writes block until Spill enables buffering. hold is called with each change in the number of
 // buffered bytes.
 func NewSpiller(conn net.Conn, hold func(bytes int)) *Spiller {
-	s := &Spiller{Conn: conn, hold: hold}
+	s := &Spiller{Conn: conn, trackMemory: hold}
 	s.drained.L = &s.mu
 	return s
 }
@@ -42,11 +42,11 @@ func (s *Spiller) Write(b []byte) (int, error) {
 		s.mu.Unlock()
 		return s.Conn.Write(b)
 	}
-	kept, err := s.keep(b)
+	kept, err := s.writeOrBuffer(b)
 	waits := !s.spilling
 	s.mu.Unlock()
 	if kept > 0 {
-		s.hold(kept)
+		s.trackMemory(kept)
 	}
 	if err == nil && waits {
 		err = s.Flush()
@@ -59,12 +59,12 @@ func (s *Spiller) Write(b []byte) (int, error) {
 
 // writeOrBuffer writes as much of b as possible without blocking, buffers the rest and returns the number of bytes
 // buffered. The caller must hold s.mu.
-func (s *Spiller) keep(b []byte) (kept int, err error) {
+func (s *Spiller) writeOrBuffer(b []byte) (kept int, err error) {
 	if s.err != nil {
 		return 0, s.err
 	}
 	if !s.draining {
-		if b = b[writeAtOnce(s.Conn, b):]; len(b) == 0 {
+		if b = b[writeNonBlocking(s.Conn, b):]; len(b) == 0 {
 			return 0, nil
 		}
 		s.draining = true
@@ -85,12 +85,12 @@ func (s *Spiller) drain() {
 		if err == nil {
 			_, err = s.Conn.Write(b)
 		}
-		s.hold(-len(b))
+		s.trackMemory(-len(b))
 		s.mu.Lock()
 		s.err = err
 	}
 	s.draining = false
-	s.drains++
+	s.completedDrains++
 	s.drained.Broadcast()
 }
 
@@ -105,7 +105,7 @@ func (s *Spiller) Behind() bool {
 func (s *Spiller) Flush() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for before := s.drains; s.draining && s.drains == before; {
+	for before := s.completedDrains; s.draining && s.completedDrains == before; {
 		s.drained.Wait()
 	}
 	return s.err

@@ -16,9 +16,9 @@ const (
 	MaxTimeout = time.Minute
 	// rttMultiplier scales the round-trip time to a timeout that lets TCP transmit a packet about five times with
 	// exponential backoff.
-	roundTrips = 32
+	rttMultiplier = 32
 	// backoffPeriod is how long a timeout stays doubled after it has expired.
-	grownFor = time.Minute
+	backoffPeriod = time.Minute
 )
 
 // Timeout is how long successive connections to one server wait for an acknowledgement or a ping response. It is
@@ -27,12 +27,12 @@ const (
 // value is ready to use.
 type Timeout struct {
 	mu         sync.Mutex
-	grown      growth
+	floor      timeoutFloor
 	shortUntil time.Time
 }
 
 // timeoutFloor is a temporary lower bound on a Timeout.
-type growth struct {
+type timeoutFloor struct {
 	timeout time.Duration
 	until   time.Time
 }
@@ -44,25 +44,25 @@ func (t *Timeout) Shorten() {
 	t.shortUntil = time.Now().Add(PingAfter)
 }
 
-func (t *Timeout) current() growth {
+func (t *Timeout) current() timeoutFloor {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.grown
+	return t.floor
 }
 
 func (t *Timeout) expired(timeout time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.grown = growth{2 * timeout, time.Now().Add(grownFor)}
+	t.floor = timeoutFloor{2 * timeout, time.Now().Add(backoffPeriod)}
 }
 
-func (t *Timeout) forLink(rtt time.Duration, grown growth) time.Duration {
+func (t *Timeout) forLink(rtt time.Duration, grown timeoutFloor) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	timeout := max(ackWithin, roundTrips*rtt)
+	timeout := max(ackTimeout, rttMultiplier*rtt)
 	switch now := time.Now(); {
 	case now.Before(t.shortUntil):
-		return ackWithin
+		return ackTimeout
 	case now.Before(grown.until):
 		timeout = max(timeout, grown.timeout)
 	}
@@ -80,16 +80,16 @@ func WithTimeout(ctx context.Context, t *Timeout) context.Context {
 type watchedConn struct {
 	net.Conn
 	watchdog *Watchdog
-	silent   atomic.Bool // set when the watchdog closes the connection
+	timedOut atomic.Bool // set when the watchdog closes the connection
 }
 
 // errPingTimeout uses gRPC's own error text for this case, because the text appears in logs.
-var errSilent = fmt.Errorf("keepalive ping failed to receive ACK within timeout: %w", net.ErrClosed)
+var errPingTimeout = fmt.Errorf("keepalive ping failed to receive ACK within timeout: %w", net.ErrClosed)
 
 func watch(conn net.Conn, t *Timeout) net.Conn {
 	c := &watchedConn{Conn: conn}
 	c.watchdog = NewWatchdog(conn, func() {
-		c.silent.Store(true)
+		c.timedOut.Store(true)
 		_ = conn.Close()
 	})
 	c.watchdog.adapt(t, true)
@@ -112,8 +112,8 @@ func (c *watchedConn) Write(b []byte) (int, error) {
 func (c *watchedConn) noteError(err error) error {
 	switch {
 	case err == nil:
-	case c.silent.Load():
-		return errSilent
+	case c.timedOut.Load():
+		return errPingTimeout
 	case errors.Is(err, syscall.ETIMEDOUT):
 		c.watchdog.growTimeout()
 	}

@@ -13,32 +13,32 @@ import (
 const PingAfter = 10 * time.Second
 
 // adaptInterval is how often an adaptive Watchdog recalculates its timeout.
-const adaptEvery = time.Second
+const adaptInterval = time.Second
 
 // Watchdog closes a connection that stays silent for PingAfter plus a timeout. It replaces gRPC's keepalive timeout,
 // which is fixed and the same for all connections on a port. The timeout is ackTimeout until Adapt is called.
 type Watchdog struct {
-	tcp     host.TCP
-	expire  func()
-	started time.Time
-	heard   atomic.Int64 // when data last arrived, as a duration since started
+	tcp          host.TCP
+	expire       func()
+	started      time.Time
+	lastReceived atomic.Int64 // when data last arrived, as a duration since started
 
 	mu       sync.Mutex
 	timer    *time.Timer // nil after Stop
 	adaptive *Timeout    // nil if the timeout is fixed
 	// Floor is captured when Adapt is called, so that one outage that closes several connections doubles the timeout
 	// only once.
-	grown    growth
-	setsAcks bool // whether the timeout also applies to TCP acknowledgements
-	timeout  time.Duration
+	floor          timeoutFloor
+	setsAckTimeout bool // whether the timeout also applies to TCP acknowledgements
+	timeout        time.Duration
 	// silenceNoticedAt is when check first noticed the current silence. The timeout runs from then, so that a pause of
 	// this process isn't blamed on the peer.
-	pinged time.Duration
+	silenceNoticedAt time.Duration
 }
 
 // NewWatchdog starts to watch conn. expire must close the connection.
 func NewWatchdog(conn net.Conn, expire func()) *Watchdog {
-	w := &Watchdog{tcp: tcpOf(conn), expire: expire, started: time.Now(), timeout: ackWithin}
+	w := &Watchdog{tcp: tcpOf(conn), expire: expire, started: time.Now(), timeout: ackTimeout}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.timer = time.AfterFunc(PingAfter, w.check)
@@ -46,7 +46,7 @@ func NewWatchdog(conn net.Conn, expire func()) *Watchdog {
 }
 
 // Heard records that data has arrived on the connection.
-func (w *Watchdog) Heard() { w.heard.Store(int64(time.Since(w.started))) }
+func (w *Watchdog) Heard() { w.lastReceived.Store(int64(time.Since(w.started))) }
 
 // Adapt makes the timeout follow the speed of the link. Only connections between servers use it.
 func (w *Watchdog) Adapt(t *Timeout) { w.adapt(t, false) }
@@ -56,8 +56,8 @@ func (w *Watchdog) adapt(t *Timeout, setsAcks bool) {
 	defer w.mu.Unlock()
 	if w.adaptive == nil && w.timer != nil {
 		w.adaptive = t
-		w.grown = t.current()
-		w.setsAcks = setsAcks
+		w.floor = t.current()
+		w.setsAckTimeout = setsAcks
 		w.timer.Reset(0)
 	}
 }
@@ -86,18 +86,18 @@ func (w *Watchdog) isOverdue() bool {
 	if w.timer == nil {
 		return false
 	}
-	interval := ackWithin + PingAfter
+	interval := ackTimeout + PingAfter
 	if w.adaptive != nil {
-		interval = adaptEvery
+		interval = adaptInterval
 		w.updateTimeout()
 	}
 	now := time.Since(w.started)
-	next := time.Duration(w.heard.Load()) + PingAfter
+	next := time.Duration(w.lastReceived.Load()) + PingAfter
 	if now >= next {
-		if w.pinged < next {
-			w.pinged = now
+		if w.silenceNoticedAt < next {
+			w.silenceNoticedAt = now
 		}
-		next = w.pinged + w.timeout
+		next = w.silenceNoticedAt + w.timeout
 	}
 	if now >= next {
 		return true
@@ -108,8 +108,8 @@ func (w *Watchdog) isOverdue() bool {
 
 func (w *Watchdog) updateTimeout() {
 	rtt, _, _ := w.tcp.TCPState()
-	timeout := w.adaptive.forLink(rtt, w.grown)
-	if w.setsAcks && timeout != w.timeout {
+	timeout := w.adaptive.forLink(rtt, w.floor)
+	if w.setsAckTimeout && timeout != w.timeout {
 		w.tcp.SetAckTimeout(timeout)
 	}
 	w.timeout = timeout
