@@ -54,7 +54,7 @@ func (p *Position) Kept() *replica.Kept {
 func (g *Grant) SignerKey() trust.Key { return fingerprint.OfPublic(g.Public) }
 
 // signedJSON is a JSON document with its Ed25519 signature.
-type signed struct {
+type signedJSON struct {
 	Text      json.RawMessage `json:"text"`
 	Signature []byte          `json:"signature"`
 }
@@ -62,16 +62,16 @@ type signed struct {
 // These prefixes provide domain separation: a signature for one purpose is invalid for the other, for vouchers and for
 // TLS.
 const (
-	ofGrant = "parley successor grant\n"
-	ofProof = "parley successor proof\n"
+	grantPurpose = "parley successor grant\n"
+	proofPurpose = "parley successor proof\n"
 )
 
-func sign(key ed25519.PrivateKey, purpose string, v any) *signed {
+func sign(key ed25519.PrivateKey, purpose string, v any) *signedJSON {
 	text, _ := json.Marshal(v) // marshalling plain data can't fail
-	return &signed{text, ed25519.Sign(key, slices.Concat([]byte(purpose), text))}
+	return &signedJSON{text, ed25519.Sign(key, slices.Concat([]byte(purpose), text))}
 }
 
-func (s *signed) by(key ed25519.PublicKey, purpose string) bool {
+func (s *signedJSON) verify(key ed25519.PublicKey, purpose string) bool {
 	return len(key) == ed25519.PublicKeySize && ed25519.Verify(key, slices.Concat([]byte(purpose), s.Text), s.Signature)
 }
 
@@ -88,8 +88,8 @@ type Claim struct {
 	// InPlace is true if the new cluster was recovered from a server's own directory, so it can't be a test restore.
 	InPlace bool `json:"in_place,omitempty"`
 
-	Grant *signed `json:"grant,omitempty"` // if nil, the claim can't stop any old server
-	Seed  []byte  `json:"seed,omitempty"`  // seed of the heir's private key
+	Grant *signedJSON `json:"grant,omitempty"` // if nil, the claim can't stop any old server
+	Seed  []byte      `json:"seed,omitempty"`  // seed of the heir's private key
 }
 
 // Sign fills in the keys of g, signs it with an old member's key and adds it to the claim.
@@ -98,11 +98,11 @@ func (c *Claim) Sign(g Grant, member ed25519.PrivateKey) {
 	// the heir key of a recovery.
 	terms, _ := json.Marshal(g)
 	mac := hmac.New(sha256.New, member.Seed())
-	mac.Write(slices.Concat([]byte(ofGrant), terms))
+	mac.Write(slices.Concat([]byte(grantPurpose), terms))
 	c.Seed = mac.Sum(nil)
 	g.Public = member.Public().(ed25519.PublicKey)
 	g.Heir = ed25519.NewKeyFromSeed(c.Seed).Public().(ed25519.PublicKey)
-	c.Grant = sign(member, ofGrant, g)
+	c.Grant = sign(member, grantPurpose, g)
 }
 
 // Encode returns the stored form of the claim.
@@ -129,8 +129,8 @@ type Successor struct {
 }
 
 type proofFile struct {
-	Grant     signed `json:"grant"`
-	Successor signed `json:"successor"`
+	Grant     signedJSON `json:"grant"`
+	Successor signedJSON `json:"successor"`
 }
 
 // Prove returns the encoded proof for one server of the new cluster, or nil if the claim has no grant.
@@ -138,7 +138,7 @@ func (c *Claim) Prove(s Successor) []byte {
 	if c.Grant == nil || len(c.Seed) != ed25519.SeedSize {
 		return nil
 	}
-	text, _ := json.Marshal(proofFile{*c.Grant, *sign(ed25519.NewKeyFromSeed(c.Seed), ofProof, s)}) // can't fail
+	text, _ := json.Marshal(proofFile{*c.Grant, *sign(ed25519.NewKeyFromSeed(c.Seed), proofPurpose, s)}) // can't fail
 	return text
 }
 
@@ -151,7 +151,7 @@ type Proof struct {
 }
 
 // maxProofBytes is the maximum size of an encoded proof.
-const mostProof = 16 << 10
+const maxProofBytes = 16 << 10
 
 var errForged = errors.New("the proof of succession is damaged or forged")
 
@@ -159,11 +159,11 @@ var errForged = errors.New("the proof of succession is damaged or forged")
 func Verify(text []byte) (*Proof, error) {
 	var f proofFile
 	p := &Proof{Bytes: text}
-	if len(text) > mostProof || json.Unmarshal(text, &f) != nil ||
+	if len(text) > maxProofBytes || json.Unmarshal(text, &f) != nil ||
 		json.Unmarshal(f.Grant.Text, &p.Grant) != nil || json.Unmarshal(f.Successor.Text, &p.Successor) != nil {
 		return nil, errForged
 	}
-	if !f.Grant.by(p.Grant.Public, ofGrant) || !f.Successor.by(p.Grant.Heir, ofProof) {
+	if !f.Grant.verify(p.Grant.Public, grantPurpose) || !f.Successor.verify(p.Grant.Heir, proofPurpose) {
 		return nil, errForged
 	}
 	return p, nil
