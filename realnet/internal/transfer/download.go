@@ -21,14 +21,14 @@ type Download struct {
 	// that a client that reads too slowly is disconnected.
 	SetDeadline func(time.Time) error
 
-	source  Source
-	section *io.SectionReader
-	pace    Pace
-	given   int       // number of bytes that the last Read returned
-	givenAt time.Time // when the last Read returned
+	source        Source
+	section       *io.SectionReader
+	pace          Pace
+	lastReadBytes int       // number of bytes that the last Read returned
+	lastReadAt    time.Time // when the last Read returned
 
 	mu      disk.Mutex
-	copy    *blob.Reader // nil until the copy is opened
+	reader  *blob.Reader // nil until the copy is opened
 	repairs int
 }
 
@@ -37,7 +37,7 @@ type Source struct {
 	Store *blob.Store
 	Reads *blob.Monitor // if nil, reads wait for a stalled disk
 	Pause time.Duration // the longest allowed pause; see Pace
-	// Fetch waits for a copy that this server has not received yet. It is nil if the server has had one.
+	// Fetch waits for a copy that this server may never have received. It is set to nil after it succeeds.
 	Fetch   func() error
 	Repair  func() error      // reports a corrupt or missing copy and waits for a new one
 	Refuse  func(error) error // converts a storage error to a *Refusal
@@ -46,7 +46,7 @@ type Source struct {
 }
 
 // maxRepairs limits the repairs during one download, in case the disk corrupts every new copy.
-const mostRepairs = 3
+const maxRepairs = 3
 
 // NewDownload returns a Download that opens the file lazily. The data isn't needed if the client has it cached or only
 // wants a preview.
@@ -74,11 +74,11 @@ func (d *Download) readAt(b []byte, at int64) (n int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for {
-		if d.copy == nil {
-			d.copy, err = d.source.Store.OpenUnlessStalled(d.source.Reads, d.File.Key(), d.File.Size)
+		if d.reader == nil {
+			d.reader, err = d.source.Store.OpenUnlessStalled(d.source.Reads, d.File.Key(), d.File.Size)
 		}
-		if d.copy != nil && len(b) > 0 {
-			n, err = d.copy.ReadAt(b, at)
+		if d.reader != nil && len(b) > 0 {
+			n, err = d.reader.ReadAt(b, at)
 		}
 		if err == nil {
 			return n, nil
@@ -91,7 +91,7 @@ func (d *Download) readAt(b []byte, at int64) (n int, err error) {
 			d.source.Fetch = nil
 			continue
 		}
-		if d.repairs++; d.repairs > mostRepairs ||
+		if d.repairs++; d.repairs > maxRepairs ||
 			(!errors.Is(err, blob.ErrDamaged) && !errors.Is(err, fs.ErrNotExist)) {
 			return 0, d.source.Refuse(err)
 		}
@@ -107,14 +107,14 @@ func (d *Download) Read(b []byte) (int, error) {
 	if d.SetDeadline == nil {
 		return d.section.Read(b)
 	}
-	if d.given > 0 {
-		d.pace.Moved(d.given, time.Since(d.givenAt))
+	if d.lastReadBytes > 0 {
+		d.pace.Moved(d.lastReadBytes, time.Since(d.lastReadAt))
 	}
 	_ = d.SetDeadline(time.Time{}) // time spent on a repair doesn't count against the client
 	n, err := d.section.Read(b)
-	d.given = n
-	d.givenAt = time.Now()
-	_ = d.SetDeadline(d.givenAt.Add(d.pace.Left())) // the next write reports a closed connection
+	d.lastReadBytes = n
+	d.lastReadAt = time.Now()
+	_ = d.SetDeadline(d.lastReadAt.Add(d.pace.Left())) // the next write reports a closed connection
 	return n, err
 }
 
@@ -152,8 +152,8 @@ func (d *Download) Close() error {
 }
 
 func (d *Download) closeCopy() {
-	if d.copy != nil {
-		_ = d.copy.Close() // read-only, so errors don't matter
-		d.copy = nil
+	if d.reader != nil {
+		_ = d.reader.Close() // read-only, so errors don't matter
+		d.reader = nil
 	}
 }

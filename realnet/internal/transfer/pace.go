@@ -23,10 +23,10 @@ func (p *Pace) Left() time.Duration { return p.Pause - p.used }
 
 // Moved records that bytes were transferred after waiting for the given time.
 func (p *Pace) Moved(bytes int, waited time.Duration) {
-	p.used = max(0, p.used+waited-timeFor(bytes))
+	p.used = max(0, p.used+waited-creditFor(bytes))
 }
 
-func timeFor(bytes int) time.Duration { return time.Duration(bytes) * time.Second / SlowestRate }
+func creditFor(bytes int) time.Duration { return time.Duration(bytes) * time.Second / SlowestRate }
 
 // SourceError wraps an error in reading from the sender, to distinguish it from an error in writing to disk.
 type SourceError struct{ Err error }

@@ -11,17 +11,17 @@ import (
 // Slots limits the number of concurrent transfers, both in total and per user. Callers wait for a free slot in FIFO
 // order.
 type Slots struct {
-	ofOne int
-	all   chan struct{}
+	maxPerUser int
+	global     chan struct{}
 
 	mu     sync.Mutex
-	people map[chat.UID]*person
+	byUser map[chat.UID]*userSlots
 }
 
 // userSlots is the semaphore that limits one user's transfers.
-type person struct {
+type userSlots struct {
 	slots chan struct{}
-	users int // number of callers that hold or are waiting for a slot
+	refs  int // number of callers that hold or are waiting for a slot
 }
 
 // The errors that Take returns when no slot becomes free in time.
@@ -32,48 +32,48 @@ var (
 
 // NewSlots returns a limiter with all slots in total, of which one user may hold at most ofOne.
 func NewSlots(all, ofOne int) *Slots {
-	return &Slots{ofOne: ofOne, all: make(chan struct{}, all), people: map[chat.UID]*person{}}
+	return &Slots{maxPerUser: ofOne, global: make(chan struct{}, all), byUser: map[chat.UID]*userSlots{}}
 }
 
 // Most returns the total number of slots and the limit per user.
-func (s *Slots) Most() (all, ofOne int) { return cap(s.all), s.ofOne }
+func (s *Slots) Most() (all, ofOne int) { return cap(s.global), s.maxPerUser }
 
 // Take waits for a slot until ctx is cancelled. release may be called more than once.
 func (s *Slots) Take(ctx context.Context, uid chat.UID) (release func(), err error) {
-	p := s.count(uid, 1)
-	if !take(ctx, p.slots) {
-		s.count(uid, -1)
+	p := s.addRef(uid, 1)
+	if !acquire(ctx, p.slots) {
+		s.addRef(uid, -1)
 		return nil, ErrPersonBusy
 	}
-	if !take(ctx, s.all) {
+	if !acquire(ctx, s.global) {
 		<-p.slots
-		s.count(uid, -1)
+		s.addRef(uid, -1)
 		return nil, ErrAllBusy
 	}
 	return sync.OnceFunc(func() {
-		<-s.all
+		<-s.global
 		<-p.slots
-		s.count(uid, -1)
+		s.addRef(uid, -1)
 	}), nil
 }
 
-func (s *Slots) count(uid chat.UID, more int) *person {
+func (s *Slots) addRef(uid chat.UID, more int) *userSlots {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p := s.people[uid]
+	p := s.byUser[uid]
 	if p == nil {
-		p = &person{slots: make(chan struct{}, s.ofOne)}
-		s.people[uid] = p
+		p = &userSlots{slots: make(chan struct{}, s.maxPerUser)}
+		s.byUser[uid] = p
 	}
-	if p.users += more; p.users == 0 {
-		delete(s.people, uid)
+	if p.refs += more; p.refs == 0 {
+		delete(s.byUser, uid)
 	}
 	return p
 }
 
 // acquire takes a slot from a semaphore and reports whether it succeeded. It takes a free slot even if ctx is already
 // cancelled.
-func take(ctx context.Context, slots chan<- struct{}) bool {
+func acquire(ctx context.Context, slots chan<- struct{}) bool {
 	select {
 	case slots <- struct{}{}:
 		return true

@@ -11,26 +11,26 @@ import (
 // doubles the gap between turns, and the gap then decays over time. Times may come from any monotonic clock. The zero
 // value is ready to use and imposes no delay.
 type Throttle struct {
-	mu     sync.Mutex
-	saving bool
-	began  time.Duration // when the latest save began
+	mu        sync.Mutex
+	saving    bool
+	saveStart time.Duration // when the latest save began
 	// baselineSave is the average duration of a save while no transfers are running. Comparing against it avoids
 	// throttling on a disk that is always slow.
-	usual   time.Duration
-	gap     time.Duration // the gap between turns as of widenedAt, before decay
-	widened time.Duration
-	turn    time.Duration // the time of the latest turn granted, or 0
+	baselineSave time.Duration
+	gap          time.Duration // the gap between turns as of widenedAt, before decay
+	widenedAt    time.Duration
+	lastTurn     time.Duration // the time of the latest turn granted, or 0
 }
 
 const (
-	slowSave = 8 * time.Millisecond // a save is slow if it exceeds twice the baseline by this much
+	slowSaveMargin = 8 * time.Millisecond // a save is slow if it exceeds twice the baseline by this much
 
-	leastGap    = 4 * time.Millisecond
-	mostGap     = 64 * time.Millisecond // guarantees transfers 16 MiB/s in total
-	gapHalfLife = 2 * time.Second
-	widenEvery  = 100 * time.Millisecond // gives a wider gap time to take effect
+	minGap           = 4 * time.Millisecond
+	maxGap           = 64 * time.Millisecond // guarantees transfers 16 MiB/s in total
+	gapHalfLife      = 2 * time.Second
+	minWidenInterval = 100 * time.Millisecond // gives a wider gap time to take effect
 
-	atRestAfter = time.Second
+	idleAfter = time.Second
 )
 
 // Saving records that a save of the store has begun.
@@ -38,7 +38,7 @@ func (t *Throttle) Saving(now time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.saving = true
-	t.began = now
+	t.saveStart = now
 }
 
 // SaveIsLate reports whether a save is in progress and already slow. Its sync might never finish while attachments
@@ -46,10 +46,12 @@ func (t *Throttle) Saving(now time.Duration) {
 func (t *Throttle) SaveIsLate(now time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.saving && t.slow(now)
+	return t.saving && t.isSaveSlow(now)
 }
 
-func (t *Throttle) slow(now time.Duration) bool { return now-t.began >= 2*t.usual+slowSave }
+func (t *Throttle) isSaveSlow(now time.Duration) bool {
+	return now-t.saveStart >= 2*t.baselineSave+slowSaveMargin
+}
 
 // Saved records that the save has finished, and widens the gap if it was slow.
 func (t *Throttle) Saved(now time.Duration) {
@@ -57,22 +59,22 @@ func (t *Throttle) Saved(now time.Duration) {
 	defer t.mu.Unlock()
 	t.saving = false
 	switch {
-	case t.turn == 0 || t.began > t.turn+atRestAfter:
-		t.usual += (now - t.began - t.usual) / 8
-	case t.slow(now) && now >= t.widened+widenEvery:
-		t.gap = min(max(2*t.gapAt(now), leastGap), mostGap)
-		t.widened = now
+	case t.lastTurn == 0 || t.saveStart > t.lastTurn+idleAfter:
+		t.baselineSave += (now - t.saveStart - t.baselineSave) / 8
+	case t.isSaveSlow(now) && now >= t.widenedAt+minWidenInterval:
+		t.gap = min(max(2*t.gapAt(now), minGap), maxGap)
+		t.widenedAt = now
 	}
 }
 
 func (t *Throttle) gapAt(now time.Duration) time.Duration {
-	return time.Duration(float64(t.gap) * math.Exp2(-float64(now-t.widened)/float64(gapHalfLife)))
+	return time.Duration(float64(t.gap) * math.Exp2(-float64(now-t.widenedAt)/float64(gapHalfLife)))
 }
 
 // Turn reserves the next turn and returns how long the transfer must wait before moving its next mebibyte.
 func (t *Throttle) Turn(now time.Duration) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.turn = max(now, t.turn+t.gapAt(now))
-	return t.turn - now
+	t.lastTurn = max(now, t.lastTurn+t.gapAt(now))
+	return t.lastTurn - now
 }

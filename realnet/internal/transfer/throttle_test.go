@@ -33,10 +33,10 @@ func TestSlowSavesThrottleFiles(t *testing.T) {
 	}
 	var gaps []time.Duration
 	for range 8 {
-		c.save(widenEvery)
+		c.save(minWidenInterval)
 		gaps = append(gaps, c.gapNow())
 	}
-	if gaps[0] != leastGap || gaps[1] <= gaps[0] || gaps[7] != mostGap {
+	if gaps[0] != minGap || gaps[1] <= gaps[0] || gaps[7] != maxGap {
 		t.Errorf("after slow saves the gaps are %v", gaps)
 	}
 	c.now += time.Minute

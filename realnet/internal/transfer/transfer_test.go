@@ -44,7 +44,7 @@ func TestSlots(t *testing.T) {
 	for _, release := range releases {
 		release()
 	}
-	if len(s.all) != 0 || len(s.people) != 0 {
-		t.Errorf("%d slots of %d people are left", len(s.all), len(s.people))
+	if len(s.global) != 0 || len(s.byUser) != 0 {
+		t.Errorf("%d slots of %d people are left", len(s.global), len(s.byUser))
 	}
 }
