@@ -33,23 +33,25 @@ const (
 
 // adaptiveDeadline is the time limit for a connection step. It is shared by successive attempts and grows after each
 // timeout.
-type deadline struct{ grown atomic.Int64 }
+type adaptiveDeadline struct{ extended atomic.Int64 }
 
-func (d *deadline) get() time.Duration { return max(firstDeadline, time.Duration(d.grown.Load())) }
+func (d *adaptiveDeadline) get() time.Duration {
+	return max(firstDeadline, time.Duration(d.extended.Load()))
+}
 
-const noAnswer = "no answer within"
+const timeoutText = "no answer within"
 
 // recordTimeout extends the deadline for the next attempt, and wraps err in an error that TimedOut recognises.
-func (d *deadline) missed(err error) error {
+func (d *adaptiveDeadline) recordTimeout(err error) error {
 	was := d.get()
-	d.grown.Store(int64(min(deadlineGrowth*was, longestDeadline)))
-	return fmt.Errorf("%s %v: %w", noAnswer, was, err)
+	d.extended.Store(int64(min(deadlineGrowth*was, longestDeadline)))
+	return fmt.Errorf("%s %v: %w", timeoutText, was, err)
 }
 
 // TimedOut reports whether err means that the server accepted a connection but missed a deadline. The next attempt then
 // has more time.
 func TimedOut(err error) bool {
-	return err != nil && strings.Contains(err.Error(), noAnswer) // gRPC preserves only the error's text
+	return err != nil && strings.Contains(err.Error(), timeoutText) // gRPC preserves only the error's text
 }
 
 type deadlineKey struct{}
@@ -57,12 +59,12 @@ type deadlineKey struct{}
 // WithGrowingDeadline returns a context for callers that retry. With it, StartTLS times out quickly at first and waits
 // longer after each timeout. Without it, only cancelling the context aborts a handshake.
 func WithGrowingDeadline(ctx context.Context) context.Context {
-	return context.WithValue(ctx, deadlineKey{}, new(deadline))
+	return context.WithValue(ctx, deadlineKey{}, new(adaptiveDeadline))
 }
 
 // runStep calls do under the adaptive deadline in ctx, if there is one.
-func step(ctx context.Context, do func(context.Context) error) error {
-	d, ok := ctx.Value(deadlineKey{}).(*deadline)
+func runStep(ctx context.Context, do func(context.Context) error) error {
+	d, ok := ctx.Value(deadlineKey{}).(*adaptiveDeadline)
 	if !ok {
 		return do(ctx)
 	}
@@ -70,17 +72,17 @@ func step(ctx context.Context, do func(context.Context) error) error {
 	defer stop()
 	err := do(short)
 	if err != nil && short.Err() != nil && ctx.Err() == nil {
-		return d.missed(err)
+		return d.recordTimeout(err)
 	}
 	return err
 }
 
 // dialFunc connects to address. The connection that it returns must be a *Conn.
-type dialer = func(ctx context.Context, address string) (net.Conn, error)
+type dialFunc = func(ctx context.Context, address string) (net.Conn, error)
 
 // withDeadlines wraps dial so that its steps, and the wait for the server's first bytes, have an adaptive deadline.
-func withDeadlines(dial dialer) dialer {
-	d := new(deadline)
+func withDeadlines(dial dialFunc) dialFunc {
+	d := new(adaptiveDeadline)
 	return func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := dial(context.WithValue(ctx, deadlineKey{}, d), address)
 		if err != nil {
@@ -88,26 +90,26 @@ func withDeadlines(dial dialer) dialer {
 		}
 		c := conn.(*Conn)
 		late := time.AfterFunc(d.get(), func() { _ = c.Close() })
-		return &Conn{Conn: &awaitedConn{Conn: c.Conn, deadline: d, late: late}, Key: c.Key}, nil
+		return &Conn{Conn: &firstByteConn{Conn: c.Conn, deadline: d, timer: late}, Key: c.Key}, nil
 	}
 }
 
 // firstByteConn is a connection that is closed if its first bytes don't arrive before the deadline.
-type awaitedConn struct {
+type firstByteConn struct {
 	net.Conn
-	deadline *deadline
-	late     *time.Timer // nil after the first Read
+	deadline *adaptiveDeadline
+	timer    *time.Timer // nil after the first Read
 }
 
-func (c *awaitedConn) Read(b []byte) (int, error) {
+func (c *firstByteConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if late := c.late; late != nil {
-		c.late = nil
+	if late := c.timer; late != nil {
+		c.timer = nil
 		if !late.Stop() {
-			return 0, c.deadline.missed(net.ErrClosed)
+			return 0, c.deadline.recordTimeout(net.ErrClosed)
 		}
 		if err == nil {
-			c.deadline.grown.Store(0)
+			c.deadline.extended.Store(0)
 		}
 	}
 	return n, err
@@ -115,7 +117,7 @@ func (c *awaitedConn) Read(b []byte) (int, error) {
 
 // newClient returns a gRPC client without blocking. The client connects whenever a call needs a connection, and ignores
 // proxy settings in the environment.
-func newClient(address string, dial dialer, options ...grpc.DialOption) (*grpc.ClientConn, error) {
+func newClient(address string, dial dialFunc, options ...grpc.DialOption) (*grpc.ClientConn, error) {
 	target := url.URL{Scheme: "passthrough", Path: "/" + address} // url.URL escapes the % of an IPv6 zone
 	return grpc.NewClient(target.String(), append(options, grpc.WithContextDialer(dial),
 		grpc.WithConnectParams(grpc.ConnectParams{

@@ -31,25 +31,25 @@ func IsProbe(w *wire.Call) bool {
 // Freshness coalesces the probes that a server receives, so that at most one linearizable read runs at a time. The zero
 // value is ready to use, and it is safe for concurrent use.
 type Freshness struct {
-	mu      sync.Mutex
-	until   time.Duration        // probes before this time reuse the last read's result
-	waiting []func(current bool) // callbacks of the probes waiting for the current read
-	reads   []time.Duration      // start times of the store reads in progress, oldest first
+	mu           sync.Mutex
+	freshUntil   time.Duration        // probes before this time reuse the last read's result
+	waiting      []func(current bool) // callbacks of the probes waiting for the current read
+	runningReads []time.Duration      // start times of the store reads in progress, oldest first
 }
 
 const (
-	freshFor = 100 * time.Millisecond
+	freshPeriod = 100 * time.Millisecond
 	// A store read that exceeds maxStoreReadTime makes probes fail. Feeds that are catching up wait for the store, even
 	// if the replica is up to date.
-	readLimit = 1500 * time.Millisecond
+	maxStoreReadTime = 1500 * time.Millisecond
 )
 
 // Probe handles one probe by calling answer exactly once, either immediately or from Answered. If ask is true, the
 // caller must perform a linearizable read and then call Answered.
 func (f *Freshness) Probe(now time.Duration, answer func(current bool)) (ask bool) {
 	f.mu.Lock()
-	stuck := len(f.reads) > 0 && now >= f.reads[0]+readLimit
-	if stuck || now < f.until {
+	stuck := len(f.runningReads) > 0 && now >= f.runningReads[0]+maxStoreReadTime
+	if stuck || now < f.freshUntil {
 		f.mu.Unlock()
 		answer(!stuck)
 		return false
@@ -65,7 +65,7 @@ func (f *Freshness) Answered(now time.Duration, current bool) {
 	waiting := f.waiting
 	f.waiting = nil
 	if current {
-		f.until = now + freshFor
+		f.freshUntil = now + freshPeriod
 	}
 	f.mu.Unlock()
 	for _, answer := range waiting {
@@ -77,11 +77,11 @@ func (f *Freshness) Answered(now time.Duration, current bool) {
 func (f *Freshness) Reading(now time.Duration) (done func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.reads = append(f.reads, now)
+	f.runningReads = append(f.runningReads, now)
 	return func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		i := slices.Index(f.reads, now)
-		f.reads = slices.Delete(f.reads, i, i+1)
+		i := slices.Index(f.runningReads, now)
+		f.runningReads = slices.Delete(f.runningReads, i, i+1)
 	}
 }

@@ -53,7 +53,7 @@ func (c *countedConn) LocalAddr() net.Addr { return countedAddr{c.Conn.LocalAddr
 
 // withByteCount adds a byte counter to conn, unless it already has one below its TLS layer. Counting below TLS is more
 // precise, because TLS delivers only complete records.
-func counted(conn net.Conn) net.Conn {
+func withByteCount(conn net.Conn) net.Conn {
 	if _, ok := conn.LocalAddr().(countedAddr); ok {
 		return conn
 	}

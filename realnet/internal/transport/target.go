@@ -46,10 +46,10 @@ func (t Target) connect(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{Conn: counted(conn)}, nil
+	return &Conn{Conn: withByteCount(conn)}, nil
 }
 
-func (t Target) newClient(dial dialer, more ...grpc.DialOption) (*grpc.ClientConn, error) {
+func (t Target) newClient(dial dialFunc, more ...grpc.DialOption) (*grpc.ClientConn, error) {
 	creds := insecure.NewCredentials()
 	if t.TLS != nil || (!t.Insecure && !hostport.IsLoopback(t.Address)) { // a proxy may require the https scheme
 		creds = credentials.NewTLS(t.TLS)

@@ -30,8 +30,8 @@ func StartTLS(ctx context.Context, conn net.Conn, address string, noTLS error, a
 	cfg.ServerName, _, _ = net.SplitHostPort(address)
 	cfg.InsecureSkipVerify = true // VerifyConnection verifies the certificates instead
 	cfg.VerifyConnection = func(s tls.ConnectionState) error { return accept(s.PeerCertificates) }
-	c := tls.Client(counted(conn), cfg)
-	if err := step(ctx, c.HandshakeContext); err != nil {
+	c := tls.Client(withByteCount(conn), cfg)
+	if err := runStep(ctx, c.HandshakeContext); err != nil {
 		_ = conn.Close()
 		if errors.As(err, new(tls.RecordHeaderError)) {
 			err = noTLS
@@ -69,7 +69,7 @@ type dialerCredentials struct {
 func (dialerCredentials) ClientHandshake(
 	_ context.Context, _ string, conn net.Conn,
 ) (net.Conn, credentials.AuthInfo, error) {
-	return counted(conn), conn.(*Conn), nil
+	return withByteCount(conn), conn.(*Conn), nil
 }
 
 // OfOtherCluster reports whether cert names a different cluster from the given one. It returns false if either cluster
