@@ -10,7 +10,7 @@ import (
 // rejectPrivateAddress is a dialer control function that blocks connections to non-public addresses (SSRF protection).
 // It checks the resolved address just before connecting, because DNS rebinding would defeat a check of an earlier
 // lookup.
-func refusePrivate(_, address string, _ syscall.RawConn) error {
+func rejectPrivateAddress(_, address string, _ syscall.RawConn) error {
 	if to, err := netip.ParseAddrPort(address); err != nil || !isPublic(to.Addr()) {
 		return privateAddressError{}
 	}
@@ -30,7 +30,7 @@ var (
 
 	// nonPublicPrefixes follows IANA's special-purpose address registries. IPv6 addresses outside globalIPv6 need no
 	// entries.
-	notPublic = prefixes(
+	nonPublicPrefixes = prefixes(
 		"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", // private, and carrier-grade NAT
 		"0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", // unspecified, loopback and link-local
 		"192.0.0.0/24", "198.18.0.0/15", "2001::/23", // protocols such as Teredo, and benchmarks
@@ -53,7 +53,7 @@ func isPublic(ip netip.Addr) bool {
 	if ip = ip.Unmap(); nat64.Contains(ip) {
 		ip = netip.AddrFrom4([4]byte(ip.AsSlice()[12:]))
 	}
-	return (ip.Is4() || globalIPv6.Contains(ip)) && !slices.ContainsFunc(notPublic, func(p netip.Prefix) bool {
+	return (ip.Is4() || globalIPv6.Contains(ip)) && !slices.ContainsFunc(nonPublicPrefixes, func(p netip.Prefix) bool {
 		return p.Contains(ip)
 	})
 }

@@ -18,7 +18,7 @@ func TestPublicAddresses(t *testing.T) {
 			3fff::1 fc00::1 fd12::1 fe80::1 fe80::1%eth0 2600::1%eth0 fec0::1 ff02::1 name`,
 	} {
 		for _, host := range strings.Fields(list) {
-			if got := refusePrivate("tcp", net.JoinHostPort(host, "443"), nil) == nil; got != want {
+			if got := rejectPrivateAddress("tcp", net.JoinHostPort(host, "443"), nil) == nil; got != want {
 				t.Errorf("%s: public is %v, want %v", host, got, want)
 			}
 		}

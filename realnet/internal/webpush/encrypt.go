@@ -18,8 +18,8 @@ const (
 	// the padding delimiter and the GCM tag.
 	maxPayload = recordSize - 86 - 1 - 16
 	// Payloads are padded to a multiple of paddingMultiple, to hide a message's exact length from the push service.
-	padTo      = 256
-	authLength = 16
+	paddingMultiple = 256
+	authLength      = 16
 )
 
 var errBadKeys = errors.New("the subscription's keys are not valid")
@@ -39,7 +39,7 @@ func encrypt(plain []byte, publicKey, auth string) ([]byte, error) {
 	}
 	salt := make([]byte, 16)
 	rand.Read(salt)
-	padded := min((len(plain)+padTo-1)/padTo*padTo, maxPayload)
+	padded := min((len(plain)+paddingMultiple-1)/paddingMultiple*paddingMultiple, maxPayload)
 	return seal(plain, padded-len(plain), browser, []byte(auth), must(ecdh.P256().GenerateKey(rand.Reader)), salt), nil
 }
 

@@ -88,7 +88,7 @@ func TestHTTPECEDecrypts(t *testing.T) {
 			t.Fatal(done.Why)
 		}
 		bodies = append(bodies, <-arrived)
-		want = append(want, string(must(payload(n))))
+		want = append(want, string(must(buildPayload(n))))
 	}
 	node := exec.Command("node", "-e", script, library, rfcBrowserPrivate, rfcAuth)
 	node.Stdin = bytes.NewReader(marshal(bodies))

@@ -17,31 +17,31 @@ import (
 
 const (
 	// These limits count the bytes of a JSON-encoded string, excluding its quotes.
-	maxName   = 160 // an author's or conversation's name in the title
-	shortBody = 200 // the body, after a service has rejected a notification as too long
-	ellipsis  = "…"
+	maxNameBytes   = 160 // an author's or conversation's name in the title
+	shortBodyBytes = 200 // the body, after a service has rejected a notification as too long
+	ellipsis       = "…"
 )
 
 // declarativeMessage is a Push API declarative push message. Safari displays it directly, and other browsers pass it to
 // worker.js.
-type declarative struct {
+type declarativeMessage struct {
 	WebPush      int          `json:"web_push"`
 	Badge        *uint64      `json:"app_badge,omitempty"`
 	Notification notification `json:"notification"`
 }
 
 type notification struct {
-	Title     string  `json:"title"`
-	Body      string  `json:"body"`
-	Navigate  string  `json:"navigate"`
-	Tag       string  `json:"tag"`
-	Renotify  bool    `json:"renotify"` // otherwise, replacing an older notification is silent
-	Timestamp int64   `json:"timestamp,omitempty"`
-	Badge     *uint64 `json:"app_badge,omitempty"` // early Safari versions read the badge from here
-	Data      place   `json:"data"`
+	Title     string          `json:"title"`
+	Body      string          `json:"body"`
+	Navigate  string          `json:"navigate"`
+	Tag       string          `json:"tag"`
+	Renotify  bool            `json:"renotify"` // otherwise, replacing an older notification is silent
+	Timestamp int64           `json:"timestamp,omitempty"`
+	Badge     *uint64         `json:"app_badge,omitempty"` // early Safari versions read the badge from here
+	Data      messageLocation `json:"data"`
 }
 
-type place struct {
+type messageLocation struct {
 	Account      uint64 `json:"account"`
 	Conversation uint64 `json:"conversation"`
 	Seq          uint64 `json:"seq"`
@@ -49,12 +49,12 @@ type place struct {
 }
 
 // buildPayload returns the JSON that the browser receives, which is at most maxPayload bytes long.
-func payload(n replica.Notification) ([]byte, error) {
+func buildPayload(n replica.Notification) ([]byte, error) {
 	c := n.Content
-	title, body := wording(c)
-	d := declarative{WebPush: 8030, Notification: notification{
-		Title: title, Navigate: link(n), Tag: tag(c), Renotify: true, Timestamp: max(c.Date, 0),
-		Data: place{uint64(n.Account), uint64(c.Conversation), c.Seq, c.Root},
+	title, body := titleAndBody(c)
+	d := declarativeMessage{WebPush: 8030, Notification: notification{
+		Title: title, Navigate: targetURL(n), Tag: replacementTag(c), Renotify: true, Timestamp: max(c.Date, 0),
+		Data: messageLocation{uint64(n.Account), uint64(c.Conversation), c.Seq, c.Root},
 	}}
 	if c.Kind != replica.OfTest {
 		d.Badge = &c.Badge
@@ -65,14 +65,14 @@ func payload(n replica.Notification) ([]byte, error) {
 		return nil, fmt.Errorf("the page's address is too long for a notification of %d bytes", maxPayload)
 	}
 	if n.Short {
-		room = min(room, shortBody)
+		room = min(room, shortBodyBytes)
 	}
-	d.Notification.Body = shorten(body, room)
+	d.Notification.Body = truncateForJSON(body, room)
 	return marshal(d), nil
 }
 
 // replacementTag returns the notification's tag. A notification replaces an earlier one with the same tag.
-func tag(c replica.Content) string {
+func replacementTag(c replica.Content) string {
 	switch c.Kind {
 	case replica.OfSummary:
 		return "summary"
@@ -84,7 +84,7 @@ func tag(c replica.Content) string {
 
 // targetURL returns the URL that a notification opens. It includes the account, because Safari opens it without
 // consulting the service worker, and another user may have signed in since.
-func link(n replica.Notification) string {
+func targetURL(n replica.Notification) string {
 	page := fmt.Sprintf("%s/?account=%d", n.Page, n.Account)
 	switch c := n.Content; {
 	case c.Kind != replica.OfMessage:
@@ -98,29 +98,29 @@ func link(n replica.Notification) string {
 
 // titleAndBody returns a notification's text, matching the notifications that the web app displays itself. The title is
 // never empty, because Safari would reject that.
-func wording(c replica.Content) (title, body string) {
+func titleAndBody(c replica.Content) (title, body string) {
 	switch c.Kind {
 	case replica.OfTest:
 		return "Test notification", "Notifications from Parley reach this device."
 	case replica.OfSummary:
-		return "Unread messages", count(c.Messages, "new message") + " in " + count(c.Conversations, "conversation")
+		return "Unread messages", pluralise(c.Messages, "new message") + " in " + pluralise(c.Conversations, "conversation")
 	}
-	title = cmp.Or(author(c.Author), "Somebody")
+	title = cmp.Or(formatAuthor(c.Author), "Somebody")
 	if c.Root != 0 {
 		title += " replied"
 	}
 	if room, ok := strings.CutPrefix(c.Room, "#"); ok {
-		title += " in #" + name(room)
+		title += " in #" + formatName(room)
 	} else if chat.IsGroup(c.Room) {
-		title += " in " + name(strings.ReplaceAll(c.Room, ",", ", "))
+		title += " in " + formatName(strings.ReplaceAll(c.Room, ",", ", "))
 	}
-	if c.Author == serversLabel && c.Room == "" {
+	if c.Author == systemAuthor && c.Room == "" {
 		c.Text = withoutIDs(c.Text)
 	}
 	body = plainText(c.Text)
 	switch {
 	case body == "" && c.Messages > 1:
-		body = count(c.Messages, "new message")
+		body = pluralise(c.Messages, "new message")
 	case body == "":
 		body = "New message"
 	case c.Messages > 1:
@@ -131,18 +131,18 @@ func wording(c replica.Content) (title, body string) {
 
 // plainTextCache holds the most recent message and its plain text. An @channel mention produces many consecutive
 // notifications for one message, and parsing costs more than encrypting.
-var lastText atomic.Pointer[[2]string]
+var plainTextCache atomic.Pointer[[2]string]
 
 func plainText(message string) string {
-	last := lastText.Load()
+	last := plainTextCache.Load()
 	if last == nil || last[0] != message {
-		last = &[2]string{message, readable(withoutMarks(message))}
-		lastText.Store(last)
+		last = &[2]string{message, stripControls(stripMarkup(message))}
+		plainTextCache.Store(last)
 	}
 	return last[1]
 }
 
-func count(n int, noun string) string {
+func pluralise(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
@@ -151,17 +151,17 @@ func count(n int, noun string) string {
 
 // formatAuthor formats an author label such as "Ada (@ada2)" for the title. It truncates the two parts separately,
 // because only the account name distinguishes users with the same display name.
-func author(label string) string {
+func formatAuthor(label string) string {
 	if i := strings.LastIndex(label, " (@"); i >= 0 {
-		return name(label[:i]) + " " + name(label[i+1:])
+		return formatName(label[:i]) + " " + formatName(label[i+1:])
 	}
-	return name(label)
+	return formatName(label)
 }
 
 // formatName sanitises and truncates a name for the title. It wraps right-to-left text in Unicode isolates, so that it
 // doesn't reorder the surrounding words.
-func name(s string) string {
-	s = shorten(strings.Join(strings.Fields(readable(s)), " "), maxName)
+func formatName(s string) string {
+	s = truncateForJSON(strings.Join(strings.Fields(stripControls(s)), " "), maxNameBytes)
 	if strings.ContainsFunc(s, isRightToLeft) {
 		return "\u2068" + s + "\u2069"
 	}
@@ -176,7 +176,7 @@ func isRightToLeft(r rune) bool {
 }
 
 // stripControls returns s as valid UTF-8, without control characters other than newlines and tabs.
-func readable(s string) string {
+func stripControls(s string) string {
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {
 			return -1
@@ -188,7 +188,7 @@ func readable(s string) string {
 // truncateForJSON shortens s with an ellipsis, if necessary, so that its JSON encoding takes at most limit bytes. It
 // measures with the encoder, because an escaped character takes up to six bytes. s must be valid UTF-8, and limit must
 // have room for the ellipsis.
-func shorten(s string, limit int) string {
+func truncateForJSON(s string, limit int) string {
 	size := func(s string) int { return len(marshal(s)) - len(`""`) }
 	escapes := size(s) - len(s)
 	if len(s)+escapes <= limit {
@@ -196,7 +196,7 @@ func shorten(s string, limit int) string {
 	}
 	fits := func(part string) bool { return len(part)+escapes <= limit || size(part) <= limit }
 	tooLong := sort.Search(min(len(s), limit), func(i int) bool { return !fits(s[:runeStart(s, i)] + ellipsis) })
-	return s[:characterStart(s, runeStart(s, tooLong-1))] + ellipsis
+	return s[:graphemeStart(s, runeStart(s, tooLong-1))] + ellipsis
 }
 
 func runeStart(s string, i int) int {
@@ -208,7 +208,7 @@ func runeStart(s string, i int) int {
 
 // graphemeStart moves the offset cut back to a grapheme boundary, so that truncation doesn't separate an accent from
 // its letter or split an emoji or flag. It returns cut unchanged if the grapheme is longer than any real one.
-func characterStart(s string, cut int) int {
+func graphemeStart(s string, cut int) int {
 	const (
 		joiner  = '\u200d'
 		longest = 64

@@ -9,9 +9,9 @@ import (
 	"parley/core/replica"
 )
 
-func read(t *testing.T, n replica.Notification) (d declarative, size int) {
+func read(t *testing.T, n replica.Notification) (d declarativeMessage, size int) {
 	t.Helper()
-	plain, err := payload(n)
+	plain, err := buildPayload(n)
 	if err == nil {
 		err = json.Unmarshal(plain, &d)
 	}
@@ -81,10 +81,10 @@ func TestRemindersAndNoticesHaveNoIDs(t *testing.T) {
 		"Scheduled message 7 to #ops, due 2027-01-06 23:30 UTC, was not sent: you have left (E_NOT_MEMBER).": "" +
 			"The scheduled message to #ops was not sent: you have left.",
 	} {
-		if _, got := wording(replica.Content{Kind: replica.OfMessage, Author: serversLabel, Text: text}); got != want {
+		if _, got := titleAndBody(replica.Content{Kind: replica.OfMessage, Author: systemAuthor, Text: text}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if _, got := wording(replica.Content{Kind: replica.OfMessage, Author: "Ada", Text: text}); got != text {
+		if _, got := titleAndBody(replica.Content{Kind: replica.OfMessage, Author: "Ada", Text: text}); got != text {
 			t.Errorf("a user's text became %q", got)
 		}
 	}
@@ -94,7 +94,7 @@ func TestShortenKeepsCharactersWhole(t *testing.T) {
 	for _, character := range []string{"a", `"`, "\u2028", "é", "e\u0301", "😀", "👍🏽", "❤️", "👩‍👩‍👧", "🇩🇪"} {
 		size := len(marshal(character)) - 2
 		for limit := len(ellipsis); limit < 60; limit++ {
-			if got, want := shorten(strings.Repeat(character, 60), limit),
+			if got, want := truncateForJSON(strings.Repeat(character, 60), limit),
 				strings.Repeat(character, (limit-len(ellipsis))/size)+ellipsis; got != want {
 				t.Errorf("%d bytes: got %q, want %q", limit, got, want)
 			}
@@ -118,7 +118,7 @@ func FuzzPayload(f *testing.F) {
 		n.Content.Text = long(text)
 		n.Short = short
 		d, size := read(t, n)
-		whole := readable(withoutMarks(n.Content.Text))
+		whole := stripControls(stripMarkup(n.Content.Text))
 		body := d.Notification.Body
 		if short && size > 1200 {
 			t.Errorf("the short payload has %d bytes", size)

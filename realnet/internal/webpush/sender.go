@@ -37,16 +37,16 @@ const (
 type Sender struct {
 	// There are two connection pools, so that a request that needs the address check never reuses an unchecked
 	// connection.
-	public   *http.Transport // dials only public addresses
-	anywhere *http.Transport // for hosts that the operator has allowed, and for the proxy
-	tokens   tokenCache
+	publicOnly   *http.Transport // dials only public addresses
+	unrestricted *http.Transport // for hosts that the operator has allowed, and for the proxy
+	tokens       tokenCache
 }
 
 // NewSender returns a Sender that uses the proxy configured by HTTPS_PROXY and NO_PROXY, if any. It doesn't connect
 // until Send is called.
 func NewSender() *Sender {
-	s := &Sender{public: newTransport(refusePrivate), anywhere: newTransport(nil)}
-	s.anywhere.Proxy = http.ProxyFromEnvironment
+	s := &Sender{publicOnly: newTransport(rejectPrivateAddress), unrestricted: newTransport(nil)}
+	s.unrestricted.Proxy = http.ProxyFromEnvironment
 	return s
 }
 
@@ -60,7 +60,7 @@ func newTransport(control func(network, address string, c syscall.RawConn) error
 		MaxIdleConnsPerHost:    maxConnections,
 		MaxIdleConns:           2 * maxConnections,
 		IdleConnTimeout:        90 * time.Second,
-		MaxResponseHeaderBytes: maxAnswerHeader,
+		MaxResponseHeaderBytes: maxResponseHeader,
 		DisableCompression:     true,
 
 		ForceAttemptHTTP2: true,
@@ -72,8 +72,8 @@ func newTransport(control func(network, address string, c syscall.RawConn) error
 
 // Close closes the Sender's connections. Call it after every Send has returned.
 func (s *Sender) Close() {
-	s.public.CloseIdleConnections()
-	s.anywhere.CloseIdleConnections()
+	s.publicOnly.CloseIdleConnections()
+	s.unrestricted.CloseIdleConnections()
 }
 
 // Send posts n to its push service, and returns the outcome within n.Timeout().
@@ -86,22 +86,22 @@ func (s *Sender) Send(ctx context.Context, n replica.Notification) replica.Notif
 }
 
 func (s *Sender) send(ctx context.Context, n replica.Notification) replica.NotificationDone {
-	req, err := s.request(ctx, n)
+	req, err := s.buildRequest(ctx, n)
 	if errors.Is(err, errBadKeys) || errors.Is(err, errBadEndpoint) { // retrying wouldn't help
 		return replica.NotificationDone{Outcome: replica.Gone, Why: err.Error()}
 	} else if err != nil {
 		return failed("%v", err)
 	}
-	transport, err := s.transport(req, n.Trusted)
+	transport, err := s.chooseTransport(req, n.Trusted)
 	if err != nil {
 		return failed("%v", err)
 	}
 	resp, err := transport.RoundTrip(req) // unlike http.Client, this doesn't follow redirects
 	if err != nil {
-		return failed("%s %s", req.URL.Host, whyUnanswered(err))
+		return failed("%s %s", req.URL.Host, describeRequestError(err))
 	}
 	defer resp.Body.Close()
-	return readAnswer(req.URL.Host, resp, time.Now())
+	return classifyResponse(req.URL.Host, resp, time.Now())
 }
 
 func failed(format string, args ...any) replica.NotificationDone {
@@ -111,32 +111,32 @@ func failed(format string, args ...any) replica.NotificationDone {
 // chooseTransport selects the connection pool for a request. A proxy resolves the name itself, so its address can't be
 // checked. Two protections remain in that case: the replica allows only the names of known services, and the service
 // must have a certificate for its name.
-func (s *Sender) transport(req *http.Request, trusted bool) (*http.Transport, error) {
+func (s *Sender) chooseTransport(req *http.Request, trusted bool) (*http.Transport, error) {
 	if trusted {
-		return s.anywhere, nil
+		return s.unrestricted, nil
 	}
 	if req.URL.Scheme != "https" {
 		return nil, errors.New("the endpoint does not use HTTPS")
 	}
-	proxy, err := s.anywhere.Proxy(req)
+	proxy, err := s.unrestricted.Proxy(req)
 	if err != nil {
 		return nil, errors.New("HTTPS_PROXY is not a valid address") // err may contain the proxy's password
 	}
 	if proxy != nil && isPublicName(req.URL.Hostname()) {
-		return s.anywhere, nil
+		return s.unrestricted, nil
 	}
-	return s.public, nil
+	return s.publicOnly, nil
 }
 
 // buildRequest returns the encrypted and signed HTTP request for n. Its errors never include the endpoint, which is a
 // secret of the device.
-func (s *Sender) request(ctx context.Context, n replica.Notification) (*http.Request, error) {
+func (s *Sender) buildRequest(ctx context.Context, n replica.Notification) (*http.Request, error) {
 	endpoint, err := url.Parse(n.Endpoint)
 	isHTTP := err == nil && (endpoint.Scheme == "https" || endpoint.Scheme == "http")
 	if !isHTTP || endpoint.Hostname() == "" || endpoint.User != nil {
 		return nil, errBadEndpoint
 	}
-	plain, err := payload(n)
+	plain, err := buildPayload(n)
 	if err != nil {
 		return nil, err
 	}
@@ -168,7 +168,7 @@ func (s *Sender) request(ctx context.Context, n replica.Notification) (*http.Req
 		"Idempotency-Key": nil,
 	}
 	if !isGoogle(endpoint.Hostname()) {
-		req.Header.Set("Topic", topic(tag(n.Content), n.Auth))
+		req.Header.Set("Topic", topic(replacementTag(n.Content), n.Auth))
 	}
 	return req, nil
 }

@@ -25,7 +25,7 @@ var clusterKey = NewKey()
 
 func newSender(t testing.TB) *Sender {
 	s := NewSender()
-	s.anywhere.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil } // whatever the environment says
+	s.unrestricted.Proxy = func(*http.Request) (*url.URL, error) { return nil, nil } // whatever the environment says
 	t.Cleanup(s.Close)
 	return s
 }
@@ -59,8 +59,8 @@ func startTLS(t testing.TB, s *Sender, handler http.HandlerFunc) (server *httpte
 	server.StartTLS()
 	t.Cleanup(server.Close)
 	trust := server.Client().Transport.(*http.Transport).TLSClientConfig
-	s.public.TLSClientConfig = trust.Clone()
-	s.anywhere.TLSClientConfig = trust.Clone()
+	s.publicOnly.TLSClientConfig = trust.Clone()
+	s.unrestricted.TLSClientConfig = trust.Clone()
 	return server, connections
 }
 
@@ -124,7 +124,7 @@ func TestNoTopicForGoogle(t *testing.T) {
 	for host, want := range map[string]bool{
 		"fcm.googleapis.com": false, "jmt17.google.com:443": false, "web.push.apple.com": true,
 	} {
-		req, err := newSender(t).request(t.Context(), mentionAt("https://"+host+"/x"))
+		req, err := newSender(t).buildRequest(t.Context(), mentionAt("https://"+host+"/x"))
 		if err != nil || (req.Header.Get("Topic") != "") != want {
 			t.Errorf("%s: %v, %v", host, req, err)
 		}
@@ -193,8 +193,8 @@ func TestPrivateAddressIsNotDialled(t *testing.T) {
 	if done := s.Send(t.Context(), mentionAt(server.URL+"/secret")); done.Outcome != replica.Accepted {
 		t.Fatalf("a trusted host: %+v", done)
 	}
-	dial := s.public.DialContext // over IPv6, localhost would not be this test's server
-	s.public.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
+	dial := s.publicOnly.DialContext // over IPv6, localhost would not be this test's server
+	s.publicOnly.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
 		return dial(ctx, "tcp4", address)
 	}
 	_, port, _ := net.SplitHostPort(server.Listener.Addr().String())
@@ -222,14 +222,14 @@ func TestProxy(t *testing.T) {
 	}))
 	defer proxy.Close()
 	s := newSender(t)
-	s.anywhere.Proxy = http.ProxyURL(must(url.Parse(proxy.URL)))
+	s.unrestricted.Proxy = http.ProxyURL(must(url.Parse(proxy.URL)))
 
 	n := mentionAt("https://" + proxy.Listener.Addr().String() + "/secret")
 	n.Trusted = false
 	wantFailure(t, s.Send(t.Context(), n), "not public")
 
 	// so a mistake looks up no name
-	s.public.DialContext = func(context.Context, string, string) (net.Conn, error) { return nil, io.EOF }
+	s.publicOnly.DialContext = func(context.Context, string, string) (net.Conn, error) { return nil, io.EOF }
 	n.Endpoint = "https://push.example.org/secret"
 	wantFailure(t, s.Send(t.Context(), n), "a proxy refused")
 	if len(asked) != 1 || <-asked != "CONNECT push.example.org:443" {
@@ -340,7 +340,7 @@ func TestDeadlines(t *testing.T) {
 	s := newSender(t)
 	n := mentionAt(pushtest.Start(t).Origin + "/secret")
 	var deadline time.Time
-	s.anywhere.Proxy = func(r *http.Request) (*url.URL, error) {
+	s.unrestricted.Proxy = func(r *http.Request) (*url.URL, error) {
 		deadline, _ = r.Context().Deadline()
 		return nil, nil
 	}

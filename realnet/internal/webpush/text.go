@@ -9,7 +9,7 @@ import (
 )
 
 // systemAuthor is the author label of reminders and of notices about scheduled messages.
-const serversLabel = "Parley"
+const systemAuthor = "Parley"
 
 var (
 	subjectPattern = regexp.MustCompile(`^Reminder about message \d+ `)
@@ -28,7 +28,7 @@ func withoutIDs(text string) string {
 
 // stripMarkup returns a message's text as a notification displays it: with emoji rendered, and without the markup for
 // styles, code and links.
-func withoutMarks(text string) string {
+func stripMarkup(text string) string {
 	var lines []string
 	for _, l := range markup.Parse(text) {
 		switch plain := l.Plain(emoji.Typed); {

@@ -20,14 +20,14 @@ import (
 const (
 	// A VAPID token may be valid for at most 24 hours. Using half of that, and renewing the token halfway through its
 	// lifetime, tolerates a clock that is several hours off.
-	tokenLife  = 12 * time.Hour
-	tokenReuse = 6 * time.Hour
+	tokenLifetime    = 12 * time.Hour
+	tokenReusePeriod = 6 * time.Hour
 	// maxTokens bounds the cache, because users control the endpoint host and web app origin in its keys.
 	maxTokens = 1024
 
 	// fallbackSubject is the token's subject if the web app has no public name. Apple rejects a token that has no
 	// subject, or whose subject is localhost or a reserved top-level domain.
-	noContact = "mailto:parley@example.com"
+	fallbackSubject = "mailto:parley@example.com"
 )
 
 var base64url = base64.RawURLEncoding
@@ -42,7 +42,7 @@ func NewKey() chat.PushKey {
 // tokenCache caches signed VAPID tokens, because Apple asks senders to create at most one token per hour.
 type tokenCache struct {
 	mu     sync.Mutex
-	tokens map[tokenKey]token
+	tokens map[tokenKey]cachedToken
 }
 
 type tokenKey struct {
@@ -50,11 +50,11 @@ type tokenKey struct {
 	audience, subject string
 }
 
-type token struct {
+type cachedToken struct {
 	authorization string
 	// signedAt is a wall-clock time, like the token's expiry, because the monotonic clock stops while a machine is
 	// suspended.
-	signed time.Time
+	signedAt time.Time
 }
 
 // authorization returns the value of the Authorization header (RFC 8292, section 3), signing a new token if necessary.
@@ -63,15 +63,15 @@ func (c *tokenCache) authorization(key chat.PushKey, audience, subject string, n
 	defer c.mu.Unlock()
 	k := tokenKey{key, audience, subject}
 	old, known := c.tokens[k]
-	if age := now.Sub(old.signed); known && age > -time.Minute && age < tokenReuse {
+	if age := now.Sub(old.signedAt); known && age > -time.Minute && age < tokenReusePeriod {
 		return old.authorization, nil
 	}
-	jwt, err := sign(k, now.Add(tokenLife))
+	jwt, err := sign(k, now.Add(tokenLifetime))
 	if err != nil {
 		return "", err
 	}
 	if c.tokens == nil {
-		c.tokens = map[tokenKey]token{}
+		c.tokens = map[tokenKey]cachedToken{}
 	}
 	if !known && len(c.tokens) == maxTokens {
 		for other := range c.tokens {
@@ -79,7 +79,7 @@ func (c *tokenCache) authorization(key chat.PushKey, audience, subject string, n
 			break
 		}
 	}
-	c.tokens[k] = token{"vapid t=" + jwt + ", k=" + key.Public, now.Round(0)}
+	c.tokens[k] = cachedToken{"vapid t=" + jwt + ", k=" + key.Public, now.Round(0)}
 	return c.tokens[k].authorization, nil
 }
 
@@ -117,5 +117,5 @@ func subject(page string) string {
 	if u, err := url.Parse(page); err == nil && isPublicName(u.Hostname()) {
 		return "https://" + strings.ToLower(strings.TrimSuffix(u.Hostname(), "."))
 	}
-	return noContact
+	return fallbackSubject
 }

@@ -42,7 +42,7 @@ func TestMockChecksTokens(t *testing.T) {
 func TestTokenIsReused(t *testing.T) {
 	var cache tokenCache
 	at := func(d time.Duration) string {
-		authorization := must(cache.authorization(clusterKey, service, noContact, noon.Add(d)))
+		authorization := must(cache.authorization(clusterKey, service, fallbackSubject, noon.Add(d)))
 		for _, skew := range []time.Duration{-5 * time.Hour, 5 * time.Hour} {
 			if _, err := pushtest.CheckToken(authorization, clusterKey.Public, service, noon.Add(d+skew)); err != nil {
 				t.Errorf("after %v, with a clock that is %v off: %v", d, skew, err)
@@ -51,12 +51,12 @@ func TestTokenIsReused(t *testing.T) {
 		return authorization
 	}
 	first := at(0)
-	if at(tokenReuse-time.Second) != first || at(tokenReuse) == first || at(-24*time.Hour) == first {
+	if at(tokenReusePeriod-time.Second) != first || at(tokenReusePeriod) == first || at(-24*time.Hour) == first {
 		t.Error("the token was not renewed at the right time")
 	}
 	other := NewKey()
 	if _, err := pushtest.CheckToken(
-		must(cache.authorization(other, service, noContact, noon)), other.Public, service, noon,
+		must(cache.authorization(other, service, fallbackSubject, noon)), other.Public, service, noon,
 	); err != nil {
 		t.Errorf("with another key: %v", err)
 	}
@@ -64,11 +64,11 @@ func TestTokenIsReused(t *testing.T) {
 
 // The cache does not grow with the number of pages that members name.
 func TestTokenCacheIsBounded(t *testing.T) {
-	cache := tokenCache{tokens: map[tokenKey]token{}}
+	cache := tokenCache{tokens: map[tokenKey]cachedToken{}}
 	for i := range maxTokens {
-		cache.tokens[tokenKey{subject: fmt.Sprint(i)}] = token{}
+		cache.tokens[tokenKey{subject: fmt.Sprint(i)}] = cachedToken{}
 	}
-	must(cache.authorization(clusterKey, service, noContact, noon))
+	must(cache.authorization(clusterKey, service, fallbackSubject, noon))
 	if len(cache.tokens) != maxTokens {
 		t.Errorf("the cache has %d tokens", len(cache.tokens))
 	}
@@ -91,7 +91,7 @@ func TestClaims(t *testing.T) {
 		"https://11.0.0.1", "https://0x7f.0x1", "https://[::1]",
 		"https://nas", "https://nas.local", "https://chat.home.arpa", "https://chat.internal",
 		"https://chat.example.test", "https://a..org"} {
-		if got := subject(page); got != noContact {
+		if got := subject(page); got != fallbackSubject {
 			t.Errorf("the subject for %s is %s", page, got)
 		}
 	}

@@ -35,7 +35,7 @@ func FuzzAnswer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, status uint16, wait, body string) {
 		resp := &http.Response{StatusCode: int(status), Header: http.Header{"Retry-After": {wait}},
 			Body: io.NopCloser(strings.NewReader(body))}
-		done := readAnswer("push.example.org", resp, noon)
+		done := classifyResponse("push.example.org", resp, noon)
 		isBounded := 0 <= done.RetryAfter && done.RetryAfter <= time.Hour
 		isShortLine := len(done.Why) <= 200 && !strings.ContainsFunc(done.Why, unicode.IsControl)
 		outcomeFits := (done.Outcome == replica.Accepted) == (200 <= status && status < 300)

@@ -19,16 +19,16 @@ import (
 )
 
 const (
-	maxAnswerHeader = 16 << 10
-	maxAnswerBody   = 4 << 10
-	maxRetryAfter   = time.Hour
+	maxResponseHeader = 16 << 10
+	maxResponseBody   = 4 << 10
+	maxRetryAfter     = time.Hour
 )
 
 // classifyResponse converts a push service's response into the outcome of a notification. The Why field appears in logs
 // and in the status, and a service may quote the secret endpoint, so no free text from the response is included.
-func readAnswer(host string, resp *http.Response, now time.Time) replica.NotificationDone {
+func classifyResponse(host string, resp *http.Response, now time.Time) replica.NotificationDone {
 	// The status code is valid even if reading the body fails. Reading the body lets the connection be reused.
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBody))
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBody))
 	status := resp.StatusCode
 	if status/100 == 2 {
 		return replica.NotificationDone{Outcome: replica.Accepted}
@@ -86,7 +86,7 @@ func retryAfter(header string, now time.Time) time.Duration {
 
 // describeRequestError describes a request that got no response, as the rest of a sentence that begins with the
 // service's host. It doesn't include the text of err, in which net/http may quote a malformed response.
-func whyUnanswered(err error) string {
+func describeRequestError(err error) string {
 	var (
 		private     privateAddressError
 		op          *net.OpError
