@@ -81,14 +81,14 @@ func checkHeaders(r *http.Request, size int) error {
 }
 
 var (
-	vapid   = regexp.MustCompile(`^vapid t=(([\w-]+)\.([\w-]+))\.([\w-]{86}), ?k=([\w-]+)$`)
-	contact = regexp.MustCompile(`^(https://|mailto:[^@]+@)[a-z0-9.-]+\.[a-z][a-z0-9-]+$`)
-	local   = regexp.MustCompile(`\.(localhost|local|invalid|test)$`) // Apple rejects these domains
+	vapidPattern          = regexp.MustCompile(`^vapid t=(([\w-]+)\.([\w-]+))\.([\w-]{86}), ?k=([\w-]+)$`)
+	contactPattern        = regexp.MustCompile(`^(https://|mailto:[^@]+@)[a-z0-9.-]+\.[a-z][a-z0-9-]+$`)
+	reservedDomainPattern = regexp.MustCompile(`\.(localhost|local|invalid|test)$`) // Apple rejects these domains
 )
 
 // CheckToken verifies an Authorization header according to RFC 8292, and returns the token's subject.
 func CheckToken(authorization, serverKey, origin string, now time.Time) (string, error) {
-	m := vapid.FindStringSubmatch(authorization)
+	m := vapidPattern.FindStringSubmatch(authorization)
 	if m == nil {
 		return "", fmt.Errorf("the authorization is %q", authorization)
 	}
@@ -123,7 +123,7 @@ func CheckToken(authorization, serverKey, origin string, now time.Time) (string,
 		return "", fmt.Errorf("the token is for %q, not %q", token.Aud, origin)
 	case left <= 0 || left > 24*time.Hour:
 		return "", fmt.Errorf("the token expires in %v", left)
-	case !contact.MatchString(token.Sub) || local.MatchString(token.Sub):
+	case !contactPattern.MatchString(token.Sub) || reservedDomainPattern.MatchString(token.Sub):
 		return "", fmt.Errorf("the token's subject is %q", token.Sub)
 	}
 	return token.Sub, nil

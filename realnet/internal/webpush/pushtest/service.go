@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-const patience = time.Minute
+const waitTimeout = time.Minute
 
 // Service is a fake push service. It accepts every valid request unless it is configured to respond differently.
 type Service struct {
@@ -27,9 +27,9 @@ type Service struct {
 	stopping    chan struct{}
 	connections atomic.Int64
 
-	mu      sync.Mutex // also guards the devices
-	devices map[string]*Device
-	usual   Answer
+	mu              sync.Mutex // also guards the devices
+	devices         map[string]*Device
+	defaultResponse Answer
 }
 
 // Answer describes how the service responds to a valid request. The zero Answer accepts the request.
@@ -65,7 +65,7 @@ func Start(t testing.TB) *Service {
 func (s *Service) AnswerAll(a Answer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.usual = a
+	s.defaultResponse = a
 }
 
 // Connections returns how many connections the service has accepted.
@@ -81,10 +81,10 @@ type Device struct {
 	private   *ecdh.PrivateKey
 	relay     func(body []byte)
 
-	answers []Answer
-	pushes  []Push
-	taken   int           // number of pushes that Next has returned
-	arrived chan struct{} // closed and replaced when pushes grows
+	responses []Answer
+	pushes    []Push
+	consumed  int           // number of pushes that Next has returned
+	arrived   chan struct{} // closed and replaced when pushes grows
 }
 
 // NewDevice creates a subscription for the cluster whose base64url-encoded public key is serverKey.
@@ -120,7 +120,7 @@ func (s *Service) add(d *Device) *Device {
 func (d *Device) Answer(answers ...Answer) {
 	d.service.mu.Lock()
 	defer d.service.mu.Unlock()
-	d.answers = append(d.answers, answers...)
+	d.responses = append(d.responses, answers...)
 }
 
 // Requests returns how many valid requests have arrived for the device.
@@ -134,11 +134,11 @@ func (d *Device) Requests() int {
 // received the response yet.
 func (d *Device) Next(t testing.TB) Push {
 	t.Helper()
-	for timeout := time.After(patience); ; {
+	for timeout := time.After(waitTimeout); ; {
 		d.service.mu.Lock()
-		waiting := d.pushes[d.taken:]
+		waiting := d.pushes[d.consumed:]
 		arrived := d.arrived
-		d.taken += min(len(waiting), 1)
+		d.consumed += min(len(waiting), 1)
 		d.service.mu.Unlock()
 		if len(waiting) > 0 {
 			return waiting[0]
@@ -146,7 +146,7 @@ func (d *Device) Next(t testing.TB) Push {
 		select {
 		case <-arrived:
 		case <-timeout:
-			t.Fatalf("the push service got no request for the device within %v", patience)
+			t.Fatalf("the push service got no request for the device within %v", waitTimeout)
 		}
 	}
 }
@@ -193,10 +193,10 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 func (d *Device) record(push Push) Answer {
 	d.service.mu.Lock()
 	defer d.service.mu.Unlock()
-	answer := d.service.usual
-	if len(d.answers) > 0 {
-		answer = d.answers[0]
-		d.answers = d.answers[1:]
+	answer := d.service.defaultResponse
+	if len(d.responses) > 0 {
+		answer = d.responses[0]
+		d.responses = d.responses[1:]
 	}
 	if answer.Status == 0 {
 		answer.Status = http.StatusCreated
