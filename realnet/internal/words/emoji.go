@@ -17,7 +17,7 @@ var (
 
 // findShortcodes returns the emoji that text contains as shortcodes. As in message rendering, 12:100:5 and a::b::c
 // contain none.
-func namedEmoji(text string) (list []term) {
+func findShortcodes(text string) (list []term) {
 	touches := func(i int) bool {
 		if i < 0 || i >= len(text) {
 			return false
@@ -42,10 +42,10 @@ func namedEmoji(text string) (list []term) {
 }
 
 // expandShortcodes replaces the emoji shortcodes in text with the emoji themselves.
-func withEmoji(text string) string {
+func expandShortcodes(text string) string {
 	shown := ""
 	end := 0
-	for _, e := range namedEmoji(text) {
+	for _, e := range findShortcodes(text) {
 		shown += text[end:e.Start] + e.text
 		end = e.End
 	}
@@ -53,8 +53,8 @@ func withEmoji(text string) string {
 }
 
 // displayedWords returns the words of text with each shortcode replaced by its emoji, or nil if text has no shortcodes.
-func shownWords(text string, typed []term) (shown []term) {
-	named := namedEmoji(text)
+func displayedWords(text string, typed []term) (shown []term) {
+	named := findShortcodes(text)
 	if named == nil {
 		return nil
 	}

@@ -39,7 +39,7 @@ var (
 	// the same list.
 	forgivingFilters = filterPattern("from|in|before|after|on|during|has|is|hasmy|to|with|creator|type",
 		"me|today|yesterday|link|file|thread")
-	wideSigns = strings.NewReplacer("：", ":", "＠", "@", "＃", "#", "－", "-", "−", "-")
+	fullWidthReplacer = strings.NewReplacer("：", ":", "＠", "@", "＃", "#", "－", "-", "−", "-")
 )
 
 // CutFilters extracts the from:, in:, before: and after: filters from a search. If forgiving is true, it also extracts
@@ -48,12 +48,12 @@ var (
 func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error) {
 	var f Filters
 	pattern := exactFilters
-	plain := keyboardSigns.Replace(text)
+	plain := quoteReplacer.Replace(text)
 	kept := ""
 	end := 0
 	if forgiving {
 		pattern = forgivingFilters
-		plain = wideSigns.Replace(plain)
+		plain = fullWidthReplacer.Replace(plain)
 	}
 	given := map[string]string{}
 	for _, at := range pattern.FindAllStringSubmatchIndex(plain, -1) {
@@ -83,7 +83,7 @@ func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error)
 		end = at[1]
 	}
 	if f.Until != 0 && f.Since >= f.Until {
-		return Filters{}, noDayError(given)
+		return Filters{}, emptyDateRangeError(given)
 	}
 	f.Words = text
 	if end > 0 {
@@ -92,7 +92,7 @@ func CutFilters(text, me string, now time.Time, forgiving bool) (Filters, error)
 	return f, nil
 }
 
-func noDayError(given map[string]string) error {
+func emptyDateRangeError(given map[string]string) error {
 	if given["on"]+given["during"] != "" {
 		return errors.New("no day fits all the dates of this search: leave one out")
 	}
@@ -100,13 +100,13 @@ func noDayError(given map[string]string) error {
 		given["after"], given["before"])
 }
 
-var traits = map[string]replica.Traits{
+var traitFilters = map[string]replica.Traits{
 	"has:link": replica.HasLink, "has:file": replica.HasFile, "has:attachment": replica.HasFile,
 	"is:thread": replica.IsThread,
 }
 
 func (f *Filters) setTrait(filter string, excludes bool) error {
-	switch trait := traits[strings.TrimSuffix(strings.ToLower(filter), "s")]; {
+	switch trait := traitFilters[strings.TrimSuffix(strings.ToLower(filter), "s")]; {
 	case trait == 0:
 		return fmt.Errorf("%s is no filter in Parley, which has from:, in:, before:, after:, on:, during:, has:link, "+
 			"has:file and is:thread. To find this text, put it in quotes", filter)
@@ -156,16 +156,16 @@ func (f *Filters) exclude(key, value, me string) error {
 
 // setDates intersects the date range with that of a filter, so the order of filters doesn't matter.
 func (f *Filters) setDates(key, value string, now time.Time) error {
-	first, next, ok := period(strings.ToLower(value), now)
+	first, next, ok := parsePeriod(strings.ToLower(value), now)
 	if !ok && (key == "on" || key == "during") {
-		first, next, ok = presentPeriod(strings.ToLower(value), now)
+		first, next, ok = parseCurrentPeriod(strings.ToLower(value), now)
 	}
 	if !ok {
 		return fmt.Errorf("%s: needs a date, not %q. Write it as 2026-03-14, 2026-03, yesterday, friday or march",
 			key, value)
 	}
-	since := startOf(first, now.Location())
-	until := startOf(next, now.Location())
+	since := startOfDayMs(first, now.Location())
+	until := startOfDayMs(next, now.Location())
 	switch key {
 	case "before":
 		until = since
@@ -181,15 +181,15 @@ func (f *Filters) setDates(key, value string, now time.Time) error {
 
 // parseCurrentPeriod is like parsePeriod, but parses "week", "month" and "year" as the current one. A week begins on
 // Monday.
-func presentPeriod(text string, now time.Time) (first, next time.Time, ok bool) {
+func parseCurrentPeriod(text string, now time.Time) (first, next time.Time, ok bool) {
 	switch text {
 	case "week":
-		first, _, ok = period("monday", now)
+		first, _, ok = parsePeriod("monday", now)
 		return first, first.AddDate(0, 0, 7), ok
 	case "month":
-		return period(now.Format("2006-1"), now)
+		return parsePeriod(now.Format("2006-1"), now)
 	case "year":
-		return period(now.Format("2006"), now)
+		return parsePeriod(now.Format("2006"), now)
 	}
 	return first, next, false
 }
@@ -197,7 +197,7 @@ func presentPeriod(text string, now time.Time) (first, next time.Time, ok bool) 
 // parsePeriod parses a day, month or year, and returns its first day and the day after its last, as UTC dates. A
 // weekday, or a month without a year, means the most recent one that has begun. A date such as 3/4/2026 is rejected,
 // because its meaning varies between countries.
-func period(text string, now time.Time) (first, next time.Time, ok bool) {
+func parsePeriod(text string, now time.Time) (first, next time.Time, ok bool) {
 	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
 	isCalled := func(name string) bool { return strings.EqualFold(text, name) || strings.EqualFold(text, name[:3]) }
 	for back := range 12 {
@@ -224,7 +224,7 @@ func period(text string, now time.Time) (first, next time.Time, ok bool) {
 
 // startOfDayMs returns the start of a day in the given time zone, in Unix milliseconds. The result is at least 1,
 // because 0 means that a filter is unset.
-func startOf(day time.Time, zone *time.Location) int64 {
+func startOfDayMs(day time.Time, zone *time.Location) int64 {
 	t := time.Date(day.Year(), day.Month(), day.Day(), 0, 0, 0, 0, zone)
 	if t.Day() != day.Day() { // daylight saving time began at midnight, so the day starts at 01:00
 		_, t = t.ZoneBounds()

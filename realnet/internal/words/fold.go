@@ -10,13 +10,13 @@ import (
 )
 
 // charClass determines how a character affects the term that the scanner is reading.
-type class uint8
+type charClass uint8
 
 const (
-	separator class = iota
-	letter          // a letter or digit, which continues a word
-	unspaced        // from a script without spaces between words; forms a term on its own
-	symbol          // an emoji or other symbol; forms a term on its own
+	separator charClass = iota
+	letter              // a letter or digit, which continues a word
+	unspaced            // from a script without spaces between words; forms a term on its own
+	symbol              // an emoji or other symbol; forms a term on its own
 	// A mark is a combining character that changes the word and so stays with its letter, such as a Hindi vowel sign, a
 	// Thai tone mark or the dakuten in が.
 	mark
@@ -29,61 +29,61 @@ const (
 )
 
 // foldedChar is one character of the output of fold, with its class.
-type char struct {
+type foldedChar struct {
 	r     rune
-	class class
+	class charClass
 }
 
 // foldCache caches the results of fold in pages of 256 characters. To bound its size, it covers only the first two
 // Unicode planes, which include the emoji.
-var folded [0x200]atomic.Pointer[[256][]char]
+var foldCache [0x200]atomic.Pointer[[256][]foldedChar]
 
-func foldCached(r rune) []char {
-	if int(r>>8) >= len(folded) {
+func foldCached(r rune) []foldedChar {
+	if int(r>>8) >= len(foldCache) {
 		return fold(r)
 	}
-	page := folded[r>>8].Load()
+	page := foldCache[r>>8].Load()
 	if page == nil {
-		page = new([256][]char)
+		page = new([256][]foldedChar)
 		for i := range page {
 			page[i] = fold(r&^0xff + rune(i))
 		}
-		folded[r>>8].Store(page)
+		foldCache[r>>8].Store(page)
 	}
 	return page[r&0xff]
 }
 
 // fold normalises the case, width and spelling variants of a character, and decomposes it so that its combining marks
 // become separate characters.
-func fold(r rune) (chars []char) {
+func fold(r rune) (chars []foldedChar) {
 	// Don't decompose these characters: ‼ would become punctuation, ™ letters, and ㅋㅠ a syllable.
 	c := classOf(r)
 	isSign := c == trademark || c == apostrophe || c == accent
 	isHangul := c == unspaced && 0x3131 <= r && r <= 0xd7a3 && unicode.Is(unicode.Hangul, r)
 	if isSign || isEmoji(r) || isHangul {
-		return []char{{r, c}}
+		return []foldedChar{{r, c}}
 	}
 	for _, part := range norm.NFKD.String(string(r)) {
 		// Check before case folding, which would turn the iota subscript in ᾳ into a letter.
 		if classOf(part) == accent {
-			chars = append(chars, char{part, accent})
+			chars = append(chars, foldedChar{part, accent})
 			continue
 		}
 		for _, lower := range norm.NFKD.String(strings.ToLower(cases.Fold().String(string(part)))) {
-			for _, plain := range plainOf(lower) {
-				chars = append(chars, char{plain, classOf(plain)})
+			for _, plain := range substituteLetter(lower) {
+				chars = append(chars, foldedChar{plain, classOf(plain)})
 			}
 		}
 	}
 	isSuperscript := strings.ContainsRune("¹²³", r) || ('⁰' <= r && r <= '⁹')
 	if isSuperscript { // the joiner lets "m2" find m², and "note" find note¹
-		return append([]char{{r, joiner}}, chars...)
+		return append([]foldedChar{{r, joiner}}, chars...)
 	}
 	return chars
 }
 
 // letterSubstitutes maps letters that Unicode doesn't decompose to the letters that users type instead.
-var plainLetters = map[rune]string{
+var letterSubstitutes = map[rune]string{
 	'ı': "i", 'ł': "l", 'ø': "o", 'đ': "d", 'ð': "d", 'þ': "th", 'æ': "ae", 'œ': "oe", 'ħ': "h", 'ŧ': "t",
 	'ŋ': "n", 'ǥ': "g", 'ĸ': "k",
 	'ə': "e", 'ǝ': "e", 'ɛ': "e", 'ɔ': "o", 'ɓ': "b", 'ɗ': "d", 'ɖ': "d", 'ƙ': "k", 'ƴ': "y", 'ƒ': "f",
@@ -98,8 +98,8 @@ var plainLetters = map[rune]string{
 	'♯': "#",
 }
 
-func plainOf(r rune) string {
-	if plain, ok := plainLetters[r]; ok {
+func substituteLetter(r rune) string {
+	if plain, ok := letterSubstitutes[r]; ok {
 		return plain
 	}
 	if unicode.IsDigit(r) { // each script's ten digits are consecutive code points
@@ -114,7 +114,7 @@ func plainOf(r rune) string {
 
 // formsDistinctLetter reports whether base and accent form a distinct Cyrillic letter whose accent is never omitted:
 // мой is not мои. This doesn't apply to ё.
-func makesLetter(base, accent rune) bool {
+func formsDistinctLetter(base, accent rune) bool {
 	switch accent {
 	case '\u0306':
 		return base == 'и' || base == 'у'
@@ -127,7 +127,7 @@ func makesLetter(base, accent rune) bool {
 var unspacedScripts = []*unicode.RangeTable{unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul,
 	unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar}
 
-func classOf(r rune) class {
+func classOf(r rune) charClass {
 	switch {
 	case strings.ContainsRune("™®©℠℗", r):
 		return trademark

@@ -19,7 +19,7 @@ var languages = sync.OnceValue(func() []language {
 	return []language{
 		{script: unicode.Latin, stemmer: english.Stem, endings: endingsOf(englishEndings)},
 		{script: unicode.Latin, stemmer: german.Stem, endings: endingsOf(germanEndings), notInEnglish: true,
-			more: germanVerbForms},
+			extraForms: germanVerbForms},
 		{script: unicode.Latin, stemmer: french.Stem, endings: endingsOf(frenchEndings), notInEnglish: true},
 		{script: unicode.Latin, stemmer: spanish.Stem, endings: endingsOf(spanishEndings), notInEnglish: true},
 		{script: unicode.Cyrillic, stemmer: russian.Stem,
@@ -54,7 +54,7 @@ const (
 // verb's -t ending.
 func germanVerbForms(word string) (forms []string) {
 	root, isInfinitive := strings.CutSuffix(word, "en")
-	if !isInfinitive || !hasLongerForms(root) {
+	if !isInfinitive || !allowsPrefixMatch(root) {
 		return nil
 	}
 	if strings.HasSuffix(root, "t") || strings.HasSuffix(root, "d") {

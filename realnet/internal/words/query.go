@@ -11,29 +11,29 @@ import (
 
 // The limits of a query.
 const (
-	maxQueryBytes = 256
-	maxWords      = 16
-	maxTerms      = 64
-	maxAliases    = 32
-	minPrefix     = 3 // short prefixes are slow, as FTS5 reads every message that matches
+	maxQueryBytes    = 256
+	maxWords         = 16
+	maxTerms         = 64
+	maxAliases       = 32
+	minPrefixLetters = 3 // short prefixes are slow, as FTS5 reads every message that matches
 )
 
 // Query is a parsed search. A text matches if it contains all the phrases and none of the excluded ones.
 type Query struct {
 	phrases, excluded []phrase
-	english           []string // a text that contains any of these doesn't match foreign forms
+	englishMarkers    []string // a text that contains any of these doesn't match foreign forms
 }
 
 // phrase is a single word or a quoted part of a query.
 type phrase struct {
-	words  []string // terms that must appear consecutively
-	prefix bool     // the last word matches as a prefix
-	names  []phrase // also required: C++ needs both the word c and the signed word c++
+	words       []string // terms that must appear consecutively
+	prefix      bool     // the last word matches as a prefix
+	signedWords []phrase // also required: C++ needs both the word c and the signed word c++
 
-	starred  bool     // prefix is set because the user typed a *
-	inflects bool     // the last word also matches its inflected forms
-	others   []phrase // phrases that match in place of this one
-	foreign  []phrase // alternatives that match only in non-English texts
+	starred      bool     // prefix is set because the user typed a *
+	inflects     bool     // the last word also matches its inflected forms
+	alternatives []phrase // phrases that match in place of this one
+	foreignForms []phrase // alternatives that match only in non-English texts
 }
 
 // ParseQuery parses a search query. Its errors are worded for the user. See replica.Search.Forgiving for the meaning of
@@ -43,14 +43,14 @@ func ParseQuery(text string, forgiving bool) (q Query, err error) {
 		return q, fmt.Errorf("the search has %d bytes, at most %d", len(text), maxQueryBytes)
 	}
 	count := 0
-	for _, part := range split(text) {
-		p, err := parsePhrase(withEmoji(part.text), forgiving && !part.quoted)
+	for _, part := range splitQuery(text) {
+		p, err := parsePhrase(expandShortcodes(part.text), forgiving && !part.quoted)
 		count += len(p.words)
 		switch {
 		case err != nil:
 			return Query{}, err
 		case len(p.words) == 0:
-		case forgiving && part.minus:
+		case forgiving && part.negated:
 			q.excluded = append(q.excluded, p)
 		default:
 			q.phrases = append(q.phrases, p)
@@ -65,31 +65,31 @@ func ParseQuery(text string, forgiving bool) (q Query, err error) {
 	return q, nil
 }
 
-var keyboardSigns = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`, "«", `"`, "»", `"`, "＂", `"`, "＊", "*")
+var quoteReplacer = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`, "«", `"`, "»", `"`, "＂", `"`, "＊", "*")
 
 // queryPart is a single word or a quoted section of the query text.
-type part struct {
-	text   string
-	quoted bool
-	minus  bool // preceded by exactly one minus sign, so not set for --force
+type queryPart struct {
+	text    string
+	quoted  bool
+	negated bool // preceded by exactly one minus sign, so not set for --force
 }
 
 // minusSigns lists the minus characters that input methods produce.
 const minusSigns = "-−－"
 
 // splitQuery splits a query at the spaces outside quotes.
-func split(query string) (parts []part) {
-	pieces := strings.Split(keyboardSigns.Replace(query), `"`)
+func splitQuery(query string) (parts []queryPart) {
+	pieces := strings.Split(quoteReplacer.Replace(query), `"`)
 	for i, piece := range pieces {
 		if i%2 == 1 {
 			before := strings.Fields(pieces[i-1] + `"`)
 			last := before[len(before)-1]
-			parts = append(parts, part{piece, true, hasMinus(last) && utf8.RuneCountInString(last) == len(`-"`)})
+			parts = append(parts, queryPart{piece, true, hasMinus(last) && utf8.RuneCountInString(last) == len(`-"`)})
 			continue
 		}
 		for n, word := range strings.Fields(piece) {
 			isHyphen := i > 0 && n == 0 && strings.HasPrefix(piece, word) // as in "Raft"-based
-			parts = append(parts, part{word, false, hasMinus(word) && !isHyphen})
+			parts = append(parts, queryPart{word, false, hasMinus(word) && !isHyphen})
 		}
 	}
 	return parts
@@ -102,14 +102,14 @@ func hasMinus(word string) bool {
 
 // allowsPrefixMatch reports whether word should also match longer words. It is false for short words and for numbers,
 // so that 404 doesn't find 4040.
-func hasLongerForms(word string) bool {
+func allowsPrefixMatch(word string) bool {
 	letters := 0
 	for _, r := range word {
 		if r > '9' {
 			letters++
 		}
 	}
-	return letters >= minPrefix
+	return letters >= minPrefixLetters
 }
 
 func parsePhrase(text string, longerForms bool) (p phrase, err error) {
@@ -125,20 +125,20 @@ func parsePhrase(text string, longerForms bool) (p phrase, err error) {
 	}
 	last := t.words[len(t.words)-1]
 	first, _ := utf8.DecodeRuneInString(last.text)
-	p.prefix = (strings.HasSuffix(text, "*") || (longerForms && hasLongerForms(last.text))) && classOf(first) == letter
-	for _, name := range t.names {
+	p.prefix = (strings.HasSuffix(text, "*") || (longerForms && allowsPrefixMatch(last.text))) && classOf(first) == letter
+	for _, name := range t.signedWords {
 		if name.End > last.End { // treat C++* as C++
 			p.prefix = false
 		}
 	}
-	if p.prefix && utf8.RuneCountInString(last.text) < minPrefix {
-		return p, fmt.Errorf("a * needs at least %d letters before it", minPrefix)
+	if p.prefix && utf8.RuneCountInString(last.text) < minPrefixLetters {
+		return p, fmt.Errorf("a * needs at least %d letters before it", minPrefixLetters)
 	}
-	for _, name := range t.names {
-		p.names = append(p.names, phrase{words: []string{name.text}, prefix: p.prefix && name.End == last.End})
+	for _, name := range t.signedWords {
+		p.signedWords = append(p.signedWords, phrase{words: []string{name.text}, prefix: p.prefix && name.End == last.End})
 	}
 	p.starred = strings.HasSuffix(text, "*")
-	p.inflects = p.prefix && !p.starred && len(p.names) == 0
+	p.inflects = p.prefix && !p.starred && len(p.signedWords) == 0
 	return p, nil
 }
 
@@ -156,7 +156,7 @@ func (q Query) WithAliases(aliases string) Query {
 		meant, _ := parsePhrase(strings.TrimRight(typed, "*"), false)
 		for i := range q.phrases {
 			if p := &q.phrases[i]; len(other.words) > 0 && slices.Equal(p.words, meant.words) {
-				p.others = append(slices.Clip(p.others), other)
+				p.alternatives = append(slices.Clip(p.alternatives), other)
 			}
 		}
 	}
@@ -168,24 +168,24 @@ func (q Query) WithAliases(aliases string) Query {
 func (q Query) FTS5(among string) string {
 	expression := ""
 	for _, p := range q.phrases {
-		expression += q.alternatives(p) + " AND "
+		expression += q.alternativesExpr(p) + " AND "
 	}
 	expression = "(" + expression + "(" + among + "))"
 	for _, p := range q.excluded {
-		expression += " NOT " + q.alternatives(p)
+		expression += " NOT " + q.alternativesExpr(p)
 	}
 	return expression
 }
 
 // alternativesExpr returns the FTS5 expression that matches p or any of its alternatives.
-func (q Query) alternatives(p phrase) string {
-	expression := anyOf(append([]phrase{p}, p.others...))
-	if len(p.foreign) == 0 {
+func (q Query) alternativesExpr(p phrase) string {
+	expression := anyOf(append([]phrase{p}, p.alternatives...))
+	if len(p.foreignForms) == 0 {
 		return expression
 	}
-	foreign := anyOf(p.foreign)
-	if len(q.english) > 0 {
-		foreign += ` NOT ("` + strings.Join(q.english, `" OR "`) + `")`
+	foreign := anyOf(p.foreignForms)
+	if len(q.englishMarkers) > 0 {
+		foreign += ` NOT ("` + strings.Join(q.englishMarkers, `" OR "`) + `")`
 	}
 	return "(" + expression + " OR (" + foreign + "))"
 }
@@ -203,7 +203,7 @@ func (p phrase) fts5() string {
 	if p.prefix {
 		text += "*"
 	}
-	for _, name := range p.names {
+	for _, name := range p.signedWords {
 		text += " AND " + name.fts5()
 	}
 	return text
@@ -213,20 +213,20 @@ func (p phrase) fts5() string {
 // and neither overlap nor touch.
 func (q Query) Matches(text string) (merged []Span) {
 	t := scan(text)
-	others := slices.Concat(t.names, t.trademarks, t.aliases)
-	shown := shownWords(text, t.words)
+	others := slices.Concat(t.signedWords, t.trademarks, t.aliases)
+	shown := displayedWords(text, t.words)
 	var spans []Span
-	for _, p := range q.soughtIn(slices.Concat(t.words, others)) {
+	for _, p := range q.phrasesFor(slices.Concat(t.words, others)) {
 		found := append(p.find(t.words), p.find(shown)...)
 		if len(p.words) == 1 {
 			found = append(found, p.find(others)...)
 		}
-		for _, name := range p.names {
-			found = withName(inOrder(found), inOrder(name.find(others)))
+		for _, name := range p.signedWords {
+			found = extendToSigns(sortSpans(found), sortSpans(name.find(others)))
 		}
 		spans = append(spans, found...)
 	}
-	for _, s := range inOrder(spans) {
+	for _, s := range sortSpans(spans) {
 		if n := len(merged); n > 0 && s.Start <= merged[n-1].End {
 			merged[n-1].End = max(merged[n-1].End, s.End)
 		} else {
@@ -238,7 +238,7 @@ func (q Query) Matches(text string) (merged []Span) {
 
 // phrasesFor returns the phrases to look for in a text with the given terms, including their alternatives and inflected
 // forms.
-func (q Query) soughtIn(terms []term) (sought []phrase) {
+func (q Query) phrasesFor(terms []term) (sought []phrase) {
 	has := map[string]bool{}
 	for _, t := range terms {
 		has[t.text] = true
@@ -246,15 +246,15 @@ func (q Query) soughtIn(terms []term) (sought []phrase) {
 	inEnglish := slices.ContainsFunc(englishWords, func(word string) bool { return has[word] })
 	for _, p := range q.WithForms(func(term string) bool { return has[term] }).phrases {
 		sought = append(sought, p)
-		sought = append(sought, p.others...)
+		sought = append(sought, p.alternatives...)
 		if !inEnglish {
-			sought = append(sought, p.foreign...)
+			sought = append(sought, p.foreignForms...)
 		}
 	}
 	return sought
 }
 
-func inOrder(spans []Span) []Span {
+func sortSpans(spans []Span) []Span {
 	slices.SortFunc(spans, func(a, b Span) int { return cmp.Compare(a.Start, b.Start) })
 	return spans
 }
@@ -276,7 +276,7 @@ func (p phrase) find(terms []term) (spans []Span) {
 
 // extendToSigns keeps the spans that overlap a signed word such as C++, and extends them to include its signs. Both
 // lists must be sorted.
-func withName(spans, names []Span) (kept []Span) {
+func extendToSigns(spans, names []Span) (kept []Span) {
 	for _, s := range spans {
 		for len(names) > 0 && names[0].End <= s.Start {
 			names = names[1:]

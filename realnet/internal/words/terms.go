@@ -34,13 +34,13 @@ const (
 )
 
 // termSet holds all the terms of one text.
-type terms struct {
+type termSet struct {
 	words []term // in text order, for phrase matching
 
 	// The remaining terms are never part of a phrase.
-	names      []term // words with signs (C++, .NET, +1), which a query matches exactly
-	trademarks []term // required only if the sign stands alone in the query
-	aliases    []term // other terms that find the text: dont for don't, .NET for ASP.NET
+	signedWords []term // words with signs (C++, .NET, +1), which a query matches exactly
+	trademarks  []term // required only if the sign stands alone in the query
+	aliases     []term // other terms that find the text: dont for don't, .NET for ASP.NET
 }
 
 // Terms returns the index terms of a text, separated by spaces: first its words in order, then all other terms.
@@ -52,13 +52,13 @@ func Terms(text string) string {
 		b.WriteString(w.text)
 		b.WriteByte(' ')
 	}
-	for i, w := range shownWords(text, t.words) {
+	for i, w := range displayedWords(text, t.words) {
 		if i == 0 {
 			b.WriteString(dot + " ")
 		}
 		b.WriteString(w.text + " ")
 	}
-	for _, list := range [][]term{t.names, t.trademarks, t.aliases} {
+	for _, list := range [][]term{t.signedWords, t.trademarks, t.aliases} {
 		for _, w := range list {
 			// Separate the term with a sign. No phrase contains a sign, so no phrase can match across one.
 			if !strings.ContainsAny(w.text, plus+sharp+dot) {
@@ -73,30 +73,30 @@ func Terms(text string) string {
 
 // scanner splits a text into terms. FTS5's built-in tokenisers would treat a Chinese sentence as a single word.
 type scanner struct {
-	terms
+	termSet
 	text string
 
-	open     class  // class of the current term (letter, unspaced, symbol), or separator if none
-	buf      []byte // the current term's text so far
+	current  charClass // class of the current term (letter, unspaced, symbol), or separator if none
+	buf      []byte    // the current term's text so far
 	span     Span
 	last     rune // the current term's last character
-	composes bool // the current term contains combining marks
+	hasMarks bool // the current term contains combining marks
 
-	parts  []cut // positions of the joiners in the current term
-	elided term  // concatenation of the preceding words that apostrophes connect
-	tied   bool  // the previous word ended with an apostrophe
+	joiners         []joinerPosition // positions of the joiners in the current term
+	elided          term             // concatenation of the preceding words that apostrophes connect
+	afterApostrophe bool             // the previous word ended with an apostrophe
 }
 
 // joinerPosition locates a joiner within the current term and within the text.
-type cut struct {
+type joinerPosition struct {
 	inTerm int
 	Span
 }
 
-func scan(text string) terms {
-	s := scanner{text: text, terms: terms{words: make([]term, 0, len(text)/6+1)}}
+func scan(text string) termSet {
+	s := scanner{text: text, termSet: termSet{words: make([]term, 0, len(text)/6+1)}}
 	for i := 0; i < len(text); {
-		if c := text[i]; s.open == letter && 'a' <= c && c <= 'z' { // fast path for the most common case
+		if c := text[i]; s.current == letter && 'a' <= c && c <= 'z' { // fast path for the most common case
 			i++
 			s.buf = append(s.buf, c)
 			s.last = rune(c)
@@ -112,12 +112,12 @@ func scan(text string) terms {
 			continue
 		}
 		for _, c := range foldCached(r) {
-			s.take(c, Span{i, i + size})
+			s.consume(c, Span{i, i + size})
 		}
 		i += size
 	}
 	s.end(false)
-	return s.terms
+	return s.termSet
 }
 
 // keycapLen returns the length of a keycap emoji such as 1️⃣ or #️⃣ at the start of text, or 0 if there is none.
@@ -132,42 +132,42 @@ func keycapLen(text string) int {
 }
 
 // consume processes one folded character, which originates from the span at.
-func (s *scanner) take(c char, at Span) {
+func (s *scanner) consume(c foldedChar, at Span) {
 	switch c.class {
 	case letter:
-		if s.open != letter {
+		if s.current != letter {
 			s.begin(letter, at.Start)
 		}
 		s.add(c.r, at.End)
 	case mark:
-		if s.open != letter && s.open != unspaced {
+		if s.current != letter && s.current != unspaced {
 			s.begin(letter, at.Start)
 		}
 		s.add(c.r, at.End)
-		s.composes = true
+		s.hasMarks = true
 	case accent:
-		if s.open == letter && makesLetter(s.last, c.r) {
-			s.take(char{c.r, mark}, at)
+		if s.current == letter && formsDistinctLetter(s.last, c.r) {
+			s.consume(foldedChar{c.r, mark}, at)
 		}
 		s.span.End = at.End
 	case joiner:
-		if s.open == letter &&
-			(len(s.parts) == 0 ||
-				(s.parts[len(s.parts)-1].inTerm < len(s.buf) && s.parts[len(s.parts)-1].End < at.Start)) {
-			s.parts = append(s.parts, cut{len(s.buf), at})
+		if s.current == letter &&
+			(len(s.joiners) == 0 ||
+				(s.joiners[len(s.joiners)-1].inTerm < len(s.buf) && s.joiners[len(s.joiners)-1].End < at.Start)) {
+			s.joiners = append(s.joiners, joinerPosition{len(s.buf), at})
 		}
 	case unspaced, symbol:
-		if isFlag := s.open == symbol && isRegional(c.r) && isRegional(s.last) && len(s.buf) == 4; !isFlag {
+		if isFlag := s.current == symbol && isRegionalIndicator(c.r) && isRegionalIndicator(s.last) && len(s.buf) == 4; !isFlag {
 			s.begin(c.class, at.Start)
 		}
 		s.add(c.r, at.End)
 	case modifier:
-		if s.open != symbol {
-			s.take(char{c.r, symbol}, at)
+		if s.current != symbol {
+			s.consume(foldedChar{c.r, symbol}, at)
 		}
 		s.span.End = at.End
 	case tag:
-		if s.open == symbol {
+		if s.current == symbol {
 			s.add(c.r, at.End)
 		}
 	case trademark:
@@ -179,13 +179,13 @@ func (s *scanner) take(c char, at Span) {
 }
 
 // isRegionalIndicator reports whether r is a regional indicator symbol. A pair of them forms a country's flag.
-func isRegional(r rune) bool { return 0x1f1e6 <= r && r <= 0x1f1ff }
+func isRegionalIndicator(r rune) bool { return 0x1f1e6 <= r && r <= 0x1f1ff }
 
-func (s *scanner) begin(c class, start int) {
-	if s.open != separator || c != letter {
+func (s *scanner) begin(c charClass, start int) {
+	if s.current != separator || c != letter {
 		s.end(false)
 	}
-	s.open = c
+	s.current = c
 	s.span.Start = start
 }
 
@@ -197,27 +197,27 @@ func (s *scanner) add(r rune, end int) {
 
 // end finishes the current term, if there is one. ties is true if an apostrophe ends it.
 func (s *scanner) end(ties bool) {
-	if s.open != separator {
+	if s.current != separator {
 		w := term{s.text[s.span.Start:s.span.End], s.span}
-		if s.composes || w.text != string(s.buf) { // most words can share the text's memory
+		if s.hasMarks || w.text != string(s.buf) { // most words can share the text's memory
 			w.text = s.compose(s.buf)
 		}
 		s.words = append(s.words, w)
-		if s.open == letter {
+		if s.current == letter {
 			s.addParts(w)
-			s.addNames(w)
+			s.addSignedWords(w)
 			s.addElided(w)
 		}
 	}
-	s.tied = ties && s.open == letter
-	s.open = separator
+	s.afterApostrophe = ties && s.current == letter
+	s.current = separator
 	s.buf = s.buf[:0]
-	s.parts = s.parts[:0]
-	s.composes = false
+	s.joiners = s.joiners[:0]
+	s.hasMarks = false
 }
 
 func (s *scanner) compose(b []byte) string {
-	if s.composes {
+	if s.hasMarks {
 		b = norm.NFC.Bytes(b)
 	}
 	return string(b)
@@ -225,11 +225,11 @@ func (s *scanner) compose(b []byte) string {
 
 // addParts adds each part of a word that contains joiners as an alias.
 func (s *scanner) addParts(w term) {
-	if len(s.parts) == 0 {
+	if len(s.joiners) == 0 {
 		return
 	}
-	from := cut{0, Span{w.Start, w.Start}}
-	for _, to := range append(s.parts, cut{len(s.buf), Span{w.End, w.End}}) {
+	from := joinerPosition{0, Span{w.Start, w.Start}}
+	for _, to := range append(s.joiners, joinerPosition{len(s.buf), Span{w.End, w.End}}) {
 		if from.inTerm < to.inTerm {
 			s.aliases = append(s.aliases, term{s.compose(s.buf[from.inTerm:to.inTerm]), Span{from.Start, to.Start}})
 		}
@@ -238,11 +238,11 @@ func (s *scanner) addParts(w term) {
 }
 
 // maxElidedBytes limits the length of a word with apostrophes, each of which adds another term.
-const maxElided = 48
+const maxElidedBytes = 48
 
 // addElided adds an alias without the apostrophes for a word that contains them.
 func (s *scanner) addElided(w term) {
-	if !s.tied || len(s.elided.text)+len(w.text) > maxElided {
+	if !s.afterApostrophe || len(s.elided.text)+len(w.text) > maxElidedBytes {
 		s.elided = w
 		return
 	}
@@ -254,18 +254,18 @@ func (s *scanner) addElided(w term) {
 // addSignedWords adds terms for w together with its adjacent signs. A sign between two words, as in ASP.NET or
 // issue#12, may just be punctuation. That term becomes an alias, so it finds the text but isn't required when it
 // appears in a query.
-func (s *scanner) addNames(w term) {
-	add := func(name term, beyond char) {
+func (s *scanner) addSignedWords(w term) {
+	add := func(name term, beyond foldedChar) {
 		if beyond.class == letter {
 			s.aliases = append(s.aliases, name)
 		} else {
-			s.names = append(s.names, name)
+			s.signedWords = append(s.signedWords, name)
 		}
 	}
 	switch sign, end := s.charAfter(w.End); sign.r {
 	case '+':
 		if next, twice := s.charAfter(end); next.r == '+' {
-			add(term{w.text + plus + plus, Span{w.Start, twice}}, char{})
+			add(term{w.text + plus + plus, Span{w.Start, twice}}, foldedChar{})
 		} else {
 			add(term{w.text + plus, Span{w.Start, end}}, next)
 		}
@@ -285,31 +285,31 @@ func (s *scanner) addNames(w term) {
 }
 
 // charAfter returns the character that starts at offset, and its end offset.
-func (s *scanner) charAfter(offset int) (char, int) {
+func (s *scanner) charAfter(offset int) (foldedChar, int) {
 	r, size := utf8.DecodeRuneInString(s.text[offset:])
 	if keycapLen(s.text[offset:]) > 0 {
-		return char{}, offset
+		return foldedChar{}, offset
 	}
-	return single(r), offset + size
+	return foldToOne(r), offset + size
 }
 
 // charBefore returns the character that ends at offset, and its start offset.
-func (s *scanner) charBefore(offset int) (char, int) {
+func (s *scanner) charBefore(offset int) (foldedChar, int) {
 	r, size := utf8.DecodeLastRuneInString(s.text[:offset])
-	return single(r), offset - size
+	return foldToOne(r), offset - size
 }
 
 // foldToOne folds r to a single character. Any character that is part of a word is returned as a letter. Other
 // characters that fold to several are returned as separators, so that … isn't mistaken for a dot.
-func single(r rune) char {
+func foldToOne(r rune) foldedChar {
 	if r == utf8.RuneError { // also returned at either end of the text
-		return char{}
+		return foldedChar{}
 	}
 	switch chars := foldCached(r); {
 	case chars[0].class == letter || chars[0].class == mark || chars[0].class == accent:
-		return char{class: letter}
+		return foldedChar{class: letter}
 	case len(chars) == 1:
 		return chars[0]
 	}
-	return char{}
+	return foldedChar{}
 }

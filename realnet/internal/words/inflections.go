@@ -15,10 +15,10 @@ import (
 
 // language holds the rules for generating and verifying the inflected forms of a word in one language.
 type language struct {
-	script  *unicode.RangeTable
-	stemmer func(*snowballstem.Env) bool
-	endings []ending                   // the first is the empty suffix
-	more    func(word string) []string // optional; returns forms that the stemmer doesn't recognise
+	script     *unicode.RangeTable
+	stemmer    func(*snowballstem.Env) bool
+	endings    []suffix                   // the first is the empty suffix
+	extraForms func(word string) []string // optional; returns forms that the stemmer doesn't recognise
 
 	// notInEnglish prevents this language's forms from matching English messages. The German stemmer, for example,
 	// treats "note" as a form of "not".
@@ -27,34 +27,34 @@ type language struct {
 
 // suffix is an inflectional ending. It is stored in two spellings, because stemmers need accents and index terms have
 // none.
-type ending struct{ spelled, folded string }
+type suffix struct{ accented, folded string }
 
-func endingsOf(list string) []ending {
-	endings := []ending{{}}
+func endingsOf(list string) []suffix {
+	endings := []suffix{{}}
 	for spelled := range strings.FieldsSeq(list) {
-		endings = append(endings, ending{spelled, Terms(spelled)})
+		endings = append(endings, suffix{spelled, Terms(spelled)})
 	}
 	return endings
 }
 
 // minRootLetters is the minimum length of a word without its suffix, such as "us" in "using".
-const minRoot = 2
+const minRootLetters = 2
 
 // forms returns the inflected forms of a folded word that mayExist accepts. mayExist is called before the stemmer,
 // which is slower.
 func (l *language) forms(word string, mayExist func(term string) bool) (forms []string) {
-	if l.more != nil {
-		forms = slices.DeleteFunc(l.more(word), func(form string) bool { return !mayExist(form) })
+	if l.extraForms != nil {
+		forms = slices.DeleteFunc(l.extraForms(word), func(form string) bool { return !mayExist(form) })
 	}
 	for _, own := range l.endings {
 		root, fits := strings.CutSuffix(word, own.folded)
-		if !fits || utf8.RuneCountInString(root) < minRoot {
+		if !fits || utf8.RuneCountInString(root) < minRootLetters {
 			continue
 		}
-		stem := l.stem(root + own.spelled)
-		for _, root := range spellingsOf(root) {
+		stem := l.stem(root + own.accented)
+		for _, root := range rootSpellings(root) {
 			for _, e := range l.endings {
-				if form := root + e.folded; mayExist(form) && l.stem(root+e.spelled) == stem {
+				if form := root + e.folded; mayExist(form) && l.stem(root+e.accented) == stem {
 					forms = append(forms, form)
 				}
 			}
@@ -70,7 +70,7 @@ func (l *language) stem(word string) string {
 }
 
 // rootSpellings returns root with its final consonant both single and doubled, such as "run" and "runn".
-func spellingsOf(root string) []string {
+func rootSpellings(root string) []string {
 	last := root[len(root)-1:]
 	switch {
 	case !strings.Contains("bdfglmnprst", last):
@@ -87,9 +87,9 @@ func (q Query) ExcludingForms() Query {
 	for i := range q.excluded {
 		if p := &q.excluded[i]; !p.starred {
 			p.prefix = false
-			p.names = slices.Clone(p.names)
-			for j := range p.names {
-				p.names[j].prefix = false
+			p.signedWords = slices.Clone(p.signedWords)
+			for j := range p.signedWords {
+				p.signedWords[j].prefix = false
 			}
 		}
 	}
@@ -111,7 +111,7 @@ func (q Query) WithForms(mayExist func(term string) bool) Query {
 			p.addForms(mayExist)
 		}
 	}
-	q.english = slices.DeleteFunc(slices.Clone(englishWords), func(word string) bool { return !mayExist(word) })
+	q.englishMarkers = slices.DeleteFunc(slices.Clone(englishWords), func(word string) bool { return !mayExist(word) })
 	return q
 }
 
@@ -121,7 +121,7 @@ func (p *phrase) addForms(mayExist func(term string) bool) {
 	var added []string
 	isNew := func(form string) bool {
 		isFound := form == word || (p.prefix && strings.HasPrefix(form, word))
-		return !isFound && mayExist(form) && hasLongerForms(form) && !slices.Contains(added, form)
+		return !isFound && mayExist(form) && allowsPrefixMatch(form) && !slices.Contains(added, form)
 	}
 	for _, l := range languages() {
 		if strings.ContainsFunc(word, func(r rune) bool { return !unicode.Is(l.script, r) }) {
@@ -134,9 +134,9 @@ func (p *phrase) addForms(mayExist func(term string) bool) {
 			added = append(added, form)
 			other := phrase{words: append(slices.Clone(first), form)}
 			if l.notInEnglish {
-				p.foreign = append(slices.Clip(p.foreign), other)
+				p.foreignForms = append(slices.Clip(p.foreignForms), other)
 			} else {
-				p.others = append(slices.Clip(p.others), other)
+				p.alternatives = append(slices.Clip(p.alternatives), other)
 			}
 		}
 	}
