@@ -30,7 +30,7 @@ func copyStore(ctx context.Context, dir, to string) (err error) {
 	if err := findStore(s.disk, dir); err != nil {
 		return err
 	}
-	lock, err := holdStill(dir)
+	lock, err := lockStoreDir(dir)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func copyStore(ctx context.Context, dir, to string) (err error) {
 }
 
 // lockStoreDir prevents a server from starting in dir until the result is closed. It needs no write permission.
-func holdStill(dir string) (io.Closer, error) {
+func lockStoreDir(dir string) (io.Closer, error) {
 	lock, err := os.Open(filepath.Join(dir, lockName))
 	if err != nil {
 		return nil, err

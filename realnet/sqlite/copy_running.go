@@ -40,13 +40,13 @@ func copyUnchanged(ctx context.Context, dir, to string) error {
 	if err := errors.Join(findStore(disk.System{}, dir), os.RemoveAll(to), os.Mkdir(to, 0o700)); err != nil {
 		return err
 	}
-	copied, err := sumFiles(dir, func(name string) (string, error) {
+	copied, err := hashFiles(dir, func(name string) (string, error) {
 		return filepath.Join(to, name), copyFile(ctx, filepath.Join(dir, name), filepath.Join(to, name))
 	})
 	if err != nil {
 		return err
 	}
-	again, err := sumFiles(dir, func(name string) (string, error) { return filepath.Join(dir, name), ctx.Err() })
+	again, err := hashFiles(dir, func(name string) (string, error) { return filepath.Join(dir, name), ctx.Err() })
 	if err == nil && !maps.Equal(copied, again) {
 		err = ErrChanging
 	}
@@ -54,7 +54,7 @@ func copyUnchanged(ctx context.Context, dir, to string) error {
 }
 
 // hashFiles returns the SHA-256 of each file of the store in dir, by name. path maps a name to the file to read.
-func sumFiles(dir string, path func(name string) (string, error)) (map[string]string, error) {
+func hashFiles(dir string, path func(name string) (string, error)) (map[string]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func sumFiles(dir string, path func(name string) (string, error)) (map[string]st
 		}
 		file, err := path(e.Name())
 		if err == nil {
-			sums[e.Name()], err = sumFile(file)
+			sums[e.Name()], err = hashFile(file)
 		}
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil, ErrChanging
@@ -77,7 +77,7 @@ func sumFiles(dir string, path func(name string) (string, error)) (map[string]st
 	return sums, nil
 }
 
-func sumFile(path string) (string, error) {
+func hashFile(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return "", err

@@ -6,7 +6,7 @@
 //	  node.db.new      a database that is being made, or copied to remove old bytes (rewrite.go)
 //	  marker           how far it has come (marker.go)
 //	  stage/           snapshots on their way in and out; nothing there is ever needed (stage.go)
-//	  before-repair/   the database as it was before damage in it was repaired (aside.go)
+//	  before-repair/   the database as it was before damage in it was repaired (repair_backup.go)
 //	  SUSPECT          left by a store that failed (suspect.go)
 //
 // It implements replica.Store (core/replica/storage.go); core/replica/storagetest says what that
@@ -14,7 +14,7 @@
 //
 //   - A Save is one transaction and one sync: WAL, synchronous=FULL. Statements are
 //     prepared, and run without database/sql and its driver, which cost as much as the work itself.
-//     Its frames go into the WAL with few system calls (commit.go).
+//     Its frames go into the WAL with few system calls (wal_buffer.go).
 //   - Tables come from the catalogue, so any sqlite3 shell reads them. Every row, local ones too,
 //     has its row.Sum beside it, which is compared whenever the row is read.
 //   - The digest of all replicated rows is kept in the same transaction: plus the new row, minus the
@@ -28,7 +28,7 @@
 //     the WAL is above 8 MiB, most of it beside Saves (checkpoint.go). SQLite writes over a WAL that was
 //     copied whole; its head is kept before (spent.go).
 //   - What a Save deletes is overwritten with zeros: by secure_delete, and by the checkpoint where that leaves copies
-//     (gaps.go). Purge gives the free pages back and empties the WAL, in short steps between Saves (purge.go).
+//     (gap_wiper.go). Purge gives the free pages back and empties the WAL, in short steps between Saves (purge.go).
 //   - Close copies nothing: an orderly end leaves what a crash would leave.
 //   - Open reads everything before anything is believed: the WAL before SQLite sees it, the marker,
 //     every row, index and page. What is not as it was written is a Refused with a Verdict.

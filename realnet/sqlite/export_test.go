@@ -27,7 +27,7 @@ func InitOn(p *platter.Platter, id Identity, genesis []row.Row, tables []*row.Ta
 func (s *Store) KeepGaps() {
 	for _, c := range []*conn{s.w, s.copier} {
 		w := at[gapWiper](c.wiper)
-		w.methods.FxWrite = w.write
+		w.methods.FxWrite = w.originalWrite
 	}
 }
 
@@ -42,9 +42,9 @@ func (s *Store) SkipSyncs(ofDatabase bool) error {
 	methods := libc.Xcalloc(c.tls, 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_io_methods{})))
 	*at[lib.Tsqlite3_io_methods](methods) = *at[lib.Tsqlite3_io_methods](wal.FpMethods)
 	wal.FpMethods = methods
-	*typed[syncMethod](&at[lib.Tsqlite3_io_methods](methods).FxSync) = skipSync
+	*methodPointer[syncMethod](&at[lib.Tsqlite3_io_methods](methods).FxSync) = skipSync
 	if ofDatabase {
-		*typed[syncMethod](&at[gapWiper](c.wiper).methods.FxSync) = skipSync
+		*methodPointer[syncMethod](&at[gapWiper](c.wiper).methods.FxSync) = skipSync
 	}
 	return nil
 }

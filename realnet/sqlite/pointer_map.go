@@ -16,17 +16,17 @@ const (
 )
 
 const (
-	mapEntrySize = 5
-	mapStep      = usualPage/mapEntrySize + 1 // one pointer map page plus the pages that it describes
+	pointerMapEntrySize = 5
+	pointerMapStride    = usualPage/pointerMapEntrySize + 1 // one pointer map page plus the pages that it describes
 )
 
 // pointerMapPageOf returns the number of the pointer map page that describes page. For a pointer map page, it returns
 // page itself.
-func mapPageOf(page uint32) uint32 {
+func pointerMapPageOf(page uint32) uint32 {
 	if page < 2 {
 		return 0
 	}
-	first := (page-2)/mapStep*mapStep + 2
+	first := (page-2)/pointerMapStride*pointerMapStride + 2
 	if first == lockByte/usualPage+1 {
 		first++
 	}
@@ -39,8 +39,8 @@ func (p *pageFile) readMap() error {
 		return errUnsound
 	}
 	p.pointers = map[uint32][]byte{}
-	for page := uint32(2); mapPageOf(page) <= p.count; page += mapStep {
-		at := mapPageOf(page)
+	for page := uint32(2); pointerMapPageOf(page) <= p.count; page += pointerMapStride {
+		at := pointerMapPageOf(page)
 		b := make([]byte, usualPage)
 		if n, err := p.f.ReadAt(b, int64(at-1)*usualPage); n < len(b) {
 			return err
@@ -57,10 +57,10 @@ func (p *pageFile) mapped(page uint32, role byte, parent uint32) bool {
 	if p.pointers == nil || page == 1 {
 		return true
 	}
-	at := mapPageOf(page)
+	at := pointerMapPageOf(page)
 	if page <= at || page > p.count {
 		return false
 	}
-	entry := p.pointers[at][(page-at-1)*mapEntrySize:]
+	entry := p.pointers[at][(page-at-1)*pointerMapEntrySize:]
 	return entry[0] == role && binary.BigEndian.Uint32(entry[1:]) == parent
 }

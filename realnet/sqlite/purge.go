@@ -16,8 +16,8 @@ const (
 	stepPages = 256                  // maximum number of pages that one purge step releases
 	// maxShrinkPages is the number of released pages that triggers a checkpoint. Truncating the file takes time for
 	// each page, so one checkpoint must not remove too many.
-	shrinkMost = 2048
-	longPause  = 50 * time.Millisecond // interval between checks for long-running readers
+	maxShrinkPages = 2048
+	longReaderPoll = 50 * time.Millisecond // interval between checks for long-running readers
 )
 
 // Purge erases deleted data from the disk. When it returns nil, no file contains any byte of a row or log entry that
@@ -28,7 +28,7 @@ const (
 // after an error. If writing to the database itself fails, the store is poisoned, as after a failed Save.
 //
 // Deleted cells and freed pages are zeroed by the Save that deletes them, and gaps in pages by the checkpoint
-// (gaps.go). Purge only has to truncate the free pages and empty the WAL, so its cost depends only on how much has
+// (gap_wiper.go). Purge only has to truncate the free pages and empty the WAL, so its cost depends only on how much has
 // changed.
 func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 	s.purging.Lock()
@@ -37,7 +37,7 @@ func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 		return fmt.Errorf("purge the store: %w", err)
 	}
 	// Run every step even if an earlier one fails, because it may free the disk space that the failed step needs.
-	err := cmp.Or(s.rewriteIfStale(ctx), s.shrink(ctx), s.cutWAL(ctx), ending(s.purgeStage(through)),
+	err := cmp.Or(s.rewriteIfStale(ctx), s.shrink(ctx), s.emptyWAL(ctx), ending(s.purgeStage(through)),
 		ending(s.disk.Sync(s.dir)))
 	if err == nil {
 		err = s.repack(ctx)
@@ -49,11 +49,11 @@ func (s *Store) Purge(ctx context.Context, through raft.Index) error {
 }
 
 var (
-	errAwaitsRepair = errors.New("its rows are damaged, and wait for a snapshot from another server")
-	errNoRoomForWAL = errors.New("the disk has no room to copy the WAL into the database: free some space")
-	errOtherReader  = errors.New("another process reads the database: close it")
-	errTooLarge     = fmt.Errorf("the database has %d GiB or more, and old bytes cannot be removed from one so large",
-		int64(mostPages)*usualPage>>30)
+	errAwaitingRepair = errors.New("its rows are damaged, and wait for a snapshot from another server")
+	errNoRoomForWAL   = errors.New("the disk has no room to copy the WAL into the database: free some space")
+	errOtherReader    = errors.New("another process reads the database: close it")
+	errTooLarge       = fmt.Errorf("the database has %d GiB or more, and old bytes cannot be removed from one so large",
+		int64(maxWipablePages)*usualPage>>30)
 )
 
 // betweenSaves calls do with the writing lock held, so that do can use the write connection. It fails if the store is
@@ -71,13 +71,13 @@ func (s *Store) betweenSaves(ctx context.Context, do func() error) error {
 		return err
 	}
 	if s.rotten.Load() != nil || s.head.digest == condemned {
-		return errAwaitsRepair
+		return errAwaitingRepair
 	}
 	return do()
 }
 
 // poisonOnError poisons the store if err, an error from the write connection, is not nil.
-func (s *Store) failed(doing string, err error) error {
+func (s *Store) poisonOnError(doing string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -89,10 +89,10 @@ func (s *Store) pageCounts() (all, free int64, err error) {
 	if all, err = s.w.number("PRAGMA page_count"); err == nil {
 		free, err = s.w.number("PRAGMA freelist_count")
 	}
-	if err == nil && all >= mostPages {
+	if err == nil && all >= maxWipablePages {
 		return 0, 0, errTooLarge
 	}
-	return all, free, s.failed("count pages", err)
+	return all, free, s.poisonOnError("count pages", err)
 }
 
 // shrink returns the pages that are currently free to the file system. It ignores pages that saves free meanwhile,
@@ -107,7 +107,7 @@ func (s *Store) shrink(ctx context.Context) error {
 			}
 			n, err := s.w.vacuum(min(left, stepPages, 1+s.walMost()/usualPage/walSteps))
 			if err != nil {
-				return s.failed("give back free pages", err)
+				return s.poisonOnError("give back free pages", err)
 			}
 			left -= n
 			uncut += n
@@ -122,8 +122,8 @@ func (s *Store) shrink(ctx context.Context) error {
 		if err == nil {
 			err = pace.rest()
 		}
-		if err == nil && uncut >= shrinkMost {
-			err = s.copyBeside(ctx)
+		if err == nil && uncut >= maxShrinkPages {
+			err = s.checkpointConcurrently(ctx)
 			uncut = 0
 			pace = s.pace()
 		}
@@ -153,7 +153,7 @@ func (c *conn) vacuum(most int64) (n int64, err error) {
 }
 
 // checkpointConcurrently runs a checkpoint in the background, so that saves can continue, and waits for it to finish.
-func (s *Store) copyBeside(ctx context.Context) error {
+func (s *Store) checkpointConcurrently(ctx context.Context) error {
 	var over <-chan struct{}
 	err := s.betweenSaves(ctx, func() error {
 		if !s.roomToCopy() {
@@ -163,7 +163,7 @@ func (s *Store) copyBeside(ctx context.Context) error {
 			// If the WAL is already fully checkpointed, the next save restarts it, and a concurrent checkpoint could
 			// miss the new WAL header. See copyWAL.
 			if left, err := s.w.uncopied(); err != nil || !left {
-				return s.failed("look at the WAL", err)
+				return s.poisonOnError("look at the WAL", err)
 			}
 			s.startCopy()
 		}
@@ -186,8 +186,8 @@ func (s *Store) copyBeside(ctx context.Context) error {
 }
 
 // emptyWAL checkpoints the whole WAL and truncates it to zero bytes.
-func (s *Store) cutWAL(ctx context.Context) error {
-	return s.alone(ctx, func() error { return s.copyBeside(ctx) }, s.truncateWAL)
+func (s *Store) emptyWAL(ctx context.Context) error {
+	return s.runExclusive(ctx, func() error { return s.checkpointConcurrently(ctx) }, s.truncateWAL)
 }
 
 // truncateWAL runs a TRUNCATE checkpoint and syncs the WAL. No reader or other checkpoint may be running.
@@ -200,18 +200,18 @@ func (s *Store) truncateWAL() error {
 		err = s.disk.Sync(s.path + walSuffix)
 	}
 	s.urgent = false
-	return s.failed("empty the WAL", err)
+	return s.poisonOnError("empty the WAL", err)
 }
 
 // runExclusive calls do between two saves, while no reader or checkpoint is running. It blocks short reads to achieve
 // this, but waits for long ones to finish. It calls prepare first, and again after each such wait, so that little work
 // is left for do.
-func (s *Store) alone(ctx context.Context, prepare, do func() error) error {
+func (s *Store) runExclusive(ctx context.Context, prepare, do func() error) error {
 	defer s.gate.release()
 	for prepared, done := false, false; !done; {
 		if s.gate.hasLong() {
 			prepared = false
-			if err := s.pause(ctx, longPause); err != nil {
+			if err := s.pause(ctx, longReaderPoll); err != nil {
 				return err
 			}
 			continue

@@ -14,9 +14,9 @@ import (
 // database once saves have deleted a quarter of its size. This keeps the work proportional to the amount deleted.
 
 const (
-	shedPart     = 4       // a rewrite must reclaim at least 1/4 of the database
-	repackMost   = 1 << 30 // rewriting a larger database would delay the next purge for too long
-	sampledPages = 256
+	repackGainDivisor = 4       // a rewrite must reclaim at least 1/4 of the database
+	maxRepackBytes    = 1 << 30 // rewriting a larger database would delay the next purge for too long
+	sampledPages      = 256
 )
 
 // weight estimates the size of a row in bytes.
@@ -33,8 +33,8 @@ func (s *Store) repack(ctx context.Context) error {
 	var pages int64
 	err := s.betweenSaves(ctx, func() error {
 		all, _, err := s.pageCounts()
-		if size := all * usualPage; s.wiped && s.w.shed >= max(size/shedPart, 2*s.walLimit) && size <= repackMost &&
-			s.roomToRewrite(size) == nil {
+		if size := all * usualPage; s.wiped && s.w.shed >= max(size/repackGainDivisor, 2*s.walLimit) && size <= maxRepackBytes &&
+			s.checkRewriteSpace(size) == nil {
 			pages = all
 		}
 		return err
@@ -42,7 +42,7 @@ func (s *Store) repack(ctx context.Context) error {
 	if err != nil || pages == 0 {
 		return err
 	}
-	sparse := s.sparse(pages)
+	sparse := s.isSparse(pages)
 	err = s.betweenSaves(ctx, func() error {
 		s.w.shed = 0
 		if sparse {
@@ -63,20 +63,20 @@ func (s *Store) repack(ctx context.Context) error {
 // isSparse samples the given number of pages at the start of the file, and reports whether they have enough unused
 // space to justify a rewrite. They don't if whole pages were freed and reused, as happens with retention. It may run
 // concurrently with a checkpoint, because a torn or unreadable page only makes the estimate less accurate.
-func (s *Store) sparse(pages int64) bool {
+func (s *Store) isSparse(pages int64) bool {
 	b := make([]byte, usualPage)
 	empty := 0
 	for i := range int64(sampledPages) {
 		page := uint32(1 + i*pages/sampledPages)
-		if n, _ := s.pages.ReadAt(b, int64(page-1)*usualPage); n == len(b) && page > 1 && mapPageOf(page) != page {
-			empty += unusedIn(page, b)
+		if n, _ := s.pages.ReadAt(b, int64(page-1)*usualPage); n == len(b) && page > 1 && pointerMapPageOf(page) != page {
+			empty += unusedBytes(page, b)
 		}
 	}
-	return empty >= sampledPages*usualPage/shedPart
+	return empty >= sampledPages*usualPage/repackGainDivisor
 }
 
 // unusedBytes returns the size of the gap and the freeblocks of a B-tree page. It can't be used for page 1.
-func unusedIn(page uint32, b []byte) int {
+func unusedBytes(page uint32, b []byte) int {
 	gap := gapOf(page, b)
 	if gap == nil {
 		return 0

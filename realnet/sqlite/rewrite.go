@@ -22,12 +22,12 @@ import (
 // only a draft, which is removed at startup.
 
 const (
-	pieceRows    = 1024 // rows copied per read transaction
-	pieceEntries = 256
+	rowsPerBatch    = 1024 // rows copied per read transaction
+	entriesPerBatch = 256
 	// draftCheckpointFrames keeps the draft's checkpoints small, so that its syncs don't delay those of saves.
-	draftWAL = 256
+	draftCheckpointFrames = 256
 	// After maxCatchUpRounds rounds of catching up, saves are blocked until the rest is copied, however large it is.
-	lastRounds = 16
+	maxCatchUpRounds = 16
 )
 
 // changes records how saves have modified the rows and the log since the previous round of a rewrite.
@@ -49,12 +49,12 @@ func (ch *changes) note(effects []row.Effect, cutFrom raft.Index, installed bool
 
 // rewrite is the state of a running rewrite: the draft database and the position up to which it has been filled.
 type rewrite struct {
-	store  *Store
-	draft  *conn       // nil once closed
-	table  int         // index of the table being copied; earlier tables are complete
-	after  []row.Value // last key copied from that table, or nil if there is none yet
-	logged raft.Index  // index of the last log entry copied
-	digest row.Digest  // digest of the draft's rows
+	store       *Store
+	draft       *conn       // nil once closed
+	table       int         // index of the table being copied; earlier tables are complete
+	after       []row.Value // last key copied from that table, or nil if there is none yet
+	logCopiedTo raft.Index  // index of the last log entry copied
+	digest      row.Digest  // digest of the draft's rows
 }
 
 var errInstalled = errors.New("a snapshot was installed meanwhile")
@@ -69,7 +69,7 @@ func (s *Store) rewriteIfStale(ctx context.Context) error {
 			}
 			all, free, err := s.pageCounts()
 			if err == nil {
-				err = s.roomToRewrite((all - free) * usualPage)
+				err = s.checkRewriteSpace((all - free) * usualPage)
 			}
 			if err == nil {
 				s.changes = &changes{}
@@ -88,7 +88,7 @@ func (s *Store) rewriteIfStale(ctx context.Context) error {
 }
 
 // checkRewriteSpace returns an error if writing size bytes would leave too little disk space for saves.
-func (s *Store) roomToRewrite(size int64) error {
+func (s *Store) checkRewriteSpace(size int64) error {
 	r := s.room.Load()
 	left := r.left
 	if free, _, unknown := s.disk.Space(s.dir); unknown == nil {
@@ -120,7 +120,7 @@ func (s *Store) rewrite(ctx context.Context) (err error) {
 		}
 	}()
 	// The WAL can't be truncated while another process is reading the database. Detect that before doing the work.
-	if err := cmp.Or(s.cutWAL(ctx), clearDraft(s.disk, s.dir)); err != nil {
+	if err := cmp.Or(s.emptyWAL(ctx), clearDraft(s.disk, s.dir)); err != nil {
 		return err
 	}
 	if r.draft, err = create0600(s.disk, filepath.Join(s.dir, draftName)); err != nil {
@@ -129,7 +129,7 @@ func (s *Store) rewrite(ctx context.Context) (err error) {
 	if err := r.draft.begin(s.tables); err != nil {
 		return err
 	}
-	return s.alone(ctx, func() error { return r.catchUp(ctx) }, func() (err error) {
+	return s.runExclusive(ctx, func() error { return r.catchUp(ctx) }, func() (err error) {
 		if err := r.finish(); err != nil {
 			return err
 		}
@@ -138,7 +138,7 @@ func (s *Store) rewrite(ctx context.Context) (err error) {
 		}
 		old = s.pages
 		s.pages = nil
-		return s.failed("replace the database", s.takeDraft())
+		return s.poisonOnError("replace the database", s.switchToDraft())
 	})
 }
 
@@ -146,18 +146,18 @@ func (s *Store) rewrite(ctx context.Context) (err error) {
 func (r *rewrite) catchUp(ctx context.Context) error {
 	s := r.store
 	for pace := s.pace(); r.table < len(s.tables); {
-		if _, err := r.round(ctx); err != nil {
+		if _, err := r.copyRound(ctx); err != nil {
 			return err
 		}
 		if err := pace.rest(); err != nil {
 			return err
 		}
 	}
-	for range lastRounds {
-		if err := s.copyBeside(ctx); err != nil {
+	for range maxCatchUpRounds {
+		if err := s.checkpointConcurrently(ctx); err != nil {
 			return err
 		}
-		if changed, err := r.round(ctx); err != nil || changed < pieceRows {
+		if changed, err := r.copyRound(ctx); err != nil || changed < rowsPerBatch {
 			return err
 		}
 	}
@@ -166,7 +166,7 @@ func (r *rewrite) catchUp(ctx context.Context) error {
 
 // copyRound copies the rows that saves have changed, followed by the next batch of rows or, once all tables are copied,
 // the log. It returns the number of changed rows and new log entries, which measures how far the draft was behind.
-func (r *rewrite) round(ctx context.Context) (n int, err error) {
+func (r *rewrite) copyRound(ctx context.Context) (n int, err error) {
 	s := r.store
 	var ch changes
 	var last raft.Index
@@ -181,7 +181,7 @@ func (r *rewrite) round(ctx context.Context) (n int, err error) {
 	}
 	// Write the draft between read transactions, to keep those short.
 	read := func(fn func(*conn, head) error) error {
-		if err := errors.Join(ctx.Err(), s.roomToRewrite(0), r.commit()); err != nil {
+		if err := errors.Join(ctx.Err(), s.checkRewriteSpace(0), r.commit()); err != nil {
 			return err
 		}
 		return s.view(false, fn)
@@ -190,28 +190,28 @@ func (r *rewrite) round(ctx context.Context) (n int, err error) {
 		return 0, err
 	}
 	if r.table < len(s.tables) {
-		return len(ch.keys), r.copyPiece(read)
+		return len(ch.keys), r.copyBatch(read)
 	}
-	n = len(ch.keys) + int(last-min(last, r.logged))
+	n = len(ch.keys) + int(last-min(last, r.logCopiedTo))
 	return n, errors.Join(r.copyLog(last, read), r.commit())
 }
 
 // viewFunc calls fn with a consistent view of the old database.
-type source func(fn func(*conn, head) error) error
+type viewFunc func(fn func(*conn, head) error) error
 
 // copyChanged recopies the rows that have changed since they were copied, and deletes truncated log entries from the
 // draft.
-func (r *rewrite) copyChanged(ch changes, read source) error {
+func (r *rewrite) copyChanged(ch changes, read viewFunc) error {
 	if ch.installed {
 		return errInstalled
 	}
-	if ch.cutFrom != 0 && ch.cutFrom <= r.logged {
-		r.logged = ch.cutFrom - 1
+	if ch.cutFrom != 0 && ch.cutFrom <= r.logCopiedTo {
+		r.logCopiedTo = ch.cutFrom - 1
 		if err := r.draft.run(cutSQL, int64(ch.cutFrom)); err != nil {
 			return err
 		}
 	}
-	for keys := range slices.Chunk(slices.DeleteFunc(ch.keys, r.ahead), pieceRows) {
+	for keys := range slices.Chunk(slices.DeleteFunc(ch.keys, r.isAheadOfCursor), rowsPerBatch) {
 		effects := make([]row.Effect, len(keys))
 		err := read(func(c *conn, _ head) error {
 			for i, key := range keys {
@@ -237,17 +237,17 @@ func (r *rewrite) copyChanged(ch changes, read source) error {
 }
 
 // isAheadOfCursor reports whether the copy has not reached this key yet, so that a later batch will include its row.
-func (r *rewrite) ahead(key row.Row) bool {
+func (r *rewrite) isAheadOfCursor(key row.Row) bool {
 	if i := slices.Index(r.store.tables, key.Table); i != r.table {
 		return i > r.table
 	}
 	return r.after == nil || row.CompareKeys(key.Table, key.Values, r.after) > 0
 }
 
-func (r *rewrite) copyPiece(read source) error {
+func (r *rewrite) copyBatch(read viewFunc) error {
 	var effects []row.Effect
 	err := read(func(c *conn, _ head) error {
-		return c.piece(r.store.tables[r.table], r.after, pieceRows, func(found row.Row) error {
+		return c.piece(r.store.tables[r.table], r.after, rowsPerBatch, func(found row.Row) error {
 			effects = append(effects, row.Effect{Op: row.Insert, Row: found})
 			return nil
 		})
@@ -255,27 +255,27 @@ func (r *rewrite) copyPiece(read source) error {
 	if err != nil {
 		return err
 	}
-	if len(effects) < pieceRows {
+	if len(effects) < rowsPerBatch {
 		r.table++
 		r.after = nil
 	} else {
-		r.after = effects[pieceRows-1].Row.Key()
+		r.after = effects[rowsPerBatch-1].Row.Key()
 	}
 	return r.draft.apply(r.store.tables, effects, &r.digest)
 }
 
 // copyLog copies the log entries up to last that still exist, and deletes compacted entries from the draft.
-func (r *rewrite) copyLog(last raft.Index, read source) error {
+func (r *rewrite) copyLog(last raft.Index, read viewFunc) error {
 	for {
 		var entries []raft.Entry
 		var compact raft.Index
 		err := read(func(c *conn, h head) error {
 			compact = h.compact.Index
 			last = min(last, h.last.Index)
-			if r.logged = max(r.logged, compact); r.logged >= last {
+			if r.logCopiedTo = max(r.logCopiedTo, compact); r.logCopiedTo >= last {
 				return nil
 			}
-			return c.entries(r.logged+1, min(last, r.logged+pieceEntries), func(e raft.Entry) error {
+			return c.entries(r.logCopiedTo+1, min(last, r.logCopiedTo+entriesPerBatch), func(e raft.Entry) error {
 				entries = append(entries, e)
 				return nil
 			})
@@ -284,9 +284,9 @@ func (r *rewrite) copyLog(last raft.Index, read source) error {
 			err = r.draft.run(compactSQL, int64(compact))
 		}
 		if err == nil {
-			err = r.draft.append(&head{last: raft.Mark{Index: r.logged}}, entries)
+			err = r.draft.append(&head{last: raft.Mark{Index: r.logCopiedTo}}, entries)
 		}
-		if r.logged += raft.Index(len(entries)); err != nil || r.logged >= last {
+		if r.logCopiedTo += raft.Index(len(entries)); err != nil || r.logCopiedTo >= last {
 			return err
 		}
 	}
@@ -298,7 +298,7 @@ func (r *rewrite) commit() error {
 		return err
 	}
 	frames, _, err := r.draft.checkpoint("NOOP")
-	if err == nil && frames >= draftWAL {
+	if err == nil && frames >= draftCheckpointFrames {
 		_, _, err = r.draft.checkpoint("PASSIVE")
 	}
 	if err != nil {
@@ -344,7 +344,7 @@ func (r *rewrite) close() error {
 }
 
 // switchToDraft replaces the database with the draft. The WAL must be empty, and no reader may be running.
-func (s *Store) takeDraft() error {
+func (s *Store) switchToDraft() error {
 	if err := s.renewReaders(); err != nil {
 		return err
 	}

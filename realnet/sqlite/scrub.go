@@ -18,7 +18,7 @@ type scrubbing struct {
 
 // Scrub implements replica.Store: sums of rows, and of the log also the chain within a piece. While it goes from
 // piece to piece rows come and change, so whether all are there is looked at once a round, in one view. What seems
-// damaged is looked at twice, as at a start (confirm.go).
+// damaged is looked at twice, as at a start (confirm_corruption.go).
 func (s *Store) Scrub(n int) (found replica.Scrubbed, err error) {
 	was := s.scrubbing
 	found, err = s.scrub(n)

@@ -13,11 +13,11 @@ import (
 
 // deletedRowEstimate is the assumed size in bytes of a deleted row, for estimating the zeros written on a nearly full
 // disk.
-const largeRow = 16 << 10
+const deletedRowEstimate = 16 << 10
 
 // zeroingIfRoom calls save, disabling secure_delete if zeroing the freed pages would need too much disk space.
 func (s *Store) zeroingIfRoom(v replica.Save, save func(replica.Save) (replica.Saved, error)) (replica.Saved, error) {
-	skip, err := s.tooManyZeros(&v)
+	skip, err := s.shouldSkipZeroing(&v)
 	if err != nil {
 		return replica.Saved{}, err
 	}
@@ -32,7 +32,7 @@ func (s *Store) zeroingIfRoom(v replica.Save, save func(replica.Save) (replica.S
 	return saved, errors.Join(err, s.w.exec("PRAGMA secure_delete=1"))
 }
 
-func (s *Store) tooManyZeros(v *replica.Save) (bool, error) {
+func (s *Store) shouldSkipZeroing(v *replica.Save) (bool, error) {
 	if v.Install != nil {
 		has, _ := s.disk.Size(s.path) // an unknown size counts as 0
 		return s.dwarfs(has, v.Install), nil
@@ -51,7 +51,7 @@ func (s *Store) tooManyZeros(v *replica.Save) (bool, error) {
 	}
 	for _, e := range v.Effects {
 		if e.Op == row.Delete && e.Row.Table.Sequential { // sequential tables hold the rows with large bodies
-			zeros += largeRow
+			zeros += deletedRowEstimate
 		}
 	}
 	return zeros > max(left/2, 0), nil

@@ -54,9 +54,9 @@ func (b *rowBatch) flush() error {
 	return err
 }
 
-// largestWithoutWAL is the largest snapshot that certainly fits in mostPages. Only a checkpoint turns the gap wiper off
+// largestWithoutWAL is the largest snapshot that certainly fits in maxWipablePages. Only a checkpoint turns the gap wiper off
 // for a larger database.
-const largestWithoutWAL = mostPages * usualPage / 8
+const largestWithoutWAL = maxWipablePages * usualPage / 8
 
 // withoutWAL commits a draft's open transaction, runs work in a transaction that writes directly to the database file,
 // and opens another. A draft is discarded after a crash, so a WAL would only double the writes and the disk space.

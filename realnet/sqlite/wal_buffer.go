@@ -16,11 +16,11 @@ import (
 // xRead and xSync. It is allocated in SQLite's memory, outside the Go heap.
 type walBuffer struct {
 	// methods must be the first field, so that the file's pointer to it also points to the walBuffer.
-	methods lib.Tsqlite3_io_methods
-	plain   uintptr // the file's original method table
-	offset  int64   // file offset of the buffered data
-	n       int32
-	data    [124 << 10]byte // SQLite writes less than 128 KiB at once
+	methods  lib.Tsqlite3_io_methods
+	original uintptr // the file's original method table
+	offset   int64   // file offset of the buffered data
+	n        int32
+	data     [124 << 10]byte // SQLite writes less than 128 KiB at once
 }
 
 // commit commits the open transaction through a walBuffer.
@@ -40,13 +40,13 @@ func (c *conn) joiningWrites(work func() error) error {
 	file := at[lib.Tsqlite3_file](address)
 	b := at[walBuffer](c.walBuffer)
 	b.methods = *at[lib.Tsqlite3_io_methods](file.FpMethods)
-	b.plain = file.FpMethods
+	b.original = file.FpMethods
 	b.n = 0
-	*typed[writeMethod](&b.methods.FxWrite) = writeJoined
-	*typed[writeMethod](&b.methods.FxRead) = readFlushed
-	*typed[syncMethod](&b.methods.FxSync) = syncFlushed
+	*methodPointer[writeMethod](&b.methods.FxWrite) = writeBuffered
+	*methodPointer[writeMethod](&b.methods.FxRead) = flushAndRead
+	*methodPointer[syncMethod](&b.methods.FxSync) = flushAndSync
 	file.FpMethods = c.walBuffer
-	defer func() { file.FpMethods = b.plain }()
+	defer func() { file.FpMethods = b.original }()
 	if err := work(); err != nil {
 		return err
 	}
@@ -57,14 +57,14 @@ func (c *conn) joiningWrites(work func() error) error {
 type syncMethod = func(tls *libc.TLS, file uintptr, flags int32) int32
 
 // methodPointer casts an entry of a method table to a pointer to its function type.
-func typed[F any](entry *uintptr) *F { return (*F)(unsafe.Pointer(entry)) }
+func methodPointer[F any](entry *uintptr) *F { return (*F)(unsafe.Pointer(entry)) }
 
 func bufferOf(file uintptr) (*walBuffer, *lib.Tsqlite3_io_methods) {
 	b := at[walBuffer](at[lib.Tsqlite3_file](file).FpMethods)
-	return b, at[lib.Tsqlite3_io_methods](b.plain)
+	return b, at[lib.Tsqlite3_io_methods](b.original)
 }
 
-func writeJoined(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 {
+func writeBuffered(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 {
 	b, _ := bufferOf(file)
 	if offset != b.offset+int64(b.n) || int(b.n+n) > len(b.data) {
 		if rc := flushWAL(tls, file); rc != lib.SQLITE_OK {
@@ -85,21 +85,21 @@ func flushWAL(tls *libc.TLS, file uintptr) int32 {
 	if n == 0 {
 		return lib.SQLITE_OK
 	}
-	return (*typed[writeMethod](&plain.FxWrite))(tls, file, uintptr(unsafe.Pointer(&b.data)), n, offset)
+	return (*methodPointer[writeMethod](&plain.FxWrite))(tls, file, uintptr(unsafe.Pointer(&b.data)), n, offset)
 }
 
-func readFlushed(tls *libc.TLS, file, to uintptr, n int32, offset int64) int32 {
+func flushAndRead(tls *libc.TLS, file, to uintptr, n int32, offset int64) int32 {
 	if rc := flushWAL(tls, file); rc != lib.SQLITE_OK {
 		return rc
 	}
 	_, plain := bufferOf(file)
-	return (*typed[writeMethod](&plain.FxRead))(tls, file, to, n, offset)
+	return (*methodPointer[writeMethod](&plain.FxRead))(tls, file, to, n, offset)
 }
 
-func syncFlushed(tls *libc.TLS, file uintptr, flags int32) int32 {
+func flushAndSync(tls *libc.TLS, file uintptr, flags int32) int32 {
 	if rc := flushWAL(tls, file); rc != lib.SQLITE_OK {
 		return rc
 	}
 	_, plain := bufferOf(file)
-	return (*typed[syncMethod](&plain.FxSync))(tls, file, flags)
+	return (*methodPointer[syncMethod](&plain.FxSync))(tls, file, flags)
 }

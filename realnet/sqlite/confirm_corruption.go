@@ -34,7 +34,7 @@ func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 				return replica.Look{Failed: ending(err)}
 			}
 		}
-		failed := s.doubt(found)
+		failed := s.confirmCorruption(found)
 		if failed == nil && again && u != before {
 			failed = fmt.Errorf("two readings of the store differ: %+v, then %+v", before, u)
 		}
@@ -49,7 +49,7 @@ func (s *Store) lookTwice(want Identity, mend bool) (u usable, err error) {
 // confirmCorruption returns nil if the corruption in found is credible, and otherwise an error that blames the disk.
 // The operating system must read both files completely without an error. If only SQLite reported the corruption, a
 // direct check of the pages must confirm it, where such a check is possible.
-func (s *Store) doubt(found error) error {
+func (s *Store) confirmCorruption(found error) error {
 	err := s.readable()
 	if err == nil && bySQLite(found) {
 		err = s.unsound()
@@ -57,7 +57,7 @@ func (s *Store) doubt(found error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, errSound):
+	case errors.Is(err, errNotCorrupt):
 		return fmt.Errorf("the disk does not answer (%v): %w", found, err)
 	}
 	// Omit SQLite's error, which would wrongly suggest corruption.
@@ -85,7 +85,7 @@ func (s *Store) readable() error {
 func readThrough(f io.ReaderAt) error { return each(f, func([]byte, int64) error { return nil }) }
 
 // errNotCorrupt means that SQLite reported corruption, but a direct check of the pages found none.
-var errSound = errors.New("all rows and pages are sound")
+var errNotCorrupt = errors.New("all rows and pages are sound")
 
 // unsound checks the pages and rows without SQLite. It returns errNotCorrupt if they are intact, and nil if they are
 // corrupt or too broken to be checked.
@@ -107,7 +107,7 @@ func (s *Store) unsound() error {
 	}
 	switch {
 	case err == nil:
-		return errSound
+		return errNotCorrupt
 	case errors.Is(err, errUnsound), errors.Is(err, io.EOF): // io.EOF: the file is truncated
 		return nil
 	}

@@ -30,7 +30,7 @@ type Remains struct {
 
 // ReadRemains salvages the intact data from the files in dir without changing them. It fails if the store is in use.
 func ReadRemains(dir string, tables []*row.Table) (left *Remains, err error) {
-	lock, err := holdStill(dir)
+	lock, err := lockStoreDir(dir)
 	if err == nil {
 		left, err = readRemains(disk.System{}, dir, tables)
 		err = errors.Join(err, lock.Close())
@@ -63,45 +63,45 @@ func glean(d disk.Disk, dir string, tables []*row.Table) (*Remains, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := layers{db: f, size: defaultPage}
+	l := pageOverlay{db: f, pageSize: defaultPageSize}
 	if wal, err := d.Open(path+walSuffix, os.O_RDONLY); err == nil {
 		defer wal.Close()
 		l.readWAL(wal)
 	} else if !missing(err) {
 		return nil, err
 	}
-	l.count = max(l.count, uint32(size/int64(l.size)))
-	r := gleaner{layers: l, tables: slices.Concat(localTables, tables), found: map[string]row.Row{}}
-	r.all()
+	l.pageCount = max(l.pageCount, uint32(size/int64(l.pageSize)))
+	r := rowSalvager{pageOverlay: l, tables: slices.Concat(localTables, tables), found: map[string]row.Row{}}
+	r.scanPages()
 	return r.remains(tables), nil
 }
 
 // defaultPageSize is the page size of every store that this package creates.
-const defaultPage = 4096
+const defaultPageSize = 4096
 
 // pageOverlay reads pages from a database overlaid with the newer versions in its WAL. The WAL may be corrupt.
-type layers struct {
-	db, wal io.ReaderAt
-	size    int
-	count   uint32
+type pageOverlay struct {
+	db, wal   io.ReaderAt
+	pageSize  int
+	pageCount uint32
 	// walOffsets maps a page number to the offsets of its versions in the WAL, oldest first. Earlier versions are
 	// listed only if the later ones are corrupt: a corrupt frame may still have intact rows, and its predecessor has
 	// the rest.
-	newer  map[uint32][]int64
-	damage []string
+	walOffsets map[uint32][]int64
+	damage     []string
 }
 
 // walExtent returns the WAL's header and the end offset of its last frame. Frames from an earlier WAL, which have
 // different salts, may follow. If the header is corrupt, the salts are taken from the first frame. Every frame before
 // the last matching one belongs to this WAL, even if its own salts differ.
-func (l *layers) extent(f io.ReaderAt) (head walHead, end int64) {
+func (l *pageOverlay) walExtent(f io.ReaderAt) (head walHead, end int64) {
 	_, err := f.ReadAt(head[:], 0)
 	_, _, known := head.check()
 	if known = known && err == nil; !known && err != io.EOF {
 		l.damage = append(l.damage, "the head of the WAL is damaged")
 	}
 	var salts [saltSize]byte
-	size := int64(frameHeaderSize + l.size)
+	size := int64(frameHeaderSize + l.pageSize)
 	for at := int64(walHeaderSize); err != io.EOF; at += size {
 		if _, err = f.ReadAt(salts[:], at+frameSalt); err == nil && !known {
 			known = copy(head.salts(), salts[:]) > 0
@@ -115,16 +115,16 @@ func (l *layers) extent(f io.ReaderAt) (head walHead, end int64) {
 
 // readWAL indexes the pages of all committed transactions in the WAL. Each frame's checksum continues from the one
 // stored in the previous frame, so the frames after a corrupt one can still be verified.
-func (l *layers) readWAL(f io.ReaderAt) {
-	head, end := l.extent(f)
+func (l *pageOverlay) readWAL(f io.ReaderAt) {
+	head, end := l.walExtent(f)
 	order := binary.ByteOrder(binary.LittleEndian)
 	if binary.BigEndian.Uint32(head[:]) == walMagic|1 {
 		order = binary.BigEndian
 	}
 	l.wal = f
-	l.newer = map[uint32][]int64{}
+	l.walOffsets = map[uint32][]int64{}
 	sum := walSum{order: order, s1: binary.BigEndian.Uint32(head[24:]), s2: binary.BigEndian.Uint32(head[28:])}
-	frame := make([]byte, frameHeaderSize+l.size)
+	frame := make([]byte, frameHeaderSize+l.pageSize)
 	pending := map[uint32][]int64{}
 	damaged := map[int64]bool{}
 	for at := int64(walHeaderSize); at < end; at += int64(len(frame)) {
@@ -155,72 +155,72 @@ func (l *layers) readWAL(f io.ReaderAt) {
 		if pages := binary.BigEndian.Uint32(frame[4:]); pages != 0 { // a commit frame
 			for page, list := range pending {
 				if !damaged[list[0]] {
-					l.newer[page] = nil
+					l.walOffsets[page] = nil
 				}
-				l.newer[page] = append(l.newer[page], list...)
+				l.walOffsets[page] = append(l.walOffsets[page], list...)
 			}
 			clear(pending)
 			if sound {
-				l.count = max(l.count, pages)
+				l.pageCount = max(l.pageCount, pages)
 			}
 		}
 	}
 }
 
 // readPage reads the newest version of page n into b.
-func (l *layers) page(n uint32, b []byte) error {
-	if in := l.newer[n]; len(in) > 0 {
+func (l *pageOverlay) readPage(n uint32, b []byte) error {
+	if in := l.walOffsets[n]; len(in) > 0 {
 		_, err := l.wal.ReadAt(b, in[len(in)-1])
 		return err
 	}
-	_, err := l.db.ReadAt(b, int64(n-1)*int64(l.size))
+	_, err := l.db.ReadAt(b, int64(n-1)*int64(l.pageSize))
 	return err
 }
 
 // rowSalvager finds rows with valid checksums by scanning every page, without following the B-trees.
-type gleaner struct {
-	layers
+type rowSalvager struct {
+	pageOverlay
 	tables []*row.Table
 	found  map[string]row.Row // keyed by table name and primary key
 	walk   pageWalk
 }
 
-func (g *gleaner) all() {
-	g.walk.pageFile = &pageFile{size: g.size, usable: g.size, count: g.count}
-	free := g.free()
-	b := make([]byte, g.size)
-	for n := uint32(1); n <= g.count; n++ {
+func (g *rowSalvager) scanPages() {
+	g.walk.pageFile = &pageFile{size: g.pageSize, usable: g.pageSize, count: g.pageCount}
+	free := g.freePages()
+	b := make([]byte, g.pageSize)
+	for n := uint32(1); n <= g.pageCount; n++ {
 		if free[n] {
 			continue
 		}
-		if err := g.page(n, b); err != nil {
+		if err := g.readPage(n, b); err != nil {
 			g.damage = append(g.damage, fmt.Sprintf("page %d of the database cannot be read: %v", n, err))
-		} else if lacking := g.rows(n, b); lacking > 0 {
+		} else if lacking := g.scanRows(n, b); lacking > 0 {
 			g.damage = append(g.damage, fmt.Sprintf("page %d of the database has %d damaged rows", n, lacking))
 		}
 		// The newer versions are corrupt, so scan the older ones too.
-		for in := g.newer[n]; len(in) > 1; in = in[:len(in)-1] {
+		for in := g.walOffsets[n]; len(in) > 1; in = in[:len(in)-1] {
 			if _, err := g.wal.ReadAt(b, in[len(in)-2]); err == nil {
-				g.rows(n, b)
+				g.scanRows(n, b)
 			}
 		}
 	}
 }
 
 // freePages returns the pages on the freelist, as far as the list is readable. They may contain outdated rows.
-func (g *gleaner) free() map[uint32]bool {
+func (g *rowSalvager) freePages() map[uint32]bool {
 	free := map[uint32]bool{}
-	b := make([]byte, g.size)
-	if g.page(1, b) != nil {
+	b := make([]byte, g.pageSize)
+	if g.readPage(1, b) != nil {
 		return free
 	}
-	for next := binary.BigEndian.Uint32(b[32:]); next != 0 && next <= g.count &&
+	for next := binary.BigEndian.Uint32(b[32:]); next != 0 && next <= g.pageCount &&
 		!free[next]; next = binary.BigEndian.Uint32(b) {
-		if g.page(next, b) != nil {
+		if g.readPage(next, b) != nil {
 			return free
 		}
 		free[next] = true
-		for i := range min(binary.BigEndian.Uint32(b[4:]), uint32(g.size/4-2)) {
+		for i := range min(binary.BigEndian.Uint32(b[4:]), uint32(g.pageSize/4-2)) {
 			free[binary.BigEndian.Uint32(b[8+4*i:])] = true
 		}
 	}
@@ -228,7 +228,7 @@ func (g *gleaner) free() map[uint32]bool {
 }
 
 // scanRows collects the rows of a page that have valid checksums, and returns the number of invalid cells.
-func (g *gleaner) rows(page uint32, b []byte) (lacking int) {
+func (g *rowSalvager) scanRows(page uint32, b []byte) (lacking int) {
 	n := treePage{page: b}
 	if page == 1 {
 		return 0 // page 1 holds the schema
@@ -240,7 +240,7 @@ func (g *gleaner) rows(page uint32, b []byte) (lacking int) {
 	}
 	for i := range n.cells {
 		at := int(binary.BigEndian.Uint16(b[n.begin()+2*i:]))
-		if at+fewestEach > len(b) || !g.cell(&n, b[at:]) {
+		if at+fewestEach > len(b) || !g.scanCell(&n, b[at:]) {
 			lacking++
 		}
 	}
@@ -248,7 +248,7 @@ func (g *gleaner) rows(page uint32, b []byte) (lacking int) {
 }
 
 // scanCell collects the row in a cell, and reports whether the cell is valid.
-func (g *gleaner) cell(n *treePage, cell []byte) bool {
+func (g *rowSalvager) scanCell(n *treePage, cell []byte) bool {
 	if !n.leaf() {
 		cell = cell[4:]
 	}
@@ -279,7 +279,7 @@ func (g *gleaner) cell(n *treePage, cell []byte) bool {
 		r := row.Row{Table: t, Values: g.walk.row}
 		if ok && sum == int64(r.Sum()) {
 			r.Values = cloned(t, r.Values)
-			g.keep(r)
+			g.addRow(r)
 			return true
 		}
 	}
@@ -287,7 +287,7 @@ func (g *gleaner) cell(n *treePage, cell []byte) bool {
 }
 
 // payload returns a cell's complete payload, including the part on overflow pages.
-func (g *gleaner) payload(n *treePage, cell []byte, size int) ([]byte, bool) {
+func (g *rowSalvager) payload(n *treePage, cell []byte, size int) ([]byte, bool) {
 	local := g.walk.local(n, size)
 	switch {
 	case local > len(cell), local < size && local+4 > len(cell):
@@ -296,19 +296,19 @@ func (g *gleaner) payload(n *treePage, cell []byte, size int) ([]byte, bool) {
 		return cell[:size], true
 	}
 	whole := slices.Clone(cell[:local])
-	b := make([]byte, g.size)
+	b := make([]byte, g.pageSize)
 	for next := binary.BigEndian.Uint32(cell[local:]); len(whole) < size; next = binary.BigEndian.Uint32(b) {
-		if next == 0 || next > g.count || g.page(next, b) != nil {
+		if next == 0 || next > g.pageCount || g.readPage(next, b) != nil {
 			return nil, false
 		}
-		whole = append(whole, b[4:4+min(size-len(whole), g.size-4)]...)
+		whole = append(whole, b[4:4+min(size-len(whole), g.pageSize-4)]...)
 	}
 	return whole, true
 }
 
 // addRow records a salvaged row. If the freelist is corrupt, outdated versions of the row may turn up too. Integer
 // columns only increase, so the version with the higher value in the first differing one wins.
-func (g *gleaner) keep(r row.Row) {
+func (g *rowSalvager) addRow(r row.Row) {
 	key := string(row.Row{Table: r.Table, Values: r.Key()}.Append([]byte(r.Table.Name + "\x00")))
 	if old, ok := g.found[key]; ok {
 		for i, c := range r.Table.Columns {
@@ -323,7 +323,7 @@ func (g *gleaner) keep(r row.Row) {
 	g.found[key] = r
 }
 
-func (g *gleaner) remains(tables []*row.Table) *Remains {
+func (g *rowSalvager) remains(tables []*row.Table) *Remains {
 	left := &Remains{Damage: g.damage}
 	for _, r := range g.found {
 		switch r.Table {

@@ -40,10 +40,10 @@ func (s *Store) setAside(why string) error {
 	draft := filepath.Join(s.dir, asideDraft)
 	err := s.disk.RemoveAll(draft) // left over from an earlier attempt
 	if err == nil {
-		err = s.roomAside()
+		err = s.checkAsideSpace()
 	}
 	if err == nil {
-		if err = s.fillAside(draft, why); err == nil {
+		if err = s.writeAsideFiles(draft, why); err == nil {
 			err = errors.Join(s.disk.Rename(draft, filepath.Join(s.dir, asideName)), s.disk.Sync(s.dir))
 		}
 	}
@@ -63,7 +63,7 @@ func (s *Store) asideSize() (int64, error) {
 
 // checkAsideSpace returns an error if the copy would not fit. Attempting it would fill a disk that other programs may
 // also be using.
-func (s *Store) roomAside() error {
+func (s *Store) checkAsideSpace() error {
 	free, _, unknown := s.disk.Space(s.dir)
 	if unknown != nil {
 		return nil
@@ -75,7 +75,7 @@ func (s *Store) roomAside() error {
 	return err
 }
 
-func (s *Store) fillAside(dir, why string) error {
+func (s *Store) writeAsideFiles(dir, why string) error {
 	if err := errors.Join(s.disk.MkdirAll(dir), s.openPages()); err != nil {
 		return err
 	}

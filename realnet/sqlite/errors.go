@@ -57,27 +57,27 @@ func endingOf(err error) replica.Ending {
 	switch {
 	case errors.As(err, new(*Refused)):
 		return replica.StayOff
-	case ranOut(err):
+	case isResourceExhausted(err):
 		return replica.AwaitRoom
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS), errors.Is(err, fs.ErrNotExist):
 		return replica.StayOff
-	case errors.As(err, &theirs) && slices.Contains(unanswered, theirs.code&0xff), errors.As(err, new(syscall.Errno)):
+	case errors.As(err, &theirs) && slices.Contains(transientCodes, theirs.code&0xff), errors.As(err, new(syscall.Errno)):
 		return replica.TryAgain
 	}
 	return replica.StayOff // any other error is a bug in Parley
 }
 
 // transientCodes are SQLite's result codes for disk errors and lock conflicts that may not recur on a retry.
-var unanswered = []int32{lib.SQLITE_IOERR, lib.SQLITE_CORRUPT, lib.SQLITE_NOTADB, lib.SQLITE_CANTOPEN, lib.SQLITE_BUSY,
+var transientCodes = []int32{lib.SQLITE_IOERR, lib.SQLITE_CORRUPT, lib.SQLITE_NOTADB, lib.SQLITE_CANTOPEN, lib.SQLITE_BUSY,
 	// SQLITE_READONLY means that the WAL or its index could be opened only for reading.
 	lib.SQLITE_LOCKED, lib.SQLITE_PROTOCOL, lib.SQLITE_READONLY}
 
 // exhaustionErrors are the system errors that indicate an exhausted resource.
-var shortages = []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, errNoMemory}
+var exhaustionErrors = []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, errNoMemory}
 
 // isResourceExhausted reports whether err indicates a lack of disk space, file descriptors or memory.
-func ranOut(err error) bool {
-	if slices.ContainsFunc(shortages, func(s error) bool { return errors.Is(err, s) }) {
+func isResourceExhausted(err error) bool {
+	if slices.ContainsFunc(exhaustionErrors, func(s error) bool { return errors.Is(err, s) }) {
 		return true
 	}
 	var theirs *fault

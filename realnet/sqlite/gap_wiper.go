@@ -23,16 +23,16 @@ import (
 // maxWipablePages is the database size, in pages, below which the first byte of a page distinguishes B-tree pages from
 // all others. Overflow pages and freelist trunk pages begin with a page number, whose first byte is 0 or 1 below 1<<25.
 // The margin allows for saves that grow the database during a checkpoint.
-const mostPages = 1<<25 - 1<<20
+const maxWipablePages = 1<<25 - 1<<20
 
 // gapWiper zeroes the gap of each page that is written to the database file. It replaces the file's sqlite3_io_methods
 // with a copy that overrides xWrite. It is allocated in SQLite's memory, outside the Go heap.
 type gapWiper struct {
 	// methods must be the first field, so that the file's pointer to it also points to the gapWiper.
-	methods lib.Tsqlite3_io_methods
-	write   uintptr      // the file's original xWrite
-	off     bool         // set while the database has maxWipablePages pages or more
-	written atomic.Int64 // bytes written, for progress reports
+	methods       lib.Tsqlite3_io_methods
+	originalWrite uintptr      // the file's original xWrite
+	disabled      bool         // set while the database has maxWipablePages pages or more
+	written       atomic.Int64 // bytes written, for progress reports
 }
 
 type writeMethod = func(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32
@@ -48,7 +48,7 @@ func (c *conn) wipeGaps() error {
 	}
 	w := at[gapWiper](c.wiper)
 	w.methods = *at[lib.Tsqlite3_io_methods](file.FpMethods)
-	w.write = w.methods.FxWrite
+	w.originalWrite = w.methods.FxWrite
 	*(*writeMethod)(unsafe.Pointer(&w.methods.FxWrite)) = writeWiped
 	file.FpMethods = c.wiper
 	return nil
@@ -57,19 +57,19 @@ func (c *conn) wipeGaps() error {
 // writeWiped implements xWrite for a gapWiper: it zeroes the page's gap and then writes the page.
 func writeWiped(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 {
 	w := at[gapWiper](at[lib.Tsqlite3_file](file).FpMethods)
-	if page := uint32(offset/usualPage) + 1; !w.off && n == usualPage && offset%usualPage == 0 &&
-		mapPageOf(page) != page {
+	if page := uint32(offset/usualPage) + 1; !w.disabled && n == usualPage && offset%usualPage == 0 &&
+		pointerMapPageOf(page) != page {
 		clear(gapOf(page, bytesAt(from, n)))
 	}
 	w.written.Add(int64(n))
-	return (*(*writeMethod)(unsafe.Pointer(&w.write)))(tls, file, from, n, offset)
+	return (*(*writeMethod)(unsafe.Pointer(&w.originalWrite)))(tls, file, from, n, offset)
 }
 
 // limitWiper disables the gapWiper if the database has maxWipablePages pages or more, and enables it otherwise.
 func (c *conn) limitWiper() error {
 	pages, err := c.number("PRAGMA page_count")
 	if err == nil {
-		at[gapWiper](c.wiper).off = pages >= mostPages
+		at[gapWiper](c.wiper).disabled = pages >= maxWipablePages
 	}
 	return err
 }
@@ -109,7 +109,7 @@ func (p *pageFile) wantZeros(b []byte) {
 // freelist trunk page.
 func (p *pageFile) wantPageNumbers(b []byte) {
 	for b = b[len(b)%4:]; len(b) > 0; b = b[4:] {
-		if binary.BigEndian.Uint32(b) >= mostPages {
+		if binary.BigEndian.Uint32(b) >= maxWipablePages {
 			p.stale.Store(true)
 			return
 		}
