@@ -28,14 +28,14 @@ func (m *machine) memoryHoldings() holdings {
 // uncounted lists the types and fields that may grow with use, with everything that they refer to.
 var uncounted = strings.Fields(
 	"Server.cfg Server.home Server.machine " + // configuration and replicated state
-		"conn known Store.readers sumCache.byKey timeZones erasures Index.checked " + // caches and pools
+		"conn known Store.readers checksumCache.byKey timeZones erasures Index.checked " + // caches and pools
 		"witness View serverKeys lineage " + // what is known about present and former members
 		"News warnings Watch Server.rollbacks providerWorkers.logged", // what was logged
 )
 
 // gauges lists the numbers that count something in use.
 var gauges = strings.Fields(`
-	Server.joining files.receiving guests.leaving Crowd.all Index.waiting Store.held peer.linked peer.detoured
+	Server.joining files.receiving guests.leaving Crowd.all Index.waiting Store.pendingRemovalCount peer.linked peer.detoured
 	sender.queued fileDisk.jobs gate.inside Monitor.overdue providerWorkers.signIns
 `)
 

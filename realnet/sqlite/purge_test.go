@@ -277,7 +277,7 @@ func TestSecureDeleteIsNotEnough(t *testing.T) {
 	left := c.found(c.dead)
 	t.Logf("%d of %d dead texts are left", len(left), len(c.dead))
 	if len(left) == 0 {
-		t.Fatal("SQLite leaves no copies: is gaps.go still needed?")
+		t.Fatal("SQLite leaves no copies: is gap_wiper.go still needed?")
 	}
 	c.reopen()
 	c.purge()
