@@ -16,8 +16,8 @@ import (
 	"parley/core/chat"
 )
 
-// Choose gives the wanted name if an account can have it. Otherwise it gives the first name that spell makes of it
-// or of the other texts, or "". spell is Propose, or Imported.
+// Choose returns wanted if it is a valid account name. Otherwise it applies spell to wanted and then to each of the
+// others, and returns the first non-empty result, or "". spell is Propose or Imported.
 func Choose(spell func(string) string, wanted string, others ...string) string {
 	if chat.ValidName(wanted) {
 		return wanted
@@ -30,8 +30,8 @@ func Choose(spell func(string) string, wanted string, others ...string) string {
 	return ""
 }
 
-// ForPerson is Choose for what a provider knows of somebody, with the best text first. A text that would lose
-// letters, as "иван.k" does, counts only if no other gives a name.
+// ForPerson chooses a name from the texts that an identity provider has for a user, in order of preference. A text that
+// would lose letters, such as "иван.k", is used only if no other text yields a name.
 func ForPerson(texts ...string) string {
 	isLost := func(r rune) bool { return r > unicode.MaxASCII && unicode.IsLetter(r) && !unicode.Is(unicode.Lm, r) }
 	losesLetters := func(text string) bool { return text == "" || strings.ContainsFunc(Plain(text), isLost) }
@@ -39,22 +39,24 @@ func ForPerson(texts ...string) string {
 	return Choose(Propose, ordered[0], ordered[1:]...)
 }
 
-// Mailbox gives the person's own part of an address or a username: "ada" of ada+chat@example.org and of CORP\ada.
+// Mailbox returns the user's part of an email address or username, such as "ada" for both ada+chat@example.org and
+// CORP\ada.
 func Mailbox(address string) string {
 	address = address[strings.LastIndexByte(address, '\\')+1:]
 	return address[:strings.IndexAny(address+"@", "+@")]
 }
 
-// latinLetters writes in ASCII the letters that Unicode does not decompose.
+// latinLetters transliterates the Latin letters that Unicode does not decompose to ASCII.
 var latinLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "đ", "d", "ð", "d", "þ", "th",
 	"ł", "l", "ı", "i", "ħ", "h", "ə", "e", "ŋ", "ng")
 
-// Plain is a text in lower case and without accents, for comparing what people type with what others wrote.
-// It keeps the marks that make another word, such as the vowels of Hindi. The page has the same in fold.js.
+// Plain converts text to lower case and removes accents, so that typed input can be matched against it. It keeps marks
+// that change the word, such as Hindi vowel signs. The web app has the same function in fold.js.
 func Plain(text string) string {
 	return latinLetters.Replace(strings.Map(func(r rune) rune {
 		switch {
-		case unicode.Is(unicode.Mn, r) && (r < 0x700 || r >= 0xfe00): // accents, Hebrew and Arabic vowels; variants
+		case unicode.Is(unicode.Mn, r) && (r < 0x700 || r >= 0xfe00):
+			// Drop accents, Hebrew and Arabic vowel marks, and variation selectors.
 			return -1
 		case r == 'ς':
 			return 'σ'
@@ -65,7 +67,8 @@ func Plain(text string) string {
 	}, norm.NFKD.String(text)))
 }
 
-// Propose makes an account's name of a display name: zoe.muller. It is empty if that has no Latin letters.
+// Propose derives an account name such as zoe.muller from a display name. It returns "" if the display name has no
+// Latin letters.
 func Propose(displayName string) string {
 	var words []string
 	separates := func(r rune) bool { return unicode.IsSpace(r) || r == '.' || r == ',' || r == '@' }
@@ -87,7 +90,7 @@ func Propose(displayName string) string {
 	return name
 }
 
-// Next proposes a name in place of one that is taken: zoe2, then zoe3.
+// Next proposes an alternative to a name that is taken: zoe2 for zoe, then zoe3.
 func Next(taken string) string {
 	stem := strings.TrimRight(taken, "0123456789")
 	n, err := strconv.ParseUint(taken[len(stem):], 10, 32)
@@ -98,7 +101,7 @@ func Next(taken string) string {
 	return cutName(stem, MaxLen-len(number)) + number
 }
 
-// MaxLen is the greatest length of a name.
+// MaxLen is the maximum length of an account name.
 const MaxLen = 32
 
 func cutName(name string, most int) string {

@@ -9,12 +9,13 @@ import (
 	"parley/core/chat"
 )
 
-// An import must give each person the name that released versions give, so its spelling never changes.
+// importedLetters transliterates letters for imports. An import must give each user the same name as released versions
+// do, so this table must never change.
 
 var importedLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "Æ", "Ae", "œ", "oe", "Œ", "Oe", "ø", "o", "Ø", "O",
 	"ł", "l", "Ł", "L", "đ", "d", "Đ", "D", "ð", "d", "þ", "th", "ı", "i")
 
-// Imported is Propose in the spelling of imports: zoe-muller.
+// Imported is like Propose, but uses the spelling for imported accounts, such as zoe-muller.
 func Imported(text string) string {
 	ascii := strings.Map(func(r rune) rune {
 		switch {
@@ -28,7 +29,8 @@ func Imported(text string) string {
 	return Dashed(ascii, MaxLen)
 }
 
-// Dashed keeps letters of any script, digits and "._-", and puts a dash where other characters were.
+// Dashed keeps letters of any script, digits and "._-", and replaces other characters with dashes. The result has no
+// more than most characters.
 func Dashed(text string, most int) string {
 	var kept []rune
 	for _, r := range norm.NFC.String(text) {
