@@ -13,14 +13,14 @@ import (
 	"parley/internal/host"
 )
 
-// Name is that of the socket in the directory.
+// Name is the socket's file name in the data directory.
 const Name = "admin.sock"
 
-// maxSocketPath is what fits into a socket's address everywhere.
+// maxSocketPath is a path length that fits in a Unix socket address on every supported system.
 const maxSocketPath = 100
 
-// withSocketPath calls use with a short path to the socket in dir. The socket itself is always in dir,
-// whose rights guard it.
+// withSocketPath calls use with a path to the socket in dir that is short enough for a socket address. The socket
+// itself is always in dir, whose permissions protect it.
 func withSocketPath(dir string, use func(path string) error) error {
 	if path := filepath.Join(dir, Name); len(path) <= maxSocketPath {
 		return use(path)
@@ -37,7 +37,7 @@ func withSocketPath(dir string, use func(path string) error) error {
 	return withLinkTo(dir, use)
 }
 
-// withLinkTo is withSocketPath for systems without /proc.
+// withLinkTo implements withSocketPath with a temporary symbolic link, for systems without /proc.
 func withLinkTo(dir string, use func(path string) error) error {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -55,7 +55,7 @@ func withLinkTo(dir string, use func(path string) error) error {
 	return use(filepath.Join(link, Name))
 }
 
-// socketListener removes its socket by the long path: the short one is gone by then.
+// socketListener removes its socket by the full path on Close, because the short path is no longer valid by then.
 type socketListener struct {
 	*net.UnixListener
 	path string
@@ -68,13 +68,13 @@ func (l socketListener) Close() error {
 	return os.Remove(l.path)
 }
 
-// Listen opens the socket in dir. The caller has the lock of the store.
+// Listen creates the socket in dir and listens on it. The caller must hold the store's lock.
 func Listen(ctx context.Context, dir string) (net.Listener, error) {
 	if n := host.From(ctx).Network; n != nil {
 		return n.Listen(ctx, "unix", filepath.Join(dir, Name))
 	}
 	l := socketListener{path: filepath.Join(dir, Name)}
-	// What an earlier life left behind; the store's lock says that nobody else is alive.
+	// Remove a socket left by an earlier process. The store's lock guarantees that no other server is using it.
 	if err := os.Remove(l.path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
@@ -92,8 +92,8 @@ func Listen(ctx context.Context, dir string) (net.Listener, error) {
 	return l, nil
 }
 
-// IsOpen reports whether a server holds the socket in dir, even a frozen one. The end of ctx does not
-// change the answer.
+// IsOpen reports whether a server is listening on the socket in dir, even if that server is frozen. Cancelling ctx does
+// not affect the result.
 func IsOpen(ctx context.Context, dir string) bool {
 	probe, err := Dial(context.WithoutCancel(ctx), dir)
 	if err == nil {
