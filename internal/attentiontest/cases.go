@@ -2,46 +2,52 @@
 // web app must all pass. Play runs each case against a real server and one of these clients.
 package attentiontest
 
-// Sign is what a client says of a conversation.
+// Sign is the state that a client shows for a conversation in its sidebar: the unread badge, the star, and whether the
+// conversation is listed.
 type Sign struct {
 	Unread, Mentions, Threads int
 
-	Personal bool // something waits that notifies
+	Personal bool // an unread message is one that triggers a notification
 	Added    bool
 	Starred  bool
 	Unlisted bool
 }
 
-// The conversations of cases. Ada has read the first message of each, which Bob has written.
+// The kinds of conversation that a case runs in. Bob has written the first message of each, and Ada has read it.
 const (
 	room    = "room"
-	invited = "invited" // a room to which Bob has then added her
+	invited = "invited" // a room to which Bob added Ada after its first message
 	direct  = "direct"
 	group   = "group"
-	self    = "self" // with herself. Its first message is a reminder
+	self    = "self" // Ada's DM with herself, whose first message is a reminder
 )
 
-// Case is a story, and the sign that Ada's client must show at its end. A story has these words, in which N counts its
-// messages, with 1 for the first one of the conversation:
+// Case is a script (Story) and the Sign that Ada's client must show after it. A script consists of the following words,
+// in which N numbers the script's messages, starting with 1 for the conversation's first message:
 //
-//	say, reply, also     Bob writes: in the conversation, in the thread of message 1, or in both. @ada or @channel may follow
-//	unsend:N             he takes a message back
-//	own                  Ada writes on her phone. There she does the following too:
-//	remind               she has a reminder come
-//	follow, star, close, only-unread, everything, mentions, mute
-//	read, read-thread    she marks the conversation or the thread as read
-//	unread:N, unread-thread:N
-//	start                her client starts. Without this word, it does so at the end
-//	open, thread         she has it show the conversation, or the thread
-//	keep:N               she marks a message of the open conversation as unread
-//	key                  she presses a key
-//	away                 she leaves the client for some minutes. Its window keeps the focus
+//	say, reply, also  Bob posts in the conversation, in the thread of message 1, or in both. @ada or @channel may follow.
+//	unsend:N          Bob deletes a message.
+//	start             Ada's client starts. Without this word, it starts at the end of the script.
+//	open, thread      Ada opens the conversation or the thread in her client.
+//	keep:N            Ada marks a message in the open conversation as unread.
+//	key               Ada presses a key.
+//	away              Ada is idle for some minutes, while the client's window keeps the focus.
+//
+// The remaining words are actions on Ada's other device, a phone:
+//
+//	own                        Ada posts a message.
+//	remind                     A reminder is delivered to Ada.
+//	read, read-thread          Ada marks the conversation or the thread as read.
+//	unread:N, unread-thread:N  Ada marks the conversation or the thread as unread from message N.
+//	follow, star, close        Ada follows the thread, or stars or closes the conversation.
+//	only-unread                Ada filters her sidebar to unread conversations.
+//	everything, mentions, mute Ada sets the conversation's notification level.
 type Case struct {
 	Name, In, Story string
 	Want            Sign
 }
 
-// Cases is the table.
+// Cases lists the test cases.
 var Cases = []Case{
 	{"a room counts its messages, but not one's own", room, "say own say", Sign{Unread: 2}},
 	{"a direct message is personal", direct, "say", Sign{Unread: 1, Personal: true}},

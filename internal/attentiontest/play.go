@@ -13,9 +13,10 @@ import (
 	"parley/core/replica"
 )
 
-// Client is Ada's. Each method returns when the client has nothing more to ask or to tell the server.
+// Client is Ada's client under test. Each method returns once the client has no more requests to send to the server.
 type Client interface {
-	// Hear brings a new or changed message as the feed would. With seq 0 a mark or a choice has changed.
+	// Hear delivers a new or changed message as the feed would. A seq of 0 means that a read mark or a preference
+	// changed.
 	Hear(seq uint64, changed bool)
 	Open()
 	OpenThread()
@@ -25,7 +26,7 @@ type Client interface {
 	Sign() Sign
 }
 
-// Password is that of all accounts.
+// Password is the password of all test accounts.
 const Password = "right"
 
 // Person is a user's connection to the cluster. *realnettest.Person implements it, but packages in internal must not
@@ -37,20 +38,21 @@ type Person interface {
 	Close()
 }
 
-// World is a case under way. Each has accounts of its own.
+// World is the state of a running case. Each case has its own accounts.
 type World struct {
 	Ada          *Device
 	Conversation chat.ConversationID
-	Name         string // of the conversation, for Ada
-	Root         uint64 // its first message
+	Name         string // the name by which Ada addresses the conversation
+	Root         uint64 // sequence number of the conversation's first message
 
 	t      *testing.T
 	bob    *Device
 	bobsTo string
-	seqs   []uint64 // of the story's messages
+	seqs   []uint64 // sequence numbers of the script's messages
 }
 
-// Device has the methods of a client's link that the rules need. Any goroutine may call them.
+// Device is a signed-in connection, with the methods that a client's read state logic needs. It is safe for concurrent
+// use.
 type Device struct {
 	Name string
 	UID  chat.UID
@@ -59,14 +61,14 @@ type Device struct {
 	person Person
 }
 
-// Ask makes a query.
+// Ask sends a query.
 func (d *Device) Ask(ctx context.Context, q replica.Query, _ bool) (replica.Reply, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.person.Query(ctx, q)
 }
 
-// Do gives a command.
+// Do sends a command.
 func (d *Device) Do(ctx context.Context, cmd chat.Command, _ ...string) (replica.Reply, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -166,7 +168,7 @@ var (
 	}
 )
 
-// seqIn gives the number of the message that a word names behind its colon, or 0.
+// seqIn returns the sequence number of the message that a word such as "unsend:2" refers to, or 0.
 func (w *World) seqIn(word string) uint64 {
 	_, number, _ := strings.Cut(word, ":")
 	if n, err := strconv.Atoi(number); err == nil {
@@ -175,7 +177,7 @@ func (w *World) seqIn(word string) uint64 {
 	return 0
 }
 
-// happen does what a word of a story says. It gives the number of the message that is new or changed, if there is one.
+// perform executes one word of a script. It returns the sequence number of the new or changed message, or 0.
 func (w *World) happen(word string) uint64 {
 	word, mention, _ := strings.Cut(word, "@")
 	seq := w.seqIn(word)
@@ -205,7 +207,7 @@ func (w *World) write(d *Device, c chat.Send) uint64 {
 	return w.note(w.must(d, c))
 }
 
-// note takes a new message of the story, and gives its number.
+// recordMessage records a new message of the script and returns its sequence number.
 func (w *World) note(r chat.Result) uint64 {
 	w.Conversation = r.Conversation
 	w.seqs = append(w.seqs, r.Seq)
