@@ -10,23 +10,23 @@ import (
 	"os"
 )
 
-// Disk carries the file operations of a server's store, attachments and small files.
+// Disk provides the file operations for a server's store, attachments and small files.
 type Disk interface {
-	// VFS names SQLite's virtual file system for this disk. Empty means SQLite's default.
+	// VFS returns the name of SQLite's virtual file system for this disk, or "" for SQLite's default.
 	VFS() string
-	// Open takes the flags of os.OpenFile. Only the owner may read a new file.
+	// Open opens a file with the flags of os.OpenFile. A new file is readable only by its owner.
 	Open(path string, flag int) (File, error)
-	// Lock creates the file if needed, and locks it until held is closed. If another process has the lock, ok is false.
+	// Lock creates the file if needed and locks it until held is closed. ok is false if another process holds the lock.
 	Lock(path string) (held io.Closer, ok bool, err error)
-	// Sync makes a file durable, or the names in a directory.
+	// Sync makes a file's contents or a directory's entries durable.
 	Sync(path string) error
 	Size(path string) (int64, error)
 	Stat(path string) (fs.FileInfo, error)
 	Lstat(path string) (fs.FileInfo, error)
-	// Space returns how many bytes may still be written, and the size of the disk. An error means that
-	// they are unknown.
+	// Space returns the number of bytes that can still be written, and the size of the disk. An error means that both
+	// are unknown.
 	Space(dir string) (free, total int64, err error)
-	// Names lists a directory, sorted.
+	// Names returns the sorted names of a directory's entries.
 	Names(dir string) ([]string, error)
 	Mkdir(dir string) error
 	MkdirAll(dir string) error
@@ -37,7 +37,7 @@ type Disk interface {
 	Reread(path string) error
 }
 
-// File is an open file of a Disk.
+// File is an open file on a Disk.
 type File interface {
 	io.ReaderAt
 	io.WriterAt
@@ -83,8 +83,8 @@ func (System) Lock(path string) (io.Closer, bool, error) {
 	return LockFile(f)
 }
 
-// LockFile is System.Lock for a file that is open already, perhaps only for reading. It closes f when the lock is
-// released, or at once if it does not get the lock.
+// LockFile is like System.Lock for a file that is already open, possibly read-only. It closes f when the lock is
+// released, or immediately if it can't acquire the lock.
 func LockFile(f *os.File) (held io.Closer, ok bool, err error) {
 	ok, err = flock(f)
 	if err != nil || !ok {
@@ -93,7 +93,7 @@ func LockFile(f *os.File) (held io.Closer, ok bool, err error) {
 	return lockedFile{f}, true, nil
 }
 
-// lockedFile is a lock that is held until it is closed.
+// lockedFile is a locked file that releases its lock on Close.
 type lockedFile struct{ *os.File }
 
 func (f lockedFile) Close() error { return errors.Join(unlock(f.File), f.File.Close()) }

@@ -2,22 +2,22 @@ package disk
 
 import "sync"
 
-// Mutex is the lock for everything that is held across a disk operation. Its zero value is unlocked.
+// Mutex is a fair (FIFO) ticket lock for state that stays locked during a disk operation. Its zero value is unlocked.
 //
-// It replaces sync.Mutex because of testing/synctest, where time moves only while all goroutines are durably blocked. A
-// wait for a sync.Cond counts as that, and a wait for a sync.Mutex does not. So one waiter would stop the clock for
-// good while the holder sleeps on a stalled disk.
+// It replaces sync.Mutex because of testing/synctest, where time advances only while all goroutines are durably
+// blocked. Waiting for a sync.Cond counts as durably blocked, but waiting for a sync.Mutex does not. A single waiter
+// would therefore stop the clock permanently while the holder sleeps on a stalled disk.
 //
-// Waiters get the lock in the order in which they came. Else the steps of a purge could keep a Save out.
+// Waiters acquire the lock in arrival order. Otherwise, the steps of a purge could starve a Save.
 type Mutex struct {
-	mu   sync.Mutex // guards the rest
-	turn sync.Cond  // signals that serving has grown
-	next uint64     // the ticket of whoever comes next
-	// the ticket of the holder. Invariant: serving ≤ next, and they are equal while nobody holds the lock.
+	mu   sync.Mutex // guards the fields below
+	turn sync.Cond  // signalled when serving increases
+	next uint64     // the next ticket to hand out
+	// serving is the holder's ticket. Invariant: serving ≤ next, and they are equal while the lock is free.
 	serving uint64
 }
 
-// Lock waits for its turn.
+// Lock acquires the lock, after all earlier callers have released it.
 func (m *Mutex) Lock() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -31,7 +31,7 @@ func (m *Mutex) Lock() {
 	}
 }
 
-// TryLock takes the lock if nobody has it or waits for it.
+// TryLock acquires the lock if it is free and has no waiters, and reports whether it did.
 func (m *Mutex) TryLock() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -42,7 +42,7 @@ func (m *Mutex) TryLock() bool {
 	return true
 }
 
-// Unlock panics if nobody has the lock.
+// Unlock releases the lock. It panics if the lock is not held.
 func (m *Mutex) Unlock() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

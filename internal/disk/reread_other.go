@@ -2,5 +2,5 @@
 
 package disk
 
-// Reread does nothing here.
+// Reread implements Disk. It does nothing on this platform.
 func (System) Reread(string) error { return nil }

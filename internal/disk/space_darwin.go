@@ -2,5 +2,5 @@ package disk
 
 import "syscall"
 
-// blockSize is what a file system counts its blocks in.
+// blockSize returns the unit of the block counts in st, in bytes.
 func blockSize(st *syscall.Statfs_t) int64 { return int64(st.Bsize) }

@@ -2,8 +2,8 @@ package disk
 
 import "syscall"
 
-// blockSize is what a file system counts its blocks in: not the size that it likes best to read and write, which may be
-// many times as large.
+// blockSize returns the unit of the block counts in st, in bytes. That is Frsize, because Bsize is the preferred I/O
+// size, which may be many times larger.
 func blockSize(st *syscall.Statfs_t) int64 {
 	if st.Frsize != 0 {
 		return int64(st.Frsize)

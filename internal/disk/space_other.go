@@ -4,5 +4,5 @@ package disk
 
 import "errors"
 
-// Space is not known here.
+// Space implements Disk. It is not supported on this platform.
 func (System) Space(string) (free, total int64, err error) { return 0, 0, errors.ErrUnsupported }

@@ -4,7 +4,8 @@ package disk
 
 import "syscall"
 
-// Space is what we may still write to the disk that path is on, and how large that is.
+// Space returns the number of bytes available to this process on the file system that contains path, and that file
+// system's size.
 func (System) Space(path string) (free, total int64, err error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(path, &st); err != nil {
