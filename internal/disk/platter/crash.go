@@ -1,6 +1,6 @@
 package platter
 
-// This file is the crash model: what a power cut leaves of the changes that were not synced.
+// This file contains the crash model, which determines the unsynced changes that survive a power loss.
 
 import (
 	"maps"
@@ -8,20 +8,20 @@ import (
 	"slices"
 )
 
-// Loss is what a power cut does to changes that were not synced.
+// Loss selects which unsynced changes survive a power loss.
 type Loss int
 
-// The losses. A sector is 512 bytes of a file; a write never harms bytes beside it, which is what
-// SQLite asks of a disk (SQLITE_POWERSAFE_OVERWRITE).
+// Values of Loss. A sector is 512 bytes of a file. A write never corrupts the bytes around it, as SQLite requires of a
+// disk (SQLITE_POWERSAFE_OVERWRITE).
 const (
-	Nothing    Loss = iota // of them is there
-	Everything             // is there
-	Prefix                 // of them is there, in the order in which they were made
-	Sectors                // at random are there, as are names and lengths
-	Torn                   // sectors, too, and others with rubbish
-	AllButOne              // sector
-	OnlyOne                // sector
-	Losses                 // is how many there are
+	Nothing    Loss = iota // no unsynced change survives
+	Everything             // all unsynced changes survive
+	Prefix                 // the changes up to a random point in time survive
+	Sectors                // each sector, directory change and truncation survives at random
+	Torn                   // like Sectors, but some sectors are partly written or contain garbage
+	AllButOne              // exactly one sector survives
+	OnlyOne                // all sectors except one survive
+	Losses                 // the number of Loss values
 )
 
 func (l Loss) String() string {
@@ -33,14 +33,14 @@ func (l Loss) String() string {
 
 func randomLoss(random *rand.Rand) Loss { return Loss(random.IntN(int(Losses))) }
 
-// Crash returns a new platter with what a power cut now may leave of p. It does not change p.
+// Crash returns a new platter with a state that a power loss at this moment could leave on p. It does not modify p.
 func (p *Platter) Crash(loss Loss, random *rand.Rand) *Platter {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return spin(p.state.crash(loss, random))
 }
 
-// crash is s after a power cut: what is kept, and of what is pending what the loss leaves.
+// crash returns the state after a power loss: the durable data of s, plus the pending changes that survive under loss.
 func (s *state) crash(loss Loss, random *rand.Rand) *state {
 	total := 0
 	first := s.clock + 1
@@ -61,15 +61,15 @@ func (s *state) crash(loss Loss, random *rand.Rand) *state {
 	return after
 }
 
-// fate decides sector by sector.
+// lossChooser decides, sector by sector, which pending changes survive a power loss.
 type fate struct {
 	loss   Loss
 	random *rand.Rand
-	until  int // of Prefix: changes before this are there
-	one    int // of AllButOne and OnlyOne: so many sectors to go
+	until  int // for Prefix: changes with a lower seq survive
+	one    int // for AllButOne and OnlyOne: sectors left before the chosen one
 }
 
-// of gives what is left of n, all of it safe.
+// afterCrash returns what remains of node n after the power loss. The result has no pending changes.
 func (f *fate) of(n *node) *node {
 	if n.isDir() {
 		kept := maps.Clone(n.kept)
@@ -95,7 +95,7 @@ func (f *fate) of(n *node) *node {
 	return syncedFile(b)
 }
 
-// stays says whether a change, or a sector of one, is there.
+// survives reports whether a change, or one sector of it, survives.
 func (f *fate) stays(c change) bool {
 	switch f.loss {
 	case Everything:
@@ -141,7 +141,7 @@ func (c change) sectors() int {
 	return len(c.split())
 }
 
-// split cuts a write at the borders of sectors.
+// split divides a write at sector boundaries.
 func (c change) split() (parts []change) {
 	off := c.off
 	for rest := c.data; len(rest) > 0; {

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 )
 
-// Load returns a platter with a copy of the real directory dir, all of it synced. It leaves out what is neither a
-// regular file nor a directory.
+// Load returns a platter with a fully synced copy of the real directory dir. It copies only regular files and
+// directories.
 func Load(dir string) (*Platter, error) {
 	s := newState()
 	if err := s.loadDir(root, dataName, dir); err != nil {
@@ -49,8 +49,8 @@ func (s *state) addSynced(dir int, name string, n *node) int {
 	return at
 }
 
-// CopyTo makes the real directory dir equal to what a process sees on p now. It creates dir if needed, and removes
-// everything in it that is not on the platter.
+// CopyTo makes the real directory dir identical to what a process currently sees on p. It creates dir if needed, and
+// removes everything in it that is not on the platter.
 func (p *Platter) CopyTo(dir string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -87,7 +87,8 @@ func (s *state) copyDir(dir *node, path string) error {
 	return nil
 }
 
-// removeOthers removes the entries of a real directory that dir lacks, or has with another type.
+// removeOthers removes the entries of the real directory at path that are missing from dir or have a different type
+// there.
 func (s *state) removeOthers(dir *node, path string) error {
 	entries, err := os.ReadDir(path)
 	if err != nil {

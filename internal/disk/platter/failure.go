@@ -2,10 +2,11 @@ package platter
 
 import "syscall"
 
-// Kind is what an operation does.
+// Kind is the type of a disk operation.
 type Kind string
 
-// The kinds of operations that can fail. They are system calls: what SQLite makes of one depends on the file.
+// The kinds of operation that can fail. They correspond to system calls, so the error that SQLite reports for one
+// depends on the file.
 const (
 	Reading    Kind = "read"
 	Writing    Kind = "write"
@@ -16,30 +17,30 @@ const (
 	Looking    Kind = "look"
 	Removing   Kind = "remove"
 	Renaming   Kind = "rename"
-	Mapping    Kind = "map" // the WAL's index, into memory
+	Mapping    Kind = "map" // mapping the WAL index into memory
 )
 
-// Kinds are all of them.
+// Kinds lists every Kind.
 var Kinds = []Kind{Reading, Writing, Truncating, Syncing, SyncingDir, Opening, Looking, Removing, Renaming, Mapping}
 
-// Failure says which operation fails. A failed write may have been done in part; a failed sync leaves
-// what it should have synced visible, clean, and not on the disk.
+// Failure specifies which operations fail. A failed write may be partly applied. After a failed sync, the unsynced data
+// remains visible and is marked clean, but never becomes durable.
 type Failure struct {
 	Kind  Kind
-	Nth   int           // from 1; 0: none
-	Ever  bool          // the later ones fail, too
-	Half  bool          // of a failed write the first half is done
-	More  int           // so many after it fail, too
-	Errno syscall.Errno // what the system says; 0: EIO
+	Nth   int           // the first operation of Kind that fails, counted from 1; 0 for none
+	Ever  bool          // all later operations of Kind fail too
+	Half  bool          // a failed write still writes its first half
+	More  int           // the number of following operations that fail too
+	Errno syscall.Errno // the error to return; 0 means EIO
 }
 
-// hits says whether the nth operation fails.
+// matches reports whether the nth operation of the given kind fails.
 func (f *Failure) hits(kind Kind, nth int) bool {
 	begun := f.Nth > 0 && nth >= f.Nth
 	return f.Kind == kind && begun && (f.Ever || nth <= f.Nth+f.More)
 }
 
-// Fail makes an operation from now on fail.
+// Fail arms the failure f, counting operations from now on.
 func (p *Platter) Fail(f Failure) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -47,33 +48,36 @@ func (p *Platter) Fail(f Failure) {
 	clear(p.done)
 }
 
-// Done counts operations of a kind since Fail, or ever.
+// Done returns the number of operations of kind k since the last call to Fail, or since the platter was created.
 func (p *Platter) Done(k Kind) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.done[k]
 }
 
-// Failing says whether some operation of p is to fail.
+// Failing reports whether a failure is armed.
 func (p *Platter) Failing() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.fail.Nth > 0
 }
 
-// SetHook has hook called before each operation that would reach a real disk, in the goroutine of that operation. Nil
-// removes it. No lock of the platter is held meanwhile, so the hook may sleep or block: that is a slow or stalled disk.
-// If it returns an error, which should be a syscall.Errno, the operation fails as Failure describes.
+// SetHook installs a hook that is called before each operation that would reach a real disk, on that operation's
+// goroutine. A nil hook removes it. The platter's lock is not held during the call, so the hook may sleep or block to
+// simulate a slow or stalled disk. If the hook returns an error, which should be a syscall.Errno, the operation fails
+// as described for Failure.
 //
-// The hook stays through Kill and CutPower. These do not interrupt it, and a killed process no longer calls it.
+// The hook remains installed after Kill and CutPower. They don't interrupt a running hook, but a killed process no
+// longer calls it.
 func (p *Platter) SetHook(hook func(Kind) error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.hook = hook
 }
 
-// attempt begins an operation: it calls the hook, counts the operation, and says how it fails. The caller holds the
-// platter's lock, which is released meanwhile. So what the caller saw before may have changed.
+// attempt starts an operation: it calls the hook, counts the operation, and returns the injected error, if any. The
+// caller must hold the platter's lock. The lock is released while the hook runs, so state that the caller read earlier
+// may have changed.
 func (proc *Process) attempt(k Kind) error {
 	if err := proc.callHook(k); err != nil {
 		return err
@@ -89,7 +93,7 @@ func (proc *Process) attempt(k Kind) error {
 	return p.fail.Errno
 }
 
-// callHook is attempt for an operation that is not counted.
+// callHook is like attempt, but neither counts the operation nor applies the armed Failure.
 func (proc *Process) callHook(k Kind) (err error) {
 	hook := proc.p.hook
 	if hook != nil && !proc.killed {

@@ -12,7 +12,7 @@ type file struct {
 	p      *Platter
 	proc   *Process
 	node   int
-	heard  int // how many failed syncs of the node it knows of
+	heard  int // the node's count of failed syncs when this handle last checked
 	closed bool
 }
 
@@ -57,8 +57,8 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	return len(b), err
 }
 
-// Sync fails, too, if a sync failed by way of another open file: what this one wrote may be lost. So does
-// Linux since 4.13.
+// Sync also fails if a sync of the same file failed through another handle, because data written through this handle
+// may have been lost. Linux has behaved this way since 4.13.
 func (f *file) Sync() error {
 	f.p.mu.Lock()
 	defer f.p.mu.Unlock()

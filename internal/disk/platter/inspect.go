@@ -1,6 +1,6 @@
 package platter
 
-// This file lets tests look at files and damage them, without a process. Paths are relative to the platter's directory.
+// This file lets tests inspect and corrupt files without a Process. Paths are relative to the platter's directory.
 
 import (
 	"maps"
@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Bits is how many bits a file has; none if there is no such file.
+// Bits returns the size of a file in bits, or 0 if it does not exist.
 func (p *Platter) Bits(name string) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -29,7 +29,7 @@ func (p *Platter) OpenFiles() (count int) {
 	return count
 }
 
-// Lose removes a file behind everyone's back.
+// Lose removes a file immediately and durably, bypassing processes, hooks and the Record.
 func (p *Platter) Lose(name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -39,14 +39,14 @@ func (p *Platter) Lose(name string) {
 	p.collect()
 }
 
-// Copy is a disk on which everything that is seen on p is kept.
+// Copy returns a new platter on which everything that is visible on p is durable.
 func (p *Platter) Copy() *Platter {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return spin(p.state.clone())
 }
 
-// Rotten is a copy of p in which one bit of a file is flipped.
+// Rotten returns a copy of p in which one bit of a file is flipped.
 func (p *Platter) Rotten(name string, bit int) *Platter {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -58,7 +58,7 @@ func (p *Platter) Rotten(name string, bit int) *Platter {
 	return spin(s)
 }
 
-// Files returns the bytes of all files on p, by path.
+// Files returns the contents of all files on p, by path.
 func (p *Platter) Files() map[string][]byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()

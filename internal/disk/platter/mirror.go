@@ -15,31 +15,31 @@ import (
 // mirrorName is the entry of the top directory that holds a Mirror's files.
 const mirrorName = "mirror"
 
-// A Mirror puts the files of a real directory on a platter. The directory plays the page cache: processes read from it,
-// and each of their changes goes to both the directory and the platter. The platter tracks what is synced, and a power
-// cut writes its losses back to the directory. Other programs can therefore use the directory at any time.
+// Mirror extends a platter to the files of a real directory. The directory acts as the page cache: processes read from
+// it, and each of their changes goes to both the directory and the platter. The platter tracks what is synced, and a
+// power loss writes its effects back to the directory. Other programs can therefore use the directory at any time.
 //
-// The platter learns of a file when a process first changes it, or from Adopt. Whatever the directory contains at that
-// moment counts as synced. Names are relative to the directory.
+// The platter starts tracking a file when a process first changes it, or when Adopt is called. The file's contents at
+// that moment count as synced. Names are relative to the directory.
 type Mirror struct {
 	p      *Platter
 	dir    string
 	hook   func(kind Kind, name string) error
 	report func(error)
 
-	// The platter's lock guards these.
-	dirty      map[int]string // the names of the nodes that may have unsynced changes
-	failedAt   map[int]int    // by node: the clock when its last sync failed. A successful sync removes the entry
-	incomplete map[int]bool   // the files to which a write has failed
+	// The platter's lock guards the following fields.
+	dirty      map[int]string // names of the nodes that may have unsynced changes
+	failedAt   map[int]int    // by node: the clock at its last failed sync, until a sync succeeds
+	incomplete map[int]bool   // files that had a failed write
 	killedAt   int            // the clock at the last Kill
 }
 
-// ErrRenamedEarly is reported for a file that gets a new name although a power cut could still change its content.
+// ErrRenamedEarly is reported for a file that is renamed while a power loss could still change its contents.
 var ErrRenamedEarly = errors.New("was renamed before all of it was written and synced")
 
-// Mirror adds the real directory dir to p, which can have only one. For its files, hook replaces the one of SetHook.
-// report receives ErrRenamedEarly as a *fs.PathError, and any error from writing a power cut's losses. It must not call
-// the platter.
+// Mirror attaches the real directory dir to p. A platter can have only one mirror. For mirrored files, hook is called
+// instead of the hook from SetHook. report receives ErrRenamedEarly as a *fs.PathError, and any error from writing the
+// effects of a power loss. It must not call the platter.
 func (p *Platter) Mirror(dir string, hook func(kind Kind, name string) error, report func(error)) *Mirror {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,7 +48,7 @@ func (p *Platter) Mirror(dir string, hook func(kind Kind, name string) error, re
 	return p.mirror
 }
 
-// Adopt takes over what other programs have done to these files or directory trees.
+// Adopt updates the platter with the changes that other programs made to the named files or directory trees.
 func (m *Mirror) Adopt(names ...string) {
 	m.p.mu.Lock()
 	defer m.p.mu.Unlock()
@@ -65,7 +65,7 @@ func (m *Mirror) Adopt(names ...string) {
 	m.p.collect()
 }
 
-// Matches reports whether the directory and the platter agree on a file, as they do unless someone has bypassed m.
+// Matches reports whether a file is the same in the directory and on the platter, as it is unless a program bypassed m.
 func (m *Mirror) Matches(name string) bool {
 	m.p.mu.Lock()
 	defer m.p.mu.Unlock()
@@ -84,7 +84,8 @@ func (m *Mirror) matches(name string) bool {
 	return bytes.Equal(content, m.p.state.nodes[at].seen)
 }
 
-// find is state.find for a name. On the way, it adopts each entry that only one of the two sides has.
+// find is like state.find for a name in the mirror. For each path element that exists on only one side, it updates the
+// platter to match the directory.
 func (m *Mirror) find(name string) (dir, at int) {
 	path := m.dir
 	dir = root
@@ -113,11 +114,11 @@ func (m *Mirror) child(dir int, name, path string) int {
 	if at != gone || err != nil {
 		return at
 	}
-	m.forget(dir, name) // a pending removal is outdated
+	m.forget(dir, name) // discard any pending removal, which is now outdated
 	if info.IsDir() {
 		return s.addSynced(dir, name, newDirectory())
 	}
-	content, _ := os.ReadFile(path) // the operation that follows reports the error
+	content, _ := os.ReadFile(path) // the caller's own operation reports the error
 	m.p.used += int64(len(content))
 	return s.addSynced(dir, name, syncedFile(content))
 }
@@ -129,7 +130,7 @@ func lookUp(names map[string]int, name string) int {
 	return gone
 }
 
-// forget removes a name from a directory, so that no power cut can bring it back.
+// forget removes a name from a directory so that no power loss can restore it.
 func (m *Mirror) forget(dir int, name string) {
 	n := m.p.state.nodes[dir]
 	delete(n.names, name)
@@ -140,7 +141,7 @@ func (m *Mirror) forget(dir int, name string) {
 	})
 }
 
-// Keeps reports whether a file with this content would survive a power cut that loses all unsynced changes.
+// Keeps reports whether the file would have this content after a power loss that discards all unsynced changes.
 func (m *Mirror) Keeps(name string, content []byte) bool {
 	m.p.mu.Lock()
 	defer m.p.mu.Unlock()
@@ -153,25 +154,26 @@ func (m *Mirror) Keeps(name string, content []byte) bool {
 	return bytes.Equal(m.p.state.nodes[at].safe, content)
 }
 
-// Unsynced is a change that a power cut could undo.
+// Unsynced is a change that a power loss could undo.
 type Unsynced struct {
 	Name        string
 	Change      Change
-	Interrupted bool // a sync has failed since, or the process was killed
-	clock       int  // distinguishes it from later changes
+	Interrupted bool // a sync has failed or the process was killed since the change
+	clock       int  // distinguishes the change from later ones
 }
 
-// Change is what was done to a file.
+// Change is the kind of an unsynced change.
 type Change string
 
-// The changes. Those of directory entries need a sync of the directory.
+// Values of Change. Named and Removed become durable only when the directory is synced.
 const (
 	Written Change = "content"
 	Named   Change = "directory entry"
 	Removed Change = "removal"
 )
 
-// Unsynced lists the changes that are not synced, in no order. For content, it lists only the oldest.
+// Unsynced returns the unsynced changes in no particular order. For a file's contents, it returns only the oldest
+// change.
 func (m *Mirror) Unsynced() (list []Unsynced) {
 	m.p.mu.Lock()
 	defer m.p.mu.Unlock()
@@ -205,7 +207,8 @@ func (m *Mirror) Unsynced() (list []Unsynced) {
 	return list
 }
 
-// showLosses makes the directory follow a power cut. before is the state that the processes saw.
+// writeLosses applies the effects of a power loss to the real directory. before is the state that the processes last
+// saw.
 func (m *Mirror) showLosses(before *state) {
 	clear(m.failedAt)
 	at := lookUp(before.nodes[root].names, mirrorName)
@@ -214,7 +217,8 @@ func (m *Mirror) showLosses(before *state) {
 	}
 }
 
-// undo changes what is at path from the node was of the state before to the node is of the present state.
+// undo updates the real file or directory at path. It currently matches node number was in the state before, and must
+// match node number is in the current state.
 func (m *Mirror) undo(before *state, was, is int, path string) error {
 	if is == gone {
 		if was == gone {

@@ -14,24 +14,25 @@ import (
 	"parley/internal/disk"
 )
 
-// Process starts a process that sees the mirrored directory. Its subdirectory store is an exception: the process finds
-// the platter's own directory there, which is only in memory. SQLite can use no other.
+// Process starts a process that sees the mirrored directory. At the path store, the process instead sees the platter's
+// own in-memory directory, which is the only one that SQLite can use.
 func (m *Mirror) Process(store string) disk.Disk { return mirrored{m.p.Process(store), m} }
 
-// mirrored passes all paths that are not the mirror's to its Process.
+// mirroredDisk is the disk.Disk of a Mirror. It forwards paths outside the mirror to its Process.
 type mirrored struct {
 	*Process
 	m *Mirror
 }
 
-// nameOf returns the name that a path has in the mirror, if it is there.
+// nameOf returns a path's name relative to the mirror, and whether the path is in the mirror.
 func (d mirrored) nameOf(path string) (name string, ok bool) {
 	name, err := filepath.Rel(d.m.dir, path)
 	inStore := strings.HasPrefix(filepath.Clean(path)+"/", d.dir+"/")
 	return name, err == nil && filepath.IsLocal(name) && !inStore
 }
 
-// begin calls the hook. The caller holds the platter's lock, which is released meanwhile.
+// begin calls the mirror's hook for an operation. The caller must hold the platter's lock, which is released while the
+// hook runs.
 func (d mirrored) begin(kind Kind, name string) (err error) {
 	if !d.killed {
 		d.p.unlocked(func() { err = d.m.hook(kind, name) })
@@ -56,7 +57,7 @@ func (d mirrored) beginRead(kind Kind, name string) error {
 	return d.begin(kind, name)
 }
 
-// look answers from the real directory, or with inStore.
+// readMetadata calls inDirectory for a path in the mirror, and inStore for any other path.
 func look[T any](d mirrored, path string, inDirectory, inStore func(string) (T, error)) (none T, _ error) {
 	name, ok := d.nameOf(path)
 	if !ok {
@@ -84,8 +85,8 @@ func (d mirrored) Names(dir string) ([]string, error) {
 	return look(d, dir, disk.System{}.Names, d.Process.Names)
 }
 
-// change carries out an operation on the real directory, and then on the platter. onPlatter receives what find
-// returned before the operation.
+// change performs an operation on the real directory and then on the platter. onPlatter receives the result of find
+// from before the operation.
 func (d mirrored) change(kind Kind, name string, onDirectory func() error, onPlatter func(dir, at int)) error {
 	d.p.mu.Lock()
 	defer d.p.mu.Unlock()
@@ -140,7 +141,7 @@ func (d mirrored) remove(path string, inDirectory, inStore func(string) error) e
 }
 
 // Rename is atomic within a directory. A file that moves to another directory immediately and permanently loses its old
-// name, so a power cut can leave it with none.
+// name, so a power loss can leave it with no name.
 func (d mirrored) Rename(from, to string) error {
 	oldName, _ := d.nameOf(from)
 	newName, ok := d.nameOf(to)
@@ -246,7 +247,7 @@ type mirroredFile struct {
 	d         mirrored
 	name      string
 	real      disk.File
-	onPlatter *file // nil: it is open only for reading
+	onPlatter *file // nil if the file is open read-only
 }
 
 func (f *mirroredFile) ReadAt(b []byte, off int64) (int, error) {
@@ -260,7 +261,7 @@ func (f *mirroredFile) Stat() (fs.FileInfo, error) { return f.real.Stat() }
 
 func (f *mirroredFile) WriteAt(b []byte, off int64) (n int, err error) {
 	if f.onPlatter == nil {
-		return f.real.WriteAt(b, off) // which fails
+		return f.real.WriteAt(b, off) // fails, because the file is read-only
 	}
 	d := f.d
 	at := f.onPlatter.node
@@ -294,7 +295,7 @@ func (f *mirroredFile) Sync() error {
 
 func (f *mirroredFile) Close() error {
 	if f.onPlatter != nil {
-		_ = f.onPlatter.Close() // it cannot fail
+		_ = f.onPlatter.Close() // can't fail
 	}
 	return f.real.Close()
 }

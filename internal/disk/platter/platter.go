@@ -22,23 +22,23 @@ import (
 // Capacity is the size of every platter, in bytes.
 const Capacity = 64 << 30
 
-// A Platter is a disk with one directory tree. All its methods may be called from any goroutine. Call Kill when it is
-// no longer needed: until then, SQLite's list of file systems keeps it in memory.
+// Platter is a simulated disk with one directory tree. It is safe for concurrent use. Call Kill when it is no longer
+// needed, because SQLite's list of file systems keeps it in memory until then.
 type Platter struct {
 	mu     sync.Mutex // guards the platter, its processes and their files; never held while the hook runs
 	state  *state
-	record *Record // nil: none is kept
-	mirror *Mirror // nil: there is none
-	used   int64   // the lengths of all files that have a name or are open
-	others int64   // bytes that somebody else has filled: see SetFree
+	record *Record // nil unless changes are being recorded
+	mirror *Mirror // nil unless a directory is mirrored
+	used   int64   // total size of the files that have a name or are open
+	others int64   // space used by other programs; see SetFree
 
 	hook func(Kind) error
 	fail Failure
 	done map[Kind]int
 
-	// Kill clears these.
+	// Kill clears the following fields.
 	processes []*Process
-	opened    map[int]int           // how often each node is open
+	opened    map[int]int           // number of open handles, by node
 	locked    map[string]bool       // by local path
 	shared    map[int]*sharedMemory // by the node of the database
 }
@@ -46,7 +46,7 @@ type Platter struct {
 // New returns an empty platter. The directory of its processes does not exist yet.
 func New() *Platter { return spin(newState()) }
 
-// spin returns a platter that holds s.
+// newPlatter returns a platter with the state s.
 func spin(s *state) *Platter {
 	p := &Platter{state: s, done: map[Kind]int{}, opened: map[int]int{}, locked: map[string]bool{},
 		shared: map[int]*sharedMemory{}}
@@ -54,8 +54,8 @@ func spin(s *state) *Platter {
 	return p
 }
 
-// Kill ends all processes of p. Their operations fail from now on, also those that wait in the hook, and their locks
-// are released. What they wrote stays, as in the system's page cache.
+// Kill kills all processes of p and releases their locks. All their operations fail from now on, including those that
+// are waiting in the hook. Data that they wrote remains visible, as it would in the page cache.
 func (p *Platter) Kill() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -73,15 +73,15 @@ func (p *Platter) kill() {
 	}
 	clear(p.opened)
 	clear(p.locked)
-	clear(p.shared) // the killed connections keep their regions until they close
+	clear(p.shared) // killed connections keep their regions until they close
 	for _, n := range p.state.nodes {
 		n.locks = fileLocks{}
 	}
 	p.collect()
 }
 
-// CutPower is Kill, after which a random part of the unsynced changes remains: see Loss. It reports whether any file or
-// name differs from what the processes saw. It ends a Record.
+// CutPower simulates a power loss: it calls Kill and keeps a random subset of the unsynced changes (see Loss). It
+// reports whether any file or name differs from what the processes saw. It stops any Record.
 func (p *Platter) CutPower(random *rand.Rand) (lost bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -96,8 +96,9 @@ func (p *Platter) CutPower(random *rand.Rand) (lost bool) {
 	return !before.looksLike(p.state, root)
 }
 
-// SetFree fills or empties the disk as another program would, until so many bytes are free. Later writes take from
-// them, and removed files give theirs back. SetFree(Capacity) removes all that the other program wrote.
+// SetFree fills or empties the disk as another program would, until the given number of bytes is free. Later writes
+// consume that space, and removing files releases theirs. SetFree(Capacity) removes everything that the other program
+// wrote.
 func (p *Platter) SetFree(bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -106,7 +107,7 @@ func (p *Platter) SetFree(bytes int64) {
 
 func (p *Platter) free() int64 { return max(0, Capacity-p.used-p.others) }
 
-// roomFor returns ENOSPC if the file at a node cannot grow to size.
+// checkSpace returns ENOSPC if the file with node number at can't grow to size.
 func (p *Platter) roomFor(at int, size int64) error {
 	if size-int64(len(p.state.nodes[at].seen)) > p.free() {
 		return syscall.ENOSPC
@@ -114,7 +115,7 @@ func (p *Platter) roomFor(at int, size int64) error {
 	return nil
 }
 
-// do carries out c, and records it.
+// apply applies change c and adds it to the Record, if there is one.
 func (p *Platter) do(c change) {
 	n := p.state.nodes[c.node]
 	before := len(n.seen)
@@ -125,7 +126,7 @@ func (p *Platter) do(c change) {
 	}
 }
 
-// create adds a file or a directory under a name that is free.
+// create adds a file or directory under a name that is not in use, and returns its node number.
 func (p *Platter) create(dir int, name string, made what) int {
 	id := len(p.state.nodes)
 	p.do(change{what: made})
@@ -133,9 +134,9 @@ func (p *Platter) create(dir int, name string, made what) int {
 	return id
 }
 
-// collect frees the bytes that nothing can reach, and counts those in use. A removed file stops counting when it is
-// closed. But a power cut can bring it back until its directory is synced, so its synced bytes and pending changes stay
-// until then.
+// collectGarbage frees the contents of unreachable files and recomputes usedBytes. A removed file stops counting when
+// it is closed. A power loss can restore it until its directory is synced, so its durable contents and pending changes
+// are kept until then.
 func (p *Platter) collect() {
 	visible := p.state.reachable((*node).visibleChildren)
 	possible := p.state.reachable((*node).possibleChildren)

@@ -14,8 +14,8 @@ import (
 	"parley/internal/disk"
 )
 
-// A Process is a platter as one run of a program sees it. After Kill, all its operations and those of its files fail,
-// and change nothing. Only closing still succeeds.
+// Process is the view that one run of a program has of a platter. After Kill, all operations on the process and its
+// files fail without any effect, except Close.
 type Process struct {
 	p      *Platter
 	dir    string
@@ -27,8 +27,8 @@ var _ disk.Disk = (*Process)(nil)
 
 var errKilled = errors.New("the process was killed")
 
-// Process starts a process that sees the platter's directory under the absolute path dir. Each process has a VFS of its
-// own, so any path will do: another one than before, or one that a killed process or another platter uses.
+// Process starts a process that sees the platter's directory at the absolute path dir. Each process has its own VFS, so
+// any path works, including a different one than before or one that a killed process or another platter uses.
 func (p *Platter) Process(dir string) *Process {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -38,8 +38,8 @@ func (p *Platter) Process(dir string) *Process {
 	return proc
 }
 
-// local translates a path of the process into one of the platter. The process sees its directory, and the parent of
-// that, which a store syncs when it makes the directory. Nothing else exists.
+// local translates a process's path into a path on the platter. The process sees only its directory and that
+// directory's parent, which a store syncs when it creates the directory.
 func (proc *Process) local(path string) (local string, ok bool) {
 	path = filepath.Clean(path)
 	if path == filepath.Dir(proc.dir) {
@@ -49,7 +49,7 @@ func (proc *Process) local(path string) (local string, ok bool) {
 	return dataName + "/" + rest, ok
 }
 
-// find is state.find for a path of the process. It also returns the last name of the path on the platter.
+// find is like state.find for a process's path. It also returns the last element of the path on the platter.
 func (proc *Process) find(path string) (dir int, name string, at int) {
 	local, ok := proc.local(path)
 	if !ok {
@@ -66,13 +66,13 @@ func notThere(doing, path string) error {
 // VFS implements disk.Disk. After Kill, SQLite no longer knows the name.
 func (proc *Process) VFS() string { return proc.vfs.name() }
 
-// Open implements disk.Disk. Of the flags, only os.O_CREATE counts.
+// Open implements disk.Disk. It ignores all flags except os.O_CREATE.
 func (proc *Process) Open(path string, flag int) (disk.File, error) {
 	proc.p.mu.Lock()
 	defer proc.p.mu.Unlock()
 	f, err := proc.open(path, flag)
 	if err != nil {
-		return nil, err // as the system does: a nil pointer would be a file
+		return nil, err // a nil *file would be a non-nil disk.File
 	}
 	return f, nil
 }
@@ -190,7 +190,8 @@ func (proc *Process) Stat(path string) (fs.FileInfo, error) {
 // Lstat implements disk.Disk. A platter has no links.
 func (proc *Process) Lstat(path string) (fs.FileInfo, error) { return proc.Stat(path) }
 
-// Space implements disk.Disk, for any path. It does not call the hook: a local file system answers from memory.
+// Space implements disk.Disk for any path. It does not call the hook, because a local file system serves this from
+// memory.
 func (proc *Process) Space(string) (free, total int64, err error) {
 	proc.p.mu.Lock()
 	defer proc.p.mu.Unlock()
@@ -214,7 +215,7 @@ func (proc *Process) Names(dir string) ([]string, error) {
 	return slices.Sorted(maps.Keys(proc.p.state.nodes[at].names)), nil
 }
 
-// MkdirAll implements disk.Disk, but makes only the last directory: a store needs no more.
+// MkdirAll implements disk.Disk, but creates only the last directory in the path, which is all that a store needs.
 func (proc *Process) MkdirAll(dir string) error {
 	err := proc.Mkdir(dir)
 	if errors.Is(err, fs.ErrExist) {
@@ -284,8 +285,7 @@ func (proc *Process) RemoveAll(path string) error {
 	return err
 }
 
-// Reread implements disk.Disk, and drops nothing: a platter is like a system that keeps its cache. The
-// hook sees a read.
+// Reread implements disk.Disk. It drops nothing, like a system that keeps its page cache. The hook sees a read.
 func (proc *Process) Reread(string) error {
 	proc.p.mu.Lock()
 	defer proc.p.mu.Unlock()

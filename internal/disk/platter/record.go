@@ -8,21 +8,21 @@ import (
 	"slices"
 )
 
-// Record is what was done to a platter, from a state on.
+// Record is a log of the changes made to a platter since a base state.
 type Record struct {
 	base    *state
 	changes []change
 }
 
-// Note is what the user of a disk knows, and what must therefore be on it.
+// Note records what the store has been told so far, which determines what must be on the disk after a crash.
 type Note struct {
-	Made  bool   // Init said so
+	Made  bool   // Init reported that the store was created
 	Begun uint64 // Save was called with this Seq
-	Acked uint64 // Save returned nil for this Seq, or Recover gave it
-	Boot  uint64 // Open gave it
+	Acked uint64 // Save returned nil for this Seq, or Recover returned it
+	Boot  uint64 // the boot number that Open returned
 }
 
-// Record begins a record. What is on the disk now is taken for synced.
+// Record starts recording changes. The disk's current contents count as synced.
 func (p *Platter) Record() *Record {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -30,19 +30,19 @@ func (p *Platter) Record() *Record {
 	return p.record
 }
 
-// Note records what is known from now on.
+// Note adds an update to the Record. The update applies to the Note of every crash from this point on.
 func (p *Platter) Note(note func(*Note)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.do(change{what: noted, note: note})
 }
 
-// Ops is how many changes were recorded.
+// Ops returns the number of recorded changes.
 func (r *Record) Ops() int { return len(r.changes) }
 
-// Crash is a disk after a power cut.
+// Crash is the state of a disk after a power loss.
 type Crash struct {
-	At    int // so many changes had been made
+	At    int // number of changes made before the power loss
 	Loss  Loss
 	Note  Note
 	state *state
@@ -52,11 +52,11 @@ func (c Crash) String() string {
 	return fmt.Sprintf("power lost after %d changes, %v kept of what was not synced", c.At, c.Loss)
 }
 
-// Spin returns a platter with this disk.
+// Spin returns a new platter with the crashed disk's contents.
 func (c Crash) Spin() *Platter { return spin(c.state.clone()) }
 
-// Crashes gives disks that a power cut at each moment may leave, several of each kind of loss that has
-// something to lose. No two with the same Note are the same.
+// Crashes yields disk states that a power loss could leave at each point in the record. For each randomised kind of
+// Loss, it tries up to each samples if there are unsynced changes. States with the same Note are never duplicates.
 func (r *Record) Crashes(seed uint64, each int, yield func(Crash) bool) {
 	s := r.base.clone()
 	var known Note
@@ -81,7 +81,7 @@ func (r *Record) Crashes(seed uint64, each int, yield func(Crash) bool) {
 	}
 }
 
-// One gives a random crash of the record, or of what came of it in the end.
+// One returns a crash at a random point in the record, possibly after its last change.
 func (r *Record) One(random *rand.Rand) Crash {
 	s := r.base.clone()
 	var known Note

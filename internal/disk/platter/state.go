@@ -7,59 +7,59 @@ import (
 	"strings"
 )
 
-// change is one operation that alters what is on the disk, or what of it is kept.
+// change is one operation that modifies the disk's contents or their durability.
 type change struct {
 	what what
-	node int    // the file, or the directory whose names change or are synced
-	off  int64  // of a write; the size of a truncate
-	data []byte // of a write
+	node int    // the file, or the directory whose entries change or are synced
+	off  int64  // the offset of a write, or the new size for a truncation
+	data []byte // the bytes written
 	sets map[string]int
 	note func(*Note)
-	n    int // its place among all, when it is pending
+	n    int // the state's clock when the change became pending
 }
 
 type what uint8
 
 const (
-	noted       what = iota // no operation: what the user of the disk knows from here on
-	madeFile                // without a name yet
-	madeDir                 //
-	wrote                   //
-	truncated               //
-	named                   // names were set or removed
-	synced                  // a file
-	namesSynced             // a directory
-	forgotten               // a sync failed: what was pending is not pending any more, only seen
+	noted       what = iota // an update to the Note, not a disk operation
+	madeFile                // a file was created, but has no name yet
+	madeDir                 // a file's size was set
+	wrote                   // data was written to a file
+	truncated               // a directory was created, but has no name yet
+	named                   // directory entries were added or removed
+	synced                  // a file was synced
+	namesSynced             // a directory was synced
+	forgotten               // a sync failed: pending changes stay visible but never become durable
 )
 
 const (
-	gone     = -1     // where a name leads that is removed
-	root     = 0      // the node of the top directory
-	dataName = "data" // the one entry of the top directory, which each process sees under a path of its own
+	gone     = -1     // the node number of a missing or removed name
+	root     = 0      // the node number of the top directory
+	dataName = "data" // the top directory's entry that each process sees under its own path
 )
 
-// state is what a disk holds, once as it is seen and once as it is kept.
+// state holds a disk's contents in two versions: what processes see, and what is durable.
 type state struct {
 	nodes []*node
 	clock int
 }
 
 type node struct {
-	names map[string]int // of a directory; nil for a file
+	names map[string]int // a directory's visible entries; nil for a file
 	kept  map[string]int
 
-	seen, safe []byte   // of a file
-	pending    []change // done but not synced, oldest first
-	failed     int      // syncs …
-	why        error    // … the last one, with this
+	seen, safe []byte   // a file's visible and durable bytes
+	pending    []change // unsynced changes, oldest first
+	failed     int      // number of failed syncs
+	why        error    // error of the last failed sync
 
-	unlinked bool // no visible name leads here; collect sets it
+	unlinked bool // no visible name refers to the node; set by collectGarbage
 	locks    fileLocks
 }
 
 func (n *node) isDir() bool { return n.names != nil }
 
-// syncedFile returns a file that takes over b.
+// syncedFile returns a fully synced file that takes ownership of b.
 func syncedFile(b []byte) *node { return &node{seen: b, safe: slices.Clone(b)} }
 
 func newDirectory() *node { return &node{names: map[string]int{}, kept: map[string]int{}} }
@@ -95,7 +95,7 @@ func (s *state) apply(c change) {
 	}
 }
 
-// on is b after a write or truncate, in place if there is room.
+// applyTo applies a write or truncation to b and returns the result. It modifies b in place if there is capacity.
 func (c change) on(b []byte) []byte {
 	if c.what == truncated {
 		if c.off <= int64(len(b)) {
@@ -108,7 +108,7 @@ func (c change) on(b []byte) []byte {
 	return b
 }
 
-// stretch makes b at least so long, with zeros.
+// zeroExtend pads b with zeros to at least size bytes.
 func stretch(b []byte, size int64) []byte {
 	if n := size - int64(len(b)); n > 0 {
 		had := len(b)
@@ -128,8 +128,8 @@ func set(names, sets map[string]int) {
 	}
 }
 
-// find follows a path from the top, by the names that are seen. It gives the directory, too, in which
-// the last name is or would be; gone if there is none.
+// find resolves a path from the top directory, using the visible entries. It returns the node numbers of the parent
+// directory and of the last element. Either is noNode if it does not exist.
 func (s *state) find(path string) (dir, at int) {
 	dir = gone
 	at = root
@@ -147,7 +147,7 @@ func (s *state) find(path string) (dir, at int) {
 	return dir, at
 }
 
-// reachable marks the nodes to which a path leads from the top.
+// reachable reports, for each node, whether a path from the top directory leads to it.
 func (s *state) reachable(children func(*node) []int) []bool {
 	found := make([]bool, len(s.nodes))
 	var visit func(at int)
@@ -166,10 +166,10 @@ func (s *state) reachable(children func(*node) []int) []bool {
 	return found
 }
 
-// visibleChildren lists the nodes that a process finds in a directory.
+// visibleChildren returns the nodes that a process sees in a directory.
 func (n *node) visibleChildren() []int { return slices.Collect(maps.Values(n.names)) }
 
-// possibleChildren lists the nodes that a directory may have after a power cut.
+// possibleChildren returns the nodes that a directory may contain after a power loss.
 func (n *node) possibleChildren() []int {
 	children := slices.Collect(maps.Values(n.kept))
 	for _, c := range n.pending {
@@ -178,7 +178,7 @@ func (n *node) possibleChildren() []int {
 	return children
 }
 
-// looksLike reports whether a process sees the same in s and in other, from a node down.
+// looksLike reports whether a process sees the same tree under node at in s and in other.
 func (s *state) looksLike(other *state, at int) bool {
 	ours := s.nodes[at]
 	theirs := other.nodes[at]
@@ -188,7 +188,7 @@ func (s *state) looksLike(other *state, at int) bool {
 	return !slices.ContainsFunc(ours.visibleChildren(), func(child int) bool { return !s.looksLike(other, child) })
 }
 
-// clone returns a state in which all that is seen in s is synced.
+// clone returns a copy of s in which everything visible is also durable.
 func (s *state) clone() *state {
 	c := &state{clock: s.clock}
 	for _, n := range s.nodes {

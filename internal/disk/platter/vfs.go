@@ -17,28 +17,28 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// This file shows platters to SQLite: the methods of a VFS and of its files, as sqlite3.h has them.
-// They behave like those of SQLite's own for Unix (os_unix.c), down to what those ignore: the same system calls in the
-// same order, the same code for what each of them says, and errno behind it.
+// This file exposes platters to SQLite by implementing the VFS and file methods declared in sqlite3.h. They mimic
+// SQLite's own Unix VFS (os_unix.c) exactly, including the errors that it ignores: they make the same system calls in
+// the same order, and return the same result codes and errno values.
 
-// vfsHandle is what SQLite keeps for us of an open file.
+// vfsHandle is the sqlite3_file structure that SQLite allocates for each open file.
 type vfsHandle struct {
 	methods uintptr
 	id      uintptr
 }
 
-// vfsFile is an open file; of a database also what it has locked.
+// vfsFile is an open file and, for a database, the locks that its connection holds.
 type vfsFile struct {
 	*file
 	path      string
-	dirUnsure bool  // made with a name that the first sync must keep, too
-	level     int32 // SQLITE_LOCK_…
+	dirUnsure bool  // the first sync must also sync the directory entry
+	level     int32 // one of the SQLITE_LOCK constants
 	lastErrno syscall.Errno
 	shm       *sharedMemory
 	holds     [lib.SQLITE_SHM_NLOCK]int32 // 0, SQLITE_SHM_SHARED or SQLITE_SHM_EXCLUSIVE
 }
 
-// handles gives Go values a number that C memory can hold.
+// handleTable maps Go values to integer handles that can be stored in C memory.
 type handles[T any] struct {
 	mu   sync.Mutex
 	last uintptr
@@ -70,7 +70,7 @@ func (h *handles[T]) remove(id uintptr) {
 
 var (
 	vfsFiles     handles[vfsFile]
-	vfsProcesses handles[Process] // those that were not killed
+	vfsProcesses handles[Process] // the processes that have not been killed
 )
 
 func vfsFileOf(address uintptr) *vfsFile { return vfsFiles.get(at[vfsHandle](address).id) }
@@ -107,13 +107,13 @@ func (v vfs) unregister() {
 
 func (v vfs) name() string { return fmt.Sprintf("platter-%x", uintptr(v)) }
 
-// process returns nil after Kill.
+// process returns the VFS's process, or nil after Kill.
 func (v vfs) process() *Process { return vfsProcesses.get(at[lib.Tsqlite3_vfs](uintptr(v)).FpAppData) }
 
-// theMethods are those of every file. vfsTemplate fills them in.
+// ioMethods is the method table that all files share. vfsTemplate initialises it.
 var theMethods lib.Tsqlite3_io_methods
 
-// vfsTemplate returns what the VFSs of all processes have in common.
+// vfsTemplate returns the fields that are common to the VFSs of all processes.
 var vfsTemplate = sync.OnceValue(func() (v lib.Tsqlite3_vfs) {
 	tls := libc.NewTLS()
 	defer tls.Close()
@@ -151,11 +151,12 @@ var vfsTemplate = sync.OnceValue(func() (v lib.Tsqlite3_vfs) {
 	return v
 })
 
-// at returns the value at an address in SQLite's memory, and bytesAt the n bytes there.
+// at returns a pointer to the value at an address in SQLite's memory.
 func at[T any](address uintptr) *T            { return *(**T)(unsafe.Pointer(&address)) }
 func bytesAt(address uintptr, n int32) []byte { return unsafe.Slice(at[byte](address), n) }
 
-// failed notes why an operation failed: for xGetLastError, and for SQLITE_FCNTL_LAST_ERRNO if it was one of f.
+// recordErrno stores the errno of a failed operation for xGetLastError and, unless f is nil, for
+// SQLITE_FCNTL_LAST_ERRNO.
 func (f *vfsFile) failed(tls *libc.TLS, err error) syscall.Errno {
 	var errno syscall.Errno
 	errors.As(err, &errno)
@@ -166,10 +167,10 @@ func (f *vfsFile) failed(tls *libc.TLS, err error) syscall.Errno {
 	return errno
 }
 
-// method puts a function where SQLite looks for its address.
+// setMethod stores a Go function in one of SQLite's function pointers.
 func method[F any](to *uintptr, f F) { *(*F)(unsafe.Pointer(to)) = f }
 
-// result is SQLite's word for err.
+// resultCode returns SQLITE_OK if err is nil. Otherwise it records the errno and returns the result code word.
 func (f *vfsFile) result(tls *libc.TLS, err error, word int32) int32 {
 	if err == nil {
 		return lib.SQLITE_OK
@@ -203,18 +204,18 @@ func xOpen(tls *libc.TLS, v, name, to uintptr, flags int32, out uintptr) int32 {
 	return lib.SQLITE_OK
 }
 
-// temporaryFile returns a file on a platter of its own, which nobody else sees.
+// temporaryFile returns a file on a private platter.
 func temporaryFile() *file {
 	p := New()
 	return &file{p: p, proc: &Process{p: p}, node: p.create(root, dataName, madeFile)}
 }
 
-// openNamed opens f. What cannot be opened for writing is opened for reading: flags say so then.
+// openNamed opens the file at f.path. If the file can't be opened for writing, it opens it read-only and updates flags.
 func (f *vfsFile) openNamed(tls *libc.TLS, proc *Process, flags *int32) int32 {
 	proc.p.mu.Lock()
 	defer proc.p.mu.Unlock()
 	journal := *flags&(lib.SQLITE_OPEN_WAL|lib.SQLITE_OPEN_MAIN_JOURNAL) != 0
-	if journal { // it gets the mode of the database
+	if journal { // SQLite stats the database to copy its permissions
 		if err := proc.attempt(Looking); err != nil {
 			return f.result(tls, err, lib.SQLITE_IOERR_FSTAT)
 		}
@@ -259,7 +260,7 @@ func xDelete(tls *libc.TLS, v, name uintptr, syncDir int32) int32 {
 	return none.result(tls, err, lib.SQLITE_IOERR_DELETE)
 }
 
-// An empty file counts as none, and so does one that cannot be looked at.
+// xAccess reports whether a file exists. An empty file counts as missing, and so does one for which stat fails.
 func xAccess(_ *libc.TLS, v, name uintptr, flags int32, out uintptr) int32 {
 	path := libc.GoString(name)
 	*at[int32](out) = 0
@@ -293,7 +294,7 @@ func xClose(tls *libc.TLS, address uintptr) int32 {
 	f := vfsFileOf(address)
 	xUnlock(tls, address, lib.SQLITE_LOCK_NONE)
 	f.unmap()
-	_ = f.Close() // it cannot fail
+	_ = f.Close() // can't fail
 	vfsFiles.remove(at[vfsHandle](address).id)
 	return lib.SQLITE_OK
 }
@@ -312,7 +313,7 @@ func xRead(tls *libc.TLS, address, to uintptr, n int32, off int64) int32 {
 	}
 	switch f.failed(tls, err) {
 	case syscall.EIO, syscall.ENXIO, syscall.ERANGE:
-		return lib.SQLITE_IOERR_CORRUPTFS // which a statement turns into SQLITE_CORRUPT
+		return lib.SQLITE_IOERR_CORRUPTFS // a statement reports this as SQLITE_CORRUPT
 	}
 	return lib.SQLITE_IOERR_READ
 }
@@ -338,7 +339,7 @@ func xSync(tls *libc.TLS, address uintptr, _ int32) int32 {
 		return f.result(tls, err, lib.SQLITE_IOERR_FSYNC)
 	}
 	if f.dirUnsure {
-		_ = f.proc.Sync(filepath.Dir(f.path)) // SQLite's own does not look either
+		_ = f.proc.Sync(filepath.Dir(f.path)) // SQLite's Unix VFS also ignores this error
 		f.dirUnsure = false
 	}
 	return lib.SQLITE_OK
@@ -353,7 +354,7 @@ func xFileSize(tls *libc.TLS, address, out uintptr) int32 {
 	return f.result(tls, err, lib.SQLITE_IOERR_FSTAT)
 }
 
-// Asked how much is mapped into memory it says: nothing.
+// xFileControl reports the last errno, and that no part of the file is memory-mapped.
 func xFileControl(_ *libc.TLS, address uintptr, op int32, arg uintptr) int32 {
 	switch op {
 	case lib.SQLITE_FCNTL_MMAP_SIZE:

@@ -1,6 +1,6 @@
 package platter
 
-// This file has what SQLite's connections share through the VFS: the locks on a database, and the index of its WAL.
+// This file implements the state that SQLite's connections share through the VFS: database locks and the WAL index.
 
 import (
 	"modernc.org/libc"
@@ -86,10 +86,10 @@ func xCheckReservedLock(_ *libc.TLS, address, out uintptr) int32 {
 	return lib.SQLITE_OK
 }
 
-// sharedMemory is the WAL's index, which all connections to a database share. After Kill the old connections keep
-// theirs, and those of the next process get a new one.
+// sharedMemory is the WAL index, which all connections to a database share. After Kill, the old connections keep their
+// index, and the next process gets a new one.
 type sharedMemory struct {
-	readOnly bool // its file could be opened only so: then nobody may begin it
+	readOnly bool // its file could only be opened read-only, so it can't be initialised
 	regions  []uintptr
 	users    int
 	shared   [lib.SQLITE_SHM_NLOCK]int
@@ -138,8 +138,8 @@ func xShmMap(tls *libc.TLS, address uintptr, i, size, extend int32, out uintptr)
 	return lib.SQLITE_OK
 }
 
-// openShared opens the file of the WAL's index, as far as that can fail: the index itself is in memory, and no crash
-// leaves any of it. It takes no room on the platter.
+// openShared simulates opening the WAL index file, so that the system calls involved can fail. The index itself is in
+// memory, uses no space on the platter, and never survives a crash.
 func (f *vfsFile) openShared(tls *libc.TLS) int32 {
 	if f.p.shared[f.node] == nil {
 		if err := f.proc.attempt(Looking); err != nil {
@@ -153,7 +153,7 @@ func (f *vfsFile) openShared(tls *libc.TLS) int32 {
 		} else if err := f.proc.attempt(Truncating); err != nil {
 			return f.result(tls, err, lib.SQLITE_IOERR_SHMOPEN)
 		}
-		if f.p.shared[f.node] == nil { // else another connection was faster, while the hook ran
+		if f.p.shared[f.node] == nil { // another connection may have created it while the hook ran
 			f.p.shared[f.node] = shm
 		}
 	}
@@ -175,7 +175,7 @@ func xShmLock(_ *libc.TLS, address uintptr, first, n, flags int32) int32 {
 		}
 		return lib.SQLITE_OK
 	}
-	if f.proc.killed { // else it could still read from its cache
+	if f.proc.killed { // otherwise the connection could still read from its cache
 		return lib.SQLITE_IOERR_SHMLOCK
 	}
 	alone := flags&lib.SQLITE_SHM_EXCLUSIVE != 0
@@ -216,7 +216,7 @@ func (m *sharedMemory) release(i int32, f *vfsFile) {
 func xShmBarrier(_ *libc.TLS, address uintptr) {
 	f := vfsFileOf(address)
 	f.p.mu.Lock()
-	defer f.p.mu.Unlock() // orders memory, too
+	defer f.p.mu.Unlock() // locking acts as the memory barrier
 }
 
 func xShmUnmap(_ *libc.TLS, address uintptr, _ int32) int32 {
@@ -224,7 +224,7 @@ func xShmUnmap(_ *libc.TLS, address uintptr, _ int32) int32 {
 	return lib.SQLITE_OK
 }
 
-// unmap lets go of the shared memory, and frees it if nobody else has it.
+// unmap releases the file's reference to the shared memory, and frees the memory if it was the last reference.
 func (f *vfsFile) unmap() {
 	f.p.mu.Lock()
 	defer f.p.mu.Unlock()
