@@ -15,7 +15,8 @@ import (
 	"parley/internal/disk"
 )
 
-// Content writes a draft, and leaves it open. If it fails, the file keeps what it had.
+// Content writes the new content to the temporary file, draft, and leaves it open. If it fails, the target is
+// unchanged.
 type Content func(draft *os.File) error
 
 // Bytes returns the Content that writes data.
@@ -26,19 +27,19 @@ func Bytes(data []byte) Content {
 	}
 }
 
-// Replace makes or replaces a file that has one writer at a time. Its draft is path + ".new", so the next call
-// clears away what a crash has left. If only the directory's sync fails, the file has the new content all the same.
+// Replace creates or replaces a file that has only one writer at a time. The temporary file is path + ".new", so the
+// next call cleans up after a crash. If only the sync of the directory fails, the file still has the new content.
 func Replace(path string, content Content) error {
 	return ReplaceOn(disk.System{}, path, func(draft disk.File, _ string) error { return content(draft.(*os.File)) })
 }
 
-// ReplaceOn is Replace on any disk. content also receives the draft's path.
+// ReplaceOn is like Replace, but works on any disk. content also receives the temporary file's path.
 func ReplaceOn(d disk.Disk, path string, content func(draft disk.File, name string) error) error {
-	const exclusive = os.O_CREATE | os.O_EXCL | os.O_WRONLY // which follows no link
+	const exclusive = os.O_CREATE | os.O_EXCL | os.O_WRONLY // O_EXCL does not follow symbolic links
 	name := path + ".new"
 	draft, err := d.Open(name, exclusive)
 	if errors.Is(err, fs.ErrExist) {
-		// An old draft is never used again: others may be able to read it, or it may be a link to another file.
+		// Never reuse an old temporary file: it may be readable by other users, or be a link to another file.
 		if err := d.Remove(name); err != nil {
 			return err
 		}
@@ -50,9 +51,9 @@ func ReplaceOn(d disk.Disk, path string, content func(draft disk.File, name stri
 	return finish(d, draft, name, path, content(draft, name))
 }
 
-// ReplaceShared is Replace for a file that several may write at once. The last one to finish wins.
-// Each has a draft of its own, named after pattern as by [os.CreateTemp]. A draft that a crash has left is in
-// nobody's way, but it stays: only the caller can know that its writer has ended.
+// ReplaceShared is like Replace for a file that may have concurrent writers. The last one to finish wins. Each writer
+// has its own temporary file, named from pattern as by [os.CreateTemp]. A temporary file left by a crash is harmless
+// but is not removed, because only the caller can know that its writer has exited.
 func ReplaceShared(path, pattern string, content Content) error {
 	draft, err := os.CreateTemp(filepath.Dir(path), pattern)
 	if err != nil {
@@ -61,10 +62,11 @@ func ReplaceShared(path, pattern string, content Content) error {
 	return finish(disk.System{}, draft, draft.Name(), path, content(draft))
 }
 
-// SyncDir makes the names in a directory durable.
+// SyncDir makes a directory's entries durable.
 func SyncDir(dir string) error { return disk.System{}.Sync(dir) }
 
-// finish closes the draft. It syncs the draft and renames it to path, unless writing it has failed with err.
+// finish syncs and closes the temporary file and renames it to path. If writing it failed with err, finish removes it
+// instead.
 func finish(d disk.Disk, draft disk.File, name, path string, err error) error {
 	if err == nil {
 		err = draft.Sync()
@@ -74,7 +76,7 @@ func finish(d disk.Disk, draft disk.File, name, path string, err error) error {
 		err = d.Rename(name, path)
 	}
 	if err != nil {
-		_ = d.Remove(name) // if that fails too, it is left as after a crash
+		_ = d.Remove(name) // if this fails too, the file remains as it would after a crash
 		return err
 	}
 	return d.Sync(filepath.Dir(path))
