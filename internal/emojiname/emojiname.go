@@ -15,14 +15,15 @@ import (
 )
 
 var (
-	// foreign matches what a name cannot have. The rest is what package markup takes between colons.
+	// invalidChars matches the characters that a name can't contain. The allowed characters are those that package
+	// markup accepts between colons.
 	foreign = regexp.MustCompile(`[^\p{Ll}\p{Lm}\p{Lo}\p{M}\p{N}_+'-]+`)
-	// extensions matches the ends of names such as logo.png.png, which a second download or a conversion leaves.
+	// extensions matches a run of image extensions, as in logo.png.png after a second download or a conversion.
 	extensions = regexp.MustCompile(`(\.(a?png|gif|jpe?g|webp))+$`)
 )
 
-// Check says why a custom emoji cannot have a name, if it cannot.
-// It accepts the names of standard emoji, which callers detect with IsStandard in realnet/emoji.
+// Check returns an error if name is not a valid name for a custom emoji. It accepts the names of standard emoji, which
+// callers detect with IsStandard in realnet/emoji.
 func Check(name string) error {
 	switch other := foreign.FindString(name); {
 	case name == "":
@@ -39,12 +40,13 @@ func Check(name string) error {
 	return nil
 }
 
-// Typed returns the name that somebody means by a word such as :Party: or party.
+// Typed normalises a name that a user typed, such as :Party: or party.
 func Typed(word string) string {
 	return norm.NFC.String(strings.ToLower(strings.Trim(word, ":")))
 }
 
-// OfFile makes a name of a file's name: "Party Parrot.v2.GIF" gives party_parrot_v2. The result may still fail Check.
+// OfFile derives an emoji name from a file name: "Party Parrot.v2.GIF" becomes party_parrot_v2. The result may still
+// fail Check.
 func OfFile(file string) string {
 	file = Typed(file)
 	stem := extensions.ReplaceAllString(file, "")
