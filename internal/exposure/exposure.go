@@ -9,8 +9,8 @@ import (
 	"parley/core/chat"
 )
 
-// Warning explains how strangers can get in and how to prevent it. It returns "" if the settings keep them out, or if
-// webURL, the address of the web app, is empty or local.
+// Warning explains how anyone can gain access to the cluster and how to prevent it. It returns "" if the settings
+// restrict access, or if webURL, the address of the web app, is empty or local.
 func Warning(webURL string, s chat.Settings) string {
 	switch {
 	case !isPublic(webURL):
