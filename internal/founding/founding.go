@@ -22,7 +22,7 @@ import (
 	"time"
 )
 
-// maxFounders is the length of the longest list of founders.
+// maxFounders is the maximum number of founders.
 const maxFounders = 7
 
 const (
@@ -30,28 +30,28 @@ const (
 	never      = time.Duration(1<<63 - 1)
 )
 
-// Volume tells an empty directory from all others. It is random, and not 0.
+// Volume is a random, non-zero ID that distinguishes one empty data directory from all others.
 type Volume uint64
 
-// Config is fixed for the life of a Machine.
+// Config is the configuration of a Machine, which never changes.
 type Config struct {
-	Place, Founders int    // this founder's place in the list, from 0, and the list's length
-	Cluster         string // the cluster to found, in the shell's encoding; a new one in each life
+	Place, Founders int    // this founder's zero-based position in the list, and the list's length
+	Cluster         string // the cluster to create, as encoded by the caller; new on every start
 }
 
-// State is what a founder keeps on its volume, until that holds a server. The shell saves the first one,
-// which has only Volume.
+// State is what a founder stores on its volume until the volume contains a server. The caller saves the initial State,
+// in which only Volume is set.
 type State struct {
 	Volume   Volume
-	Promised Volume              // the first founder's volume, once this one has promised
-	Cluster  string              // first founder: the cluster, once all have promised
-	Volumes  [maxFounders]Volume // those that get Cluster, by place
+	Promised Volume              // the first founder's volume, once this founder has promised
+	Cluster  string              // on the first founder: the cluster, once all have promised
+	Volumes  [maxFounders]Volume // the volumes that receive Cluster, by position
 }
 
-// Round is what a Request asks for.
+// Round is the protocol round that a Request belongs to.
 type Round uint8
 
-// The rounds, in their order.
+// The rounds, in order.
 const (
 	Look Round = iota + 1
 	Promise
@@ -61,27 +61,28 @@ const (
 // Input is Tick, Request, Answers or Saved.
 type Input interface{ input() }
 
-// Tick says that time has passed.
+// Tick tells the machine that time has passed.
 type Tick struct{}
 
-// Request goes from one founder to another. It may arrive late, or never.
+// Request is a message from one founder to another. It may be delayed or lost.
 type Request struct {
 	Round    Round
-	Place    int    // of the receiver
-	From, To Volume // Look has no To
-	Cluster  string // of Create
+	Place    int    // the receiver's position
+	From, To Volume // To is 0 in the Look round
+	Cluster  string // set only in the Create round
 }
 
-// Answer says what is in a place. The zero Answer is silence.
+// Answer is the response to a Request and describes what runs at the receiver's position. The zero Answer means that
+// there was no response.
 type Answer struct {
-	Server           bool   // a server runs there, and so no Machine does
-	Volume, Promised Volume // of an empty founder
+	Server           bool   // a server runs there instead of a Machine
+	Volume, Promised Volume // the state of a founder whose volume is still empty
 }
 
 // Answers ends a round. It has one Answer for each of Output.Requests, in the same order.
 type Answers []Answer
 
-// Saved says that Output.Save is durable.
+// Saved tells the machine that Output.Save is durable.
 type Saved struct{}
 
 func (Tick) input()    {}
@@ -89,20 +90,20 @@ func (Request) input() {}
 func (Answers) input() {}
 func (Saved) input()   {}
 
-// Output is what the shell must do. Step overwrites it.
+// Output lists the I/O that the caller must perform. Step overwrites it.
 type Output struct {
-	Save     *State    // make it durable; the next input must be Saved
-	Requests []Request // send them, and give Answers when all are answered or given up
-	Answer   Answer    // to the last Request, unless there is a Save
-	Create   string    // make this place's server of that cluster; the machine has then ended
+	Save     *State    // make this state durable; the next input must be Saved
+	Requests []Request // send these, and pass Answers once each has a response or has timed out
+	Answer   Answer    // the response to the last Request, unless Save is set
+	Create   string    // create this founder's server for this cluster; the machine is then finished
 }
 
-// Machine is one founder whose volume holds no server. It can be copied and compared.
+// Machine is the state machine of one founder whose volume contains no server. It can be copied and compared.
 type Machine struct {
 	cfg    Config
 	state  State
-	seen   [maxFounders]Volume // in the last Look
-	round  Round               // that waits for its answers; 0: none does
+	seen   [maxFounders]Volume // the volumes reported in the last Look round
+	round  Round               // the round that is waiting for responses, or 0
 	nextAt time.Duration
 }
 
@@ -114,7 +115,7 @@ func New(cfg Config, state State) Machine {
 	return Machine{cfg: cfg, state: state}
 }
 
-// Deadline says when a Tick is next worth giving.
+// Deadline returns the time at which the machine next needs a Tick.
 func (m *Machine) Deadline() time.Duration {
 	if m.round != 0 {
 		return never
@@ -122,7 +123,7 @@ func (m *Machine) Deadline() time.Duration {
 	return m.nextAt
 }
 
-// Step takes one input.
+// Step processes one input.
 func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	*out = Output{}
 	switch in := in.(type) {
@@ -140,7 +141,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	}
 }
 
-// ---- The founder that asks. All look, so that each can tell its operator what it waits for.
+// ---- Sending requests. Every founder runs the Look round, so that each can tell its operator what it is waiting for.
 
 func (m *Machine) begin(out *Output) {
 	if m.state.Cluster != "" {
@@ -181,7 +182,7 @@ func (m *Machine) endRound(answers Answers, out *Output) {
 	}
 }
 
-// prevents reports whether an answer to Look keeps this founder from going on.
+// blocksBootstrap reports whether a response in the Look round prevents this founder from proceeding.
 func (m *Machine) prevents(a Answer) bool {
 	return a.Volume == 0 || (a.Promised != 0 && a.Promised != m.state.Volume)
 }
@@ -195,7 +196,8 @@ func (m *Machine) allPromised(answers Answers) bool {
 	return true
 }
 
-// allServed reports whether no volume waits for the cluster any more. A server could not give it out.
+// allHaveCluster reports whether every other founder either runs a server or has lost its volume. Until then, the first
+// founder must not become a server, because a server can't send the cluster to the others.
 func (m *Machine) allServed(answers Answers) bool {
 	for i, a := range answers {
 		lost := a.Volume != 0 && a.Volume != m.state.Volumes[i+1]
@@ -206,11 +208,11 @@ func (m *Machine) allServed(answers Answers) bool {
 	return true
 }
 
-// ---- The founder that is asked.
+// ---- Handling requests.
 
 func (m *Machine) asked(r Request, out *Output) {
 	switch meant := r.To == m.state.Volume; {
-	case r.Place != m.cfg.Place: // a name still leads to an address that this founder has now
+	case r.Place != m.cfg.Place: // a stale name resolved to this founder's address
 	case meant && r.Round == Promise && m.state.Promised == 0:
 		m.state.Promised = r.From
 		out.Save = new(m.state)
