@@ -13,13 +13,13 @@ import (
 	"slices"
 )
 
-// File is a sample.
+// File is a sample file.
 type File struct {
 	Name  string
 	Bytes []byte
 }
 
-// Files has one of each format. The first two are pictures that can be decoded.
+// Files returns one sample in each format. The first two are images that can be decoded.
 func Files() []File {
 	exif := exifWithLocation(binary.LittleEndian)
 	return []File{
@@ -33,7 +33,7 @@ func Files() []File {
 	}
 }
 
-// Place is in every piece of metadata that tells a location, and Harmless in those that must stay.
+// Place appears in all metadata that reveals a location, and Harmless in the metadata that must be preserved.
 const (
 	Place    = "48.8584N"
 	Harmless = "Acme One"
@@ -53,7 +53,7 @@ func bytesOf(order binary.ByteOrder, parts ...any) (b []byte) {
 	return b
 }
 
-// exifWithLocation says that the camera was turned by a quarter, what it is called, and where it was.
+// exifWithLocation returns Exif data with a 90° orientation, a camera model and a GPS location.
 func exifWithLocation(order binary.ByteOrder) []byte {
 	type entry struct {
 		Tag, Type    uint16
@@ -71,7 +71,7 @@ func movieBox(name string, parts ...any) []byte {
 	return bytesOf(binary.BigEndian, uint32(8+len(content)), name, content)
 }
 
-// movieWithLocation has it as Android and as Apple write it, behind the frames.
+// movieWithLocation returns a video with location metadata after its frames, in both Android's and Apple's format.
 func movieWithLocation() []byte {
 	item := func(n byte, text string) []byte {
 		return movieBox(string([]byte{0, 0, 0, n}), movieBox("data", uint32(1), uint32(0), text))
@@ -96,10 +96,10 @@ func sunset() image.Image {
 	return m
 }
 
-// JPEG is a motion photo: a video follows its end.
+// JPEG returns a motion photo: a JPEG with a video appended.
 func JPEG() []byte {
 	var plain bytes.Buffer
-	_ = jpeg.Encode(&plain, sunset(), nil) // a buffer cannot fail
+	_ = jpeg.Encode(&plain, sunset(), nil) // writing to a buffer can't fail
 	segment := func(marker uint16, parts ...any) []byte {
 		content := bytesOf(binary.BigEndian, parts...)
 		return bytesOf(binary.BigEndian, marker, uint16(2+len(content)), content)
@@ -112,7 +112,7 @@ func JPEG() []byte {
 
 func pngWithLocation() []byte {
 	var plain bytes.Buffer
-	_ = png.Encode(&plain, sunset()) // a buffer cannot fail
+	_ = png.Encode(&plain, sunset()) // writing to a buffer can't fail
 	chunk := func(text string) []byte {
 		return bytesOf(binary.BigEndian, uint32(len(text)-4), text, crc32.ChecksumIEEE([]byte(text)))
 	}
