@@ -16,34 +16,35 @@ import (
 	"parley/internal/disk"
 )
 
-// Host is one machine. A field that is nil means the operating system's.
+// Host is one machine. A nil field selects the operating system's implementation.
 type Host struct {
 	Network Network
-	Disk    disk.Disk    // of a server's store, attachments and small files
-	Date    func() int64 // Unix milliseconds
+	Disk    disk.Disk    // holds a server's store, attachments and small files
+	Date    func() int64 // the wall clock, in Unix milliseconds
 
-	// RunSelf runs this program as a child process, and returns its combined output and its exit code. The end of ctx
+	// RunSelf runs this program as a child process, and returns its combined output and its exit code. Cancelling ctx
 	// interrupts the child.
 	RunSelf func(ctx context.Context, args []string) (output []byte, code int)
 
-	// SharesProcess says that other machines run in this process. A server then starts no trace and doesn't tune
-	// the garbage collector, because either would affect them all.
+	// SharesProcess is true if other hosts run in this process. A server then doesn't start a trace or tune the garbage
+	// collector, because either would affect them all.
 	SharesProcess bool
 }
 
-// Network makes connections. Its values must be comparable, and its errors like those of package net.
+// Network creates connections and listeners. Implementations must be comparable and must return errors like those of
+// package net.
 type Network interface {
 	// Lookup returns the addresses of a name.
 	Lookup(ctx context.Context, name string) ([]netip.Addr, error)
 
-	// Dial connects to "tcp" at HOST:PORT, or to "unix" at a path. Unless ackWithin is 0, the attempt or the connection
-	// ends when the other machine has acknowledged nothing for that long.
+	// Dial connects to HOST:PORT on the network "tcp", or to a path on the network "unix". Unless ackWithin is 0, the
+	// attempt or the connection fails when the remote machine has acknowledged nothing for that long.
 	Dial(ctx context.Context, network, address string, ackWithin time.Duration) (net.Conn, error)
 
-	// RouteTo returns the IP address from which this machine reaches HOST:PORT. It sends nothing there.
+	// RouteTo returns the local IP address that this machine uses to reach HOST:PORT. It sends no packets there.
 	RouteTo(ctx context.Context, address string) (string, error)
 
-	// Listen takes what net.Listen takes.
+	// Listen takes the same network and address as net.Listen.
 	Listen(ctx context.Context, network, address string) (net.Listener, error)
 }
 
@@ -58,7 +59,7 @@ func From(ctx context.Context) Host {
 	return h
 }
 
-// Listen listens at a TCP address of the context's host.
+// Listen listens on a TCP address of the context's host.
 func Listen(ctx context.Context, address string) (net.Listener, error) {
 	if n := From(ctx).Network; n != nil {
 		return n.Listen(ctx, "tcp", address)
@@ -66,8 +67,8 @@ func Listen(ctx context.Context, address string) (net.Listener, error) {
 	return new(net.ListenConfig).Listen(ctx, "tcp", address)
 }
 
-// RouteToFirst returns the IP address from which the context's host reaches the first of the addresses
-// that has a route.
+// RouteToFirst returns the local IP address that the context's host uses to reach the first routable address in the
+// list.
 func RouteToFirst(ctx context.Context, addresses []string) (local string, err error) {
 	for _, address := range addresses {
 		local, err = routeTo(ctx, address)
