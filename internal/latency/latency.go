@@ -8,48 +8,48 @@ import (
 	"time"
 )
 
-// Set has the histograms of one server. The zero value is empty and ready. It may outlive the server, and
-// go to its next start.
+// Set holds the histograms of one server. The zero value is ready to use. A Set may outlive the server and be reused
+// when it restarts.
 type Set struct {
 	Sends      [outcomes]Histogram // by Outcome
 	Saves      Histogram
 	Deliveries Histogram
 }
 
-// SlowSync is the time above which a disk counts as slow. The alert ParleyDiskSlow has the same.
+// SlowSync is the sync time above which a disk counts as slow. The alert ParleyDiskSlow uses the same threshold.
 const SlowSync = time.Second
 
 // SlowMedianSync is the median sync time from which the health verdict reports a slow disk.
 const SlowMedianSync = 250 * time.Millisecond
 
-// Outcome is how an attempt to send a message has ended.
+// Outcome is the result of an attempt to send a message.
 type Outcome int
 
-// The outcomes. Only Failed is the cluster's fault.
+// Values of Outcome. Only Failed indicates a problem in the cluster.
 const (
-	Stored   Outcome = iota // at most one attempt for each message
-	Repeated                // an earlier attempt has stored it
-	Refused                 // the sender may not, or the message is not valid
-	Limited                 // the sender is to wait, and then to try again
-	Failed                  // the cluster could not store it, or gave no answer
+	Stored   Outcome = iota // this attempt stored the message, which happens at most once
+	Repeated                // an earlier attempt stored the message
+	Refused                 // the sender lacks permission, or the message is invalid
+	Limited                 // the sender must wait and retry
+	Failed                  // the cluster could not store the message, or did not respond
 	outcomes
 )
 
-// String is the value of the label in Prometheus.
+// String returns the outcome's Prometheus label value.
 func (o Outcome) String() string {
 	return [outcomes]string{"stored", "repeated", "refused", "limited", "failed"}[o]
 }
 
-// bounds are the upper ends of the buckets. The alerts in docs/monitoring need the one at a second.
+// bucketBounds are the upper bounds of the buckets. The alerts in docs/monitoring rely on the one-second bucket.
 var bounds = [...]time.Duration{
 	time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond,
 	50 * time.Millisecond, 100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
 	time.Second, 2500 * time.Millisecond, 5 * time.Second, 10 * time.Second, 30 * time.Second,
 }
 
-// Histogram counts durations. Any goroutine may use it, and nothing waits.
+// Histogram counts durations. It is safe for concurrent use and lock-free.
 type Histogram struct {
-	counts [len(bounds) + 1]atomic.Uint64 // the last is for what exceeds all bounds
+	counts [len(bounds) + 1]atomic.Uint64 // the last bucket counts durations above all bounds
 	sumUs  atomic.Int64                   // nanoseconds could overflow in a large cluster
 }
 
@@ -63,7 +63,7 @@ func (h *Histogram) Observe(took time.Duration) {
 	h.sumUs.Add(took.Microseconds())
 }
 
-// Read returns the histogram as Prometheus wants it: in seconds, and each bucket includes those below it.
+// Read returns the histogram in Prometheus's form: in seconds, with cumulative buckets.
 func (h *Histogram) Read() (count uint64, sum float64, buckets map[float64]uint64) {
 	buckets = map[float64]uint64{}
 	for i, bound := range bounds {
