@@ -37,7 +37,8 @@ type Task struct {
 	timer          *time.Timer // for the next log line; guarded by board.mu
 }
 
-// Start adds a task of total bytes, of which an earlier attempt has completed resumed.
+// Start adds a task that processes total bytes. resumed is the number of bytes that an earlier attempt already
+// completed.
 func (b *Board) Start(name string, resumed, total int64) *Task {
 	if b == nil {
 		return nil
@@ -133,7 +134,7 @@ func (b *Board) Reports() (reports []Report) {
 type Report struct {
 	Name        string
 	Done, Total int64
-	Left        time.Duration // 0: unknown
+	Left        time.Duration // estimated time remaining, or 0 if unknown
 }
 
 // Estimate returns the time left at the average rate so far, in whole seconds, or 0 if there is no estimate.
