@@ -57,7 +57,7 @@ func Start(t testing.TB, options Options) *Relay {
 	}))
 	server.Domain = "relay.example.test"
 	server.ErrorLog = log.New(io.Discard, "", 0)
-	server.AllowInsecureAuth = true // so that only the client protects its password
+	server.AllowInsecureAuth = true // so that it is up to the client not to send its password in clear text
 	pair, err := tls.LoadX509KeyPair(r.CAFile, r.KeyFile)
 	must(t, err)
 	if !options.NoTLS {
