@@ -1,6 +1,7 @@
 package markup
 
-// Where a link in a text ends: where a reader thinks that it does. The page has the same in links.js.
+// This file finds the end of a link in a text, aiming to match where a human reader would expect it to end. The web app
+// implements the same rules in links.js.
 
 import (
 	"regexp"
@@ -10,25 +11,28 @@ import (
 )
 
 const (
-	withinWords = "–’·・" // titles have these marks: /wiki/Bose–Einstein
+	withinWords = "–’·・" // allowed between letters, as in /wiki/Bose–Einstein
 	notInHost   = ",;!'*|("
 	trailing    = ".,;:!?'*|~"
-	maxOpen     = 3 // brackets. Else each link of https://a/(https://a/(… would be read to the text's end
+	// maxOpenBrackets limits bracket nesting. Without it, each link in https://a/(https://a/(… would be scanned to the
+	// end of the text.
+	maxOpen = 3
 )
 
 var (
-	// host has no backslash, which browsers read as a slash.
+	// hostPattern matches the authority of a URL. It rejects backslashes, which browsers treat as slashes.
 	host = regexp.MustCompile(`^(?:[^/?#\\@]*@)?(?:\[[\da-fA-F:.]+\]|[\pL\pN][^/?#\\@:\[\]]*)(?::\d*)?(?:[/?#]|$)`)
-	// In these scripts the sentence goes on without a space: Thai to Myanmar, Khmer, and those of China,
-	// Japan and Korea.
+	// unspacedScript matches the scripts in which a sentence can continue after a link without a space: Thai to
+	// Myanmar, Khmer, Chinese, Japanese and Korean.
 	unspacedScript = regexp.MustCompile(
 		`[\x{e00}-\x{109f}\x{1100}-\x{11ff}\x{1780}-\x{17ff}\x{3000}-\x{9fff}\x{ac00}-\x{d7ff}\x{f900}-\x{faff}\x{ff00}-\x{ffef}\x{20000}-\x{3ffff}]`,
 	)
-	// They belong to the link where they begin a part of it: /wiki/東京, ?q=東京. No word begins with を.
+	// startsURLPart matches a character at the start of a URL component, where a letter of an unspaced script belongs
+	// to the link: /wiki/東京, ?q=東京. The exception is を, which never starts a word.
 	beginsPart = regexp.MustCompile(`(?:[/=#_+:-]|_\(|(?:^|/)www\.)[^を]$`)
 )
 
-// scheme is the length of the http:// or https:// that s begins with, or 0.
+// schemeLen returns the length of the http:// or https:// prefix of s, or 0.
 func scheme(s string) int {
 	for _, prefix := range [...]string{"http://", "https://"} {
 		if hasPrefix(s, prefix) {
@@ -38,14 +42,14 @@ func scheme(s string) int {
 	return 0
 }
 
-// isLink checks the url of [text](url).
+// isLink reports whether url is a valid target for [text](url).
 func isLink(url string) bool {
 	ends := func(r rune) bool { return endsLink(r) && !strings.ContainsRune(withinWords, r) }
 	return !strings.ContainsFunc(url, ends) && host.MatchString(url[max(scheme(url), len("mailto:")):])
 }
 
-// endsLink is true of all invisible characters, so a link leads where it says. Beyond ASCII, all punctuation and
-// symbols end it.
+// endsLink reports whether r terminates a link. All invisible characters do, so that a link leads where it appears to.
+// So do all non-ASCII punctuation and symbols.
 func endsLink(r rune) bool {
 	if r < utf8.RuneSelf {
 		return r <= ' ' || r == 0x7f || isOneOf(byte(r), "<>\"`")
@@ -57,7 +61,8 @@ func isWordCharacter(r rune) bool { return unicode.In(r, unicode.L, unicode.M, u
 
 func isLetterOrNumber(r rune) bool { return unicode.In(r, unicode.L, unicode.N) }
 
-// linkAt gives the link that s begins with, or "" if that is no address. s begins with http://, https:// or www.
+// linkAt returns the link at the start of s, or "" if it is not a valid URL. s must start with http://, https:// or
+// www.
 func linkAt(s string) string {
 	start := max(scheme(s), len("www."))
 	address := strings.TrimRight(s[start:linkEnd(s, start)], trailing)
@@ -67,12 +72,12 @@ func linkAt(s string) string {
 	return s[:start+len(address)]
 }
 
-// linkEnd finds the first character that cannot belong to the link whose host begins at s[start].
+// linkEnd returns the index of the first character that is not part of the link whose host starts at s[start].
 func linkEnd(s string, start int) int {
-	var open []int // where the brackets stand that are still open
+	var open []int // indexes of the unclosed brackets
 	end := start
 	inHost := true
-	unspaced := false // this part of the link has a letter of an unspacedScript
+	unspaced := false // the current URL component has a letter of an unspaced script
 	for end < len(s) {
 		r, size := utf8.DecodeRuneInString(s[end:])
 		endsHost := inHost && strings.ContainsRune("/?#", r)
@@ -82,7 +87,7 @@ func linkEnd(s string, start int) int {
 		}
 		turnsUnspaced := !unspaced && isUnspaced(r)
 		if turnsUnspaced && !beginsPart.MatchString(s[max(end-5, 0):end+size]) {
-			break // the sentence goes on
+			break // the sentence continues here
 		}
 		var fits bool
 		if open, fits = brackets(open, s, end); !fits {
@@ -98,7 +103,7 @@ func linkEnd(s string, start int) int {
 	return end
 }
 
-// separates reports whether r stands between a link and what follows it, which may be the next link of a list.
+// separatesLink reports whether r separates a link from the text after it, which may be the next link in a list.
 func separates(before string, r rune, after string, inHost bool) bool {
 	switch {
 	case endsLink(r):
@@ -113,7 +118,8 @@ func isUnspaced(r rune) bool {
 	return r >= utf8.RuneSelf && isLetterOrNumber(r) && unspacedScript.MatchString(string(r))
 }
 
-// brackets updates the places of the open brackets by s[at], and says whether the link can go on.
+// trackBrackets updates the indexes of the unclosed brackets for the character s[at], and reports whether the link can
+// continue.
 func brackets(open []int, s string, at int) ([]int, bool) {
 	if isOneOf(s[at], "([{") {
 		return append(open, at), len(open) < maxOpen
@@ -128,7 +134,8 @@ func brackets(open []int, s string, at int) ([]int, bool) {
 	return open[:len(open)-1], true
 }
 
-// joinsWords looks only at letters that are one unit of UTF-16, as the page does.
+// joinsWords reports whether mark is in-word punctuation between two letters or digits. Like the web app, it considers
+// only characters that are a single UTF-16 code unit.
 func joinsWords(before string, mark rune, after string) bool {
 	a, _ := utf8.DecodeLastRuneInString(before)
 	b, _ := utf8.DecodeRuneInString(after)

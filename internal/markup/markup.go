@@ -19,37 +19,37 @@ import (
 // Line is one line of a message, or a whole code block.
 type Line struct {
 	Kind   Kind   // Text, Quote, Item or Code
-	Marker string // of an Item: its indentation and its bullet or number, as typed. Of Code: its language, if any
+	Marker string // an Item's indentation and bullet or number as typed, or a Code block's language
 	Spans  []Span
 }
 
-// Span is a part of a line. Its Text is empty where a mark opened a style.
+// Span is a part of a line. A span with an empty Text takes the place of a delimiter that opened a style.
 type Span struct {
 	Kind   Kind // Text, Code, Link, Label, Name or Emoji
 	Text   string
-	Target string // where a Link or a Label leads: an http, https or mailto URL
+	Target string // the target of a Link or Label: an http, https or mailto URL
 	Style  Style
 }
 
-// Kind says what a line or a span is.
+// Kind is the type of a line or span.
 type Kind string
 
-// The kinds have the names that markup.js gives them.
+// Values of Kind, which are the same as in markup.js.
 const (
 	Text  Kind = "text"
 	Quote Kind = "quote"
 	Item  Kind = "item"
 	Code  Kind = "code"
-	Link  Kind = "link"  // an address that stands for itself
+	Link  Kind = "link"  // a bare URL
 	Label Kind = "label" // the text of [text](url)
-	Name  Kind = "name"  // @ada or #ops; it need not exist
-	Emoji Kind = "emoji" // :wave: or :wave::skin-tone-3:; it need not exist
+	Name  Kind = "name"  // @ada or #ops, whether or not it exists
+	Emoji Kind = "emoji" // :wave: or :wave::skin-tone-3:, whether or not it exists
 )
 
 // Style is a set of the styles below.
 type Style int
 
-// The styles.
+// Text styles.
 const (
 	Bold Style = 1 << iota
 	Italic
@@ -57,14 +57,15 @@ const (
 )
 
 type parser struct {
-	text  string // it begins with a newline, so that the first line begins as all others do
-	done  int    // how much of text is in lines
+	text  string // the input, with a leading newline so that the first line is not special
+	done  int    // number of bytes of text that are already in lines
 	lines []Line
-	open  map[string]int // the marks that have opened a style in the last line, and their spans
-	ats   []int          // where an @ stands that may begin a name
+	open  map[string]int // the span index of each unclosed style delimiter in the current line
+	ats   []int          // indexes of the @ signs that may start a name
 }
 
-// Parse gives the lines of a message. A line that is interrupted by a code block becomes two, which may be empty.
+// Parse returns the lines of a message. A code block splits the line that it interrupts into two lines, which may be
+// empty.
 func Parse(typed string) []Line { return parse(strings.ReplaceAll(typed, "\r\n", "\n")).lines }
 
 func parse(text string) *parser {
@@ -83,7 +84,8 @@ var (
 	language = regexp.MustCompile(`^([\w+-]+)\n(?s:.)`)
 )
 
-// piece adds the piece that begins at at, if there is one, and the prose before it. It returns how far to go on.
+// element parses the code, link or @name that starts at index at, if there is one, after adding the prose before it. It
+// returns the number of bytes to advance.
 func (p *parser) piece(at int) int {
 	rest := p.text[at:]
 	before := p.text[at-1]
@@ -114,13 +116,13 @@ func (p *parser) piece(at int) int {
 	return 1
 }
 
-// continuesAddress says whether c belongs to the address that has come as far as previous.
+// continuesAddress reports whether c continues a URL whose last byte so far is previous.
 func continuesAddress(previous, c byte) bool {
 	return c > ' ' && !isOneOf(c, "<>\"`") && (c != '@' || previous < 0x80)
 }
 
-// code reads what begins with backticks. One or two need as many in the same line; three or more need
-// three or more anywhere.
+// code parses inline code or a code block that starts with backticks. One or two backticks must be closed by the same
+// number on the same line. Three or more are closed by three or more anywhere.
 func (p *parser) code(at int) int {
 	opening := run(p.text[at:], '`')
 	rest := p.text[at+opening:]
@@ -144,7 +146,7 @@ func (p *parser) code(at int) int {
 	return n
 }
 
-// block adds a code block. Its first word is a language only if both fences have lines of their own, as in Markdown.
+// codeBlock adds a code block. As in Markdown, its first word is a language only if both fences are on their own lines.
 func (p *parser) block(code string) {
 	name := ""
 	if m := language.FindStringSubmatch(code); m != nil && strings.HasSuffix(code, "\n") {
@@ -155,7 +157,7 @@ func (p *parser) block(code string) {
 	p.begin(Text, "")
 }
 
-// label reads [text](url).
+// label parses [text](url).
 func (p *parser) label(at int) int {
 	if end := strings.IndexAny(p.text[at+1:], "[]\n"); end <= 0 || !strings.HasPrefix(p.text[at+1+end:], "](") {
 		return 1
@@ -174,7 +176,8 @@ func (p *parser) label(at int) int {
 	return len(m[0])
 }
 
-// links adds the links in a piece. A link can end before its piece does: "https://a.example/x)." What is left is prose.
+// links adds the links in piece, which starts at index start. A link can end before piece does, as in
+// "https://a.example/x).", and the remainder is prose.
 func (p *parser) links(start int, piece string) {
 	p.prose(start)
 	for i := 0; i < len(piece); i++ {
@@ -206,7 +209,7 @@ func (p *parser) begin(kind Kind, marker string) {
 
 func (p *parser) line() *Line { return &p.lines[len(p.lines)-1] }
 
-// add takes the next bytes of the text as a span. It returns nil if there are none.
+// add consumes the next bytes of the input as a span with the given text. It returns nil if text is empty.
 func (p *parser) add(kind Kind, text string) *Span {
 	if text == "" {
 		return nil
@@ -217,7 +220,7 @@ func (p *parser) add(kind Kind, text string) *Span {
 	return &l.Spans[len(l.Spans)-1]
 }
 
-// run counts how often s begins with c.
+// countLeading returns the number of consecutive bytes c at the start of s.
 func run(s string, c byte) (n int) {
 	for n < len(s) && s[n] == c {
 		n++
@@ -225,7 +228,7 @@ func run(s string, c byte) (n int) {
 	return n
 }
 
-// nameCharacters gives the beginning of s that could be in a name.
+// nameCharacters returns the longest prefix of s that consists of characters allowed in a name.
 func nameCharacters(s string) string {
 	n := 0
 	for n < len(s) && (isAlphanumeric(s[n]) || isOneOf(s[n], "._-")) {
@@ -238,7 +241,7 @@ func isAlphanumeric(c byte) bool { return ('0' <= c && c <= '9') || ('a' <= c|0x
 
 func isOneOf(c byte, list string) bool { return strings.IndexByte(list, c) >= 0 }
 
-// hasPrefix ignores the case of ASCII letters.
+// hasPrefix is like strings.HasPrefix, but ignores the case of ASCII letters.
 func hasPrefix(s, prefix string) bool {
 	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)
 }

@@ -2,8 +2,8 @@ package markup
 
 import "strings"
 
-// Plain gives the line's text without its formatting. Struck words keep their tildes, or they would read as meant.
-// emoji gives the characters for a name such as :tada:.
+// Plain returns the line's text without formatting. Struck-through text keeps its tildes, because it would otherwise
+// read as if it still applied. emoji returns the characters for a name such as :tada:.
 func (l Line) Plain(emoji func(string) string) string {
 	var b strings.Builder
 	struck := false

@@ -1,13 +1,13 @@
 package markup
 
-// The inner layer: lines, styles, emoji and #rooms.
+// This file is the inner layer of the parser, which handles lines, styles, emoji and #rooms.
 
 import (
 	"regexp"
 	"strings"
 )
 
-// prose adds the text up to end, which has no pieces.
+// prose parses the input up to index end, which must contain no code, links or @names.
 func (p *parser) prose(end int) {
 	start := p.done
 	s := p.text[start:end]
@@ -42,7 +42,7 @@ var (
 	oneEmoji   = regexp.MustCompile(`:[^:]+:(?::skin-tone-[2-6]:)?`)
 )
 
-// markAt gives what has a meaning at s[i], or "".
+// markAt returns the markup token at s[i], or "" if there is none.
 func markAt(s string, i int) string {
 	rest := s[i:]
 	inWord := func(at int, also string) bool {
@@ -51,11 +51,11 @@ func markAt(s string, i int) string {
 	switch c := rest[0]; {
 	case c == '\n':
 		return lineStart(rest)
-	case c == ':' && !inWord(i-1, ":"): // not in 12:30:45 or std::thread::spawn
+	case c == ':' && !inWord(i-1, ":"): // no emoji in 12:30:45 or std::thread::spawn
 		if names := emojiRun.FindString(rest); !inWord(i+len(names), ":") {
 			return names
 		}
-	case c == '#' && !inWord(i-1, "&/"): // nor is #123 a room
+	case c == '#' && !inWord(i-1, "&/"): // roomName also excludes #123
 		return strings.TrimRight(roomName.FindString(rest), "._-")
 	case isOneOf(c, "*_~"):
 		return rest[:run(rest, c)]
@@ -63,7 +63,8 @@ func markAt(s string, i int) string {
 	return ""
 }
 
-// lineStart gives a newline with the marker of a quote or an item behind it. ">= 3", ">5" and ">_<" are no quotes.
+// lineStart returns the newline at the start of s, together with any quote or list marker after it. ">= 3", ">5" and
+// ">_<" are not quotes.
 func lineStart(s string) string {
 	switch {
 	case strings.HasPrefix(s, "\n> "):
@@ -86,10 +87,11 @@ func (p *parser) newLine(start string) {
 	}
 }
 
-// styles has no "__", so __init__ stays.
+// styles maps delimiters to styles. It omits "__", so that __init__ is left unchanged.
 var styles = map[string]Style{"*": Bold, "**": Bold, "***": Bold | Italic, "_": Italic, "~": Struck, "~~": Struck}
 
-// style takes a run of *, _ or ~. It closes the style that the same mark opened last in this line, or may open one.
+// style handles a run of *, _ or ~. It closes the style that the same delimiter last opened in this line, or else may
+// open a new one.
 func (p *parser) style(mark string) {
 	before := p.text[:p.done]
 	after := p.text[p.done+len(mark):]

@@ -1,6 +1,7 @@
 package markup
 
-// Where a mark may begin or end a style. The page has the same in style_edges.js.
+// This file decides where a delimiter (a mark) may open or close a style. The web app implements the same rules in
+// style_edges.js.
 
 import (
 	"regexp"
@@ -10,19 +11,20 @@ import (
 
 const weekdays = "月火水木金土日曜월화수목금토일"
 
-const maxPhrases = 8 // that endsPhrases reads, so that parsing takes linear time
+// maxPhrases limits how many phrases tildesEndPhrases reads, so that parsing takes linear time.
+const maxPhrases = 8
 
 var (
 	restOfFileName = regexp.MustCompile(`^[\pL\pM\pN_-]{1,40}\.[a-zA-Z]`)
 	endsInAmount   = regexp.MustCompile(`[\d０-９]\pL{0,2}$`) // a number and its unit
 	endsInTime     = regexp.MustCompile(`[\d０-９]\pL?$`)
 
-	// A tilde after a greeting, or after a particle that ends a sentence, sets a tone: 好的~谢谢~明天见.
+	// endsInParticle matches a greeting or sentence-final particle, after which a tilde conveys tone: 好的~谢谢~明天见.
 	endsInParticle = regexp.MustCompile(`(?:[啊呀哦喔哟啦呢吧嘛哈嗯ねよ요네]|好的|[你您]好|谢谢|謝謝|니다)$`)
 )
 
-// opens says whether a mark between two texts stands before a word. Those in 2*3, a/*/b, count(*), *.log
-// and "*" do not.
+// canOpenStyle reports whether a mark between two texts is at the start of a word. The marks in 2*3, a/*/b, count(*),
+// *.log and "*" are not.
 func opens(before, mark, after string) bool {
 	outside, inside := neighbours(before, after)
 	quoted := outside == inside && (outside == '"' || outside == '\'')
@@ -37,7 +39,7 @@ func closes(before, mark, after string) bool {
 	return inside != ' ' && inside != '\t' && (isEdge(outside, ")]}.,;:!?-") || isUnspacedEdge(mark, outside, inside))
 }
 
-// neighbours gives the characters on both sides of a mark. The end of the text counts as a newline.
+// neighbours returns the characters on both sides of a mark. The end of the text counts as a newline.
 func neighbours(before, after string) (left, right rune) {
 	left, _ = utf8.DecodeLastRuneInString(before)
 	if after == "" {
@@ -47,7 +49,7 @@ func neighbours(before, after string) (left, right rune) {
 	return left, right
 }
 
-// isEdge says whether r may stand outside of a styled word.
+// isEdge reports whether r may appear directly outside a styled word.
 func isEdge(r rune, also string) bool {
 	if r >= utf8.RuneSelf {
 		return !isWordCharacter(r)
@@ -55,13 +57,14 @@ func isEdge(r rune, also string) bool {
 	return isOneOf(byte(r), "\t\n \"'*_~") || isOneOf(byte(r), also)
 }
 
-// isUnspacedEdge is for writing without spaces, where a word may end at any character. user_名前_id is one word.
+// isUnspacedEdge reports whether a mark is at a word boundary in a script without spaces, where a word may end at any
+// character. As an exception, user_名前_id is one word.
 func isUnspacedEdge(mark string, outside, inside rune) bool {
 	return unspacedScript.MatchString(string(outside)) || (mark != "_" && unspacedScript.MatchString(string(inside)))
 }
 
-// meansItself finds the usual other meanings of a mark within such writing: a long vowel (はい~。), a file's name
-// (資料_最終_版.pdf), a product (3個*2箱) and a range (9時~午後5時, 月~金).
+// isLiteralMark reports whether a mark has one of its common literal meanings in a script without spaces: a long vowel
+// (はい~。), part of a file name (資料_最終_版.pdf), multiplication (3個*2箱) or a range (9時~午後5時, 月~金).
 func meansItself(before, mark, after string) bool {
 	left, right := neighbours(before, after)
 	tail := before[max(len(before)-3*utf8.UTFMax, 0):]
@@ -79,8 +82,8 @@ func meansItself(before, mark, after string) bool {
 	return betweenDays || endsInTime.MatchString(tail) || endsInParticle.MatchString(tail) || endsPhrases(after)
 }
 
-// endsPhrases says whether the tildes that follow one in its line set a friendly tone: 好的~谢谢~再见~. Then no word
-// follows the last of them, whereas the sentence goes on behind a correction: 会議は~月曜~火曜に.
+// tildesEndPhrases reports whether the later tildes in a line convey a friendly tone, as in 好的~谢谢~再见~. In that case no
+// word follows the last tilde, whereas a sentence continues after a struck-through correction: 会議は~月曜~火曜に.
 func endsPhrases(after string) bool {
 	rest := strings.TrimLeftFunc(after, func(r rune) bool { return r != '~' && r != '\n' })
 	for range maxPhrases {

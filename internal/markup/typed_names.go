@@ -1,7 +1,8 @@
 package markup
 
-// Servers know only the names of accounts, and people type the names that they see: @João, @田中さん, ＠aiko. So a
-// client finds out whom they mean before it sends a text. The page has the same in typed_names.js.
+// Servers recognise only account names in mentions, but users type the names that they see: @João, @田中さん, ＠aiko. A
+// client therefore resolves typed names to accounts before it sends a message. The web app implements the same rules in
+// typed_names.js.
 
 import (
 	"regexp"
@@ -14,38 +15,41 @@ import (
 	"parley/internal/accountname"
 )
 
-// Person is an entry of the directory.
+// Person is an entry in a Directory.
 type Person struct {
 	Name, DisplayName string
-	UserGroup         bool // it stands for one, and its Name is in lower case
+	UserGroup         bool // the entry is a user group, and its Name is in lower case
 }
 
-// TypedName is what looks like a mention.
+// TypedName is a piece of text that looks like a mention.
 type TypedName struct {
-	Start   int      // in bytes
-	Typed   string   // with its @ or ＠
-	Account string   // what to send behind an @ in its place; empty if that is not certain
-	Fits    []Person // whom it may mean. With an Account, it is empty for @here and for a name that nobody has
+	Start   int    // byte offset in the text
+	Typed   string // the text as typed, including its @ or ＠
+	Account string // the account name to send in its place, or empty if that is uncertain
+	// Fits lists the users that the name may refer to. If Account is set, Fits is empty for @here and for a name that
+	// no one has.
+	Fits []Person
 }
 
-// Directory finds people by what they are called.
+// Directory looks up users by account name or display name.
 type Directory struct {
 	accounts map[string]Person
-	whole    map[string][]Person // by the account's name or the display name, made plain
-	called   map[string][]Person // also by a word of the display name
+	whole    map[string][]Person // by account name or normalised display name
+	called   map[string][]Person // like byFullName, and also by each word of the display name
 
-	userGroups []string // their names, in lower case
+	userGroups []string // names of the user groups, in lower case
 }
 
 var (
 	betweenNames = regexp.MustCompile(`[ ,()・·]+`)
 	beginsWord   = regexp.MustCompile(`^\pL(?:[._-]*[\pL\pM\pN]){0,31}`)
-	// Anybody can take the display name "bob please".
+	// likeSentence matches a typed name that could also be a mention followed by prose. This matters because any user
+	// can choose the display name "bob please".
 	likeSentence = regexp.MustCompile(` \p{Ll}[^ ]*$|[,:!?]`)
 	honorific    = regexp.MustCompile(`^(?:さん|さま|くん|ちゃん|様|先生|님|씨)`)
 )
 
-// maxTyped bounds the characters of a typed name.
+// maxTypedNameLen is the maximum length of a typed name, in characters.
 const maxTyped = 160
 
 // NewDirectory indexes people.
@@ -69,14 +73,15 @@ func NewDirectory(people []Person) Directory {
 	return d
 }
 
-// WithUserGroups also knows these names, which are in lower case. A user group is meant only by the name that servers
-// read: no display name turns into one. And @Dev is not certain to be the group dev if somebody is called Dev.
+// WithUserGroups returns a directory that also contains the given user groups, whose names must be in lower case. Only
+// the exact name that servers recognise refers to a user group, so a display name never resolves to one. @Dev is
+// ambiguous if there is both a group dev and a user called Dev.
 func (d Directory) WithUserGroups(names []string) Directory {
 	d.userGroups = names
 	return d
 }
 
-// named finds whom servers take a name for.
+// lookUp returns the account or user group that servers resolve a name to.
 func (d Directory) named(name string) (_ Person, exists bool) {
 	name = strings.ToLower(name)
 	if slices.Contains(d.userGroups, name) {
@@ -86,7 +91,8 @@ func (d Directory) named(name string) (_ Person, exists bool) {
 	return p, exists
 }
 
-// UserGroup is the one that the name mentions if it is sent as typed, or "". It is the last of Fits.
+// UserGroup returns the user group that the name mentions if it is sent as typed, or "". Such a group is always the
+// last element of Fits.
 func (n TypedName) UserGroup() string {
 	if len(n.Fits) == 0 || !n.Fits[len(n.Fits)-1].UserGroup || n.Typed[0] != '@' {
 		return ""
@@ -96,10 +102,10 @@ func (n TypedName) UserGroup() string {
 
 func hasNoLetter(s string) bool { return !strings.ContainsFunc(s, unicode.IsLetter) }
 
-// Called lists those who have a name, as that of their account, as their display name, or as a word of that.
+// Called returns the users who have name as their account name, their display name, or a word of their display name.
 func (d Directory) Called(name string) []Person { return d.called[accountname.Plain(name)] }
 
-// WithAccountNames replaces the names that are certain. earlier is as for TypedNames.
+// WithAccountNames replaces each unambiguous typed name in text with its account name. earlier is as for TypedNames.
 func (d Directory) WithAccountNames(text, earlier string) string {
 	for _, n := range slices.Backward(d.TypedNames(text, earlier)) {
 		text = n.Replace(text)
@@ -107,7 +113,7 @@ func (d Directory) WithAccountNames(text, earlier string) string {
 	return text
 }
 
-// Replace puts the Account, if there is one, in the place of the typed name. That moves the names behind it.
+// Replace replaces the typed name in text with Account, if that is set. This invalidates the Start of later names.
 func (n TypedName) Replace(text string) string {
 	if n.Account == "" || n.Typed == "@"+n.Account {
 		return text
@@ -119,11 +125,11 @@ func (n TypedName) Replace(text string) string {
 	return text[:n.Start] + "@" + n.Account + after
 }
 
-// TypedNames lists what looks like a mention, outside of code and links. earlier is the text before an edit: a ＠ that
-// it has was not typed now, and stays.
+// TypedNames returns everything that looks like a mention, outside code and links. earlier is the text before an edit.
+// A ＠ name that earlier already contains was not typed in this edit, so it is skipped.
 func (d Directory) TypedNames(text, earlier string) (list []TypedName) {
 	ats := parse(strings.ReplaceAll(text, "＠", "@")).ats
-	shift := -len("\n") // from the parser's text to this one
+	shift := -len("\n") // converts offsets in the parser's text to offsets in text
 	for start, sign := range text {
 		_, mayBeName := slices.BinarySearch(ats, start-shift)
 		if sign == '＠' {
@@ -143,7 +149,7 @@ func (d Directory) TypedNames(text, earlier string) (list []TypedName) {
 	return list
 }
 
-// nameIn reads what follows an @.
+// nameIn resolves the name at the start of rest, which is the text after an @.
 func (d Directory) nameIn(rest string) TypedName {
 	word := d.accountNameIn(rest)
 	typed := d.longestName(rest)
@@ -158,12 +164,12 @@ func (d Directory) nameIn(rest string) TypedName {
 		return TypedName{Typed: beginsWord.FindString(rest)}
 	}
 	n := TypedName{Typed: typed, Fits: d.Called(typed)}
-	staysUserGroup := account.UserGroup && (typed == word || len(n.Fits) > 1) // so the writer must hear of it
+	staysUserGroup := account.UserGroup && (typed == word || len(n.Fits) > 1) // so the author must be told about it
 	isRival := word == account.Name || likeSentence.MatchString(typed) || staysUserGroup
 	if exists && !slices.Contains(n.Fits, account) && isRival {
 		n.Fits = append(slices.Clip(n.Fits), account)
 	}
-	// @Test may be code, though somebody is called Test User.
+	// @Test may be source code, even if a user is called Test User.
 	mayBeCode := typed == word && d.whole[accountname.Plain(typed)] == nil
 	if len(n.Fits) == 1 && !mayBeCode && endsName(typed, rest[len(typed):]) {
 		n.Account = n.Fits[0].Name
@@ -171,7 +177,7 @@ func (d Directory) nameIn(rest string) TypedName {
 	return n
 }
 
-// accountNameIn gives the name that a server reads at the beginning of a text, or "".
+// accountNameIn returns the name that a server would parse at the start of rest, or "".
 func (d Directory) accountNameIn(rest string) string {
 	word := nameCharacters(rest)
 	if word == "" || !isAlphanumeric(word[0]) || chat.ContinuesWord(rest[len(word):]) {
@@ -183,8 +189,8 @@ func (d Directory) accountNameIn(rest string) string {
 	return strings.TrimRight(word, "._-")
 }
 
-// longestName gives the longest beginning of a text by which somebody is called. In a script without spaces, a name may
-// end anywhere.
+// longestName returns the longest prefix of rest that is a name of some user. In a script without spaces, a name may
+// end at any character.
 func (d Directory) longestName(rest string) (longest string) {
 	end := 0
 	for range maxTyped {
@@ -200,7 +206,7 @@ func (d Directory) longestName(rest string) (longest string) {
 	return longest
 }
 
-// endsName is false inside a word of one script.
+// endsName reports whether name ends at a word boundary, rather than in the middle of a word in a single script.
 func endsName(name, after string) bool {
 	last, _ := utf8.DecodeLastRuneInString(strings.TrimRightFunc(name, unicode.IsMark))
 	next, _ := utf8.DecodeRuneInString(strings.TrimLeft(after, "._-"))
@@ -215,13 +221,14 @@ func endsName(name, after string) bool {
 	return scriptOf(last) != scriptOf(next)
 }
 
-// Higher numbers than these are the scripts of unspacedScripts.
+// Results of scriptOf. Higher values identify the entries of unspacedScripts.
 const (
 	latinScript = iota
 	otherScript
 )
 
-// unspacedScripts has Hiragana, Katakana, Han, Hangul, and those from Thai to Khmer. It lists ranges as pairs.
+// unspacedScripts lists Hiragana, Katakana, Han, Hangul, and the scripts from Thai to Khmer. Each entry is a list of
+// ranges, given as pairs of first and last code points.
 var unspacedScripts = [][]rune{
 	{0x3040, 0x309f}, {0x30a0, 0x30ff, 0xff66, 0xff9f},
 	{0x3005, 0x3007, 0x3400, 0x9fff, 0xf900, 0xfaff, 0x20000, 0x3ffff},
