@@ -2,7 +2,7 @@
 // and highlighting mentions.
 package mentiontest
 
-// Team has the names of accounts, each with its display name.
+// Team lists the test accounts as pairs of account name and display name.
 var Team = [][2]string{
 	{"aiko", "田中 愛子"}, {"dana", "דָּנָה לוי"}, {"eve", "jo please"}, {"ivan", "Иван Петров"}, {"jo", "Jo Park"},
 	{"joao", "João Silva"}, {"kim", "김민수"}, {"lukasz", "Łukasz O'Neil"}, {"nikos", "Νίκος"}, {"oi", "Óscar Ibáñez"},
@@ -10,18 +10,18 @@ var Team = [][2]string{
 	{"wei", "王伟"}, {"dp", "Dev Patel"},
 }
 
-// UserGroups has the names of the Team's user groups.
+// UserGroups lists the names of the Team's user groups.
 var UserGroups = []string{"dev", "ibanez", "oncall"}
 
-// Mention is a text that somebody types to the Team. Its lists have spaces between their items.
+// Mention is a test case: a message that a user types to the Team. Its lists are space-separated.
 type Mention struct {
 	Typed   string
-	Sent    string // by a client that asks nothing; empty means as typed
-	Reaches string // whom the sent text mentions, in the order of Team
-	Told    string // the names about which the writer is asked or told, each with ? and whom it may mean
+	Sent    string // what a client sends without prompting; empty means the same as Typed
+	Reaches string // the accounts that the sent text mentions, in the order of Team
+	Told    string // names that the author is asked or warned about, each followed by ? and its candidates
 }
 
-// Mentions is the table by which clients turn typed names into those of accounts, and servers count them.
+// Mentions lists the test cases for how clients resolve typed names to accounts, and how servers count the mentions.
 var Mentions = []Mention{
 	{"@João please sign", "@joao please sign", "joao", ""},
 	{"@Joa\u0303o Silva, @Jo!", "@joao, @Jo!", "jo joao", ""},

@@ -1,17 +1,18 @@
 package mentiontest
 
-// Reading is a message as ada gets it. Unless it says otherwise, bob has written it in a room.
+// Reading is a test case: a message as ada receives it. By default, bob wrote it in a room.
 type Reading struct {
 	Body     string
-	Told     string // what the server says: "yes", "no", or nothing
+	Told     string // whether the server reports a mention: "yes", "no", or "" if it doesn't say
 	Direct   bool
 	Own      bool
 	Notice   bool
 	QuotesMe bool
-	Mentions bool // her
+	Mentions bool // expected result: the message mentions ada
 }
 
-// Readings is the table by which the page and the terminal decide whether a message mentions its reader.
+// Readings lists the test cases for how the web app and the terminal client decide whether a message mentions its
+// reader.
 var Readings = []Reading{
 	{Body: "@oncall look", Told: "yes", Mentions: true},
 	{Body: "@oncall look", Told: "yes", Direct: true, Mentions: true},
@@ -19,9 +20,9 @@ var Readings = []Reading{
 	{Body: "@here look", Told: "no"},
 	{Body: "@ada look", Told: "no"},
 	{Body: "look", Told: "no", QuotesMe: true},
-	{Body: "", Told: "yes"}, // a copy that an erasure has emptied
+	{Body: "", Told: "yes"}, // a copy whose text was erased
 
-	// An older server says nothing.
+	// Older servers don't report mentions.
 	{Body: "@oncall look"},
 	{Body: "look, @Ada.", Mentions: true},
 	{Body: "@ada look", Direct: true, Mentions: true},
