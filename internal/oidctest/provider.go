@@ -24,26 +24,27 @@ import (
 	"time"
 )
 
-// The only client that a Provider knows. It may name any address to return to.
+// The credentials of the only client that a Provider knows. The client may use any redirect URI.
 const (
 	ClientID     = "parley"
 	ClientSecret = SecretPrefix + "of-the-client"
 )
 
-// SecretPrefix begins each code, access token and refresh token, so that a test can search a log for them.
+// SecretPrefix is the prefix of every authorization code, access token and refresh token, so that a test can search a
+// log for them.
 const SecretPrefix = "s3cret-"
 
-// The paths of a Provider.
+// The endpoint paths of a Provider.
 const (
 	DiscoveryPath = "/.well-known/openid-configuration"
 	AuthorizePath = "/authorize"
 	TokenPath     = "/token"
 	KeysPath      = "/keys"
 	UserInfoPath  = "/userinfo"
-	SignOutPath   = "/end" // only a Behavior names it as the end_session_endpoint
+	SignOutPath   = "/end" // advertised as end_session_endpoint only if a Behavior adds it
 )
 
-// Claims is a JSON object. Where it changes another object, a nil value removes that claim.
+// Claims is a JSON object. When it is used as a set of changes, a nil value removes that claim.
 type Claims map[string]any
 
 func (c Claims) with(changes Claims) Claims {
@@ -53,14 +54,14 @@ func (c Claims) with(changes Claims) Claims {
 	return c
 }
 
-// Behavior is how a Provider differs from a correct and complete one.
+// Behavior describes how a Provider deviates from a correct and complete one.
 type Behavior struct {
-	Discovery, IDToken, UserInfo, Tokens Claims // changes to these answers. Tokens is that of TokenPath
+	Discovery, IDToken, UserInfo, Tokens Claims // changes to these responses; Tokens applies to TokenPath
 
-	Instead map[string]http.HandlerFunc // by path; "" stands for all paths
+	Instead map[string]http.HandlerFunc // handlers that replace the default, by path; "" matches all paths
 }
 
-// Provider is a running provider. Several goroutines may use it at once.
+// Provider is a running identity provider. It is safe for concurrent use.
 type Provider struct {
 	Issuer string // http://127.0.0.1:PORT
 
@@ -73,10 +74,10 @@ type Provider struct {
 	signedIn string
 	grants   map[string]grant  // by code, access token or refresh token
 	requests map[string]int    // by path
-	idTokens map[string]string // those given to the person of SignInAs, with that name
+	idTokens map[string]string // the ID tokens issued to the user of SignInAs, mapped to that user's name
 }
 
-// grant is one sign-in of a person.
+// grant is one sign-in of a user.
 type grant struct {
 	name    string
 	request url.Values
@@ -84,7 +85,7 @@ type grant struct {
 	session string
 }
 
-// Start starts a provider that knows nobody. It panics if it cannot listen.
+// Start starts a provider without any users. It panics if it can't listen.
 func Start() *Provider {
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
 	p := &Provider{Issuer: "http://" + listener.Addr().String(), people: map[string]Claims{},
@@ -96,7 +97,7 @@ func Start() *Provider {
 	return p
 }
 
-// Close stops the provider, and ends its connections.
+// Close stops the provider and closes its connections.
 func (p *Provider) Close() { p.server.Close() }
 
 func (p *Provider) lock() (unlock func()) {
@@ -104,28 +105,28 @@ func (p *Provider) lock() (unlock func()) {
 	return p.mu.Unlock
 }
 
-// Add adds or replaces a person, who has the subject id-NAME and the verified address NAME@example.com
-// unless changes differ.
+// Add adds or replaces a user. Unless changes overrides them, the user has the subject id-NAME and the verified email
+// address NAME@example.com.
 func (p *Provider) Add(name string, changes Claims) {
 	defer p.lock()()
 	p.people[name] = Claims{"sub": "id-" + name, "preferred_username": name, "name": name + " Example",
 		"email": name + "@example.com", "email_verified": true}.with(changes)
 }
 
-// Remove removes a person, whose codes and tokens then get invalid_grant.
+// Remove removes a user, whose codes and tokens are then rejected with invalid_grant.
 func (p *Provider) Remove(name string) {
 	defer p.lock()()
 	delete(p.people, name)
 }
 
-// Adopt lets a refresh token work that another provider has issued, for a session of a person.
+// Adopt makes the provider accept a refresh token that another provider issued, for the given user and session.
 func (p *Provider) Adopt(token, name, session string) {
 	defer p.lock()()
 	p.grants[token] = grant{name: name, at: time.Now(), session: session}
 }
 
-// SignInAs makes browsers return at once as this person, or with access_denied if there is no such person.
-// With "", which is the default, browsers get a page that has the link #as-NAME for each person.
+// SignInAs makes the provider immediately redirect browsers back as this user, or with access_denied if the user does
+// not exist. With the default of "", browsers get a page with a link #as-NAME for each user.
 func (p *Provider) SignInAs(name string) {
 	defer p.lock()()
 	p.signedIn = name
@@ -144,39 +145,39 @@ func (p *Provider) RotateKey() {
 	p.keyID = rand.Text()
 }
 
-// Requests returns how many requests a path has got.
+// Requests returns the number of requests that a path has received.
 func (p *Provider) Requests(path string) int {
 	defer p.lock()()
 	return p.requests[path]
 }
 
-// Return does what a browser does that is sent to address, and signs in as name. It returns the address that the
-// browser comes back to.
+// Return emulates a browser that opens the authorization URL address and signs in as name. It returns the URL that the
+// browser is redirected to.
 func (p *Provider) Return(address, name string) *url.URL {
 	defer p.lock()()
 	return p.returnAddress(must(url.Parse(address)).Query(), name)
 }
 
-// Code returns the code in the address of Return.
+// Code is like Return, but returns only the authorization code.
 func (p *Provider) Code(address, name string) string {
 	return p.Return(address, name).Query().Get("code")
 }
 
-// LogoutToken returns a token for the back channel that ends all sessions of a person. ID tokens name the
-// session sid-NAME.
+// LogoutToken returns a back-channel logout token that ends all sessions of a user. ID tokens identify the session as
+// sid-NAME.
 func (p *Provider) LogoutToken(name string, changes Claims) string {
 	defer p.lock()()
 	return p.sign(p.envelope().with(Claims{"sub": p.people[name]["sub"], "jti": rand.Text(),
 		"events": Claims{"http://schemas.openid.net/event/backchannel-logout": Claims{}}}).with(changes))
 }
 
-// Hang never answers.
+// Hang is a handler that never responds.
 func Hang(_ http.ResponseWriter, r *http.Request) {
-	_, _ = io.Copy(io.Discard, r.Body) // only then does the server notice that the client has left
+	_, _ = io.Copy(io.Discard, r.Body) // the server detects a disconnect only after the body is read
 	<-r.Context().Done()
 }
 
-// Endless answers until the client stops reading.
+// Endless is a handler that writes a response until the client stops reading.
 func Endless(w http.ResponseWriter, _ *http.Request) {
 	for spaces := strings.Repeat(" ", 4096); ; {
 		if _, err := io.WriteString(w, spaces); err != nil {
@@ -185,7 +186,7 @@ func Endless(w http.ResponseWriter, _ *http.Request) {
 	}
 }
 
-// Refuse returns a handler that answers with an error of OAuth.
+// Refuse returns a handler that responds with an OAuth error.
 func Refuse(status int, code, description string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		reply(w, status, Claims{"error": code, "error_description": description})
@@ -215,7 +216,7 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 	p.Answer(w, r)
 }
 
-// Answer is the usual answer to a request. A handler in Behavior.Instead may call it.
+// Answer writes the default response to a request. A handler in Behavior.Instead may call it.
 func (p *Provider) Answer(w http.ResponseWriter, r *http.Request) {
 	_ = r.ParseForm()
 	defer p.lock()()
@@ -270,7 +271,7 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// signOut undoes SignInAs. Like Okta, it demands an ID token of that person.
+// signOut undoes SignInAs. Like Okta, it requires an ID token of the signed-in user.
 func (p *Provider) signOut(w http.ResponseWriter, r *http.Request) {
 	if name := p.idTokens[r.Form.Get("id_token_hint")]; name == "" || name != p.signedIn {
 		Refuse(http.StatusBadRequest, "invalid_request", "id_token_hint is not of this session")(w, r)
@@ -329,7 +330,7 @@ func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 			"id_token": idToken}.with(p.behavior.Tokens))
 }
 
-// spend uses up the code or refresh token of a request.
+// redeem validates and consumes the authorization code or refresh token in a request.
 func (p *Provider) spend(form url.Values) (grant, error) {
 	secret := form.Get("code") + form.Get("refresh_token")
 	g, known := p.grants[secret]
