@@ -25,35 +25,36 @@ import (
 	"parley/core/chat"
 )
 
-// All apps support these, with SHA-1. Some ignore anything else that a URI asks for.
+// All authenticator apps support these parameters with SHA-1. Some ignore any other values that a URI specifies.
 const (
 	stepSec = 30
 	digits  = 6
 )
 
-const recoveryLen = 16 // characters, or 80 bits
+const recoveryLen = 16 // characters, which is 80 bits
 
-// maxField bounds what strangers write: the enrolment of a signup reaches the log before its invite is checked.
+// maxField limits the size of fields from unauthenticated clients: the enrolment in a sign-up reaches the log before
+// its invite is checked.
 const maxField = 512
 
 var encoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// Enrolment is a new second factor. Its JSON is the proof for chat.ByNewFactor.
+// Enrolment is a new 2FA method. Its JSON encoding is the proof for chat.ByNewFactor.
 type Enrolment struct {
-	Seed string `json:"seed,omitempty"` // of an app, in base32
-	URI  string `json:"-"`              // the same for a QR code
-	Code string `json:"code,omitempty"` // what the app shows
+	Seed string `json:"seed,omitempty"` // the TOTP secret, in base32
+	URI  string `json:"-"`              // the secret as an otpauth URI, for a QR code
+	Code string `json:"code,omitempty"` // the code that the authenticator app shows
 
-	Passkey json.RawMessage `json:"passkey,omitempty"` // what the browser has created, in place of an app
+	Passkey json.RawMessage `json:"passkey,omitempty"` // the credential that the browser created, instead of a Seed
 	Name    string          `json:"name,omitempty"`
 
 	Recovery []string `json:"recovery,omitempty"`
 }
 
-// New draws a seed and recovery codes. The app lists the seed under the two names.
+// New generates a TOTP secret and recovery codes. The authenticator app labels the entry with issuer and account.
 func New(issuer, account string) Enrolment {
-	// totp.Generate leaves the & of "R&D" unescaped, and spells out the defaults, with which the QR code
-	// would not fit a terminal.
+	// We don't use totp.Generate, because it leaves the & in "R&D" unescaped and includes the default parameters, which
+	// make the QR code too large for a terminal.
 	escape := func(name string) string {
 		return strings.NewReplacer("+", "%20", "%3A", "%20").Replace(url.QueryEscape(name))
 	}
@@ -65,8 +66,9 @@ func New(issuer, account string) Enrolment {
 	return Enrolment{Seed: seed, URI: uri, Recovery: NewRecovery()}
 }
 
-// Label names an account for New, with the address of its page or server. Some apps replace an entry that has the
-// same names, so without the address a trial cluster could replace the real one's.
+// Label returns the account label for New, including the address of the web app or server. Some authenticator apps
+// overwrite an entry that has the same issuer and label, so without the address a trial cluster could overwrite the
+// production cluster's entry.
 func Label(account, address string) string {
 	host := strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(address, "https://"), "http://"), "/")
 	if host == "" {
@@ -75,7 +77,7 @@ func Label(account, address string) string {
 	return account + "@" + host
 }
 
-// NewRecovery draws recovery codes.
+// NewRecovery generates a set of recovery codes.
 func NewRecovery() (codes []string) {
 	for range chat.RecoveryCodes {
 		c := rand.Text()
@@ -84,15 +86,15 @@ func NewRecovery() (codes []string) {
 	return codes
 }
 
-// Proof is the enrolment as it travels, with the code that shows that the app has the seed.
+// Proof encodes the enrolment for a request, together with a code that proves that the app has the secret.
 func (e Enrolment) Proof(code string) string {
 	e.Code = code
-	text, _ := json.Marshal(e) // a Passkey that is no JSON leaves it empty, and servers refuse that
+	text, _ := json.Marshal(e) // invalid JSON in Passkey yields an empty proof, which servers reject
 	return string(text)
 }
 
-// ParseEnrolment reads a proof, and gives its seed and recovery codes as they are stored. No error has a
-// part of the text.
+// ParseEnrolment decodes a proof, and also returns its secret and recovery codes in their stored form. Its errors never
+// quote the input.
 func ParseEnrolment(proof string) (e Enrolment, f chat.NewFactor, _ error) {
 	if json.Unmarshal([]byte(proof), &e) != nil {
 		return e, f, errors.New("the new factor is not the expected JSON")
@@ -116,7 +118,8 @@ func ParseEnrolment(proof string) (e Enrolment, f chat.NewFactor, _ error) {
 	return e, f, nil
 }
 
-// plain drops what people and their programs put between the characters of a code.
+// normaliseCode removes the spaces, dashes and invisible characters that users and their software put in a code, and
+// converts it to upper case and half width.
 func plain(typed string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) || unicode.In(r, unicode.Pd, unicode.Cf) {
@@ -126,7 +129,7 @@ func plain(typed string) string {
 	}, width.Narrow.String(typed))
 }
 
-// WayOf tells the code of an app from a recovery code, so that one question serves both.
+// WayOf determines whether the input is a TOTP code or a recovery code, so that one prompt can accept both.
 func WayOf(typed string) chat.Way {
 	if code := plain(typed); len(code) == digits && strings.Trim(code, "0123456789") == "" {
 		return chat.ByCode
@@ -134,8 +137,8 @@ func WayOf(typed string) chat.Way {
 	return chat.ByRecoveryCode
 }
 
-// Step finds the time step of a code: the present one, or one beside it. If two have the same code it gives the later,
-// so that the code cannot count twice. The seed is as it is stored.
+// Step returns the time step for which a code is valid, trying the current step and its two neighbours. If two steps
+// have the same code, it returns the later one, so that the code can't be used twice. seed is in its stored form.
 func Step(seed, typed string, now time.Time) (step uint64, ok bool) {
 	present := uint64(max(now.Unix()/stepSec, 1))
 	for _, step := range [...]uint64{present + 1, present, present - 1} {
@@ -146,16 +149,16 @@ func Step(seed, typed string, now time.Time) (step uint64, ok bool) {
 	return 0, false
 }
 
-// Code is what an app shows for the seed of an Enrolment. It is empty if that is not base32.
+// Code returns the code that an authenticator app shows for the Seed of an Enrolment, or "" if seed is not base32.
 func Code(seed string, at time.Time) string {
 	code, _ := totp.GenerateCode(seed, at)
 	return code
 }
 
-// lookAlikes are the digits that base32 lacks, with the letters for which people type them.
+// lookAlikes replaces the digits that base32 doesn't use with the letters that users mistake for them.
 var lookAlikes = strings.NewReplacer("0", "O", "1", "I", "8", "B")
 
-// HashRecovery gives what is stored of a recovery code. The code is random, so a fast hash protects it.
+// HashRecovery returns the stored form of a recovery code. The code is random, so a fast hash is sufficient.
 func HashRecovery(typed string) (hash string, ok bool) {
 	code := lookAlikes.Replace(plain(typed))
 	if _, err := encoding.DecodeString(code); err != nil || len(code) != recoveryLen {
@@ -165,12 +168,12 @@ func HashRecovery(typed string) (hash string, ok bool) {
 	return string(sum[:]), true
 }
 
-// QR gives the rows of a QR code with its quiet zone. True is dark.
+// QR returns the rows of a QR code, including its quiet zone. Dark modules are true.
 func QR(text string) ([][]bool, error) {
 	const quiet = 4
 	code, err := qr.Encode(text, qr.L, qr.Auto)
 	if err != nil {
-		return nil, errors.New("the text is too long for a QR code") // the library's error repeats it
+		return nil, errors.New("the text is too long for a QR code") // the library's error quotes the text
 	}
 	size := code.Bounds().Dx()
 	rows := make([][]bool, size+2*quiet)
