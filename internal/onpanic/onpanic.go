@@ -12,7 +12,8 @@ func Set(f func()) (unset func()) {
 	return func() { cleanUp.Store(nil) }
 }
 
-// CleanUp is deferred at the top of a goroutine. During a panic it calls the function, and the panic then goes on.
+// CleanUp must be deferred at the top of a goroutine. During a panic, it calls the function passed to Set and then
+// resumes the panic.
 func CleanUp() {
 	f := cleanUp.Load()
 	if f == nil {
