@@ -11,8 +11,8 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// SignOutAddress returns the provider's page for signing out (RP-Initiated Logout), or "". It names no address to
-// return to, because providers refuse one that the operator has not registered.
+// SignOutAddress returns the URL of the provider's sign-out page (RP-Initiated Logout), or "". It sets no redirect URI,
+// because providers reject one that the operator has not registered.
 func (c *Client) SignOutAddress(ctx context.Context) string {
 	var offered struct {
 		Address string `json:"end_session_endpoint"`
@@ -31,8 +31,9 @@ func (c *Client) SignOutAddress(ctx context.Context) string {
 	return u.String()
 }
 
-// BeginSignOut returns where a browser gets a code for FinishSignOut, or "" if there is no SignOutAddress. It asks only
-// for the scope openid. That keeps the ID token short, and brings no lasting token that could displace the cluster's.
+// BeginSignOut returns the URL at which a browser gets an authorization code for FinishSignOut, or "" if there is no
+// SignOutAddress. It requests only the scope openid. That keeps the ID token short and avoids issuing a refresh token
+// that could displace the cluster's.
 func (c *Client) BeginSignOut(ctx context.Context, state, challenge string, silent bool) string {
 	d, err := c.discover(ctx)
 	if err != nil || c.SignOutAddress(ctx) == "" {
@@ -47,7 +48,7 @@ func (c *Client) BeginSignOut(ctx context.Context, state, challenge string, sile
 	return config.AuthCodeURL(state, params...)
 }
 
-// FinishSignOut spends the code of a Proof, and returns SignOutAddress with its ID token as the id_token_hint.
+// FinishSignOut redeems the code in a Proof, and returns SignOutAddress with the resulting ID token as id_token_hint.
 func (c *Client) FinishSignOut(ctx context.Context, secret, proofJSON string) (*url.URL, error) {
 	proof, err := parseProof(proofJSON)
 	if err != nil {
@@ -72,8 +73,9 @@ func (c *Client) FinishSignOut(ctx context.Context, secret, proofJSON string) (*
 	return address, nil
 }
 
-// hostedDomain tells Google which accounts to offer: those of one domain, or with "*" those of any company.
-// It is empty if private accounts are admitted too. It is only a hint, and the claims decide.
+// hostedDomain returns the hd parameter, which tells Google which accounts to offer: those of one domain or, with "*",
+// those of any organisation. It returns "" if personal accounts are also admitted. The parameter is only a hint;
+// admission depends on the claims.
 func (c *Client) hostedDomain() string {
 	switch domains := c.provider.Domains; {
 	case c.vendor != google || c.provider.Everybody || len(domains) == 0 || slices.Contains(domains, "gmail.com"):

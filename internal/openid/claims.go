@@ -14,12 +14,12 @@ import (
 	"parley/core/chat"
 )
 
-// Person is what a provider says of somebody.
+// Person holds what an identity provider reports about a user.
 type Person struct {
 	chat.Claims
-	All    map[string]any // the claims of the ID token and of UserInfo, as the provider sent them
-	Doubts []string       // for the operator: why the address or the groups are missing from Claims
-	Gap    *Gap           // nil unless UserInfo has failed. The caller decides whether the claims will do
+	All    map[string]any // the claims from the ID token and UserInfo, as the provider sent them
+	Doubts []string       // warnings for the operator: why Claims has no email address or groups
+	Gap    *Gap           // set if UserInfo failed; the caller decides whether the claims suffice
 }
 
 // claimSet is a JSON object. A claim of an unexpected type counts as missing.
@@ -35,12 +35,13 @@ func (s claimSet) number(name string) int64 {
 	return int64(min(max(n, 0), 1<<53))
 }
 
-// isTrue also takes the strings that some providers send for a boolean.
+// isTrue reports whether a claim is true. It also accepts the strings that some providers send for a boolean.
 func (s claimSet) isTrue(name string) bool {
 	return s[name] == true || s[name] == "true" || s[name] == "1"
 }
 
-// find returns a claim by its name, or else by a path such as realm_access.roles. Each name may have dots too.
+// find returns a claim by its name, or else by a path such as realm_access.roles. The names in a path may themselves
+// contain dots.
 func (s claimSet) find(path string) any {
 	found := s[path]
 	for i := 0; i < len(path) && found == nil; i++ {
@@ -51,8 +52,8 @@ func (s claimSet) find(path string) any {
 	return found
 }
 
-// list returns the strings of a claim. Some providers send a list of one as a string, and some an object whose
-// keys are the roles.
+// list returns the strings in a claim. Some providers send a one-element list as a string, and some send an object
+// whose keys are the roles.
 func (s claimSet) list(path string) (texts []string) {
 	if roles, ok := s.find(path).(map[string]any); ok {
 		for _, name := range slices.Sorted(maps.Keys(roles)) {
@@ -74,7 +75,8 @@ func (s claimSet) list(path string) (texts []string) {
 	return texts
 }
 
-// identify reads the answer to a code, or with an empty nonce to a refresh token. Only the second may lack an ID token.
+// identify verifies a token response and returns the user. nonce is set for the response to an authorization code and
+// empty for the response to a refresh token. Only the latter may omit the ID token.
 func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Token, nonce string) (_ Person, err error) {
 	var all claimSet
 	if text, _ := tokens.Extra("id_token").(string); text != "" {
@@ -102,13 +104,14 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 	return person, nil
 }
 
-// recentSec is how long before its ID token a person may have signed in at the provider, if that is to be
-// a fresh proof.
+// freshSignInSec is the maximum time between a user's sign-in at the provider and the ID token for the sign-in to count
+// as fresh.
 const recentSec = 600
 
-// isOldSession compares two times of the provider's own clock. A browser can take max_age out of the address, so a
-// missing auth_time counts as old if the provider offers that claim. Other providers are trusted, or their people could
-// never give a fresh proof. So is Google, which cannot be asked for a new sign-in.
+// isOldSession reports whether the user's sign-in at the provider is too old to count as fresh. It compares two times
+// from the provider's own clock. A browser can remove max_age from the URL, so a missing auth_time counts as old if the
+// provider advertises that claim. Other providers are trusted, because their users could otherwise never
+// reauthenticate. Google is also trusted, because it can't be asked for a new sign-in.
 func (c *Client) isOldSession(d *discovery, idToken claimSet) bool {
 	signedIn := idToken.number("auth_time")
 	canTell := c.vendor != google && (signedIn != 0 || slices.Contains(d.Claims, "auth_time"))
@@ -118,7 +121,7 @@ func (c *Client) isOldSession(d *discovery, idToken claimSet) bool {
 func (c *Client) groupsClaim() string { return cmp.Or(c.options.GroupsClaim, "groups") }
 
 func (c *Client) needsUserInfo(all claimSet) bool {
-	if c.vendor == entra { // its UserInfo has less than its ID token
+	if c.vendor == entra { // Entra's UserInfo has fewer claims than its ID token
 		return false
 	}
 	lacksEmail := all["email"] == nil || all["email_verified"] == nil
@@ -126,7 +129,8 @@ func (c *Client) needsUserInfo(all claimSet) bool {
 	return lacksEmail || lacksName || (len(c.provider.Groups) > 0 && all.find(c.groupsClaim()) == nil)
 }
 
-// withUserInfo adds the claims that the ID token lacks. ofToken is nil if there was no ID token.
+// withUserInfo fetches UserInfo and adds the claims that are missing from the ID token. ofToken is nil if there was no
+// ID token.
 func withUserInfo(ctx context.Context, d *discovery, accessToken string, ofToken claimSet) (claimSet, error) {
 	var all claimSet
 	info, err := d.provider.UserInfo(ctx, oauth2.StaticTokenSource(&oauth2.Token{AccessToken: accessToken}))
@@ -139,7 +143,7 @@ func withUserInfo(ctx context.Context, d *discovery, accessToken string, ofToken
 	if all.text("sub") == "" || (ofToken != nil && all.text("sub") != ofToken.text("sub")) {
 		return nil, errors.New("the subject of UserInfo is not that of the ID token")
 	}
-	// these two count only together
+	// email and email_verified must come from the same source.
 	if ofToken["email"] == nil || (ofToken["email_verified"] == nil && all["email_verified"] != nil) {
 		delete(ofToken, "email")
 		delete(ofToken, "email_verified")
@@ -148,7 +152,7 @@ func withUserInfo(ctx context.Context, d *discovery, accessToken string, ofToken
 	return all, nil
 }
 
-// subjectOf takes Entra's oid, because its sub changes with the client ID.
+// subjectOf returns the user's stable ID. For Entra that is oid, because its sub depends on the client ID.
 func (c *Client) subjectOf(all claimSet) string {
 	if c.vendor == entra {
 		return all.text("oid")
@@ -177,7 +181,7 @@ func (c *Client) personOf(all claimSet) Person {
 	return p
 }
 
-// addressOf returns the address and the domain for which the provider vouches, or why there are none.
+// addressOf returns the email address and domain that the provider has verified, or else the reason why there are none.
 func (c *Client) addressOf(all claimSet) (address, domain, doubt string) {
 	address = all.text("email")
 	verified := "email_verified"
@@ -193,7 +197,7 @@ func (c *Client) addressOf(all claimSet) (address, domain, doubt string) {
 	case c.vendor != google:
 		return address, domain, ""
 	case all.text("hd") == "" && domain != "gmail.com":
-		// a private account keeps a company's address after its owner has left
+		// A personal Google account keeps a company address after its owner has left the company.
 		return "", "", "the address is that of a private Google account: the claim hd is missing"
 	}
 	return address, all.text("hd"), ""

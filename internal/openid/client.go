@@ -23,7 +23,7 @@ import (
 	"parley/core/chat"
 )
 
-// Client is for one configuration of a provider. Several goroutines may use it at once.
+// Client is a client for one configuration of an identity provider. It is safe for concurrent use.
 type Client struct {
 	provider  chat.Provider
 	options   Options
@@ -31,13 +31,13 @@ type Client struct {
 	transport *transport
 	http      *http.Client
 
-	discovering chan struct{} // a lock for the fields below, which a caller can stop waiting for
+	discovering chan struct{} // guards the fields below; a channel, so that waiting can be cancelled
 	found       *discovery
 	failure     error
 	keepUntil   time.Time
 }
 
-// discovery is what a provider says about itself.
+// discovery holds a provider's discovery document and the token verifier built from it.
 type discovery struct {
 	provider *oidc.Provider
 	verifier *oidc.IDTokenVerifier
@@ -50,8 +50,8 @@ type discovery struct {
 }
 
 const (
-	keepDiscovery = time.Hour   // a key that the provider has withdrawn works for so long
-	keepFailure   = time.Second // so that strangers cannot make a server flood the provider
+	keepDiscovery = time.Hour   // also how long a key that the provider has withdrawn still works
+	keepFailure   = time.Second // stops unauthenticated clients from making a server flood the provider
 )
 
 // New returns a Client. It sends nothing until it is used.
@@ -62,13 +62,13 @@ func New(p chat.Provider) *Client {
 	return c
 }
 
-// Provider returns the configuration that c was made for.
+// Provider returns the configuration that c was created with.
 func (c *Client) Provider() chat.Provider { return c.provider }
 
 // Page returns Options.Page.
 func (c *Client) Page() string { return c.options.Page }
 
-// Close closes idle connections. Calls that have begun go on.
+// Close closes idle connections. Calls in progress continue.
 func (c *Client) Close() { c.transport.closeIdle() }
 
 func (c *Client) discover(ctx context.Context) (*discovery, error) {
@@ -120,7 +120,7 @@ func (c *Client) fetchDiscovery(ctx context.Context) (*discovery, error) {
 			strings.Join(d.Algorithms, ", "))
 	}
 	keys := &http.Client{Transport: &pacedTransport{next: c.transport}, Timeout: answerWithin}
-	// see checkTimes
+	// checkTimes checks the expiry instead, allowing for clock skew.
 	d.verifier = p.VerifierContext(oidc.ClientContext(context.Background(), keys),
 		&oidc.Config{ClientID: c.provider.ClientID, SkipExpiryCheck: true})
 	return d, nil
@@ -145,8 +145,8 @@ func (c *Client) scopes(d *discovery) []string {
 	return scopes
 }
 
-// Address returns where a browser goes to sign in. challenge is that of its PKCE verifier. With fresh, the provider is
-// asked to have the person sign in again, even if it knows the browser.
+// Address returns the authorization URL at which a browser signs in. challenge is the browser's PKCE challenge. If
+// fresh is set, the provider is asked to reauthenticate the user even if the browser has a session.
 func (c *Client) Address(ctx context.Context, state, challenge string, fresh bool) (string, error) {
 	d, err := c.discover(ctx)
 	if err != nil {
@@ -155,20 +155,21 @@ func (c *Client) Address(ctx context.Context, state, challenge string, fresh boo
 	config := c.config(d)
 	params := boundTo(challenge)
 	var prompt []string
-	// max_age obliges a provider to send auth_time (OpenID Connect Core, section 3.1.2.1)
+	// max_age obliges a provider to send auth_time (OpenID Connect Core, section 3.1.2.1).
 	if fresh && c.vendor != google {
 		params = append(params, oauth2.SetAuthURLParam("max_age", fmt.Sprint(recentSec/2)))
 		prompt = []string{"login"}
 	}
 	switch {
-	case c.vendor == google: // it gives a refresh token only with a consent, and may take any account unasked
+	case c.vendor == google:
+		// Google issues a refresh token only after consent, and may otherwise pick an account without asking.
 		params = append(params, oauth2.AccessTypeOffline)
 		prompt = []string{"consent", "select_account"}
-	case c.vendor == entra: // "consent" locks people out where only administrators may consent
+	case c.vendor == entra: // "consent" locks users out if only administrators may consent
 	case slices.Contains(config.Scopes, oidc.ScopeOfflineAccess): // OpenID Connect Core, section 11
 		prompt = append(prompt, "consent")
 	}
-	if domain := c.hostedDomain(); domain != "" && !fresh { // "Use another account" is to offer all
+	if domain := c.hostedDomain(); domain != "" && !fresh { // "Use another account" must offer all accounts
 		params = append(params, oauth2.SetAuthURLParam("hd", domain))
 	}
 	if prompt != nil {
@@ -177,14 +178,15 @@ func (c *Client) Address(ctx context.Context, state, challenge string, fresh boo
 	return config.AuthCodeURL(state, params...), nil
 }
 
-// boundTo returns the parameters that tie a code and its ID token to the holder of a verifier.
+// pkceParams returns the PKCE and nonce parameters that bind an authorization code and its ID token to the holder of
+// the verifier.
 func boundTo(challenge string) []oauth2.AuthCodeOption {
 	return []oauth2.AuthCodeOption{oidc.Nonce(nonceOf(challenge)),
 		oauth2.SetAuthURLParam("code_challenge", challenge), oauth2.SetAuthURLParam("code_challenge_method", "S256")}
 }
 
-// nonceOf binds an ID token to the holder of the verifier, even at a provider that ignores PKCE. No
-// server has to remember it.
+// nonceOf derives the nonce from a PKCE challenge. This binds the ID token to the holder of the verifier even if the
+// provider ignores PKCE, and no server has to store the nonce.
 func nonceOf(challenge string) string {
 	sum := sha256.Sum256([]byte("parley nonce " + challenge))
 	return base64.RawURLEncoding.EncodeToString(sum[:])

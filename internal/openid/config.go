@@ -16,33 +16,33 @@ import (
 	"parley/core/chat"
 )
 
-// The paths under Options.Page that a provider is told.
+// The paths under Options.Page that must be registered with the provider.
 const (
-	ReturnPath = "/signin"         // to which browsers return
-	LogoutPath = "/api/sso/logout" // of back-channel logout
+	ReturnPath = "/signin"         // the redirect URI
+	LogoutPath = "/api/sso/logout" // the back-channel logout endpoint
 )
 
-// Options is the part of a provider's configuration that package chat only stores, as JSON.
+// Options is the part of a provider's configuration that package chat stores as JSON but does not interpret.
 type Options struct {
-	Page        string   `json:"page"`                   // the origin to which browsers return
-	Scopes      []string `json:"scopes,omitempty"`       // empty: chosen from those that the provider offers
-	GroupsClaim string   `json:"groups_claim,omitempty"` // empty: groups
-	SecretMark  string   `json:"secret_mark,omitempty"`  // MarkOf the client secret that was set last
+	Page        string   `json:"page"`                   // the web app's origin, to which browsers are redirected
+	Scopes      []string `json:"scopes,omitempty"`       // if empty, chosen from the scopes that the provider offers
+	GroupsClaim string   `json:"groups_claim,omitempty"` // defaults to "groups"
+	SecretMark  string   `json:"secret_mark,omitempty"`  // MarkOf the most recently set client secret
 }
 
-// OptionsOf reads the options of a provider.
+// OptionsOf decodes the options of a provider.
 func OptionsOf(p chat.Provider) (o Options) {
-	_ = json.Unmarshal([]byte(p.Options), &o) // empty while company sign-in is off
+	_ = json.Unmarshal([]byte(p.Options), &o) // the JSON is empty while SSO is disabled
 	return o
 }
 
-// String returns the text for chat.Provider.Options.
+// String encodes the options for chat.Provider.Options.
 func (o Options) String() string {
-	text, _ := json.Marshal(o) // strings cannot fail
+	text, _ := json.Marshal(o) // strings always encode
 	return string(text)
 }
 
-// vendor is a provider that departs from the standard.
+// vendor identifies a provider that deviates from the standard.
 type vendor uint8
 
 const (
@@ -67,15 +67,16 @@ func hostAndTenant(issuer string) (host, tenant string) {
 	return host, tenant
 }
 
-// IsPublic reports whether anybody in the world can have an account at an issuer.
+// IsPublic reports whether anyone in the world can create an account with an issuer.
 func IsPublic(issuer string) bool { return vendorOf(issuer) == google }
 
-// LacksOffline reports whether scopes fail to ask an issuer for a lasting refresh token. Google has no scope for that.
+// LacksOffline reports whether scopes is missing the scope that requests a long-lived refresh token. Google has no such
+// scope.
 func LacksOffline(issuer string, scopes []string) bool {
 	return vendorOf(issuer) != google && !slices.Contains(scopes, "offline_access")
 }
 
-// CheckIssuer says what is wrong with the address of a provider.
+// CheckIssuer validates a provider's issuer URL.
 func CheckIssuer(issuer string) error {
 	_, tenant := hostAndTenant(issuer)
 	switch short, _, tooLong := strings.Cut(issuer, "/.well-known/"); {
@@ -89,7 +90,7 @@ func CheckIssuer(issuer string) error {
 	return nil
 }
 
-// ParsePage returns an address as Options.Page has it, which is how browsers write an origin.
+// ParsePage normalises the web app's address for Options.Page, to the form in which browsers serialise an origin.
 func ParsePage(address string) (string, error) {
 	page := strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(address), "/"), ReturnPath)
 	u, err := url.Parse(page)
@@ -99,7 +100,7 @@ func ParsePage(address string) (string, error) {
 	return strings.TrimSuffix(page, map[string]string{"https": ":443", "http": ":80"}[u.Scheme]), nil
 }
 
-// isSecure reports whether secrets may be sent to an address.
+// isSecure reports whether secrets may be sent to a URL.
 func isSecure(address string, allowsLoopback bool) bool {
 	u, err := url.Parse(address)
 	if err != nil || u.Hostname() == "" || u.User != nil {
@@ -110,14 +111,14 @@ func isSecure(address string, allowsLoopback bool) bool {
 	return u.Scheme == "https" || (u.Scheme == "http" && allowsLoopback && isLoopback)
 }
 
-// SecretFile is the name of the file with the client secret, in a server's directory.
+// SecretFile is the name of the file in a server's data directory that contains the client secret.
 const SecretFile = "sso-client-secret"
 
 const maxSecretFile = 4 << 10
 
-// ReadSecret reads the client secret from a regular file. Its errors have neither the path nor the content.
+// ReadSecret reads the client secret from a regular file. Its errors contain neither the path nor the content.
 func ReadSecret(path string) (string, error) {
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // to open a pipe would wait for ever
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
 		return "", errors.New("it is not a regular file")
 	}
 	f, err := os.Open(path)
@@ -128,8 +129,8 @@ func ReadSecret(path string) (string, error) {
 	return ParseSecret(f)
 }
 
-// ParseSecret reads a client secret, however an editor has saved it. Secrets are ASCII (RFC 6749, appendix A.2), so
-// UTF-16 differs only by zeros and a byte-order mark.
+// ParseSecret reads a client secret in UTF-8 or UTF-16. Secrets are ASCII (RFC 6749, appendix A.2), so UTF-16 differs
+// only by zero bytes and a byte order mark.
 func ParseSecret(r io.Reader) (string, error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxSecretFile+1))
 	secret := strings.TrimSpace(
@@ -147,7 +148,8 @@ func ParseSecret(r io.Reader) (string, error) {
 	return secret, nil
 }
 
-// MarkOf lets servers notice that their secrets differ. It is in backups, and so is too short to confirm a guess.
+// MarkOf returns a short fingerprint of a secret, which lets servers detect that their secrets differ. It appears in
+// backups, so it is deliberately too short to confirm a guess.
 func MarkOf(secret string) string {
 	return fmt.Sprintf("%.2x", sha256.Sum256([]byte("parley client secret "+secret)))
 }

@@ -12,7 +12,7 @@ import (
 	"parley/core/chat"
 )
 
-// failure is an error with the code that a sign-in gets for it.
+// codedError is an error with the code that a sign-in returns for it.
 type failure struct {
 	code chat.Code
 	text string
@@ -20,11 +20,11 @@ type failure struct {
 
 func (f failure) Error() string { return f.text }
 
-// CodeOf classifies an error of a Client:
+// CodeOf classifies an error from a Client:
 //
-//	chat.ProofSpent    the provider has answered invalid_grant
-//	chat.ProviderAway  it gives no usable answer, or refuses the client
-//	chat.BadProof      a token or a proof has failed a check
+//	chat.ProofSpent    the provider responded with invalid_grant
+//	chat.ProviderAway  the provider gave no usable response, or rejected the client
+//	chat.BadProof      a token or proof failed verification
 func CodeOf(err error) chat.Code {
 	if f, ok := errors.AsType[failure](err); ok {
 		return f.code
@@ -41,8 +41,8 @@ func unavailable(doing string, err error) error {
 
 const maxError = 400 // bytes
 
-// forLog makes an error one short line, without the secrets of its request. Some providers repeat those
-// in their answers.
+// forLog shortens an error to one line and redacts the secrets of its request, which some providers echo in their
+// responses.
 func (c *Client) forLog(err error, clientSecret string, others ...string) error {
 	if err == nil {
 		return nil

@@ -7,21 +7,21 @@ import (
 	"parley/internal/accountname"
 )
 
-// proposeName gives the wish for a new account, or "". A name admits nobody, so an address that is not verified
-// will do as the last choice.
+// proposeName returns the preferred name for a new account, or "". A name grants no access, so an unverified email
+// address is acceptable as a last resort.
 func proposeName(all claimSet, verifiedAddress string) string {
 	return accountname.ForPerson(
 		accountname.Mailbox(all.text("preferred_username")),
 		accountname.Mailbox(verifiedAddress),
-		accountname.Mailbox(all.text("name")), // some providers fill it with the address
+		accountname.Mailbox(all.text("name")), // some providers put the email address here
 		all.text("given_name")+" "+all.text("family_name"),
 		accountname.Mailbox(all.text("email")),
 		all.text("nickname"),
 	)
 }
 
-// aliasesOf gives the usernames and addresses as the provider spells them, except the known ones. An address also
-// counts without its tag: lea+chat@example.org reaches the mailbox of lea@example.org.
+// aliasesOf returns the user's usernames and email addresses as the provider spells them, except for those in known. It
+// also returns each address without its tag, because lea+chat@example.org reaches the mailbox of lea@example.org.
 func aliasesOf(all claimSet, known ...string) (aliases []string) {
 	add := func(text string) {
 		if text != "" && !slices.Contains(known, text) && !slices.Contains(aliases, text) {

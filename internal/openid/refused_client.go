@@ -10,16 +10,17 @@ import (
 
 var (
 	inQuotes  = regexp.MustCompile("^[\"'`<].*[\"'`>][,;]?$")
-	afterName = regexp.MustCompile(`^"?[A-Za-z_][\w .-]*"?(=[^=]|: |:")`) // a secret in base64 has = only at its end
+	afterName = regexp.MustCompile(`^"?[A-Za-z_][\w .-]*"?(=[^=]|: |:")`) // base64 has = only at the end
 )
 
-// explainClient adds the likely cause if the provider has refused the client with a code. A secret may have any
-// character, so an odd one is sent as it is, and blamed only now.
+// explainClient adds the likely cause to an error if the provider rejected the client credentials during a code
+// exchange. A secret may contain any character, so a suspicious one is sent unchanged and pointed out only after a
+// rejection.
 func (c *Client) explainClient(err error, secret string) error {
 	if !errors.Is(err, errClientRefused) {
 		return err
 	}
-	// Authentik gives the same answer for an unknown redirect URI.
+	// Authentik returns the same error for an unknown redirect URI.
 	cause := ", which may have expired, or does not know the redirect URI " + c.options.Page + ReturnPath
 	switch {
 	case afterName.MatchString(secret):

@@ -11,7 +11,7 @@ import (
 	"parley/core/chat"
 )
 
-// tokenRefusal is an error that the provider has answered, and that may be about the person.
+// tokenRejection is an error response from the provider that may be about the user.
 type tokenRefusal struct {
 	error
 	kind chat.TokenFailure
@@ -19,7 +19,7 @@ type tokenRefusal struct {
 
 func (r tokenRefusal) Unwrap() error { return r.error }
 
-// FailureOf classifies an error of Client.Refresh. Whether a refusal is meant is for the replica to judge.
+// FailureOf classifies an error from Client.Refresh. The replica decides whether to act on a rejection.
 func FailureOf(err error) chat.TokenFailure {
 	if r, ok := errors.AsType[tokenRefusal](err); ok {
 		return r.kind
@@ -29,21 +29,21 @@ func FailureOf(err error) chat.TokenFailure {
 	return 0
 }
 
-// expiryWords are descriptions that mean only that the person must sign in again: Entra's codes for a sign-in
-// frequency, an idle token, a second factor and an expired password, and the words of Google, Dex and Keycloak.
-// "Expired or revoked" is none.
+// expiredPattern matches error descriptions that mean only that the user must sign in again: Entra's codes for a
+// sign-in frequency policy, an idle token, required 2FA and an expired password, and the messages of Google, Dex and
+// Keycloak. It does not match "expired or revoked".
 var expiryWords = regexp.MustCompile(
 	`(?i)^AADSTS(70043|70008|700082|50072|50074|50076|50078|50079|50055)\b|\b(invalid_rapt|rapt_required)\b|` +
 		`^(refresh token (is |has )?expired|token is not active)\.?$`)
 
-// departureWords are descriptions that say that the person's account is gone: Entra's codes for a disabled and a
-// deleted one, and a sentence such as Keycloak's "User disabled". Words that are missing here only cost administrators
-// a hint.
+// accountGonePattern matches error descriptions that mean that the user's account no longer exists: Entra's codes for
+// disabled and deleted accounts, and messages such as Keycloak's "User disabled". If it misses a description,
+// administrators only lose a hint.
 var departureWords = regexp.MustCompile(
 	`(?i)^AADSTS(50057|50034|500341)\b|(^|[:.] |\()(unknown user|(the |this )?(user account|user|account|person)( is| was| has been)? ` +
 		`(disabled|deactivated|suspended|deleted|removed|not found|does not exist|no longer exists))([.)]|$)`)
 
-// classify adds to explained what kind of answer the token endpoint has given.
+// classify wraps explained with the kind of rejection, if cause is a rejection by the token endpoint.
 func classify(explained, cause error) error {
 	answer, ok := errors.AsType[*oauth2.RetrieveError](cause)
 	if !ok {
@@ -68,10 +68,11 @@ func isNoAnswer(status int) bool {
 		status == http.StatusGatewayTimeout
 }
 
-// userInfoStatus matches the text of an error, which is all that go-oidc keeps of the status.
+// userInfoStatus extracts the HTTP status from the text of an error, because go-oidc does not keep it in any other
+// form.
 var userInfoStatus = regexp.MustCompile(`^ask UserInfo: .*the answer has status ([45]\d\d)$`)
 
-// classifyClaims is classify for a provider that renews a token, and then does not say whose it is.
+// classifyClaims is like classify, for a provider that refreshes a token but then fails to identify its user.
 func classifyClaims(err error) error {
 	if err == nil {
 		return nil
@@ -84,8 +85,8 @@ func classifyClaims(err error) error {
 	return err
 }
 
-// tokenLifeSec is how long the refresh token of an answer lasts, or 0 if the answer does not say. No
-// standard names the field.
+// tokenLifeSec returns the lifetime of the refresh token in a response, or 0 if the response does not state it. The
+// field's name is not standardised.
 func tokenLifeSec(tokens *oauth2.Token) uint64 {
 	for _, name := range []string{"refresh_expires_in", "refresh_token_expires_in"} {
 		var seconds float64
@@ -95,7 +96,7 @@ func tokenLifeSec(tokens *oauth2.Token) uint64 {
 		case int64:
 			seconds = float64(v)
 		case string:
-			seconds, _ = strconv.ParseFloat(v, 64) // 0 if it is no number
+			seconds, _ = strconv.ParseFloat(v, 64) // 0 if it is not a number
 		}
 		if seconds >= 1 {
 			return uint64(min(seconds, 1<<31))

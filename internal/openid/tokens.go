@@ -18,21 +18,22 @@ import (
 	"parley/core/chat"
 )
 
-// Proof is what a browser brings back from the provider. A call carries it as JSON.
+// Proof is the authorization code that a browser received from the provider, with its PKCE verifier. Requests carry it
+// as JSON.
 type Proof struct {
 	Code     string `json:"code"`
 	Verifier string `json:"verifier"`
 }
 
-// NewProof draws a verifier. The provider adds the code.
+// NewProof generates a PKCE verifier. The code is added once the provider has issued it.
 func NewProof() Proof { return Proof{Verifier: oauth2.GenerateVerifier()} }
 
-// Challenge returns the verifier's challenge, for Client.Address.
+// Challenge returns the verifier's PKCE challenge, for Client.Address.
 func (p Proof) Challenge() string { return oauth2.S256ChallengeFromVerifier(p.Verifier) }
 
-// JSON returns the text for a call.
+// JSON encodes the proof for a request.
 func (p Proof) JSON() string {
-	text, _ := json.Marshal(p) // strings cannot fail
+	text, _ := json.Marshal(p) // strings always encode
 	return string(text)
 }
 
@@ -45,7 +46,7 @@ func parseProof(text string) (proof Proof, err error) {
 	return proof, nil
 }
 
-// Exchange spends the code of a Proof, and returns who has signed in.
+// Exchange redeems the code in a Proof and returns the user who signed in.
 func (c *Client) Exchange(ctx context.Context, secret, proofJSON string) (Person, error) {
 	proof, err := parseProof(proofJSON)
 	if err != nil {
@@ -67,8 +68,8 @@ func (c *Client) exchange(ctx context.Context, secret string, proof Proof) (*dis
 	})
 }
 
-// Refresh spends a refresh token, and returns the person's present claims. If the provider accepts the token and the
-// claims then fail, it returns the next refresh token beside the error, because the old one may work no more.
+// Refresh redeems a refresh token and returns the user's current claims. If the provider accepts the token but the
+// claims then fail, it returns the new refresh token together with the error, because the old token may no longer work.
 func (c *Client) Refresh(ctx context.Context, secret, token string) (Person, error) {
 	ctx = oidc.ClientContext(ctx, c.http)
 	d, tokens, err := c.askForTokens(ctx, "refresh a token", secret, func(config *oauth2.Config) (*oauth2.Token, error) {
@@ -83,8 +84,8 @@ func (c *Client) Refresh(ctx context.Context, secret, token string) (Person, err
 	return person, c.forLog(classifyClaims(err), secret, tokens.AccessToken, tokens.RefreshToken)
 }
 
-// Check reads the provider's configuration, and tries the client secret with a code that does not exist. A provider
-// that looks at the code first lets a wrong secret pass.
+// Check fetches the provider's configuration and tests the client secret with a made-up authorization code. A wrong
+// secret goes undetected if the provider checks the code first.
 func (c *Client) Check(ctx context.Context, secret string) error {
 	proof := NewProof()
 	proof.Code = rand.Text()
@@ -98,8 +99,9 @@ func (c *Client) Check(ctx context.Context, secret string) error {
 var errClientRefused error = failure{chat.ProviderAway,
 	"the provider refuses the client ID or secret, which may have expired"}
 
-// askForTokens sends the secret in the other of its two forms only if the provider has refused the client. x/oauth2
-// would do that after any error, and a provider revokes the grant when it sees a code or token twice.
+// requestTokens calls the token endpoint. It retries with the other client authentication method only if the provider
+// rejected the client. x/oauth2 would retry after any error, but a provider revokes the grant when it sees a code or
+// token twice.
 func (c *Client) askForTokens(
 	ctx context.Context, doing, secret string, ask func(*oauth2.Config) (*oauth2.Token, error),
 ) (*discovery, *oauth2.Token, error) {
@@ -144,7 +146,8 @@ func explainTokenError(doing string, err error) error {
 	return unavailable(doing, errors.New("the answer has "+said))
 }
 
-// verifyIDToken adds the checks that go-oidc leaves to its caller. nonce is empty after a refresh.
+// verifyIDToken verifies an ID token, including the checks that go-oidc leaves to its caller. nonce is empty after a
+// refresh.
 func (c *Client) verifyIDToken(ctx context.Context, d *discovery, text, nonce string) (all claimSet, err error) {
 	token, err := d.verifier.Verify(ctx, text)
 	if err != nil {
@@ -165,7 +168,8 @@ func (c *Client) verifyIDToken(ctx context.Context, d *discovery, text, nonce st
 	return all, checkTimes(token.IssuedAt, token.Expiry, all)
 }
 
-// explainVerifyError tells keys that are out of reach from a bad token. go-oidc keeps only the text of that error.
+// explainVerifyError distinguishes unreachable signing keys from an invalid token. go-oidc keeps only the text of that
+// error.
 func explainVerifyError(err error) error {
 	if cause, ok := strings.CutPrefix(err.Error(), "failed to verify signature: fetching keys "); ok {
 		return unavailable("fetch the provider's keys", errors.New(cause))
@@ -173,7 +177,7 @@ func explainVerifyError(err error) error {
 	return err
 }
 
-// maxSkew is how far the provider's clock may differ from ours. go-oidc would allow none for the expiry.
+// maxSkew is the tolerated clock skew between the provider and this server. go-oidc would allow none for the expiry.
 const maxSkew = 5 * time.Minute
 
 func checkTimes(issued, expires time.Time, all claimSet) error {
@@ -190,11 +194,11 @@ func checkTimes(issued, expires time.Time, all claimSet) error {
 
 // Logout is a verified logout token.
 type Logout struct {
-	ID      string // the same in a replay
+	ID      string // the token's ID, for detecting replays
 	Command chat.EndProviderSession
 }
 
-// VerifyLogout checks a token of OpenID Connect Back-Channel Logout.
+// VerifyLogout verifies an OpenID Connect Back-Channel Logout token.
 func (c *Client) VerifyLogout(ctx context.Context, text string) (Logout, error) {
 	d, err := c.discover(ctx)
 	if err != nil {

@@ -13,11 +13,12 @@ import (
 
 const (
 	maxAnswer    = 256 << 10
-	answerWithin = 30 * time.Second // for one request. A caller's context may end it sooner
+	answerWithin = 30 * time.Second // the caller's context may end a request sooner
 	keysEvery    = time.Second
 )
 
-// transport bounds what the libraries read, and keeps the bodies of failures out of their errors.
+// transport limits the size of the responses that the libraries read, and keeps the bodies of error responses out of
+// their errors.
 type transport struct {
 	next           http.RoundTripper
 	closeIdle      func()
@@ -28,7 +29,7 @@ func newTransport(issuer string) *transport {
 	next := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 32,
 		IdleConnTimeout:     30 * time.Second,
 		TLSHandshakeTimeout: answerWithin, MaxResponseHeaderBytes: 64 << 10,
-		// HTTP/2 would keep all requests on one connection, even after that has gone silent.
+		// Disable HTTP/2, which would keep sending all requests on one connection even after it stopped responding.
 		Protocols: new(http.Protocols)}
 	next.Protocols.SetHTTP1(true)
 	return &transport{next, next.CloseIdleConnections, strings.HasPrefix(issuer, "http://")}
@@ -60,8 +61,8 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-// pacedTransport leaves keysEvery between requests. go-oidc fetches the keys again for each token that it cannot
-// verify, one fetch at a time, and anybody can send a logout token.
+// pacedTransport spaces requests at least minKeyFetchInterval apart. go-oidc refetches the signing keys, one fetch at a
+// time, for every token that it can't verify, and anyone can send a logout token.
 type pacedTransport struct {
 	next http.RoundTripper
 	mu   sync.Mutex

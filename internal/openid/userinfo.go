@@ -7,18 +7,18 @@ import (
 	"parley/core/chat"
 )
 
-// Gap says that UserInfo has failed, so that a Person has only the claims of the ID token. Some providers never let
-// a client ask it, so that alone refuses nobody.
+// Gap records that the UserInfo request failed, so that a Person has only the claims from the ID token. Some providers
+// never allow a client to call UserInfo, so this alone is no reason to reject a user.
 type Gap struct {
 	Cause      error
-	MayAdmit   bool   // no rule matches, and a claim that one of them reads is missing
-	Unverified string // the address in the ID token, if it has one
+	MayAdmit   bool   // no admission rule matches, but a claim that a rule needs is missing
+	Unverified string // the email address in the ID token, if any
 }
 
-// optionalWithin is how long a person waits for claims that no rule reads.
+// optionalUserInfoTimeout is how long a sign-in waits for claims that no admission rule needs.
 const optionalWithin = 4 * time.Second
 
-// complete adds the claims of UserInfo. ofToken is nil if there was no ID token.
+// completeClaims adds the claims from UserInfo if they are needed. ofToken is nil if there was no ID token.
 func (c *Client) complete(
 	ctx context.Context, d *discovery, accessToken string, ofToken claimSet,
 ) (claimSet, *Gap, error) {
