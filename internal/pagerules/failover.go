@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// The model of failover.js, which gives the reasons for these rules.
+// This file models failover.js, which explains the reasons for these rules. Names follow that file, in which a beat is
+// a heartbeat and a rush is the surge of reconnections after a busy server fails.
 
 const (
 	probeBusy    = 400 * time.Millisecond
@@ -23,7 +24,7 @@ const (
 	rushReturns  = 4
 )
 
-// VisibleBeat is the time between the beats that a visible page asks for.
+// VisibleBeat is the heartbeat interval that a visible tab requests.
 const VisibleBeat = 700 * time.Millisecond
 
 type phase uint8
@@ -35,25 +36,25 @@ const (
 	suspected
 )
 
-// watch notices that a socket is silent.
+// watch is the failure detector for one socket.
 type watch struct {
 	phase   phase
 	since   time.Duration // when the phase began
-	heard   time.Duration // when the last frame came
-	asked   time.Duration // when the last probe left
+	heard   time.Duration // when the last frame arrived
+	asked   time.Duration // when the last probe was sent
 	trip    time.Duration
-	strikes int // sockets in a row that were left while silent
+	strikes int // consecutive sockets abandoned as silent; each doubles the timeouts
 
-	wanted   time.Duration // between beats, as the page has asked
-	beat     time.Duration // the same, once the server has sent one
-	lag      int           // of Chances
-	inquired bool          // a standby was asked about this silence
-	spread   time.Duration // of the return of hidden pages
+	wanted   time.Duration // the heartbeat interval that the tab requested
+	beat     time.Duration // equal to wanted once the first heartbeat has arrived
+	lag      int           // a hidden tab's random delay, as a fraction of Chances
+	inquired bool          // a standby server has been asked about the current silence
+	spread   time.Duration // the period over which hidden tabs spread their reconnections
 
-	crowd     time.Duration // the last spread above 0; it falls only when all is well
+	crowd     time.Duration // the last non-zero spread; it decreases only while the cluster is healthy
 	rushUntil time.Duration
-	refusedAt time.Duration // since when the server is not current; Never: it is
-	lost      int           // servers, as far as beats have told
+	refusedAt time.Duration // when the server first reported that it is not ready, or Never
+	lost      int           // number of lost servers that heartbeats have reported
 }
 
 func newWatch(now, trip time.Duration, last watch) watch {
@@ -86,7 +87,7 @@ func (w *watch) hear(now time.Duration) {
 	}
 }
 
-// wantBeats gives the interval to ask for; 0: the page has done so.
+// wantBeats returns the heartbeat interval to request, or 0 if the tab has already requested one.
 func (w *watch) wantBeats(visible bool, chance int) time.Duration {
 	if w.wanted != 0 {
 		return 0
@@ -128,8 +129,10 @@ func (w *watch) beatHeard(now time.Duration, b Beat, busy bool) {
 
 func (w *watch) expectRush(now time.Duration) { w.rushUntil = now + rushFor }
 
+// rush returns the extra time that is added to every timeout during a surge of reconnections.
 func (w *watch) rush() time.Duration { return max(0, min(w.rushUntil-w.heard, rushReturns*w.crowd)) }
 
+// lateAt returns when a heartbeat is late enough to ask a standby server about it.
 func (w *watch) lateAt() time.Duration {
 	if w.beat == 0 || w.inquired {
 		return Never
@@ -138,6 +141,7 @@ func (w *watch) lateAt() time.Duration {
 	return w.heard + w.beat + lag + (lateAfter+w.trip)<<w.strikes + w.rush()
 }
 
+// suspectAt returns when an unanswered probe times out.
 func (w *watch) suspectAt() time.Duration { return max(w.since, w.heard) + w.patience(1) }
 
 func (w *watch) probe(now time.Duration) {
@@ -145,7 +149,7 @@ func (w *watch) probe(now time.Duration) {
 	w.enter(probed, now)
 }
 
-// probeAnswered says whether the server is of use.
+// probeAnswered handles the response to a probe, and reports whether the tab should stay with the server.
 func (w *watch) probeAnswered(now time.Duration, v Verdict, busy bool) bool {
 	w.trip = (w.trip + min(now-w.asked, maxTrip)) / 2
 	if !busy {
@@ -188,7 +192,7 @@ const (
 	giveUpAfter  = 10 * time.Second
 )
 
-// search asks the servers, and takes the first one that is ready.
+// search polls the servers and picks the first one that is ready.
 type search struct {
 	began time.Duration
 	rush  time.Duration
@@ -204,7 +208,7 @@ type found struct {
 
 type candidate struct {
 	due      time.Duration
-	tries    int // since its last answer
+	tries    int // requests sent since the server's last response
 	answered bool
 }
 

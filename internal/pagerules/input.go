@@ -2,48 +2,48 @@ package pagerules
 
 import "time"
 
-// Never is a time that does not come. Any timeout can be added to it without an overflow.
+// Never is a time that is never reached. Any timeout can be added to it without overflow.
 const Never time.Duration = 1 << 62
 
-// Input is one thing that happens to a page. Once a socket is closed, the shell gives no more inputs about it.
+// Input is an event for a Page. The caller must not deliver inputs for a socket after it is closed.
 type Input interface{ isInput() }
 
 type (
 	// Connect opens the first socket.
 	Connect struct{}
 
-	// Tick says that time has passed.
+	// Tick reports that time has passed.
 	Tick struct{}
 
-	// Opened says that the server has accepted the socket. The shell then calls whoami, and after that
-	// asks for the feed.
+	// Opened reports that the server accepted the socket. The caller then calls whoami, and after that requests the
+	// feed.
 	Opened struct{}
 
-	// Closed says that the socket was refused, or has ended without a reason.
+	// Closed reports that the socket was refused, or was closed without a reason.
 	Closed struct{}
 
-	// Frame is any frame on the socket.
+	// Frame reports any frame that arrives on the socket.
 	Frame struct {
-		Attached bool    // it grants the feed
-		Ended    bool    // it has an error, closes the feed, or refuses the first whoami
-		Probe    Verdict // its answer to a probe
+		Attached bool    // the frame starts the feed
+		Ended    bool    // the frame has an error, closes the feed, or rejects the first whoami
+		Probe    Verdict // the frame's response to a probe, if any
 	}
 
-	// Beat is the beat of a frame. It comes before that frame's Busy and Frame.
+	// Beat is the heartbeat in a frame. It is delivered before that frame's Busy and Frame.
 	Beat struct {
 		Current bool
 		Return  time.Duration
-		Lost    int // how many servers it names
+		Lost    int // number of servers that the heartbeat reports as lost
 	}
 
-	// Lost says that a beat on the inquiry names the page's server as lost.
+	// Lost reports that a heartbeat on the inquiry socket (see Output.Inquire) lists the tab's server as lost.
 	Lost struct{}
 
-	// Busy says when the oldest open call was made, or Never. It comes before the Frame that has answered a call.
-	// A probe does not count as a call.
+	// Busy reports when the oldest pending call was made, or Never. It is delivered before the Frame that contains a
+	// call's response. A probe does not count as a call.
 	Busy struct{ Since time.Duration }
 
-	// Answered ends a request of a search.
+	// Answered completes one of the requests of a search for a server.
 	Answered struct {
 		Request Request
 		Verdict Verdict
@@ -60,13 +60,13 @@ func (Lost) isInput()     {}
 func (Busy) isInput()     {}
 func (Answered) isInput() {}
 
-// Verdict is what a server says of itself.
+// Verdict is a server's readiness, as reported by the server itself.
 type Verdict uint8
 
-// The verdicts, from worst to best.
+// Values of Verdict, from worst to best.
 const (
 	NoAnswer Verdict = iota
-	NotReady         // it reaches no majority
+	NotReady         // the server can't reach a majority
 	Ready
 )
 
@@ -77,16 +77,17 @@ type Request struct {
 	asked  time.Duration
 }
 
-// Output is what a step asks of the shell, in this order. Step empties it first.
+// Output lists the I/O that the caller must perform after a step, in this order. Step resets it first.
 type Output struct {
-	EndSearch  bool // give up all open requests
-	EndInquiry bool // close the inquiry
-	Close      bool // close the socket, and forget its calls
+	EndSearch  bool // cancel all pending requests
+	EndInquiry bool // close the inquiry socket
+	Close      bool // close the socket and drop its pending calls
 	Dial       bool // open a socket to Page.Server
-	Adopt      bool // the inquiry is the socket now: go on as after Opened
-	// open a second socket to Page.Standby, the inquiry, and ask there for a beat every VisibleBeat
+	Adopt      bool // make the inquiry socket the main socket, and continue as after Opened
+	// Inquire tells the caller to open a second socket, the inquiry socket, to Page.Standby, and to request a heartbeat
+	// there every VisibleBeat.
 	Inquire bool
-	Beats   time.Duration // ask for beats at this interval; 0: do not ask
+	Beats   time.Duration // request heartbeats at this interval, unless it is 0
 	Probe   bool
 	Ask     []Request
 }

@@ -9,58 +9,58 @@ package pagerules
 import "time"
 
 const (
-	answerWithin = 20 * time.Second // the limit of any call
-	slowFor      = time.Minute      // after a call has timed out, new calls get twice the time for this long
+	answerWithin = 20 * time.Second
+	slowFor      = time.Minute // how long the timeout stays doubled after a call has timed out
 )
 
-// Config is fixed for the life of a Page. Servers are named by their place, from 0.
+// Config is the configuration of a Page, which never changes. Servers are identified by their index, starting at 0.
 type Config struct {
 	Servers int
-	Home    int // the server that the page was loaded from
+	Home    int // the server that the tab was loaded from
 	Visible bool
 	Seed    uint64
-	Old     bool // the page is that of release 0.4, which knows no beats
+	Old     bool // model the web app of release 0.4, which has no heartbeats
 }
 
-// Page is the state machine of one open page: connection.js.
+// Page is the connection state machine of one browser tab. It models connection.js.
 type Page struct {
 	cfg Config
 	now time.Duration
 
-	server    int           // of the socket, or of the next one
-	trip      time.Duration // how long the last search's answer took
+	server    int           // the server of the current or next socket
+	trip      time.Duration // round-trip time of the response that ended the last search
 	hasSocket bool
 	online    bool // the socket has a feed
 	busySince time.Duration
 	slowUntil time.Duration
-	watch     watch   // of the socket, or of the last one
-	search    *search // nil: none is under way
-	searches  int     // ever begun
+	watch     watch   // failure detector of the current or last socket
+	search    *search // nil unless a search is in progress
+	searches  int     // number of searches started so far
 	inquiring bool
-	standby   int // the server of the inquiry
+	standby   int // the server of the inquiry socket
 
-	leaving   bool // the last server was silent or of no use, so a search asks the others first
-	failures  int  // since the last feed
+	leaving   bool // the last server was silent or unusable, so a search tries the others first
+	failures  int  // failed connections since the last feed
 	retryAt   time.Duration
-	toStandby bool // at retryAt the page connects without a search
+	toStandby bool // at retryAt, connect to a standby server without a search
 }
 
-// New makes a page that waits for Connect.
+// New returns a Page that waits for Connect.
 func New(cfg Config) *Page {
 	return &Page{cfg: cfg, server: cfg.Home, busySince: Never, retryAt: Never}
 }
 
-// Server is the one that the page has chosen last.
+// Server returns the server that the tab chose last.
 func (p *Page) Server() int { return p.server }
 
-// Standby is the server of the last inquiry.
+// Standby returns the server of the last inquiry socket.
 func (p *Page) Standby() int { return p.standby }
 
-// Online says whether the page has a feed, as far as it knows.
+// Online reports whether the tab has a feed, as far as it knows.
 func (p *Page) Online() bool { return p.online }
 
-// Yield is about how long the page lets others go first. After a return it rereads its open conversation after half to
-// one and a half times that.
+// Yield returns roughly how long a hidden tab holds back so that visible tabs are served first. After reconnecting, the
+// tab reloads its open conversation after 0.5 to 1.5 times that delay.
 func (p *Page) Yield() time.Duration {
 	if p.cfg.Visible {
 		return 0
@@ -68,7 +68,7 @@ func (p *Page) Yield() time.Duration {
 	return p.watch.rush()
 }
 
-// Step takes one input. It never blocks and never fails.
+// Step processes one input. It never blocks and never fails.
 func (p *Page) Step(now time.Duration, in Input, out *Output) {
 	p.now = now
 	*out = Output{Ask: out.Ask[:0]}
@@ -101,7 +101,7 @@ func (p *Page) Step(now time.Duration, in Input, out *Output) {
 	}
 }
 
-// Deadline is when a Tick is next worth a step, or Never.
+// Deadline returns the time at which the Page next needs a Tick, or Never.
 func (p *Page) Deadline() time.Duration {
 	at := p.retryAt
 	if p.hasSocket {
@@ -113,7 +113,7 @@ func (p *Page) Deadline() time.Duration {
 	return at
 }
 
-// callDeadline is when the oldest open call times out.
+// callDeadline returns when the oldest pending call times out.
 func (p *Page) callDeadline() time.Duration {
 	if p.busySince < p.slowUntil {
 		return p.busySince + 2*answerWithin
@@ -238,7 +238,7 @@ func (p *Page) dropAndYield(yield time.Duration, out *Output) {
 	p.toStandby = false
 }
 
-// abandon is drop for a server that would probably fail again.
+// abandon is like drop, for a server that would probably fail again.
 func (p *Page) abandon(out *Output) {
 	p.leaving = true
 	p.dropAndYield(p.Yield(), out)
@@ -263,7 +263,7 @@ func (p *Page) pickStandby() (server int, ok bool) {
 	return server, p.cfg.Servers > 1
 }
 
-// reconnect begins a search. A suspected socket stays open meanwhile.
+// reconnect starts a search for a server. A suspected socket stays open during the search.
 func (p *Page) reconnect(out *Output) {
 	if p.search == nil {
 		p.searches++
@@ -303,16 +303,16 @@ func (p *Page) endSearch(out *Output) {
 	p.search = nil
 }
 
-// partOf gives a random duration below d.
+// jitter returns a random duration below d.
 func (p *Page) partOf(d time.Duration) time.Duration {
 	return d * time.Duration(Chance(p.cfg.Seed, p.now)) / Chances
 }
 
-// Chances is the number of values that Chance has.
+// Chances is the number of values that Chance can return.
 const Chances = 1 << 16
 
-// Chance is the page's Math.random, times Chances. It depends on the time and not on earlier draws, so a test can give
-// the real page the same values. The mixing is that of SplitMix64.
+// Chance is the tab's Math.random, scaled by Chances. It depends only on the seed and the time, not on earlier draws,
+// so a test can give the real web app the same values. It uses the SplitMix64 mixing function.
 func Chance(seed uint64, now time.Duration) int {
 	x := (seed+1)*0x9e3779b97f4a7c15 + uint64(now)
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
