@@ -21,7 +21,7 @@ const (
 	attested = 0x40
 )
 
-// Browser answers challenges. A test may change its fields between answers.
+// Browser responds to WebAuthn challenges. A test may change its fields between calls.
 type Browser struct {
 	Origin, Host string
 	Flags        byte
@@ -30,7 +30,7 @@ type Browser struct {
 	Key          *ecdsa.PrivateKey
 }
 
-// New draws a passkey for a page.
+// New generates a passkey for a website.
 func New(origin, host string) *Browser {
 	key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
 	return &Browser{Origin: origin, Host: host, Flags: Present | Verified, ID: []byte(rand.Text()), Key: key}
@@ -40,10 +40,10 @@ type object = map[string]any
 
 var encode = base64.RawURLEncoding.EncodeToString
 
-// Create answers navigator.credentials.create.
+// Create returns the result of navigator.credentials.create.
 func (b *Browser) Create(challenge []byte) []byte {
 	point, _ := b.Key.PublicKey.Bytes()
-	// COSE: ES256, x, y
+	// The public key in COSE format: ES256, x and y.
 	key := slices.Concat([]byte("\xa5\x01\x02\x03\x26\x20\x01\x21\x58\x20"), point[1:33],
 		[]byte("\x22\x58\x20"), point[33:])
 	data := slices.Concat(b.data(attested), make([]byte, 16), []byte{0, byte(len(b.ID))}, b.ID, key)
@@ -52,7 +52,7 @@ func (b *Browser) Create(challenge []byte) []byte {
 		"attestationObject": encode(cbor)})
 }
 
-// Get answers navigator.credentials.get.
+// Get returns the result of navigator.credentials.get.
 func (b *Browser) Get(challenge []byte) []byte {
 	client := b.clientData("get", challenge)
 	sum := sha256.Sum256(client)
