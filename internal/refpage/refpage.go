@@ -13,8 +13,8 @@ import (
 
 const marker = "<!-- The rest of this page is generated. Do not edit it. -->\n"
 
-// Check fails the test unless the page at path has generated behind its marker. With rewrite it puts it there instead.
-// command is the one that rewrites the page; the page ends with it.
+// Check fails the test unless the page at path contains generated after its marker. If rewrite is set, it updates the
+// page instead. command is the command that regenerates the page, which the page's footer mentions.
 func Check(t testing.TB, path, command, generated string, rewrite bool) {
 	t.Helper()
 	page, err := os.ReadFile(path)
@@ -40,7 +40,7 @@ func Check(t testing.TB, path, command, generated string, rewrite bool) {
 	}
 }
 
-// firstDifference shows the first line in which two unequal texts differ.
+// firstDifference describes the first line in which two unequal texts differ.
 func firstDifference(page, code string) string {
 	for {
 		a, pageRest, _ := strings.Cut(page, "\n")
@@ -53,7 +53,7 @@ func firstDifference(page, code string) string {
 	}
 }
 
-// Table writes a table. Its cells are Markdown, and the first row is its head.
+// Table formats a Markdown table. The cells are Markdown, and the first row is the header.
 func Table(rows [][]string) string {
 	var text strings.Builder
 	for i, row := range rows {
@@ -70,10 +70,10 @@ func Table(rows [][]string) string {
 
 var markup = regexp.MustCompile("(?m)[\\\\`*<~$]|^[#>+]|\\b_|_\\b")
 
-// Escape turns plain text into Markdown that shows it as it is.
+// Escape escapes plain text so that Markdown renders it literally.
 func Escape(text string) string { return markup.ReplaceAllString(text, `\$0`) }
 
-// Code sets a name or a value as code. It gives nothing for an empty text.
+// Code formats a name or value as inline code. It returns "" for empty text.
 func Code(text string) string {
 	if text == "" {
 		return ""
