@@ -11,10 +11,10 @@ import (
 var firstNames = strings.Fields("ada bob cy dora eli fay gus hana ivo jo kim lea max nia otto pia quinn rosa sam tess " +
 	"uma vic wen xia yuri zoe")
 
-// The accounts that belong to no client begin at 1000, 2000 and 3000.
+// accountKindPrefixes names the accounts that belong to no client, whose numbers start at 1000, 2000 and 3000.
 var otherAccounts = [...]string{1: "guest", 2: "imported", 3: "bot"}
 
-// Person is the name of the client with this number, and of its own account: ada, bob, cy, and after zoe ada2.
+// Person returns the name of client n and of its own account: ada, bob, cy and so on, with ada2 following zoe.
 func Person(n int) string {
 	if kind := n / 1000; 0 < kind && kind < len(otherAccounts) {
 		return otherAccounts[kind] + strconv.Itoa(n%1000+1)
@@ -32,15 +32,15 @@ var (
 	personID      = regexp.MustCompile(`[cuU][0-9]+`)
 )
 
-// Replace puts ada for c0 and u0, and ada.2 for her second device c0.2. What somebody has written stands in quotes, and
-// stays as it is, unless it is such a name or a group of them, or mentions one.
+// Replace replaces client and account IDs in text with names: c0 and u0 become ada, and her second device c0.2 becomes
+// ada.2. Quoted user text is left unchanged, unless it is such an ID or a list of them, or mentions one.
 func Replace(text string) string {
 	name := func(id string) string {
 		n, _ := strconv.Atoi(id[1:]) // at most four digits
-		if id[0] == 'U' {            // names ignore case, and some clients try that
+		if id[0] == 'U' {            // names are case-insensitive, and some clients test that
 			return strings.Map(upper, Person(n))
 		}
-		// a crowd has an account "bob" of its own
+		// Keep the ID if the text quotes the same name, because the chat fuzzing workload has its own account "bob".
 		if name := Person(n); id[0] == 'c' || !strings.Contains(text, strconv.Quote(name)) {
 			return name
 		}
