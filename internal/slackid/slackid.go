@@ -8,23 +8,24 @@ import (
 	"strings"
 )
 
-// Cluster is the part of each id that tells clusters apart.
+// Cluster is the part of every ID that distinguishes clusters.
 type Cluster string
 
-// Of returns that part for a cluster's id in hex.
+// Of returns the Cluster for a cluster ID in hexadecimal.
 func Of(cluster string) Cluster {
 	sum := sha256.Sum256([]byte("parley export " + cluster))
 	return Cluster(base32.StdEncoding.EncodeToString(sum[:])[:10])
 }
 
-// ID has capital letters and digits. kind is the first letter, such as U for an account.
+// ID returns the ID for a number, which consists of capital letters and digits. kind is the first letter, such as U for
+// an account.
 func (c Cluster) ID(kind byte, number uint64) string {
 	return string(kind) + string(c) + digits(number)
 }
 
 func digits(number uint64) string { return strings.ToUpper(strconv.FormatUint(number, 36)) }
 
-// Number is the reverse of ID. It returns 0 for any other text.
+// Number is the inverse of ID. It returns 0 if id is not a valid ID of this cluster.
 func (c Cluster) Number(id string) uint64 {
 	number, err := strconv.ParseUint(id[min(1+len(c), len(id)):], 36, 64)
 	if err != nil || id != c.ID(id[0], number) {
@@ -33,7 +34,8 @@ func (c Cluster) Number(id string) uint64 {
 	return number
 }
 
-// ListID names several numbers. Each follows its length, behind a zero with which no number begins.
+// ListID encodes several numbers in one ID. It starts with a zero, which distinguishes it from other IDs, followed by
+// each number with a length prefix.
 func (c Cluster) ListID(kind byte, numbers []uint64) string {
 	id := c.ID(kind, 0)
 	for _, n := range numbers {
@@ -42,10 +44,10 @@ func (c Cluster) ListID(kind byte, numbers []uint64) string {
 	return id
 }
 
-// List is the reverse of ListID. It returns nil for any other text.
+// List is the inverse of ListID. It returns nil if id is not a valid list ID of this cluster.
 func (c Cluster) List(id string) (numbers []uint64) {
 	for rest := id[min(2+len(c), len(id)):]; rest != ""; {
-		length, _ := strconv.ParseUint(rest[:1], 36, 8) // the comparison below finds all mistakes
+		length, _ := strconv.ParseUint(rest[:1], 36, 8) // the round-trip check below catches all errors
 		end := min(1+int(length), len(rest))
 		n, _ := strconv.ParseUint(rest[1:end], 36, 64)
 		numbers = append(numbers, n)
