@@ -9,9 +9,8 @@ import (
 	"unicode/utf16"
 )
 
-// Decode returns the text of a file in UTF-8 or UTF-16, with or without a byte-order mark. Its lines end with LF,
-// whether they ended so, with CRLF or with CR. Bytes of another encoding stay as they are, so that the caller can name
-// them.
+// Decode returns the text of a file in UTF-8 or UTF-16, with or without a byte order mark. It converts CRLF and CR line
+// endings to LF. Bytes in other encodings are left unchanged, so that the caller can report them.
 func Decode(data []byte) string {
 	text := string(data)
 	if order := orderOfUTF16(data); order != nil {
@@ -25,14 +24,14 @@ func Decode(data []byte) string {
 	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
 }
 
-// ASCII is Decode for a file of keys, which may have been joined from several files. Keys are ASCII, so it also drops
-// the byte-order marks and the zeros of UTF-16 that come later in the file.
+// ASCII is like Decode for a key file, which may be a concatenation of several files. Keys are ASCII, so it also drops
+// byte order marks and UTF-16 zero bytes later in the file.
 func ASCII(data []byte) string {
 	return strings.NewReplacer("\x00", "", "\ufeff", "").Replace(Decode(data))
 }
 
-// orderOfUTF16 returns nil for another encoding. Without a mark, it goes by the zero in the first
-// character: text has no NUL.
+// orderOfUTF16 returns the byte order of UTF-16 data, or nil for other encodings. If there is no byte order mark, it
+// uses the position of the zero byte in the first character, because text contains no NUL.
 func orderOfUTF16(data []byte) binary.ByteOrder {
 	switch {
 	case bytes.HasPrefix(data, []byte("\xff\xfe")):
