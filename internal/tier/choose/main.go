@@ -31,15 +31,15 @@ func main() {
 	fmt.Println(strings.Join(args, "\n"))
 }
 
-// isChosen reports whether the test runs in a part, and is in one of dirs. If the first of them is "except", it must be
-// in none. Without dirs it may be anywhere.
+// isChosen reports whether the test runs in the given part and is in one of dirs. If dirs starts with "except", the
+// test must be in none of them. An empty dirs matches every directory.
 func (t test) isChosen(part string, dirs []string) bool {
 	except := len(dirs) == 0 || dirs[0] == "except"
 	isListed := slices.ContainsFunc(dirs, func(dir string) bool { return path.Clean(dir) == t.dir })
 	return isListed != except && (t.part == part || slices.Contains(t.again, part))
 }
 
-// arguments makes go test run the chosen tests.
+// arguments returns the go test arguments that run the chosen tests.
 func arguments(tests []test, part string, dirs []string) ([]string, error) {
 	var names, packages []string
 	for _, t := range tests {

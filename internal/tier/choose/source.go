@@ -21,19 +21,19 @@ const (
 	slow  = "slow"
 )
 
-// test is a test, a fuzz test or an example with an output.
+// test is a test, a fuzz test or an example with an Output comment.
 type test struct {
 	dir, name string
 	part      string
-	again     []string // the nightly parts that run it too
+	again     []string // the nightly parts that also run it
 }
 
-// source is what the Go files of a tree say about its tests.
+// testIndex describes the tests found in the Go files of a source tree.
 type source struct {
-	tests   []test   // of the main module
+	tests   []test   // the tests of the main module
 	modules []string // directories of the other modules, which cannot import tier
-	tagged  []string // their packages that have tests outside the plain tier
-	faults  []string // places at which a test could silently not run
+	tagged  []string // packages in those modules that have tests outside the plain tier
+	faults  []string // places where a test could silently fail to run
 
 	tree  fs.FS
 	files *token.FileSet
@@ -99,7 +99,7 @@ func (s *source) readFile(name string) error {
 	return nil
 }
 
-// firstTier returns plain or slow if that tier builds the file.
+// firstTier returns the lower of the tiers plain and slow that builds the file, or "" if neither does.
 func (s *source) firstTier(name string) string {
 	for _, tier := range []string{plain, slow} {
 		if s.isBuiltWith(name, tier) {
@@ -118,7 +118,7 @@ func (s *source) isBuiltWith(name, tag string) bool {
 	return matches && err == nil
 }
 
-// readTest adds what the function's own statements say about its tier.
+// readTest sets the tier of t from the calls in the function's top-level statements.
 func (s *source) readTest(f *ast.FuncDecl, t test) test {
 	for _, statement := range f.Body.List {
 		var name, part string
@@ -145,7 +145,7 @@ var (
 	skipCall = regexp.MustCompile(`\.Skip(f|Now)?$`)
 )
 
-// findHiddenSkips notes each call below the node that could skip a test without CI knowing.
+// findHiddenSkips reports each call under node that could skip a test without CI noticing.
 func (s *source) findHiddenSkips(node ast.Node) {
 	if f, ok := node.(*ast.FuncDecl); ok && slices.ContainsFunc(f.Type.Params.List, maySkip) {
 		return
@@ -170,7 +170,7 @@ func (s *source) fault(at ast.Node, format string, args ...any) {
 	s.faults = append(s.faults, fmt.Sprintf("%s: %s", s.files.Position(at.Pos()), fmt.Sprintf(format, args...)))
 }
 
-// calledName returns "a.b" for the call a.b(…), and "" for a node that is no call.
+// calledName returns "a.b" for the call a.b(…), and "" for a node that is not a call.
 func calledName(n ast.Node) string {
 	if call, ok := n.(*ast.CallExpr); ok {
 		return dottedName(call.Fun)
