@@ -31,11 +31,11 @@ func Slow(t testing.TB) {
 
 var slowIsIncluded bool
 
-// IncludeSlow lets slow tests run without their tag. It is for the TestMain of package sim, whose flags are promised to
-// work as released.
+// IncludeSlow lets slow tests run without their build tag. It is for the TestMain of package sim, whose flags must keep
+// working as released.
 func IncludeSlow() { slowIsIncluded = true }
 
-// Nightly puts a test into the nightly tier, and into a part of .ci/nightly.
+// Nightly puts a test into the nightly tier and assigns it to a part of .ci/nightly.
 func Nightly(t testing.TB, part string) {
 	t.Helper()
 	if !hasTag("nightly") && !isNamed(t) {
@@ -44,21 +44,21 @@ func Nightly(t testing.TB, part string) {
 	atNight.Store(t.Name(), true)
 }
 
-// Again has a part of .ci/nightly run a test too, for example at a larger Size or in another browser.
-// The test stays in its tier.
+// Again makes a part of .ci/nightly run the test as well, for example at a larger Size or in another browser. The test
+// stays in its tier.
 func Again(t testing.TB, part string) { atNight.Store(t.Name(), true) }
 
 var atNight sync.Map // the names of the tests that have called Nightly or Again
 
-// NightlyCase skips a subtest outside the nightly tier, unless -run has its name. The test above it must have called
-// Again or Nightly, or nothing would ever run the subtest.
+// NightlyCase skips a subtest outside the nightly tier, unless -run contains its name. The parent test must have called
+// Again or Nightly, because otherwise the subtest would never run.
 func NightlyCase(t testing.TB, name string) {
 	t.Helper()
 	test, _, _ := strings.Cut(t.Name(), "/")
 	if _, ok := atNight.Load(test); !ok {
 		t.Fatalf("the case %s runs only at night: call tier.Again or tier.Nightly in %s", name, test)
 	}
-	// else the whole test is about it, and has its own tier
+	// If name is not a subtest, the whole test covers that case and has its own tier.
 	isCase := slices.Contains(strings.Split(t.Name(), "/"), name)
 	if isCase && !hasTag("nightly") && !strings.Contains(flag.Lookup("test.run").Value.String(), name) {
 		t.Skipf("it runs with -tags nightly, or -run %s", t.Name())
@@ -73,7 +73,7 @@ func Size[T any](usual, nightly T) T {
 	return usual
 }
 
-// Tool returns the path of the first of these programs that is on PATH. If there is none, the test Lacks it.
+// Tool returns the path of the first of the named programs that is on PATH. If there is none, it calls Lacks.
 func Tool(t testing.TB, names ...string) string {
 	t.Helper()
 	for _, name := range names {
@@ -85,8 +85,8 @@ func Tool(t testing.TB, names ...string) string {
 	return ""
 }
 
-// Lacks ends a test for which this machine lacks a tool or a right. The test is skipped at home, and fails in CI,
-// where nobody would notice a skip.
+// Lacks stops a test that needs a tool or permission that this machine doesn't have. The test is skipped locally, but
+// fails in CI, where no one would notice a skip.
 func Lacks(t testing.TB, format string, args ...any) {
 	t.Helper()
 	if os.Getenv("CI") == "true" {
@@ -95,7 +95,8 @@ func Lacks(t testing.TB, format string, args ...any) {
 	t.Skipf("this test needs "+format, args...)
 }
 
-// hasTag asks the linked program. With a file for each tag, each tier would compile all tests again.
+// hasTag reports whether the test binary was built with a tag. It reads the build info, because a separate file for
+// each tag would make every tier recompile all tests.
 func hasTag(tag string) bool {
 	info, ok := debug.ReadBuildInfo()
 	return ok && slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool {
@@ -103,8 +104,8 @@ func hasTag(tag string) bool {
 	})
 }
 
-// isNamed reports whether -run has the test's whole name. Somebody who asks for one test must not get an
-// "ok" for a skip.
+// isNamed reports whether -run contains the test's full name. A developer who asks for one test must not get "ok" for a
+// skip.
 func isNamed(t testing.TB) bool {
 	return slices.Contains(regexp.MustCompile(`\w+`).FindAllString(flag.Lookup("test.run").Value.String(), -1),
 		t.Name())
