@@ -6,29 +6,32 @@ import (
 	"slices"
 )
 
-// The specification knows what administrators do to accounts and devices. It does not know who is one, nor which
-// invites are good: operators need not record that. Refusals for these reasons are outside it.
+// This file models the administrative commands that act on accounts and devices. The model tracks neither who is an
+// administrator nor which invites are valid, because operators don't have to record that. Rejections for those reasons
+// are not checked.
 
-// The kinds of OpAdmin. Of these, all but AdminInvite, AdminRevoke, AdminProfile and AdminDropFile have a Name.
+// Kinds of OpAdmin. In this group, all except AdminInvite, AdminRevoke, AdminProfile and AdminDropFile have a Name.
 const (
 	AdminInvite  = "invite"
 	AdminPromote = "promote"
 	AdminDemote  = "demote"
-	AdminSuspend = "suspend" // closes the account's devices, and has its logins refused
+	AdminSuspend = "suspend" // signs out the account's devices and rejects its sign-ins
 	AdminResume  = "resume"
-	AdminReset   = "reset"   // of the password; closes the account's devices
-	AdminDelete  = "delete"  // as OpDelete by the account itself
-	AdminSet     = "set"     // Name is setting=value
-	AdminRevoke  = "revoke"  // an invite
-	AdminProfile = "profile" // any account changes its own; no recorded answer shows that
+	AdminReset   = "reset"  // resets the password and signs out the account's devices
+	AdminDelete  = "delete" // same effect as an OpDelete by the account itself
+	AdminSet     = "set"    // Name is setting=value
+	AdminRevoke  = "revoke" // revokes an invite
+	// AdminProfile changes the caller's own profile, which no recorded response shows. Any account may send it.
+	AdminProfile = "profile"
 
-	// any account removes an upload of its own. The specification knows files only as lines in a body
+	// AdminDropFile removes one of the caller's own uploads. Any account may send it. The model represents attachments
+	// only as lines in a message body.
 	AdminDropFile = "drop-file"
 )
 
 // AdminOther is the kind of any command that changes neither the order of messages nor who may read them. To is the
-// command's name. The specification knows only that it needs a device that is open and not fenced, and that it uses up
-// a number.
+// command's name. The model checks only that the command comes from an open, unfenced device and consumes one of the
+// device's sequence numbers.
 const AdminOther = "other"
 
 var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSuspend, AdminResume, AdminReset,
@@ -45,18 +48,18 @@ var adminKinds = [...]string{"", AdminInvite, AdminPromote, AdminDemote, AdminSu
 	RoomAutoJoin, RoomNoAutoJoin,
 	AdminCreateUserGroup, AdminRenameUserGroup, AdminDeleteUserGroup, AdminChangeUserGroup}
 
-// adminKindNo is a place in adminKinds, 0 for what is not there.
+// adminKindNo returns the index of kind in adminKinds, or 0 if the kind is unknown.
 func adminKindNo(kind string) uint8 { return uint8(max(0, slices.Index(adminKinds[:], kind))) }
 
-// adminKind is empty unless o is an OpAdmin.
+// adminKind returns the kind of an OpAdmin, or "" for any other operation.
 func (o *operation) adminKind() string { return adminKinds[o.kind] }
 
-// aboutInvites says that o changes only invites, of which the specification knows nothing.
+// aboutInvites reports whether o changes only invites, which the model does not track.
 func (o *operation) aboutInvites() bool {
 	return o.adminKind() == AdminInvite || o.adminKind() == AdminRevoke
 }
 
-// closesNamed says that o, if it succeeds, closes all devices of the account that it names.
+// closesNamed reports whether o, if it succeeds, signs out all devices of the account that it names.
 func (o *operation) closesNamed() bool {
 	return o.isKind(AdminSuspend, AdminReset, AdminBotToken, AdminOffboard, AdminUnlink) || o.deletesNamed()
 }
@@ -65,6 +68,7 @@ func (o *operation) deletesNamed() bool {
 	return o.adminKind() == AdminDelete || o.adminKind() == AdminErase
 }
 
+// administer applies an OpAdmin to the state and returns the model's response.
 func (sp *spec) administer(s *state, st *step) outcome {
 	switch {
 	case st.asksForAccount():
@@ -153,6 +157,7 @@ func (sp *spec) administer(s *state, st *step) outcome {
 	return outcome{account: acct}
 }
 
+// adminDeed describes an OpAdmin for failure reports, as a verb phrase such as "revokes an invite".
 func (o *operation) adminDeed() string {
 	if o.erasesInBulk() {
 		return o.erasureDeed()

@@ -1,7 +1,7 @@
 package linearizability
 
-// The specification of blocks, written from docs/reference/protocol.md. What a block keeps out of a feed is in
-// feedblocked.go.
+// This file models blocking one user by another, as specified in docs/reference/protocol.md. feedblocked.go checks
+// which events a block hides from a feed.
 
 const (
 	codeBlocked    = "E_BLOCKED"
@@ -11,12 +11,13 @@ const (
 
 func (o *operation) changesBlock() bool { return o.op == opBlock || o.op == opUnblock }
 
-// hasAllChanges says that no block, unblock or change of a setting is missing. Browsers record nothing, so any other
-// history may lack one, and their refusals are neither demanded nor judged there. Only the simulator writes the log's
-// entries, and it records everybody.
+// hasAllChanges reports whether the history is known to contain every block, unblock and setting change. The web app
+// does not record its calls, so other histories may be missing some. In those histories, the checker neither requires
+// nor verifies rejections caused by blocks or settings. A history with log entries is complete because only the
+// simulator writes them, and it records every client.
 func (r *record) hasAllChanges() bool { return r.whole || len(r.entries) > 0 }
 
-// modelsBlock says that o was refused with a code about blocks, and that the specification knows when it is.
+// modelsBlock reports whether o was rejected with a blocking-related error code that the model can verify.
 func (o *operation) modelsBlock() bool {
 	switch o.code() {
 	case codeBlocked:
@@ -60,7 +61,7 @@ func (sp *spec) block(s *state, st *step) outcome {
 	return outcome{account: other}
 }
 
-// unblock also ends a guest's block of an account that it does not see.
+// unblock applies an unblock command. A guest can also unblock an account that is not visible to it.
 func (sp *spec) unblock(s *state, st *step) outcome {
 	me := s.devices[st.dev].account
 	other := s.names[st.key]
@@ -75,8 +76,8 @@ func (sp *spec) unblock(s *state, st *step) outcome {
 	return outcome{account: other}
 }
 
-// blocksPartner says that the caller surely blocks the other one of a direct conversation. A block ends
-// with that account.
+// blocksPartner reports whether the caller is known to have blocked the other participant of a DM. A block ends when
+// the blocked account is deleted.
 func (x *roomStep) blocksPartner() bool {
 	if !x.me.blocks || !x.st.in.hasAllChanges() {
 		return false

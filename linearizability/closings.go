@@ -1,11 +1,12 @@
 package linearizability
 
-// Servers close some devices without a call: those that are idle, or that the company's provider has signed out. A
-// recorder that sees the log can say so, in an entry with the op logout. Such a line has a position and no time, so
-// only the certificate can judge a history that has one.
+// Servers close some devices without a client call: idle devices, and devices that the identity provider has signed
+// out. A recorder with access to the log can record this as an entry with the op logout. Such an entry has a log
+// position but no timestamp, so a history that contains one can be checked only against the order that the positions
+// claim (the certificate).
 
-// closingSteps returns the closings as ends of leases that also close their devices. Each stands behind
-// all else at its position.
+// closingSteps returns the recorded device closings as lease expirations that also close the device. Each one sorts
+// after every other operation at the same log position.
 func (r *record) closingSteps() (list []*operation) {
 	for _, e := range r.closings {
 		o := r.expire(e)

@@ -10,37 +10,38 @@ import (
 	"time"
 )
 
-// Clients do not see the log, so their histories have no call for the delivery of a scheduled message. This file adds
-// those calls, and scheduled.go judges them like any other:
+// Clients can't see the log, so their histories contain no call for the delivery of a scheduled item (a scheduled
+// message or a reminder). This file infers those calls, and scheduled.go then checks them like any other:
 //
-//   - A message that a page or a push shows, and that only one item can explain, is a delivery with an answer. It
-//     happens between the call that made the item and the first sight of the message.
-//   - Where a conversation has numbers that nothing explains, each item that may go there gets deliveries
-//     without an answer.
+//   - If a page or push shows a message that only one item can explain, it becomes a delivery with a known response.
+//     The delivery happens between the call that created the item and the first time the message is observed.
+//   - If a conversation has sequence numbers that no operation explains, each item that could be delivered there gets
+//     deliveries with an unknown outcome.
 //
-// An item that merely waits thus adds nothing to search.
+// An item that is merely pending therefore adds nothing to the search.
 
-// scheduledFacts are what the calls say about items, whatever their order.
+// scheduledFacts indexes what the calls reveal about scheduled items, independently of the order of the calls.
 type scheduledFacts struct {
 	list       []*scheduled
 	byID       map[uint64]*scheduled
-	unanswered []*scheduled // their ids are not known
+	unanswered []*scheduled // items whose creation got no response, so their IDs are unknown
 	byText     map[string][]*scheduled
-	sends      []*operation // one for each operation that may have delivered an item, as feeds and axioms know them
+	// sends has a send for each operation that may have delivered an item, for use by the feed checks and the axioms.
+	sends []*operation
 
 	renamesGroups bool // a user group may have been renamed
 }
 
-// scheduled is an item, with all calls that may concern it.
+// scheduledItem is a scheduled message or reminder, together with every call that may refer to it.
 type scheduled struct {
-	*operation              // that made it
-	texts      []*operation // that one, and the changes of its text
-	commands   []*operation // all that name it and may have had an effect, deliveries too
-	foundGone  uint64       // how many commands were told that it is gone
-	mayBeShown bool         // a page or a push has a message that it may explain
+	*operation              // the call that created the item
+	texts      []*operation // the creating call and the calls that changed the text
+	commands   []*operation // calls on the item that may have taken effect, including deliveries
+	foundGone  uint64       // number of calls that were rejected because the item was gone
+	mayBeShown bool         // a page or push shows a message that may come from this item
 }
 
-// named lists the items that a call may be about.
+// candidatesFor returns the items that a call may refer to.
 func (f *scheduledFacts) named(o *operation) []*scheduled {
 	if o.source != nil {
 		return []*scheduled{o.source}
@@ -91,7 +92,7 @@ func (f *scheduledFacts) addCommand(o *operation) {
 	}
 }
 
-// sourcesOf lists the items that may have been delivered as this message.
+// sourcesOf returns the items that may have been delivered as the given message text.
 func (f *scheduledFacts) sourcesOf(message string) (list []*scheduled) {
 	list = f.byText[withoutNames(message)]
 	if _, text, _ := strings.Cut(message, ": "); strings.HasPrefix(message, reminderPrefix) ||
@@ -103,7 +104,7 @@ func (f *scheduledFacts) sourcesOf(message string) (list []*scheduled) {
 	})
 }
 
-// mayBeDeliveredAs says whether the item may have been delivered as this message by a time.
+// mayBeDeliveredAs reports whether the item may have been delivered as the given message text by time t.
 func (c *scheduled) mayBeDeliveredAs(message string, t uint64) bool {
 	fits := func(o *operation) bool { return o.call <= t && c.isDeliveredAs(message, o.text()) }
 	return c.call <= t && slices.ContainsFunc(c.texts, fits)
@@ -120,25 +121,26 @@ func (c *scheduled) mayRepeat() bool {
 	return c.repeats || c.count(func(o *operation) bool { return o.repeats }) > 0
 }
 
-// usesTime says that o has surely used up one of the times that a single item was given.
+// usesTime reports whether o definitely consumed a pending delivery of a non-recurring item, by delivering or
+// cancelling it.
 func usesTime(o *operation) bool { return o.ok() && o.is(RoomDeliver, RoomSendNow, RoomCancel) }
 
-// times is how often an item that does not repeat may be delivered.
+// maxDeliveries returns how often a non-recurring item can be delivered: once, plus once for each snooze.
 func (c *scheduled) times() uint64 {
 	return 1 + c.count(func(o *operation) bool { return o.verb == RoomPutOff })
 }
 
-// toldID is the id of the first item that a notice names, or 0.
+// noticeItemID returns the ID of the first item that a notice mentions, or 0.
 func toldID(notice string) uint64 {
 	words := strings.SplitN(notice, " ", 4)
 	if len(words) < 3 || !isNoticeText(notice) {
 		return 0
 	}
-	id, _ := strconv.ParseUint(strings.TrimSuffix(words[2], ","), 10, 53) // 0 if it is none
+	id, _ := strconv.ParseUint(strings.TrimSuffix(words[2], ","), 10, 53) // 0 if the word is not a number
 	return id
 }
 
-// noteScheduled collects the facts about items, and adds the deliveries unless the history records them.
+// noteScheduled builds r.scheduled and, unless the history already records deliveries, adds the inferred ones to r.ops.
 func (r *record) noteScheduled() {
 	f := &r.scheduled
 	if !r.rooms.withoutDevice || !slices.ContainsFunc(r.ops, (*operation).concernsItem) {
@@ -169,8 +171,8 @@ func (r *record) noteScheduled() {
 	r.rooms = newRoomFacts(slices.Concat(r.ops, f.sends))
 }
 
-// addSends notes a delivery as a send. That has no answer if its item is in doubt, or its direct
-// conversation is not known.
+// addSends adds the sends that represent delivery o to f.sends. A send gets an unknown outcome if several items could
+// be its source, or if it goes to a DM that can't be identified.
 func (f *scheduledFacts) addSends(o *operation) {
 	if o.tellsNews() {
 		send := o.asSend(o)
@@ -196,43 +198,45 @@ func (f *scheduledFacts) addSends(o *operation) {
 	}
 }
 
-// An inference finds the deliveries of one history.
+// deliveryInference holds the working state for inferring the deliveries of one history.
 type inference struct {
 	*evidence
-	operator int32 // its device
+	operator int32 // device number of Operator, the caller of inferred deliveries
 	lastID   uint64
-	end      uint64 // the time of the last answer or push
+	end      uint64 // time of the last response or push
 
-	sent   map[uint32][]*operation // by text: the other sends that may have had an effect
-	direct map[uint64]uint32       // by id: the number of a direct conversation
-	top    map[spot]uint64         // by conversation, with a seq of 0: the highest number that it is known to have
-	taken  map[spot]bool           // by something other than a delivery without an answer
+	sent   map[uint32][]*operation // ordinary sends that may have taken effect, by text
+	direct map[uint64]uint32       // conversation number of each DM, by DM ID
+	top    map[spot]uint64         // highest known sequence number, by conversation (seq is 0)
+	taken  map[spot]bool           // messages that need no delivery with an unknown outcome
 	found  []*operation
 
-	naming []*operation            // that may have given a name to an account or a room
-	unseen map[family][]*scheduled // the item of each delivery without an answer so far
+	naming []*operation // operations that may have named an account or a room
+	// unseen lists, for each class, the item of every delivery with an unknown outcome that has been added so far.
+	unseen map[family][]*scheduled
 }
 
-// A family is items that no answer tells apart. Whatever one of them explains, an earlier one does too, so only the
-// first few are searched, and only in their order.
+// itemClass identifies a class of items that no response can distinguish. Any message that one of them explains is also
+// explained by an earlier one, so the search tries only the first few, and only in order.
 type family struct {
-	single       uint64 // id of its call, for an item that is like no other
+	single       uint64 // ID of the creating call, if the item is in a class of its own
 	device       int32
 	verb, where  string
 	roomID, size uint64
 	placement
 	body   uint32
-	naming int    // how many names were given before it
+	naming int    // number of name assignments before the item was created
 	by     string // RoomDeliver or RoomTell
 }
 
-// A spot is the place of a message. Its conversation is named by the number of its two uids, or else by its id.
+// messageLocation identifies a message by conversation and sequence number. The conversation is given either by conv,
+// the number assigned to a DM's pair of uids, or by its ID in room.
 type spot struct {
 	conv      uint32
 	room, seq uint64
 }
 
-// A shownMessage is one with its first text, on a page or in a push.
+// observedMessage is an unedited message that appears in a page or a push.
 type shownMessage struct {
 	spot
 	body                 uint32
@@ -270,7 +274,7 @@ func newInference(r *record) *inference {
 	return in
 }
 
-// shownMessages goes through the rows of all pages, and then through the pushes.
+// observedMessages iterates over the unedited messages in all pages, and then over those in all pushes.
 func (in *inference) shownMessages(yield func(shownMessage) bool) {
 	for _, o := range in.ops {
 		for i := 0; o.ok() && i < len(o.ans.Rows); i++ {
@@ -292,7 +296,7 @@ func (in *inference) shownMessages(yield func(shownMessage) bool) {
 	}
 }
 
-// normal names a direct conversation by its uids, if they are known.
+// normalise rewrites a location in a DM to use the conversation number instead of the ID, if the number is known.
 func (in *inference) normal(at spot) spot {
 	if conv := cmp.Or(at.conv, in.direct[at.room]); conv != 0 {
 		return spot{conv: conv, seq: at.seq}
@@ -300,14 +304,14 @@ func (in *inference) normal(at spot) spot {
 	return at
 }
 
-// mayBeSame says whether two spots may be one.
+// mayBeSame reports whether two locations may refer to the same message.
 func (at spot) mayBeSame(other spot) bool {
 	differ := func(a, b uint64) bool { return a != b && min(a, b) != 0 }
 	return at.seq == other.seq && !differ(uint64(at.conv), uint64(other.conv)) && !differ(at.room, other.room)
 }
 
-// deliveries returns the calls that the history lacks: first those for the messages that it shows, then those for its
-// open numbers.
+// deliveries returns the delivery calls that are missing from the history: first those for observed messages, then
+// those for unexplained sequence numbers.
 func (in *inference) deliveries() []*operation {
 	for m := range in.shownMessages {
 		settled := in.explain(m)
@@ -329,8 +333,8 @@ func (in *inference) deliveries() []*operation {
 	return in.found
 }
 
-// explain adds the delivery of a message, if it must be one. It returns false if a delivery without an answer may be
-// needed for it.
+// explain adds a delivery for an observed message if nothing else can have produced it. It returns false if the message
+// may still need a delivery with an unknown outcome.
 func (in *inference) explain(m shownMessage) (settled bool) {
 	message := in.words.at(m.body)
 	verb := RoomDeliver
@@ -365,7 +369,7 @@ func (in *inference) explain(m shownMessage) (settled bool) {
 	return !inDoubt
 }
 
-// spot is that of the message which an answered send has made.
+// location returns the location of the message that an acknowledged send created.
 func (o *operation) spot() spot {
 	if o.importsMessage() {
 		return spot{room: o.roomID, seq: o.seq}
@@ -373,13 +377,14 @@ func (o *operation) spot() spot {
 	return spot{cmp.Or(o.ans.conv, o.conv), o.ans.Room, o.ans.Seq}
 }
 
-// isAnsweredWith says whether the answer to a send may name a message.
+// responseMayMatch reports whether the response to send o may refer to message m.
 func (in *inference) isAnsweredWith(o *operation, m shownMessage) bool {
 	samePos := m.pos == o.pos() || min(m.pos, o.pos()) == 0
 	return in.normal(o.spot()).mayBeSame(in.normal(m.spot)) && (samePos || in.normal(o.spot()) == in.normal(m.spot))
 }
 
-// seenAgain completes the answer to an inferred delivery from another sight of its message.
+// completeResponse fills in the response of an inferred delivery from an observation of its message. It does nothing
+// for recorded calls.
 func (in *inference) seenAgain(o *operation, m shownMessage) {
 	if o.source == nil {
 		return
@@ -395,7 +400,7 @@ func (in *inference) seenAgain(o *operation, m shownMessage) {
 	}
 }
 
-// add makes a delivery without an answer.
+// add creates a delivery of item c with an unknown outcome.
 func (in *inference) add(c *scheduled, verb string, body uint32) *operation {
 	in.lastID++
 	call := roomCall{verb: verb, source: c}
@@ -411,11 +416,13 @@ func (in *inference) add(c *scheduled, verb string, body uint32) *operation {
 	return o
 }
 
+// mayBeAuthor reports whether the caller of o may be the account with the given uid. A uid of 0 matches any account.
 func (in *inference) mayWrite(o *operation, uid uint64) bool {
 	return uid == 0 || in.deviceUID[o.device] == 0 || in.deviceUID[o.device] == uid
 }
 
-// maySend says whether an item may explain a message, by its author, its place and its time.
+// mayExplain reports whether item c may be the source of message m, given the message's text, author, location and
+// time.
 func (in *inference) maySend(c *scheduled, verb string, m shownMessage) bool {
 	isUnsigned := verb == RoomTell || c.verb == RoomRemindMe
 	hasText := c.call <= m.t && (verb == RoomTell || c.mayBeDeliveredAs(in.words.at(m.body), m.t))
@@ -423,7 +430,8 @@ func (in *inference) maySend(c *scheduled, verb string, m shownMessage) bool {
 	return hasText && hasAuthor && in.mayGo(c, isUnsigned, in.normal(m.spot))
 }
 
-// mayGo says whether an item, or a message for its writer alone, may go into a conversation.
+// mayDeliverTo reports whether item c may be delivered to the conversation of at. If toWriter is set, the message is a
+// reminder or notice for the item's author alone.
 func (in *inference) mayGo(c *scheduled, toWriter bool, at spot) bool {
 	if at.conv == 0 {
 		name := in.rooms.names[at.room]
@@ -444,7 +452,7 @@ func (in *inference) mayGo(c *scheduled, toWriter bool, at spot) bool {
 	return mayBeBetween(uids[0], uids[len(uids)-1]) || mayBeBetween(uids[len(uids)-1], uids[0])
 }
 
-// noteNumbers finds how far each conversation has come, and which of its numbers the answers explain.
+// collectSeqs finds the highest sequence number of each conversation, and the numbers that responses account for.
 func (in *inference) noteNumbers() {
 	reach := func(at spot, t uint64) {
 		at = in.normal(at)
@@ -462,7 +470,7 @@ func (in *inference) noteNumbers() {
 			reach(spot{room: o.roomID, seq: uint64(bit(findsMessage)) * max(o.seq, o.root)}, o.ret)
 		case o.op == opSend || o.op == opHistory || o.op == opRoom:
 			at := o.spot()
-			at.seq = max(o.ans.Seq, o.ans.Last, uint64(bit(o.namesGroup()))) // a group begins with a message
+			at.seq = max(o.ans.Seq, o.ans.Last, uint64(bit(o.namesGroup()))) // a group DM starts with a message
 			reach(at, o.ret)
 			at.seq = o.saidSeq()
 			if o.op == opSend || o.makesMessage() || o.announced() || o.verb == RoomSendNow {
@@ -477,18 +485,18 @@ func (in *inference) noteNumbers() {
 	}
 }
 
-// mostUnseen bounds the unseen deliveries of one item. The search would not get through so many.
+// maxUnseen limits the unobserved deliveries of one item. The search could not finish with that many anyway.
 const mostUnseen = 1000
 
-// addUnseen gives an item the deliveries and notices that may be needed. open counts by conversation the numbers that
-// nothing explains.
+// addUnseen adds the unobserved deliveries and notices that item c may need. open holds the number of unexplained
+// sequence numbers in each conversation.
 func (in *inference) addUnseen(c *scheduled, open map[spot]uint64) {
 	if c.verb == RoomEndStatus {
 		return
 	}
 	deliveries := c.foundGone
 	notices := uint64(0)
-	if c.schedulesDirect() && len(in.rooms.guests) > 0 { // a message lets a guest see its partner
+	if c.schedulesDirect() && len(in.rooms.guests) > 0 { // a DM makes the other participant visible to a guest
 		deliveries++
 	}
 	for at, n := range open {
@@ -505,7 +513,8 @@ func (in *inference) addUnseen(c *scheduled, open map[spot]uint64) {
 	in.addToFamily(c, RoomTell, notices, timed)
 }
 
-// addToFamily gives an item at most so many deliveries without an answer, until its family has as many as are wanted.
+// addToClass adds deliveries of item c with an unknown outcome until its class has wanted of them. It adds no more than
+// most.
 func (in *inference) addToFamily(c *scheduled, verb string, wanted, most uint64) {
 	if wanted == 0 {
 		return
@@ -541,7 +550,7 @@ func (in *inference) familyOf(c *scheduled) family {
 	return f
 }
 
-// occurrences is how often a daily reminder may come again within the history.
+// maxRecurrences returns how often a daily reminder can recur during the history.
 func (in *inference) occurrences() uint64 {
 	if in.meta.Clock != ClockMono {
 		return math.MaxInt32

@@ -6,28 +6,31 @@ import (
 	"strings"
 )
 
-// The specification of departures, written from docs/admin/offboarding.md. It assumes that administrators got the
-// tokens of bots at feature level 8: of older ones a server does not know the holder.
+// This file models offboarding, as specified in docs/admin/offboarding.md. It assumes that bot tokens were issued at
+// feature level 8 or later, because servers don't know who holds an older token.
 
-// More kinds of OpAdmin.
+// Kinds of OpAdmin for offboarding.
 const (
-	// AdminOffboard has Name and UID, and To, who takes over. Body has some of the words end-hooks, keep-tokens and
-	// archive-rooms.
+	// AdminOffboard offboards the account with Name and UID. To names the successor. Body may contain the options
+	// end-hooks, keep-tokens and archive-rooms.
 	AdminOffboard = "offboard"
-	AdminTakeHook = "take-hook" // UID, and To, the new token or none; the room's owners may give it too
+	// AdminTakeHook takes over the webhook with UID. To is the new token, or empty to keep the current one. The room's
+	// owners may also send it.
+	AdminTakeHook = "take-hook"
 )
 
-// chose says that the Body of an OpAdmin has a word.
+// hasOption reports whether the Body of an OpAdmin contains the given word.
 func (o *operation) chose(word string) bool { return slices.Contains(strings.Fields(o.choices), word) }
 
-// hasOwner leaves out suspended owners, as servers do from level 8 on. Below that level an administrator is refused
-// like any member, which the judge accepts too.
+// hasOwner reports whether the room has an owner who is not suspended, which is the rule from feature level 8 on. Below
+// that level, servers reject an administrator like any other member, and the checker accepts that too.
 func (r *room) hasOwner(s *state) bool {
 	return slices.ContainsFunc(r.living(s), func(m member) bool { return m.owner && !s.accounts[m.account].suspended })
 }
 
-// mayFollowSuspension says that o manages another's room, that no command has changed its owners, and that the
-// creator's device is not used afterwards. An operator may have suspended the creator, which no client records.
+// mayFollowSuspension reports whether an unrecorded suspension of a room's creator could explain o. That is the case if
+// o manages a room that another user created, no earlier command changed the room's owners, and the creator's device is
+// not used afterwards. Clients don't record suspensions by an operator.
 func (ev *evidence) mayFollowSuspension(o *operation) bool {
 	created := ev.rooms.began[o.ans.Room]
 	if !o.manages() || created == nil || !created.creates() || ev.deviceUID[o.device] == ev.deviceUID[created.device] {
@@ -41,7 +44,8 @@ func (ev *evidence) mayFollowSuspension(o *operation) bool {
 	})
 }
 
-// holder is who gets the token that a step gives to a bot. For an operator that is the bot itself.
+// holder returns the account that receives the token that a step issues for a bot. If an operator issues the token, the
+// holder is the bot itself.
 func (sp *spec) holder(s *state, st *step, bot int32) int32 {
 	switch caller := s.devices[st.dev].account; {
 	case st.byOperator():
@@ -76,7 +80,7 @@ func (sp *spec) offboard(s *state, st *step) outcome {
 	return outcome{account: acct}
 }
 
-// takesOver is the account that To names, or nobody if that cannot take over.
+// successor returns the account that To names, or nobody if that account is not eligible to take over.
 func (sp *spec) takesOver(s *state, st *step) int32 {
 	for i, a := range s.accounts {
 		isNamed := a.life == alive && fold(sp.signups[i].userName()) == fold(st.text())
@@ -87,6 +91,8 @@ func (sp *spec) takesOver(s *state, st *step) int32 {
 	return nobody
 }
 
+// handOverRooms transfers the rooms that the offboarded account leaves without an owner. If the successor is not a
+// member of such a room, the option archive-rooms archives it.
 func handOverRooms(s *state, st *step, from, to int32) {
 	for r := range s.eachRoom {
 		if m, _ := r.member(from); !m.owner || !r.isLive(s) || r.hasOwner(s) {
@@ -102,6 +108,7 @@ func handOverRooms(s *state, st *step, from, to int32) {
 	}
 }
 
+// handOverPrograms revokes or transfers the offboarded account's webhooks and bot tokens, according to the options.
 func (sp *spec) handOverPrograms(s *state, st *step, from, to int32) {
 	for acct := range int32(len(s.accounts)) {
 		switch p, bot := s.accounts[acct], sp.isBot(acct); {
@@ -134,7 +141,7 @@ func (sp *spec) takeHook(s *state, st *step) outcome {
 	return outcome{}
 }
 
-// endRevoked ends the sessions of the bots that have lost their devices.
+// endRevoked ends the sessions of every bot that no longer has an open device.
 func (w *ledgerWriter) endRevoked(at uint64) {
 	for acct := range int32(len(w.active)) {
 		if w.sp.isBot(acct) && len(w.sp.openDevices(w.l.s, acct)) == 0 {

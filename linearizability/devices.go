@@ -2,30 +2,36 @@ package linearizability
 
 import "slices"
 
-// The specification of ending devices, of reset links, and of what an operator does to a room. It does not know which
-// links are good. The use of one is an OpLogin with Takeover and CloseOthers.
+// This file models signing out devices, password reset links, and an operator's management of ownerless rooms. The
+// model does not track which links are valid. Using a reset link is recorded as an OpLogin with Takeover and
+// CloseOthers.
 
-// More kinds of OpAdmin. The first two are for any account: an empty Name means the caller's own.
+// Kinds of OpAdmin for devices, reset links and ownerless rooms. Any account may send the first two, for which an empty
+// Name means the caller's own account.
 const (
-	AdminEndDevice  = "end-device"  // closes the device To, if the account has it
-	AdminEndDevices = "end-devices" // closes all devices of the account but the caller
-	AdminResetLink  = "reset-link"  // changes nothing that a history shows
-	AdminManageRoom = "manage-room" // Room has no owner: Name becomes one or, if it is empty, the room is archived
+	AdminEndDevice  = "end-device"  // closes the device To, if it belongs to the account
+	AdminEndDevices = "end-devices" // closes all of the account's devices except the caller
+	AdminResetLink  = "reset-link"  // has no effect that is visible in a history
+	// AdminManageRoom makes Name an owner of the ownerless Room, or archives the room if Name is empty.
+	AdminManageRoom = "manage-room"
 )
 
 func (o *operation) endsDevices() bool {
 	return o.adminKind() == AdminEndDevice || o.adminKind() == AdminEndDevices
 }
 
-// ends says whether o, which endsDevices, closes the device of that name if the account has it.
+// ends reports whether o closes the named device, provided that the device belongs to the account. o must satisfy
+// endsDevices.
 func (o *operation) ends(device string) bool {
 	return device != o.deviceName() && (o.adminKind() == AdminEndDevices || device == o.text())
 }
 
-// usesReset says that o is a login which only a new device can give, and which closes all others.
+// usesReset reports whether o is a sign-in with a reset link. It must come from a new device, and it closes all other
+// devices of the account.
 func (o *operation) usesReset() bool { return o.op == opLogin && o.CloseOthers }
 
-// isPlainLogin says that o may come from an open device, even a fenced one, and takes no lease if it is refused.
+// isPlainLogin reports whether o is a sign-in without a reset link. It may come from an open device, even a fenced one,
+// and takes no lease if it is rejected.
 func (o *operation) isPlainLogin() bool { return o.op == opLogin && !o.CloseOthers }
 
 func (sp *spec) endDevices(s *state, st *step) outcome {
@@ -43,7 +49,7 @@ func (sp *spec) endDevices(s *state, st *step) outcome {
 	return outcome{account: acct}
 }
 
-// closeWhere closes devices of an account, and ends their lease.
+// closeWhere closes the account's open devices for which goes returns true, and ends their leases.
 func (sp *spec) closeWhere(s *state, acct int32, goes func(dev int32) bool) {
 	for _, dev := range sp.openDevices(s, acct) {
 		if goes(dev) {
@@ -53,7 +59,7 @@ func (sp *spec) closeWhere(s *state, acct int32, goes func(dev int32) bool) {
 	}
 }
 
-// endSessions ends those of an account's devices that o has closed.
+// endSessions ends the sessions of the account's devices that o closed.
 func (w *ledgerWriter) endSessions(o *operation, account int32, at uint64) {
 	for _, device := range w.active[account] {
 		if o.ends(o.in.devices[device]) {

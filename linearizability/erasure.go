@@ -5,28 +5,30 @@ import (
 	"slices"
 )
 
-// The specification of erasure, written from core/chat/rules/erasure.md: removing and reporting a message, deleting a
-// room, and erasing an account. A message that has lost its text is like one that was taken back. retention.go has the
-// messages that go by age.
+// This file models erasure, as specified in core/chat/rules/erasure.md: removing and reporting a message, deleting a
+// room, and erasing an account. A message whose text was erased is treated like one that its author deleted.
+// retention.go models messages that expire.
 
-// More kinds of OpRoom. They also work in a direct conversation, and their answers have the Seq of their calls.
+// Kinds of OpRoom for moderation. They also work in a DM. The response has the same Seq as the call.
 const (
-	RoomRemoveMessage = "remove-message" // Seq
-	RoomReport        = "report"         // Seq
-	RoomDismiss       = "dismiss"        // Seq: closes the reports on that message
+	RoomRemoveMessage = "remove-message" // removes message Seq
+	RoomReport        = "report"         // reports message Seq
+	RoomDismiss       = "dismiss"        // closes the reports on message Seq
 )
 
-// More kinds of OpAdmin.
+// Kinds of OpAdmin for erasure.
 const (
-	AdminErase      = "erase"       // Name UID: as OpDelete with Erase by the account itself. It may be deleted already
-	AdminDeleteRoom = "delete-room" // Room, and To, its name as it was typed
+	// AdminErase erases the account with Name and UID, which may already be deleted. It has the same effect as an
+	// OpDelete with Erase by the account itself.
+	AdminErase      = "erase"
+	AdminDeleteRoom = "delete-room" // deletes Room; To is the name that was typed as confirmation
 )
 
 const (
 	codeNoSuchReport = "E_NO_SUCH_REPORT"
 	codeNotConfirmed = "E_NOT_CONFIRMED"
 
-	// the servers' own, where they tell administrators of reports and faults. It is outside the specification
+	// warningRoom is the room in which servers notify administrators of reports and faults. It is not modelled.
 	warningRoom = "#parley"
 )
 
@@ -34,23 +36,24 @@ func (c roomCall) moderates() bool { return c.is(RoomRemoveMessage, RoomReport, 
 
 func (o *operation) erasesAccount() bool { return o.erase || o.adminKind() == AdminErase }
 
-// erasesInBulk says that o erases more than one message, or has that done later.
+// erasesInBulk reports whether o erases more than one message, either immediately or later through retention.
 func (o *operation) erasesInBulk() bool {
 	return o.erasesAccount() || o.adminKind() == AdminDeleteRoom || o.setsRetention()
 }
 
-// modelsErasure says that the specification knows when an administrator's command that erases is refused with o's code.
+// modelsErasure reports whether o is a bulk erasure that was rejected with an error code that the model can verify.
 func (o *operation) modelsErasure() bool {
 	return o.erasesInBulk() && (o.code() == codeNoSuchRoom || o.code() == codeNotConfirmed)
 }
 
-// hasNoText says that a message was taken back or removed, or that its author is erased.
+// hasNoText reports whether a message was deleted or removed, or its author's account was erased.
 func (r *room) hasNoText(s *state, m *message) bool {
 	e := r.edited(m.count())
 	return s.author(m.author).erased || (e != nil && e.body == 0)
 }
 
-// A report lets administrators remove a message that they cannot read.
+// report is a user's report of a message. It allows administrators to remove the message even if they can't read the
+// conversation.
 type report struct {
 	seq        uint64
 	author, by int32
@@ -58,7 +61,8 @@ type report struct {
 
 func (p report) hash() key { return salt.with(p.seq).with(uint64(p.author)).with(uint64(p.by)) }
 
-// isReported says that a report on a message is open. Reports end with their message, its author, or who made them.
+// isReported reports whether message seq has an open report. A report ends when the message, its author or the reporter
+// is erased.
 func (r *room) isReported(s *state, seq uint64) bool {
 	return seq > r.erased && slices.ContainsFunc(r.reports, func(p report) bool {
 		return p.seq == seq && !s.author(p.author).erased && !s.accounts[p.by].erased
@@ -81,13 +85,13 @@ func (r *room) closeReports(seq uint64) {
 	})
 }
 
-// moderate executes a command that moderates.
+// moderate applies a RoomRemoveMessage, RoomReport or RoomDismiss, and returns its error code or "".
 func (x *roomStep) moderate() string {
 	r := &x.room
 	st := x.st
 	x.seq = st.seq
 	code := x.find()
-	// E_NOT_ADMIN is outside the specification
+	// The model does not check E_NOT_ADMIN, so any caller of RoomDismiss is assumed to be an administrator.
 	seesReports := (x.admin && st.verb == RoomRemoveMessage) || st.verb == RoomDismiss
 	reported := seesReports && ((code == "" && r.isReported(x.s, st.seq)) || x.findReported())
 	switch {
@@ -115,12 +119,13 @@ func (x *roomStep) moderate() string {
 	return ""
 }
 
-// mayRemoveMessages says that the caller may remove messages that nobody has reported.
+// mayRemoveMessages reports whether the caller may remove messages that have not been reported.
 func (x *roomStep) mayRemoveMessages() bool {
 	return !x.room.isDirect() && !x.room.isGroup() && (x.admin || x.me.owner)
 }
 
-// findReported looks among all conversations for the one with the call's id, if the call's message is reported there.
+// findReported searches all conversations, regardless of membership, for one that has the call's room ID and an open
+// report on the call's message. If it finds one, it stores it in x.room and returns true.
 func (x *roomStep) findReported() bool {
 	for _, stored := range x.s.rooms {
 		if stored == nil || x.st.roomID == 0 || !stored.isReported(x.s, x.st.seq) {
@@ -169,7 +174,7 @@ func (sp *spec) deleteRoom(s *state, st *step) outcome {
 	return outcome{}
 }
 
-// eraseUser executes an AdminErase.
+// eraseUser applies an AdminErase.
 func (sp *spec) eraseUser(s *state, st *step) outcome {
 	acct := sp.withUID(s, st, func(acct int32) bool {
 		return s.accounts[acct].life != unborn && sp.signups[acct].key == st.key
@@ -193,6 +198,7 @@ func (s *state) eraseAccount(acct int32) {
 	s.setAccount(acct, a)
 }
 
+// erasureDeed describes a bulk erasure or retention command for failure reports.
 func (o *operation) erasureDeed() string {
 	switch o.adminKind() {
 	case AdminErase:

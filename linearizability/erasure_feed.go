@@ -2,32 +2,33 @@ package linearizability
 
 import "slices"
 
-// The rules for erasure in feeds. A push shows its message as it is when the server sends it, so two pushes of one
-// event may differ.
+// This file checks erasure in feeds. A push shows its message as it is when the server sends the push, so two pushes of
+// the same event may differ.
 
-// The kinds of pushes that stand for a message or an edit, once the message is erased with all before it.
+// Kinds of push that replace a message or an edit after the message and all earlier ones have been erased.
 const (
-	PushErased     = "erased"      // Conv Seq
-	PushRoomErased = "room-erased" // Room Seq
+	PushErased     = "erased"      // has Conv and Seq
+	PushRoomErased = "room-erased" // has Room and Seq
 )
 
-// ReplacedBody is the Body of a push whose message is edited, if its reader may not get the present text.
+// ReplacedBody is the Body of a push for a message that was edited later, if the recipient may not read the current
+// text.
 const ReplacedBody = "[This message was edited. Its earlier text is erased.]"
 
 func (e *push) isErased() bool { return e.Kind == PushErased || e.Kind == PushRoomErased }
 func (e *push) isEdit() bool   { return e.Kind == PushEdit || e.Kind == PushRoomEdit }
 
-// anyErasure says whether a command that erases in bulk, and may have succeeded, was called by a time and is like that.
+// anyErasure reports whether a bulk erasure that satisfies like was called by time t and may have succeeded.
 func (c *feedCheck) anyErasure(t uint64, like func(*operation) bool) bool {
 	return slices.ContainsFunc(c.commands.erasures, func(o *operation) bool { return o.call <= t && like(o) })
 }
 
-// mayBeDeleted says whether the room with that id may have been deleted by a time.
+// mayBeDeleted reports whether the room with the given ID may have been deleted by time t.
 func (c *feedCheck) mayBeDeleted(id, t uint64) bool {
 	return c.anyErasure(t, func(o *operation) bool { return o.adminKind() == AdminDeleteRoom && o.roomID == id })
 }
 
-// mayBeErased says whether the account with that uid may have been erased by a time.
+// mayBeErased reports whether the account with the given uid may have been erased by time t.
 func (c *feedCheck) mayBeErased(uid, t uint64) bool {
 	return c.anyErasure(t, func(o *operation) bool {
 		mayEraseItself := o.erase && (c.deviceUID[o.device] == uid || c.deviceUID[o.device] == 0)
@@ -35,12 +36,14 @@ func (c *feedCheck) mayBeErased(uid, t uint64) bool {
 	})
 }
 
-// withholds says that a push has no text of the author's, for a reason other than the edit that it may tell of.
+// isTextWithheld reports whether a push omits the author's text because the recipient may not read it or the author may
+// have been erased, rather than because of the edit that the push may announce.
 func (w *follower) withholds(f *feed, e *push) bool {
 	return e.Edited && (f.body(e) == ReplacedBody || (e.body == 0 && w.mayBeErased(e.From, w.later(e.T))))
 }
 
-// erasedShown demands that the room of an erased message was deleted, or that the message may have expired.
+// checkErasedPush checks a push that shows a message as erased. The message's room must have been deleted, or it must
+// be possible that the message expired.
 func (w *follower) erasedShown(f *feed, e *push) {
 	var sent *operation
 	if e.Kind == PushRoomErased {
@@ -64,8 +67,8 @@ func (w *follower) erasedShown(f *feed, e *push) {
 	}
 }
 
-// logKeeps says that by the certified log no retention can have erased the message of a push. That takes a place for
-// every command.
+// logRulesOutExpiry reports whether the certified log proves that retention can't have erased the message in a push. It
+// returns false unless every command has a log position.
 func (w *follower) logKeeps(e *push, by instant) bool {
 	if w.l == nil || !w.l.complete {
 		return false
@@ -83,7 +86,8 @@ func (w *follower) logKeeps(e *push, by instant) bool {
 	return false
 }
 
-// passErased is roomOrder for a push that stands for the next message, or for an edit of one that has come.
+// advancePastErased is the equivalent of roomOrder for an erased push, which may replace either the room's next message
+// or an edit of an earlier one.
 func (w *follower) passErased(f *feed, e *push) {
 	switch at, known := w.progressIn(e.Room); {
 	case !known || at.vague:
@@ -99,8 +103,9 @@ func (w *follower) passErased(f *feed, e *push) {
 	}
 }
 
-// mayBeLeftOut says that a direct message may have expired, and may thus be missing from the feed of a client below
-// feature level 7. Such a client gets words in place of an erased message, and a catch-up without the erased ones.
+// mayBeLeftOut reports whether a direct message may have expired and may therefore be missing from the feed of a client
+// below feature level 7. Such a client receives placeholder text for an erased message, and its catch-up omits erased
+// messages.
 func (w *follower) mayBeLeftOut(o *operation) bool {
 	mayBeOlder := w.upgraded || (len(w.deferred) > 0 && w.deviceUID[o.device] == w.uid)
 	return mayBeOlder && w.anyErasure(forever, func(set *operation) bool {
@@ -108,20 +113,22 @@ func (w *follower) mayBeLeftOut(o *operation) bool {
 	})
 }
 
-// seenErased is what one stream has shown to be erased. It has one server, whose state only moves on.
+// seenErased records what one stream has shown as erased. A stream comes from a single server, whose state never goes
+// backwards.
 type seenErased struct {
 	texts   map[streamPlace]bool   // messages without text
-	through map[streamPlace]uint64 // by conversation, with a seq of 0
+	through map[streamPlace]uint64 // highest erased sequence number, by conversation (seq is 0)
 	authors map[uint64]bool
 }
 
-// A streamPlace names a message by the id of its conversation, or by the number of a direct one's members.
+// streamPlace identifies a message by its sequence number and either its conversation's ID or, for a DM, the
+// conversation number.
 type streamPlace struct {
 	roomPlace
 	conv uint32
 }
 
-// staysErased demands that a stream shows no text after it has shown that the text is erased.
+// staysErased checks that a stream never shows a message's text after showing it as erased.
 func (w *follower) staysErased(f *feed, e *push, seen *seenErased) {
 	if e.From == 0 && e.variant != pushMessage && !e.isErased() {
 		return

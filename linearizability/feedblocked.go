@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// What an account says is no event for whoever has blocked it.
+// This file checks blocks in feeds: a user receives no events for messages from an account that they have blocked.
 
-// blocking is a block or its end, at a position.
+// blocking is a block (on is true) or an unblock at log position at.
 type blocking struct {
 	at uint64
 	on bool
 }
 
-// noteBlocks finds out who blocked whom. Of whoever may have done so without an answer, or without a
-// position, nothing is demanded.
+// noteBlocks records who blocked whom, and when. If an account has a block or unblock with an unknown outcome or
+// position, it is marked as unsure, and messages from others may be either present in its feed or absent.
 func (c *feedCheck) noteBlocks() {
 	c.blocked = map[[2]uint64][]blocking{}
 	c.unsure = map[uint64]bool{}
@@ -35,16 +35,17 @@ func (c *feedCheck) noteBlocks() {
 	}
 }
 
-// hears says whether what a send says must come to an account, or must not; both false: nobody knows.
+// hears reports whether the account with the given uid must receive, or must not receive, the message that o sends.
+// Both results are false if the history does not determine this.
 func (c *feedCheck) hears(uid uint64, o *operation) (must, mustNot bool) {
 	from := c.deviceUID[o.device]
 	list := c.blocked[[2]uint64{uid, from}]
 	switch {
 	case from == uid:
 		return true, false
-	case c.unsure[uid] || c.unsure[0]: // nobody knows when the blocks were in force
+	case c.unsure[uid] || c.unsure[0]: // it is unknown when the blocks applied
 		return false, false
-	case (len(list) > 0 && o.place() == 0) || (o.posted && from == 0): // nobody knows when it was said, or by whom
+	case (len(list) > 0 && o.place() == 0) || (o.posted && from == 0): // unknown position or author
 		return false, false
 	case o.later && from == 0 && c.mayBlockWriter(uid, o):
 		return false, false
@@ -53,8 +54,8 @@ func (c *feedCheck) hears(uid uint64, o *operation) (must, mustNot bool) {
 	return !on, on
 }
 
-// mayBlockWriter is for a delivery whose writer is not known. It says that an account then blocked
-// somebody who may be the writer.
+// mayHaveBlockedAuthor is used for a scheduled delivery whose author is unknown. It reports whether, at the time of the
+// delivery, the account may have blocked a user who could be the author.
 func (c *feedCheck) mayBlockWriter(uid uint64, o *operation) bool {
 	byToken := strings.HasPrefix(o.deviceName(), TokenPrefix)
 	for pair, list := range c.blocked {
@@ -70,7 +71,7 @@ func (c *feedCheck) mayBlockWriter(uid uint64, o *operation) bool {
 	return false
 }
 
-// blockedAt says whether the last of these changes before a position is a block.
+// isBlockedAt reports whether the last change in list before the given log position is a block.
 func blockedAt(list []blocking, position uint64) bool {
 	on := false
 	for _, b := range list {

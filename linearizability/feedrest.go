@@ -2,7 +2,8 @@ package linearizability
 
 import "fmt"
 
-// atRest says that a stream was open when all had come to rest, on a device that surely was in session.
+// atRest reports whether a stream was open when the history reached the drained phase, on a device that was definitely
+// signed in. Such a stream must have received every message.
 func (c *feedCheck) atRest(f *feed) bool {
 	if c.drained == 0 || f.t > c.drained || f.closed < c.drained {
 		return false
@@ -17,7 +18,8 @@ func (c *feedCheck) atRest(f *feed) bool {
 	return len(sessions) > 0 && sessions[len(sessions)-1].end == 0
 }
 
-// changes are by uid the last times at which something may have ended a session; by 0, of anybody.
+// lastSessionChanges returns, for each uid, the latest time at which an operation may have ended one of its sessions.
+// The entry for uid 0 applies to every account.
 func (c *feedCheck) changes() map[uint64]uint64 {
 	last := map[uint64]uint64{}
 	named := map[int32][]uint64{}
@@ -37,7 +39,7 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 			if o.ok() {
 				note(o.ans.UID)
 			}
-		case opAdmin: // the account may be one whose signup has no answer
+		case opAdmin: // the target may be an account whose sign-up got no response
 			note(0)
 		default:
 			note(c.deviceUID[o.device])
@@ -46,7 +48,7 @@ func (c *feedCheck) changes() map[uint64]uint64 {
 	return last
 }
 
-// mayEndSession says that o may have ended the session of some device.
+// mayEndSession reports whether o may have ended any device's session.
 func (c *feedCheck) mayEndSession(o *operation) bool {
 	if o.code() != "" || o.onlyCounts() {
 		return false
@@ -63,8 +65,9 @@ func (c *feedCheck) mayEndSession(o *operation) bool {
 	return false
 }
 
-// unshown finds the first message to the account, sent before t, that no stream has shown so far although it had
-// to, and says which it is. Without a ledger, a send that was under way at t counts only if underWay is set.
+// unshown finds the first message to the account that was sent before time t and should have appeared on a stream by
+// now, but has not. It returns the send and a description of the message, or nil. Without a ledger, a send that was
+// still in flight at t counts only if underWay is set.
 func (w *follower) unshown(t uint64, underWay bool) (*operation, string) {
 	if w.l != nil {
 		if m := w.missing(forever, t); w.known && m != nil {
@@ -87,7 +90,8 @@ func (w *follower) unshown(t uint64, underWay bool) (*operation, string) {
 	return nil, ""
 }
 
-// answered finds the sends whose place is known without a ledger.
+// answered indexes the direct sends whose conversation and sequence number are known without a ledger. It does the work
+// only once.
 func (c *feedCheck) answered() {
 	if c.messages != nil {
 		return

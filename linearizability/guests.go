@@ -5,19 +5,20 @@ import (
 	"strings"
 )
 
-// The specification of guests, written from core/chat/rules/conversations.md.
+// This file models guest accounts, as specified in core/chat/rules/conversations.md.
 //
-// No history says which invite a signup has used. So once there is an invite for guests, a new account's role is in
-// doubt, and so is its place in the rooms that newcomers join. It is taken for a member until an answer fits only one
-// of the two. From then on it is held to that.
+// A history does not record which invite a sign-up used. Once a guest invite exists, a new account's role is therefore
+// unknown, and so is its membership of the rooms that new users join automatically. The model treats the account as a
+// member until a response is consistent with only one of the two roles. All later responses must then agree with that
+// role.
 
-// More kinds of OpAdmin. AdminPromote and AdminDemote end the role of a guest.
+// Kinds of OpAdmin for guests. AdminPromote and AdminDemote remove the guest role.
 const (
 	AdminMakeGuest   = "make-guest"
 	AdminInviteGuest = "invite-guest" // has no Name
 )
 
-// A role says whether an account is a guest. Who is an administrator is outside the specification.
+// role records whether an account is a guest. The model does not track who is an administrator.
 type role uint8
 
 const (
@@ -32,15 +33,16 @@ func (o *operation) makesGuests() bool {
 
 func (x *roomStep) isGuest() bool { return x.s.accounts[x.me.account].role == guest }
 
-// removesOwnGuest says that the caller removes a guest whom it has added. That takes feature level 8, so
-// a refusal is believed.
+// removesOwnGuest reports whether the caller is removing a guest whom the caller invited. This is allowed only from
+// feature level 8 on, so the checker also accepts a rejection.
 func (x *roomStep) removesOwnGuest(m member) bool {
 	mayRemove := x.st.is(RoomRemove) && x.st.code() != codeNotAllowed
 	addedByCaller := m.invited && m.inviter == x.me.account
 	return mayRemove && addedByCaller && !m.owner && x.s.accounts[m.account].role != noGuest
 }
 
-// seen is the account that has the name with that key, or nobody if the caller sees none.
+// visibleAccount returns the account whose name has the given key, or nobody if there is none or the caller can't see
+// it.
 func (sp *spec) seen(s *state, st *step, key int32) int32 {
 	if other := s.names[key]; other != nobody && sp.sees(s, st, other, st.code() != codeNoSuchUser) {
 		return other
@@ -48,8 +50,8 @@ func (sp *spec) seen(s *state, st *step, key int32) int32 {
 	return nobody
 }
 
-// sees says whether the caller may know of another account. If that depends on a membership in doubt, it
-// returns answered.
+// sees reports whether the other account is visible to the caller. If that depends on an unknown membership, it returns
+// answered, the visibility that the recorded response implies.
 func (sp *spec) sees(s *state, st *step, other int32, answered bool) (sees bool) {
 	me := s.devices[st.dev].account
 	if s.accounts[me].role != guest || me == other {
@@ -67,16 +69,16 @@ func (sp *spec) sees(s *state, st *step, other int32, answered bool) (sees bool)
 	return sees || (answered && sp.mayBeWarned(s, me) && sp.mayBeWarned(s, other))
 }
 
-// mayBeWarned says whether an account may be in the warningRoom. Below feature level 9, an administrator who is made a
-// guest stays there until the next warning, and a history names no level.
-// No other guest gets there, because the specification allows no invite to that room.
+// mayBeInWarningRoom reports whether an account may be a member of warningRoom. Below feature level 9, an administrator
+// who becomes a guest stays in that room until the next warning, and histories don't record the level. No other guest
+// can be a member, because the model allows no invites to that room.
 func (sp *spec) mayBeWarned(s *state, acct int32) bool {
 	makesGuest := func(o *operation) bool { return o.isKind(AdminMakeGuest) && o.key == sp.signups[acct].operation.key }
 	return sp.rooms.warns && (s.accounts[acct].role != guest || slices.ContainsFunc(sp.rooms.guests, makesGuest))
 }
 
-// refusesPartner says that a guest reads its conversation with an account that it does not see. other is nobody if no
-// account is known to have the uid.
+// refusesPartner reports whether a read of a DM must be rejected because the caller is a guest who can't see the other
+// participant. other is nobody if no account is known to have the requested uid.
 func (sp *spec) refusesPartner(s *state, st *step, other int32) bool {
 	refused := st.code() == codeNoSuchUser
 	if other == nobody {
@@ -85,14 +87,15 @@ func (sp *spec) refusesPartner(s *state, st *step, other int32) bool {
 	return !sp.sees(s, st, other, !refused)
 }
 
-// A doubt is an open question about an account.
+// unknownFact is a yes-or-no question about an account that the history has not yet answered: whether the account is a
+// guest, or whether it is a member of a room.
 type doubt struct {
 	account int32
-	room    int32 // whether it is in the room of this number; nobody: whether it is a guest
+	room    int32 // number of the room in question, or nobody if the question is about the role
 }
 
-// settle answers the question, unless it is answered. While nothing has changed the role or a membership,
-// each tells the others.
+// resolve records the answer to the question, unless it is already known. As long as no command has changed the
+// account's role or memberships, the answer to one question also determines the others.
 func (d doubt) settle(s *state, yes bool) {
 	a := s.accounts[d.account]
 	linked := a.role == maybeGuest
@@ -125,7 +128,8 @@ func (d doubt) settle(s *state, yes bool) {
 	s.setAccount(d.account, a)
 }
 
-// roomDoubts are the open questions about an account's place in #general, and in the room that a step may name.
+// unknownMemberships returns the open questions about an account's membership of #general and of any room that the step
+// may refer to.
 func (s *state) roomDoubts(acct int32, st *step) (list []doubt) {
 	for r := range s.eachRoom {
 		mayHaveID := st.roomID != 0 && (r.id == st.roomID || r.id == 0)
@@ -138,7 +142,7 @@ func (s *state) roomDoubts(acct int32, st *step) (list []doubt) {
 	return list
 }
 
-// doubts are the open questions about the caller and the account that it names.
+// unknownFacts returns the open questions about the caller and about the account that the step names.
 func (sp *spec) doubts(s *state, st *step) (list []doubt) {
 	me := int32(nobody)
 	if d := s.devices[st.dev]; d.life == alive {
@@ -158,7 +162,7 @@ func (sp *spec) doubts(s *state, st *step) (list []doubt) {
 	return list
 }
 
-// settleDoubts answers the questions to which only one answer lets the step fit.
+// settleDoubts resolves each open question for which only one answer is consistent with the step's response.
 func (sp *spec) settleDoubts(s *state, st *step) {
 	doubts := sp.doubts(s, st)
 	for i, d := range doubts {
@@ -168,7 +172,8 @@ func (sp *spec) settleDoubts(s *state, st *step) {
 	}
 }
 
-// fitsIf says whether a step fits with this answer to d, and any answers to the others. It leaves s as it is.
+// fitsIf reports whether the step's response is possible if d has the answer yes, for some combination of answers to
+// others. It does not modify s.
 func (sp *spec) fitsIf(s *state, st *step, d doubt, yes bool, others []doubt) bool {
 	s = s.clone()
 	s.journal = nil
@@ -180,7 +185,7 @@ func (sp *spec) fitsIf(s *state, st *step, d doubt, yes bool, others []doubt) bo
 	return fits
 }
 
-// settleMembers learns from a list of members which of those in doubt are there.
+// resolveMembers uses a recorded member list to resolve the room's unknown memberships.
 func (x *roomStep) settleMembers() {
 	for _, m := range x.room.living(x.s) {
 		if m.doubted {
@@ -194,8 +199,9 @@ func (x *roomStep) settleMembers() {
 	x.room = *x.s.room(x.room.no)
 }
 
-// isOutsider says that the account of the feed surely did not join #general at its signup. That takes a certified log
-// in which every command has its place: else one without an answer may explain what looked like a guest.
+// skippedGeneral reports whether the feed's account definitely did not join #general when it was created. For a
+// possible guest, this requires a certified log in which every command has a position. Otherwise, a command with an
+// unknown outcome might explain the responses that suggested a guest.
 func (w *follower) isOutsider() bool {
 	if signup := w.signupOf[w.uid]; signup != nil && !signup.joinsGeneral() {
 		return true
@@ -204,7 +210,8 @@ func (w *follower) isOutsider() bool {
 		slices.ContainsFunc(w.l.s.accounts, func(a account) bool { return a.outsider && a.uid == w.uid && w.uid != 0 })
 }
 
-// mayBeGuest says whether the account with that uid is a guest at some time in some order. 0 stands for any account.
+// mayBeGuest reports whether the account with the given uid is a guest at some point in some possible order. A uid of 0
+// matches any account.
 func (ev *evidence) mayBeGuest(uid uint64) bool {
 	signup := ev.signupOf[uid]
 	return slices.ContainsFunc(ev.rooms.guests, func(o *operation) bool {
@@ -212,7 +219,7 @@ func (ev *evidence) mayBeGuest(uid uint64) bool {
 	})
 }
 
-// mayList says that the answer to a list has a name, or leaves it to the next page.
+// mayList reports whether a list response contains the name or could have left it for the next page.
 func (o *operation) mayList(name string) bool {
 	names := o.ans.Names
 	return slices.Contains(names, name) || (o.ans.More && len(names) > 0 && fold(name) > fold(names[len(names)-1]))

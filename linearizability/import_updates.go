@@ -1,13 +1,13 @@
 package linearizability
 
-// The specification of later exports. They add messages to an imported conversation that has appeared, and edit its
-// imported ones. That is no event in a feed. A history has only the steps that took effect, with the numbers that their
-// messages got.
+// This file models incremental imports from later exports. They append messages to a conversation whose import has
+// finished, and edit its imported messages. Neither produces a feed event. A history contains only the steps that took
+// effect, with the sequence numbers that their messages received.
 
-// More kinds of OpAdmin.
+// Kinds of OpAdmin for incremental imports.
 const (
-	AdminImportLate = "import-late" // as AdminImportMessage
-	AdminImportEdit = "import-edit" // Room Seq Body
+	AdminImportLate = "import-late" // same fields as AdminImportMessage
+	AdminImportEdit = "import-edit" // has Room, Seq and Body
 )
 
 func (o *operation) updatesImport() bool { return o.isKind(AdminImportLate, AdminImportEdit) }
@@ -27,7 +27,7 @@ func (sp *spec) updateImport(s *state, st *step) string {
 	if (msg.author == nobody && st.uid != 0) || st.seq != r.last.count()+1 {
 		return "E_BAD_IMPORT"
 	}
-	for _, m := range r.members { // a member without unread messages gets none by this one
+	for _, m := range r.members { // a member who has read everything stays up to date
 		r.passNext(st, m)
 	}
 	if r.isDirect() {
@@ -44,7 +44,7 @@ func (sp *spec) updateImport(s *state, st *step) string {
 	return ""
 }
 
-// updated finds the conversation of a step, and the accounts of a direct one.
+// findImported returns the imported conversation that a step updates and, for a DM, its two participants.
 func (sp *spec) updated(s *state, st *step) (r room, people [2]int32, found bool) {
 	c := sp.rooms.imports[st.roomID]
 	if !c.isDirect() {
@@ -59,7 +59,7 @@ func (sp *spec) updated(s *state, st *step) (r room, people [2]int32, found bool
 	return r, people, r.last != nil
 }
 
-// lateMessages has the places of the messages that later exports have added.
+// lateMessages holds the locations of the messages that incremental imports added.
 type lateMessages struct {
 	inRoom map[roomPlace]bool
 	direct map[convID]map[uint64]bool
@@ -79,7 +79,7 @@ func (l *lateMessages) add(c imported, o *operation) {
 	}
 }
 
-// past moves the place of a feed in a room over the late messages that follow it.
+// skip advances a feed's sequence number in a room past any incrementally imported messages that directly follow it.
 func (l *lateMessages) past(room, seq uint64) uint64 {
 	for l.inRoom[roomPlace{room, seq + 1}] {
 		seq++

@@ -8,23 +8,29 @@ import (
 	"strings"
 )
 
-// The specification of imports. An operator makes accounts, and fills hidden rooms with messages. Each such room then
-// appears whole, as a room, a group or a direct conversation. None of that is an event in a feed. A command that is
-// repeated succeeds, and does nothing.
+// This file models imports. An operator creates accounts and fills hidden rooms with messages. Each hidden room then
+// becomes visible in one step, as a room, a group DM or a DM. None of this produces feed events. Import commands are
+// idempotent: a retry succeeds and has no effect.
 
-// More kinds of OpAdmin. Those that make accounts have a Name, and their answers a UID unless they are repeats.
+// Kinds of OpAdmin for imports. The kinds that create accounts have a Name, and their response has a UID unless the
+// call is a retry.
 const (
 	AdminImportMember = "import-member"
 	AdminImportGuest  = "import-guest"
 	AdminImportBot    = "import-bot"
-	AdminImportLabel  = "import-label" // never lives: a deleted person, or a program without an account
+	// AdminImportLabel creates a label: an account that is never active and represents a deleted user or an integration
+	// without an account.
+	AdminImportLabel = "import-label"
 
-	// To, the hidden room's name; Conv, for a direct conversation → Room, unless it is a repeat
+	// AdminImportBegin creates a hidden room with the name To. Conv is set for a DM. The response has Room unless the
+	// call is a retry.
 	AdminImportBegin   = "import-begin"
-	AdminImportPrivate = "import-begin-private" // the same; a direct conversation is private
-	AdminImportMessage = "import-message"       // Room Seq Body Root Both Edited, and UID, the author; 0: the system
-	AdminImportNotice  = "import-notice"        // the same
-	// Room; To, if it becomes a room; Names, the members' uids, an owner's with "@" before it
+	AdminImportPrivate = "import-begin-private" // like AdminImportBegin, but private; also used for DMs
+	// AdminImportMessage has Room, Seq, Body, Root, Both and Edited. UID is the author, or 0 for a system message.
+	AdminImportMessage = "import-message"
+	AdminImportNotice  = "import-notice" // same fields as AdminImportMessage
+	// AdminImportFinish makes the hidden Room visible. To is its name, unless it becomes a DM or group DM. Names lists
+	// the members' uids, with "@" before each owner's.
 	AdminImportFinish   = "import-finish"
 	AdminImportArchived = "import-finish-archived"
 )
@@ -47,7 +53,7 @@ func (o *operation) importsConversation() bool {
 	return o.beginsImport() || o.importsMessage() || o.finishesImport()
 }
 
-// importCall keeps the arguments of an OpAdmin that importsConversation.
+// importCall stores the arguments of an OpAdmin that satisfies importsConversation.
 func (w *recordWriter) importCall(o *operation, l *line) {
 	call := roomCall{roomID: l.Room, seq: l.Seq, placement: placement{l.Root, l.Both && l.Root != 0},
 		spelt: normal(o.text())}
@@ -57,13 +63,14 @@ func (w *recordWriter) importCall(o *operation, l *line) {
 	}
 }
 
-// eachMember gives the uids that the end of an import lists, and their parts. In a room from a backup, a uid may be
-// followed by "/" and the first number that it reads. Then the history is not shared.
+// eachMember iterates over the uids that a finishing import command lists, with the membership details of each. In a
+// room imported from a backup, a uid may be followed by "/" and the first sequence number that the member can read. In
+// that case, the room does not share its history with new members.
 func (o *operation) eachMember(yield func(uid uint64, part member) bool) {
 	for _, word := range o.members {
 		number, owner := strings.CutPrefix(word, "@")
 		number, from, _ := strings.Cut(number, "/")
-		first, _ := strconv.ParseUint(from, 10, 64) // 0 if there is none
+		first, _ := strconv.ParseUint(from, 10, 64) // 0 if absent
 		if uid, err := strconv.ParseUint(number, 10, 64); err == nil &&
 			!yield(uid, member{owner: owner, first: first}) {
 			return
@@ -71,7 +78,8 @@ func (o *operation) eachMember(yield func(uid uint64, part member) bool) {
 	}
 }
 
-// importConversation executes a command that importsConversation. Why one is refused is outside the specification.
+// importConversation applies a command that satisfies importsConversation. The model does not verify why such a command
+// was rejected.
 func (sp *spec) importConversation(s *state, st *step) outcome {
 	if st.code() != "" {
 		return outcome{code: st.code()}
@@ -112,7 +120,7 @@ func (sp *spec) importConversation(s *state, st *step) outcome {
 	return outcome{}
 }
 
-// finishImport makes a hidden room appear, with everything read.
+// finishImport makes a hidden room visible, with all messages marked as read. It returns an error code or "".
 func (sp *spec) finishImport(s *state, st *step, r room) string {
 	if pair := r.importing.Conv; st.spelt == "" && len(pair) > 0 {
 		return sp.finishDirect(s, r, sp.find(s, pair[0]), sp.find(s, pair[len(pair)-1]))
@@ -154,7 +162,8 @@ func (sp *spec) finishImport(s *state, st *step, r room) string {
 	return ""
 }
 
-// replaceGeneral moves the members of an empty #general to an imported one, and its retention if that has none.
+// replaceGeneral replaces an empty #general with the imported room r. It moves the members to r, and also the retention
+// period if r has none.
 func (sp *spec) replaceGeneral(s *state, old room, r *room) {
 	for _, m := range old.members {
 		if _, listed := r.member(m.account); !listed {
@@ -171,7 +180,7 @@ func (sp *spec) replaceGeneral(s *state, old room, r *room) {
 	s.setRoom(old)
 }
 
-// finishDirect moves the messages of a hidden room to the conversation of two accounts.
+// finishDirect moves the messages of a hidden room into the DM between accounts a and b.
 func (sp *spec) finishDirect(s *state, hidden room, a, b int32) string {
 	if a == nobody || b == nobody {
 		return codeNoSuchUser
@@ -202,10 +211,11 @@ func (sp *spec) finishDirect(s *state, hidden room, a, b int32) string {
 	return ""
 }
 
-// An imported conversation, as the calls describe it. The zero value is none.
+// imported describes an imported conversation by its calls. The zero value means that the conversation was not
+// imported.
 type imported struct {
 	begin, finish *operation
-	last          uint64 // its last imported message
+	last          uint64 // sequence number of the last imported message
 }
 
 func (c imported) isDirect() bool {
@@ -218,14 +228,14 @@ func (c imported) isPrivate() bool {
 
 func (c imported) isGeneral() bool { return c.finish != nil && fold(c.finish.spelt) == general }
 
-// mayHaveRetentionOf says whether the retention of another room may apply to a room. An imported #general takes over
-// that of the #general which it replaces.
+// mayHaveRetentionOf reports whether a retention period that was set on the room other may apply to the room id. An
+// imported #general inherits the retention period of the #general that it replaces.
 func (f *roomFacts) mayHaveRetentionOf(id, other uint64) bool {
 	name := f.names[other]
 	return id == other || (f.imports[id].isGeneral() && (name == "" || f.mayNameOne(name, general)))
 }
 
-// lists says that the account with a uid was a member when the conversation appeared.
+// hasMember reports whether the account with the given uid was a member when the import finished.
 func (c imported) lists(uid uint64) bool {
 	if c.finish != nil {
 		for listed := range c.finish.eachMember {
@@ -237,7 +247,7 @@ func (c imported) lists(uid uint64) bool {
 	return false
 }
 
-// noteImport learns from a command that importsConversation, and may have succeeded.
+// noteImport updates the facts from a command that satisfies importsConversation and may have succeeded.
 func (f *roomFacts) noteImport(o *operation) {
 	c := f.imports[o.roomID]
 	switch {
@@ -268,7 +278,7 @@ func (f *roomFacts) noteImport(o *operation) {
 	f.imports[o.roomID] = c
 }
 
-// importDeed is adminDeed for imports, or empty.
+// importDeed describes an import command for failure reports. It returns "" for other commands.
 func (o *operation) importDeed() string {
 	switch {
 	case o.importsAccount():

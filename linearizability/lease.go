@@ -7,25 +7,26 @@ import (
 	"time"
 )
 
-// The specification has no clock: there a lease ends where the log says so, or at any time. If a history says how long
-// leases last (Meta.LeaseMs), the checks here demand that none ended sooner. They count only renewals that surely
-// happened, so an unknown outcome never accuses a server.
+// The model has no clock, so it lets a lease expire where the log records it, or else at any time. If a history states
+// the lease duration (Meta.LeaseMs), the checks in this file also verify that no lease expired early. They count only
+// renewals that definitely happened, so an unknown outcome never causes a false alarm.
 
-// clockErrorPercent is by how much a lease or a retention may be too short on the recorder's clock: a leader's clock
-// may run fast.
+// clockErrorPercent is how much shorter a lease or retention period may appear on the recorder's clock, to allow for a
+// leader whose clock runs fast.
 const clockErrorPercent = 10
 
-// A logTime is the cluster time of the log from a position on.
+// logTime is the cluster time of the log entries from position pos onwards.
 type logTime struct{ pos, ms uint64 }
 
-// A renewal of a lease at a position: by a command, or by an entry that says that the device is attached.
+// renewal is a lease renewal at a log position, caused either by a command or by a log entry that reports the device as
+// attached.
 type renewal struct {
 	pos, epoch uint64
 	device     int32
-	by         *operation // nil for an entry
+	by         *operation // the command, or nil for a log entry
 }
 
-// checkLeases looks for a lease that ended too soon. certified says that the positions can be trusted.
+// checkLeases reports a lease that expired too early. certified is true if the log positions have been verified.
 func (ev *evidence) checkLeases(h *History, certified bool, r *Report) {
 	if ev.meta.LeaseMs == 0 {
 		return
@@ -38,7 +39,7 @@ func (ev *evidence) checkLeases(h *History, certified bool, r *Report) {
 	}
 }
 
-// renews says that an operation surely took or renewed its device's lease, as even a refused send does.
+// renews reports whether o definitely acquired or renewed its device's lease. Some rejected sends also do.
 func (o *operation) renews() bool {
 	if o.op == opSend && (o.code() == codeNoSuchUser || o.code() == "E_QUEUE_FULL") {
 		return true
@@ -47,7 +48,8 @@ func (o *operation) renews() bool {
 	return o.ok() && !o.isRead() && !endsSession && !o.unsubscribes()
 }
 
-// earlyExpiry demands a whole lease of cluster time between the end of a lease in the log and its last renewal.
+// checkEarlyExpiry checks that a full lease duration of cluster time passed between each logged expiry and the lease's
+// last renewal.
 func (ev *evidence) earlyExpiry(h *History, r *Report) {
 	for i, last := range ev.lastRenewals() {
 		end := ev.expires[i]
@@ -75,10 +77,11 @@ func (ev *evidence) earlyExpiry(h *History, r *Report) {
 	}
 }
 
-// lastRenewals finds for each of ev.expires the last renewal before it, or none. An entry renews no lease that is free,
-// but then a later command must have taken the one that ends.
+// lastRenewals returns the last renewal before each element of ev.expires, or the zero value if there is none. A log
+// entry does not renew a lease that is not held. Counting it is harmless, because a later command must then have
+// acquired the lease that expires.
 func (ev *evidence) lastRenewals() []renewal {
-	ends := make([][]int, len(ev.devices)) // places in ev.expires
+	ends := make([][]int, len(ev.devices)) // indexes into ev.expires, by device
 	for i, e := range ev.expires {
 		ends[e.device] = append(ends[e.device], i)
 	}
@@ -90,7 +93,7 @@ func (ev *evidence) lastRenewals() []renewal {
 			last[list[i]] = n
 		}
 	}
-	logins := map[int32][]*operation{} // that may have succeeded, by device
+	logins := map[int32][]*operation{} // sign-ins that may have succeeded, by device
 	for _, o := range ev.ops {
 		if o.renews() {
 			note(renewal{pos: o.pos(), device: o.device, by: o})
@@ -108,7 +111,7 @@ func (ev *evidence) lastRenewals() []renewal {
 	return last
 }
 
-// timeAt is the least cluster time that the entry at a position can have.
+// timeAt returns the earliest cluster time that the log entry at pos can have.
 func (r *record) timeAt(pos uint64) uint64 {
 	if i := sort.Search(len(r.times), func(i int) bool { return r.times[i].pos > pos }); i > 0 {
 		return r.times[i-1].ms
@@ -116,8 +119,8 @@ func (r *record) timeAt(pos uint64) uint64 {
 	return 0
 }
 
-// earlyLogin demands, by the recorder's clock, that a login which does not take over waits for the lease of the device
-// before it. The epochs say which device that is, so no position is needed.
+// checkEarlyLogin uses the recorder's clock to check that a sign-in without Takeover succeeded only after the previous
+// device's lease had expired. Epochs identify the previous device, so no log positions are needed.
 func (ev *evidence) earlyLogin(h *History, r *Report) {
 	index := newLeaseIndex(ev)
 	lease := millis(ev.meta.LeaseMs)
@@ -140,11 +143,11 @@ func (ev *evidence) earlyLogin(h *History, r *Report) {
 	}
 }
 
-// A leaseIndex finds the operations that begin, renew and end leases.
+// leaseIndex indexes the operations that acquire, renew and end leases.
 type leaseIndex struct {
-	holders  map[[2]uint64]*operation // by uid and epoch: the signup or login that began it
+	holders  map[[2]uint64]*operation // the sign-up or sign-in that started an epoch, by uid and epoch
 	commands [][]*operation           // by device
-	closings map[int32][]*operation   // by key: how administrators may have closed the account's devices
+	closings map[int32][]*operation   // commands that may have closed an account's devices, by name key
 }
 
 func newLeaseIndex(ev *evidence) leaseIndex {
@@ -162,7 +165,7 @@ func newLeaseIndex(ev *evidence) leaseIndex {
 		if (o.closesNamed() || o.endsDevices()) && o.code() == "" {
 			x.closings[o.key] = append(x.closings[o.key], o)
 		}
-		if o.createsBot() { // any departure may revoke its token
+		if o.createsBot() { // any offboarding may revoke the bot's token
 			departures := slices.DeleteFunc(slices.Clone(ev.ops), noDeparture)
 			x.closings[o.key] = append(x.closings[o.key], departures...)
 		}
@@ -170,7 +173,8 @@ func newLeaseIndex(ev *evidence) leaseIndex {
 	return x
 }
 
-// renewalBefore is the last renewal of the lease that a login had to wait for. It is nil if there may have been none.
+// renewalBefore returns the last renewal of the lease that a sign-in had to wait for, or nil if the sign-in may not
+// have had to wait.
 func (x leaseIndex) renewalBefore(login *operation) *operation {
 	holder := x.holders[[2]uint64{login.ans.UID, login.ans.Epoch - 1}]
 	if holder == nil || holder.device == login.device {
@@ -183,8 +187,8 @@ func (x leaseIndex) renewalBefore(login *operation) *operation {
 	return lastUse(holder, x.commands[holder.device], login)
 }
 
-// lastUse is the last of a device's commands, from the one that opened it on, that renewed its lease before another
-// device's login. It is nil if the device may have logged out by then.
+// lastRenewalBy returns the last of a device's commands that renewed its lease before another device's sign-in,
+// starting from the command that opened the device. It returns nil if the device may have signed out by then.
 func lastUse(opened *operation, commands []*operation, login *operation) *operation {
 	last := opened
 	for _, o := range commands {
@@ -198,7 +202,7 @@ func lastUse(opened *operation, commands []*operation, login *operation) *operat
 	return last
 }
 
-// entryLine is the line of the file that has a device's entry at a position.
+// entryLine returns the line number of the device's log entry at pos in the history file, or 0.
 func entryLine(h *History, pos uint64, dev string) int {
 	for line, e := range h.lines() {
 		if e.E == Entry && e.Pos == pos && e.Dev == dev {

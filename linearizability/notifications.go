@@ -1,17 +1,15 @@
 package linearizability
 
-// Of the commands for notifications the specification knows only who may give them. No recorded answer
-// shows what they change.
+// For notification commands, the model checks only who may send them. No recorded response shows their effect.
 
-// More kinds of OpAdmin. They are for any account, and have no Name.
+// Kinds of OpAdmin for notifications. Any account may send them, and they have no Name.
 const (
-	// changes the account's settings, asks for the cluster's key, or subscribes the device
+	// AdminNotify changes the account's notification settings, requests the cluster's key, or subscribes the device.
 	AdminNotify      = "notify"
-	AdminUnsubscribe = "unsubscribe" // a fenced device may give it too, and then takes no lease
+	AdminUnsubscribe = "unsubscribe" // also allowed for a fenced device, which then takes no lease
 )
 
-// RoomNotifyLevel is a kind of OpRoom with which a member chooses what notifies. It also works in a direct
-// conversation.
+// RoomNotifyLevel is the kind of OpRoom that sets a member's notification level. It also works in a DM.
 const RoomNotifyLevel = "notify-level"
 
 func (o *operation) aboutNotifications() bool {

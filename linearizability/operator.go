@@ -6,14 +6,15 @@ import (
 	"strings"
 )
 
-// Operators and settings. Meta has the settings that a history begins with; AdminSet changes them.
+// This file models operator commands and cluster settings. Meta holds a history's initial settings, and AdminSet
+// changes them.
 
-// Operator is the Dev of an OpAdmin that whoever runs a server gives. It has no session. Its Dseq only tells its
-// commands apart.
+// Operator is the Dev of an OpAdmin that a server's operator sends. It has no session, and its Dseq serves only to
+// distinguish its commands.
 const Operator = "operator"
 
-// The settings that the specification knows, with those of room_limits.go and setting_limits.go. The others only cause
-// refusals that are outside it.
+// Settings that the model tracks, in addition to those in room_limits.go and setting_limits.go. All other settings only
+// cause rejections that the model does not verify.
 const (
 	setLogin        = "login-policy"
 	setMaxDevices   = "max-devices"
@@ -22,15 +23,15 @@ const (
 	setPageMessages = "page-messages"
 )
 
-// settings are those that were changed; zero: as Meta says.
+// settings holds the settings that were changed during the history. A zero field means that the value in Meta applies.
 type settings struct {
 	otherLogin bool
 	maxDevices uint32
 	limits     roomLimits
-	retention  uint64 // of the cluster, in seconds
+	retention  uint64 // cluster-wide retention period in seconds
 	settingLimits
 
-	guestInvite   bool // there has been one
+	guestInvite   bool // a guest invite has been created
 	importsByDate bool // see AdminAgeByDate
 }
 
@@ -62,7 +63,8 @@ func (sp *spec) isExclusive(s *state) bool { return sp.exclusive != s.settings.o
 
 func (o *operation) byOperator() bool { return o.op == opAdmin && o.deviceName() == Operator }
 
-// setting is what an AdminSet changes; the number is 0 unless the value is one.
+// setting returns the name and value that an AdminSet assigns. number is the value as an integer, or 0 if it is not
+// numeric.
 func (o *operation) setting() (name, value string, number uint64) {
 	if o.adminKind() != AdminSet {
 		return "", "", 0
@@ -72,7 +74,8 @@ func (o *operation) setting() (name, value string, number uint64) {
 	return name, value, number
 }
 
-// noteSetting keeps what checks without an order must allow for: the shortest lease and pages, and both login policies.
+// noteSetting records what the order-independent checks must tolerate because of a setting change: the shortest lease,
+// the smallest page sizes, and both login policies.
 func (r *record) noteSetting(o *operation) {
 	name, _, n := o.setting()
 	if name == "" || o.code() != "" {
@@ -94,7 +97,7 @@ func (r *record) noteSetting(o *operation) {
 func (r *record) namesPerPage() uint64 { return cmp.Or(r.leastNames, namesPerPage) }
 func (r *record) rowsPerPage() uint64  { return cmp.Or(r.leastRows, rowsPerPage) }
 
-// mayBe says whether a login policy is in force at some time.
+// mayBe reports whether the given login policy may apply at some point in the history.
 func (r *record) mayBe(login string) bool { return r.loginChanges || r.meta.Rules.Login == login }
 
 func (sp *spec) set(s *state, st *step) {
@@ -121,7 +124,7 @@ func (sp *spec) set(s *state, st *step) {
 	s.setSettings(next)
 }
 
-// allowSeveral closes the fenced devices of an account.
+// switchToMulti updates an account when the login policy changes to multi. It closes the account's fenced devices.
 func (sp *spec) allowSeveral(s *state, acct int32) {
 	for _, dev := range sp.openDevices(s, acct) {
 		if s.devices[dev].epoch < s.accounts[acct].epoch {
@@ -131,7 +134,8 @@ func (sp *spec) allowSeveral(s *state, acct int32) {
 	}
 }
 
-// allowOne fences all devices of an account that has several.
+// switchToExclusive updates an account when the login policy changes to exclusive. If the account has several open
+// devices, it fences all of them.
 func (sp *spec) allowOne(s *state, acct int32) {
 	a := s.accounts[acct]
 	open := sp.openDevices(s, acct)
@@ -154,7 +158,7 @@ func (s *state) setLeased(dev int32, leased bool) {
 	s.setDevice(dev, d)
 }
 
-// endFenced ends the sessions that a change of the login policy has fenced.
+// endFenced ends the sessions that were fenced by a change of the login policy.
 func (w *ledgerWriter) endFenced(at uint64) {
 	for acct, devices := range w.active {
 		if len(devices) > 1 && w.sp.isExclusive(w.l.s) {
@@ -163,7 +167,7 @@ func (w *ledgerWriter) endFenced(at uint64) {
 	}
 }
 
-// setsLogin says whether a history has a command that changes the login policy.
+// setsLogin reports whether a history contains a command that changes the login policy.
 func setsLogin(h *History) bool {
 	for e := range h.All() {
 		if e.Op == OpAdmin && e.Kind == AdminSet && strings.HasPrefix(e.Name, setLogin+"=") {

@@ -6,9 +6,11 @@ import (
 	"slices"
 )
 
-// missing says what a history shows that was there before it, or that somebody did who is not in it. Of such a part no
-// verdict is possible, unless it is the server that made it up: that is so if whoever recorded knew all who took part,
-// and if the account is not older than the first command.
+// missing looks for signs that the history is only partial: state that predates it, or actions by a client that was not
+// recorded. It returns a description of the first sign, or "". No verdict is possible for a partial history.
+//
+// If the recorder knew every participant, and an unexplained account is not older than the first command, the server
+// must have invented the account. That is a violation rather than a gap, so missing ignores it.
 func (ev *evidence) missing() string {
 	c := newCensus(ev)
 	for _, o := range ev.ops {
@@ -29,20 +31,20 @@ func (ev *evidence) missing() string {
 
 const nobodyHere = "whom nobody signed up here"
 
-// A census lists the accounts and devices that the commands of a history explain.
+// census lists the accounts and devices that a history's own commands account for.
 type census struct {
 	ev *evidence
 
-	opened []bool // by device: it tried to sign up or log in, or needs neither
-	begun  []bool // by device: it is seen from its number 1 on
+	opened []bool // by device: it tried to sign up or sign in, or needs no session
+	begun  []bool // by device: the history includes its command number 1
 
-	made        map[string]bool  // the folded names that may have been signed up
-	firstSignup map[int32]uint64 // by key: when that was first called
-	suspended   map[int32]bool   // by key: somebody tried to suspend or offboard it
-	unanswered  bool             // a signup has no answer, so any uid may be its account's
-	firstPos    uint64           // of the first command that changed something
+	made        map[string]bool  // case-folded names that may have been registered
+	firstSignup map[int32]uint64 // time of the first sign-up call, by name key
+	suspended   map[int32]bool   // by name key: a suspension or offboarding was attempted
+	unanswered  bool             // a sign-up got no response, so any uid may belong to its account
+	firstPos    uint64           // log position of the first command that changed state
 
-	hasUserGroups bool // one may have been created
+	hasUserGroups bool // a user group may have been created
 }
 
 func newCensus(ev *evidence) *census {
@@ -88,19 +90,21 @@ func (c *census) add(o *operation) {
 
 func (c *census) signedUp(name string) bool { return c.made[fold(name)] }
 
-// mayBeOutsider says that an account may exist although the history lacks its signup. If all who took part were
-// recorded, it must be older than the first command. Its uid shows that, being the position of its signup.
+// mayBeUnrecorded reports whether an account may exist even though the history has no sign-up for it. If every
+// participant was recorded, the account must be older than the first command. The uid shows this, because it is the log
+// position of the sign-up.
 func (c *census) mayBeOutsider(uid uint64) bool {
 	isOlder := c.ev.meta.Positions == PositionsEvery && 0 < uid && uid < c.firstPos
 	return !c.ev.whole || isOlder
 }
 
-// unknownAuthor says that no signup explains the author of a message, who may exist all the same.
+// isUnrecordedAuthor reports whether a message's author has no sign-up in the history but may still exist.
 func (c *census) unknownAuthor(uid uint64) bool {
 	return !c.unanswered && uid != 0 && c.ev.signupOf[uid] == nil && c.mayBeOutsider(uid)
 }
 
-// missingInCall is missing for one operation. A refusal shows no uid, so it never points beyond a whole history.
+// missingInCall applies missing to one operation. A rejection contains no uid, so it is never a sign of missing data in
+// a history that is declared whole.
 func (c *census) missingInCall(o *operation) string {
 	partial := !c.ev.whole
 	switch {
@@ -119,17 +123,18 @@ func (c *census) missingInCall(o *operation) string {
 	return ""
 }
 
-// mayHaveUserGroup says whether the group of a command may be one of this history.
+// mayHaveUserGroup reports whether the user group that o refers to may have been created in this history.
 func (c *census) mayHaveUserGroup(o *operation) bool {
 	return c.hasUserGroups && (o.text() == "" || c.signedUp(o.text()))
 }
 
-// findsNameTaken says that a refusal shows an account with the name in o. Rooms are refused with the same code.
+// findsNameTaken reports whether o's rejection shows that an account has the name in o. It excludes room commands,
+// which use the same error code for room names.
 func (o *operation) findsNameTaken() bool {
 	return o.code() == codeElsewhere || (o.code() == codeNameTaken && o.op != opRoom && !o.finishesImport())
 }
 
-// refusedInSession says that the specification knows why o was refused, and that it was not for lack of a session.
+// refusedInSession reports whether o was rejected for a reason that the model covers, other than a missing session.
 func (o *operation) refusedInSession() bool { return inTable(o.code()) && o.code() != codeNoSession }
 
 func (c *census) findsUnknownSuspension(o *operation) bool {
@@ -137,9 +142,9 @@ func (c *census) findsUnknownSuspension(o *operation) bool {
 	return findsSuspension && !(c.suspended[o.key] && c.signedUp(o.userName()))
 }
 
-// missingNamed looks at the account that a successful command names.
+// missingNamed applies missing to the account that a successful command names.
 func (c *census) missingNamed(o *operation) string {
-	administers := o.op == opAdmin && o.userName() != "" && o.adminKind() != AdminSet // that one names a setting
+	administers := o.op == opAdmin && o.userName() != "" && o.adminKind() != AdminSet // AdminSet names a setting
 	isOutsidePartner := func(uid uint64) bool { return c.mayBeOutsider(uid) && c.ev.deviceUID[o.device] != uid }
 	switch {
 	case o.op == opBlock, o.op == opUnblock, administers:
@@ -157,7 +162,7 @@ func (c *census) missingNamed(o *operation) string {
 	return ""
 }
 
-// missingShown looks at the accounts that a successful read shows.
+// missingShown applies missing to the accounts that a successful read returns.
 func (c *census) missingShown(o *operation) string {
 	switch o.op {
 	case opList:

@@ -7,23 +7,29 @@ import (
 	"strings"
 )
 
-// The specification of webhooks and bots. Both are accounts that a command makes without a device. A bot lives, and
-// logs in as people do. A webhook is a label: an account that never lives, and only stands as the author of messages.
+// This file models webhooks and bots, which the code calls programs. Both are accounts that a command creates without a
+// device. A bot is an active account and signs in like a user. A webhook is a label: an account that is never active
+// and appears only as the author of messages.
 //
-// A post is an OpSend or a RoomSend whose Dev names a token, and whose Dseq stands for its idempotency key. A webhook's
-// post names no room. A bot's may also be another command of OpRoom, such as an edit, or one for a user group.
+// A post is an OpSend or RoomSend whose Dev names a token and whose Dseq represents its idempotency key. A webhook's
+// post does not specify a room. A bot can also post other OpRoom commands, such as an edit, and user group commands.
 
-// TokenPrefix begins the name of a token. No device has such a name.
+// TokenPrefix is the prefix of every token name. No device name starts with it.
 const TokenPrefix = "token-"
 
-// RoomCreateHook is a kind of OpRoom: Name, and Body, the token → UID of the webhook, Seq of the notice.
+// RoomCreateHook is the kind of OpRoom that creates a webhook called Name, with the token in Body. The response has the
+// webhook's UID and the Seq of the notice in the room.
 const RoomCreateHook = "create-hook"
 
-// More kinds of OpAdmin.
+// Kinds of OpAdmin for webhooks and bots.
 const (
-	AdminRevokeHook = "revoke-hook" // UID; the room's owners may give it too
-	AdminCreateBot  = "create-bot"  // Name, and To, the token → UID, unless the bot was there with that token
-	AdminBotToken   = "bot-token"   // Name, and To, the new token or none. A change closes the bot's devices
+	AdminRevokeHook = "revoke-hook" // revokes the webhook with UID; the room's owners may also send it
+	// AdminCreateBot creates the bot Name with the token To. The response has a UID unless the bot already existed with
+	// that token.
+	AdminCreateBot = "create-bot"
+	// AdminBotToken sets the token of the bot Name to To, which is empty to revoke it. Changing the token closes the
+	// bot's devices.
+	AdminBotToken = "bot-token"
 )
 
 const (
@@ -31,13 +37,13 @@ const (
 	codeIsBot      = "E_IS_BOT"
 	codeNotBot     = "E_NOT_A_BOT"
 
-	keptKeys = 1000 // the servers remember so many keys of a program
+	keptKeys = 1000 // number of keys that servers remember for each webhook or bot
 )
 
-// A program is what the state knows of a webhook or a bot.
+// program is the part of an account's state that is specific to webhooks and bots.
 type program struct {
-	token       uint32 // number of the word; 0: it has none
-	room, maker int32  // of a webhook. A bot's maker is who got its token
+	token       uint32 // index of the token in the word table, or 0 if there is no token
+	room, maker int32  // a webhook's room and creator; for a bot, maker is the token's holder
 }
 
 func (o *operation) createsHook() bool { return o.verb == RoomCreateHook }
@@ -49,38 +55,40 @@ func (o *operation) givesToken() bool {
 	return o.createsHook() || o.isKind(AdminCreateBot, AdminBotToken, AdminTakeHook)
 }
 
-// asksForAccount says that o makes an account, unless it is refused or a repeat.
+// asksForAccount reports whether o creates an account, provided that it is neither rejected nor a retry.
 func (o *operation) asksForAccount() bool {
 	return o.op == opSignup || o.createsHook() || o.createsBot() || o.importsAccount()
 }
 
-// makesAccount leaves out the repeats: their answers have no uid.
+// makesAccount is like asksForAccount, but excludes acknowledged retries, whose responses have no uid.
 func (o *operation) makesAccount() bool {
 	return o.asksForAccount() && (o.op != opAdmin || !o.ok() || o.ans.UID != 0)
 }
 
 func (o *operation) makesLabel() bool { return o.createsHook() || o.adminKind() == AdminImportLabel }
 
-// joinsGeneral says that the account which o makes is put into #general, unless it is a guest.
+// joinsGeneral reports whether the account that o creates joins #general, provided that it is not a guest.
 func (o *operation) joinsGeneral() bool {
 	return o.op == opSignup || o.adminKind() == AdminImportMember
 }
 
-// withoutDevice says that o is about accounts, names or messages that no device has made or holds.
+// withoutDevice reports whether o involves accounts, names or messages that don't originate from a device: webhooks,
+// bots, imports, scheduled items and user groups.
 func (o *operation) withoutDevice() bool {
 	isImport := o.importsAccount() || o.importsConversation()
 	isProgram := o.posted || o.givesToken() || o.isKind(AdminRevokeHook, AdminOffboard)
 	return isProgram || isImport || o.concernsItem() || o.concernsUserGroup()
 }
 
-// modelsProgram says that o was refused with a code about programs. The specification knows when it is.
+// modelsProgram reports whether o was rejected with an error code for webhooks or bots. The model can verify all of
+// these codes.
 func (o *operation) modelsProgram() bool {
 	return o.code() == codeNoSuchHook || o.code() == codeIsBot || o.code() == codeNotBot
 }
 
 func (sp *spec) isBot(acct int32) bool { return sp.signups[acct].createsBot() }
 
-// makeAccount executes a command that asksForAccount, other than a signup.
+// makeAccount applies a command that satisfies asksForAccount and is not a sign-up.
 func (sp *spec) makeAccount(s *state, st *step, p program) outcome {
 	bearer := s.names[st.key]
 	again := bearer != nobody && st.adminKind() == AdminCreateBot && sp.isBot(bearer) &&
@@ -113,7 +121,7 @@ func (sp *spec) makeAccount(s *state, st *step, p program) outcome {
 	return outcome{account: st.account}
 }
 
-// createHook executes a manager's RoomCreateHook.
+// createHook applies a RoomCreateHook from a caller who may manage the room.
 func (x *roomStep) createHook() string {
 	switch {
 	case x.room.private && !x.isMember:
@@ -127,8 +135,8 @@ func (x *roomStep) createHook() string {
 	return made.code
 }
 
-// works says that an account's token is good. A webhook ends with its room, with the erasure of its label, and with a
-// maker that is deleted while it is suspended.
+// hasValidToken reports whether an account's token is valid. A webhook stops working when its room is deleted, its
+// label is erased, or its creator is deleted while suspended.
 func (sp *spec) works(s *state, acct int32) bool {
 	a := &s.accounts[acct]
 	if a.token == 0 || sp.isBot(acct) {
@@ -138,8 +146,8 @@ func (sp *spec) works(s *state, acct int32) bool {
 	return !a.erased && !s.room(a.room).deleted && !(maker.suspended && maker.life == dead)
 }
 
-// managedHook is the webhook that a step may change, or nobody. Anybody may succeed, who may be an administrator. An
-// owner of the room must.
+// managedHook returns the webhook that a step is allowed to change, or nobody. Any caller may succeed, because any
+// caller may be an administrator. An owner of the room or an operator must succeed.
 func (sp *spec) managedHook(s *state, st *step) int32 {
 	hook := sp.hookByID(s, st)
 	if hook == nobody || !sp.works(s, hook) {
@@ -163,13 +171,15 @@ func (sp *spec) revokeHook(s *state, st *step) outcome {
 	return outcome{}
 }
 
-// hookByID is the webhook with the uid of a call, or nobody. It may be one whose uid no answer has shown.
+// hookByID returns the webhook with the call's uid, or nobody. It may return a webhook whose uid no response has
+// revealed yet.
 func (sp *spec) hookByID(s *state, st *step) int32 {
 	isHook := func(acct int32) bool { return s.accounts[acct].life != unborn && sp.signups[acct].createsHook() }
 	return sp.withUID(s, st, isHook)
 }
 
-// post executes a post. While it does, the token stands for its account as a device would.
+// post applies a post by a webhook or bot. For the duration of a bot's post, the token acts as a device of the bot's
+// account.
 func (sp *spec) post(s *state, st *step) outcome {
 	acct := int32(nobody)
 	for i := range s.accounts {
@@ -214,12 +224,12 @@ func (sp *spec) postToHook(s *state, st *step, hook int32) outcome {
 	return outcome{room: x}
 }
 
-// foldPosts makes one operation of the posts with one token and key: it begins with the first, and ends with the first
-// answer. Of those that were answered with another message, it keeps a list.
+// foldPosts merges the posts that share a token and an idempotency key into one operation, which lasts from the first
+// call to the first response. Retries whose response names a different message are collected in r.twice.
 func (r *record) foldPosts() {
 	type first struct {
 		*operation
-		no int // among the token's keys
+		no int // position among the token's keys
 	}
 	firsts := map[request]first{}
 	keys := map[int32]int{}
@@ -229,7 +239,7 @@ func (r *record) foldPosts() {
 		}
 		f, known := firsts[o.request()]
 		switch {
-		case !known || keys[o.device]-f.no >= keptKeys/2: // with room for those that overtake each other
+		case !known || keys[o.device]-f.no >= keptKeys/2: // leave a margin for reordered posts
 			keys[o.device]++
 			firsts[o.request()] = first{o, keys[o.device]}
 			return false
@@ -241,17 +251,17 @@ func (r *record) foldPosts() {
 			f.ret = o.ret
 			f.settled = o.settled
 		}
-		delete(r.process, f.operation) // it may have been answered to another
+		delete(r.process, f.operation) // the response may have gone to another process
 		return true
 	})
 }
 
-// hasSameMessageAs says that the answers to o and p name the same message.
+// hasSameMessageAs reports whether the responses to o and p identify the same message.
 func (o *operation) hasSameMessageAs(p *operation) bool {
 	return o.ans.Seq == p.ans.Seq && o.ans.Room == p.ans.Room && o.ans.conv == p.ans.conv
 }
 
-// onceForKey: posts with one token and key are one message.
+// onceForKey reports a violation if posts with the same token and idempotency key produced different messages.
 func (ev *evidence) onceForKey(r *Report) {
 	for _, pair := range ev.twice {
 		a := pair[0]
@@ -261,7 +271,8 @@ func (ev *evidence) onceForKey(r *Report) {
 	}
 }
 
-// tokenDevices gives for each command that may have given a token the device of the token's posts, if there are any.
+// tokenDevices iterates over the commands that may have issued a token, each with the device number under which the
+// token's posts are recorded. It skips tokens without posts.
 func (r *record) tokenDevices(yield func(*operation, int32) bool) {
 	if !r.rooms.withoutDevice {
 		return
@@ -281,7 +292,7 @@ func (r *record) tokenDevices(yield func(*operation, int32) bool) {
 	}
 }
 
-// noteTokens learns whose each token is, where only one answer is possible.
+// noteTokens records in ev.deviceUID which account owns each token, where only one account is possible.
 func (ev *evidence) noteTokens() {
 	doubted := map[int32]bool{}
 	for o, device := range ev.tokenDevices {
@@ -306,7 +317,7 @@ func (ev *evidence) noteTokens() {
 	}
 }
 
-// programDeed is adminDeed for webhooks and bots, or empty.
+// programDeed describes a webhook or bot command for failure reports. It returns "" for other commands.
 func (o *operation) programDeed() string {
 	switch kind := o.adminKind(); {
 	case kind == AdminRevokeHook:

@@ -5,13 +5,20 @@ import (
 	"math"
 )
 
-// Read marks have two rules, and no history says which feature level was in force. They differ for a mark that was put
-// before own messages whose numbers the servers do not keep. Below level 7 those count as unread, and the next own
-// message moves the mark. From level 7 on they do not count, and the mark stays.
+// Servers compute read marks by one of two rules, depending on the feature level. Histories don't record the level, so
+// the model tracks both rules and accepts either.
+//
+// The rules differ when a member moves the mark back before their own messages whose sequence numbers the servers no
+// longer keep. Below level 7 (the "kept" rule), those messages count as unread, and the member's next message advances
+// the mark. From level 7 on (the "counted" rule), they don't count as unread, and the mark stays in place.
 
 const (
-	keptOwn    = 32     // the servers keep the numbers of so many own messages since the join
-	maxCounted = 10_000 // a mark that is put before more own messages may stop so far from the end
+	// keptOwn is how many sequence numbers of a member's own messages the servers keep, counting only messages sent
+	// since the member joined.
+	keptOwn = 32
+	// maxCounted limits how far back servers count. A mark that is moved back before more of the member's own messages
+	// than keptOwn may stop this many messages from the end.
+	maxCounted = 10_000
 )
 
 func (x *roomStep) keptOwn() int {
@@ -47,7 +54,7 @@ func (x *roomStep) mark() {
 	x.room.put(x.me)
 }
 
-// setMark puts the mark to one place by both rules.
+// setMark moves the read mark to seq under both rules.
 func (m *member) setMark(seq uint64) {
 	m.mark = seq
 	m.marked = 0
@@ -56,7 +63,8 @@ func (m *member) setMark(seq uint64) {
 	m.counted = false
 }
 
-// passNext moves a member's mark past the message that comes next, by each rule that finds nothing unread.
+// advanceMarkIfRead moves a member's read mark past the room's next message, under each rule by which the member has no
+// unread messages.
 func (r *room) passNext(st *step, m member) {
 	x := roomStep{st: st, room: *r, me: m}
 	next := r.last.count() + 1
@@ -75,7 +83,7 @@ func (r *room) passNext(st *step, m member) {
 	r.put(m)
 }
 
-// readMark returns the caller's mark and counts the unread, by the rule that explains the answer.
+// readMark returns the caller's read mark and unread count, using the rule that explains the recorded response.
 func (x *roomStep) readMark() (mark, unread uint64) {
 	mark, unread = x.keptMark()
 	if x.me.counted && (mark != x.st.ans.Seq || unread != x.st.ans.Unread) {
@@ -84,7 +92,7 @@ func (x *roomStep) readMark() (mark, unread uint64) {
 	return mark, unread
 }
 
-// countedMark is readMark by the rule of level 7.
+// countedMark returns the read mark and unread count under the rule for feature level 7 and later.
 func (x *roomStep) countedMark() (mark, unread uint64) {
 	if !x.me.counted {
 		return x.keptMark()
@@ -92,12 +100,14 @@ func (x *roomStep) countedMark() (mark, unread uint64) {
 	if x.me.passedCounted == 0 {
 		return x.me.mark, x.room.last.count() - x.me.mark - x.allOwn()
 	}
-	passed := *x // no own message was left to count
+	passed := *x // none of the member's own messages remained to be counted
 	passed.me.setMark(x.me.passedCounted)
 	return passed.keptMark()
 }
 
-// keptMark is readMark by the kept numbers alone. Each own message moves the mark to the own one keptOwn before it.
+// keptMark returns the read mark and unread count under the rule for levels below 7, which uses only the kept sequence
+// numbers. Each of the member's messages advances the mark to the message that the member sent keptOwn messages
+// earlier.
 func (x *roomStep) keptMark() (mark, unread uint64) {
 	mark = max(x.me.mark, x.me.passedKept)
 	own := x.own()
@@ -107,7 +117,8 @@ func (x *roomStep) keptMark() (mark, unread uint64) {
 	return mark, x.room.last.count() - mark - uint64(min(len(own), x.keptOwn()))
 }
 
-// own lists the caller's messages behind the mark and the join, newest first, up to one more than keptOwn.
+// recentOwnMessages returns the sequence numbers of the caller's messages after both the read mark and the join, newest
+// first. It returns at most keptOwn+1.
 func (x *roomStep) own() (list []uint64) {
 	for m := x.room.last; m.count() > max(x.me.mark, x.me.passedKept, x.me.joined) &&
 		len(list) <= x.keptOwn(); m = m.prev {
@@ -118,7 +129,7 @@ func (x *roomStep) own() (list []uint64) {
 	return list
 }
 
-// allOwn counts the caller's messages behind the mark.
+// countOwnMessages counts the caller's messages after the read mark.
 func (x *roomStep) allOwn() (n uint64) {
 	for m := x.room.last; m.count() > x.me.mark; m = m.prev {
 		if m.signer() == x.me.account {

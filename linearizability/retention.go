@@ -7,23 +7,25 @@ import (
 	"time"
 )
 
-// The specification of retention, written from core/chat/rules/erasure.md. The leader erases old messages unasked, so
-// no call stands for that. The specification learns of it from the first answer that shows it, and then demands a
-// cause: a retention that was in force when the message may have been as old as that. From then on the message must
-// stay away. How soon it goes is not judged.
+// This file models retention, as specified in core/chat/rules/erasure.md. The leader erases old messages automatically,
+// so no call represents their expiry. The model learns that a message expired from the first response that shows it,
+// and then requires a cause: a retention period that applied at a time when the message could have been that old. After
+// that, the message must never reappear. The model does not check how soon a message expires.
 
-// More kinds of OpAdmin.
+// Kinds of OpAdmin for retention.
 const (
-	AdminRetention     = "retention"      // Seconds, for the cluster; 0: it keeps everything
-	AdminRoomRetention = "room-retention" // Room Seconds; 0: as the cluster
-	AdminKeepForever   = "keep-forever"   // Room
-	AdminAgeByDate     = "age-by-date"    // imported messages may be of any age, because a history lacks their dates
+	AdminRetention     = "retention"      // sets the cluster's retention to Seconds; 0 keeps everything
+	AdminRoomRetention = "room-retention" // sets Room's retention to Seconds; 0 uses the cluster's
+	AdminKeepForever   = "keep-forever"   // exempts Room from retention
+	// AdminAgeByDate makes imported messages age from their original dates. Histories don't record those dates, so the
+	// model then assumes that such a message may be of any age.
+	AdminAgeByDate     = "age-by-date"
 	AdminAgeFromImport = "age-from-import"
 )
 
 const (
 	maxRetentionSec = 36_500 * 24 * 60 * 60
-	keepForever     = math.MaxUint64 // as the retention of a room
+	keepForever     = math.MaxUint64 // value of room.retention for a room that is exempt
 )
 
 func (o *operation) setsRetention() bool {
@@ -40,7 +42,7 @@ func (sp *spec) setRetention(s *state, st *step) outcome {
 	}
 	r, found := sp.byID(s, st)
 	switch {
-	case !found && !r.deleted && sp.rooms.began[st.roomID] == nil: // it may be the warningRoom
+	case !found && !r.deleted && sp.rooms.began[st.roomID] == nil: // the room may be warningRoom
 		return outcome{code: st.code()}
 	case !found || r.isDirect() || r.isGroup():
 		return outcome{code: codeNoSuchRoom}
@@ -78,7 +80,8 @@ func (sp *spec) setClusterRetention(s *state, st *step) {
 	s.setSettings(next)
 }
 
-// endRetention notes which messages the retention may have erased unseen, before a step changes it.
+// recordPossiblyExpired updates r.overdue with the messages that the current retention period may have erased without
+// any response showing it. Call it before a step changes the retention.
 func (r *room) endRetention(s *state, st *step) {
 	for m := r.last; r.retentionIn(s) != 0 && m.count() > r.overdue; m = m.prev {
 		if r.isOld(s, m, st.latest()) {
@@ -87,7 +90,7 @@ func (r *room) endRetention(s *state, st *step) {
 	}
 }
 
-// retentionIn is the retention in force, in seconds. 0: none is.
+// effectiveRetention returns the retention period that applies to the room in seconds, or 0 if there is none.
 func (r *room) retentionIn(s *state) uint64 {
 	if r.retention == keepForever {
 		return 0
@@ -95,7 +98,8 @@ func (r *room) retentionIn(s *state) uint64 {
 	return cmp.Or(r.retention, s.settings.retention)
 }
 
-// isOld says that a retention is in force, and that a message may have reached that age.
+// mayExceedRetention reports whether the room has a retention period and message m may have reached that age by the
+// given instant.
 func (r *room) isOld(s *state, m *message, by instant) bool {
 	seconds := r.retentionIn(s)
 	return seconds != 0 &&
@@ -103,12 +107,13 @@ func (r *room) isOld(s *state, m *message, by instant) bool {
 			m.op.in.mayHavePassed(seconds, instant{m.op.call, m.pos}, by))
 }
 
-// mayBeExpired says whether retention may have erased the messages up to seq.
+// mayBeExpired reports whether retention may have erased the messages up to seq by the given instant.
 func (r *room) mayBeExpired(s *state, seq uint64, by instant) bool {
 	return 0 < seq && seq <= r.last.count() && (seq <= max(r.erased, r.overdue) || r.isOld(s, r.last.at(seq), by))
 }
 
-// expireThrough lets the messages up to seq expire before a step, and says whether they can have.
+// expireThrough marks the messages up to seq as expired before the step, if they can have expired by then. It reports
+// whether they can.
 func (sp *spec) expireThrough(s *state, st *step, r *room, seq uint64) bool {
 	if !sp.rooms.expires || !r.mayBeExpired(s, seq, st.latest()) {
 		return false
@@ -118,7 +123,8 @@ func (sp *spec) expireThrough(s *state, st *step, r *room, seq uint64) bool {
 	return true
 }
 
-// noteExpired lets those messages expire that the answer to a member's step shows to be gone, if they can have.
+// noteExpired expires the messages that the response to a member's step shows to be gone, provided that they can have
+// expired.
 func (sp *spec) noteExpired(s *state, st *step, r *room, m member) {
 	gone := uint64(0)
 	switch {
@@ -132,19 +138,20 @@ func (sp *spec) noteExpired(s *state, st *step, r *room, m member) {
 	}
 }
 
-// firstFits compares the first number in an answer. Older clients record none, and their servers erase nothing.
+// firstFits reports whether first, a response's first readable sequence number, is correct for member m. Older clients
+// record 0, and their servers never erase messages.
 func (r *room) firstFits(m member, first uint64) bool {
 	return first == r.hidden(m)+1 || (first == 0 && r.erased <= r.beforeJoin(m))
 }
 
-// An instant is a time on the recorder's clock, and a position if one is known.
+// instant is a time on the recorder's clock, with a log position if one is known.
 type instant struct{ t, pos uint64 }
 
-// latest is the last instant at which a step can have taken effect.
+// latest returns the last instant at which the step can have taken effect.
 func (st *step) latest() instant { return instant{st.ret, st.at} }
 
-// mayHavePassed says whether so many seconds of cluster time may lie between two instants. The recorder's clock can
-// tell if it counts time, and the log's dump if it has times.
+// mayHavePassed reports whether the given number of seconds of cluster time may have elapsed between two instants. It
+// can rule this out by the recorder's clock, if that measures real time, or by the timestamps of recorded log entries.
 func (r *record) mayHavePassed(seconds uint64, from, to instant) bool {
 	least := seconds * uint64(time.Second) / 100 * (100 - clockErrorPercent)
 	if r.meta.Clock == ClockMono && to.t < from.t+least {

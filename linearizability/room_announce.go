@@ -2,20 +2,22 @@ package linearizability
 
 import "slices"
 
-// From feature level 7 on, a private room announces a change of its members with a notice, if it has a third person to
-// tell. No history says when that level came into force. An answer shows it: its Last is the number of the notice.
-// Before each command without an answer it may have come.
+// From feature level 7 on, a private room announces each membership change with a notice, provided that it has a member
+// other than the caller and the affected user. Histories don't record when the cluster reached that level. A response
+// reveals it by giving the notice's sequence number in Last. For a command without a response, the level may have been
+// reached just before it.
 
-// roomRaise is the verb of no call. It stands for level 7 coming into force, as far as one room can tell.
+// roomRaise is a pseudo-verb that no real call uses. It represents the cluster reaching feature level 7, as observed by
+// one room.
 const roomRaise = "raise"
 
 func (c roomCall) mayAnnounce() bool { return c.is(RoomInvite, RoomRemove, RoomLeave) }
 
-// announced says that the answer to o names a notice.
+// hasMemberNotice reports whether the response to o includes the sequence number of a membership notice.
 func (o *operation) announced() bool { return o.mayAnnounce() && o.ok() && o.ans.Last != 0 }
 
-// raises has an unknown roomRaise for each unanswered command that may have written a notice. An order
-// may leave them out.
+// raises returns a roomRaise with an unknown outcome for each command that got no response and may have posted a
+// notice. A valid order may omit them.
 func (ev *evidence) raises() (list []*operation) {
 	if !ev.rooms.used {
 		return nil
@@ -40,7 +42,8 @@ func (f *roomFacts) mayBePrivate(o *operation) bool {
 	return f.private[o.where] || ((o.roomID != 0 || f.renamed[o.where]) && len(f.private) > 0)
 }
 
-// announce follows a change of the members. Who had nothing unread has read the notice, too.
+// announce posts the notice for a membership change, if one is due. Members who had read everything also have the
+// notice marked as read.
 func (x *roomStep) announce() {
 	r := &x.room
 	isThird := func(m member) bool { return m.account != x.me.account && m.account != x.concerned }

@@ -2,26 +2,29 @@ package linearizability
 
 import "slices"
 
-// The specification of cleaning up, written from docs/reference/limits.md. It assumes that the rooms were made at
-// feature level 7: of older ones a server may not know the creator.
+// This file models the commands that clean up rooms in bulk, as specified in docs/reference/limits.md. It assumes that
+// rooms were created at feature level 7 or later, because servers may not know the creator of an older room.
 
-// The kinds of OpAdmin that change many rooms. Their Name may be empty. The Body of the first two may be "spam".
-// The answer's Last counts the groups and private rooms that were spared.
+// Kinds of OpAdmin that change many rooms. Name may be empty. For the first two, Body may be "spam". The response's
+// Last is the number of group DMs and private rooms that were spared.
 const (
-	AdminClean        = "clean"         // archives the rooms that Name has created, or the abandoned ones
-	AdminCleanDeleted = "clean-deleted" // the same, for the deleted accounts of that name only
-	AdminLeaveRooms   = "leave-rooms"   // any account leaves the rooms to which Name has invited it, or archived ones
+	AdminClean        = "clean"         // archives the rooms that Name created, or else abandoned rooms
+	AdminCleanDeleted = "clean-deleted" // like AdminClean, but only for deleted accounts called Name
+	// AdminLeaveRooms removes the caller from the rooms that Name invited it to, or from archived rooms if Name is
+	// empty. Any account may send it.
+	AdminLeaveRooms = "leave-rooms"
 )
 
-// cleanBatch is how much one command changes. One that has more to do leaves some of it, and no history says which.
+// cleanBatch is the maximum number of changes that one command makes. If there are more, the command skips some, and
+// the history does not show which.
 const cleanBatch = 1000
 
-// administersRooms says that o is an OpAdmin that changes rooms.
+// administersRooms reports whether o is an OpAdmin that changes rooms.
 func (o *operation) administersRooms() bool {
 	return o.cleansRooms() || o.isKind(RoomAutoJoin, RoomNoAutoJoin)
 }
 
-// cleansRooms says that o is an OpAdmin that archives rooms, or changes their members.
+// cleansRooms reports whether o is an OpAdmin that may archive rooms or change their members.
 func (o *operation) cleansRooms() bool {
 	switch o.adminKind() {
 	case AdminClean, AdminCleanDeleted, AdminLeaveRooms, AdminManageRoom, AdminOffboard:
@@ -30,7 +33,7 @@ func (o *operation) cleansRooms() bool {
 	return false
 }
 
-// eachRoom gives a copy of each room, archived ones too.
+// eachRoom iterates over copies of all rooms and group DMs, including archived ones.
 func (s *state) eachRoom(yield func(room) bool) {
 	for no := range s.rooms {
 		if r := s.rooms[no]; r != nil && !r.isDirect() && !yield(*r) {
@@ -48,7 +51,7 @@ func (r *room) hasMessageOf(m member) bool {
 	return false
 }
 
-// meant lists the accounts that a call which cleans up names.
+// cleanupTargets returns the accounts that the Name of a cleanup command refers to.
 func (sp *spec) meant(s *state, st *step) (list []int32) {
 	if living := s.names[st.key]; living != nobody && st.adminKind() == AdminClean {
 		return []int32{living}
@@ -62,19 +65,20 @@ func (sp *spec) meant(s *state, st *step) (list []int32) {
 	return list
 }
 
-// A cleanup is one command that cleans up, on its way through the rooms.
+// cleanup holds the state of one cleanup command while it is applied to each room.
 type cleanup struct {
 	s       *state
 	st      *step
-	named   bool    // the command has a Name
-	meant   []int32 // the accounts of that name
+	named   bool
+	meant   []int32 // the accounts that Name refers to
 	changes int     // rooms archived and members removed so far
 }
 
 func (sp *spec) cleanRooms(s *state, st *step) outcome {
 	c := cleanup{s: s, st: st, named: st.userName() != "", meant: sp.meant(s, st)}
 	if c.named && len(c.meant) == 0 {
-		hidesNames := c.onlyLeaves() && s.accounts[c.caller()].role == guest // a guest must not learn who exists
+		// A guest must not learn which accounts exist.
+		hidesNames := c.onlyLeaves() && s.accounts[c.caller()].role == guest
 		if !hidesNames {
 			return outcome{code: codeNoSuchUser}
 		}
@@ -89,7 +93,8 @@ func (sp *spec) cleanRooms(s *state, st *step) outcome {
 func (c *cleanup) onlyLeaves() bool { return c.st.adminKind() == AdminLeaveRooms }
 func (c *cleanup) caller() int32    { return c.s.devices[c.st.dev].account }
 
-// clean changes one room. It asks spares only where the answer matters, because asking may make the verdict imprecise.
+// clean applies the command to one room. It calls sparesPrivateRooms only if the result matters, because the call may
+// make the verdict imprecise.
 func (c *cleanup) clean(sp *spec, r room) {
 	live := r.isLive(c.s)
 	archives := c.archives(&r)
@@ -112,7 +117,8 @@ func (c *cleanup) clean(sp *spec, r room) {
 	c.s.setRoom(r)
 }
 
-// archives says that a named account has created the room or, without a name, that it is abandoned.
+// shouldArchive reports whether the command archives r: either a target account created the room, or the command has no
+// Name and the room is abandoned.
 func (c *cleanup) archives(r *room) bool {
 	switch {
 	case c.onlyLeaves(), r.name == general:
@@ -123,7 +129,8 @@ func (c *cleanup) archives(r *room) bool {
 	return c.s.author(r.creator).life != alive && len(r.living(c.s)) == 0
 }
 
-// leavers lists the members that the command takes out of a room. Whoever has written there since joining stays.
+// membersToRemove returns the members that the command removes from r. Members who have posted there since joining are
+// kept.
 func (c *cleanup) leavers(r *room, live, archives bool) []member {
 	return slices.DeleteFunc(r.living(c.s), func(m member) bool {
 		invited := m.invited && slices.Contains(c.meant, m.inviter)
@@ -136,7 +143,7 @@ func (c *cleanup) leavers(r *room, live, archives bool) []member {
 }
 
 func (c *cleanup) remove(r *room, m member) {
-	if m.vague && c.named { // the invitation may have changed nothing
+	if m.vague && c.named { // the account may have been a member before the invitation
 		m.doubted = true
 		r.put(m)
 		return
@@ -146,8 +153,9 @@ func (c *cleanup) remove(r *room, m member) {
 	c.changes++
 }
 
-// spares says that a command leaves groups and the readers of private rooms alone, as it does from level 8 on. Only its
-// answer shows the level.
+// sparesPrivateRooms reports whether the command leaves group DMs and the members of private rooms untouched, as it
+// does from feature level 8 on. Only the response reveals the level, so a command without one makes the verdict
+// imprecise.
 func (sp *spec) spares(st *step) bool {
 	if st.chose("spam") {
 		return false
@@ -156,8 +164,8 @@ func (sp *spec) spares(st *step) bool {
 	return st.unknown() || st.ans.Last > 0
 }
 
-// archiveExcess follows the deletion of an account. If it has more active rooms than the limit, the empty
-// ones are archived.
+// archiveExcess runs after an account is deleted. If the account created more active rooms than the limit allows, it
+// archives the empty ones.
 func (sp *spec) archiveExcess(s *state, acct int32) {
 	var active []room
 	for r := range s.eachRoom {
@@ -168,7 +176,7 @@ func (sp *spec) archiveExcess(s *state, acct int32) {
 	if len(active) <= s.settings.limits.of(ofRooms) {
 		return
 	}
-	// nothing says that the cluster has feature level 7
+	// If no limit was set, nothing proves that the cluster is at feature level 7.
 	sp.imprecise = sp.imprecise || s.settings.limits == roomLimits{}
 	for _, r := range active {
 		if len(r.living(s)) == 0 {

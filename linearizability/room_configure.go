@@ -11,12 +11,12 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// The specification of room names, renames, unarchiving and shared histories, written from
+// This file models room names, renames, unarchiving and shared history, as specified in
 // core/chat/rules/conversations.md.
 
 const (
-	maxRoomName    = 80 // characters behind '#'
-	maxOldRoomName = 32 // below level 7
+	maxRoomName    = 80 // in characters, excluding '#'
+	maxOldRoomName = 32 // the limit below feature level 7
 	maxOldNames    = 20
 
 	codeBadName      = "E_BAD_NAME"
@@ -25,15 +25,16 @@ const (
 
 func (c roomCall) configures() bool { return c.mayNotify() || c.verb == RoomFreeName }
 
-// mayNotify says that a command leaves a notice if it changes anything. Its answer does not say whether it did.
+// postsNoticeIfChanged reports whether the command posts a notice when it changes something. Its response does not show
+// whether it did.
 func (c roomCall) mayNotify() bool {
 	return c.is(RoomRename, RoomUnarchive, RoomShare, RoomHide, RoomOwnersOnly, RoomAllWrite)
 }
 
 func beyondASCII(r rune) bool { return r >= utf8.RuneSelf }
 
-// normal is a room's name as servers keep it: composed, and with the letters beyond ASCII in lower case. Other names
-// stay as they are.
+// normaliseRoomName returns a room name in the form that servers store: NFC-composed, with non-ASCII letters in lower
+// case. It returns other names unchanged.
 func normal(name string) string {
 	if !isRoomName(name) || !strings.ContainsFunc(name, beyondASCII) || !utf8.ValidString(name) {
 		return name
@@ -47,9 +48,9 @@ func normal(name string) string {
 	return norm.NFC.String(string(runes))
 }
 
-// refusesName says whether the name that a call gives to a room is refused. Where the specification cannot tell, the
-// answer decides: for characters that are neither surely visible nor surely not, and for names that need level 7 while
-// it may not be in force.
+// refusesName reports whether the room name in the call must be rejected. Where the model can't decide, it trusts the
+// response. That applies to characters that may or may not be visible, and to names that require feature level 7 while
+// the cluster may be below it.
 func (x *roomStep) refusesName() bool {
 	name, isRoom := strings.CutPrefix(fold(x.st.spelt), "#")
 	length := utf8.RuneCountInString(name)
@@ -75,7 +76,8 @@ func (x *roomStep) refusesName() bool {
 	return strings.ContainsFunc(name, doubtful) || (needsTeams && x.st.creates() && x.sp.mayBeOlder(x.st))
 }
 
-// isCalled says that a folded name leads to the room while it is not archived.
+// hasName reports whether a case-folded name is the room's current name or one of its old names. Names resolve to a
+// room only while it is not archived.
 func (r *room) isCalled(name string) bool { return r.name == name || slices.Contains(r.oldNames, name) }
 
 func (r *room) setNames(spelt string, old []string) {
@@ -92,7 +94,7 @@ func (r *room) oldNamesWithout(name string) []string {
 	return slices.DeleteFunc(slices.Clone(r.oldNames), func(old string) bool { return old == name })
 }
 
-// configure executes a manager's command that configures.
+// configure applies a command that satisfies configures, from a caller who may manage the room.
 func (x *roomStep) configure() string {
 	r := &x.room
 	st := x.st
@@ -153,12 +155,12 @@ func (x *roomStep) unarchive() string {
 		return codeTooManyRooms
 	}
 	x.room.archived = false
-	x.room.setNames(x.room.spelt, nil) // the archive has freed them
+	x.room.setNames(x.room.spelt, nil) // archiving released the old names
 	x.say()
 	return ""
 }
 
-// mayNameOne says whether two folded names may lead to the same conversation, each at some time.
+// mayBeSameRoom reports whether two case-folded names may refer to the same conversation, possibly at different times.
 func (f *roomFacts) mayNameOne(a, b string) bool {
 	if a == b || (isGroupName(a) && isGroupName(b)) {
 		return true
@@ -166,12 +168,12 @@ func (f *roomFacts) mayNameOne(a, b string) bool {
 	return isRoomName(a) && isRoomName(b) && (f.renamed[a] || f.renamed[b])
 }
 
-// mayShowPast says that a shared history may explain the push of an edit to a member who joined after the message. The
-// history must have been shared when the edit was made, and not hidden for good before the edit whose text the push
-// has.
+// sharedHistoryExplains reports whether shared history may explain why an edit was pushed to a member who joined after
+// the message was sent. The history must have been shared when the edit was made, and must not have been permanently
+// hidden before the edit whose text the push contains.
 func (w *follower) mayShowPast(f *feed, e *push) bool {
 	event := false
-	text := !e.Edited || e.body == 0 || w.withholds(f, e) // taking a message back removes its text for everybody
+	text := !e.Edited || e.body == 0 || w.withholds(f, e) // deleting a message removes its text for all users
 	for _, o := range w.commands.edits[e.Seq] {
 		if !w.mayBeIn(o, e.Room) || o.call > w.later(e.T) {
 			continue
@@ -185,8 +187,8 @@ func (w *follower) mayShowPast(f *feed, e *push) bool {
 	return event && text
 }
 
-// sharesAfterHides lists what may have shared the room's history before a push, unless that was surely hidden again
-// before an edit.
+// effectiveShares returns the commands that may have shared the room's history before push e, except those that were
+// definitely undone before the edit.
 func (w *follower) sharesAfterHides(e *push, edit *operation) (list []*operation) {
 	for _, share := range w.commands.shares {
 		undoes := func(hide *operation) bool {
@@ -199,7 +201,8 @@ func (w *follower) sharesAfterHides(e *push, edit *operation) (list []*operation
 	return list
 }
 
-// mayBeBack says that the account may have come back after it left, to a room in whose past it could then read an edit.
+// mayHaveRejoined reports whether the account may have rejoined the room after leaving, and may therefore see an edit
+// through shared history.
 func (w *follower) mayBeBack(e *push, left, edit *operation) bool {
 	return len(w.sharesAfterHides(e, edit)) > 0 && (w.mayHave(roomCall.joins, e.Room) ||
 		slices.ContainsFunc(w.membership(e.Room), func(o *operation) bool { return o.joins() && !w.precedes(o, left) }))

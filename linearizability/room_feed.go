@@ -5,25 +5,28 @@ import (
 	"slices"
 )
 
-// The rules for rooms and edits in feeds. The answer to a join or leave says after which message it came, so they need
-// neither positions nor an order. A command without an answer excuses what it could have caused, and demands nothing.
+// This file checks room events and edits in feeds. The response to a join or leave gives the sequence number of the
+// preceding message, so these checks need neither log positions nor an order. A command without a response can explain
+// any event that it could have caused, but never makes an event mandatory.
 
-// roomCommands are the commands that may have succeeded, by what they did.
+// roomCommands indexes the commands that may have succeeded by their effect.
 type roomCommands struct {
 	messages    map[roomPlace]*operation
-	edits       map[uint64][]*operation    // by number of the message, in any conversation
+	edits       map[uint64][]*operation    // by the message's sequence number, across all conversations
 	memberships map[[2]uint64][]*operation // joins, invitations, leaves and removals, by room and uid
-	newest      map[uint64]*operation      // by room: its last message before all came to rest
+	newest      map[uint64]*operation      // each room's last message before the drained phase
 	unanswered  []*operation
-	erasures    []*operation               // in bulk, and changes of retention
-	notices     map[roomPlace][]*operation // answered commands that may have left this notice, or found it there
-	shares      []*operation               // of histories
-	hides       []*operation               // the same, and answered
-	autoJoins   []*operation               // what may have changed whether newcomers join a room
-	shown       map[roomPlace]push         // the first push of each message whose command has no answer
-	blocks      map[uint64]bool            // uids of those who may have blocked somebody; 0: of anybody
-	cleaned     bool                       // a command may have ended many memberships
-	limited     bool                       // a signup may have found no place in #general
+	erasures    []*operation // bulk erasures and retention changes
+	// notices holds the acknowledged commands whose response has this sequence number. Each may have posted a notice
+	// there, or may have changed nothing.
+	notices   map[roomPlace][]*operation
+	shares    []*operation       // commands that may have shared a room's history
+	hides     []*operation       // acknowledged commands that hid a room's history
+	autoJoins []*operation       // commands that may have changed a room's auto-join option
+	shown     map[roomPlace]push // first push of each message whose command got no response
+	blocks    map[uint64]bool    // uids that may have blocked someone; 0 stands for any account
+	cleaned   bool               // a command may have ended many memberships
+	limited   bool               // a new account may have been unable to join #general
 }
 
 type roomPlace struct{ room, seq uint64 }
@@ -46,7 +49,8 @@ func (ev *evidence) roomCommands() roomCommands {
 	return c
 }
 
-// addSetting notes a command that may have changed what newcomers read of a room, or whether they join it.
+// addSetting records a command that may have changed how much of a room new members can read, or whether new accounts
+// join it.
 func (c *roomCommands) addSetting(ev *evidence, o *operation) {
 	switch {
 	case o.verb == RoomShare, o.finishesImport():
@@ -55,14 +59,14 @@ func (c *roomCommands) addSetting(ev *evidence, o *operation) {
 		c.hides = append(c.hides, o)
 	case o.is(RoomAutoJoin, RoomNoAutoJoin), o.isKind(RoomAutoJoin, RoomNoAutoJoin):
 		c.autoJoins = append(c.autoJoins, o)
-	case o.verb == RoomUnarchive: // nobody joined #general while it was archived
+	case o.verb == RoomUnarchive: // no one joined #general while it was archived
 		name := ev.rooms.names[o.roomID]
 		mayBeFirstGeneral := (name == "" || name == general) && ev.rooms.began[o.roomID] == nil
 		c.limited = c.limited || mayBeFirstGeneral
 	}
 }
 
-// addEffect sorts a command by what feeds may show of it.
+// addEffect indexes a command by the feed events that it may cause.
 func (c *roomCommands) addEffect(ev *evidence, o *operation) {
 	switch {
 	case o.erasesInBulk():
@@ -102,7 +106,7 @@ func (c *roomCommands) noteNewest(o *operation, drained uint64) {
 	}
 }
 
-// saidSeq is the number of the message that an answered command has made.
+// postedSeq returns the sequence number of the message that an acknowledged command posted.
 func (o *operation) saidSeq() uint64 {
 	if o.announced() {
 		return o.ans.Last
@@ -113,25 +117,27 @@ func (o *operation) saidSeq() uint64 {
 func (c roomCall) joins() bool  { return c.is(RoomJoin, RoomInvite) }
 func (c roomCall) leaves() bool { return c.is(RoomLeave, RoomRemove) }
 
-// roomProgress is where a feed stands in a room, if it is of the follower's round.
+// roomProgress is a feed's position in a room. It is valid only while round equals the follower's round.
 type roomProgress struct {
 	round  uint32
 	member bool
-	seq    uint64 // the last message shown, or that before the join or leave
-	vague  bool   // only erased messages have come. They may stand for edits, so the feed may be further
+	seq    uint64 // the last message shown, or the message before the join or leave
+	// isLowerBound is set if only erased pushes have arrived. They may replace edits, so the feed may be further ahead
+	// than seq.
+	vague bool
 }
 
-// precedes says that a surely took effect before b: by the clock or, if they are certified, by the positions.
+// precedes reports whether a definitely took effect before b, according to the clock or to certified log positions.
 func (w *follower) precedes(a, b *operation) bool {
 	return before(a, b) || (w.l != nil && a.pos() != 0 && a.pos() < b.pos())
 }
 
-// mayBeBy says whether the caller of o may have that uid.
+// callerMayBe reports whether the caller of o may be the account with the given uid.
 func (w *follower) mayBeBy(o *operation, uid uint64) bool {
 	return uid == 0 || w.deviceUID[o.device] == 0 || w.deviceUID[o.device] == uid
 }
 
-// mayBeIn says whether o may be about the conversation with that id.
+// mayTargetRoom reports whether o may refer to the conversation with the given ID.
 func (w *follower) mayBeIn(o *operation, id uint64) bool {
 	switch name := w.rooms.names[id]; {
 	case o.ok() && o.op != opAdmin:
@@ -143,7 +149,8 @@ func (w *follower) mayBeIn(o *operation, id uint64) bool {
 	}
 }
 
-// mayHave says whether an unanswered command may have made the account join a room, or leave it.
+// mayHaveChangedMembership reports whether a command without a response, or a bulk cleanup, may have made the account
+// join or leave a room. does is either roomCall.joins or roomCall.leaves.
 func (w *follower) mayHave(does func(roomCall) bool, id uint64) bool {
 	signup := w.signupOf[w.uid]
 	return w.uid == 0 || (w.commands.cleaned && does(roomCall{verb: RoomLeave})) ||
@@ -160,8 +167,8 @@ func (w *follower) membership(id uint64) []*operation {
 	return w.commands.memberships[[2]uint64{id, w.uid}]
 }
 
-// mayBeFounder and mayBeGeneral name the ways to become a member without an event. All people of a group
-// are its founders.
+// mayBeInitialMember reports whether the account may have been a member since the room was created or imported, as all
+// participants of a group DM are. Such a membership produces no event.
 func (w *follower) mayBeFounder(id uint64) bool {
 	if c := w.rooms.imports[id]; c.begin != nil {
 		return w.uid == 0 || c.lists(w.uid) || c.isGeneral()
@@ -175,6 +182,8 @@ func (w *follower) mayBeFounder(id uint64) bool {
 		})
 }
 
+// mayHaveJoinedAtSignup reports whether the account may have joined the room automatically when it signed up, as with
+// #general. Such a membership produces no event.
 func (w *follower) mayBeGeneral(id uint64) bool {
 	mayTakeNewcomers := w.rooms.names[id] == general || w.rooms.names[id] == "" || w.mayBeAutoJoined(id)
 	return mayTakeNewcomers && !w.isPrivate(id) && !w.isOutsider()
@@ -185,14 +194,14 @@ func (w *follower) isPrivate(id uint64) bool {
 		isGroupName(w.rooms.names[id]) || w.rooms.imports[id].isPrivate()
 }
 
-// wrong reports a push that no server may show. o, unless nil, stands against it.
+// wrong reports a push that no correct server could send. o is the operation that contradicts it, or nil.
 func (w *follower) wrong(rule string, f *feed, e *push, o *operation, text string, args ...any) {
 	p := w.add(Illegal, rule, f, e, text, args...)
 	p.inRoom = true
 	p.against(o)
 }
 
-// caused demands that a command has caused what a push shows of a room or an edit.
+// caused checks that a command explains the room event or edit in a push.
 func (w *follower) caused(f *feed, e *push) {
 	switch e.Kind {
 	case PushJoined:
@@ -233,9 +242,9 @@ func (w *follower) memberChanged(f *feed, e *push, does func(roomCall) bool) {
 	}
 }
 
-// memberAt demands that the account may have been a member when message seq was sent.
+// checkWasMember checks that the account may have been a member when message seq was sent.
 func (w *follower) memberAt(f *feed, e *push, seq uint64) {
-	var left *operation // last before the message
+	var left *operation // the last leave or removal before the message
 	for _, o := range w.membership(e.Room) {
 		if o.leaves() && o.ans.Seq < seq && (left == nil || left.ans.Seq <= o.ans.Seq) {
 			left = o
@@ -256,7 +265,7 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 	}
 }
 
-// roomMessage demands that message seq was sent, and is the same for everybody.
+// checkRoomMessage checks that message seq was sent and that it is the same for all users.
 func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	late := w.rooms.late.inRoom[roomPlace{e.Room, seq}]
 	c := w.rooms.imports[e.Room]
@@ -295,8 +304,8 @@ func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	}
 }
 
-// editShown demands that the author has made the edit, and that the reader had not left the private room by then. A
-// push has the text of the moment at which it is sent, so it may be that of a later edit.
+// checkEdit checks that the message's author made the edit and, in a private room, that the recipient had not left by
+// then. A push contains the text as of the moment it is sent, which may come from a later edit.
 func (w *follower) editShown(f *feed, e *push) {
 	var left *operation
 	withheld := w.withholds(f, e)
@@ -329,8 +338,8 @@ func (w *follower) editShown(f *feed, e *push) {
 	}
 }
 
-// roomOrder demands that from a join to a leave each message comes once and in order, itself or in a
-// catch-up, and none otherwise.
+// roomOrder checks that between a join and a leave, each of a room's messages arrives exactly once and in order, either
+// on its own or in a catch-up. No messages may arrive at other times.
 func (w *follower) roomOrder(f *feed, e *push) {
 	if e.Kind == PushUpgrade {
 		w.upgrade = true
@@ -343,7 +352,7 @@ func (w *follower) roomOrder(f *feed, e *push) {
 		return
 	}
 	at, known := w.progressIn(e.Room)
-	before := e.Seq - 1 // what the feed must have come to
+	before := e.Seq - 1 // the sequence number that the feed must have reached
 	if e.Kind == PushLeft {
 		before = e.Seq
 	}
@@ -378,7 +387,7 @@ func (w *follower) roomGap(f *feed, e *push, seq uint64) {
 		"message %d of %s is missing before event %d", seq, w.roomName(e.Room), e.N)
 }
 
-// progressIn says where the feed stands in a room, if that is known.
+// progressIn returns the feed's position in a room, and whether that position is known.
 func (w *follower) progressIn(id uint64) (at roomProgress, known bool) {
 	if at := w.progress[id]; at.round == w.round {
 		return at, true
@@ -392,8 +401,8 @@ func (w *follower) progressIn(id uint64) (at roomProgress, known bool) {
 	return roomProgress{}, w.whole && !w.mayBeFounder(id) && !w.mayBeGeneral(id)
 }
 
-// owedSinceSignup says that o sent a message to the first #general which this feed must have, unless it says that the
-// account left.
+// isExpectedSinceSignup reports whether o posted a message in the original #general that this feed must contain, unless
+// the feed shows that the account left.
 func (w *follower) owedSinceSignup(o *operation) bool {
 	signup := w.signupOf[w.uid]
 	if o == nil || o.mayNotify() || signup == nil || !w.whole {
@@ -406,7 +415,8 @@ func (w *follower) owedSinceSignup(o *operation) bool {
 	return joinedBefore && foundPlace && isFirstGeneral && !slices.ContainsFunc(w.commands.unanswered, createsGeneral)
 }
 
-// roomsComplete demands that a feed at rest has the last message of each room that the account is in.
+// roomsComplete checks that, in the drained phase, the feed contains the last message of each room that the account
+// belongs to.
 func (w *follower) roomsComplete() {
 	if w.upgrade {
 		return
@@ -427,7 +437,7 @@ func (w *follower) roomsComplete() {
 	}
 }
 
-// stays says that by the answers the account surely joined a room before message seq, and never left it.
+// remainsMember reports whether the responses prove that the account joined a room before message seq and never left.
 func (w *follower) stays(id, seq uint64) bool {
 	list := w.membership(id)
 	blocks := w.commands.blocks[w.uid] || w.commands.blocks[0]

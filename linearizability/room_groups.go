@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// The specification of groups, written from core/chat/rules/conversations.md. A group is a private room without owners.
-// Its name is the folded names of all its members, in order.
+// This file models group DMs, as specified in core/chat/rules/conversations.md. A group DM is a private room without
+// owners. Its name is the sorted, comma-separated list of its members' case-folded names.
 
 const (
 	minGroup = 3
@@ -20,7 +20,7 @@ func isGroupName(name string) bool { return !isRoomName(name) && strings.Contain
 func (c roomCall) namesGroup() bool { return isGroupName(c.where) }
 func (r *room) isGroup() bool       { return isGroupName(r.name) }
 
-// mayOpenGroup says that o may be the first message of a group.
+// mayOpenGroup reports whether o may be the first message of a group DM.
 func (o *operation) mayOpenGroup() bool {
 	isPlainSend := o.sendsToGroup() && o.root == 0
 	return isPlainSend && (o.unknown() || (o.ok() && o.ans.Seq == 1))
@@ -28,7 +28,8 @@ func (o *operation) mayOpenGroup() bool {
 
 func (o *operation) sendsToGroup() bool { return o.verb == RoomSend && o.namesGroup() }
 
-// findGroup looks up the group that a call names. If its people have none yet, a plain message makes it.
+// findGroup looks up the group DM that the call names. If it does not exist yet, a message that is not a reply creates
+// it.
 func (x *roomStep) findGroup() string {
 	st := x.st
 	people, code := x.people()
@@ -37,8 +38,10 @@ func (x *roomStep) findGroup() string {
 	missedByOrder := st.verb != RoomMembers && name != st.where && st.code() == codeNoSuchRoom
 	switch {
 	case st.verb != RoomSend && !st.worksInDirect() && (group == nil || missedByOrder):
-		return codeNoSuchRoom // a change, which no group allows, need not find it by the names in any order
-	case st.code() == codeNoSuchUser && x.sp.mayBeOlder(st): // below level 7 the names are taken for one
+		// Group DMs allow no room changes, so servers need not find the group for such a command if the names are in a
+		// different order.
+		return codeNoSuchRoom
+	case st.code() == codeNoSuchUser && x.sp.mayBeOlder(st): // below level 7, the list is parsed as one name
 		return codeNoSuchUser
 	case code != "":
 		return code
@@ -51,7 +54,7 @@ func (x *roomStep) findGroup() string {
 	return x.openGroup(name, people)
 }
 
-// people are the caller and the accounts that it names, each once.
+// participants returns the caller and the accounts that the call names, without duplicates.
 func (x *roomStep) people() (list []int32, code string) {
 	list = []int32{x.me.account}
 	for name := range strings.SplitSeq(x.st.where, ",") {
@@ -100,19 +103,20 @@ func (x *roomStep) openGroup(name string, people []int32) string {
 	return ""
 }
 
-// mayBeNamed says whether the account of the feed may be one of the people of a message to a group.
+// mayBeParticipant reports whether the feed's account may be a participant of the group DM that o sends to.
 func (w *follower) mayBeNamed(o *operation) bool {
 	signup := w.signupOf[w.uid]
 	return w.mayBeBy(o, w.uid) || signup == nil || (o.lists(signup) && !w.precedes(o, signup))
 }
 
-// isNamed says that it surely is, unless the account was deleted by then.
+// isParticipant reports whether the feed's account is definitely a participant of the group DM that o sends to, unless
+// it was deleted by then.
 func (w *follower) isNamed(o *operation) bool {
 	signup := w.signupOf[w.uid]
 	return signup != nil && o.lists(signup) && w.precedes(signup, o)
 }
 
-// lists says that a call names a group, and in it the name of a signup.
+// namesParticipant reports whether the call names a group DM that includes the name registered by signup.
 func (c roomCall) lists(signup *operation) bool {
 	return c.namesGroup() && slices.Contains(strings.Split(c.where, ","), fold(signup.userName()))
 }

@@ -8,45 +8,49 @@ import (
 	"strings"
 )
 
-// The kinds of OpRoom, with their arguments and results. A call names its conversation by To ("#ops", or "ada,bob" for
-// a group) or by its id, Room. Every answer has the id, except a page that is read by name before the conversation's
-// first message. The kinds from RoomEdit on also work in a direct conversation, where To is the partner.
+// Kinds of OpRoom. Each comment lists the fields of the call and, after the arrow, the fields of the response.
+//
+// A call identifies its conversation by To ("#ops", or "ada,bob" for a group DM) or by its ID in Room. Every response
+// has the ID, except for a page that is read by name before the conversation's first message. The kinds from RoomEdit
+// on also work in a DM, where To is the other participant.
 const (
-	RoomCreate        = "create"         // Body, the topic → Seq of the notice
-	RoomCreatePrivate = "create-private" // the same
+	RoomCreate        = "create"         // Body (the topic) → Seq of the notice
+	RoomCreatePrivate = "create-private" // same fields as RoomCreate
 	RoomTopic         = "topic"          // Body → Seq of the notice
 	RoomArchive       = "archive"        // → Seq of the notice
 	RoomSend          = "send"           // Body Root Both → Seq
 	RoomJoin          = "join"           // → UID of the member, Seq of the room's last message
-	// the same, and Last, the number of the notice, if a private room has announced it
+	// RoomLeave has the response fields of RoomJoin. If a private room announces the change, Last is the sequence
+	// number of the notice.
 	RoomLeave   = "leave"
-	RoomInvite  = "invite"  // Name → the same
-	RoomRemove  = "remove"  // Name → the same
-	RoomPromote = "promote" // Name → as for a join
-	RoomDemote  = "demote"  // Name → the same
-	RoomMembers = "members" // a read: → Names, an owner's with "@" before it
-	// Name → Seq of the room's last message, which is a notice if anything has changed
+	RoomInvite  = "invite"  // Name → same response as RoomLeave
+	RoomRemove  = "remove"  // Name → same response as RoomLeave
+	RoomPromote = "promote" // Name → same response as RoomJoin
+	RoomDemote  = "demote"  // Name → same response as RoomJoin
+	RoomMembers = "members" // read-only: → Names, with "@" before each owner
+	// RoomRename takes the new Name. The response has the Seq of the room's last message, which is a notice if anything
+	// changed.
 	RoomRename     = "rename"
-	RoomFreeName   = "free-name"     // the same, but without a notice
-	RoomUnarchive  = "unarchive"     // → as for a rename
-	RoomShare      = "share-history" // the same
-	RoomHide       = "hide-history"  // the same
+	RoomFreeName   = "free-name"     // same fields as RoomRename, but posts no notice
+	RoomUnarchive  = "unarchive"     // same response as RoomRename
+	RoomShare      = "share-history" // same response as RoomRename
+	RoomHide       = "hide-history"  // same response as RoomRename
 	RoomEdit       = "edit"          // Seq Body → Seq
 	RoomUnsend     = "unsend"        // Seq → Seq
-	RoomMarkRead   = "mark-read"     // Seq → Seq, the read mark
-	RoomMarkUnread = "mark-unread"   // the same
-	RoomMessages   = "messages"      // a read: After Limit → Rows First Last
-	RoomSummary    = "summary"       // a read: → First Last Unread, and Seq, the read mark
+	RoomMarkRead   = "mark-read"     // Seq → Seq (the read mark)
+	RoomMarkUnread = "mark-unread"   // same fields as RoomMarkRead
+	RoomMessages   = "messages"      // read-only: After Limit → Rows First Last
+	RoomSummary    = "summary"       // read-only: → First Last Unread Seq (the read mark)
 
-	RoomThread         = "thread"          // a read: Root After Before Limit → Rows First Last More
-	RoomWithoutReplies = "without-replies" // a read: After Before Limit → the same
-	RoomReact          = "react"           // Seq Body, the emoji → Seq
-	RoomUnreact        = "unreact"         // the same
+	RoomThread         = "thread"          // read-only: Root After Before Limit → Rows First Last More
+	RoomWithoutReplies = "without-replies" // read-only: After Before Limit → Rows First Last More
+	RoomReact          = "react"           // Seq Body (the emoji) → Seq
+	RoomUnreact        = "unreact"         // same fields as RoomReact
 	RoomPin            = "pin"             // Seq → Seq
-	RoomUnpin          = "unpin"           // the same
+	RoomUnpin          = "unpin"           // same fields as RoomPin
 	RoomFollow         = "follow"          // Root → Seq of the root
-	RoomUnfollow       = "unfollow"        // the same
-	RoomMarkThread     = "mark-thread"     // Root Seq → Seq, the thread's read mark
+	RoomUnfollow       = "unfollow"        // same fields as RoomFollow
+	RoomMarkThread     = "mark-thread"     // Root Seq → Seq (the thread's read mark)
 )
 
 var roomKinds = []string{RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, RoomSend, RoomJoin, RoomLeave,
@@ -61,43 +65,43 @@ var roomKinds = []string{RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, 
 	RoomPutOff, RoomDone,
 	RoomSendNow, RoomDeliver, RoomTell}
 
-// The kinds of pushes about rooms and edits.
+// Kinds of push for rooms and edits, with their fields.
 const (
 	PushRoomMessage = "room-message"  // Room Seq From Body Edited
-	PushRoomEdit    = "room-edit"     // the same; the message was edited or taken back
-	PushEdit        = "edit"          // the same, in the direct conversation whose id is Room
-	PushRoomCatchUp = "room-catch-up" // Room Seq ToSeq: these messages were deferred
+	PushRoomEdit    = "room-edit"     // like PushRoomMessage, for an edited or deleted message
+	PushEdit        = "edit"          // like PushRoomEdit, in the DM whose ID is Room
+	PushRoomCatchUp = "room-catch-up" // Room Seq ToSeq: a range of deferred messages
 	PushJoined      = "joined"        // Room Seq: the account is a member for the messages after Seq
-	PushLeft        = "left"          // Room Seq: it left, or was removed, after message Seq
-	PushUpgrade     = "upgrade"       // stands for any of these on a device that does not know rooms
+	PushLeft        = "left"          // Room Seq: the account left or was removed after message Seq
+	PushUpgrade     = "upgrade"       // replaces all of the above for a client without room support
 )
 
-// IsRead says whether a call only reads, and thus has no Dseq.
+// IsRead reports whether a call is read-only and therefore has no Dseq.
 func (e *Event) IsRead() bool {
 	return e.Op == OpHistory || e.Op == OpList || (e.Op == OpRoom && roomCall{verb: e.Kind}.reads())
 }
 
 func isRoomName(name string) bool { return strings.HasPrefix(name, "#") }
 
-// roomCall holds the arguments that only an OpRoom has, and the placement of an OpSend.
+// roomCall holds the arguments that are specific to OpRoom, and the thread placement of an OpSend.
 type roomCall struct {
 	verb   string // one of roomKinds; empty in other operations
-	where  string // folded
+	where  string // the call's To, case-folded
 	roomID uint64
 	seq    uint64
 
 	placement
 	before uint64
-	spelt  string // the name that it gives to a room or frees, in its normal form
+	spelt  string // the normalised room name that the call assigns or releases
 
 	repeats bool
-	source  *scheduled // of a delivery that the history does not record
-	behind  *scheduled // the item of its family that goes first
+	source  *scheduled // the item that an inferred delivery sends
+	behind  *scheduled // the item of the same class that must be delivered first
 
-	// These are for a send that stands for a delivery.
+	// The remaining fields apply to a send that represents a scheduled delivery, for which later is true.
 	later    bool
-	unsigned bool              // its message has the author 0
-	says     func(string) bool // which texts its message may have; nil: that of the call
+	unsigned bool              // the message has no author (uid 0)
+	says     func(string) bool // matches the message's possible texts; if nil, the text is the call's Body
 }
 
 func (c roomCall) is(verbs ...string) bool { return slices.Contains(verbs, c.verb) }
@@ -113,12 +117,13 @@ func (c roomCall) makesNotice() bool {
 func (c roomCall) makesMessage() bool { return c.verb == RoomSend || c.makesNotice() }
 func (c roomCall) namesMember() bool  { return c.is(RoomInvite, RoomRemove, RoomPromote, RoomDemote) }
 
-// manages says that only an owner may do it, or an administrator while the room has no owner.
+// requiresOwner reports whether the command is restricted to the room's owners, or to administrators while the room has
+// no owner.
 func (c roomCall) manages() bool {
 	return c.is(RoomTopic, RoomArchive, RoomRemove, RoomPromote, RoomDemote, RoomCreateHook) || c.configures()
 }
 
-// mayHaveSaid says that o has made a message, or may have and no answer says so.
+// mayHavePosted reports whether o posted a message, or may have posted one that no response confirms.
 func (o *operation) mayHaveSaid() bool {
 	mayHavePosted := (o.makesMessage() || o.mayNotify()) && o.code() == ""
 	return mayHavePosted || o.announced() || (o.mayAnnounce() && o.unknown())
@@ -133,7 +138,7 @@ func (c roomCall) namesPartner() bool {
 	return c.worksInDirect() && c.roomID == 0 && !isRoomName(c.where) && !c.namesGroup()
 }
 
-// The refusals that only an OpRoom is judged by.
+// Error codes that the model verifies only for OpRoom.
 const (
 	codeNoSuchRoom    = "E_NO_SUCH_ROOM"
 	codeNoSuchMessage = "E_NO_SUCH_MESSAGE"
@@ -142,12 +147,12 @@ const (
 	codeUnsent        = "E_UNSENT"
 )
 
-// models says whether the specification knows when this call is refused with a code.
+// models reports whether the model can verify a rejection of this call with the given error code.
 func (c roomCall) models(code string) bool {
 	switch code {
 	case codeNoSuchRoom, codeNotAllowed, codeRoomFull, codeUnsent:
 		return c.verb != ""
-	case codeNoSuchMessage: // a history does not say what a send quotes
+	case codeNoSuchMessage: // histories don't record which message a send quotes
 		return c.worksInDirect() || c.replies()
 	case codeNoSuchReport:
 		return c.verb == RoomDismiss
@@ -198,29 +203,30 @@ func (w *recordWriter) roomCall(o *operation, l *line) {
 	}
 }
 
-// roomFacts are what the answers say about rooms, whatever their order.
+// roomFacts holds what the responses reveal about rooms, independently of the order of operations.
 type roomFacts struct {
-	used   bool   // there is an OpRoom; else the specification keeps no rooms
+	used   bool   // the history needs rooms; otherwise the model skips them
 	edited bool   // a message may have been edited or erased
-	since  uint64 // from this time on the cluster surely had read marks
-	teams  uint64 // and from this time on feature level 7
+	since  uint64 // time from which the cluster definitely supported read marks
+	teams  uint64 // time from which the cluster was definitely at feature level 7
 
-	erases  bool // a command may have erased in bulk, or set a retention
-	expires bool // the latter
-	warns   bool // the warningRoom may exist
+	erases  bool // a command may have erased in bulk or set a retention period
+	expires bool // a command may have set a retention period
+	warns   bool // warningRoom may exist
 
 	withoutDevice  bool                // there are webhooks, bots, imports, scheduled items or user groups
-	imports        map[uint64]imported // by id
-	importedDirect map[convID]uint64   // the last imported message of a direct conversation
+	imports        map[uint64]imported // by room ID
+	importedDirect map[convID]uint64   // last imported sequence number of each DM
 	late           lateMessages
 
-	guests []*operation // the commands that may have made guests
+	guests []*operation // commands that may have created guests
 
 	private map[string]bool // names that a private room may have had
-	renamed map[string]bool // names that a rename may have given
+	renamed map[string]bool // names that a rename may have assigned
 
-	names map[uint64]string // by id: a name that has led to the room or group
-	// by id: what created the room, or sent the first message of the group or direct conversation
+	names map[uint64]string // by ID: a name that resolved to the room or group DM
+	// began maps a conversation ID to the operation that created the room or sent the first message of the DM or group
+	// DM.
 	began map[uint64]*operation
 }
 
@@ -246,12 +252,13 @@ func newRoomFacts(ops []*operation) roomFacts {
 	return f
 }
 
-// notePossible notes what an operation may have done. It was not refused, but it may have no answer.
+// notePossible records the possible effects of an operation that was not rejected, but may have no response.
 func (f *roomFacts) notePossible(o *operation) {
 	f.erases = f.erases || o.erasesInBulk()
 	f.expires = f.expires || o.setsRetention()
 	f.edited = f.edited || f.erases || o.rewrites()
-	f.warns = f.warns || o.verb == RoomReport || o.isKind(AdminLink) // the provider may remove a linked account
+	// The identity provider may remove a linked account.
+	f.warns = f.warns || o.verb == RoomReport || o.isKind(AdminLink)
 	f.warns = f.warns || (o.isKind(AdminOther) && o.text() == warningRoom)
 	if o.importsConversation() {
 		f.noteImport(o)
@@ -267,7 +274,7 @@ func (f *roomFacts) notePossible(o *operation) {
 	}
 }
 
-// noteCertain notes what the answer to a successful operation proves.
+// noteCertain records what the response to a successful operation proves.
 func (f *roomFacts) noteCertain(o *operation) {
 	if o.needsTeams() {
 		f.teams = min(f.teams, o.ret)
@@ -279,7 +286,7 @@ func (f *roomFacts) noteCertain(o *operation) {
 	if o.op != opRoom || o.ans.Room == 0 {
 		return
 	}
-	if o.hasGaps() && o.namesPartner() { // servers without rooms answer such a read too
+	if o.hasGaps() && o.namesPartner() { // servers without room support also serve this read
 		return
 	}
 	f.since = min(f.since, o.ret)
@@ -296,9 +303,10 @@ func (o *operation) needsRooms() bool {
 	return worksInRoom || o.makesGuests() || o.erasesInBulk() || o.withoutDevice()
 }
 
-// rewrites says that a command changes the text of one message, or erases it.
+// changesMessageText reports whether the command edits or erases the text of a single message.
 func (c roomCall) rewrites() bool { return c.edits() || c.verb == RoomRemoveMessage }
 
+// needsLevel7 reports whether o uses a feature that requires feature level 7.
 func (o *operation) needsTeams() bool {
 	concernsRemoval := o.moderates() || o.erasesInBulk()
 	addsToMessage := o.replies() || o.attaches()
@@ -307,10 +315,11 @@ func (o *operation) needsTeams() bool {
 	return concernsRemoval || addsToMessage || usesNewRoomFeature || needsNewAccountKind
 }
 
-// mayBeOlder says that feature level 7 may not have been in force for a call.
+// mayBeBelowLevel7 reports whether the cluster may have been below feature level 7 when the call took effect.
 func (sp *spec) mayBeOlder(st *step) bool { return st.call <= sp.rooms.teams }
 
-// missingRooms is missing for rooms. made holds the names that were signed up.
+// missingRooms looks for signs that room activity is missing from the history (see missing). made holds the account
+// names that may have been registered.
 func (ev *evidence) missingRooms(made map[string]bool) string {
 	c := newRoomCensus(ev, made)
 	for _, o := range ev.ops {
@@ -329,12 +338,13 @@ func (ev *evidence) missingRooms(made map[string]bool) string {
 	return ""
 }
 
-// A roomCensus lists the rooms and messages that the commands of a history explain.
+// roomCensus lists the rooms and messages that a history's own commands account for.
 type roomCensus struct {
-	ev       *evidence
-	made     map[string]bool   // the names that accounts may have got
-	created  map[string]bool   // the names that rooms may have got
-	messages map[uint64]uint64 // how many were sent, by id. 0 counts the unanswered, which may be in any room
+	ev      *evidence
+	made    map[string]bool // names that accounts may have had
+	created map[string]bool // names that rooms may have had
+	// messages counts the messages sent, by room ID. ID 0 counts sends without a response, which may be in any room.
+	messages map[uint64]uint64
 }
 
 func newRoomCensus(ev *evidence, made map[string]bool) *roomCensus {
@@ -359,7 +369,8 @@ func newRoomCensus(ev *evidence, made map[string]bool) *roomCensus {
 	return c
 }
 
-// exceedsSent says that too few messages were sent to explain number seq, in a room that may be older than the history.
+// exceedsSent reports whether too few messages were sent to explain sequence number seq, in a room that may predate the
+// history.
 func (c *roomCensus) exceedsSent(id, seq uint64) bool {
 	return c.ev.rooms.began[id] == nil && seq > c.messages[id]+c.messages[0]
 }
@@ -391,7 +402,8 @@ func (c *roomCensus) missingInCall(o *operation) string {
 	return ""
 }
 
-// meetsStranger says that a call or its answer has a name that nobody signed up.
+// mentionsUnknownAccount reports whether a call or its response contains an account name that was not registered in the
+// history.
 func (c *roomCensus) meetsStranger(o *operation) bool {
 	stranger := func(name string) bool { return !c.made[fold(strings.TrimPrefix(name, "@"))] } // "@" marks an owner
 	namesStranger := (o.key != nobody && stranger(o.userName())) ||
@@ -418,6 +430,7 @@ func (o *operation) roomName() string {
 	return quoted(o.where)
 }
 
+// roomDeed describes an OpRoom for failure reports, as a verb phrase.
 func (o *operation) roomDeed() string {
 	if o.concernsItem() {
 		return o.itemDeed()
@@ -450,7 +463,7 @@ func (o *operation) roomDeed() string {
 		quoted(o.spelt)).Replace(text)
 }
 
-// roomAnswerText puts an answer to o into words.
+// roomAnswerText describes a response to o for failure reports.
 func (o *operation) roomAnswerText(e Event) string {
 	text := fmt.Sprintf("seq %d", e.Seq)
 	switch {

@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// The limits of rooms, written from docs/reference/limits.md. A history does not say whether send-rate has turned one
-// off, nor at which feature level a room was made. So a refusal needs a limit that may be reached, and a success needs
-// nothing. The daily limit is outside the specification, which has no clock.
+// This file models room limits, as specified in docs/reference/limits.md. A history shows neither whether send-rate has
+// disabled a limit nor the feature level at which a room was created. The model therefore accepts a rejection only if a
+// limit may have been reached, but always accepts a success. The per-day limit is not modelled, because the model has
+// no clock.
 
 const codeTooManyRooms = "E_TOO_MANY_ROOMS"
 
-// The places of the limits in roomLimits.
+// Indexes into roomLimits.
 const (
 	ofRooms = iota
 	ofCreated
@@ -32,7 +33,7 @@ var (
 	limitDefaults = roomLimits{1000, 10_000, 1000, 100_000, 1000, 500, maxMembers, 100_000, 1_000_000}
 )
 
-// roomLimits are the values that were set; 0: the default.
+// roomLimits holds the limits that were set. A zero element means that the default applies.
 type roomLimits [limitCount]uint32
 
 func (l *roomLimits) of(place int) int { return int(cmp.Or(l[place], limitDefaults[place])) }
@@ -53,26 +54,27 @@ func (l *roomLimits) addTo(k key) key {
 	return k
 }
 
-// setsLimit says that o may have set one of these limits, or any if none is given.
+// setsLimit reports whether o may have set one of the limits with the given indexes, or any limit if there are no
+// arguments.
 func (o *operation) setsLimit(places ...int) bool {
 	name, _, _ := o.setting()
 	place := slices.Index(limitNames[:], name)
 	return place >= 0 && o.code() == "" && (places == nil || slices.Contains(places, place))
 }
 
-// modelsLimit says that o was refused by a limit, in a history that sets limits. Other histories may be
-// of an older level.
+// modelsLimit reports whether o was rejected by a room limit in a history that sets limits. Other histories may come
+// from an older feature level.
 func (o *operation) modelsLimit() bool {
 	return o.ans.Code == codeTooManyRooms && o.takesPlace() && o.in.setsLimits
 }
 
-// takesPlace says that o may add a room or a membership, which the limits count.
+// countsTowardsLimits reports whether o may add a room or a membership.
 func (o *operation) takesPlace() bool {
 	return o.creates() || o.joins() || o.verb == RoomUnarchive || o.sendsToGroup()
 }
 
-// refusedByLimit says that the call was refused for putting acct into its room, and that a limit explains it. For an
-// unarchive, acct is the creator.
+// refusedByLimit reports whether the call, which would add acct to its room, was rejected with E_TOO_MANY_ROOMS and a
+// limit explains that. For RoomUnarchive, acct is the room's creator.
 func (x *roomStep) refusedByLimit(acct int32) bool {
 	if x.st.code() != codeTooManyRooms {
 		return false
@@ -90,19 +92,19 @@ func (x *roomStep) refusedByLimit(acct int32) bool {
 		places = []int{ofMemberships, ofJoined, ofRooms, ofCreated, ofClusterRooms}
 	}
 	have := x.s.countFor(caller, acct, x.room.no)
-	if x.sp.rooms.warns { // the warningRoom counts, and anybody may be in it
+	if x.sp.rooms.warns { // warningRoom also counts, and any account may be a member
 		have[ofClusterRooms]++
 		have[ofJoined]++
 		have[ofMemberships] += len(x.s.accounts)
 	}
-	if x.room.isGroup() { // it is not in the state yet, and has its first people
+	if x.room.isGroup() { // the new group DM is not in the state yet, but already has members
 		have[ofMemberships] += len(x.room.members)
 		have[ofAdded] += max(len(x.room.members)-1, 0)
 	}
 	return slices.ContainsFunc(places, func(place int) bool { return have[place] >= x.s.settings.limits.of(place) })
 }
 
-// countFor counts what may stand against each limit when caller puts acct into the room with that number.
+// limitUsage returns the highest possible usage of each limit when caller adds acct to room number no.
 func (s *state) countFor(caller, acct, no int32) (have [limitCount]int) {
 	add := func(place int, counts bool) { have[place] += int(bit(counts)) }
 	for r := range s.eachRoom {

@@ -2,33 +2,34 @@ package linearizability
 
 import "slices"
 
-// The specification of rooms, edits and read marks, written from core/chat/rules/rooms.md. It has no clock, so
-// E_TOO_LATE is outside it.
+// This file models rooms, edits and read marks, as specified in core/chat/rules/rooms.md. The model has no clock, so it
+// does not verify E_TOO_LATE.
 
 const (
-	general    = "#general" // is there from the start: before the cluster has rooms, nobody can tell
+	// general exists from the start in the model. No response can contradict that before the cluster supports rooms.
+	general    = "#general"
 	maxMembers = 1000
 )
 
-// A roomStep is an OpRoom while it is executed, and then its outcome.
+// roomStep holds the working state while an OpRoom is applied, and afterwards serves as its outcome.
 type roomStep struct {
 	sp    *spec
 	s     *state
 	st    *step
-	admin bool // the caller is taken for an administrator
+	admin bool // the caller is assumed to be an administrator
 
-	room     room // a copy
+	room     room // a working copy of the room
 	me       member
 	isMember bool
 	manager  bool
 
-	concerned   int32 // the account whose membership it is about, or nobody
+	concerned   int32 // the account whose membership the call changes, or nobody
 	seq, unread uint64
-	notice      uint64 // the number of the message that announces a change of members
+	notice      uint64 // sequence number of the notice that announces a membership change
 }
 
-// inRoom executes an OpRoom. No history says who is an administrator, so the caller is one if only that
-// explains the answer.
+// inRoom applies an OpRoom. Histories don't record who is an administrator, so the caller is assumed to be one if
+// nothing else explains the response.
 func (sp *spec) inRoom(s *state, st *step) (out outcome) {
 	if st.concernsItem() {
 		return sp.handleItem(s, st)
@@ -56,7 +57,7 @@ func (x *roomStep) execute() string {
 	}
 	switch code := x.find(); {
 	case code != "" && st.readsPage() && (st.roomID != 0 || code == codeNoSuchMessage):
-		// a catch-up that comes too late is empty, and so is a conversation before its first message
+		// The page is empty for a catch-up that arrives too late, and for a conversation that has no messages yet.
 		x.room = room{id: st.roomID}
 	case code != "":
 		return code
@@ -87,7 +88,7 @@ func (x *roomStep) execute() string {
 	return ""
 }
 
-// find looks up the conversation and the caller's rights in it.
+// find looks up the conversation and the caller's permissions in it. It returns an error code or "".
 func (x *roomStep) find() string {
 	st := x.st
 	r := &x.room
@@ -128,7 +129,7 @@ func (x *roomStep) find() string {
 	return ""
 }
 
-// meansAnother says that a call has a name and an id, and that the room of that name has another id.
+// nameAndIDDiffer reports whether the call has both a name and an ID, and they don't identify the same room.
 func (x *roomStep) meansAnother() bool {
 	if x.st.where == "" || x.st.roomID == 0 {
 		return false
@@ -159,7 +160,7 @@ func (x *roomStep) create() string {
 	return ""
 }
 
-// change executes a command of a member or manager.
+// change applies a command from a member of the room or from a caller who may manage it.
 func (x *roomStep) change() string {
 	switch st := x.st; {
 	case st.edits():
@@ -195,12 +196,12 @@ func (x *roomStep) change() string {
 func (x *roomStep) say() {
 	x.room.last = x.room.last.then(x.sp.message(message{pos: x.st.at, author: x.me.account, op: x.st.operation}))
 	x.seq = x.room.last.count()
-	if x.st.verb != RoomSend { // it cannot be edited, so it differs from a message with the same text
+	if x.st.verb != RoomSend { // a notice can't be edited, so it must hash differently from a message
 		x.room.last.hash = x.room.last.hash.with(x.st.ID)
 	}
 }
 
-// add makes an account a member. If that blocks the caller, nothing happens and nothing says so.
+// add makes an account a member. If the account has blocked the caller, the command succeeds without any effect.
 func (x *roomStep) add(acct int32) string {
 	x.concerned = acct
 	x.seq = x.room.last.count()
@@ -224,7 +225,7 @@ func (x *roomStep) add(acct int32) string {
 	return ""
 }
 
-// isFull counts the members in doubt only if withDoubted is set.
+// isFull reports whether the room has reached its member limit. Uncertain members count only if withDoubted is set.
 func (r *room) isFull(s *state, withDoubted bool) bool {
 	most := s.settings.limits.of(ofMembers)
 	return len(r.members) >= most && r.count(s, withDoubted) >= most
@@ -246,13 +247,15 @@ func (sp *spec) joinIfOpen(s *state, named *room, acct int32) {
 	r := *named
 	last := named.last.count()
 	mayBeFull := named.isFull(s, true) || s.hasAllMemberships(true)
-	mayBeFull = mayBeFull || (sp.rooms.warns && s.settings.limits[ofMemberships] != 0) // those of the warningRoom count
+	// Memberships of warningRoom also count.
+	mayBeFull = mayBeFull || (sp.rooms.warns && s.settings.limits[ofMemberships] != 0)
 	r.put(member{account: acct, inviter: acct, joined: last, mark: last, doubted: s.accounts[acct].role == maybeGuest ||
 		mayBeFull, vague: mayBeFull})
 	s.setRoom(r)
 }
 
-// hasAllMemberships is isFull for the cluster's limit, if that was set.
+// isAtMembershipLimit reports whether a cluster-wide membership limit was set and has been reached. Uncertain members
+// count only if withDoubted is set.
 func (s *state) hasAllMemberships(withDoubted bool) bool {
 	left := int(s.settings.limits[ofMemberships])
 	if left == 0 {
@@ -306,7 +309,7 @@ func (x *roomStep) edit() string {
 	return ""
 }
 
-// fits compares the outcome with the recorded answer.
+// fits reports whether the outcome matches the recorded response.
 func (x *roomStep) fits() bool {
 	st := x.st
 	ans := &x.st.ans
@@ -315,7 +318,7 @@ func (x *roomStep) fits() bool {
 	switch {
 	case st.roomID != 0 && st.roomID != ans.Room:
 		return false
-	case st.readsPage() && x.room.isDirect() && last == 0: // see execute
+	case st.readsPage() && x.room.isDirect() && last == 0: // the empty page that execute returns
 		return ans.Room == st.roomID && ans.Last == 0 && len(ans.Rows) == 0 && !ans.More
 	case !x.sp.isID(x.s, x.room, ans.Room), st.showsFirst() && !x.room.firstFits(x.me, ans.First):
 		return false
@@ -328,17 +331,18 @@ func (x *roomStep) fits() bool {
 	case st.verb == RoomSummary && ans.Last != last, st.mayAnnounce() && ans.Last != x.notice:
 		return false
 	case showsMark && (x.me.vague || (x.isMember && x.room.mayBeExpired(x.s, 1, st.latest()))):
-		// expiry moves marks, and nobody knows when
+		// Expiry moves read marks at unknown times, so only check the bounds.
 		return ans.Seq >= x.room.erased && ans.Seq+ans.Unread <= last
 	case showsMark && x.room.isDirect() && x.room.last.at(1).op.call <= x.sp.rooms.since:
-		// What was said before the cluster had read marks counts as read, and no history says when that was.
+		// Messages sent before the cluster supported read marks count as read, and histories don't record when that
+		// support began.
 		return ans.Seq+ans.Unread <= last && (ans.Seq >= x.seq || last > uint64(x.keptOwn()))
 	}
 	return ans.Seq == x.seq && ans.Unread == x.unread &&
 		(x.concerned == nobody || x.sp.isUID(x.s, x.concerned, ans.UID))
 }
 
-// after is the number behind which a page begins.
+// pageStart returns the sequence number after which the requested page starts.
 func (x *roomStep) after() uint64 { return max(x.st.After, x.room.hidden(x.me)) }
 
 func (x *roomStep) names() (names []string) {
@@ -356,7 +360,7 @@ func (x *roomStep) names() (names []string) {
 	return names
 }
 
-// answer is the outcome as an event, with the first rows only. Ids that nothing has shown are 0.
+// answer returns the outcome as an event, with only the first rows of a page. IDs that no response has revealed are 0.
 func (x *roomStep) answer() Event {
 	e := Event{Room: x.room.id, Seq: x.seq, Unread: x.unread}
 	if x.st.showsFirst() && (x.room.erased > 0 || (x.st.ok() && x.st.ans.First > 0)) {

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// The specification of a room's options, written from core/chat/rules/conversations.md.
+// This file models the room options owners-only and auto-join, as specified in core/chat/rules/conversations.md.
 
-// More kinds of OpRoom. Their result is Seq, the room's last message. For the first two that is a notice, if anything
-// has changed. An Operator gives the last two as kinds of OpAdmin, with Room.
+// Kinds of OpRoom that set room options. The response has the Seq of the room's last message. For the first two kinds,
+// that message is a notice if anything changed. An Operator sends the last two as kinds of OpAdmin, with Room.
 const (
 	RoomOwnersOnly = "owners-only"
 	RoomAllWrite   = "all-write"
@@ -23,7 +23,8 @@ func (x *roomStep) setOwnersOnly(on bool) {
 	}
 }
 
-// needsOwner says that a member begins a message where only managers may.
+// needsOwner reports whether a member is posting a top-level message in an owners-only room. A reply that is also shown
+// in the room counts as top-level.
 func (x *roomStep) needsOwner() bool {
 	showsInRoom := x.st.root == 0 || x.st.both
 	return x.room.ownersOnly && x.isMember && x.st.verb == RoomSend && showsInRoom
@@ -38,7 +39,7 @@ func (x *roomStep) setAutoJoin(on bool) string {
 	return ""
 }
 
-// operateAutoJoin is setAutoJoin for an operator.
+// setAutoJoinAsOperator applies an operator's command that sets a room's auto-join option.
 func (sp *spec) operateAutoJoin(s *state, st *step) outcome {
 	r, found := sp.byID(s, st)
 	if !found || r.isDirect() || !r.isLive(s) {
@@ -53,7 +54,7 @@ func (sp *spec) operateAutoJoin(s *state, st *step) outcome {
 	return outcome{}
 }
 
-// joinAsNewcomer puts a new account into #general, and then into the rooms that newcomers join, by name.
+// joinAsNewcomer adds a new account to #general and then to the auto-join rooms, in order of name.
 func (sp *spec) joinAsNewcomer(s *state, acct int32) {
 	var rooms []*room
 	for _, r := range s.rooms {
@@ -68,7 +69,7 @@ func (sp *spec) joinAsNewcomer(s *state, acct int32) {
 	}
 }
 
-// mayBeAutoJoined says that newcomers may have joined a room when the account of the feed was made.
+// mayBeAutoJoined reports whether the room may have had auto-join enabled when the feed's account was created.
 func (w *follower) mayBeAutoJoined(id uint64) bool {
 	signup := w.signupOf[w.uid]
 	return slices.ContainsFunc(w.commands.autoJoins, func(on *operation) bool {

@@ -5,63 +5,69 @@ import (
 	"strings"
 )
 
-// A room is a cell of the state. A direct conversation has one, too, for its read marks, edits and blocks. Steps change
-// a copy, and store it with setRoom.
+// room is the model's state for one room or group DM. A DM also has one, for its read marks, edits and blocks. Steps
+// modify a copy and store it with setRoom.
 type room struct {
-	no                int32  // its place in state.rooms
-	name              string // folded; empty for a direct conversation
-	id                uint64 // 0 while no answer has shown it
+	no                int32  // index into state.rooms
+	name              string // case-folded; empty for a DM
+	id                uint64 // 0 until a response reveals it
 	private, archived bool
-	announces         bool  // it is private, and level 7 is in force
-	creator           int32 // of a room other than #general; nobody for an imported one
+	announces         bool  // the room is private and the cluster is at feature level 7
+	creator           int32 // unused for #general; nobody for an imported room
 
-	shared   bool     // it is private, and its members read all of it
-	spelt    string   // name, before it was folded
-	oldNames []string // folded; they count only while it is not archived
-	naming   key      // of these two, once a command has changed them
+	shared   bool     // the room is private and members can read its whole history
+	spelt    string   // the name before case folding
+	oldNames []string // case-folded; they resolve only while the room is not archived
+	naming   key      // hash of spelt and oldNames, once a command has changed them
 
 	ownersOnly, autoJoin bool
 
-	last    *message // of a direct conversation only in copies: state.convs has it
-	members []member // by account; deleted accounts stay in the list, and do not count
+	// last is the newest message. For a DM it is set only in working copies, because state.convs stores it.
+	last    *message
+	members []member // sorted by account; deleted accounts stay in the list but don't count
 	edits   *edit
 	reports []report
-	details key // of members, edits and reports
+	details key // hash of members, edits and reports
 
-	importing *operation // what began its import, while it is hidden
+	importing *operation // the command that started the import, while the room is hidden
 
 	deleted   bool
-	retention uint64 // its own, in seconds; 0: the cluster's
-	erased    uint64 // the messages up to here are gone …
-	overdue   uint64 // … and those up to here may be, by an earlier retention
+	retention uint64 // the room's own period in seconds; 0 uses the cluster's
+	erased    uint64 // messages up to this sequence number are erased
+	overdue   uint64 // an earlier retention period may have erased messages up to here
 }
 
-// A member is an account's part in a room.
+// member is an account's membership of a room.
 type member struct {
 	account int32
 	owner   bool
-	invited bool // by inviter
+	invited bool // the account was added by inviter
 	inviter int32
-	blocks  bool   // the partner, in a direct conversation
-	joined  uint64 // the room's last number at that time
-	first   uint64 // that it reads, if a restore has brought it back; else 0
-	mark    uint64 // as it was set last
-	marked  uint64 // the last own message then, if more than keptOwn were behind the mark
-	counted bool   // own messages that the servers do not keep were behind the mark then
+	blocks  bool   // in a DM, the account has blocked the other participant
+	joined  uint64 // the room's last sequence number when the account joined
+	first   uint64 // first readable sequence number of a restored membership, or 0
+	mark    uint64 // the read mark as it was last set
+	// ownSeqAtMark is the member's last own message at the time the mark was set, if more than keptOwn of the member's
+	// messages followed the mark.
+	marked uint64
+	// hasUnkeptOwn is true if, when the mark was set, it was followed by own messages whose sequence numbers the
+	// servers don't keep.
+	counted bool
 
-	// Where passNext has moved a counted mark since, by only one of the rules in read_mark.go.
+	// advancedKept and advancedCounted hold the position to which advanceMarkIfRead has since moved the mark, if it
+	// moved under only one of the two rules in read_mark.go.
 	passedKept, passedCounted uint64
 
-	// These two are for the rooms that newcomers join, unless they are guests: see guests.go.
-	doubted bool // the account may be no member
-	vague   bool // that does not follow from its role alone, and nobody knows its read mark
+	// The next two fields apply to rooms that new accounts join automatically unless they are guests (see guests.go).
+	doubted bool // the account may not be a member
+	vague   bool // the read mark is unknown, and the role alone does not determine membership
 }
 
-// An edit hangs on the one before it.
+// edit is a node in a room's linked list of edits, newest first.
 type edit struct {
 	prev      *edit
-	seq, last uint64 // of the message; the room's last number at that time
-	body      uint32 // 0: taken back
+	seq, last uint64 // the edited message, and the room's last message at the time
+	body      uint32 // 0 if the message was deleted
 }
 
 func (r *room) isDirect() bool { return r.name == "" }
@@ -70,8 +76,8 @@ func (r *room) find(acct int32) (int, bool) {
 	return slices.BinarySearchFunc(r.members, acct, func(m member, acct int32) int { return int(m.account - acct) })
 }
 
-// member returns the part of an account. Only those in a direct conversation can name it, so there
-// everybody is a member.
+// member returns an account's membership and whether the account is a member. Only a DM's participants can refer to it,
+// so for a DM the result is always true.
 func (r *room) member(acct int32) (member, bool) {
 	if i, found := r.find(acct); found {
 		return r.members[i], true
@@ -93,14 +99,15 @@ func (r *room) remove(acct int32) {
 	}
 }
 
-// living lists the members whose accounts are not deleted.
+// activeMembers returns the members whose accounts are not deleted.
 func (r *room) living(s *state) []member {
 	return slices.DeleteFunc(slices.Clone(r.members), func(m member) bool {
 		return s.accounts[m.account].life != alive
 	})
 }
 
-// isLive says that a room is not archived, as a private one is by losing its last member, and a group by losing any.
+// isActive reports whether the room is not archived. A private room is implicitly archived when it loses its last
+// member, and a group DM when it loses any member.
 func (r *room) isLive(s *state) bool {
 	has := func(life life) bool {
 		return slices.ContainsFunc(r.members, func(m member) bool { return s.accounts[m.account].life == life })
@@ -111,10 +118,11 @@ func (r *room) isLive(s *state) bool {
 	return !r.private || (has(alive) && !(r.isGroup() && has(dead)))
 }
 
-// hidden is the last number that a member may not read.
+// hidden returns the highest sequence number that a member may not read.
 func (r *room) hidden(m member) uint64 { return max(r.erased, r.beforeJoin(m)) }
 
-// beforeJoin is hidden, were nothing erased.
+// beforeJoin returns the highest sequence number that is hidden from a member because of when they joined, ignoring
+// erasure.
 func (r *room) beforeJoin(m member) uint64 {
 	if r.shared {
 		return 0
@@ -125,7 +133,7 @@ func (r *room) beforeJoin(m member) uint64 {
 	return r.leastMark(m)
 }
 
-// leastMark is how far back a member can put its read mark.
+// minReadMark returns the lowest position to which a member can move their read mark.
 func (r *room) leastMark(m member) uint64 {
 	if r.private {
 		return m.joined
@@ -151,7 +159,7 @@ func (r *room) edit(seq uint64, body uint32) {
 	r.details = r.details.xor(r.edits.hash())
 }
 
-// shows says whether a row has the text that its message has now.
+// shows reports whether a row has the current text of message m.
 func (r *room) shows(s *state, m *message, row *Row, body uint32) bool {
 	if s.author(m.author).erased {
 		return row.Edited && body == 0
@@ -162,8 +170,8 @@ func (r *room) shows(s *state, m *message, row *Row, body uint32) bool {
 	return !row.Edited && m.op.said(body)
 }
 
-// said says whether o made a message with that text. The server words notices, but a new topic stands at the end of its
-// notice, and so do a new name, and the name of somebody or a webhook that was added.
+// said reports whether o may have posted a message with the given text. Servers write the text of notices, so only the
+// end is compared: the new topic, the new room name, or the name of the added user or webhook.
 func (o *operation) said(body uint32) bool {
 	if o.says != nil {
 		return o.says(o.in.words.at(body))
@@ -180,8 +188,8 @@ func (o *operation) said(body uint32) bool {
 	return o.body == body || o.creates() || (o.makesNotice() && strings.HasSuffix(o.in.words.at(body), o.text()))
 }
 
-// signer is the account that a message shows as its author. An own reminder shows none, although it goes when its
-// account is erased.
+// signer returns the account that a message shows as its author. A personal reminder shows no author, although it is
+// erased together with its account.
 func (m *message) signer() int32 {
 	if m.op.unsigned {
 		return nobody
@@ -202,7 +210,7 @@ func (m member) hash() key {
 
 func (e *edit) hash() key { return salt.with(e.seq).with(uint64(e.body)) }
 
-// hash leaves out what the number of the room implies.
+// hash returns a hash of the room, omitting the fields that the room's number already determines.
 func (r *room) hash() key {
 	if r == nil {
 		return key{}
@@ -241,15 +249,15 @@ func (s *state) replaceRoom(no int32, r *room) {
 	s.rooms[no] = r
 }
 
-// A roomKey tells rooms apart in all states of a specification: by the call that creates them, or by
-// their two accounts.
+// roomKey identifies a room across all states of a spec, either by the call that creates it or, for a DM, by its two
+// accounts.
 type roomKey struct {
 	direct bool
 	call   uint64
 	pair   [2]int32
 }
 
-// roomNo numbers rooms as they come up. Number 0 is the first #general.
+// roomNo returns the number of a room, assigning numbers on first use. Number 0 is the original #general.
 func (sp *spec) roomNo(k roomKey) int32 {
 	if sp.roomNos[k] == 0 {
 		sp.roomNos[k] = int32(len(sp.roomNos)) + 1
@@ -257,7 +265,7 @@ func (sp *spec) roomNo(k roomKey) int32 {
 	return sp.roomNos[k]
 }
 
-// direct returns a copy of the conversation of two accounts. Its id is the position of its first message.
+// direct returns a copy of the DM between two accounts. A DM's ID is the log position of its first message.
 func (sp *spec) direct(s *state, a, b int32) room {
 	r := room{no: sp.roomNo(roomKey{direct: true, pair: both(a, b)})}
 	if stored := s.room(r.no); stored != nil {
@@ -269,7 +277,7 @@ func (sp *spec) direct(s *state, a, b int32) room {
 	return r
 }
 
-// edited returns the direct conversation that ends with last, as far as pages and replies need.
+// edited returns the DM whose newest message is last, with only as much detail as pages and replies need.
 func (sp *spec) edited(s *state, last *message) room {
 	if last == nil || !sp.rooms.edited {
 		return room{last: last}
@@ -286,10 +294,10 @@ func (s *state) roomNamed(name string) *room {
 	return nil
 }
 
-// byID finds the conversation that a step names by id. If none is known to have it, it may be one whose id no answer
-// has shown. A deleted room comes with ok false.
+// byID finds the conversation that a step refers to by ID. If no conversation is known to have that ID, it may return
+// one whose ID no response has revealed. A deleted room is returned with ok set to false.
 func (sp *spec) byID(s *state, st *step) (found room, ok bool) {
-	if st.roomID == 0 { // no conversation has it, but those whose id is unknown seem to
+	if st.roomID == 0 { // 0 is not a valid ID, but would match rooms whose ID is unknown
 		return room{}, false
 	}
 	var unknown []room
@@ -324,7 +332,7 @@ func (sp *spec) byID(s *state, st *step) (found room, ok bool) {
 	return unknown[len(unknown)-1], true
 }
 
-// isID says whether id can be that of a conversation, and remembers it.
+// bindID reports whether id can be the ID of conversation r. If r's ID was unknown, it stores id.
 func (sp *spec) isID(s *state, r room, id uint64) bool {
 	if r.id != 0 {
 		return r.id == id

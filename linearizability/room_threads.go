@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// The specification of threads, written from core/chat/rules/conversations.md. A reply is a message of its conversation
-// that names a root. Of reactions, pins, following and the marks of threads it knows only who may give them for which
-// message.
+// This file models threads, as specified in core/chat/rules/conversations.md. A reply is a message in its conversation
+// that refers to a root message. For reactions, pins, follows and thread read marks, the model checks only who may send
+// the command for which message.
 
 const (
 	codeIsReply          = "E_IS_REPLY"
@@ -15,7 +15,7 @@ const (
 	codeTooManyReactions = "E_TOO_MANY_REACTIONS"
 )
 
-// inThread ends a sentence about a send.
+// inThread returns the suffix that names the thread in the description of a send, or "".
 func (c roomCall) inThread() string {
 	if c.root == 0 {
 		return ""
@@ -23,10 +23,10 @@ func (c roomCall) inThread() string {
 	return fmt.Sprintf(", in thread %d", c.root)
 }
 
-// A placement says where a message is shown. The zero placement is that of a message which is no reply.
+// placement describes where a message is shown. The zero value is a message that is not a reply.
 type placement struct {
-	root uint64 // the first message of its thread
-	both bool   // it is shown in the conversation too
+	root uint64 // sequence number of the thread's first message
+	both bool   // the reply is also shown in the main conversation
 }
 
 func (p placement) number() uint64 { return p.root<<1 | uint64(bit(p.both)) }
@@ -37,16 +37,17 @@ func (c roomCall) hasGaps() bool { return c.verb == RoomThread || c.verb == Room
 func (c roomCall) reacts() bool  { return c.is(RoomReact, RoomUnreact) }
 func (c roomCall) follows() bool { return c.is(RoomFollow, RoomUnfollow, RoomMarkThread) }
 
-// attaches says that a command changes only what is attached to a message, which no recorded answer shows.
+// changesMetadata reports whether the command changes only a message's reactions, pin, followers or thread read mark,
+// none of which appear in recorded responses.
 func (c roomCall) attaches() bool { return c.reacts() || c.follows() || c.is(RoomPin, RoomUnpin) }
 
-// replies says that an OpSend or a RoomSend goes into a thread.
+// replies reports whether an OpSend or RoomSend is a reply in a thread.
 func (c roomCall) replies() bool { return c.root != 0 && c.is("", RoomSend) }
 
-// has says that there is a message seq, and that the member may read it.
+// has reports whether message seq exists and the member may read it.
 func (r *room) has(m member, seq uint64) bool { return r.hidden(m) < seq && seq <= r.last.count() }
 
-// refuseRoot checks the message with which a call's thread begins.
+// refuseRoot validates the root message of the call's thread, and returns an error code or "".
 func (r *room) refuseRoot(m member, st *step) string {
 	if !r.has(m, st.root) {
 		return codeNoSuchMessage
@@ -60,7 +61,7 @@ func (r *room) refuseRoot(m member, st *step) string {
 	return codeIsReply
 }
 
-// reply executes a member's RoomSend into a thread.
+// reply applies a member's RoomSend to a thread.
 func (x *roomStep) reply() string {
 	switch code := x.room.refuseRoot(x.me, x.st); {
 	case code != "":
@@ -76,7 +77,8 @@ func (x *roomStep) reply() string {
 	return ""
 }
 
-// attach executes a command that attaches. Emoji and their limits are outside the specification, so both refusals fit.
+// changeMetadata applies a command that satisfies changesMetadata. The model does not check emoji or reaction limits,
+// so it accepts both of those rejections.
 func (x *roomStep) attach() string {
 	st := x.st
 	if st.follows() {
@@ -102,8 +104,8 @@ func (x *roomStep) attach() string {
 	return ""
 }
 
-// pageWithGaps gives up to most messages of a read that hasGaps, in order, and says whether there are more in its
-// direction. The root of a thread is not among them.
+// filteredPage returns up to most messages for a RoomThread or RoomWithoutReplies read, in ascending order, and reports
+// whether there are more in the read's direction. The result excludes the thread's root.
 func (x *roomStep) pageWithGaps(most int) (page []*message, more bool) {
 	st := x.st
 	last := x.room.last
@@ -134,7 +136,7 @@ func (x *roomStep) pageWithGaps(most int) (page []*message, more bool) {
 	return page, more
 }
 
-// shownRoot is what stands before the replies of a page: the root, if the caller may read it.
+// visibleRoot returns the message that precedes the replies in a thread page: the root, if the caller may read it.
 func (x *roomStep) shownRoot() []*message {
 	if !x.room.has(x.me, x.st.root) {
 		return nil
@@ -142,7 +144,7 @@ func (x *roomStep) shownRoot() []*message {
 	return []*message{x.room.last.at(x.st.root)}
 }
 
-// gapsFit compares a page with gaps with the recorded one.
+// filteredPageFits reports whether the recorded response to a RoomThread or RoomWithoutReplies read matches the model.
 func (x *roomStep) gapsFit() bool {
 	st := x.st
 	root := x.shownRoot()
@@ -154,7 +156,7 @@ func (x *roomStep) gapsFit() bool {
 		more && (n == 0 || !fullPage(uint64(n), st.Limit, st.in.rowsPerPage())):
 		return false
 	case more != st.ans.More && (st.ans.More || !x.sp.mayBeOlder(st)):
-		// a server without threads never says that a page goes on
+		// A server without thread support never sets More.
 		return false
 	}
 	for i, m := range page {
@@ -165,7 +167,7 @@ func (x *roomStep) gapsFit() bool {
 	return true
 }
 
-// gapsExpected is the beginning of the right page.
+// expectedFilteredPage returns the rows that a correct response to a RoomThread or RoomWithoutReplies read starts with.
 func (x *roomStep) gapsExpected() (rows []Row, more bool) {
 	most := x.st.in.rowsPerPage()
 	if x.st.Limit != 0 {

@@ -8,34 +8,35 @@ import (
 	"strings"
 )
 
-// The specification of scheduled messages and reminders. A call leaves an item in the state, and a delivery turns it
-// into a message, by the rules of a send at that moment. The specification has no dates. So it demands no delivery, and
-// an item that has failed or is held looks like one that waits. deliveries.go finds the deliveries that a history does
-// not record.
+// This file models scheduled messages and reminders, which it calls items. A call adds an item to the state, and a
+// delivery turns the item into a message under the rules that apply to a send at that moment. The model has no dates,
+// so it never requires a delivery, and a failed or held item looks the same as a pending one. deliveries.go infers the
+// deliveries that a history does not record.
 
-// The kinds of OpRoom for items: scheduled messages, reminders and the ends of statuses. Each is followed by the fields
-// of its call, and after → by those of its answer. The first four make an item, and are answered with its id in Seq.
-// The others name it in Seq.
+// Kinds of OpRoom for items: scheduled messages, reminders and status expirations. Each comment lists the fields of the
+// call and, after the arrow, the fields of the response. The first four kinds create an item and return its ID in Seq.
+// The others identify the item by Seq.
 const (
-	RoomSchedule  = "schedule"   // To Room Body Root Both, as for a send to anybody
-	RoomRemind    = "remind"     // To Room Body Repeats. With Seq it takes over that reminder, which ends
-	RoomRemindMe  = "remind-me"  // Body Repeats, and Seq, the number of the message that it is about, if any
-	RoomEndStatus = "end-status" // an item that makes no message
+	RoomSchedule  = "schedule"   // To Room Body Root Both, as in a send to a room or a DM
+	RoomRemind    = "remind"     // To Room Body Repeats; with Seq, it replaces that reminder
+	RoomRemindMe  = "remind-me"  // Body Repeats, and optionally the Seq of the message that it is about
+	RoomEndStatus = "end-status" // a status expiration, which posts no message
 
 	RoomChangeText = "change-text" // Seq Body → Seq
 	RoomChangeTime = "change-time" // Seq Repeats → Seq
 	RoomChangeBoth = "change-both" // Seq Body Repeats → Seq
-	RoomCancel     = "cancel"      // Seq → Seq. With To, a manager of that room cancels a repeating reminder
-	RoomPutOff     = "put-off"     // Seq → Seq
-	RoomDone       = "done"        // the same
+	RoomCancel     = "cancel"      // Seq → Seq; with To, that room's manager cancels a recurring reminder
+	RoomPutOff     = "put-off"     // snoozes a reminder: Seq → Seq
+	RoomDone       = "done"        // marks a reminder as done: Seq → Seq
 	RoomSendNow    = "send-now"    // Seq → Room Seq of the message
 
-	// The servers do these two by themselves, under the name Operator. Conv names a direct conversation.
-	// Seq Conv Body, the message's text, and After, the date at which it was due → Room Seq of the message.
-	// Repeats says that the reminder was rewound since its last delivery, because the clocks had jumped.
+	// RoomDeliver is the delivery of an item. The servers perform it automatically, under the device name Operator. The
+	// call has Seq, Conv (for a DM), Body (the message's text) and After (the due date). The response has the message's
+	// Room and Seq. Repeats is set if a clock jump rewound the reminder since its last delivery.
 	RoomDeliver = "deliver"
-	// Conv Body → the same. It is the notice about an item that was late, has failed or is held. With Name it is any
-	// other notice for that account, which only a history that sees the log can contain.
+	// RoomTell is the notice that an item was late, failed or is held. Like RoomDeliver, it is performed by the servers
+	// and has the same response. The call has Conv and Body. If Name is set, it is instead any other notice for that
+	// account, which can appear only in a history that was recorded with access to the log.
 	RoomTell = "tell"
 )
 
@@ -47,7 +48,8 @@ const (
 	aboutPrefix    = "Reminder about "
 	noticePrefix   = "Scheduled "
 
-	// leastPeriodSec lies between two occurrences of a daily reminder. Summer time takes up to two hours off a day.
+	// minDailyPeriodSec is the shortest interval between two occurrences of a daily reminder. A daylight saving change
+	// shortens a day by up to two hours.
 	leastPeriodSec = 22 * 60 * 60
 )
 
@@ -59,13 +61,14 @@ func (c roomCall) changesTime() bool { return c.is(RoomChangeTime, RoomChangeBot
 func (c roomCall) byServers() bool   { return c.is(RoomDeliver, RoomTell) }
 func (c roomCall) delivers() bool    { return c.byServers() || c.verb == RoomSendNow }
 
-// cancelsForRoom says that the caller acts as a manager of the item's room. The specification believes its refusals.
+// cancelsForRoom reports whether the caller cancels an item as a manager of its room. The model trusts rejections of
+// such a call.
 func (c roomCall) cancelsForRoom() bool { return c.verb == RoomCancel && c.where != "" }
 
-// tellsNews says that o is a notice that needs no item.
+// isStandaloneNotice reports whether o is a notice that is not about an item.
 func (o *operation) tellsNews() bool { return o.verb == RoomTell && o.user != 0 }
 
-// namesItem says that a writer's command is about an item that it has made.
+// namesItem reports whether the call is a user's command on an existing item.
 func (c roomCall) namesItem() bool {
 	return c.changesText() || c.changesTime() || c.is(RoomCancel, RoomPutOff, RoomDone, RoomSendNow)
 }
@@ -74,12 +77,12 @@ func (c roomCall) concernsItem() bool {
 	return c.verb != "" && (c.makesItem() || c.namesItem() || c.byServers())
 }
 
-// schedulesDirect says that a call makes an item for a direct conversation with the account that it names.
+// schedulesDirect reports whether the call creates an item for a DM with the account that it names.
 func (c roomCall) schedulesDirect() bool {
 	return c.is(RoomSchedule, RoomRemind) && !isRoomName(c.where) && !c.namesGroup()
 }
 
-// isDeliveredAs says whether the item that o makes becomes this message, if the item has that text.
+// isDeliveredAs reports whether the item that o creates would be delivered as message if the item had the given text.
 func (o *operation) isDeliveredAs(message, text string) bool {
 	if o.in.scheduled.renamesGroups {
 		message = withoutNames(message)
@@ -101,37 +104,40 @@ func (o *operation) isDeliveredAs(message, text string) bool {
 	return found && namesMessage && shown == text
 }
 
-// withoutNames removes the mentions from a text, because an item's text follows a renamed user group.
+// withoutNames strips the names from the mentions in a text, because renaming a user group also updates the text of
+// pending items.
 func withoutNames(text string) string { return mentionPattern.ReplaceAllString(text, "@") }
 
 var mentionPattern = regexp.MustCompile(`(@[\w.-]+( [._-]+)* ?)+`)
 
-// An item is a cell of the state. Steps change a copy, and store it with setItem.
+// item is the model's state for one scheduled item. Steps modify a copy and store it with setItem.
 type item struct {
 	made   *operation
-	no     int32  // its place in state.items
-	id     uint64 // 0 while no answer has shown it
+	no     int32  // index into state.items
+	id     uint64 // 0 until a response reveals it
 	writer int32
-	key    int32  // of the partner's name
-	room   int32  // nobody for a direct conversation, and for a group that had no message yet
-	people string // the accounts that its names stood for, if it has no room
+	key    int32  // name key of the DM's recipient
+	room   int32  // nobody for a DM, or for a group DM that had no messages yet
+	people string // if there is no room, the accounts that the names resolved to at creation
 	text   uint32
 
 	stage   stage
 	repeats bool
-	untold  bool // a notice may be due
-	doubted bool // it repeats, but a command may have ended it after it had failed
+	untold  bool
+	// mayHaveEnded is set if the item may be gone although no response showed it, for example a recurring item that a
+	// command ended after it had failed.
+	doubted bool
 
-	timed   *operation // what gave it its time
-	sent    uint64     // deliveries since then
-	lastDue uint64     // of those, if the history says so
+	timed   *operation // the operation that last set the due time
+	sent    uint64     // number of deliveries since the due time was set
+	lastDue uint64     // due date of the last of those deliveries, if recorded
 }
 
 type stage uint8
 
 const (
 	waiting  stage = iota
-	reminded       // an own reminder that was sent, and can be put off
+	reminded       // a personal reminder that was delivered and can be snoozed
 	gone
 )
 
@@ -160,7 +166,7 @@ func (s *state) setItem(no int32, it *item) {
 
 func (it *item) repeatsInRoom() bool { return it.repeats && it.room != nobody }
 
-// setTime makes an item wait again.
+// setTime records that the step gave the item a new due time, which makes it pending again.
 func (it *item) setTime(st *step) {
 	it.stage = waiting
 	it.untold = true
@@ -170,8 +176,8 @@ func (it *item) setTime(st *step) {
 	it.lastDue = 0
 }
 
-// findItem gives a copy of the item that a step names. If none is known to have that id, it may be one whose id no
-// answer has shown.
+// findItem returns a copy of the item that a step refers to. If no item is known to have that ID, it may return one
+// whose ID no response has revealed.
 func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 	if known := cmp.Or(st.source, st.in.scheduled.byID[st.seq]); known != nil {
 		if stored := sp.stored(s, known); stored != nil {
@@ -201,7 +207,7 @@ func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 	return it, true
 }
 
-// stored is the cell of an item, or nil if it is not made yet.
+// storedItem returns the state of item c, or nil if it has not been created yet.
 func (sp *spec) stored(s *state, c *scheduled) *item {
 	if no, made := sp.itemNos[c.ID]; made && int(no) < len(s.items) {
 		return s.items[no]
@@ -209,7 +215,8 @@ func (sp *spec) stored(s *state, c *scheduled) *item {
 	return nil
 }
 
-// overtakes says that an earlier item of its family could do what a step does.
+// overtakesPredecessor reports whether an earlier item of the same class (see itemClass) could still perform this step,
+// in which case the search need not try the step.
 func (sp *spec) overtakes(s *state, st *step) bool {
 	if st.behind == nil {
 		return false
@@ -221,7 +228,7 @@ func (sp *spec) overtakes(s *state, st *step) bool {
 	return first != nil && first.stage == waiting
 }
 
-// handleItem executes a call that concernsItem.
+// handleItem applies a call that satisfies concernsItem.
 func (sp *spec) handleItem(s *state, st *step) outcome {
 	if st.makesItem() {
 		return sp.schedule(s, st)
@@ -251,17 +258,17 @@ func (sp *spec) handleItem(s *state, st *step) outcome {
 	return out
 }
 
-// itemOutcome is the outcome of a command that makes no message.
+// itemOutcome returns the outcome of an item command that posts no message.
 func (sp *spec) itemOutcome(s *state, st *step, id uint64) outcome {
 	return outcome{room: &roomStep{sp: sp, s: s, st: st, seq: id, concerned: nobody}}
 }
 
-// schedule makes an item, if its message could be sent now.
+// schedule creates an item, provided that its message could be sent now.
 func (sp *spec) schedule(s *state, st *step) outcome {
 	it := item{made: st.operation, id: st.at, writer: s.devices[st.dev].account, key: st.key, room: nobody,
 		text: st.body, repeats: st.repeats}
 	it.setTime(st)
-	it.doubted = st.verb == RoomEndStatus // a change of the profile ends it
+	it.doubted = st.verb == RoomEndStatus // a profile change cancels a status expiration
 	if st.ok() && st.at == 0 {
 		it.id = st.ans.Seq
 	}
@@ -280,7 +287,7 @@ func (sp *spec) schedule(s *state, st *step) outcome {
 		} else {
 			it.people = sp.accountsNamed(s, st.where)
 		}
-	case st.code() != "": // for its text, or for the message that it is about
+	case st.code() != "": // rejected because of its text or the message that it refers to
 		return outcome{code: st.code()}
 	default:
 		it.key = sp.signups[it.writer].key
@@ -296,7 +303,8 @@ func (sp *spec) schedule(s *state, st *step) outcome {
 	return sp.itemOutcome(s, st, it.id)
 }
 
-// replaceItem ends the reminder that a step takes over, if that is possible. One whose id no answer has shown stays.
+// replaceItem ends the reminder that a step replaces, and reports whether that is allowed. A reminder whose ID no
+// response has revealed is left in place.
 func (sp *spec) replaceItem(s *state, st *step) bool {
 	known := st.in.scheduled.byID[st.seq]
 	if known == nil {
@@ -312,7 +320,8 @@ func (sp *spec) replaceItem(s *state, st *step) bool {
 	return true
 }
 
-// accountsNamed spells the accounts that have some names now.
+// accountsNamed resolves a comma-separated list of names, and returns the accounts formatted as a string for
+// comparison.
 func (sp *spec) accountsNamed(s *state, names string) string {
 	var list []int32
 	for name := range strings.SplitSeq(names, ",") {
@@ -323,7 +332,7 @@ func (sp *spec) accountsNamed(s *state, names string) string {
 	return fmt.Sprint(list)
 }
 
-// change executes a writer's command that makes no message.
+// change applies a user's item command that posts no message, and returns an error code or "".
 func (it *item) change(st *step) (code string) {
 	isOwn := it.made.verb == RoomRemindMe
 	switch {
@@ -347,7 +356,7 @@ func (it *item) change(st *step) (code string) {
 	return ""
 }
 
-// deliver sends the message of an item that waits.
+// deliver sends the message of a pending item.
 func (sp *spec) deliver(s *state, st *step, it *item) outcome {
 	made := it.made
 	text := st.in.words.at(it.text)
@@ -379,7 +388,8 @@ func (sp *spec) deliver(s *state, st *step, it *item) outcome {
 	return out
 }
 
-// refuseDelivery has the reasons beyond those of a send. No answer shows those that are no codes.
+// refuseDelivery returns the reason why the item can't be delivered, in addition to the rules for a send, or "".
+// Reasons that are not error codes never match a recorded response.
 func (sp *spec) refuseDelivery(s *state, st *step, it *item) string {
 	writer := s.accounts[it.writer]
 	mayWrite := writer.life == alive && !writer.suspended && (writer.token != 0 || !sp.isBot(it.writer))
@@ -400,8 +410,8 @@ func (sp *spec) refuseDelivery(s *state, st *step, it *item) string {
 	return ""
 }
 
-// mayBeDueAgain says whether a repeating item may have come to another occurrence: by its dates, or else by the
-// recorder's clock.
+// mayBeDueAgain reports whether a recurring item may have reached its next occurrence, according to the recorded due
+// dates or else the recorder's clock.
 func (it *item) mayBeDueAgain(st *step) bool {
 	if st.After != 0 {
 		return st.After > it.lastDue || st.repeats
@@ -409,7 +419,7 @@ func (it *item) mayBeDueAgain(st *step) bool {
 	return st.in.mayHavePassed(it.sent*leastPeriodSec, instant{t: it.timed.call}, instant{t: st.ret})
 }
 
-// tell writes the notice about an item into its writer's conversation with itself.
+// postItemNotice posts the notice about an item to its author's DM with themselves.
 func (sp *spec) tell(s *state, st *step, it *item) outcome {
 	if !it.untold || s.accounts[it.writer].life != alive {
 		return outcome{code: "no notice"}
@@ -432,7 +442,8 @@ func (sp *spec) tellNews(s *state, st *step) outcome {
 
 func isNoticeText(message string) bool { return strings.HasPrefix(message, noticePrefix) }
 
-// asSend is the send that o stands for, with its times and its outcome. It goes where the call that made the item says.
+// asSend returns the send that o represents, with the times and outcome of o. The destination comes from made, the call
+// that created the item.
 func (o *operation) asSend(made *operation) *operation {
 	send := *o
 	send.callDetails = &callDetails{Pos: o.Pos, in: o.in}
@@ -456,12 +467,14 @@ func (o *operation) asSend(made *operation) *operation {
 	return &send
 }
 
-// asSend does the same for a step. key is that of the partner's name, if it has one.
+// asSend returns the send that the step represents, like operation.asSend. key is the name key of the recipient, if
+// there is one.
 func (st *step) asSend(made *operation, key int32) *step {
 	return &step{operation: st.operation.asSend(made), at: st.at, dev: st.dev, key: key, optional: st.optional}
 }
 
-// sendAs executes a send for an account. While it does, the step's device stands for that account.
+// sendAs applies a send on behalf of the account writer. For the duration of the send, the step's device belongs to
+// that account.
 func (sp *spec) sendAs(s *state, send *step, writer int32) outcome {
 	if d := s.devices[send.dev]; d.account != writer {
 		s.setDevice(send.dev, device{account: writer})
@@ -473,7 +486,7 @@ func (sp *spec) sendAs(s *state, send *step, writer int32) outcome {
 	return sp.send(s, send)
 }
 
-// itemFits compares the outcome of a call that concernsItem with the recorded answer.
+// itemFits reports whether the outcome of a call that satisfies concernsItem matches the recorded response.
 func (sp *spec) itemFits(s *state, st *step, out outcome) bool {
 	ans := &st.ans
 	if out.last != nil {
@@ -484,7 +497,7 @@ func (sp *spec) itemFits(s *state, st *step, out outcome) bool {
 	return ans.Seq == out.room.seq && (!st.delivers() || sp.isID(s, out.room.room, ans.Room))
 }
 
-// itemAnswer is the outcome of such a call as an event.
+// itemAnswer returns the outcome of an item call as an event.
 func (out outcome) itemAnswer() Event {
 	if out.last != nil {
 		return Event{Seq: out.last.count()}
@@ -492,7 +505,7 @@ func (out outcome) itemAnswer() Event {
 	return Event{Room: out.room.room.id, Seq: out.room.seq}
 }
 
-// itemDeed is roomDeed for a call that concernsItem.
+// itemDeed describes a call that satisfies concernsItem for failure reports.
 func (o *operation) itemDeed() string {
 	text := map[string]string{
 		RoomSchedule: "schedules BODY for TO" + o.inThread(), RoomRemind: "sets the reminder BODY for TO",

@@ -5,9 +5,9 @@ import (
 	"sort"
 )
 
-// The refusals that settings cause, written from docs/reference/limits.md. A history does not say with which values its
-// cluster was founded. So each refusal is in the specification once a command has set its setting, in a history that
-// has all changes.
+// This file models the rejections that settings cause, as specified in docs/reference/limits.md. A history does not
+// record its cluster's initial settings. The model therefore verifies a rejection only after a command has set the
+// relevant setting, and only in a history that satisfies hasAllChanges.
 
 const (
 	setRegistration = "registration"
@@ -23,13 +23,13 @@ const (
 	highestMaxBody = 64 << 10
 )
 
-// The values of the setting registration. Place 0 means that it was not set.
+// registrations lists the values of the setting registration. Index 0 means that it was not set.
 var registrations = []string{"", "open", "invite", "closed"}
 
-// settingLimits are the values that were set; 0: not known.
+// settingLimits holds the values that commands have set. A zero field means that the value is unknown.
 type settingLimits struct {
-	registration uint8 // a place in registrations
-	rateIsOff    bool  // which turns the daily limit off too
+	registration uint8 // index into registrations
+	rateIsOff    bool  // send-rate is 0, which also disables the daily limit
 	maxBody      uint64
 	dailyBytes   uint64
 }
@@ -59,7 +59,7 @@ func (l settingLimits) addTo(k key) key {
 	return k.with(uint64(l.registration)<<1 | uint64(bit(l.rateIsOff))).with(l.maxBody).with(l.dailyBytes)
 }
 
-// noteFirstSets notes when each setting was first known to be set.
+// noteFirstSets records the time at which each setting was first known to have been set.
 func (r *record) noteFirstSets(all []operation) {
 	r.firstSet = map[string]uint64{}
 	for i := range all {
@@ -77,18 +77,18 @@ func (o *operation) followsSet(name string) bool {
 	return known && first < o.call && o.in.hasAllChanges()
 }
 
-// writesText says that o sends or edits a message for a device. That leaves out posts, whose texts the servers cut, and
-// reminders to oneself, whose texts they write.
+// writesText reports whether o sends or edits a message from a device. It excludes webhook and bot posts, whose text
+// the servers truncate, and personal reminders, whose text the servers generate.
 func (o *operation) writesText() bool {
 	return !o.posted && !o.unsigned && (o.op == opSend || o.is(RoomSend, RoomEdit))
 }
 
-// modelsSetting says that o was refused because of a setting whose value the history has.
+// modelsSetting reports whether o was rejected because of a setting whose value the history contains.
 func (o *operation) modelsSetting() bool {
 	switch o.code() {
 	case codeRegistrationClosed, codeInviteNeeded:
 		return o.op == opSignup && o.followsSet(setRegistration)
-	case codeTooLarge: // a far longer text does not reach the log
+	case codeTooLarge: // a much longer text is rejected before it reaches the log
 		return o.writesText() && len(o.text()) <= 2*highestMaxBody && o.followsSet(setMaxBody)
 	case codeDailyLimit:
 		return o.writesText() && o.followsSet(setDailyBytes)
@@ -96,8 +96,8 @@ func (o *operation) modelsSetting() bool {
 	return false
 }
 
-// refuseSignup is the refusal that the setting registration asks for, or "". No history says whether a
-// signup had an invite.
+// refuseSignup returns the error code that the setting registration requires, or "". Histories don't record whether a
+// sign-up had an invite.
 func (s *state) refuseSignup(st *step) string {
 	switch mode := registrations[s.settings.registration]; {
 	case mode == "closed":
@@ -112,26 +112,27 @@ func (s *state) isTooLarge(st *step) bool {
 	return s.settings.maxBody != 0 && st.writesText() && uint64(len(st.text())) > s.settings.maxBody
 }
 
-// reachesDailyLimit says that the step was refused for the daily limit, and that the limit explains it. The
-// specification has no clock, so it takes the whole history for one day. A success needs nothing.
+// reachesDailyLimit reports whether the step was rejected with E_DAILY_LIMIT and the limit explains that. The model has
+// no clock, so it treats the whole history as one day and always accepts a success.
 func (s *state) reachesDailyLimit(st *step) bool {
 	return st.code() == codeDailyLimit && !s.settings.rateIsOff && st.in.mostWritten[st.ID] > s.settings.dailyBytes
 }
 
-// What counts against the daily limit beside the recorded texts, at most.
+// Upper bounds on what counts towards the daily limit in addition to the recorded text.
 const (
 	rowBytes        = 128
 	noticeBytes     = 256
-	accountBytes    = 100      // the events and mentions of one account
-	unrecordedBytes = 16 << 10 // the reason of a report, a subscription, or a status
-	aboutBytes      = 1 << 10  // the words with which a reminder names a message
-	reminderBytes   = 4000     // the text of an own reminder
+	accountBytes    = 100      // events and mentions, per account
+	unrecordedBytes = 16 << 10 // a report's reason, a push subscription or a status
+	aboutBytes      = 1 << 10  // the text with which a reminder refers to a message
+	reminderBytes   = 4000     // the text of a personal reminder
 )
 
-// unboundedBytes is beyond any daily limit, and yet millions of it add up without an overflow.
+// unboundedBytes exceeds any daily limit, but is small enough to be added millions of times without overflow.
 const unboundedBytes = forever >> 24
 
-// mostBytes is the most that o can have counted against the daily limit, in a cluster with so many accounts.
+// maxDailyBytes returns an upper bound on what o counts towards the daily limit, in a cluster with the given number of
+// accounts.
 func (o *operation) mostBytes(accounts uint64) uint64 {
 	n := uint64(len(o.text())+rowBytes) + accountBytes*accounts
 	switch {
@@ -151,11 +152,11 @@ func (o *operation) mostBytes(accounts uint64) uint64 {
 	return 0
 }
 
-// mostItemBytes is mostBytes for a call that concernsItem, where a message with its text counts n. A delivery counts
-// with the call that has made it possible, because most histories do not record it.
+// maxItemDailyBytes is maxDailyBytes for a call that satisfies concernsItem. n is the cost of a message with the call's
+// text. Most histories don't record deliveries, so a delivery is charged to the call that enabled it.
 func (o *operation) mostItemBytes(n uint64) uint64 {
 	switch {
-	case o.repeats: // each delivery counts again
+	case o.repeats: // every delivery counts
 		return unboundedBytes
 	case o.verb == RoomEndStatus:
 		return n + unrecordedBytes
@@ -163,7 +164,7 @@ func (o *operation) mostItemBytes(n uint64) uint64 {
 		return 2*n + aboutBytes
 	case o.makesItem(), o.changesText():
 		return 2*n + uint64(len(reminderPrefix))
-	case o.verb == RoomChangeTime: // servers count a text in the command, although they do not use it
+	case o.verb == RoomChangeTime: // servers count any text in the command, even though they ignore it
 		return n + 2*highestMaxBody
 	case o.verb == RoomPutOff:
 		return n + aboutBytes + reminderBytes
@@ -171,8 +172,8 @@ func (o *operation) mostItemBytes(n uint64) uint64 {
 	return 0
 }
 
-// noteWritten notes for each call that the daily limit has refused how much its account can have written
-// by then, with that call.
+// noteWritten records, for each call that the daily limit rejected, an upper bound on the bytes that its account had
+// written, including that call.
 func (r *record) noteWritten() {
 	refused := func(o *operation) bool { return o.code() == codeDailyLimit && o.modelsSetting() }
 	if !slices.ContainsFunc(r.ops, refused) {
@@ -180,7 +181,7 @@ func (r *record) noteWritten() {
 	}
 	owners, accounts := r.deviceOwners()
 	type total struct{ call, bytes uint64 }
-	totals := map[int32][]total{} // by owner, in the order of calls
+	totals := map[int32][]total{} // running totals by owner, in call order
 	upTo := func(owner int32, t uint64) uint64 {
 		list := totals[owner]
 		if i := sort.Search(len(list), func(i int) bool { return list[i].call > t }); i > 0 {
@@ -206,8 +207,8 @@ func (r *record) noteWritten() {
 	}
 }
 
-// deviceOwners gives by device the key of its account's name, and counts the accounts. The key is nobody if that name
-// is not certain, or may be a bot's, whose posts count too.
+// deviceOwners returns the name key of each device's account, and the number of accounts. The key is nobody if the name
+// is uncertain, or if it may belong to a bot, whose posts also count.
 func (r *record) deviceOwners() (owners []int32, accounts uint64) {
 	owners = slices.Repeat([]int32{nobody}, len(r.devices))
 	bots := map[int32]bool{}

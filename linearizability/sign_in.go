@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// The specification of signing in without a password. It knows no proofs: a sign-in is an OpLogin, and a refusal of its
-// proof is believed.
+// This file models signing in without a password. The model does not check credentials: every sign-in is an OpLogin,
+// and a rejection of its credentials is trusted.
 
-// More kinds of OpAdmin.
+// Kinds of OpAdmin for SSO.
 const (
-	AdminLink   = "link"   // any account links itself to the company's provider
-	AdminUnlink = "unlink" // closes the devices of the account Name, if that is linked
+	AdminLink   = "link"   // links the caller's account to the identity provider
+	AdminUnlink = "unlink" // unlinks the account Name and closes its devices, if it was linked
 )
 
 func (sp *spec) link(s *state, st *step) outcome {
@@ -28,8 +28,8 @@ func (sp *spec) link(s *state, st *step) outcome {
 	return outcome{}
 }
 
-// nameSignIns fills in the name of a login from the uid in its answer. A terminal that waits for an
-// approval may give no name.
+// nameSignIns fills in the missing names of sign-ins from the uids in their responses. A terminal client that waits for
+// approval may not send a name.
 func (r *record) nameSignIns() {
 	for _, o := range r.ops {
 		if o.op != opLogin || o.userName() != "" || !o.ok() {
@@ -44,8 +44,9 @@ func (r *record) nameSignIns() {
 	}
 }
 
-// missingSignIns names something that no client records, and that may explain an answer. That is the account of a
-// sign-in that has no name and did not succeed, or the end of a device by the provider or a time limit.
+// missingSignIns looks for a response that may be explained by something that clients don't record, and describes it
+// (see missing). There are two cases: an unsuccessful sign-in without a name, whose account is unknown, and a device
+// that the identity provider or a session time limit may have signed out.
 func (ev *evidence) missingSignIns() string {
 	opened := make([]*operation, len(ev.devices))
 	lastUsed := make([]uint64, len(ev.devices))
@@ -68,7 +69,7 @@ func (ev *evidence) missingSignIns() string {
 	}
 	for _, o := range ev.ops {
 		login := opened[o.device]
-		// a device that has ended never works again
+		// Skip devices that worked again later, because a closed device never does.
 		if o.code() != codeNoSession || login == nil || lastUsed[o.device] > o.ret {
 			continue
 		}
@@ -84,8 +85,8 @@ func (ev *evidence) missingSignIns() string {
 	return ""
 }
 
-// mayEndDevice says whether a link, an unlinking or a time limit may have ended a device between its
-// login and a refusal.
+// mayEndDevice reports whether cause, which is a link, an unlink or a session time limit, may have signed out a device
+// between its sign-in and a rejection.
 func (ev *evidence) mayEndDevice(cause, login, refusal *operation) bool {
 	switch {
 	case before(refusal, cause):
@@ -94,14 +95,15 @@ func (ev *evidence) mayEndDevice(cause, login, refusal *operation) bool {
 		linked := ev.deviceUID[cause.device]
 		own := ev.deviceUID[login.device]
 		return linked == own || linked == 0 || own == 0
-	case cause.isKind(AdminUnlink): // the page may have linked the account, and records nothing
+	case cause.isKind(AdminUnlink): // the account may have been linked in the web app, which records nothing
 		return cause.key == login.key && !before(cause, login)
 	}
 	seconds, _ := cause.sessionLimit()
 	return ev.mayHavePassed(seconds, instant{login.call, login.pos()}, instant{refusal.ret, refusal.pos()})
 }
 
-// sessionLimit says whether o turns on a time limit for sessions. seconds is 0 if the judge cannot read the value.
+// sessionLimit reports whether o enables a session time limit, and returns the limit. seconds is 0 if the value can't
+// be parsed.
 func (o *operation) sessionLimit() (seconds uint64, limits bool) {
 	name, value, _ := o.setting()
 	if (name != "session-max" && name != "session-idle") || value == "off" {

@@ -6,17 +6,18 @@ import (
 	"strings"
 )
 
-// Under multi, a takeover at the limit of devices ends the one that was idle longest. That depends on times that no
-// history has. The simulator names the device in the call. For other recordings, the judge infers it from what the
-// devices do afterwards. Either way exactly one device ends, so a wrong choice cannot make an illegal history pass.
+// Under the login policy multi, a takeover at the device limit evicts the device that has been idle longest. That
+// depends on times that histories don't record. The simulator names the evicted device in the call. For other
+// recordings, the checker infers it from what the devices do afterwards. Exactly one device is evicted either way, so a
+// wrong guess can't make an illegal history pass.
 
-// replaces says that o is a login which has closed the device To, because the account had too many.
+// replaces reports whether o is a sign-in that evicted the device To because the account was at its device limit.
 func (o *operation) replaces() bool { return o.op == opLogin && o.text() != "" }
 
-// mayReplace says that o is a takeover that succeeded and names no device.
+// mayReplace reports whether o is a successful takeover that does not name an evicted device.
 func (o *operation) mayReplace() bool { return o.Takeover && o.ok() && !o.replaces() }
 
-// mayBeAtLimit says that the account of a login may have had all the devices that it can have.
+// mayBeAtLimit reports whether the account of a sign-in may have been at its device limit.
 func (r *record) mayBeAtLimit(login *operation) bool {
 	var opened uint64
 	for _, o := range r.ops {
@@ -31,7 +32,8 @@ func (r *record) mayBeAtLimit(login *operation) bool {
 	return r.meta.MaxDevices != 0 && opened >= r.meta.MaxDevices
 }
 
-// replace says whether a takeover gets a place under multi. That takes feature level 8, so a refusal is believed.
+// replace evicts one of the open devices for a takeover under the policy multi, and reports whether it did. Eviction
+// requires feature level 8, so a rejection is trusted.
 func (sp *spec) replace(s *state, st *step, open []int32) bool {
 	if st.mayReplace() {
 		s.close(sp.inferReplaced(st, open))
@@ -44,8 +46,8 @@ func (sp *spec) replace(s *state, st *step, open []int32) bool {
 	return i >= 0
 }
 
-// inferReplaced chooses a device that is not used after the takeover: the first to be refused, or else
-// the first to fall silent.
+// inferReplaced chooses the device to evict, preferring those that are not used after the takeover. Among those, it
+// picks the first to be rejected, or else the first to become inactive.
 func (sp *spec) inferReplaced(st *step, open []int32) int32 {
 	usedLater := func(u deviceUse) bool { return u.call > st.ret || (st.at != 0 && u.pos >= st.at) }
 	return slices.MinFunc(open, func(a, b int32) int {
@@ -58,16 +60,16 @@ func (sp *spec) inferReplaced(st *step, open []int32) int32 {
 	})
 }
 
-// deviceUse is what a whole history shows of how long a device was open.
+// deviceUse summarises what the whole history shows about how long a device was open.
 type deviceUse struct {
-	call        uint64 // the time of the last call that found it open
-	pos         uint64 // the highest position of such a call, or of a push
-	feedEnd     uint64 // when its last feed was closed
-	refused     uint64 // when it first got E_NO_SESSION, or 0
-	endedByName bool   // an AdminEndDevice names it, which explains a refusal
+	call        uint64 // start time of the last call that found the device open
+	pos         uint64 // highest log position of such a call or of a push
+	feedEnd     uint64 // when the device's last feed was closed
+	refused     uint64 // when the device first got E_NO_SESSION, or 0
+	endedByName bool   // an AdminEndDevice names the device, which explains a rejection
 }
 
-// deviceUses returns the use of each device by its name, or nil if no takeover needs that.
+// deviceUses returns the deviceUse of each device by name, or nil if no takeover needs them.
 func (r *record) deviceUses() map[string]deviceUse {
 	if !r.mayBe(LoginMulti) || !slices.ContainsFunc(r.ops, (*operation).mayReplace) {
 		return nil
@@ -99,7 +101,7 @@ func (r *record) deviceUses() map[string]deviceUse {
 	return uses
 }
 
-// endReplaced ends the session of the device that a takeover has closed, if it has closed one.
+// endReplaced ends the session of the device that a takeover evicted, if there is one.
 func (w *ledgerWriter) endReplaced(account int32, at uint64) {
 	if len(w.active[account]) == 0 {
 		return

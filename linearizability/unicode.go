@@ -10,11 +10,10 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Decoders of JSON and of UTF-16 put U+FFFD in place of what is no character. Two different texts would then be equal,
-// and a history with a changed message would pass. So the reader refuses such a line.
+// JSON and UTF-16 decoders replace invalid characters with U+FFFD. Two different texts could then compare equal, and a
+// history with an altered message would pass. The reader therefore rejects lines that contain invalid characters.
 
-// loneSurrogate finds, in valid JSON, the first escape that is half of a surrogate pair without its other half. It
-// gives nil if there is none.
+// loneSurrogate returns the first escape sequence in valid JSON that is an unpaired surrogate, or nil if there is none.
 func loneSurrogate(b []byte) []byte {
 	const size = len(`\ud800`)
 	unit := func(b []byte) rune {
@@ -31,7 +30,7 @@ func loneSurrogate(b []byte) []byte {
 		}
 		switch b = b[i:]; {
 		case !utf16.IsSurrogate(unit(b)):
-			b = b[2:] // the second may be a backslash
+			b = b[2:] // skip the escaped character too, which may be a backslash
 		case utf16.DecodeRune(unit(b), unit(b[size:])) == utf8.RuneError:
 			return b[:size]
 		default:
@@ -40,11 +39,11 @@ func loneSurrogate(b []byte) []byte {
 	}
 }
 
-// halfAPair is a surrogate in the form of UTF-8, which forbids it.
+// halfAPair is a surrogate encoded as UTF-8, which makes it invalid UTF-8.
 const halfAPair = "\xed\xa0\x80"
 
-// fromUTF16 converts to UTF-8. A surrogate without its other half becomes halfAPair, so its line is refused. A
-// character that the end of the file cuts is dropped.
+// fromUTF16 is a transformer from UTF-16 to UTF-8. It converts an unpaired surrogate to halfAPair, so that its line is
+// rejected. It drops a character that is truncated by the end of the file.
 type fromUTF16 struct {
 	transform.NopResetter
 	order binary.ByteOrder

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// unwrap takes off what editors, shells and mail put around a file: gzip, UTF-16, a byte-order mark.
+// unwrap removes the encodings that editors, shells and mail clients add to a file: gzip, UTF-16 and a byte order mark.
 func unwrap(r io.Reader) (*bufio.Reader, error) {
 	in := bufio.NewReaderSize(r, 1<<16)
 	if head, _ := in.Peek(2); bytes.Equal(head, []byte("\x1f\x8b")) {
@@ -48,12 +48,12 @@ func unwrap(r io.Reader) (*bufio.Reader, error) {
 
 func withoutMark(in *bufio.Reader) *bufio.Reader {
 	if head, _ := in.Peek(len(byteOrderMark)); bytes.Equal(head, byteOrderMark) {
-		_, _ = in.Discard(len(head)) // they are in the buffer
+		_, _ = in.Discard(len(head)) // can't fail, because the bytes are buffered
 	}
 	return in
 }
 
-// gzipped says of its errors where they come from.
+// gzipErrorReader is a gzip.Reader that identifies gzip as the source of its errors.
 type gzipped struct{ *gzip.Reader }
 
 func (z gzipped) Read(p []byte) (int, error) {
@@ -64,5 +64,5 @@ func (z gzipped) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// byteOrderMark is that of UTF-8, which Windows likes to begin files with.
+// byteOrderMark is the UTF-8 byte order mark, with which Windows tools often start a file.
 var byteOrderMark = []byte("\ufeff")

@@ -5,21 +5,21 @@ import (
 	"slices"
 )
 
-// The specification of user groups. It knows only their names, which no account can have meanwhile.
+// This file models user groups. The model tracks only their names, which no account can use while the group has them.
 
-// More kinds of OpAdmin. All but the first name their group by its id, Room, or else by To. Their answers
-// have the id in Room.
+// Kinds of OpAdmin for user groups. All except the first identify the group by its ID in Room, or else by its name in
+// To. The response has the group's ID in Room.
 const (
-	AdminCreateUserGroup = "create-user-group" // Name
-	AdminRenameUserGroup = "rename-user-group" // Name, the new one
+	AdminCreateUserGroup = "create-user-group" // creates the group Name
+	AdminRenameUserGroup = "rename-user-group" // renames the group to Name
 	AdminDeleteUserGroup = "delete-user-group"
-	AdminChangeUserGroup = "change-user-group" // its description, members or managers
+	AdminChangeUserGroup = "change-user-group" // changes the description, members or managers
 )
 
 const (
 	codeNoSuchUserGroup = "E_NO_SUCH_USER_GROUP"
 
-	userGroupBytes = 65 << 10 // the most that its names and its description count against the daily limit
+	userGroupBytes = 65 << 10 // upper bound on what a command's names and description count towards the daily limit
 )
 
 func (o *operation) namesUserGroup() bool {
@@ -30,15 +30,15 @@ func (o *operation) concernsUserGroup() bool {
 	return o.namesUserGroup() || o.isKind(AdminDeleteUserGroup, AdminChangeUserGroup)
 }
 
-// A userGroup is one of state.userGroups.
+// userGroup is the model's state for one user group.
 type userGroup struct {
-	made uint64 // id of the call
-	id   uint64 // 0 while no answer has shown it
-	name string // folded
-	key  int32  // of that name
+	made uint64 // ID of the call that created the group
+	id   uint64 // 0 until a response reveals it
+	name string // case-folded
+	key  int32  // name key of name
 }
 
-// setUserGroups replaces the list, which nobody may change afterwards.
+// setUserGroups replaces the list of user groups. The caller must not modify list afterwards.
 func (s *state) setUserGroups(list []userGroup) {
 	s.note(change{cell: userGroupCell, userGroups: s.userGroups})
 	for _, g := range slices.Concat(s.userGroups, list) {
@@ -47,13 +47,13 @@ func (s *state) setUserGroups(list []userGroup) {
 	s.userGroups = list
 }
 
-// isTaken says that an account or a user group has the name with that key.
+// isTaken reports whether an account or a user group has the name with the given key.
 func (s *state) isTaken(key int32) bool {
 	return s.names[key] != nobody || slices.ContainsFunc(s.userGroups, func(g userGroup) bool { return g.key == key })
 }
 
-// findUserGroup gives the place of the group that a step names, or -1. By id it may be one whose id no
-// answer has shown.
+// findUserGroup returns the index of the group that a step refers to, or -1. A lookup by ID may return a group whose ID
+// no response has revealed.
 func (sp *spec) findUserGroup(s *state, st *step) int {
 	if st.roomID == 0 {
 		return slices.IndexFunc(s.userGroups, func(g userGroup) bool { return g.name == fold(st.text()) })
@@ -71,7 +71,8 @@ func (sp *spec) findUserGroup(s *state, st *step) int {
 	return at
 }
 
-// changeUserGroup executes a command that concernsUserGroup. A history does not say which people it names.
+// changeUserGroup applies a command that satisfies concernsUserGroup. Histories don't record which users the command
+// names, so E_NO_SUCH_USER is trusted.
 func (sp *spec) changeUserGroup(s *state, st *step) outcome {
 	list := slices.Clone(s.userGroups)
 	at := len(list)
@@ -106,7 +107,7 @@ func (sp *spec) changeUserGroup(s *state, st *step) outcome {
 	return outcome{}
 }
 
-// userGroupDeed is adminDeed for a command that concernsUserGroup.
+// userGroupDeed describes a user group command for failure reports.
 func (o *operation) userGroupDeed() string {
 	group := "the user group " + quoted(o.text())
 	if o.roomID != 0 {
