@@ -9,20 +9,21 @@ import (
 	lin "parley/linearizability"
 )
 
-// accounts is what the answers say about who is who, in whatever order they came. Names are in lower case.
+// accounts maps devices, names and uids to each other, based on responses and independently of their order. Names are
+// in lower case.
 type accounts struct {
-	uids     map[string]uint64   // by device
-	devices  map[string][]string // the names that a device may have
+	uids     map[string]uint64   // the account of each device
+	devices  map[string][]string // the account names that each device may belong to
 	names    map[uint64]string   // by uid
-	made     map[uint64]bool     // the uids that recorded calls have made, those of webhooks too
-	signUps  map[string][]*call  // by name, without the refused ones
+	made     map[uint64]bool     // uids that recorded calls created, including those of webhooks
+	signUps  map[string][]*call  // sign-ups that were not rejected, by name
 	erasures []*call
 
-	groupNames []*call // that may have given a user group a name
+	groupNames []*call // calls that may have named a user group
 }
 
-// signsUp says that a call asks for a name. An administrator's command that only repeats an earlier one is answered
-// without a uid.
+// signsUp reports whether a call tries to register an account name. It excludes retries of an administrator's command,
+// whose response has no uid.
 func (c *call) signsUp() bool {
 	return c.Op == lin.OpSignup ||
 		(c.isAdmin(lin.AdminCreateBot, lin.AdminImportMember, lin.AdminImportGuest, lin.AdminImportBot) &&
@@ -33,7 +34,7 @@ func findAccounts(calls []*call) *accounts {
 	a := &accounts{uids: map[string]uint64{}, devices: map[string][]string{}, names: map[uint64]string{},
 		made:    map[uint64]bool{},
 		signUps: map[string][]*call{}}
-	var nameless []*call // a terminal that waits for an approval may give no name
+	var nameless []*call // a terminal client that waits for approval may not send a name
 	for _, c := range calls {
 		if c.Op == lin.OpLogin && c.ok() && c.Name == "" {
 			nameless = append(nameless, c)
@@ -73,7 +74,7 @@ func (a *accounts) learn(c *call) {
 	}
 }
 
-// lower changes only A to Z, because names that differ in other letters are different names.
+// lowerASCII converts only A to Z to lower case, because names are case-sensitive in all other letters.
 func lower(name string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {
@@ -83,7 +84,7 @@ func lower(name string) string {
 	}, name)
 }
 
-// sort gives a call to the partition of the name that it is about.
+// assign adds a call to the partition of the name that it affects.
 func (a *accounts) sort(c *call, all *partitions) {
 	add := func(name string, k kind, uid uint64, optional bool) {
 		if name != "" {
@@ -110,7 +111,7 @@ func (a *accounts) sort(c *call, all *partitions) {
 		add(c.Name, deleteAccount, 0, c.unknown())
 	case c.isAdmin(lin.AdminErase) && c.ok() && a.made[c.UID]:
 		add(c.Name, eraseAccount, c.UID, false)
-	case c.isAdmin(lin.AdminErase): // the uid may be that of a sign-up without an answer
+	case c.isAdmin(lin.AdminErase): // the uid may belong to a sign-up that got no response
 		add(c.Name, deleteAccount, c.UID, true)
 	}
 }
@@ -119,11 +120,11 @@ func (c *call) namesUserGroup() bool {
 	return c.isAdmin(lin.AdminCreateUserGroup, lin.AdminRenameUserGroup)
 }
 
-// groupID is the id of the user group that a call is about, or 0 if it does not show that.
+// groupID returns the ID of the user group that a call refers to, or 0 if neither the call nor its response has it.
 func (c *call) groupID() uint64 { return cmp.Or(c.answer.Room, c.Room) }
 
-// sortUserGroup is sort for a call that gives a user group a name, or frees one. By its id, it frees any name that it
-// may have had.
+// assignUserGroup is assign for a call that names a user group or releases its name. A call that identifies the group
+// by ID releases every name that the group may have had.
 func (a *accounts) sortUserGroup(c *call, all *partitions) {
 	done := map[string]bool{"": true}
 	add := func(name string, k kind, optional bool) {
@@ -154,7 +155,7 @@ func (a *accounts) sortUserGroup(c *call, all *partitions) {
 	}
 }
 
-// partner returns the uid that had the name c.To during an answered call, or 0 if that is in doubt.
+// partner returns the uid that had the name c.To during an acknowledged call, or 0 if that is ambiguous.
 func (a *accounts) partner(c *call) (uid uint64) {
 	signUps := a.signUps[lower(c.To)]
 	for _, s := range signUps {
@@ -170,13 +171,13 @@ func (a *accounts) partner(c *call) (uid uint64) {
 	return uid
 }
 
-// mayBeBetween says whether a call may come from one account, and name the other.
+// mayBeBetween reports whether a call may come from the account caller and name the account other.
 func (a *accounts) mayBeBetween(c *call, caller, other uint64) bool {
 	mayBeFromCaller := a.uids[c.Dev] == 0 || a.uids[c.Dev] == caller || c.inRoom(lin.RoomRemoveMessage)
 	return mayBeFromCaller && (c.To == "" || a.names[other] == "" || a.names[other] == lower(c.To))
 }
 
-// mayBeErased says whether anybody had asked to erase the account by that time.
+// mayBeErased reports whether a call to erase the account had started by the given time.
 func (a *accounts) mayBeErased(uid uint64, at int64) bool {
 	return slices.ContainsFunc(a.erasures, func(c *call) bool {
 		mayEraseItself := c.Erase && (a.uids[c.Dev] == uid || a.uids[c.Dev] == 0)
@@ -184,15 +185,15 @@ func (a *accounts) mayBeErased(uid uint64, at int64) bool {
 	})
 }
 
-// mayHaveGiven says whether a call may have given an account or a user group that name.
+// mayHaveAssigned reports whether a call may have assigned the name to an account or a user group.
 func (a *accounts) mayHaveGiven(name string) bool {
 	return a.signUps[lower(name)] != nil || slices.ContainsFunc(a.groupNames, func(c *call) bool {
 		return lower(c.Name) == lower(name)
 	})
 }
 
-// stranger names somebody whom a call's answer shows, and who has not signed up in this history. It is
-// empty if there is nobody.
+// unrecordedAccount describes an account that a call's response reveals but that did not sign up in this history. It
+// returns "" if there is none.
 func (a *accounts) stranger(c *call) string {
 	switch {
 	case (c.signsUp() || c.namesUserGroup()) && c.answer.Code == "E_NAME_TAKEN" && !a.mayHaveGiven(c.Name):

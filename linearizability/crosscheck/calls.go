@@ -7,11 +7,11 @@ import (
 	lin "parley/linearizability"
 )
 
-// A call is a line of a history with its answer.
+// call is a call event from a history, paired with its response.
 type call struct {
 	lin.Event
 	answer   lin.Event // zero if the outcome is unknown
-	from, to int64     // it has taken effect between these times, if at all
+	from, to int64     // the interval in which the call took effect, if it did
 }
 
 func (c *call) unknown() bool { return c.answer.E == "" }
@@ -32,21 +32,21 @@ func (c *call) isPage() bool {
 	return c.Op == lin.OpHistory || c.inRoom(lin.RoomMessages, lin.RoomThread, lin.RoomWithoutReplies)
 }
 
-// A recording is the calls of a history that may have had an effect, or have an answer.
+// recording holds the calls of a history that got a response or may have taken effect.
 type recording struct {
-	calls  []*call // in the order in which they began
+	calls  []*call // in order of start time
 	faults []lin.Event
-	end    int64 // later than every answer
-	ended  bool  // the history's last line is there, and counts all others
-	whole  bool  // the history says that everybody has recorded
+	end    int64 // a time after every response
+	ended  bool  // the end event is present and its line count is correct
+	whole  bool  // the history declares that every client was recorded
 }
 
-// readCalls pairs calls and answers. It drops the lines about feeds and about the log.
+// readCalls pairs calls with their responses. It ignores feed events and log entries.
 func readCalls(h *lin.History) recording {
 	var r recording
 	byID := map[uint64]*call{}
 	for e := range h.All() {
-		latest := int64(e.T + h.Meta.Skew) // events that are closer than the clocks' skew are concurrent
+		latest := int64(e.T + h.Meta.Skew) // events within the clock skew are concurrent
 		r.end = max(r.end, latest+1)
 		switch c := byID[e.ID]; {
 		case e.E == lin.Inv && e.Op != lin.OpList && e.Op != lin.OpVoid:
@@ -71,8 +71,9 @@ func readCalls(h *lin.History) recording {
 	return r
 }
 
-// joinRepeatedPosts makes one call of a program's posts with the same key. It lasts until the first answer.
-// A post that has got another number stays a call of its own, because servers forget old keys.
+// mergeRetriedPosts merges the webhook or bot posts that share a token and idempotency key into one call, which lasts
+// until the first response. A post that received a different sequence number remains a separate call, because servers
+// forget old keys.
 func joinRepeatedPosts(calls []*call) []*call {
 	type key struct {
 		token  string

@@ -26,13 +26,13 @@ import (
 // DefaultBudget is enough for a conversation of about 40,000 operations.
 const DefaultBudget = 2_000_000
 
-// Options say how a history is checked.
+// Options configures Check.
 type Options struct {
-	Budget int  // steps for each name and conversation; 0 means DefaultBudget
-	Whole  bool // everybody has recorded, even if the history does not say so
+	Budget int  // model steps per name or conversation; 0 means DefaultBudget
+	Whole  bool // assume that every client was recorded, even if the history does not say so
 }
 
-// A Report is what Check found. Its verdict is never lin.PositionContract.
+// Report is the result of Check. Its verdict is never lin.PositionContract.
 type Report struct {
 	Verdict  lin.Verdict   `json:"verdict"`
 	Findings []lin.Finding `json:"findings"`
@@ -44,16 +44,16 @@ type Report struct {
 	rename         func(string) string // see WithNames
 }
 
-// Counts say how much Porcupine has checked. They count only calls with answers.
+// Counts reports how much of a history Porcupine checked. Only calls with a response are counted.
 type Counts struct {
-	Checked int `json:"checked"` // operations on the objects that were decided
-	Unknown int `json:"unknown"` // operations on the others
-	Steps   int `json:"steps"`   // of the model, as Options.Budget counts them
+	Checked int `json:"checked"` // operations on objects that got a verdict
+	Unknown int `json:"unknown"` // operations on objects that got none
+	Steps   int `json:"steps"`   // model steps, counted as for Options.Budget
 
-	Sends        int `json:"sends"`         // acknowledged ones in the history
-	SendsChecked int `json:"sends_checked"` // those of them on the objects that were decided
-	Pages        int `json:"pages"`         // answered reads of messages in the history
-	PagesChecked int `json:"pages_checked"` // those of them on the objects that were decided
+	Sends        int `json:"sends"`         // acknowledged sends in the history
+	SendsChecked int `json:"sends_checked"` // successful message reads on objects that got a verdict
+	Pages        int `json:"pages"`         // successful message reads in the history
+	PagesChecked int `json:"pages_checked"` // acknowledged sends on objects that got a verdict
 }
 
 // Add adds the counts of another history.
@@ -62,8 +62,8 @@ func (c *Counts) Add(d Counts) {
 		c.Sends + d.Sends, c.SendsChecked + d.SendsChecked, c.Pages + d.Pages, c.PagesChecked + d.PagesChecked}
 }
 
-// Percent is the share of the acknowledged sends or of the pages that was decided, whichever is less. It
-// is rounded down.
+// Percent returns the percentage of acknowledged sends or of pages that got a verdict, whichever is lower, rounded
+// down.
 func (c Counts) Percent() int {
 	share := func(part, all int) int {
 		if all == 0 {
@@ -74,7 +74,7 @@ func (c Counts) Percent() int {
 	return min(share(c.SendsChecked, c.Sends), share(c.PagesChecked, c.Pages))
 }
 
-// String says how many operations were checked, and how many were not.
+// String describes how many operations were checked and how many were left unknown.
 func (c Counts) String() string {
 	text := fmt.Sprintf("Porcupine checked %d operations", c.Checked)
 	if c.Unknown > 0 {
@@ -83,7 +83,7 @@ func (c Counts) String() string {
 	return text
 }
 
-// String is the verdict, and a line for each finding.
+// String returns the verdict followed by one line per finding.
 func (r Report) String() string {
 	text := fmt.Sprintf("%s  %v", strings.ToUpper(r.Verdict.String()), r.Counts)
 	for _, f := range r.Findings {
@@ -92,8 +92,8 @@ func (r Report) String() string {
 	return text
 }
 
-// Check checks a well-formed history, such as lin.Read returns. It does not check the form: for a malformed history,
-// the verdict means nothing. The report depends on nothing but the history and the options.
+// Check checks a well-formed history, such as lin.Read returns. It does not validate the history, so the verdict for a
+// malformed one is meaningless. The report depends only on the history and the options.
 func Check(h *lin.History, o Options) Report {
 	rec := readCalls(h)
 	people := findAccounts(rec.calls)
@@ -135,7 +135,8 @@ func Check(h *lin.History, o Options) Report {
 
 const joinHint = "All recordings of the cluster together can be checked (parley check --porcupine --join)"
 
-// mayBeOlder says that a room was there before the history, and that others may have written into it.
+// mayPredateHistory reports whether the partition's room may have existed before the history began, with messages from
+// unrecorded clients.
 func (p *partition) mayBeOlder() bool {
 	return p.room != 0 && p.hasGaps() && !p.entries[0].call.inRoom(lin.RoomCreate, lin.RoomCreatePrivate)
 }
@@ -178,7 +179,8 @@ func (r *Report) doubt(rule, text string) {
 	r.add(rule, lin.Unknown, func() (string, []uint64) { return text, nil })
 }
 
-// add keeps the first three findings of each rule. Only those are put into words, which may take another search.
+// add records a finding, keeping only the first three for each rule. It calls explain only for those, because
+// explaining may require another search.
 func (r *Report) add(rule string, v lin.Verdict, explain func() (text string, calls []uint64)) {
 	r.Verdict = max(r.Verdict, v)
 	room := 3

@@ -9,23 +9,23 @@ import (
 	lin "parley/linearizability"
 )
 
-// conversations turns calls into operations, and finds the conversation of each. Calls name a direct conversation in
-// three ways: by its two uids, by the partner's name, or by an id as they do rooms.
+// conversations converts calls into operations and determines the conversation of each. A call can identify a DM in
+// three ways: by its two uids, by the other participant's name, or by an ID, as for a room.
 type conversations struct {
 	*accounts
 	byID     map[uint64]object
-	public   map[uint64]bool      // the rooms of which every member may read all
-	importOf map[uint64][]uint64  // the two uids for which an import was begun, by id
-	imported map[uint64][]message // what an import holds so far
-	finished map[uint64]bool      // an import's later commands are repeats
-	pageSize uint64               // no server cuts a page to fewer messages
+	public   map[uint64]bool      // rooms whose members can read the whole history
+	importOf map[uint64][]uint64  // the two uids of an imported DM, by ID
+	imported map[uint64][]message // the messages imported so far, by ID
+	finished map[uint64]bool      // IDs of finished imports, whose later commands are retries
+	pageSize uint64               // the smallest size to which a server may truncate a page
 
-	named   map[string][]uint64 // by name: the rooms that it has led to
+	named   map[string][]uint64 // IDs of the rooms that each name has resolved to
 	items   []*scheduled
-	seesLog bool // the history has a call for each delivery of an item
-	renames bool // it may rename a user group
+	seesLog bool // the history has a call for every delivery of a scheduled item
+	renames bool // the history may rename a user group
 
-	onlyName map[uint64]string // by id: the name of a room that surely never had another
+	onlyName map[uint64]string // by ID: the name of each room that was definitely never renamed
 }
 
 func between(uids ...uint64) object {
@@ -44,7 +44,7 @@ func findConversations(calls []*call, a *accounts, whole bool) *conversations {
 	sends := map[string][]*call{} // by text
 	for _, c := range calls {
 		if size, is := strings.CutPrefix(c.Name, "page-messages="); is && c.isAdmin(lin.AdminSet) && !c.refused() {
-			n, _ := strconv.ParseUint(size, 10, 64) // 0 allows pages of any size
+			n, _ := strconv.ParseUint(size, 10, 64) // 0 on error, which accepts pages of any size
 			v.pageSize = min(v.pageSize, n)
 		}
 		if c.isSend() && !c.refused() {
@@ -55,13 +55,14 @@ func findConversations(calls []*call, a *accounts, whole bool) *conversations {
 		}
 	}
 	for _, c := range calls {
-		for _, row := range c.answer.Rows { // a text that was sent only once shows which conversation has this id
+		// A text that was sent only once identifies the conversation that has this ID.
+		for _, row := range c.answer.Rows {
 			if s := sends[row.Body]; len(s) == 1 && !row.Edited && s[0].answer.Seq == row.Seq {
 				v.identify(c.answer.Room, between(s[0].answer.Conv...))
 			}
 		}
 	}
-	if whole { // or else a rename may be missing
+	if whole { // otherwise a rename may be missing
 		v.onlyName = onlyNames(calls)
 	}
 	v.findScheduled(calls)
@@ -69,7 +70,7 @@ func findConversations(calls []*call, a *accounts, whole bool) *conversations {
 }
 
 func (v *conversations) learnID(c *call) {
-	for _, name := range []string{lower(c.To), lower(c.Name)} { // a rename has the new one in Name
+	for _, name := range []string{lower(c.To), lower(c.Name)} { // a rename has the new name in Name
 		if c.Op == lin.OpRoom && c.answer.Room != 0 && !slices.Contains(v.named[name], c.answer.Room) {
 			v.named[name] = append(v.named[name], c.answer.Room)
 		}
@@ -82,7 +83,7 @@ func (v *conversations) learnID(c *call) {
 	case c.finishesImport():
 		v.identify(c.Room, object{room: c.Room})
 	case c.Op != lin.OpRoom, c.To == "", lower(c.To) == "#parley":
-		// the servers write into that room, and record nothing
+		// This includes #parley, where the servers post messages that are not recorded.
 	case c.namesRoom():
 		v.identify(id, object{room: id})
 		v.public[id] = v.public[id] || c.inRoom(lin.RoomCreate)
@@ -101,7 +102,7 @@ func (v *conversations) identify(id uint64, o object) {
 	}
 }
 
-// of returns the conversation of a call, or the zero object if the history does not show it.
+// objectOf returns the conversation of a call, or the zero object if the history does not reveal it.
 func (v *conversations) of(c *call) object {
 	switch known := v.byID[cmp.Or(c.answer.Room, c.Room)]; {
 	case c.Op == lin.OpSend:
@@ -115,9 +116,9 @@ func (v *conversations) of(c *call) object {
 	}
 }
 
-// mayBeIn says whether a command whose conversation is not known may have changed this one.
+// mayBeIn reports whether a command whose conversation is unknown may have changed conversation o.
 func (v *conversations) mayBeIn(c *call, k kind, o object) bool {
-	if o.room != 0 { // by any name, because rooms are renamed
+	if o.room != 0 { // any name matches, because rooms can be renamed
 		mayNameRoom := c.Op == lin.OpRoom && c.Room == 0 && (c.To == "" || c.namesRoom())
 		return mayNameRoom && c.unknown()
 	}
@@ -125,8 +126,8 @@ func (v *conversations) mayBeIn(c *call, k kind, o object) bool {
 	return o.low != 0 && mayBeDirect && (v.mayBeBetween(c, o.low, o.high) || v.mayBeBetween(c, o.high, o.low))
 }
 
-// sort gives each call to the partition of its conversation. If that is not known, a command may take effect in each
-// one that it may be in.
+// assign adds each call to the partition of its conversation. A command whose conversation is unknown is added as an
+// optional operation to every conversation that it may have targeted.
 func (v *conversations) sort(calls []*call, all *partitions) {
 	var unplaced []entry
 	for _, c := range calls {
@@ -149,13 +150,14 @@ func (v *conversations) sort(calls []*call, all *partitions) {
 	v.sortScheduled(all)
 }
 
-// mayWriteNotice says that a command writes a notice if it changes anything. Its answer does not say whether it did.
+// mayWriteNotice reports whether the command posts a notice when it changes something. Its response does not show
+// whether it did.
 func (c *call) mayWriteNotice() bool {
 	return c.inRoom(lin.RoomRename, lin.RoomUnarchive, lin.RoomShare, lin.RoomHide,
 		lin.RoomOwnersOnly, lin.RoomAllWrite)
 }
 
-// operation translates a call. It must get the calls in their order.
+// operation converts a call into a model operation. It must be called for the calls in order.
 func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	text := []message{{author: v.uids[c.Dev], text: c.Body}}
 	worded := []message{{author: v.uids[c.Dev], anyText: true}}
@@ -185,7 +187,7 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	case c.isAdmin(lin.AdminImportLate):
 		return operation{kind: send, number: c.Seq,
 			messages: []message{{author: c.UID, text: c.Body, edited: c.Edited || c.Body == ""}}}, true
-	case c.finishesImport() && !v.finished[c.Room]: // all its messages appear at once
+	case c.finishesImport() && !v.finished[c.Room]: // all imported messages appear in one step
 		messages := v.imported[c.Room]
 		v.finished[c.Room] = true
 		return operation{kind: send, number: uint64(len(messages)), messages: messages}, len(messages) > 0
@@ -193,8 +195,8 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	return operation{}, false
 }
 
-// isDeniedPage says that a page may stand for a refusal: who asks by id for a conversation that they may not read gets
-// an empty one.
+// isDeniedPage reports whether a page may represent a rejection. A user who requests a conversation by ID without
+// access to it gets an empty page.
 func (c *call) isDeniedPage() bool {
 	return c.Room != 0 && c.answer.Last == 0 && len(c.answer.Rows) == 0
 }
@@ -208,7 +210,7 @@ func (v *conversations) page(c *call) operation {
 		op.messages[i] = message{number: row.Seq, author: row.From, text: row.Body, edited: row.Edited,
 			anyText: row.Edited && row.Body == "" && v.mayBeErased(row.From, c.to)}
 	}
-	// older servers do not say where a newcomer's part begins
+	// Older servers don't report where a new member's visible history starts.
 	if a.First == 0 && v.byID[a.Room].room != 0 && !v.public[a.Room] {
 		hidden := a.Last
 		if len(a.Rows) > 0 {

@@ -37,7 +37,8 @@ func (p *partition) explain() (text string, calls []uint64) {
 func (p *partition) conflict() (*entry, state, int) {
 	ops := p.history()
 	model := newModel()
-	_, info := porcupine.CheckOperationsVerbose(model, ops, 0) // the same search has ended within the budget
+	// No timeout: the same search already finished within the budget.
+	_, info := porcupine.CheckOperationsVerbose(model, ops, 0)
 	longest := slices.MaxFunc(append(info.PartialLinearizations()[0], nil), func(a, b []int) int {
 		return cmp.Or(len(a)-len(b), slices.Compare(a, b))
 	})
@@ -49,7 +50,7 @@ func (p *partition) conflict() (*entry, state, int) {
 		placed[i] = true
 		states = append(states, s)
 	}
-	first := -1 // of the answers that are left
+	first := -1 // the unplaced operation with the earliest response
 	for i, o := range ops {
 		if !placed[i] && (first < 0 || o.Return < ops[first].Return) {
 			first = i
@@ -57,7 +58,8 @@ func (p *partition) conflict() (*entry, state, int) {
 	}
 	e := ops[first].Input.(*entry)
 	after := len(longest)
-	// it is wrong, and not only late
+	// If no earlier state matches the page either, it is wrong rather than stale. Compare it with the state that it
+	// claims to show.
 	if e.kind == read && !slices.ContainsFunc(states, func(s state) bool { return s.shows(&e.operation) }) {
 		for after > 0 && states[after].count > e.number {
 			after--
@@ -67,7 +69,7 @@ func (p *partition) conflict() (*entry, state, int) {
 	return e, s, after
 }
 
-// difference names the first message of a page that is not as it should be.
+// difference describes the first message in a page that differs from state s.
 func (s state) difference(e *entry) string {
 	if e.kind != read || e.number != s.count {
 		return ""
@@ -168,7 +170,7 @@ func (o *operation) deed() string {
 	return fmt.Sprintf("reads %d messages, and that the last is number %d", len(o.messages), o.number)
 }
 
-// plainDeed is deed for a human reader.
+// describePlainly is like describe, but worded for a human reader.
 func (o *operation) plainDeed() string {
 	switch {
 	case o.kind == read && o.number == 0 && len(o.messages) == 0:
@@ -183,7 +185,7 @@ func (o *operation) plainDeed() string {
 	return o.deed()
 }
 
-// itemDeed calls an item by the call that made it.
+// describeItem describes an operation on a scheduled item, identifying the item by the call that created it.
 func (o *operation) itemDeed() string {
 	switch {
 	case o.kind == schedule:
@@ -198,5 +200,5 @@ func (o *operation) itemDeed() string {
 	return fmt.Sprintf("%s what call %d has scheduled", verbs[o.kind], o.item)
 }
 
-// quote shortens what somebody has written, and spells out the characters that cannot be printed.
+// quote truncates and quotes user-supplied text, escaping unprintable characters.
 func quote(text string) string { return fmt.Sprintf("%.40q", text) }

@@ -8,79 +8,81 @@ import (
 	"strings"
 )
 
-// This file is the whole model: what one correct server answers, if it does one thing at a time.
-// There are two kinds of objects, names and conversations, and each operation is about one object.
+// This file contains the whole model: how a single correct server responds if it handles one request at a time. There
+// are two kinds of object, names and conversations, and each operation affects one object.
 
 type kind uint8
 
 const (
-	signUp        kind = iota // the name was free, and now belongs to uid
-	findTaken                 // a sign-up was refused, or a login has found uid
-	findFree                  // a login has found no such account
-	deleteAccount             // the name was taken, and is free now
-	eraseAccount              // uid is deleted, unless it was already
-	rename                    // the name was free or belonged to the user group uid, and now belongs to it
+	signUp        kind = iota // the name was free and now belongs to uid
+	findTaken                 // a sign-up was rejected, or a sign-in found uid
+	findFree                  // a sign-in found no such account
+	deleteAccount             // the name was taken and is now free
+	eraseAccount              // uid is deleted, unless it already was
+	rename                    // the name was free or belonged to the user group uid, and now belongs to that group
 
-	send // the messages were added, and the last one got the number
-	edit // the message of that number has another text. An empty text takes it back
-	read // a page has shown the messages, and has said that the conversation's last one has the number
+	send // the messages were appended, and the last one got the sequence number
+	edit // the message with the sequence number has a new text; an empty text deletes it
+	read // a page returned the messages and gave the conversation's last sequence number
 
-	schedule // the item waits with the message
-	change   // it waited, and has got the message, if there is one, or another time
-	cancel   // it waited, and is gone
-	deliver  // it waited, and its message was added with the number
-	putOff   // it was there, and waits again
-	markDone // it was there, and is gone unless it repeats
+	schedule // the item is now pending with the message
+	change   // the item was pending and has a new message or a new time
+	cancel   // the item was pending and is now gone
+	deliver  // the item was pending, and its message was appended with the sequence number
+	putOff   // the item existed and is pending again (snooze)
+	markDone // the item existed and is now gone, unless it recurs
 )
 
-// An operation is a call together with its answer.
+// operation is a call together with its response.
 type operation struct {
 	kind       kind
-	uid        uint64 // 0 if no answer shows it
-	group      bool   // uid is the id of a user group, which holds a name as an account does
+	uid        uint64 // 0 if no response reveals it
+	group      bool   // uid is the ID of a user group, which reserves a name as an account does
 	number     uint64
 	messages   []message
-	unanswered bool // a send may have got any number
+	unanswered bool // the send got no response, so it may have any sequence number
 
-	item              uint64 // a scheduled message or a reminder
+	item              uint64 // identifies a scheduled message or reminder
 	setsTime, repeats bool
 
-	// Unless a page is filtered, as that of a thread is, it has all messages behind after, or at least limit of them.
+	// A page must contain every message whose sequence number is greater than after, or at least limit of them.
+	// Filtered pages, such as a thread's, are exempt.
 	filtered     bool
 	after, limit uint64
 }
 
 type message struct {
 	number  uint64
-	author  uint64 // 0 if no answer shows it
+	author  uint64 // 0 if no response reveals it
 	text    string
-	prefix  string // if there is one, the server has put words between it and the text
+	prefix  string // if set, the message has server-generated words between prefix and text
 	edited  bool
-	anyText bool // the server has worded it, or has erased it with its author
-	renamed bool // it was scheduled, and the user groups in its text may have been renamed since
+	anyText bool // the server generated the text, or erased it together with its author
+	renamed bool // the message was scheduled, and user groups that it mentions may have been renamed
 }
 
-// A state is that of one object. Porcupine goes back to earlier states, so a step changes nothing that they share.
+// state is the state of one object. Porcupine backtracks to earlier states, so a step must not modify data that states
+// share.
 type state struct {
-	holder uint64 // of a name: a uid, nobody or somebody
+	holder uint64 // owner of a name: a uid, noHolder or unknownHolder
 	group  bool   // the holder is a user group
 
-	count  uint64            // of a conversation's messages
-	newest *sent             // the messages as they were sent
-	edits  map[uint64]string // the texts that have replaced theirs, by number
-	items  map[uint64]item   // that are not gone
+	count  uint64            // number of messages in a conversation
+	newest *sent             // the messages with their original text, newest first
+	edits  map[uint64]string // current text of the edited messages, by sequence number
+	items  map[uint64]item   // scheduled items that still exist
 }
 
 type item struct {
 	message
 	repeats  bool
-	reminded bool // it is an own reminder that was delivered, and does not wait
+	reminded bool // a personal reminder that was delivered and is no longer pending
 }
 
 const (
 	nobody   = 0
-	somebody = math.MaxUint64 // whose uid no answer has shown yet
-	servers  = somebody - 1   // write own reminders, which show the author 0
+	somebody = math.MaxUint64 // an account whose uid no response has revealed yet
+	servers  = somebody - 1   // author of personal reminders, which pages show with author 0
 )
 
 type sent struct {
@@ -88,7 +90,7 @@ type sent struct {
 	previous *sent
 }
 
-// step says whether the operation can happen in this state with its answer, and returns the next state.
+// step reports whether the operation and its response are possible in this state, and returns the next state.
 func (s state) step(o *operation) (bool, state) {
 	switch o.kind {
 	case signUp:
@@ -121,7 +123,7 @@ func (s state) isHeldBy(uid uint64) bool {
 	return s.holder != nobody && (uid == 0 || s.holder == uid || s.holder == somebody)
 }
 
-// send gives each message the next number.
+// send appends the messages, giving each the next sequence number.
 func (s state) send(o *operation) (bool, state) {
 	if !o.unanswered && o.number != s.count+uint64(len(o.messages)) {
 		return false, s
@@ -134,7 +136,7 @@ func (s state) send(o *operation) (bool, state) {
 	return true, s
 }
 
-// edit needs a message that is there, and was not taken back.
+// edit replaces the text of a message, which must exist and must not be deleted.
 func (s state) edit(o *operation) (bool, state) {
 	if text, edited := s.edits[o.number]; o.number == 0 || o.number > s.count || (edited && text == "") {
 		return false, s
@@ -146,7 +148,7 @@ func (s state) edit(o *operation) (bool, state) {
 	return true, s
 }
 
-// changeItem is step for a scheduled message or a reminder.
+// changeItem implements step for operations on a scheduled message or reminder.
 func (s state) changeItem(o *operation) (ok bool, _ state) {
 	it, there := s.items[o.item]
 	ok = there && !it.reminded
@@ -188,7 +190,7 @@ func (s state) changeItem(o *operation) (ok bool, _ state) {
 	return true, s
 }
 
-// shows says whether a page has messages of this state, in their order, and with their newest texts.
+// shows reports whether a page contains only messages of this state, in order and with their current text.
 func (s state) shows(page *operation) bool {
 	if page.number != s.count || (!page.filtered && !page.isComplete()) {
 		return false
@@ -205,7 +207,7 @@ func (s state) shows(page *operation) bool {
 	return len(left) == 0
 }
 
-// isComplete says that a page leaves no number out.
+// isComplete reports whether a page skips no sequence number and does not end early.
 func (o *operation) isComplete() bool {
 	last := o.after
 	for _, m := range o.messages {
@@ -226,7 +228,7 @@ func (s state) current(m message) message {
 	return m
 }
 
-// matches compares a message on a page with the one that should be there.
+// matches reports whether a message in a page matches the expected one.
 func (m message) matches(want message) bool {
 	authorFits := want.author == 0 || cmp.Or(m.author, servers) == want.author
 	textFits := m.anyText || (m.edited == want.edited && (want.anyText || want.hasText(m.text)))

@@ -6,35 +6,36 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// An object is a name, a room or group, or the direct conversation of two accounts.
+// object identifies a name, a room or group DM, or the DM between two accounts.
 type object struct {
 	name      string
 	room      uint64
 	low, high uint64
 }
 
-// A partition has all operations on one object. A history is linearizable if that of each object is
-// (Herlihy and Wing, theorem 1).
+// partition holds all operations on one object. A history is linearizable if the history of each object is (Herlihy and
+// Wing, theorem 1).
 type partition struct {
 	object
 	entries []*entry
-	end     int64 // later than every answer
+	end     int64 // a time after every response
 
-	// What the answers show of a conversation. It spares the search the orders that are bound to fail.
-	highest uint64             // of the numbers
-	given   map[uint64]bool    // the numbers of acknowledged sends
-	shown   map[uint64]message // on pages and with their first texts, by number
-	edited  map[message]bool   // the numbers and texts of the edited messages on pages
+	// The remaining fields summarise what the responses reveal about a conversation. They let the search skip orders
+	// that are bound to fail.
+	highest uint64
+	given   map[uint64]bool    // sequence numbers of acknowledged sends
+	shown   map[uint64]message // unedited messages in pages, by sequence number
+	edited  map[message]bool   // sequence numbers and texts of the edited messages in pages
 }
 
-// An entry is an operation in a partition.
+// entry is an operation in a partition.
 type entry struct {
 	operation
 	call     *call
-	optional bool // it may take effect at any time after its call, or never
+	optional bool // the operation may take effect at any time after its call, or never
 }
 
-// partitions are in the order of their first operations, so that a report is the same each time.
+// partitions holds the partitions in the order of their first operations, which makes reports deterministic.
 type partitions struct {
 	list     []*partition
 	byObject map[object]*partition
@@ -71,10 +72,11 @@ func (p *partition) add(c *call, op operation, optional bool) {
 	}
 }
 
-// hasGaps says that the conversation has numbers which no acknowledged send has got.
+// hasGaps reports whether the conversation has sequence numbers that no acknowledged send received.
 func (p *partition) hasGaps() bool { return uint64(len(p.given)) < p.highest }
 
-// isUnseen says that no answer needs an optional operation. If there is an order with it, there is one without it.
+// isUnneeded reports whether e is an optional operation that no response depends on. If a valid order with it exists,
+// so does one without it.
 func (p *partition) isUnseen(e *entry) bool {
 	if !e.optional {
 		return false
@@ -85,17 +87,18 @@ func (p *partition) isUnseen(e *entry) bool {
 	return e.kind == edit && !p.edited[message{number: e.number, text: e.messages[0].text}]
 }
 
-// mayGet says whether the answers leave a number to the message of an optional operation.
+// mayHaveSeq reports whether the responses allow the message of an optional operation to have the given sequence
+// number.
 func (p *partition) mayGet(m message, number uint64) bool {
 	shown, isShown := p.shown[number]
 	return number <= p.highest && !p.given[number] && (!isShown || shown.matches(m))
 }
 
-// theEnd is an operation that comes after every answer, and the state to which it leads. An optional operation that
-// never took effect is put behind it.
+// endOfHistory is both a sentinel operation that follows every response and the state after it. An optional operation
+// that never took effect is ordered after the sentinel.
 type theEnd struct{}
 
-// history returns the operations as Porcupine takes them.
+// history returns the partition's operations in Porcupine's format.
 func (p *partition) history() []porcupine.Operation {
 	var ops []porcupine.Operation
 	for _, e := range p.entries {
@@ -113,8 +116,8 @@ func (p *partition) history() []porcupine.Operation {
 	return ops
 }
 
-// newModel returns the model as Porcupine takes it. An operation's input is its entry, answer included, and its output
-// is its partition.
+// newModel returns the model in Porcupine's format. An operation's input is its entry, including the response, and its
+// output is its partition.
 func newModel() porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return state{} },
@@ -143,8 +146,8 @@ func newModel() porcupine.Model {
 	}
 }
 
-// search has Porcupine look for an order, in at most so many steps. Porcupine has only a limit of time, so the steps
-// are counted here. When they are used up nothing fits any more, and the search unwinds.
+// search runs Porcupine's search for a valid order, using at most budget steps. Porcupine supports only a time limit,
+// so the steps are counted here. Once the budget is exhausted, every step fails and the search unwinds.
 func (p *partition) search(budget int) (result porcupine.CheckResult, steps int) {
 	ops := p.history()
 	plain := newModel()
@@ -154,10 +157,12 @@ func (p *partition) search(budget int) (result porcupine.CheckResult, steps int)
 			return false, nil
 		}
 		ok, next := plain.Step(from, input, output)
-		if ok { // Porcupine keeps a bit for each operation with each state, and so the budget limits memory too
+		// Porcupine stores one bit per operation with each state. Charging for that makes the budget limit memory too.
+		if ok {
 			steps += len(ops) / 1024
 		}
-		if s, running := next.(state); running && input.(*entry).kind >= schedule { // it has a copy of all items
+		// The new state has its own copy of all items.
+		if s, running := next.(state); running && input.(*entry).kind >= schedule {
 			steps += len(s.items)
 		}
 		return ok, next

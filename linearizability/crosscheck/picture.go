@@ -13,19 +13,19 @@ import (
 	lin "parley/linearizability"
 )
 
-// WithNames returns a report whose picture shows rename(name) for the name of each account, and of each
-// victim of a fault.
+// WithNames returns a report whose visualisation shows rename(name) in place of the name of each account and each fault
+// target.
 func (r Report) WithNames(rename func(name string) string) Report {
 	r.rename = rename
 	return r
 }
 
-// mostDrawn is how many operations a picture has at most, unless its first failed object has more.
-// Browsers are slow with more.
+// maxDrawnOps limits the operations in a visualisation, because browsers are slow with more. The first failed object is
+// always drawn in full.
 const mostDrawn = 2000
 
-// HTML writes Porcupine's picture as a page that needs no other file. It shows the objects that failed, or else those
-// that passed. It calls people by the names of their accounts, and marks the faults that the history has.
+// HTML writes Porcupine's visualisation as a self-contained web page. It shows the objects that failed or, if none did,
+// those that passed. It labels users by account name and marks the history's faults.
 func (r Report) HTML(w io.Writer) error {
 	list := r.failed
 	if len(list) == 0 {
@@ -41,7 +41,7 @@ func (r Report) HTML(w io.Writer) error {
 			lanes += assignLanes(ops, lanes)
 		}
 	}
-	// Porcupine's page shows descriptions both as text and as HTML, so escapes would not do.
+	// Porcupine's page renders descriptions both as text and as HTML, so escaping would not work.
 	plain := strings.NewReplacer("<", "‹", ">", "›", "&", "＆").Replace
 	model := newModel()
 	model.Partition = func([]porcupine.Operation) [][]porcupine.Operation { return histories }
@@ -63,8 +63,8 @@ func (r Report) HTML(w io.Writer) error {
 	return porcupine.Visualize(model, info, w)
 }
 
-// assignLanes puts operations that overlap into different rows of the picture, from row first on. It returns how many
-// rows that takes.
+// assignLanes places overlapping operations in different rows of the visualisation, starting at row first. It returns
+// the number of rows used.
 func assignLanes(ops []porcupine.Operation, first int) int {
 	var busyUntil []int64
 	for i := range ops {
@@ -88,10 +88,10 @@ func (r Report) shown(name string) string {
 	return r.rename(name)
 }
 
-// describe is the text of an entry's bar.
+// describe returns the label of an entry's bar.
 func (r Report) describe(e *entry) string { return fmt.Sprintf("%s (call %d)", r.action(e), e.call.ID) }
 
-// action says who made a call and what it did.
+// action describes who made a call and what it did.
 func (r Report) action(e *entry) string {
 	who := fmt.Sprintf("device %.12s", e.call.Dev)
 	switch names := r.people.devices[e.call.Dev]; {
@@ -113,7 +113,8 @@ func (r Report) action(e *entry) string {
 
 var quoteOrAccounts = regexp.MustCompile(`the name "[^"]*"|"(?:[^"\\]|\\.)*"|accounts [0-9]+ and [0-9]+|account [0-9]+`)
 
-// named puts names for the numbers of accounts in the words of a finding. What somebody has written stays as it is.
+// withAccountNames replaces the account numbers in the text of a finding with names. Quoted user text is left
+// unchanged.
 func (r Report) named(text string) string {
 	return quoteOrAccounts.ReplaceAllStringFunc(text, func(s string) string {
 		switch words := strings.Fields(s); words[0] {
@@ -128,9 +129,10 @@ func (r Report) named(text string) string {
 	})
 }
 
-// accountName keeps the number beside a name that several accounts have had.
+// accountName returns the name of the account with the given uid, followed by the uid if several accounts have had that
+// name.
 func (r Report) accountName(number string) string {
-	uid, _ := strconv.ParseUint(number, 10, 64) // a finding has printed it
+	uid, _ := strconv.ParseUint(number, 10, 64) // can't fail: the number comes from a finding
 	name := r.people.names[uid]
 	switch {
 	case name == "":
@@ -141,7 +143,7 @@ func (r Report) accountName(number string) string {
 	return r.shown(name)
 }
 
-// faultBars draws the faults in rows of their own, in which none overlaps another.
+// faultBars returns annotations that draw the faults in separate rows, without overlaps.
 func (r Report) faultBars(plain func(string) string) (bars []porcupine.Annotation) {
 	var spans []porcupine.Operation
 	for _, f := range r.faults {

@@ -11,15 +11,16 @@ import (
 	lin "parley/linearizability"
 )
 
-// A scheduled message or reminder belongs to the conversation that it goes into. Clients record no call for its
-// delivery, so this file adds one for each number that no answer has. An item that no such number needs is left out.
+// A scheduled message or reminder (an item) belongs to the conversation that it is delivered to. Clients record no call
+// for a delivery, so this file adds one for each sequence number that no response accounts for. Items that no such
+// number needs are omitted.
 
-// scheduled is an item: the call that made it, and those that name it.
+// scheduledItem is an item: the call that created it, and the calls that refer to it.
 type scheduled struct {
 	*call
 	commands  []*call
-	in        []*partition // that have its calls
-	delivered int          // times that it surely was, without a call
+	in        []*partition // the partitions that contain the item's calls
+	delivered int          // number of certain deliveries that have no recorded call
 }
 
 func (c *call) schedules() bool { return c.inRoom(lin.RoomSchedule, lin.RoomRemind, lin.RoomRemindMe) }
@@ -36,7 +37,8 @@ func (c *call) namesItem() bool {
 	return c.delivers() || c.changesText() || c.changesTime() || c.inRoom(lin.RoomCancel, lin.RoomPutOff, lin.RoomDone)
 }
 
-// findScheduled gives each item its commands. One with an id that no answer has may be for any item that has no answer.
+// findScheduled collects the items and their commands. A command whose ID appears in no response may refer to any item
+// whose creation got no response.
 func (v *conversations) findScheduled(calls []*call) {
 	byID := map[uint64]*scheduled{}
 	var unanswered []*scheduled
@@ -72,7 +74,8 @@ func (v *conversations) findScheduled(calls []*call) {
 	}
 }
 
-// target is the conversation of an item, given its id. It is the zero object if the history does not show it.
+// target returns the conversation of an item, given the conversation ID in a response. It returns the zero object if
+// the history does not reveal the conversation.
 func (v *conversations) target(it *scheduled, id uint64) object {
 	switch writer := v.uids[it.Dev]; {
 	case it.inRoom(lin.RoomRemindMe):
@@ -88,8 +91,8 @@ func (v *conversations) target(it *scheduled, id uint64) object {
 
 func (o object) isWithOneself() bool { return o.low != 0 && o.low == o.high }
 
-// onlyNames gives by id the names of the rooms that a call has created, and none may have renamed. Imported rooms are
-// left out, because a later export renames them without such a call.
+// findFixedNames returns, by ID, the names of the rooms that a call created and no call may have renamed. It omits
+// imported rooms, because an incremental import can rename them without a rename call.
 func onlyNames(calls []*call) map[uint64]string {
 	names := map[uint64]string{}
 	for _, c := range calls {
@@ -100,7 +103,7 @@ func onlyNames(calls []*call) map[uint64]string {
 	for _, c := range calls {
 		switch id := cmp.Or(c.answer.Room, c.Room); {
 		case !c.inRoom(lin.RoomRename) || c.refused():
-		case id == 0: // it may have renamed any room
+		case id == 0: // the call may have renamed any room
 			return nil
 		default:
 			delete(names, id)
@@ -109,20 +112,22 @@ func onlyNames(calls []*call) map[uint64]string {
 	return names
 }
 
-// isPlainRoomName leaves out names beyond ASCII, which servers compare by rules that this model lacks.
+// isPlainRoomName reports whether name is an ASCII room name. Servers compare other names by rules that this model does
+// not implement.
 func isPlainRoomName(name string) bool {
 	return strings.HasPrefix(name, "#") && !strings.ContainsFunc(name, func(r rune) bool {
 		return r > unicode.MaxASCII
 	})
 }
 
-// namesOtherRoom says that an item is for a name that a room has never had.
+// namesOtherRoom reports whether an item is addressed to a name that room o has never had.
 func (v *conversations) namesOtherRoom(it *scheduled, o object) bool {
 	name := v.onlyName[o.room]
 	return name != "" && isPlainRoomName(it.To) && lower(it.To) != name
 }
 
-// mayGoInto says whether an item may be for a conversation. Any name may lead to a room that may have been renamed.
+// mayDeliverTo reports whether an item may be addressed to conversation o. Any room name may resolve to a room that may
+// have been renamed.
 func (v *conversations) mayGoInto(it *scheduled, o object) bool {
 	switch {
 	case it.inRoom(lin.RoomRemindMe):
@@ -133,7 +138,7 @@ func (v *conversations) mayGoInto(it *scheduled, o object) bool {
 	return o.low != 0 && (v.mayBeBetween(it.call, o.low, o.high) || v.mayBeBetween(it.call, o.high, o.low))
 }
 
-// message is what an item is delivered as, if it has that text.
+// message returns the message that an item with the given text is delivered as.
 func (v *conversations) message(it *scheduled, text string) message {
 	switch {
 	case it.inRoom(lin.RoomSchedule):
@@ -155,7 +160,8 @@ func (v *conversations) mayBeDeliveredAs(it *scheduled, shown message) bool {
 		})
 }
 
-// include gives a partition the calls of an item, but for its deliveries in other conversations.
+// include adds an item's calls to a partition. Deliveries that may have gone to other conversations are added as
+// optional.
 func (v *conversations) include(it *scheduled, p *partition) {
 	if slices.Contains(it.in, p) {
 		return
@@ -190,7 +196,8 @@ func (v *conversations) include(it *scheduled, p *partition) {
 	}
 }
 
-// sortScheduled adds items and their deliveries to the partitions, which must have all other operations.
+// assignScheduled adds the items and their deliveries to the partitions, which must already contain all other
+// operations.
 func (v *conversations) sortScheduled(all *partitions) {
 	for _, it := range v.items {
 		for _, c := range it.commands {
@@ -213,7 +220,7 @@ func (v *conversations) sortScheduled(all *partitions) {
 	}
 }
 
-// explain adds the delivery of a message on a page, or of a notice, if nothing else can have sent it.
+// explain adds the delivery or notice that produced a message in a page, if nothing else can have sent it.
 func (v *conversations) explain(p *partition, shown message) {
 	by := p.end
 	for _, e := range p.entries {
@@ -241,10 +248,10 @@ func (v *conversations) explain(p *partition, shown message) {
 	}
 }
 
-// notice is the message about items that were late, have failed or are held.
+// notice matches the notice that items were late, failed or are held.
 var notice = message{author: servers, prefix: "Scheduled "}
 
-// mayBeToldIn says whether the item may be the first that a notice names.
+// mayBeInNotice reports whether the item may be the first one that a notice mentions.
 func (it *scheduled) mayBeToldIn(text string) bool {
 	words := append(strings.Fields(text), "", "", "")
 	return it.unknown() || strings.TrimSuffix(words[2], ",") == strconv.FormatUint(it.answer.Seq, 10)
@@ -254,18 +261,20 @@ func (v *conversations) mayWrite(it *scheduled, uid uint64) bool {
 	return v.uids[it.Dev] == 0 || v.uids[it.Dev] == uid
 }
 
-// isUnplaced says that a call may have delivered an item, and that nothing says where.
+// isUnlocatedDelivery reports whether a call may have delivered an item to a conversation that the history does not
+// reveal.
 func (v *conversations) isUnplaced(c *call) bool { return c.delivers() && v.of(c) == object{} }
 
-// byServers stands for what the servers do with an item, between its call and a time.
+// serverCall returns a synthetic call for an action of the servers on the item, which happens between the item's
+// creation and time by.
 func (it *scheduled) byServers(by int64) *call {
 	return &call{Event: lin.Event{ID: it.ID, Dev: lin.Operator}, from: it.from, to: by}
 }
 
-// mostUnseen bounds the optional deliveries of one item. The search would not get through so many.
+// maxUnseen limits the optional deliveries of one item. The search could not finish with that many anyway.
 const mostUnseen = 1000
 
-// fillGaps adds optional deliveries and notices for the numbers that are still open.
+// fillGaps adds optional deliveries and notices for the sequence numbers that are still unexplained.
 func (v *conversations) fillGaps(p *partition) {
 	var shown []message
 	for number, m := range p.shown {
@@ -301,9 +310,10 @@ func (v *conversations) fillGaps(p *partition) {
 	}
 }
 
-// A family is items that no answer tells apart. Whatever one of them explains, an earlier one does too.
+// itemClass identifies a class of items that no response can distinguish. Any message that one of them explains is also
+// explained by an earlier one.
 type family struct {
-	single                 *scheduled // an item that is like no other
+	single                 *scheduled // set for an item that is in a class of its own
 	device, kind, to, text string
 }
 
@@ -318,7 +328,7 @@ func (it *scheduled) family(textIsShown bool) family {
 	return f
 }
 
-// deliveriesLeft is how often the item may have been delivered, beyond the times that it surely was.
+// deliveriesLeft returns how many more times the item may have been delivered, in addition to its certain deliveries.
 func (it *scheduled) deliveriesLeft() int {
 	left := 1 - it.delivered
 	for _, c := range append([]*call{it.call}, it.commands...) {
