@@ -5,7 +5,7 @@ import (
 	lin "parley/linearizability"
 )
 
-// email has the commands for email. Histories never contain an address.
+// emailCommand converts the email commands. Histories never contain an email address.
 func email(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.SetEmail:

@@ -7,7 +7,8 @@ import (
 	lin "parley/linearizability"
 )
 
-// everyday has the commands for scheduled messages, user groups and custom emoji.
+// scheduledOrGroupCommand converts the commands for scheduled messages, user groups and custom emoji. It passes other
+// commands to emailCommand.
 func everyday(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.Schedule:
@@ -20,7 +21,7 @@ func everyday(cmd chat.Command) lin.Event {
 		kinds := map[chat.ScheduledOp]string{chat.SendScheduledNow: lin.RoomSendNow,
 			chat.PutOffReminder: lin.RoomPutOff,
 			chat.ReminderDone:   lin.RoomDone}
-		// the judge believes the refusal of an unknown operation
+		// An unknown operation is recorded as a cancellation, because the checker trusts its rejection.
 		return aboutItem(cmp.Or(kinds[c.Op], lin.RoomCancel), c.ID)
 	case chat.ManageReminder:
 		return manageReminder(c)
@@ -64,7 +65,7 @@ func changeScheduled(c chat.ChangeScheduled) lin.Event {
 
 func manageReminder(c chat.ManageReminder) lin.Event {
 	e := aboutItem(lin.RoomCancel, c.ID)
-	e.To = either(chat.IsRoom(c.Room), c.Room, "#") // no other name can succeed
+	e.To = either(chat.IsRoom(c.Room), c.Room, "#") // a name that is not a room's always fails
 	switch c.Op {
 	case chat.SkipReminder: // histories have no dates
 		return other("skip-reminder")

@@ -11,8 +11,8 @@ import (
 	lin "parley/linearizability"
 )
 
-// Post returns the call of a post, with the token for its device and the key for its number. To must be empty if the
-// token is a webhook's.
+// Post returns the call event for a webhook or bot post. The token takes the place of the device, and the idempotency
+// key that of the device's sequence number. q.To must be empty if the token belongs to a webhook.
 func Post(q replica.Post) lin.Event {
 	e := send(chat.Send{To: q.To, Body: q.Body})
 	if q.Command != nil {
@@ -27,7 +27,7 @@ func Post(q replica.Post) lin.Event {
 	return e
 }
 
-// token names a token by its hash, which is no secret.
+// tokenName returns the name of a token in a history. The name is derived from the token's hash, which is not secret.
 func token(hash chat.InviteHash) string {
 	if hash == (chat.InviteHash{}) {
 		return ""
@@ -35,6 +35,8 @@ func token(hash chat.InviteHash) string {
 	return fmt.Sprintf("%s%x", lin.TokenPrefix, hash[:])
 }
 
+// integrationCommand converts the commands for webhooks, bots, offboarding and imports. It passes other commands to
+// scheduledOrGroupCommand.
 func program(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.CreateHook:
@@ -100,7 +102,8 @@ func program(cmd chat.Command) lin.Event {
 	return everyday(cmd)
 }
 
-// importAccount has no word for a command that only ties a source to an account.
+// importAccount converts an ImportAccount. It returns an empty event for a command that only links an import source to
+// an existing account, because histories can't represent that.
 func importAccount(c chat.ImportAccount) lin.Event {
 	kinds := map[chat.ImportRole]string{chat.AsMember: lin.AdminImportMember, chat.AsGuest: lin.AdminImportGuest,
 		chat.AsBot:     lin.AdminImportBot,

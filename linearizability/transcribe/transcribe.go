@@ -12,8 +12,8 @@ import (
 	lin "parley/linearizability"
 )
 
-// Command returns the call of a command. Its Op is empty if a history has no word for it. A device that it ends is
-// named in hexadecimal.
+// Command returns the call event for a command. Its Op is empty if histories can't represent the command. A device that
+// the command signs out is identified in hexadecimal.
 func Command(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.Signup:
@@ -46,7 +46,7 @@ func Command(cmd chat.Command) lin.Event {
 		if c.Option == chat.OwnersOnly {
 			return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomOwnersOnly, lin.RoomAllWrite)})
 		}
-		// an unknown option is refused alike
+		// An unknown option is rejected in the same way as auto-join.
 		return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomAutoJoin, lin.RoomNoAutoJoin)})
 	case chat.SetChoice:
 		return other("set-choice")
@@ -64,7 +64,7 @@ func Command(cmd chat.Command) lin.Event {
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminProfile}
 	case chat.DropFile:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminDropFile}
-	case chat.SetNotify, chat.AskPushKey, chat.Subscribe: // a history holds no endpoint and no key
+	case chat.SetNotify, chat.AskPushKey, chat.Subscribe: // histories contain no endpoints or keys
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminNotify}
 	case chat.Unsubscribe:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminUnsubscribe}
@@ -130,10 +130,11 @@ func administration(cmd chat.Command) lin.Event {
 	return signIn(cmd)
 }
 
-// other is a command that the judge knows only by its name.
+// otherCommand returns the event for a command that the checker knows only by name.
 func other(name string) lin.Event { return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: name} }
 
-// signIn leaves out all codes and hashes.
+// signInCommand converts the SSO, 2FA and device approval commands, omitting all codes and hashes. It passes other
+// commands to integrationCommand.
 func signIn(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.LinkProvider:
@@ -156,7 +157,8 @@ func signIn(cmd chat.Command) lin.Event {
 	return program(cmd)
 }
 
-// setRetention gives a command that makes no sense too many seconds, which are refused alike.
+// setRetention converts a SetRetention. An invalid command is recorded with an excessive period, which is rejected with
+// the same error.
 func setRetention(c chat.SetRetention) lin.Event {
 	e := lin.Event{Op: lin.OpAdmin, Kind: either(c.Cluster, lin.AdminRetention, lin.AdminRoomRetention),
 		Room: min(uint64(c.Room), maxNumber), Seconds: min(uint64(c.Seconds), maxNumber)}
@@ -184,8 +186,8 @@ func send(c chat.Send) lin.Event {
 	return e
 }
 
-// root names the first message of a thread. In a history 0 means no thread, so it becomes another number
-// that no message has.
+// threadRoot returns the Root for a thread's first message. In a history, 0 means no thread, so a seq of 0 is mapped to
+// a number that no message has.
 func root(seq uint64) uint64 { return min(cmp.Or(seq, maxNumber), maxNumber) }
 
 func configureRoom(c chat.ConfigureRoom) lin.Event {
@@ -227,10 +229,11 @@ func changeRoom(c chat.ChangeRoom) lin.Event {
 	return lin.Event{}
 }
 
-// maxNumber is the largest that a history can hold. No conversation reaches it, so all larger ones mean the same.
+// maxNumber is the largest number that a history can hold. No conversation reaches it, so larger numbers can be clamped
+// to it.
 const maxNumber = 1<<53 - 1
 
-// in makes e a call about a conversation.
+// roomCall turns e into an OpRoom call for the given conversation.
 func in(where chat.Where, e lin.Event) lin.Event {
 	e.Op = lin.OpRoom
 	e.Room = min(uint64(where.ID), maxNumber)
@@ -249,9 +252,9 @@ func either(first bool, a, b string) string {
 	return b
 }
 
-// Query returns the call of a read. Its Op is empty if a history has no word for it: plain pages backwards or by the
-// partner's name, pages with gaps by uids, lists of conversations, rooms, messages and people, searches, typing,
-// whoami, and the queries of notifications and erasure.
+// Query returns the call event for a read. Its Op is empty if histories can't represent the read. That applies to
+// unfiltered pages that go backwards or name the other participant; filtered pages requested by uids; lists of
+// conversations, rooms, messages and users; searches; typing; whoami; and notification and erasure queries.
 func Query(query replica.Query) lin.Event {
 	switch q := query.(type) {
 	case replica.List:
@@ -290,12 +293,12 @@ func pageWithGaps(q replica.History) lin.Event {
 	return in(chat.Where{Name: q.With, ID: q.Conversation}, e)
 }
 
-// uids names a direct conversation. One with oneself has a single uid.
+// uids returns the sorted uids that identify a DM. A DM with oneself has a single uid.
 func uids(members [2]chat.UID) []uint64 {
 	return slices.Compact([]uint64{uint64(min(members[0], members[1])), uint64(max(members[0], members[1]))})
 }
 
-// Answer returns the OK or Err that a reply is to a call of op.
+// Answer returns the OK or Err event for the reply to a call of op.
 func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 	e := lin.Event{E: lin.OK, Pos: uint64(reply.Pos.Index), Code: reply.Code}
 	switch res := &reply.Result; {
@@ -320,19 +323,19 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 	case op == lin.OpSend:
 		e.Conv = uids(res.Members)
 		e.Seq = res.Seq
-	case op == lin.OpAdmin && uint64(res.UID) == e.Pos: // what an entry makes has its position for an id
+	case op == lin.OpAdmin && uint64(res.UID) == e.Pos: // a new object's ID is its log position
 		e.UID = e.Pos
 	case op == lin.OpAdmin && uint64(res.Conversation) == e.Pos:
 		e.Room = e.Pos
 	case op == lin.OpAdmin && res.Label != "" && res.Seq != 0: // a user group's name and id
 		e.Room = res.Seq
 	case op == lin.OpAdmin:
-		e.Last = res.Queued // what cleaning up has spared
+		e.Last = res.Queued // the number of rooms that a cleanup spared
 	case op == lin.OpRoom:
 		e.Room = uint64(res.Conversation)
 		e.UID = uint64(res.UID)
 		e.Seq = res.Seq
-		if res.UID != 0 && res.Date != 0 && e.UID != e.Pos { // a change of members, and its notice
+		if res.UID != 0 && res.Date != 0 && e.UID != e.Pos { // a membership change with a notice
 			e.Last = res.Seq + 1
 		}
 	}
@@ -356,7 +359,7 @@ func thread(e *lin.Event, op lin.Op, t *replica.Thread) {
 	}
 }
 
-// first leaves out the first number of a conversation that is read from its beginning.
+// firstSeq returns the value of First for a page or summary, which is 0 if the conversation is readable from message 1.
 func first(seq uint64) uint64 {
 	if seq == 1 {
 		return 0
@@ -378,7 +381,7 @@ func listing(e *lin.Event, l *replica.Listing) {
 	}
 }
 
-// Push returns the line for an event of a feed.
+// Push returns the history event for a feed event.
 func Push(sub uint64, p *replica.Push) lin.Event {
 	e := lin.Event{E: lin.Push, Sub: sub, N: p.Event.N, Pos: p.Event.Index, Kind: PushKind(p)}
 	switch e.Kind {
@@ -405,9 +408,9 @@ func Push(sub uint64, p *replica.Push) lin.Event {
 
 func noAccount(name string) bool { return chat.IsRoom(name) || chat.IsGroup(name) || name == "system" }
 
-// PushKind returns the kind that an event has in a history.
+// PushKind returns the kind under which a feed event is recorded in a history.
 func PushKind(p *replica.Push) string {
-	if p.Room == chat.WarningRoom { // no recorded call causes these, so the judge only counts them
+	if p.Room == chat.WarningRoom { // no recorded call causes these, so the checker only counts them
 		return "warning"
 	}
 	switch inRoom := p.Room != ""; p.Event.Kind {
