@@ -54,8 +54,8 @@ func incompatible(oldDir, newDir string) ([]string, error) {
 	return slices.Compact(changes), nil
 }
 
-// load returns the packages of a module that others can import. They are loaded together, so each type is
-// one object in all of them.
+// load returns the importable packages of a module. They are loaded together, so each type is the same object in all of
+// them.
 func load(dir string) (*apidiff.Module, error) {
 	list, err := packages.Load(&packages.Config{Dir: dir,
 		Mode: packages.NeedName | packages.NeedTypes | packages.NeedModule}, "./...")
@@ -78,11 +78,12 @@ func load(dir string) (*apidiff.Module, error) {
 	return module, nil
 }
 
-// undoMoves gives each type that has moved behind an alias its old package and name again. apidiff compares the members
-// of a type only within one package, and elsewhere goes by package and name. After this it sees the module as if
-// nothing had moved.
+// undoMoves restores the old package and name of each type that has moved and left an alias behind. apidiff compares a
+// type's members only within one package, and otherwise identifies types by package and name. After undoMoves, it sees
+// the module as if nothing had moved.
 //
-// It returns a message for each type that has become the same as another: a type switch with both would not compile.
+// It returns a message for each type that has become identical to another, because a type switch on both would no
+// longer compile.
 func undoMoves(before, after *apidiff.Module) (merged []string) {
 	oldName := map[*types.TypeName]string{}
 	for _, old := range before.Packages {
@@ -113,8 +114,8 @@ func undoMoves(before, after *apidiff.Module) (merged []string) {
 	return merged
 }
 
-// move changes a type's name in place, so that all that mentions the type follows. Its methods go with it: the
-// unexported ones of a sealed interface match only within one package.
+// move changes a type's package and name in place, so that all references to the type follow. Its methods move too,
+// because the unexported methods of a sealed interface match only within one package.
 func move(t *types.TypeName, to *types.Package, name string) {
 	methods := slices.Collect(t.Type().(*types.Named).Methods())
 	if i, ok := t.Type().Underlying().(*types.Interface); ok {
