@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// pairs are the names of two values that a reader takes as one thing.
+// pairs lists the pairs of names that readers perceive as a single value.
 var pairs = [][2]string{{"from", "to"}, {"lo", "hi"}, {"i", "j"}, {"x", "y"}, {"width", "height"}, {"got", "want"}}
 
-// joinedAssignments returns the statements and declarations that give several values at once.
-// Two values may share a line if they are swapped, if they are one of the pairs, or if a head has room
-// for only one statement.
+// joinedAssignments returns the statements and declarations that assign several values at once. Two values may share a
+// line if they are swapped, if they are listed in pairs, or if they are in the header of a for, if or switch, which
+// allows only one statement.
 func joinedAssignments(root ast.Node) (found []ast.Node) {
 	ast.PreorderStack(root, nil, func(n ast.Node, parents []ast.Node) bool {
 		if isJoined(n, parents) {
@@ -58,7 +58,7 @@ func lastName(target ast.Expr) string {
 	return ""
 }
 
-// belongsInHead reports whether s drives a loop, or declares variables that only an if or a switch may see.
+// belongsInHead reports whether s controls a loop, or declares variables that are scoped to an if or a switch.
 func belongsInHead(s *ast.AssignStmt, parent ast.Node) bool {
 	switch parent.(type) {
 	case *ast.ForStmt:

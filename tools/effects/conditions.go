@@ -5,7 +5,7 @@ import (
 	"go/token"
 )
 
-// maxTerms is the most terms that && and || may join in one expression.
+// maxTerms is the maximum number of terms that && and || may join in one expression.
 const maxTerms = 4
 
 // bareConjunctions returns each && that is an operand of || and has no parentheses.
@@ -24,7 +24,7 @@ func bareConjunctions(root ast.Node) (found []ast.Node) {
 	return found
 }
 
-// longConditions returns the expressions with more than maxTerms terms, wherever they stand.
+// longConditions returns all expressions with more than maxTerms terms, not only those in conditions.
 func longConditions(root ast.Node) (found []ast.Node) {
 	ast.Inspect(root, func(n ast.Node) bool {
 		e, ok := n.(ast.Expr)
@@ -32,12 +32,12 @@ func longConditions(root ast.Node) (found []ast.Node) {
 			return true
 		}
 		found = append(found, e)
-		return false // its parts would be reported again
+		return false // don't report its subexpressions too
 	})
 	return found
 }
 
-// terms counts what && and || join in e, also within parentheses and negations.
+// terms counts the operands that && and || join in e, including those inside parentheses and negations.
 func terms(e ast.Expr) int {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.UnaryExpr:

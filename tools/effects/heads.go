@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// hiddenEffects returns the statements that hide in the head of an if or a switch.
-// A head may declare variables, and may set what its condition tests, as in "if n, err = f(); err != nil".
+// hiddenEffects returns the side effects that are hidden in the initialiser of an if or a switch. An initialiser may
+// declare variables, and may set what the condition tests, as in "if n, err = f(); err != nil".
 func hiddenEffects(root ast.Node) (found []ast.Node) {
 	for n := range ast.Preorder(root) {
 		if first, conditions := head(n); first != nil && isHidden(first, conditions) {
@@ -18,7 +18,7 @@ func hiddenEffects(root ast.Node) (found []ast.Node) {
 	return found
 }
 
-// head returns the statement with which an if or a switch begins, and all that it then tests.
+// head returns the initialiser of an if or a switch, and all expressions that the statement tests.
 func head(n ast.Node) (first ast.Stmt, conditions []ast.Node) {
 	switch n := n.(type) {
 	case *ast.IfStmt:
@@ -56,7 +56,7 @@ func isHidden(first ast.Stmt, conditions []ast.Node) bool {
 	return true
 }
 
-// names reports whether target is a part of one of the conditions.
+// names reports whether target appears in one of the conditions.
 func names(conditions []ast.Node, target ast.Expr) bool {
 	want := types.ExprString(target)
 	for _, condition := range conditions {

@@ -19,7 +19,7 @@ import (
 	"os"
 )
 
-// rules say how to find each kind of offender, and what to write in its place.
+// rules lists, for each pattern, the function that finds it and the advice to print.
 var rules = []struct {
 	find   func(ast.Node) []ast.Node
 	advice string
