@@ -1,16 +1,17 @@
-// ESLint rules that find what Safari 16.4 lacks, on a Mac or an iPhone, by MDN's compatibility data.
+// ESLint rules that use MDN's compatibility data to find features that Safari 16.4 doesn't support on macOS or iOS.
 //
-// Where the page works without a feature, say so in an eslint-disable comment.
+// Where the web app works without a feature, say so in an eslint-disable comment.
 import { createRequire } from 'node:module';
 
 const { api, css, javascript } = createRequire(import.meta.url)('@mdn/browser-compat-data');
 
 const OLDEST = 16.4;
 
-// These are missing in Safari, and the page does without: it asks before it uses the first, and the others only change looks.
+// Features that Safari doesn't support but the web app doesn't depend on. It checks for Notification before using it,
+// and the others affect only appearance.
 const OPTIONAL = ['Notification', 'cursor', 'scrollbar-width', 'overflow-anchor', 'resize'];
 
-// The interfaces whose members are found on any object, as ESLint knows no types.
+// ESLint has no type information, so the members of these interfaces are checked on every object.
 const COMMON = ['Node', 'Element', 'HTMLElement', 'HTMLDialogElement', 'HTMLInputElement', 'HTMLTextAreaElement', 'Selection', 'Range', 'Response', 'Blob'];
 const INSTANCES = { window: api.Window, document: api.Document, navigator: api.Navigator, crypto: api.Crypto, history: api.History, performance: api.Performance };
 
@@ -20,13 +21,13 @@ function isMissing(feature) {
   return Boolean(feature?.__compat) && !['safari', 'safari_ios'].every((browser) => [feature.__compat.support[browser]].flat().some(has));
 }
 
-// reporter gives a function that reports a name if all features that it may stand for are missing.
+// reporter returns a function that reports a name if Safari supports none of the features that it may refer to.
 const reporter = (context) => (node, name, ...features) => {
   const known = features.filter((feature) => feature?.__compat);
   if (known.length && known.every(isMissing) && !OPTIONAL.includes(name)) context.report({ loc: node.loc, message: `Safari ${OLDEST} lacks ${name}.` });
 };
 
-// named finds the features with that name at any depth.
+// named returns the features with the given name, at any depth of the tree.
 const named = (tree, name) => Object.entries(tree).flatMap(([key, below]) => (key === '__compat' ? [] : key === name ? [below] : named(below, name)));
 
 function scripts(context) {
