@@ -1,5 +1,5 @@
-// Serves oidc-provider on loopback for the tests of company sign-in: serve.mjs CLIENT-ID CLIENT-SECRET REDIRECT-URI.
-// It prints its issuer. Any name and password sign in, and POST /remove?name=NAME removes that person.
+// Serves oidc-provider on loopback for the SSO tests: serve.mjs CLIENT-ID CLIENT-SECRET REDIRECT-URI. It prints its
+// issuer URL. It accepts any name and password, and POST /remove?name=NAME removes that user.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { argv } from 'node:process';
@@ -28,7 +28,7 @@ server.on('request', (request, response) => {
     response.end();
     return;
   }
-  // Its forms import a font from the Internet, which no test may reach.
+  // The provider's forms load a font from the Internet, which tests must not access.
   response.setHeader('Content-Security-Policy', "default-src 'self' 'unsafe-inline'");
   answer(request, response);
 });
