@@ -13,8 +13,8 @@ import (
 	"github.com/goreleaser/nfpm/v2/files"
 )
 
-// writeTar writes no entries for directories: unpacked into /usr/local, they would change the modes of
-// those that exist.
+// writeTar writes a gzipped tar archive of the files. It omits directory entries, because unpacking them into
+// /usr/local would change the modes of existing directories.
 func (r *release) writeTar(w io.Writer, top string, list []file) error {
 	zipped := gzip.NewWriter(w)
 	archive := tar.NewWriter(zipped)
@@ -46,8 +46,8 @@ func (r *release) writeDeb(w io.Writer, arch string, list []file) error {
 		Description: "replicated chat server and its terminal client\nparleyd runs one server of a Parley cluster. parley is the client.",
 	}
 	info.Depends = []string{"systemd | systemd-sysusers", "systemd | systemd-tmpfiles"}
-	info.Recommends = []string{"ca-certificates"} // for push services, buckets and the CA of a domain
-	info.Conflicts = []string{"parley"}           // it has a /usr/bin/parley, too
+	info.Recommends = []string{"ca-certificates"} // for push services, object storage and ACME
+	info.Conflicts = []string{"parley"}           // that package also installs /usr/bin/parley
 	info.Scripts = nfpm.Scripts{PostInstall: filesDir + "postinst", PreRemove: filesDir + "prerm",
 		PostRemove: filesDir + "postrm"}
 	add := func(source, path, kind string, mode os.FileMode) {

@@ -11,7 +11,7 @@ import (
 
 const chartDir = "tools/package/chart"
 
-// writeChart writes the Helm chart as helm package would, with the version of the programs.
+// writeChart writes the Helm chart as helm package would, with the same version as the programs.
 func (r *release) writeChart(w io.Writer) error {
 	const head = "Chart.yaml"
 	text, err := os.ReadFile(filepath.Join(chartDir, head))

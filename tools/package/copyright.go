@@ -15,19 +15,20 @@ import (
 	"strings"
 )
 
-// copyrightPath is the one file with all licence texts. Minimal Debian and Ubuntu systems drop the other
-// files of share/doc.
+// copyrightPath is the single file that contains all licence texts. Minimal Debian and Ubuntu systems delete the other
+// files in share/doc.
 const copyrightPath = "share/doc/" + name + "/copyright"
 
-// dataCredits covers data that Go and the modules contain without its licence.
+// dataCredits credits the data that Go and the modules embed without including its licence.
 //
 //go:embed files/data-credits.txt
 var dataCredits []byte
 
 var (
-	// licenceName matches a module's own licence, and no other party's, such as LICENSE-3RD-PARTY.md.
+	// licenceName matches a module's own licence file, but not third-party files such as LICENSE-3RD-PARTY.md.
 	licenceName = regexp.MustCompile(`(?i)^((un)?licen[cs]e|copying)(-mit|-apache)?(\.md|\.txt|\.rst)?$`)
-	// noticeName matches all texts to pass on. Some licences name their holders only by pointing to AUTHORS.
+	// noticeName matches all files that must be redistributed. Some licences identify the copyright holders only by
+	// referring to AUTHORS.
 	noticeName = regexp.MustCompile(
 		`(?i)(^|[-_.])((un)?licen[cs]es?|copying|copyright|notices?|patents|authors)($|[-_.])`,
 	)
@@ -50,7 +51,8 @@ func collectLicences(binaries ...string) ([]byte, error) {
 	return licencesOf(linked)
 }
 
-// licencesOf is collectLicences for a program that links these modules. Each is PATH@VERSION, and may be repeated.
+// licencesOf is like collectLicences for a program that links the given modules. Each has the form PATH@VERSION, and
+// duplicates are allowed.
 func licencesOf(linked []string) ([]byte, error) {
 	own, err := os.ReadFile("LICENSE")
 	if err != nil {

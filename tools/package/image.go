@@ -21,12 +21,12 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// The container image holds parleyd and the few files that it needs. No daemon builds it, and nothing in it comes from
-// this machine.
+// The container image contains parleyd and the few files that it needs. It is built without a container daemon, and
+// includes no files from the build machine's system.
 
 const (
-	imageTag  = "localhost/" + name + ":latest" // with that host, no engine looks for it at a public registry
-	imageUser = 65532                           // and group; other images without a shell have the same
+	imageTag  = "localhost/" + name + ":latest" // the host localhost stops engines from searching public registries
+	imageUser = 65532                           // also the group ID; other shell-less images use the same one
 	imageData = "/var/lib/parley"
 )
 
@@ -42,7 +42,8 @@ func (r *release) imageConfig() v1.Config {
 		Healthcheck: &v1.HealthConfig{
 			Test: []string{"CMD", "/usr/bin/parleyd", "health"}, Interval: 15 * time.Second,
 			Timeout: 15 * time.Second, Retries: 3,
-			StartPeriod: 30 * time.Minute, // the server reads its whole store first; the first success ends this time
+			// The server reads its whole store at startup. The first successful check ends this period.
+			StartPeriod: 30 * time.Minute,
 		},
 		Labels: map[string]string{
 			"org.opencontainers.image.title":    "Parley chat server",
@@ -78,7 +79,8 @@ func (r *release) writeImage(w io.Writer, arch, program string, copyright []byte
 	return tarball.Write(imagename.MustParseReference(imageTag), image, w)
 }
 
-// imageFiles gives the only layer. A new named volume gets the owner of the directory that it is mounted on.
+// imageFiles returns the image's only layer. A new named volume inherits the owner of the directory that it is mounted
+// on.
 func (r *release) imageFiles(program string, copyright []byte) ([]byte, error) {
 	parleyd, err := os.ReadFile(program)
 	if err != nil {
@@ -90,7 +92,7 @@ func (r *release) imageFiles(program string, copyright []byte) ([]byte, error) {
 		header := &tar.Header{Name: path, Mode: mode, Uid: owner, Gid: owner,
 			Size: int64(len(content)), ModTime: r.date}
 		if err == nil {
-			err = archive.WriteHeader(header) // a name that ends with a slash makes a directory
+			err = archive.WriteHeader(header) // a trailing slash creates a directory
 		}
 		if err == nil {
 			_, err = archive.Write(content)
@@ -116,8 +118,8 @@ func (r *release) imageFiles(program string, copyright []byte) ([]byte, error) {
 	return layer.Bytes(), err
 }
 
-// rootCertificates are Mozilla's, with which a server checks push services, buckets and its ACME directory.
-// A file cannot say that a root is trusted only in part.
+// rootCertificates returns Mozilla's root certificates, which a server uses to verify push services, object storage and
+// its ACME directory. It omits roots with constraints, because a PEM file can't express partial trust.
 func rootCertificates() (file []byte) {
 	for root := range bundle.Roots() {
 		if root.Constraint == nil {
@@ -127,7 +129,7 @@ func rootCertificates() (file []byte) {
 	return file
 }
 
-// isStatic says that a program for Linux needs no other file to start.
+// isStatic reports whether a Linux program is statically linked.
 func isStatic(program string) (bool, error) {
 	f, err := elf.Open(program)
 	if err != nil {
@@ -137,7 +139,7 @@ func isStatic(program string) (bool, error) {
 	return !slices.ContainsFunc(f.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }), nil
 }
 
-// packImage writes the image for one architecture, if its program can run there.
+// packImage writes the image for one architecture. It skips the image if the program is not statically linked.
 func (r *release) packImage(base, arch, program string) error {
 	static, err := isStatic(program)
 	if err != nil {

@@ -37,17 +37,17 @@ var (
 //go:embed files/compose.yaml
 var composeFile []byte
 
-// release is one run of this command.
+// release holds the state of one run of this command.
 type release struct {
 	out, scratch string
-	hostBin      string // directory of the programs for this machine
+	hostBin      string // directory with the programs built for this machine
 	version      string
-	date         time.Time // of the commit, so that a second run gives the same bytes
-	shared       []file    // in the packages of all platforms
+	date         time.Time // the commit's date, which makes the build reproducible
+	shared       []file    // files that the packages of all platforms include
 	sums         strings.Builder
 }
 
-// file is installed at path, under /usr or /usr/local.
+// file is a file to install at path, relative to /usr or /usr/local.
 type file struct {
 	source, path string
 	mode         os.FileMode
@@ -106,7 +106,7 @@ func (r *release) run(wanted []string) (err error) {
 	return os.WriteFile(filepath.Join(r.out, "SHA256SUMS"), []byte(r.sums.String()), 0o644)
 }
 
-// prepare finds what all platforms share.
+// prepare determines the version and date, and collects the files that all platforms share.
 func (r *release) prepare() error {
 	date, err := output("git", "log", "-1", "--no-show-signature", "--format=%cI")
 	if err != nil {
@@ -118,7 +118,7 @@ func (r *release) prepare() error {
 	if r.hostBin, err = r.build(host); err != nil {
 		return err
 	}
-	if err := os.Setenv("PARLEY_HOME", r.scratch); err != nil { // the builder's own settings stay out of the pages
+	if err := os.Setenv("PARLEY_HOME", r.scratch); err != nil { // keeps local settings out of the man pages
 		return err
 	}
 	version, err := output(filepath.Join(r.hostBin, "parleyd"), "--version")
@@ -127,7 +127,7 @@ func (r *release) prepare() error {
 	}
 	r.version = strings.TrimPrefix(strings.TrimPrefix(version, "parleyd "), "v")
 	docs := "share/doc/" + name + "/"
-	// the manual, and the pages beside the code that it links to
+	// Include the manual, and the Markdown files in the source tree that it links to.
 	pages, err := output("git", "ls-files", "docs", "*.md")
 	if err != nil {
 		return err
@@ -224,7 +224,7 @@ func (r *release) pack(platform string) error {
 	return r.create(base+".tar.gz", func(w io.Writer) error { return r.writeTar(w, base, files) })
 }
 
-// create writes one package, and notes its sum.
+// create writes one artifact and records its checksum.
 func (r *release) create(base string, write func(io.Writer) error) error {
 	f, err := os.Create(filepath.Join(r.out, base))
 	if err != nil {
@@ -239,7 +239,7 @@ func (r *release) create(base string, write func(io.Writer) error) error {
 	return nil
 }
 
-// output runs a program, and returns what it prints.
+// output runs a program and returns its standard output.
 func output(program string, args ...string) (string, error) {
 	var stderr strings.Builder
 	cmd := exec.Command(program, args...)

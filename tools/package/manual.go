@@ -12,12 +12,12 @@ import (
 	"time"
 )
 
-// Manual pages are made from --help. cobra's own generator needs the command tree,
-// so it would put a Markdown parser into both programs.
+// Man pages are generated from the output of --help. cobra's own generator needs the command tree, so using it would
+// link a Markdown parser into both programs.
 
 var summaries = map[string]string{"parley": "Chat through a Parley cluster", "parleyd": "Run and manage Parley servers"}
 
-// addManual adds the pages of a command and of all commands and help topics below it.
+// addManual adds the man pages for a command and for all its subcommands and help topics.
 func (r *release) addManual(command []string, summary string) error {
 	help, err := output(filepath.Join(r.hostBin, command[0]), slices.Concat(command[1:], []string{"--help"})...)
 	if err != nil {
@@ -66,7 +66,7 @@ func (r *release) addManual(command []string, summary string) error {
 	return r.addPage(title, page+".SH SEE ALSO\n"+escape(strings.Join(related, "(1), "))+"(1)\n")
 }
 
-// section is a heading of cobra's with the indented lines below it.
+// section matches a heading in cobra's help output and the indented lines below it.
 var section = regexp.MustCompile(`(?m)^(\S.*):\n((?: .*\n|\n)+)`)
 
 func (r *release) addPage(title, roff string) error {
@@ -76,7 +76,7 @@ func (r *release) addPage(title, roff string) error {
 	return errors.Join(err, zipped.Close(), r.add("share/man/man1/"+title+".1.gz", page.Bytes()))
 }
 
-// prose lets man fill paragraphs, except those with indents or columns.
+// prose converts text to roff. It lets man reflow paragraphs, except those with indentation or columns.
 func prose(text string) (roff string) {
 	for paragraph := range strings.SplitSeq(strings.Trim(text, "\n"), "\n\n") {
 		if strings.Contains(paragraph, "  ") {
@@ -90,7 +90,7 @@ func prose(text string) (roff string) {
 
 func verbatim(text string) string { return ".nf\n" + escape(text) + "\n.fi\n" }
 
-// escape keeps roff from reading text as requests, and from changing what people may paste into a shell.
+// escape stops roff from interpreting text as requests, and from changing characters that users may paste into a shell.
 func escape(text string) string {
 	return strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "~", `\(ti`, "…", "...", "\n.",
 		"\n\\&.").Replace("\n" + text)[1:]

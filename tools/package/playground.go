@@ -8,17 +8,17 @@ import (
 	"strings"
 )
 
-// browsers is the platform of the playground: parleysim play as a folder of static files.
+// browsers is the platform of the playground, which is parleysim play built as a directory of static files.
 const browsers = "js/wasm"
 
-// packPlayground packs that folder, with the licences of what its simulator links.
+// packPlayground archives the playground, with the licences of the modules that its simulator links.
 func (r *release) packPlayground() error {
 	fmt.Fprintln(os.Stderr, "building for", browsers)
 	dir := filepath.Join(r.scratch, "playground")
 	if _, err := output("go", "run", "./cmd/parleysim", "play", "--static="+dir); err != nil {
 		return err
 	}
-	// Go cannot read the build info of WebAssembly.
+	// Go can't read the build info of a WebAssembly binary, so list the dependencies instead.
 	modules, err := output("env", "GOOS=js", "GOARCH=wasm", "go", "list", "-deps",
 		"-f", "{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}}{{end}}{{end}}", "./cmd/parleysim/internal/player")
 	if err != nil {
