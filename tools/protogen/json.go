@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// writeJSON writes the functions of package web that append a ServerFrame, and each message in it, as JSON.
+// writeJSON generates the functions in package web that encode a ServerFrame, and each message in it, as JSON.
 func writeJSON(path, importPath string, file protoreflect.FileDescriptor) error {
 	var b strings.Builder
 	fmt.Fprintf(&b,
@@ -58,7 +58,8 @@ func writeFieldJSON(b *strings.Builder, f protoreflect.FieldDescriptor) error {
 	return nil
 }
 
-// appendCall is the format of a call that appends a value of the field. It takes the buffer and the value.
+// appendCall returns a format string for the call that appends a value of field f. Its arguments are the buffer and the
+// value.
 func appendCall(f protoreflect.FieldDescriptor) string {
 	if f.Message() != nil {
 		return "append" + string(f.Message().Name()) + "JSON(%s, %s)"

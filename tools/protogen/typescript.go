@@ -16,15 +16,15 @@ type OneOf<T> = { [K in keyof T]: Pick<T, K> & { [Other in Exclude<keyof T, K>]?
 type Base64 = string;
 `
 
-// direction is one way of the page's WebSocket. The two ways have different JSON forms.
+// direction describes one direction of the web app's WebSocket. The two directions use different JSON encodings.
 type direction struct {
 	namespace, comment string
 	frame              protoreflect.Name
-	// complete: zeros and empty lists are there. Otherwise any field may be left out.
+	// complete is true if zero values and empty lists are always present. Otherwise, any field may be omitted.
 	complete bool
-	// texts are the fields of bytes that scripts see as text.
+	// texts lists the bytes fields that JavaScript sees as strings.
 	texts map[protoreflect.Name]bool
-	// int64, bytes and unknownEnum are types. The last is added to the names of each enum.
+	// int64, bytes and unknownEnum are TypeScript types. unknownEnum is appended to the union of each enum's names.
 	int64, bytes, unknownEnum string
 }
 
@@ -43,7 +43,7 @@ var directions = []direction{
 	},
 }
 
-// writeTypes declares, for TypeScript, all messages and enums that the frames of clients and servers can hold.
+// writeTypes generates TypeScript declarations for all messages and enums that client and server frames can contain.
 func writeTypes(path string, file protoreflect.FileDescriptor) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, typesHead, file.Path())
@@ -61,7 +61,7 @@ func writeTypes(path string, file protoreflect.FileDescriptor) error {
 	return os.WriteFile(path, []byte(b.String()), 0o644)
 }
 
-// declare writes a message, and then those of its fields' types that are not declared yet.
+// declare writes a message's declaration, followed by those of its field types that have not been declared yet.
 func (d direction) declare(
 	b *strings.Builder, m protoreflect.MessageDescriptor, declared map[protoreflect.FullName]bool,
 ) error {
@@ -84,7 +84,7 @@ func (d direction) declare(
 	return nil
 }
 
-// writeMessage gives each oneof a type of its own: that of Call.what is CallWhat.
+// writeMessage declares a message. Each oneof gets its own type, such as CallWhat for Call.what.
 func (d direction) writeMessage(b *strings.Builder, m protoreflect.MessageDescriptor) {
 	var plain, choices, oneofs strings.Builder
 	for i := range m.Fields().Len() {
@@ -154,7 +154,7 @@ func (d direction) typeOf(f protoreflect.FieldDescriptor) string {
 	return "number"
 }
 
-// typeName is the name within the package. That of a nested type is Outer_Inner.
+// typeName returns a type's name without the protobuf package. A nested type is called Outer_Inner.
 func typeName(d protoreflect.Descriptor) string {
 	return strings.ReplaceAll(strings.TrimPrefix(string(d.FullName()), string(d.ParentFile().Package())+"."), ".", "_")
 }
