@@ -33,7 +33,7 @@ func main() {
 		if m, mention := outer.InnerEvent.Data.(*slackevents.AppMentionEvent); mention {
 			_, _, err := api.PostMessage(m.Channel, slack.MsgOptionText("pong "+m.Text, false),
 				slack.MsgOptionTS(m.TimeStamp))
-			ok = err == nil // otherwise the event comes again
+			ok = err == nil // otherwise the event is delivered again
 		}
 		if ok {
 			_ = socket.Ack(*e.Request) // an unacknowledged event is delivered again
@@ -47,7 +47,7 @@ func want(holds bool, seen ...any) {
 	}
 }
 
-// tryDirectory returns the id of #ops.
+// tryDirectory calls the methods for users and conversations, and returns the ID of #ops.
 func tryDirectory(api *slack.Client) string {
 	me, err := api.AuthTest()
 	want(err == nil, err)
@@ -106,7 +106,7 @@ func tryScheduling(api *slack.Client, ops string) {
 	want(err == nil, err)
 }
 
-// tryUserGroups needs one user group that the bot may change.
+// tryUserGroups calls the methods for user groups and emoji. It needs exactly one user group, which the bot may change.
 func tryUserGroups(api *slack.Client) {
 	me, err := api.AuthTest()
 	want(err == nil, err)
