@@ -32,7 +32,7 @@ type scheduledFacts struct {
 	renamesGroups bool // a user group may have been renamed
 }
 
-// scheduledItem is a scheduled message or reminder, together with every call that may refer to it.
+// scheduled is a scheduled message or reminder, together with every call that may refer to it.
 type scheduled struct {
 	*operation              // the call that created the item
 	texts      []*operation // the creating call and the calls that changed the text
@@ -125,7 +125,7 @@ func (c *scheduled) mayRepeat() bool {
 // cancelling it.
 func usesTime(o *operation) bool { return o.ok() && o.is(RoomDeliver, RoomSendNow, RoomCancel) }
 
-// maxDeliveries returns how often a non-recurring item can be delivered: once, plus once for each snooze.
+// times returns how often a non-recurring item can be delivered: once, plus once for each snooze.
 func (c *scheduled) times() uint64 {
 	return 1 + c.count(func(o *operation) bool { return o.verb == RoomPutOff })
 }

@@ -18,7 +18,7 @@ func (c *feedCheck) atRest(f *feed) bool {
 	return len(sessions) > 0 && sessions[len(sessions)-1].end == 0
 }
 
-// lastSessionChanges returns, for each uid, the latest time at which an operation may have ended one of its sessions.
+// changes returns, for each uid, the latest time at which an operation may have ended one of its sessions.
 // The entry for uid 0 applies to every account.
 func (c *feedCheck) changes() map[uint64]uint64 {
 	last := map[uint64]uint64{}

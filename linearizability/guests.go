@@ -41,7 +41,7 @@ func (x *roomStep) removesOwnGuest(m member) bool {
 	return mayRemove && addedByCaller && !m.owner && x.s.accounts[m.account].role != noGuest
 }
 
-// visibleAccount returns the account whose name has the given key, or nobody if there is none or the caller can't see
+// seen returns the account whose name has the given key, or nobody if there is none or the caller can't see
 // it.
 func (sp *spec) seen(s *state, st *step, key int32) int32 {
 	if other := s.names[key]; other != nobody && sp.sees(s, st, other, st.code() != codeNoSuchUser) {

@@ -304,7 +304,7 @@ func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	}
 }
 
-// checkEdit checks that the message's author made the edit and, in a private room, that the recipient had not left by
+// editShown checks that the message's author made the edit and, in a private room, that the recipient had not left by
 // then. A push contains the text as of the moment it is sent, which may come from a later edit.
 func (w *follower) editShown(f *feed, e *push) {
 	var left *operation
