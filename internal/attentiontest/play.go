@@ -45,10 +45,10 @@ type World struct {
 	Name         string // the name by which Ada addresses the conversation
 	Root         uint64 // sequence number of the conversation's first message
 
-	t      *testing.T
-	bob    *Device
-	bobsTo string
-	seqs   []uint64 // sequence numbers of the script's messages
+	t          *testing.T
+	bob        *Device
+	nameForBob string
+	seqs       []uint64 // sequence numbers of the script's messages
 }
 
 // Device is a signed-in connection, with the methods that a client's read state logic needs. It is safe for concurrent
@@ -86,10 +86,10 @@ func Play[P Person](
 	for i, one := range Cases {
 		t.Run(one.Name, func(t *testing.T) {
 			w := &World{t: t, Ada: newDevice(t, fmt.Sprint("ada", i)), bob: newDevice(t, fmt.Sprint("bob", i))}
-			w.begin(one.In, fmt.Sprint("#r", i), cy.Name)
+			w.createConversation(one.In, fmt.Sprint("#r", i), cy.Name)
 			before, after, _ := strings.Cut(one.Story, "start")
 			for word := range strings.FieldsSeq(before) {
-				w.happen(word)
+				w.perform(word)
 			}
 			ada := start(t, w)
 			actions := map[string]func(){"open": ada.Open, "thread": ada.OpenThread, "key": ada.PressKey,
@@ -103,7 +103,7 @@ func Play[P Person](
 					ada.MarkUnread(w.seqIn(word))
 					continue
 				}
-				seq := w.happen(word)
+				seq := w.perform(word)
 				ada.Hear(seq, strings.HasPrefix(word, "unsend"))
 			}
 			if got := ada.Sign(); got != one.Want {
@@ -123,7 +123,7 @@ func signUp(t *testing.T, name string, p Person) *Device {
 	return &Device{Name: name, UID: reply.Identity.UID, person: p}
 }
 
-func (w *World) must(d *Device, cmd chat.Command) chat.Result {
+func (w *World) mustDo(d *Device, cmd chat.Command) chat.Result {
 	w.t.Helper()
 	reply, err := d.Do(w.t.Context(), cmd)
 	if err != nil || reply.Code != "" {
@@ -132,32 +132,32 @@ func (w *World) must(d *Device, cmd chat.Command) chat.Result {
 	return reply.Result
 }
 
-func (w *World) begin(kind, roomName, third string) {
+func (w *World) createConversation(kind, roomName, third string) {
 	in := chat.Where{Name: roomName}
 	w.Name = roomName
-	w.bobsTo = roomName
+	w.nameForBob = roomName
 	first := "say"
 	switch kind {
-	case self:
+	case inSelfDM:
 		w.Name = w.Ada.Name
 		first = "remind"
-	case direct:
+	case inDM:
 		w.Name = w.bob.Name
-		w.bobsTo = w.Ada.Name
-	case group:
+		w.nameForBob = w.Ada.Name
+	case inGroupDM:
 		w.Name = strings.Join([]string{w.Ada.Name, w.bob.Name, third}, ",")
-		w.bobsTo = w.Name
+		w.nameForBob = w.Name
 	default:
-		w.must(w.bob, chat.ChangeRoom{Op: chat.CreateRoom, Room: in})
+		w.mustDo(w.bob, chat.ChangeRoom{Op: chat.CreateRoom, Room: in})
 	}
-	if kind == room {
-		w.must(w.Ada, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
+	if kind == inRoom {
+		w.mustDo(w.Ada, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
 	}
-	w.Root = w.happen(first)
-	if kind == invited {
-		w.must(w.bob, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: w.Ada.Name})
+	w.Root = w.perform(first)
+	if kind == inInvitedRoom {
+		w.mustDo(w.bob, chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: w.Ada.Name})
 	} else {
-		w.happen("read")
+		w.perform("read")
 	}
 }
 
@@ -178,43 +178,43 @@ func (w *World) seqIn(word string) uint64 {
 }
 
 // perform executes one word of a script. It returns the sequence number of the new or changed message, or 0.
-func (w *World) happen(word string) uint64 {
+func (w *World) perform(word string) uint64 {
 	word, mention, _ := strings.Cut(word, "@")
 	seq := w.seqIn(word)
 	word, _, _ = strings.Cut(word, ":")
 	switch word {
 	case "say", "reply", "also":
 		text := map[string]string{"": "hello", "ada": "@" + w.Ada.Name, "channel": "@channel"}[mention]
-		return w.write(w.bob, chat.Send{To: w.bobsTo, Body: text, Placement: placements[word]})
+		return w.send(w.bob, chat.Send{To: w.nameForBob, Body: text, Placement: placements[word]})
 	case "own":
-		return w.write(w.Ada, chat.Send{To: w.Name, Body: "hello"})
+		return w.send(w.Ada, chat.Send{To: w.Name, Body: "hello"})
 	case "remind":
-		set := w.must(w.Ada,
+		set := w.mustDo(w.Ada,
 			chat.Schedule{Kind: chat.Reminder, Due: time.Now().Add(time.Hour).UnixMilli(), Body: "hello"})
-		return w.note(w.must(w.Ada, chat.ManageScheduled{ID: chat.ScheduledID(set.Seq), Op: chat.SendScheduledNow}))
+		return w.recordMessage(w.mustDo(w.Ada, chat.ManageScheduled{ID: chat.ScheduledID(set.Seq), Op: chat.SendScheduledNow}))
 	case "unsend":
-		w.must(w.bob, chat.Unsend{In: chat.Where{ID: w.Conversation}, Seq: seq})
+		w.mustDo(w.bob, chat.Unsend{In: chat.Where{ID: w.Conversation}, Seq: seq})
 		return seq
 	}
-	w.must(w.Ada, w.onPhone(word, seq))
+	w.mustDo(w.Ada, w.phoneCommand(word, seq))
 	return 0
 }
 
-func (w *World) write(d *Device, c chat.Send) uint64 {
+func (w *World) send(d *Device, c chat.Send) uint64 {
 	if c.Placement != chat.InConversation {
 		c.ReplyTo = w.Root
 	}
-	return w.note(w.must(d, c))
+	return w.recordMessage(w.mustDo(d, c))
 }
 
 // recordMessage records a new message of the script and returns its sequence number.
-func (w *World) note(r chat.Result) uint64 {
+func (w *World) recordMessage(r chat.Result) uint64 {
 	w.Conversation = r.Conversation
 	w.seqs = append(w.seqs, r.Seq)
 	return r.Seq
 }
 
-func (w *World) onPhone(word string, seq uint64) chat.Command {
+func (w *World) phoneCommand(word string, seq uint64) chat.Command {
 	in := chat.Where{ID: w.Conversation}
 	last := w.seqs[len(w.seqs)-1]
 	switch word {
