@@ -37,7 +37,7 @@ func randomLoss(random *rand.Rand) Loss { return Loss(random.IntN(int(Losses))) 
 func (p *Platter) Crash(loss Loss, random *rand.Rand) *Platter {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return spin(p.state.crash(loss, random))
+	return newPlatter(p.state.crash(loss, random))
 }
 
 // crash returns the state after a power loss: the durable data of s, plus the pending changes that survive under loss.
@@ -47,44 +47,44 @@ func (s *state) crash(loss Loss, random *rand.Rand) *state {
 	for _, n := range s.nodes {
 		for _, c := range n.pending {
 			total += c.sectors()
-			first = min(first, c.n)
+			first = min(first, c.seq)
 		}
 	}
-	f := fate{loss: loss, random: random, until: first + random.IntN(s.clock+2-first)}
+	f := lossChooser{loss: loss, random: random, prefixEnd: first + random.IntN(s.clock+2-first)}
 	if total > 0 {
-		f.one = random.IntN(total)
+		f.sectorCountdown = random.IntN(total)
 	}
 	after := &state{clock: s.clock}
 	for _, n := range s.nodes {
-		after.nodes = append(after.nodes, f.of(n))
+		after.nodes = append(after.nodes, f.afterCrash(n))
 	}
 	return after
 }
 
 // lossChooser decides, sector by sector, which pending changes survive a power loss.
-type fate struct {
-	loss   Loss
-	random *rand.Rand
-	until  int // for Prefix: changes with a lower seq survive
-	one    int // for AllButOne and OnlyOne: sectors left before the chosen one
+type lossChooser struct {
+	loss            Loss
+	random          *rand.Rand
+	prefixEnd       int // for Prefix: changes with a lower seq survive
+	sectorCountdown int // for AllButOne and OnlyOne: sectors left before the chosen one
 }
 
 // afterCrash returns what remains of node n after the power loss. The result has no pending changes.
-func (f *fate) of(n *node) *node {
+func (f *lossChooser) afterCrash(n *node) *node {
 	if n.isDir() {
-		kept := maps.Clone(n.kept)
+		kept := maps.Clone(n.durableNames)
 		for _, c := range n.pending {
-			if f.stays(c) {
-				set(kept, c.sets)
+			if f.survives(c) {
+				applyEntries(kept, c.entries)
 			}
 		}
-		return &node{names: kept, kept: maps.Clone(kept)}
+		return &node{names: kept, durableNames: maps.Clone(kept)}
 	}
-	b := slices.Clone(n.safe)
+	b := slices.Clone(n.durable)
 	for _, c := range n.pending {
-		if c.what == truncated {
-			if f.stays(c) {
-				b = c.on(b)
+		if c.kind == truncated {
+			if f.survives(c) {
+				b = c.applyTo(b)
 			}
 			continue
 		}
@@ -96,38 +96,38 @@ func (f *fate) of(n *node) *node {
 }
 
 // survives reports whether a change, or one sector of it, survives.
-func (f *fate) stays(c change) bool {
+func (f *lossChooser) survives(c change) bool {
 	switch f.loss {
 	case Everything:
 		return true
 	case Prefix:
-		return c.n < f.until
+		return c.seq < f.prefixEnd
 	case Sectors, Torn:
 		return f.random.IntN(2) == 0
 	case AllButOne, OnlyOne:
-		f.one--
-		return (f.one == -1) == (f.loss == OnlyOne)
+		f.sectorCountdown--
+		return (f.sectorCountdown == -1) == (f.loss == OnlyOne)
 	}
 	return false
 }
 
-func (f *fate) write(b []byte, part change) []byte {
+func (f *lossChooser) write(b []byte, part change) []byte {
 	if f.loss == Torn {
 		switch f.random.IntN(8) {
 		case 0:
 			part.data = part.data[:f.random.IntN(len(part.data))]
-			return part.on(b)
+			return part.applyTo(b)
 		case 1:
 			rubbish := make([]byte, len(part.data))
 			for i := range rubbish {
 				rubbish[i] = byte(f.random.Uint32())
 			}
 			part.data = rubbish
-			return part.on(b)
+			return part.applyTo(b)
 		}
 	}
-	if f.stays(part) {
-		return part.on(b)
+	if f.survives(part) {
+		return part.applyTo(b)
 	}
 	return b
 }
@@ -135,7 +135,7 @@ func (f *fate) write(b []byte, part change) []byte {
 const sectorSize = 512
 
 func (c change) sectors() int {
-	if c.what != wrote {
+	if c.kind != wrote {
 		return 1
 	}
 	return len(c.split())

@@ -13,10 +13,10 @@ import (
 // directories.
 func Load(dir string) (*Platter, error) {
 	s := newState()
-	if err := s.loadDir(root, dataName, dir); err != nil {
+	if err := s.loadDir(rootNode, dataName, dir); err != nil {
 		return nil, fmt.Errorf("load a platter: %w", err)
 	}
-	return spin(s), nil
+	return newPlatter(s), nil
 }
 
 func (s *state) loadDir(parent int, name, path string) error {
@@ -45,7 +45,7 @@ func (s *state) addSynced(dir int, name string, n *node) int {
 	at := len(s.nodes)
 	s.nodes = append(s.nodes, n)
 	s.nodes[dir].names[name] = at
-	s.nodes[dir].kept[name] = at
+	s.nodes[dir].durableNames[name] = at
 	return at
 }
 
@@ -56,7 +56,7 @@ func (p *Platter) CopyTo(dir string) error {
 	defer p.mu.Unlock()
 	data := newDirectory()
 	_, at := p.state.find(dataName)
-	if at != gone {
+	if at != noNode {
 		data = p.state.nodes[at]
 	}
 	if err := p.state.copyDir(data, dir); err != nil {
@@ -78,7 +78,7 @@ func (s *state) copyDir(dir *node, path string) error {
 		if n.isDir() {
 			err = s.copyDir(n, filepath.Join(path, name))
 		} else {
-			err = os.WriteFile(filepath.Join(path, name), n.seen, 0o600)
+			err = os.WriteFile(filepath.Join(path, name), n.content, 0o600)
 		}
 		if err != nil {
 			return err

@@ -35,7 +35,7 @@ type Failure struct {
 }
 
 // matches reports whether the nth operation of the given kind fails.
-func (f *Failure) hits(kind Kind, nth int) bool {
+func (f *Failure) matches(kind Kind, nth int) bool {
 	begun := f.Nth > 0 && nth >= f.Nth
 	return f.Kind == kind && begun && (f.Ever || nth <= f.Nth+f.More)
 }
@@ -45,14 +45,14 @@ func (p *Platter) Fail(f Failure) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.fail = f
-	clear(p.done)
+	clear(p.opCounts)
 }
 
 // Done returns the number of operations of kind k since the last call to Fail, or since the platter was created.
 func (p *Platter) Done(k Kind) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.done[k]
+	return p.opCounts[k]
 }
 
 // Failing reports whether a failure is armed.
@@ -83,9 +83,9 @@ func (proc *Process) attempt(k Kind) error {
 		return err
 	}
 	p := proc.p
-	p.done[k]++
+	p.opCounts[k]++
 	switch {
-	case !p.fail.hits(k, p.done[k]):
+	case !p.fail.matches(k, p.opCounts[k]):
 		return nil
 	case p.fail.Errno == 0:
 		return syscall.EIO
@@ -97,7 +97,7 @@ func (proc *Process) attempt(k Kind) error {
 func (proc *Process) callHook(k Kind) (err error) {
 	hook := proc.p.hook
 	if hook != nil && !proc.killed {
-		proc.p.unlocked(func() { err = hook(k) })
+		proc.p.withoutLock(func() { err = hook(k) })
 	}
 	if proc.killed {
 		return errKilled
@@ -105,7 +105,7 @@ func (proc *Process) callHook(k Kind) (err error) {
 	return err
 }
 
-func (p *Platter) unlocked(do func()) {
+func (p *Platter) withoutLock(do func()) {
 	p.mu.Unlock()
 	defer p.mu.Lock()
 	do()

@@ -9,11 +9,11 @@ import (
 
 // file is an open file. It implements disk.File.
 type file struct {
-	p      *Platter
-	proc   *Process
-	node   int
-	heard  int // the node's count of failed syncs when this handle last checked
-	closed bool
+	p                *Platter
+	proc             *Process
+	node             int
+	seenSyncFailures int // the node's count of failed syncs when this handle last checked
+	closed           bool
 }
 
 func (f *file) attempt(kind Kind) error {
@@ -29,7 +29,7 @@ func (f *file) ReadAt(b []byte, off int64) (int, error) {
 	if err := f.attempt(Reading); err != nil {
 		return 0, err
 	}
-	seen := f.p.state.nodes[f.node].seen
+	seen := f.p.state.nodes[f.node].content
 	if off >= int64(len(seen)) {
 		return 0, io.EOF
 	}
@@ -50,10 +50,10 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 		}
 		b = b[:len(b)/2]
 	}
-	if full := f.p.roomFor(f.node, off+int64(len(b))); full != nil {
+	if full := f.p.checkSpace(f.node, off+int64(len(b))); full != nil {
 		return 0, full
 	}
-	f.p.do(change{what: wrote, node: f.node, off: off, data: slices.Clone(b)})
+	f.p.apply(change{kind: wrote, node: f.node, off: off, data: slices.Clone(b)})
 	return len(b), err
 }
 
@@ -67,10 +67,10 @@ func (f *file) Sync() error {
 	}
 	n := f.p.state.nodes[f.node]
 	err := f.proc.syncNode(f.node)
-	if err == nil && f.heard < n.failed {
-		err = n.why
+	if err == nil && f.seenSyncFailures < n.failedSyncs {
+		err = n.lastSyncErr
 	}
-	f.heard = n.failed
+	f.seenSyncFailures = n.failedSyncs
 	return err
 }
 
@@ -80,10 +80,10 @@ func (f *file) truncate(size int64) error {
 	if err := f.attempt(Truncating); err != nil {
 		return err
 	}
-	if err := f.p.roomFor(f.node, size); err != nil {
+	if err := f.p.checkSpace(f.node, size); err != nil {
 		return err
 	}
-	f.p.do(change{what: truncated, node: f.node, off: size})
+	f.p.apply(change{kind: truncated, node: f.node, off: size})
 	return nil
 }
 
@@ -93,7 +93,7 @@ func (f *file) size() (int64, error) {
 	if err := f.attempt(Looking); err != nil {
 		return 0, err
 	}
-	return int64(len(f.p.state.nodes[f.node].seen)), nil
+	return int64(len(f.p.state.nodes[f.node].content)), nil
 }
 
 func (f *file) Stat() (fs.FileInfo, error) {
@@ -114,9 +114,9 @@ func (f *file) release() {
 		return
 	}
 	f.closed = true
-	f.p.opened[f.node]--
+	f.p.openCounts[f.node]--
 	if f.p.state.nodes[f.node].unlinked {
-		f.p.collect()
+		f.p.collectGarbage()
 	}
 }
 

@@ -62,7 +62,7 @@ func (m *Mirror) Adopt(names ...string) {
 			return nil
 		})
 	}
-	m.p.collect()
+	m.p.collectGarbage()
 }
 
 // Matches reports whether a file is the same in the directory and on the platter, as it is unless a program bypassed m.
@@ -74,25 +74,25 @@ func (m *Mirror) Matches(name string) bool {
 
 func (m *Mirror) matches(name string) bool {
 	_, at := m.p.state.find(mirrorName + "/" + name)
-	if at != gone && m.p.state.nodes[at].isDir() {
+	if at != noNode && m.p.state.nodes[at].isDir() {
 		return true
 	}
 	content, err := os.ReadFile(filepath.Join(m.dir, name))
-	if at == gone || err != nil {
-		return at == gone && err != nil
+	if at == noNode || err != nil {
+		return at == noNode && err != nil
 	}
-	return bytes.Equal(content, m.p.state.nodes[at].seen)
+	return bytes.Equal(content, m.p.state.nodes[at].content)
 }
 
 // find is like state.find for a name in the mirror. For each path element that exists on only one side, it updates the
 // platter to match the directory.
 func (m *Mirror) find(name string) (dir, at int) {
 	path := m.dir
-	dir = root
-	at = m.child(root, mirrorName, path)
+	dir = rootNode
+	at = m.child(rootNode, mirrorName, path)
 	for part := range strings.SplitSeq(name, "/") {
-		if at == gone {
-			return gone, gone
+		if at == noNode {
+			return noNode, noNode
 		}
 		if part != "." {
 			path = filepath.Join(path, part)
@@ -107,11 +107,11 @@ func (m *Mirror) child(dir int, name, path string) int {
 	s := m.p.state
 	at := lookUp(s.nodes[dir].names, name)
 	info, err := os.Stat(path)
-	if at != gone && (err != nil || info.IsDir() != s.nodes[at].isDir()) {
+	if at != noNode && (err != nil || info.IsDir() != s.nodes[at].isDir()) {
 		m.forget(dir, name)
-		at = gone
+		at = noNode
 	}
-	if at != gone || err != nil {
+	if at != noNode || err != nil {
 		return at
 	}
 	m.forget(dir, name) // discard any pending removal, which is now outdated
@@ -119,7 +119,7 @@ func (m *Mirror) child(dir int, name, path string) int {
 		return s.addSynced(dir, name, newDirectory())
 	}
 	content, _ := os.ReadFile(path) // the caller's own operation reports the error
-	m.p.used += int64(len(content))
+	m.p.usedBytes += int64(len(content))
 	return s.addSynced(dir, name, syncedFile(content))
 }
 
@@ -127,17 +127,17 @@ func lookUp(names map[string]int, name string) int {
 	if at, ok := names[name]; ok {
 		return at
 	}
-	return gone
+	return noNode
 }
 
 // forget removes a name from a directory so that no power loss can restore it.
 func (m *Mirror) forget(dir int, name string) {
 	n := m.p.state.nodes[dir]
 	delete(n.names, name)
-	delete(n.kept, name)
+	delete(n.durableNames, name)
 	n.pending = slices.DeleteFunc(n.pending, func(c change) bool {
-		delete(c.sets, name)
-		return len(c.sets) == 0
+		delete(c.entries, name)
+		return len(c.entries) == 0
 	})
 }
 
@@ -145,13 +145,13 @@ func (m *Mirror) forget(dir int, name string) {
 func (m *Mirror) Keeps(name string, content []byte) bool {
 	m.p.mu.Lock()
 	defer m.p.mu.Unlock()
-	at := root
+	at := rootNode
 	for part := range strings.SplitSeq(mirrorName+"/"+name, "/") {
-		if at = lookUp(m.p.state.nodes[at].kept, part); at == gone {
+		if at = lookUp(m.p.state.nodes[at].durableNames, part); at == noNode {
 			return false
 		}
 	}
-	return bytes.Equal(m.p.state.nodes[at].safe, content)
+	return bytes.Equal(m.p.state.nodes[at].durable, content)
 }
 
 // Unsynced is a change that a power loss could undo.
@@ -188,16 +188,16 @@ func (m *Mirror) Unsynced() (list []Unsynced) {
 			delete(m.dirty, at)
 		case n.isDir() && len(n.pending) > 0:
 			for _, c := range n.pending {
-				for entry, to := range c.sets {
-					if to == gone {
-						add(filepath.Join(name, entry), Removed, c.n)
+				for entry, to := range c.entries {
+					if to == noNode {
+						add(filepath.Join(name, entry), Removed, c.seq)
 					} else if lookUp(n.names, entry) == to {
-						add(filepath.Join(name, entry), Named, c.n)
+						add(filepath.Join(name, entry), Named, c.seq)
 					}
 				}
 			}
 		case len(n.pending) > 0:
-			add(name, Written, n.pending[0].n)
+			add(name, Written, n.pending[0].seq)
 		case hasFailed && !n.isDir():
 			add(name, Written, failedAt)
 		default:
@@ -209,9 +209,9 @@ func (m *Mirror) Unsynced() (list []Unsynced) {
 
 // writeLosses applies the effects of a power loss to the real directory. before is the state that the processes last
 // saw.
-func (m *Mirror) showLosses(before *state) {
+func (m *Mirror) writeLosses(before *state) {
 	clear(m.failedAt)
-	at := lookUp(before.nodes[root].names, mirrorName)
+	at := lookUp(before.nodes[rootNode].names, mirrorName)
 	if err := m.undo(before, at, at, m.dir); err != nil {
 		m.report(fmt.Errorf("write the losses of a power cut: %w", err))
 	}
@@ -220,18 +220,18 @@ func (m *Mirror) showLosses(before *state) {
 // undo updates the real file or directory at path. It currently matches node number was in the state before, and must
 // match node number is in the current state.
 func (m *Mirror) undo(before *state, was, is int, path string) error {
-	if is == gone {
-		if was == gone {
+	if is == noNode {
+		if was == noNode {
 			return nil
 		}
 		return os.RemoveAll(path)
 	}
 	n := m.p.state.nodes[is]
 	if !n.isDir() {
-		if was == is && bytes.Equal(before.nodes[was].seen, n.seen) {
+		if was == is && bytes.Equal(before.nodes[was].content, n.content) {
 			return nil
 		}
-		return errors.Join(os.WriteFile(path+".undo", n.seen, 0o600), os.Rename(path+".undo", path))
+		return errors.Join(os.WriteFile(path+".undo", n.content, 0o600), os.Rename(path+".undo", path))
 	}
 	var old map[string]int
 	if was == is {

@@ -16,16 +16,16 @@ import (
 
 // Process starts a process that sees the mirrored directory. At the path store, the process instead sees the platter's
 // own in-memory directory, which is the only one that SQLite can use.
-func (m *Mirror) Process(store string) disk.Disk { return mirrored{m.p.Process(store), m} }
+func (m *Mirror) Process(store string) disk.Disk { return mirroredDisk{m.p.Process(store), m} }
 
 // mirroredDisk is the disk.Disk of a Mirror. It forwards paths outside the mirror to its Process.
-type mirrored struct {
+type mirroredDisk struct {
 	*Process
 	m *Mirror
 }
 
 // nameOf returns a path's name relative to the mirror, and whether the path is in the mirror.
-func (d mirrored) nameOf(path string) (name string, ok bool) {
+func (d mirroredDisk) nameOf(path string) (name string, ok bool) {
 	name, err := filepath.Rel(d.m.dir, path)
 	inStore := strings.HasPrefix(filepath.Clean(path)+"/", d.dir+"/")
 	return name, err == nil && filepath.IsLocal(name) && !inStore
@@ -33,9 +33,9 @@ func (d mirrored) nameOf(path string) (name string, ok bool) {
 
 // begin calls the mirror's hook for an operation. The caller must hold the platter's lock, which is released while the
 // hook runs.
-func (d mirrored) begin(kind Kind, name string) (err error) {
+func (d mirroredDisk) begin(kind Kind, name string) (err error) {
 	if !d.killed {
-		d.p.unlocked(func() { err = d.m.hook(kind, name) })
+		d.p.withoutLock(func() { err = d.m.hook(kind, name) })
 	}
 	if d.killed {
 		err = errKilled
@@ -43,7 +43,7 @@ func (d mirrored) begin(kind Kind, name string) (err error) {
 	return d.wrap(kind, name, err)
 }
 
-func (d mirrored) wrap(kind Kind, name string, err error) error {
+func (d mirroredDisk) wrap(kind Kind, name string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -51,14 +51,14 @@ func (d mirrored) wrap(kind Kind, name string, err error) error {
 }
 
 // beginRead is begin for a caller that does not hold the lock.
-func (d mirrored) beginRead(kind Kind, name string) error {
+func (d mirroredDisk) beginRead(kind Kind, name string) error {
 	d.p.mu.Lock()
 	defer d.p.mu.Unlock()
 	return d.begin(kind, name)
 }
 
 // readMetadata calls inDirectory for a path in the mirror, and inStore for any other path.
-func look[T any](d mirrored, path string, inDirectory, inStore func(string) (T, error)) (none T, _ error) {
+func readMetadata[T any](d mirroredDisk, path string, inDirectory, inStore func(string) (T, error)) (none T, _ error) {
 	name, ok := d.nameOf(path)
 	if !ok {
 		return inStore(path)
@@ -69,32 +69,32 @@ func look[T any](d mirrored, path string, inDirectory, inStore func(string) (T, 
 	return inDirectory(path)
 }
 
-func (d mirrored) Size(path string) (int64, error) {
-	return look(d, path, disk.System{}.Size, d.Process.Size)
+func (d mirroredDisk) Size(path string) (int64, error) {
+	return readMetadata(d, path, disk.System{}.Size, d.Process.Size)
 }
 
-func (d mirrored) Stat(path string) (fs.FileInfo, error) {
-	return look(d, path, os.Stat, d.Process.Stat)
+func (d mirroredDisk) Stat(path string) (fs.FileInfo, error) {
+	return readMetadata(d, path, os.Stat, d.Process.Stat)
 }
 
-func (d mirrored) Lstat(path string) (fs.FileInfo, error) {
-	return look(d, path, os.Lstat, d.Process.Lstat)
+func (d mirroredDisk) Lstat(path string) (fs.FileInfo, error) {
+	return readMetadata(d, path, os.Lstat, d.Process.Lstat)
 }
 
-func (d mirrored) Names(dir string) ([]string, error) {
-	return look(d, dir, disk.System{}.Names, d.Process.Names)
+func (d mirroredDisk) Names(dir string) ([]string, error) {
+	return readMetadata(d, dir, disk.System{}.Names, d.Process.Names)
 }
 
 // change performs an operation on the real directory and then on the platter. onPlatter receives the result of find
 // from before the operation.
-func (d mirrored) change(kind Kind, name string, onDirectory func() error, onPlatter func(dir, at int)) error {
+func (d mirroredDisk) change(kind Kind, name string, onDirectory func() error, onPlatter func(dir, at int)) error {
 	d.p.mu.Lock()
 	defer d.p.mu.Unlock()
 	if err := d.begin(kind, name); err != nil {
 		return err
 	}
 	dir, at := d.m.find(name)
-	if err := onDirectory(); err != nil || dir == gone {
+	if err := onDirectory(); err != nil || dir == noNode {
 		return err
 	}
 	d.m.dirty[dir] = filepath.Dir(name)
@@ -102,7 +102,7 @@ func (d mirrored) change(kind Kind, name string, onDirectory func() error, onPla
 	return nil
 }
 
-func (d mirrored) Mkdir(path string) error {
+func (d mirroredDisk) Mkdir(path string) error {
 	name, ok := d.nameOf(path)
 	if !ok {
 		return d.Process.Mkdir(path)
@@ -111,7 +111,7 @@ func (d mirrored) Mkdir(path string) error {
 		func(dir, _ int) { d.p.create(dir, filepath.Base(name), madeDir) })
 }
 
-func (d mirrored) MkdirAll(path string) error {
+func (d mirroredDisk) MkdirAll(path string) error {
 	if _, ok := d.nameOf(path); !ok {
 		return d.Process.MkdirAll(path)
 	}
@@ -122,27 +122,27 @@ func (d mirrored) MkdirAll(path string) error {
 	return err
 }
 
-func (d mirrored) Remove(path string) error { return d.remove(path, os.Remove, d.Process.Remove) }
-func (d mirrored) RemoveAll(path string) error {
+func (d mirroredDisk) Remove(path string) error { return d.remove(path, os.Remove, d.Process.Remove) }
+func (d mirroredDisk) RemoveAll(path string) error {
 	return d.remove(path, os.RemoveAll, d.Process.RemoveAll)
 }
 
-func (d mirrored) remove(path string, inDirectory, inStore func(string) error) error {
+func (d mirroredDisk) remove(path string, inDirectory, inStore func(string) error) error {
 	name, ok := d.nameOf(path)
 	if !ok {
 		return inStore(path)
 	}
 	return d.change(Removing, name, func() error { return inDirectory(path) }, func(dir, at int) {
-		if at != gone {
-			d.p.do(change{what: named, node: dir, sets: map[string]int{filepath.Base(name): gone}})
-			d.p.collect()
+		if at != noNode {
+			d.p.apply(change{kind: entriesChanged, node: dir, entries: map[string]int{filepath.Base(name): noNode}})
+			d.p.collectGarbage()
 		}
 	})
 }
 
 // Rename is atomic within a directory. A file that moves to another directory immediately and permanently loses its old
 // name, so a power loss can leave it with no name.
-func (d mirrored) Rename(from, to string) error {
+func (d mirroredDisk) Rename(from, to string) error {
 	oldName, _ := d.nameOf(from)
 	newName, ok := d.nameOf(to)
 	if !ok {
@@ -154,24 +154,24 @@ func (d mirrored) Rename(from, to string) error {
 		return os.Rename(from, to)
 	}
 	return d.change(Renaming, newName, rename, func(dir, replaced int) {
-		if n := d.p.state.nodes[at]; d.m.incomplete[at] || !bytes.Equal(n.seen, n.safe) {
+		if n := d.p.state.nodes[at]; d.m.incomplete[at] || !bytes.Equal(n.content, n.durable) {
 			d.m.report(&fs.PathError{Op: "file", Path: newName, Err: ErrRenamedEarly})
 		}
-		sets := map[string]int{filepath.Base(oldName): gone}
+		sets := map[string]int{filepath.Base(oldName): noNode}
 		if oldDir != dir {
 			d.m.forget(oldDir, filepath.Base(oldName))
 			clear(sets)
 		}
 		sets[filepath.Base(newName)] = at
-		d.p.do(change{what: named, node: dir, sets: sets})
+		d.p.apply(change{kind: entriesChanged, node: dir, entries: sets})
 		d.m.dirty[at] = newName
-		if replaced != gone {
-			d.p.collect()
+		if replaced != noNode {
+			d.p.collectGarbage()
 		}
 	})
 }
 
-func (d mirrored) Sync(path string) error {
+func (d mirroredDisk) Sync(path string) error {
 	name, ok := d.nameOf(path)
 	if !ok {
 		return d.Process.Sync(path)
@@ -182,34 +182,34 @@ func (d mirrored) Sync(path string) error {
 		return errKilled
 	}
 	_, at := d.m.find(name)
-	if at == gone {
-		return notThere("sync", path)
+	if at == noNode {
+		return notFoundError("sync", path)
 	}
 	return d.syncMirrored(at, name)
 }
 
-func (d mirrored) syncMirrored(at int, name string) error {
+func (d mirroredDisk) syncMirrored(at int, name string) error {
 	kind := Syncing
 	done := synced
 	if d.p.state.nodes[at].isDir() {
 		kind = SyncingDir
-		done = namesSynced
+		done = dirSynced
 	}
 	err := d.begin(kind, name)
 	switch {
 	case err == nil:
-		d.p.do(change{what: done, node: at})
+		d.p.apply(change{kind: done, node: at})
 		delete(d.m.failedAt, at)
 	case !d.killed:
 		if kind == Syncing {
-			d.p.do(change{what: forgotten, node: at})
+			d.p.apply(change{kind: syncFailed, node: at})
 		}
 		d.m.failedAt[at] = d.p.state.clock
 	}
 	return err
 }
 
-func (d mirrored) Open(path string, flag int) (disk.File, error) {
+func (d mirroredDisk) Open(path string, flag int) (disk.File, error) {
 	name, ok := d.nameOf(path)
 	if !ok {
 		return d.Process.Open(path, flag)
@@ -226,13 +226,13 @@ func (d mirrored) Open(path string, flag int) (disk.File, error) {
 		}
 	} else {
 		err = d.change(Writing, name, open, func(dir, at int) {
-			if at == gone {
+			if at == noNode {
 				at = d.p.create(dir, filepath.Base(name), madeFile)
 			} else if flag&os.O_TRUNC != 0 {
-				d.p.do(change{what: truncated, node: at})
+				d.p.apply(change{kind: truncated, node: at})
 				d.m.dirty[at] = name
 			}
-			d.p.opened[at]++
+			d.p.openCounts[at]++
 			f.onPlatter = &file{p: d.p, proc: d.Process, node: at}
 		})
 	}
@@ -244,7 +244,7 @@ func (d mirrored) Open(path string, flag int) (disk.File, error) {
 
 // mirroredFile is an open file of a Mirror.
 type mirroredFile struct {
-	d         mirrored
+	d         mirroredDisk
 	name      string
 	real      disk.File
 	onPlatter *file // nil if the file is open read-only
@@ -268,14 +268,14 @@ func (f *mirroredFile) WriteAt(b []byte, off int64) (n int, err error) {
 	d.p.mu.Lock()
 	defer d.p.mu.Unlock()
 	if err = d.begin(Writing, f.name); err == nil {
-		err = d.wrap(Writing, f.name, d.p.roomFor(at, off+int64(len(b))))
+		err = d.wrap(Writing, f.name, d.p.checkSpace(at, off+int64(len(b))))
 	}
 	if err != nil {
 		d.m.incomplete[at] = true
 		return 0, err
 	}
 	if n, err = f.real.WriteAt(b, off); n > 0 {
-		d.p.do(change{what: wrote, node: at, off: off, data: slices.Clone(b[:n])})
+		d.p.apply(change{kind: wrote, node: at, off: off, data: slices.Clone(b[:n])})
 		d.m.dirty[at] = f.name
 	}
 	return n, err

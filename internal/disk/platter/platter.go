@@ -25,32 +25,32 @@ const Capacity = 64 << 30
 // Platter is a simulated disk with one directory tree. It is safe for concurrent use. Call Kill when it is no longer
 // needed, because SQLite's list of file systems keeps it in memory until then.
 type Platter struct {
-	mu     sync.Mutex // guards the platter, its processes and their files; never held while the hook runs
-	state  *state
-	record *Record // nil unless changes are being recorded
-	mirror *Mirror // nil unless a directory is mirrored
-	used   int64   // total size of the files that have a name or are open
-	others int64   // space used by other programs; see SetFree
+	mu            sync.Mutex // guards the platter, its processes and their files; never held while the hook runs
+	state         *state
+	record        *Record // nil unless changes are being recorded
+	mirror        *Mirror // nil unless a directory is mirrored
+	usedBytes     int64   // total size of the files that have a name or are open
+	externalBytes int64   // space used by other programs; see SetFree
 
-	hook func(Kind) error
-	fail Failure
-	done map[Kind]int
+	hook     func(Kind) error
+	fail     Failure
+	opCounts map[Kind]int
 
 	// Kill clears the following fields.
-	processes []*Process
-	opened    map[int]int           // number of open handles, by node
-	locked    map[string]bool       // by local path
-	shared    map[int]*sharedMemory // by the node of the database
+	processes  []*Process
+	openCounts map[int]int           // number of open handles, by node
+	locked     map[string]bool       // by local path
+	shared     map[int]*sharedMemory // by the node of the database
 }
 
 // New returns an empty platter. The directory of its processes does not exist yet.
-func New() *Platter { return spin(newState()) }
+func New() *Platter { return newPlatter(newState()) }
 
 // newPlatter returns a platter with the state s.
-func spin(s *state) *Platter {
-	p := &Platter{state: s, done: map[Kind]int{}, opened: map[int]int{}, locked: map[string]bool{},
+func newPlatter(s *state) *Platter {
+	p := &Platter{state: s, opCounts: map[Kind]int{}, openCounts: map[int]int{}, locked: map[string]bool{},
 		shared: map[int]*sharedMemory{}}
-	p.collect()
+	p.collectGarbage()
 	return p
 }
 
@@ -71,13 +71,13 @@ func (p *Platter) kill() {
 	if p.mirror != nil {
 		p.mirror.killedAt = p.state.clock
 	}
-	clear(p.opened)
+	clear(p.openCounts)
 	clear(p.locked)
 	clear(p.shared) // killed connections keep their regions until they close
 	for _, n := range p.state.nodes {
 		n.locks = fileLocks{}
 	}
-	p.collect()
+	p.collectGarbage()
 }
 
 // CutPower simulates a power loss: it calls Kill and keeps a random subset of the unsynced changes (see Loss). It
@@ -89,11 +89,11 @@ func (p *Platter) CutPower(random *rand.Rand) (lost bool) {
 	before := p.state
 	p.state = before.crash(randomLoss(random), random)
 	p.record = nil
-	p.collect()
+	p.collectGarbage()
 	if p.mirror != nil {
-		p.mirror.showLosses(before)
+		p.mirror.writeLosses(before)
 	}
-	return !before.looksLike(p.state, root)
+	return !before.looksLike(p.state, rootNode)
 }
 
 // SetFree fills or empties the disk as another program would, until the given number of bytes is free. Later writes
@@ -102,56 +102,56 @@ func (p *Platter) CutPower(random *rand.Rand) (lost bool) {
 func (p *Platter) SetFree(bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.others = max(0, Capacity-p.used-bytes)
+	p.externalBytes = max(0, Capacity-p.usedBytes-bytes)
 }
 
-func (p *Platter) free() int64 { return max(0, Capacity-p.used-p.others) }
+func (p *Platter) free() int64 { return max(0, Capacity-p.usedBytes-p.externalBytes) }
 
 // checkSpace returns ENOSPC if the file with node number at can't grow to size.
-func (p *Platter) roomFor(at int, size int64) error {
-	if size-int64(len(p.state.nodes[at].seen)) > p.free() {
+func (p *Platter) checkSpace(at int, size int64) error {
+	if size-int64(len(p.state.nodes[at].content)) > p.free() {
 		return syscall.ENOSPC
 	}
 	return nil
 }
 
 // apply applies change c and adds it to the Record, if there is one.
-func (p *Platter) do(c change) {
+func (p *Platter) apply(c change) {
 	n := p.state.nodes[c.node]
-	before := len(n.seen)
+	before := len(n.content)
 	p.state.apply(c)
-	p.used += int64(len(n.seen) - before)
+	p.usedBytes += int64(len(n.content) - before)
 	if p.record != nil {
 		p.record.changes = append(p.record.changes, c)
 	}
 }
 
 // create adds a file or directory under a name that is not in use, and returns its node number.
-func (p *Platter) create(dir int, name string, made what) int {
+func (p *Platter) create(dir int, name string, made changeKind) int {
 	id := len(p.state.nodes)
-	p.do(change{what: made})
-	p.do(change{what: named, node: dir, sets: map[string]int{name: id}})
+	p.apply(change{kind: made})
+	p.apply(change{kind: entriesChanged, node: dir, entries: map[string]int{name: id}})
 	return id
 }
 
 // collectGarbage frees the contents of unreachable files and recomputes usedBytes. A removed file stops counting when
 // it is closed. A power loss can restore it until its directory is synced, so its durable contents and pending changes
 // are kept until then.
-func (p *Platter) collect() {
+func (p *Platter) collectGarbage() {
 	visible := p.state.reachable((*node).visibleChildren)
 	possible := p.state.reachable((*node).possibleChildren)
-	p.used = 0
+	p.usedBytes = 0
 	for at, n := range p.state.nodes {
 		n.unlinked = !visible[at]
 		switch {
 		case n.isDir():
-		case visible[at] || p.opened[at] > 0:
-			p.used += int64(len(n.seen))
+		case visible[at] || p.openCounts[at] > 0:
+			p.usedBytes += int64(len(n.content))
 		case possible[at]:
-			n.seen = nil
+			n.content = nil
 		default:
-			n.seen = nil
-			n.safe = nil
+			n.content = nil
+			n.durable = nil
 			n.pending = nil
 		}
 	}

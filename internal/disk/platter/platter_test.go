@@ -128,7 +128,7 @@ func TestFullDiskAndRemovedFile(t *testing.T) {
 	}
 	must(t, proc.Sync(dir))
 	for at, n := range p.state.nodes {
-		if cap(n.seen)+cap(n.safe)+cap(n.pending) > 0 {
+		if cap(n.content)+cap(n.durable)+cap(n.pending) > 0 {
 			t.Errorf("node %d still holds memory", at)
 		}
 	}

@@ -53,13 +53,13 @@ func (proc *Process) local(path string) (local string, ok bool) {
 func (proc *Process) find(path string) (dir int, name string, at int) {
 	local, ok := proc.local(path)
 	if !ok {
-		return gone, "", gone
+		return noNode, "", noNode
 	}
 	dir, at = proc.p.state.find(local)
 	return dir, filepath.Base(local), at
 }
 
-func notThere(doing, path string) error {
+func notFoundError(doing, path string) error {
 	return &fs.PathError{Op: doing, Path: path, Err: syscall.ENOENT}
 }
 
@@ -82,14 +82,14 @@ func (proc *Process) open(path string, flag int) (*file, error) {
 		return nil, err
 	}
 	dir, name, at := proc.find(path)
-	if at == gone {
-		if flag&os.O_CREATE == 0 || dir == gone {
-			return nil, notThere("open", path)
+	if at == noNode {
+		if flag&os.O_CREATE == 0 || dir == noNode {
+			return nil, notFoundError("open", path)
 		}
 		at = proc.p.create(dir, name, madeFile)
 	}
-	proc.p.opened[at]++
-	return &file{p: proc.p, proc: proc, node: at, heard: proc.p.state.nodes[at].failed}, nil
+	proc.p.openCounts[at]++
+	return &file{p: proc.p, proc: proc, node: at, seenSyncFailures: proc.p.state.nodes[at].failedSyncs}, nil
 }
 
 // Lock implements disk.Disk.
@@ -135,8 +135,8 @@ func (proc *Process) sync(path string) error {
 		return errKilled
 	}
 	_, _, at := proc.find(path)
-	if at == gone {
-		return notThere("sync", path)
+	if at == noNode {
+		return notFoundError("sync", path)
 	}
 	return proc.syncNode(at)
 }
@@ -148,17 +148,17 @@ func (proc *Process) syncNode(at int) error {
 		if err := proc.attempt(SyncingDir); err != nil {
 			return err
 		}
-		p.do(change{what: namesSynced, node: at})
-		p.collect()
+		p.apply(change{kind: dirSynced, node: at})
+		p.collectGarbage()
 		return nil
 	}
 	err := proc.attempt(Syncing)
 	switch {
 	case err == nil:
-		p.do(change{what: synced, node: at})
+		p.apply(change{kind: synced, node: at})
 	case !proc.killed:
-		p.do(change{what: forgotten, node: at})
-		n.why = err
+		p.apply(change{kind: syncFailed, node: at})
+		n.lastSyncErr = err
 	}
 	return err
 }
@@ -180,11 +180,11 @@ func (proc *Process) Stat(path string) (fs.FileInfo, error) {
 		return nil, err
 	}
 	_, name, at := proc.find(path)
-	if at == gone {
-		return nil, notThere("stat", path)
+	if at == noNode {
+		return nil, notFoundError("stat", path)
 	}
 	n := proc.p.state.nodes[at]
-	return fileInfo{name, int64(len(n.seen)), n.isDir()}, nil
+	return fileInfo{name, int64(len(n.content)), n.isDir()}, nil
 }
 
 // Lstat implements disk.Disk. A platter has no links.
@@ -209,8 +209,8 @@ func (proc *Process) Names(dir string) ([]string, error) {
 		return nil, err
 	}
 	_, _, at := proc.find(dir)
-	if at == gone || !proc.p.state.nodes[at].isDir() {
-		return nil, notThere("readdir", dir)
+	if at == noNode || !proc.p.state.nodes[at].isDir() {
+		return nil, notFoundError("readdir", dir)
 	}
 	return slices.Sorted(maps.Keys(proc.p.state.nodes[at].names)), nil
 }
@@ -233,10 +233,10 @@ func (proc *Process) Mkdir(dir string) error {
 	}
 	parent, name, at := proc.find(dir)
 	switch {
-	case at != gone:
+	case at != noNode:
 		return &fs.PathError{Op: "mkdir", Path: dir, Err: syscall.EEXIST}
-	case parent == gone:
-		return notThere("mkdir", dir)
+	case parent == noNode:
+		return notFoundError("mkdir", dir)
 	default:
 		proc.p.create(parent, name, madeDir)
 	}
@@ -252,11 +252,11 @@ func (proc *Process) Rename(from, to string) error {
 	}
 	dir, oldName, at := proc.find(from)
 	other, newName, _ := proc.find(to)
-	if at == gone || dir == gone || other != dir {
-		return notThere("rename", from)
+	if at == noNode || dir == noNode || other != dir {
+		return notFoundError("rename", from)
 	}
-	proc.p.do(change{what: named, node: dir, sets: map[string]int{oldName: gone, newName: at}})
-	proc.p.collect()
+	proc.p.apply(change{kind: entriesChanged, node: dir, entries: map[string]int{oldName: noNode, newName: at}})
+	proc.p.collectGarbage()
 	return nil
 }
 
@@ -268,11 +268,11 @@ func (proc *Process) Remove(path string) error {
 		return err
 	}
 	dir, name, at := proc.find(path)
-	if at == gone || dir == gone {
-		return notThere("remove", path)
+	if at == noNode || dir == noNode {
+		return notFoundError("remove", path)
 	}
-	proc.p.do(change{what: named, node: dir, sets: map[string]int{name: gone}})
-	proc.p.collect()
+	proc.p.apply(change{kind: entriesChanged, node: dir, entries: map[string]int{name: noNode}})
+	proc.p.collectGarbage()
 	return nil
 }
 

@@ -34,7 +34,7 @@ func (p *Platter) Record() *Record {
 func (p *Platter) Note(note func(*Note)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.do(change{what: noted, note: note})
+	p.apply(change{kind: noted, note: note})
 }
 
 // Ops returns the number of recorded changes.
@@ -53,7 +53,7 @@ func (c Crash) String() string {
 }
 
 // Spin returns a new platter with the crashed disk's contents.
-func (c Crash) Spin() *Platter { return spin(c.state.clone()) }
+func (c Crash) Spin() *Platter { return newPlatter(c.state.clone()) }
 
 // Crashes yields disk states that a power loss could leave at each point in the record. For each randomised kind of
 // Loss, it tries up to each samples if there are unsynced changes. States with the same Note are never duplicates.
@@ -126,8 +126,8 @@ func (s *state) hash() uint64 {
 	h.SetSeed(hashSeed)
 	for i, n := range s.nodes {
 		if !n.isDir() {
-			fmt.Fprintf(&h, "file %d %d ", i, len(n.seen))
-			h.Write(n.seen)
+			fmt.Fprintf(&h, "file %d %d ", i, len(n.content))
+			h.Write(n.content)
 		}
 		for _, name := range slices.Sorted(maps.Keys(n.names)) {
 			fmt.Fprintf(&h, "name %d %s %d ", i, name, n.names[name])

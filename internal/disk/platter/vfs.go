@@ -30,47 +30,47 @@ type vfsHandle struct {
 // vfsFile is an open file and, for a database, the locks that its connection holds.
 type vfsFile struct {
 	*file
-	path      string
-	dirUnsure bool  // the first sync must also sync the directory entry
-	level     int32 // one of the SQLITE_LOCK constants
-	lastErrno syscall.Errno
-	shm       *sharedMemory
-	holds     [lib.SQLITE_SHM_NLOCK]int32 // 0, SQLITE_SHM_SHARED or SQLITE_SHM_EXCLUSIVE
+	path         string
+	needsDirSync bool  // the first sync must also sync the directory entry
+	lockLevel    int32 // one of the SQLITE_LOCK constants
+	lastErrno    syscall.Errno
+	shm          *sharedMemory
+	shmLocks     [lib.SQLITE_SHM_NLOCK]int32 // 0, SQLITE_SHM_SHARED or SQLITE_SHM_EXCLUSIVE
 }
 
 // handleTable maps Go values to integer handles that can be stored in C memory.
-type handles[T any] struct {
+type handleTable[T any] struct {
 	mu   sync.Mutex
 	last uintptr
-	by   map[uintptr]*T
+	byID map[uintptr]*T
 }
 
-func (h *handles[T]) add(v *T) uintptr {
+func (h *handleTable[T]) add(v *T) uintptr {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.by == nil {
-		h.by = map[uintptr]*T{}
+	if h.byID == nil {
+		h.byID = map[uintptr]*T{}
 	}
 	h.last++
-	h.by[h.last] = v
+	h.byID[h.last] = v
 	return h.last
 }
 
-func (h *handles[T]) get(id uintptr) *T {
+func (h *handleTable[T]) get(id uintptr) *T {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.by[id]
+	return h.byID[id]
 }
 
-func (h *handles[T]) remove(id uintptr) {
+func (h *handleTable[T]) remove(id uintptr) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(h.by, id)
+	delete(h.byID, id)
 }
 
 var (
-	vfsFiles     handles[vfsFile]
-	vfsProcesses handles[Process] // the processes that have not been killed
+	vfsFiles     handleTable[vfsFile]
+	vfsProcesses handleTable[Process] // the processes that have not been killed
 )
 
 func vfsFileOf(address uintptr) *vfsFile { return vfsFiles.get(at[vfsHandle](address).id) }
@@ -111,39 +111,39 @@ func (v vfs) name() string { return fmt.Sprintf("platter-%x", uintptr(v)) }
 func (v vfs) process() *Process { return vfsProcesses.get(at[lib.Tsqlite3_vfs](uintptr(v)).FpAppData) }
 
 // ioMethods is the method table that all files share. vfsTemplate initialises it.
-var theMethods lib.Tsqlite3_io_methods
+var ioMethods lib.Tsqlite3_io_methods
 
 // vfsTemplate returns the fields that are common to the VFSs of all processes.
 var vfsTemplate = sync.OnceValue(func() (v lib.Tsqlite3_vfs) {
 	tls := libc.NewTLS()
 	defer tls.Close()
 	own := at[lib.Tsqlite3_vfs](lib.Xsqlite3_vfs_find(tls, 0))
-	theMethods.FiVersion = 2
-	method(&theMethods.FxClose, xClose)
-	method(&theMethods.FxRead, xRead)
-	method(&theMethods.FxWrite, xWrite)
-	method(&theMethods.FxTruncate, xTruncate)
-	method(&theMethods.FxSync, xSync)
-	method(&theMethods.FxFileSize, xFileSize)
-	method(&theMethods.FxLock, xLock)
-	method(&theMethods.FxUnlock, xUnlock)
-	method(&theMethods.FxCheckReservedLock, xCheckReservedLock)
-	method(&theMethods.FxFileControl, xFileControl)
-	method(&theMethods.FxSectorSize, xSectorSize)
-	method(&theMethods.FxDeviceCharacteristics, xDeviceCharacteristics)
-	method(&theMethods.FxShmMap, xShmMap)
-	method(&theMethods.FxShmLock, xShmLock)
-	method(&theMethods.FxShmBarrier, xShmBarrier)
-	method(&theMethods.FxShmUnmap, xShmUnmap)
+	ioMethods.FiVersion = 2
+	setMethod(&ioMethods.FxClose, xClose)
+	setMethod(&ioMethods.FxRead, xRead)
+	setMethod(&ioMethods.FxWrite, xWrite)
+	setMethod(&ioMethods.FxTruncate, xTruncate)
+	setMethod(&ioMethods.FxSync, xSync)
+	setMethod(&ioMethods.FxFileSize, xFileSize)
+	setMethod(&ioMethods.FxLock, xLock)
+	setMethod(&ioMethods.FxUnlock, xUnlock)
+	setMethod(&ioMethods.FxCheckReservedLock, xCheckReservedLock)
+	setMethod(&ioMethods.FxFileControl, xFileControl)
+	setMethod(&ioMethods.FxSectorSize, xSectorSize)
+	setMethod(&ioMethods.FxDeviceCharacteristics, xDeviceCharacteristics)
+	setMethod(&ioMethods.FxShmMap, xShmMap)
+	setMethod(&ioMethods.FxShmLock, xShmLock)
+	setMethod(&ioMethods.FxShmBarrier, xShmBarrier)
+	setMethod(&ioMethods.FxShmUnmap, xShmUnmap)
 
 	v.FiVersion = 2
 	v.FszOsFile = int32(unsafe.Sizeof(vfsHandle{}))
 	v.FmxPathname = 512
-	method(&v.FxOpen, xOpen)
-	method(&v.FxDelete, xDelete)
-	method(&v.FxAccess, xAccess)
-	method(&v.FxFullPathname, xFullPathname)
-	method(&v.FxSleep, xSleep)
+	setMethod(&v.FxOpen, xOpen)
+	setMethod(&v.FxDelete, xDelete)
+	setMethod(&v.FxAccess, xAccess)
+	setMethod(&v.FxFullPathname, xFullPathname)
+	setMethod(&v.FxSleep, xSleep)
 	v.FxRandomness = own.FxRandomness
 	v.FxCurrentTime = own.FxCurrentTime
 	v.FxCurrentTimeInt64 = own.FxCurrentTimeInt64
@@ -157,7 +157,7 @@ func bytesAt(address uintptr, n int32) []byte { return unsafe.Slice(at[byte](add
 
 // recordErrno stores the errno of a failed operation for xGetLastError and, unless f is nil, for
 // SQLITE_FCNTL_LAST_ERRNO.
-func (f *vfsFile) failed(tls *libc.TLS, err error) syscall.Errno {
+func (f *vfsFile) recordErrno(tls *libc.TLS, err error) syscall.Errno {
 	var errno syscall.Errno
 	errors.As(err, &errno)
 	*at[int32](libc.X__errno_location(tls)) = int32(errno)
@@ -168,14 +168,14 @@ func (f *vfsFile) failed(tls *libc.TLS, err error) syscall.Errno {
 }
 
 // setMethod stores a Go function in one of SQLite's function pointers.
-func method[F any](to *uintptr, f F) { *(*F)(unsafe.Pointer(to)) = f }
+func setMethod[F any](to *uintptr, f F) { *(*F)(unsafe.Pointer(to)) = f }
 
 // resultCode returns SQLITE_OK if err is nil. Otherwise it records the errno and returns the result code word.
-func (f *vfsFile) result(tls *libc.TLS, err error, word int32) int32 {
+func (f *vfsFile) resultCode(tls *libc.TLS, err error, word int32) int32 {
 	if err == nil {
 		return lib.SQLITE_OK
 	}
-	_ = f.failed(tls, err)
+	_ = f.recordErrno(tls, err)
 	return word
 }
 
@@ -200,14 +200,14 @@ func xOpen(tls *libc.TLS, v, name, to uintptr, flags int32, out uintptr) int32 {
 	if out != 0 {
 		*at[int32](out) = flags
 	}
-	h.methods = uintptr(unsafe.Pointer(&theMethods))
+	h.methods = uintptr(unsafe.Pointer(&ioMethods))
 	return lib.SQLITE_OK
 }
 
 // temporaryFile returns a file on a private platter.
 func temporaryFile() *file {
 	p := New()
-	return &file{p: p, proc: &Process{p: p}, node: p.create(root, dataName, madeFile)}
+	return &file{p: p, proc: &Process{p: p}, node: p.create(rootNode, dataName, madeFile)}
 }
 
 // openNamed opens the file at f.path. If the file can't be opened for writing, it opens it read-only and updates flags.
@@ -217,7 +217,7 @@ func (f *vfsFile) openNamed(tls *libc.TLS, proc *Process, flags *int32) int32 {
 	journal := *flags&(lib.SQLITE_OPEN_WAL|lib.SQLITE_OPEN_MAIN_JOURNAL) != 0
 	if journal { // SQLite stats the database to copy its permissions
 		if err := proc.attempt(Looking); err != nil {
-			return f.result(tls, err, lib.SQLITE_IOERR_FSTAT)
+			return f.resultCode(tls, err, lib.SQLITE_IOERR_FSTAT)
 		}
 	}
 	flag := os.O_RDWR
@@ -230,16 +230,16 @@ func (f *vfsFile) openNamed(tls *libc.TLS, proc *Process, flags *int32) int32 {
 		opened, err = proc.open(f.path, os.O_RDONLY)
 	}
 	if err != nil {
-		return f.result(tls, err, lib.SQLITE_CANTOPEN)
+		return f.resultCode(tls, err, lib.SQLITE_CANTOPEN)
 	}
 	if *flags&lib.SQLITE_OPEN_MAIN_DB != 0 {
 		if err := proc.attempt(Looking); err != nil {
 			opened.release()
-			return f.result(tls, err, lib.SQLITE_IOERR)
+			return f.resultCode(tls, err, lib.SQLITE_IOERR)
 		}
 	}
 	f.file = opened
-	f.dirUnsure = journal && flag&os.O_CREATE != 0
+	f.needsDirSync = journal && flag&os.O_CREATE != 0
 	return lib.SQLITE_OK
 }
 
@@ -253,11 +253,11 @@ func xDelete(tls *libc.TLS, v, name uintptr, syncDir int32) int32 {
 	err := proc.Remove(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return none.result(tls, err, lib.SQLITE_IOERR_DELETE_NOENT)
+		return none.resultCode(tls, err, lib.SQLITE_IOERR_DELETE_NOENT)
 	case err == nil && syncDir != 0:
-		return none.result(tls, proc.Sync(filepath.Dir(path)), lib.SQLITE_IOERR_DIR_FSYNC)
+		return none.resultCode(tls, proc.Sync(filepath.Dir(path)), lib.SQLITE_IOERR_DIR_FSYNC)
 	}
-	return none.result(tls, err, lib.SQLITE_IOERR_DELETE)
+	return none.resultCode(tls, err, lib.SQLITE_IOERR_DELETE)
 }
 
 // xAccess reports whether a file exists. An empty file counts as missing, and so does one for which stat fails.
@@ -311,7 +311,7 @@ func xRead(tls *libc.TLS, address, to uintptr, n int32, off int64) int32 {
 		clear(b[got:])
 		return lib.SQLITE_IOERR_SHORT_READ
 	}
-	switch f.failed(tls, err) {
+	switch f.recordErrno(tls, err) {
 	case syscall.EIO, syscall.ENXIO, syscall.ERANGE:
 		return lib.SQLITE_IOERR_CORRUPTFS // a statement reports this as SQLITE_CORRUPT
 	}
@@ -321,26 +321,26 @@ func xRead(tls *libc.TLS, address, to uintptr, n int32, off int64) int32 {
 func xWrite(tls *libc.TLS, address, from uintptr, n int32, off int64) int32 {
 	f := vfsFileOf(address)
 	_, err := f.WriteAt(bytesAt(from, n), off)
-	if err != nil && f.failed(tls, err) == syscall.ENOSPC {
+	if err != nil && f.recordErrno(tls, err) == syscall.ENOSPC {
 		f.lastErrno = 0
 		return lib.SQLITE_FULL
 	}
-	return f.result(tls, err, lib.SQLITE_IOERR_WRITE)
+	return f.resultCode(tls, err, lib.SQLITE_IOERR_WRITE)
 }
 
 func xTruncate(tls *libc.TLS, address uintptr, size int64) int32 {
 	f := vfsFileOf(address)
-	return f.result(tls, f.truncate(size), lib.SQLITE_IOERR_TRUNCATE)
+	return f.resultCode(tls, f.truncate(size), lib.SQLITE_IOERR_TRUNCATE)
 }
 
 func xSync(tls *libc.TLS, address uintptr, _ int32) int32 {
 	f := vfsFileOf(address)
 	if err := f.Sync(); err != nil {
-		return f.result(tls, err, lib.SQLITE_IOERR_FSYNC)
+		return f.resultCode(tls, err, lib.SQLITE_IOERR_FSYNC)
 	}
-	if f.dirUnsure {
+	if f.needsDirSync {
 		_ = f.proc.Sync(filepath.Dir(f.path)) // SQLite's Unix VFS also ignores this error
-		f.dirUnsure = false
+		f.needsDirSync = false
 	}
 	return lib.SQLITE_OK
 }
@@ -351,7 +351,7 @@ func xFileSize(tls *libc.TLS, address, out uintptr) int32 {
 	if err == nil {
 		*at[int64](out) = size
 	}
-	return f.result(tls, err, lib.SQLITE_IOERR_FSTAT)
+	return f.resultCode(tls, err, lib.SQLITE_IOERR_FSTAT)
 }
 
 // xFileControl reports the last errno, and that no part of the file is memory-mapped.

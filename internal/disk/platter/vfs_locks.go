@@ -22,7 +22,7 @@ func xLock(_ *libc.TLS, address uintptr, level int32) int32 {
 	}
 	n := &f.p.state.nodes[f.node].locks
 	others := func(holder *vfsFile) bool { return holder != nil && holder != f }
-	if level <= f.level {
+	if level <= f.lockLevel {
 		return lib.SQLITE_OK
 	}
 	switch {
@@ -39,12 +39,12 @@ func xLock(_ *libc.TLS, address uintptr, level int32) int32 {
 	case lib.SQLITE_LOCK_EXCLUSIVE:
 		n.pending = f
 		if n.readers > 1 {
-			f.level = lib.SQLITE_LOCK_PENDING
+			f.lockLevel = lib.SQLITE_LOCK_PENDING
 			return lib.SQLITE_BUSY
 		}
 		n.exclusive = f
 	}
-	f.level = level
+	f.lockLevel = level
 	return lib.SQLITE_OK
 }
 
@@ -52,11 +52,11 @@ func xUnlock(_ *libc.TLS, address uintptr, level int32) int32 {
 	f := vfsFileOf(address)
 	f.p.mu.Lock()
 	defer f.p.mu.Unlock()
-	if level >= f.level {
+	if level >= f.lockLevel {
 		return lib.SQLITE_OK
 	}
-	had := f.level
-	f.level = level
+	had := f.lockLevel
+	f.lockLevel = level
 	if f.proc.killed {
 		return lib.SQLITE_OK
 	}
@@ -89,11 +89,11 @@ func xCheckReservedLock(_ *libc.TLS, address, out uintptr) int32 {
 // sharedMemory is the WAL index, which all connections to a database share. After Kill, the old connections keep their
 // index, and the next process gets a new one.
 type sharedMemory struct {
-	readOnly bool // its file could only be opened read-only, so it can't be initialised
-	regions  []uintptr
-	users    int
-	shared   [lib.SQLITE_SHM_NLOCK]int
-	alone    [lib.SQLITE_SHM_NLOCK]bool
+	readOnly  bool // its file could only be opened read-only, so it can't be initialised
+	regions   []uintptr
+	users     int
+	shared    [lib.SQLITE_SHM_NLOCK]int
+	exclusive [lib.SQLITE_SHM_NLOCK]bool
 }
 
 const regionSize = 32768
@@ -117,16 +117,16 @@ func xShmMap(tls *libc.TLS, address uintptr, i, size, extend int32, out uintptr)
 	}
 	for int(i) >= len(f.shm.regions) {
 		if err := f.proc.attempt(Looking); err != nil {
-			return f.result(tls, err, lib.SQLITE_IOERR_SHMSIZE)
+			return f.resultCode(tls, err, lib.SQLITE_IOERR_SHMSIZE)
 		}
 		if extend == 0 {
 			return lib.SQLITE_OK
 		}
 		if err := f.proc.attempt(Writing); err != nil {
-			return f.result(tls, err, lib.SQLITE_IOERR_SHMSIZE)
+			return f.resultCode(tls, err, lib.SQLITE_IOERR_SHMSIZE)
 		}
 		if err := f.proc.attempt(Mapping); err != nil {
-			return f.result(tls, err, lib.SQLITE_IOERR_SHMMAP)
+			return f.resultCode(tls, err, lib.SQLITE_IOERR_SHMMAP)
 		}
 		region := libc.Xcalloc(tls, 1, regionSize)
 		if region == 0 {
@@ -143,15 +143,15 @@ func xShmMap(tls *libc.TLS, address uintptr, i, size, extend int32, out uintptr)
 func (f *vfsFile) openShared(tls *libc.TLS) int32 {
 	if f.p.shared[f.node] == nil {
 		if err := f.proc.attempt(Looking); err != nil {
-			return f.result(tls, err, lib.SQLITE_IOERR_FSTAT)
+			return f.resultCode(tls, err, lib.SQLITE_IOERR_FSTAT)
 		}
 		shm := &sharedMemory{readOnly: f.proc.attempt(Opening) != nil}
 		if shm.readOnly {
 			if err := f.proc.attempt(Opening); err != nil {
-				return f.result(tls, err, lib.SQLITE_CANTOPEN)
+				return f.resultCode(tls, err, lib.SQLITE_CANTOPEN)
 			}
 		} else if err := f.proc.attempt(Truncating); err != nil {
-			return f.result(tls, err, lib.SQLITE_IOERR_SHMOPEN)
+			return f.resultCode(tls, err, lib.SQLITE_IOERR_SHMOPEN)
 		}
 		if f.p.shared[f.node] == nil { // another connection may have created it while the hook ran
 			f.p.shared[f.node] = shm
@@ -181,22 +181,22 @@ func xShmLock(_ *libc.TLS, address uintptr, first, n, flags int32) int32 {
 	alone := flags&lib.SQLITE_SHM_EXCLUSIVE != 0
 	for i := first; i < first+n; i++ {
 		others := f.shm.shared[i]
-		if f.holds[i] == lib.SQLITE_SHM_SHARED {
+		if f.shmLocks[i] == lib.SQLITE_SHM_SHARED {
 			others--
 		}
-		if f.holds[i] != lib.SQLITE_SHM_EXCLUSIVE && (f.shm.alone[i] || (alone && others > 0)) {
+		if f.shmLocks[i] != lib.SQLITE_SHM_EXCLUSIVE && (f.shm.exclusive[i] || (alone && others > 0)) {
 			return lib.SQLITE_BUSY
 		}
 	}
 	for i := first; i < first+n; i++ {
-		if f.holds[i] != 0 {
+		if f.shmLocks[i] != 0 {
 			continue
 		}
 		if alone {
-			f.holds[i] = lib.SQLITE_SHM_EXCLUSIVE
-			f.shm.alone[i] = true
+			f.shmLocks[i] = lib.SQLITE_SHM_EXCLUSIVE
+			f.shm.exclusive[i] = true
 		} else {
-			f.holds[i] = lib.SQLITE_SHM_SHARED
+			f.shmLocks[i] = lib.SQLITE_SHM_SHARED
 			f.shm.shared[i]++
 		}
 	}
@@ -204,13 +204,13 @@ func xShmLock(_ *libc.TLS, address uintptr, first, n, flags int32) int32 {
 }
 
 func (m *sharedMemory) release(i int32, f *vfsFile) {
-	switch f.holds[i] {
+	switch f.shmLocks[i] {
 	case lib.SQLITE_SHM_SHARED:
 		m.shared[i]--
 	case lib.SQLITE_SHM_EXCLUSIVE:
-		m.alone[i] = false
+		m.exclusive[i] = false
 	}
-	f.holds[i] = 0
+	f.shmLocks[i] = 0
 }
 
 func xShmBarrier(_ *libc.TLS, address uintptr) {
@@ -231,7 +231,7 @@ func (f *vfsFile) unmap() {
 	if f.shm == nil {
 		return
 	}
-	for i := range f.holds {
+	for i := range f.shmLocks {
 		f.shm.release(int32(i), f)
 	}
 	f.shm.users--
