@@ -17,7 +17,7 @@ import (
 var (
 	// invalidChars matches the characters that a name can't contain. The allowed characters are those that package
 	// markup accepts between colons.
-	foreign = regexp.MustCompile(`[^\p{Ll}\p{Lm}\p{Lo}\p{M}\p{N}_+'-]+`)
+	invalidChars = regexp.MustCompile(`[^\p{Ll}\p{Lm}\p{Lo}\p{M}\p{N}_+'-]+`)
 	// extensions matches a run of image extensions, as in logo.png.png after a second download or a conversion.
 	extensions = regexp.MustCompile(`(\.(a?png|gif|jpe?g|webp))+$`)
 )
@@ -25,7 +25,7 @@ var (
 // Check returns an error if name is not a valid name for a custom emoji. It accepts the names of standard emoji, which
 // callers detect with IsStandard in realnet/emoji.
 func Check(name string) error {
-	switch other := foreign.FindString(name); {
+	switch other := invalidChars.FindString(name); {
 	case name == "":
 		return errors.New("the name is empty")
 	case len(name) > chat.MaxEmojiName:
@@ -53,6 +53,6 @@ func OfFile(file string) string {
 	if stem == file {
 		stem = strings.TrimSuffix(file, path.Ext(file))
 	}
-	words := strings.Fields(foreign.ReplaceAllString(stem, " "))
+	words := strings.Fields(invalidChars.ReplaceAllString(stem, " "))
 	return strings.Join(words, "_")
 }
