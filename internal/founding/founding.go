@@ -129,13 +129,13 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	switch in := in.(type) {
 	case Tick:
 		if now >= m.Deadline() {
-			m.begin(out)
+			m.startRound(out)
 		}
 	case Answers:
 		m.nextAt = now + roundEvery
 		m.endRound(in, out)
 	case Request:
-		m.asked(in, out)
+		m.handleRequest(in, out)
 	case Saved:
 		out.Answer = m.answer()
 	}
@@ -143,15 +143,15 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 
 // ---- Sending requests. Every founder runs the Look round, so that each can tell its operator what it is waiting for.
 
-func (m *Machine) begin(out *Output) {
+func (m *Machine) startRound(out *Output) {
 	if m.state.Cluster != "" {
-		m.ask(Create, m.state.Volumes, out)
+		m.sendRound(Create, m.state.Volumes, out)
 		return
 	}
-	m.ask(Look, [maxFounders]Volume{}, out)
+	m.sendRound(Look, [maxFounders]Volume{}, out)
 }
 
-func (m *Machine) ask(round Round, volumes [maxFounders]Volume, out *Output) {
+func (m *Machine) sendRound(round Round, volumes [maxFounders]Volume, out *Output) {
 	m.round = round
 	for place := range m.cfg.Founders {
 		if place != m.cfg.Place {
@@ -168,22 +168,22 @@ func (m *Machine) endRound(answers Answers, out *Output) {
 	m.round = 0
 	switch {
 	case m.cfg.Place != 0:
-	case round == Look && !slices.ContainsFunc(answers, m.prevents):
+	case round == Look && !slices.ContainsFunc(answers, m.blocksBootstrap):
 		for i, a := range answers {
 			m.seen[i+1] = a.Volume
 		}
-		m.ask(Promise, m.seen, out)
+		m.sendRound(Promise, m.seen, out)
 	case round == Promise && m.allPromised(answers):
 		m.state.Cluster = m.cfg.Cluster
 		m.state.Volumes = m.seen
 		out.Save = new(m.state)
-	case round == Create && m.allServed(answers):
+	case round == Create && m.allHaveCluster(answers):
 		out.Create = m.state.Cluster
 	}
 }
 
 // blocksBootstrap reports whether a response in the Look round prevents this founder from proceeding.
-func (m *Machine) prevents(a Answer) bool {
+func (m *Machine) blocksBootstrap(a Answer) bool {
 	return a.Volume == 0 || (a.Promised != 0 && a.Promised != m.state.Volume)
 }
 
@@ -198,7 +198,7 @@ func (m *Machine) allPromised(answers Answers) bool {
 
 // allHaveCluster reports whether every other founder either runs a server or has lost its volume. Until then, the first
 // founder must not become a server, because a server can't send the cluster to the others.
-func (m *Machine) allServed(answers Answers) bool {
+func (m *Machine) allHaveCluster(answers Answers) bool {
 	for i, a := range answers {
 		lost := a.Volume != 0 && a.Volume != m.state.Volumes[i+1]
 		if !a.Server && !lost {
@@ -210,7 +210,7 @@ func (m *Machine) allServed(answers Answers) bool {
 
 // ---- Handling requests.
 
-func (m *Machine) asked(r Request, out *Output) {
+func (m *Machine) handleRequest(r Request, out *Output) {
 	switch meant := r.To == m.state.Volume; {
 	case r.Place != m.cfg.Place: // a stale name resolved to this founder's address
 	case meant && r.Round == Promise && m.state.Promised == 0:
