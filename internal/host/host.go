@@ -48,14 +48,16 @@ type Network interface {
 	Listen(ctx context.Context, network, address string) (net.Listener, error)
 }
 
-type key struct{}
+type contextKey struct{}
 
 // With returns a context whose calls run on h.
-func With(ctx context.Context, h Host) context.Context { return context.WithValue(ctx, key{}, h) }
+func With(ctx context.Context, h Host) context.Context {
+	return context.WithValue(ctx, contextKey{}, h)
+}
 
 // From returns the host of a context.
 func From(ctx context.Context) Host {
-	h, _ := ctx.Value(key{}).(Host)
+	h, _ := ctx.Value(contextKey{}).(Host)
 	return h
 }
 
