@@ -17,11 +17,11 @@ const LogEvery = 10 * time.Second
 type Board struct {
 	log *slog.Logger
 
-	mu       sync.Mutex
-	tasks    []*Task
-	external Report    // the latest report from another process
-	heardAt  time.Time // when external arrived
-	loggedAt time.Time // when such a report was last logged, or the first one arrived
+	mu        sync.Mutex
+	tasks     []*Task
+	external  Report    // the latest report from another process
+	relayedAt time.Time // when external arrived
+	loggedAt  time.Time // when such a report was last logged, or the first one arrived
 }
 
 // NewBoard returns an empty Board.
@@ -103,7 +103,7 @@ func (b *Board) Relay(r Report) {
 		b.loggedAt = now
 	}
 	b.external = r
-	b.heardAt = now
+	b.relayedAt = now
 	b.mu.Unlock()
 	if isDue {
 		r.logTo(b.log)
@@ -111,7 +111,7 @@ func (b *Board) Relay(r Report) {
 }
 
 func (b *Board) isRelaying() bool {
-	return b.external.Name != "" && time.Since(b.heardAt) < 3*RelayEvery
+	return b.external.Name != "" && time.Since(b.relayedAt) < 3*RelayEvery
 }
 
 // Reports describes the running tasks.
