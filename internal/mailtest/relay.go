@@ -37,9 +37,9 @@ type Relay struct {
 	options Options
 	arrived chan struct{} // wakes Next
 
-	mu     sync.Mutex
-	emails []Email
-	taken  int // how many emails Next has returned
+	mu        sync.Mutex
+	emails    []Email
+	nextIndex int // how many emails Next has returned
 }
 
 // Start runs a relay until the test ends.
@@ -102,11 +102,11 @@ func (r *Relay) Next(t testing.TB) Email {
 func (r *Relay) take() (Email, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.taken == len(r.emails) {
+	if r.nextIndex == len(r.emails) {
 		return Email{}, false
 	}
-	r.taken++
-	return r.emails[r.taken-1], true
+	r.nextIndex++
+	return r.emails[r.nextIndex-1], true
 }
 
 func (r *Relay) store(email Email) {
