@@ -11,17 +11,17 @@ import (
 )
 
 const (
-	withinWords = "–’·・" // allowed between letters, as in /wiki/Bose–Einstein
-	notInHost   = ",;!'*|("
-	trailing    = ".,;:!?'*|~"
+	inWordPunctuation   = "–’·・" // allowed between letters, as in /wiki/Bose–Einstein
+	invalidInHost       = ",;!'*|("
+	trailingPunctuation = ".,;:!?'*|~"
 	// maxOpenBrackets limits bracket nesting. Without it, each link in https://a/(https://a/(… would be scanned to the
 	// end of the text.
-	maxOpen = 3
+	maxOpenBrackets = 3
 )
 
 var (
 	// hostPattern matches the authority of a URL. It rejects backslashes, which browsers treat as slashes.
-	host = regexp.MustCompile(`^(?:[^/?#\\@]*@)?(?:\[[\da-fA-F:.]+\]|[\pL\pN][^/?#\\@:\[\]]*)(?::\d*)?(?:[/?#]|$)`)
+	hostPattern = regexp.MustCompile(`^(?:[^/?#\\@]*@)?(?:\[[\da-fA-F:.]+\]|[\pL\pN][^/?#\\@:\[\]]*)(?::\d*)?(?:[/?#]|$)`)
 	// unspacedScript matches the scripts in which a sentence can continue after a link without a space: Thai to
 	// Myanmar, Khmer, Chinese, Japanese and Korean.
 	unspacedScript = regexp.MustCompile(
@@ -29,11 +29,11 @@ var (
 	)
 	// startsURLPart matches a character at the start of a URL component, where a letter of an unspaced script belongs
 	// to the link: /wiki/東京, ?q=東京. The exception is を, which never starts a word.
-	beginsPart = regexp.MustCompile(`(?:[/=#_+:-]|_\(|(?:^|/)www\.)[^を]$`)
+	startsURLPart = regexp.MustCompile(`(?:[/=#_+:-]|_\(|(?:^|/)www\.)[^を]$`)
 )
 
 // schemeLen returns the length of the http:// or https:// prefix of s, or 0.
-func scheme(s string) int {
+func schemeLen(s string) int {
 	for _, prefix := range [...]string{"http://", "https://"} {
 		if hasPrefix(s, prefix) {
 			return len(prefix)
@@ -44,8 +44,8 @@ func scheme(s string) int {
 
 // isLink reports whether url is a valid target for [text](url).
 func isLink(url string) bool {
-	ends := func(r rune) bool { return endsLink(r) && !strings.ContainsRune(withinWords, r) }
-	return !strings.ContainsFunc(url, ends) && host.MatchString(url[max(scheme(url), len("mailto:")):])
+	ends := func(r rune) bool { return endsLink(r) && !strings.ContainsRune(inWordPunctuation, r) }
+	return !strings.ContainsFunc(url, ends) && hostPattern.MatchString(url[max(schemeLen(url), len("mailto:")):])
 }
 
 // endsLink reports whether r terminates a link. All invisible characters do, so that a link leads where it appears to.
@@ -64,9 +64,9 @@ func isLetterOrNumber(r rune) bool { return unicode.In(r, unicode.L, unicode.N) 
 // linkAt returns the link at the start of s, or "" if it is not a valid URL. s must start with http://, https:// or
 // www.
 func linkAt(s string) string {
-	start := max(scheme(s), len("www."))
-	address := strings.TrimRight(s[start:linkEnd(s, start)], trailing)
-	if !host.MatchString(address) {
+	start := max(schemeLen(s), len("www."))
+	address := strings.TrimRight(s[start:linkEnd(s, start)], trailingPunctuation)
+	if !hostPattern.MatchString(address) {
 		return ""
 	}
 	return s[:start+len(address)]
@@ -81,16 +81,16 @@ func linkEnd(s string, start int) int {
 	for end < len(s) {
 		r, size := utf8.DecodeRuneInString(s[end:])
 		endsHost := inHost && strings.ContainsRune("/?#", r)
-		badHost := endsHost && !host.MatchString(s[start:end])
-		if badHost || separates(s[:end], r, s[end+size:], inHost) {
+		badHost := endsHost && !hostPattern.MatchString(s[start:end])
+		if badHost || separatesLink(s[:end], r, s[end+size:], inHost) {
 			break
 		}
 		turnsUnspaced := !unspaced && isUnspaced(r)
-		if turnsUnspaced && !beginsPart.MatchString(s[max(end-5, 0):end+size]) {
+		if turnsUnspaced && !startsURLPart.MatchString(s[max(end-5, 0):end+size]) {
 			break // the sentence continues here
 		}
 		var fits bool
-		if open, fits = brackets(open, s, end); !fits {
+		if open, fits = trackBrackets(open, s, end); !fits {
 			break
 		}
 		inHost = inHost && !endsHost
@@ -104,11 +104,11 @@ func linkEnd(s string, start int) int {
 }
 
 // separatesLink reports whether r separates a link from the text after it, which may be the next link in a list.
-func separates(before string, r rune, after string, inHost bool) bool {
+func separatesLink(before string, r rune, after string, inHost bool) bool {
 	switch {
 	case endsLink(r):
 		return !joinsWords(before, r, after)
-	case inHost && strings.ContainsRune(notInHost, r):
+	case inHost && strings.ContainsRune(invalidInHost, r):
 		return true
 	}
 	return strings.ContainsRune(",;|", r) && (hasPrefix(after, "http:") || hasPrefix(after, "https:"))
@@ -120,9 +120,9 @@ func isUnspaced(r rune) bool {
 
 // trackBrackets updates the indexes of the unclosed brackets for the character s[at], and reports whether the link can
 // continue.
-func brackets(open []int, s string, at int) ([]int, bool) {
+func trackBrackets(open []int, s string, at int) ([]int, bool) {
 	if isOneOf(s[at], "([{") {
-		return append(open, at), len(open) < maxOpen
+		return append(open, at), len(open) < maxOpenBrackets
 	}
 	kind := strings.IndexByte(")]}", s[at])
 	if kind < 0 {
@@ -139,5 +139,5 @@ func brackets(open []int, s string, at int) ([]int, bool) {
 func joinsWords(before string, mark rune, after string) bool {
 	a, _ := utf8.DecodeLastRuneInString(before)
 	b, _ := utf8.DecodeRuneInString(after)
-	return strings.ContainsRune(withinWords, mark) && isLetterOrNumber(a) && isLetterOrNumber(b) && max(a, b) <= 0xffff
+	return strings.ContainsRune(inWordPunctuation, mark) && isLetterOrNumber(a) && isLetterOrNumber(b) && max(a, b) <= 0xffff
 }

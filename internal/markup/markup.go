@@ -57,11 +57,11 @@ const (
 )
 
 type parser struct {
-	text  string // the input, with a leading newline so that the first line is not special
-	done  int    // number of bytes of text that are already in lines
-	lines []Line
-	open  map[string]int // the span index of each unclosed style delimiter in the current line
-	ats   []int          // indexes of the @ signs that may start a name
+	text          string // the input, with a leading newline so that the first line is not special
+	consumed      int    // number of bytes of text that are already in lines
+	lines         []Line
+	openStyles    map[string]int // the span index of each unclosed style delimiter in the current line
+	mentionStarts []int          // indexes of the @ signs that may start a name
 }
 
 // Parse returns the lines of a message. A code block splits the line that it interrupts into two lines, which may be
@@ -69,16 +69,16 @@ type parser struct {
 func Parse(typed string) []Line { return parse(strings.ReplaceAll(typed, "\r\n", "\n")).lines }
 
 func parse(text string) *parser {
-	p := &parser{text: "\n" + text, open: map[string]int{}}
+	p := &parser{text: "\n" + text, openStyles: map[string]int{}}
 	for at := 1; at < len(p.text); {
-		at += p.piece(at)
+		at += p.element(at)
 	}
 	p.prose(len(p.text))
 	return p
 }
 
 var (
-	labelled = regexp.MustCompile(
+	labelledLink = regexp.MustCompile(
 		`^\[([^\[\]\n]+)\]\(((?:[hH][tT][tT][pP][sS]?://|[mM][aA][iI][lL][tT][oO]:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`,
 	)
 	language = regexp.MustCompile(`^([\w+-]+)\n(?s:.)`)
@@ -86,7 +86,7 @@ var (
 
 // element parses the code, link or @name that starts at index at, if there is one, after adding the prose before it. It
 // returns the number of bytes to advance.
-func (p *parser) piece(at int) int {
+func (p *parser) element(at int) int {
 	rest := p.text[at:]
 	before := p.text[at-1]
 	switch {
@@ -96,7 +96,7 @@ func (p *parser) piece(at int) int {
 		return p.label(at)
 	case isAlphanumeric(before):
 	case rest[0] == '@':
-		p.ats = append(p.ats, at)
+		p.mentionStarts = append(p.mentionStarts, at)
 		word := nameCharacters(rest[1:])
 		if word != "" {
 			p.prose(at)
@@ -105,7 +105,7 @@ func (p *parser) piece(at int) int {
 			p.add(Name, "@"+strings.TrimRight(word, "._-"))
 		}
 		return 1 + len(word)
-	case scheme(rest) > 0 || (hasPrefix(rest, "www.") && !isOneOf(before, "./-")):
+	case schemeLen(rest) > 0 || (hasPrefix(rest, "www.") && !isOneOf(before, "./-")):
 		n := 1
 		for n < len(rest) && continuesAddress(rest[n-1], rest[n]) {
 			n++
@@ -124,13 +124,13 @@ func continuesAddress(previous, c byte) bool {
 // code parses inline code or a code block that starts with backticks. One or two backticks must be closed by the same
 // number on the same line. Three or more are closed by three or more anywhere.
 func (p *parser) code(at int) int {
-	opening := run(p.text[at:], '`')
+	opening := countLeading(p.text[at:], '`')
 	rest := p.text[at+opening:]
 	end := strings.IndexAny(rest, "`\n")
 	if opening >= 3 {
 		end = strings.Index(rest, "```")
 	}
-	closing := run(rest[max(end, 0):], '`')
+	closing := countLeading(rest[max(end, 0):], '`')
 	if end < 0 || (opening < 3 && closing != opening) {
 		return opening
 	}
@@ -138,23 +138,23 @@ func (p *parser) code(at int) int {
 	n := opening + end + closing
 	if opening < 3 {
 		p.add(Code, rest[:end])
-		p.done = at + n
+		p.consumed = at + n
 		return n
 	}
-	p.block(rest[:end])
-	p.done = at + n + run(p.text[at+n:], ' ')
+	p.codeBlock(rest[:end])
+	p.consumed = at + n + countLeading(p.text[at+n:], ' ')
 	return n
 }
 
 // codeBlock adds a code block. As in Markdown, its first word is a language only if both fences are on their own lines.
-func (p *parser) block(code string) {
+func (p *parser) codeBlock(code string) {
 	name := ""
 	if m := language.FindStringSubmatch(code); m != nil && strings.HasSuffix(code, "\n") {
 		name = m[1]
 	}
-	p.begin(Code, name)
+	p.beginLine(Code, name)
 	p.add(Code, strings.TrimSuffix(strings.TrimPrefix(code[len(name):], "\n"), "\n"))
-	p.begin(Text, "")
+	p.beginLine(Text, "")
 }
 
 // label parses [text](url).
@@ -162,14 +162,14 @@ func (p *parser) label(at int) int {
 	if end := strings.IndexAny(p.text[at+1:], "[]\n"); end <= 0 || !strings.HasPrefix(p.text[at+1+end:], "](") {
 		return 1
 	}
-	m := labelled.FindStringSubmatch(p.text[at:])
+	m := labelledLink.FindStringSubmatch(p.text[at:])
 	switch {
 	case m == nil:
 		return 1
 	case isLink(m[2]):
 		p.prose(at)
 		p.add(Label, m[1]).Target = m[2]
-		p.done = at + len(m[0])
+		p.consumed = at + len(m[0])
 	default:
 		p.links(at, m[0])
 	}
@@ -182,7 +182,7 @@ func (p *parser) links(start int, piece string) {
 	p.prose(start)
 	for i := 0; i < len(piece); i++ {
 		www := i == 0 && hasPrefix(piece, "www.")
-		if !www && (scheme(piece[i:]) == 0 || isAlphanumeric(p.text[start+i-1])) {
+		if !www && (schemeLen(piece[i:]) == 0 || isAlphanumeric(p.text[start+i-1])) {
 			continue
 		}
 		link := linkAt(piece[i:])
@@ -190,7 +190,7 @@ func (p *parser) links(start int, piece string) {
 			continue
 		}
 		p.prose(start + i)
-		if _, italic := p.open["_"]; italic {
+		if _, italic := p.openStyles["_"]; italic {
 			link = strings.TrimSuffix(link, "_")
 		}
 		span := p.add(Link, link)
@@ -202,9 +202,9 @@ func (p *parser) links(start int, piece string) {
 	}
 }
 
-func (p *parser) begin(kind Kind, marker string) {
+func (p *parser) beginLine(kind Kind, marker string) {
 	p.lines = append(p.lines, Line{Kind: kind, Marker: marker})
-	clear(p.open)
+	clear(p.openStyles)
 }
 
 func (p *parser) line() *Line { return &p.lines[len(p.lines)-1] }
@@ -216,12 +216,12 @@ func (p *parser) add(kind Kind, text string) *Span {
 	}
 	l := p.line()
 	l.Spans = append(l.Spans, Span{Kind: kind, Text: text})
-	p.done += len(text)
+	p.consumed += len(text)
 	return &l.Spans[len(l.Spans)-1]
 }
 
 // countLeading returns the number of consecutive bytes c at the start of s.
-func run(s string, c byte) (n int) {
+func countLeading(s string, c byte) (n int) {
 	for n < len(s) && s[n] == c {
 		n++
 	}

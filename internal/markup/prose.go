@@ -9,7 +9,7 @@ import (
 
 // prose parses the input up to index end, which must contain no code, links or @names.
 func (p *parser) prose(end int) {
-	start := p.done
+	start := p.consumed
 	s := p.text[start:end]
 	for i := 0; i < len(s); {
 		mark := markAt(s, i)
@@ -17,7 +17,7 @@ func (p *parser) prose(end int) {
 			i++
 			continue
 		}
-		p.add(Text, p.text[p.done:start+i])
+		p.add(Text, p.text[p.consumed:start+i])
 		switch mark[0] {
 		case '\n':
 			p.newLine(mark)
@@ -32,7 +32,7 @@ func (p *parser) prose(end int) {
 		}
 		i += len(mark)
 	}
-	p.add(Text, p.text[p.done:end])
+	p.add(Text, p.text[p.consumed:end])
 }
 
 var (
@@ -58,7 +58,7 @@ func markAt(s string, i int) string {
 	case c == '#' && !inWord(i-1, "&/"): // roomName also excludes #123
 		return strings.TrimRight(roomName.FindString(rest), "._-")
 	case isOneOf(c, "*_~"):
-		return rest[:run(rest, c)]
+		return rest[:countLeading(rest, c)]
 	}
 	return ""
 }
@@ -76,14 +76,14 @@ func lineStart(s string) string {
 }
 
 func (p *parser) newLine(start string) {
-	p.done += len(start)
+	p.consumed += len(start)
 	switch {
 	case start == "\n":
-		p.begin(Text, "")
+		p.beginLine(Text, "")
 	case start[1] == '>':
-		p.begin(Quote, "")
+		p.beginLine(Quote, "")
 	default:
-		p.begin(Item, start[1:len(start)-1])
+		p.beginLine(Item, start[1:len(start)-1])
 	}
 }
 
@@ -93,20 +93,20 @@ var styles = map[string]Style{"*": Bold, "**": Bold, "***": Bold | Italic, "_": 
 // style handles a run of *, _ or ~. It closes the style that the same delimiter last opened in this line, or else may
 // open a new one.
 func (p *parser) style(mark string) {
-	before := p.text[:p.done]
-	after := p.text[p.done+len(mark):]
+	before := p.text[:p.consumed]
+	after := p.text[p.consumed+len(mark):]
 	spans := p.line().Spans
-	if first, open := p.open[mark]; open && closes(before, mark, after) {
+	if first, open := p.openStyles[mark]; open && canCloseStyle(before, mark, after) {
 		spans[first].Text = ""
 		for i := first; i < len(spans); i++ {
 			spans[i].Style |= styles[mark]
 		}
-		delete(p.open, mark)
-		p.done += len(mark)
+		delete(p.openStyles, mark)
+		p.consumed += len(mark)
 		return
 	}
-	if styles[mark] != 0 && opens(before, mark, after) {
-		p.open[mark] = len(spans)
+	if styles[mark] != 0 && canOpenStyle(before, mark, after) {
+		p.openStyles[mark] = len(spans)
 	}
 	p.add(Text, mark)
 }

@@ -25,16 +25,16 @@ var (
 
 // canOpenStyle reports whether a mark between two texts is at the start of a word. The marks in 2*3, a/*/b, count(*),
 // *.log and "*" are not.
-func opens(before, mark, after string) bool {
+func canOpenStyle(before, mark, after string) bool {
 	outside, inside := neighbours(before, after)
 	quoted := outside == inside && (outside == '"' || outside == '\'')
 	if quoted || strings.ContainsRune("\t\n )]},;./", inside) {
 		return false
 	}
-	return isEdge(outside, "([{>") || (isUnspacedEdge(mark, outside, inside) && !meansItself(before, mark, after))
+	return isEdge(outside, "([{>") || (isUnspacedEdge(mark, outside, inside) && !isLiteralMark(before, mark, after))
 }
 
-func closes(before, mark, after string) bool {
+func canCloseStyle(before, mark, after string) bool {
 	inside, outside := neighbours(before, after)
 	return inside != ' ' && inside != '\t' && (isEdge(outside, ")]}.,;:!?-") || isUnspacedEdge(mark, outside, inside))
 }
@@ -65,7 +65,7 @@ func isUnspacedEdge(mark string, outside, inside rune) bool {
 
 // isLiteralMark reports whether a mark has one of its common literal meanings in a script without spaces: a long vowel
 // (はい~。), part of a file name (資料_最終_版.pdf), multiplication (3個*2箱) or a range (9時~午後5時, 月~金).
-func meansItself(before, mark, after string) bool {
+func isLiteralMark(before, mark, after string) bool {
 	left, right := neighbours(before, after)
 	tail := before[max(len(before)-3*utf8.UTFMax, 0):]
 	switch {
@@ -79,12 +79,12 @@ func meansItself(before, mark, after string) bool {
 		return false
 	}
 	betweenDays := strings.ContainsRune(weekdays, left) && strings.ContainsRune(weekdays, right)
-	return betweenDays || endsInTime.MatchString(tail) || endsInParticle.MatchString(tail) || endsPhrases(after)
+	return betweenDays || endsInTime.MatchString(tail) || endsInParticle.MatchString(tail) || tildesEndPhrases(after)
 }
 
 // tildesEndPhrases reports whether the later tildes in a line convey a friendly tone, as in 好的~谢谢~再见~. In that case no
 // word follows the last tilde, whereas a sentence continues after a struck-through correction: 会議は~月曜~火曜に.
-func endsPhrases(after string) bool {
+func tildesEndPhrases(after string) bool {
 	rest := strings.TrimLeftFunc(after, func(r rune) bool { return r != '~' && r != '\n' })
 	for range maxPhrases {
 		phrase, found := strings.CutPrefix(rest, "~")

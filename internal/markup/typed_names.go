@@ -33,16 +33,16 @@ type TypedName struct {
 
 // Directory looks up users by account name or display name.
 type Directory struct {
-	accounts map[string]Person
-	whole    map[string][]Person // by account name or normalised display name
-	called   map[string][]Person // like byFullName, and also by each word of the display name
+	accounts   map[string]Person
+	byFullName map[string][]Person // by account name or normalised display name
+	byAnyName  map[string][]Person // like byFullName, and also by each word of the display name
 
 	userGroups []string // names of the user groups, in lower case
 }
 
 var (
-	betweenNames = regexp.MustCompile(`[ ,()・·]+`)
-	beginsWord   = regexp.MustCompile(`^\pL(?:[._-]*[\pL\pM\pN]){0,31}`)
+	nameSeparators = regexp.MustCompile(`[ ,()・·]+`)
+	beginsWord     = regexp.MustCompile(`^\pL(?:[._-]*[\pL\pM\pN]){0,31}`)
 	// likeSentence matches a typed name that could also be a mention followed by prose. This matters because any user
 	// can choose the display name "bob please".
 	likeSentence = regexp.MustCompile(` \p{Ll}[^ ]*$|[,:!?]`)
@@ -50,11 +50,11 @@ var (
 )
 
 // maxTypedNameLen is the maximum length of a typed name, in characters.
-const maxTyped = 160
+const maxTypedNameLen = 160
 
 // NewDirectory indexes people.
 func NewDirectory(people []Person) Directory {
-	d := Directory{accounts: map[string]Person{}, whole: map[string][]Person{}, called: map[string][]Person{}}
+	d := Directory{accounts: map[string]Person{}, byFullName: map[string][]Person{}, byAnyName: map[string][]Person{}}
 	for _, p := range people {
 		add := func(index map[string][]Person, keys []string) {
 			for i, key := range keys {
@@ -67,8 +67,8 @@ func NewDirectory(people []Person) Directory {
 		shown := accountname.Plain(p.DisplayName)
 		whole := []string{account, shown, strings.ReplaceAll(shown, " ", "")}
 		d.accounts[account] = p
-		add(d.whole, whole)
-		add(d.called, append(whole, slices.DeleteFunc(betweenNames.Split(shown, -1), hasNoLetter)...))
+		add(d.byFullName, whole)
+		add(d.byAnyName, append(whole, slices.DeleteFunc(nameSeparators.Split(shown, -1), hasNoLetter)...))
 	}
 	return d
 }
@@ -82,7 +82,7 @@ func (d Directory) WithUserGroups(names []string) Directory {
 }
 
 // lookUp returns the account or user group that servers resolve a name to.
-func (d Directory) named(name string) (_ Person, exists bool) {
+func (d Directory) lookUp(name string) (_ Person, exists bool) {
 	name = strings.ToLower(name)
 	if slices.Contains(d.userGroups, name) {
 		return Person{Name: name, DisplayName: "user group", UserGroup: true}, true
@@ -103,7 +103,7 @@ func (n TypedName) UserGroup() string {
 func hasNoLetter(s string) bool { return !strings.ContainsFunc(s, unicode.IsLetter) }
 
 // Called returns the users who have name as their account name, their display name, or a word of their display name.
-func (d Directory) Called(name string) []Person { return d.called[accountname.Plain(name)] }
+func (d Directory) Called(name string) []Person { return d.byAnyName[accountname.Plain(name)] }
 
 // WithAccountNames replaces each unambiguous typed name in text with its account name. earlier is as for TypedNames.
 func (d Directory) WithAccountNames(text, earlier string) string {
@@ -128,7 +128,7 @@ func (n TypedName) Replace(text string) string {
 // TypedNames returns everything that looks like a mention, outside code and links. earlier is the text before an edit.
 // A ＠ name that earlier already contains was not typed in this edit, so it is skipped.
 func (d Directory) TypedNames(text, earlier string) (list []TypedName) {
-	ats := parse(strings.ReplaceAll(text, "＠", "@")).ats
+	ats := parse(strings.ReplaceAll(text, "＠", "@")).mentionStarts
 	shift := -len("\n") // converts offsets in the parser's text to offsets in text
 	for start, sign := range text {
 		_, mayBeName := slices.BinarySearch(ats, start-shift)
@@ -153,7 +153,7 @@ func (d Directory) TypedNames(text, earlier string) (list []TypedName) {
 func (d Directory) nameIn(rest string) TypedName {
 	word := d.accountNameIn(rest)
 	typed := d.longestName(rest)
-	account, exists := d.named(word)
+	account, exists := d.lookUp(word)
 	mayMeanPerson := account.UserGroup && typed == word && word != account.Name
 	switch {
 	case chat.ReachOf("@"+word) != chat.ReachesNamed, typed == "" && !hasNoLetter(word) && !exists:
@@ -170,7 +170,7 @@ func (d Directory) nameIn(rest string) TypedName {
 		n.Fits = append(slices.Clip(n.Fits), account)
 	}
 	// @Test may be source code, even if a user is called Test User.
-	mayBeCode := typed == word && d.whole[accountname.Plain(typed)] == nil
+	mayBeCode := typed == word && d.byFullName[accountname.Plain(typed)] == nil
 	if len(n.Fits) == 1 && !mayBeCode && endsName(typed, rest[len(typed):]) {
 		n.Account = n.Fits[0].Name
 	}
@@ -183,7 +183,7 @@ func (d Directory) accountNameIn(rest string) string {
 	if word == "" || !isAlphanumeric(word[0]) || chat.ContinuesWord(rest[len(word):]) {
 		return ""
 	}
-	if _, exists := d.named(word); exists {
+	if _, exists := d.lookUp(word); exists {
 		return word
 	}
 	return strings.TrimRight(word, "._-")
@@ -193,7 +193,7 @@ func (d Directory) accountNameIn(rest string) string {
 // end at any character.
 func (d Directory) longestName(rest string) (longest string) {
 	end := 0
-	for range maxTyped {
+	for range maxTypedNameLen {
 		r, size := utf8.DecodeRuneInString(rest[end:])
 		if size == 0 || strings.ContainsRune("@＠\n", r) {
 			break
