@@ -70,7 +70,7 @@ type Provider struct {
 	behavior Behavior
 	key      *ecdsa.PrivateKey
 	keyID    string
-	people   map[string]Claims
+	users    map[string]Claims
 	signedIn string
 	grants   map[string]grant  // by code, access token or refresh token
 	requests map[string]int    // by path
@@ -88,7 +88,7 @@ type grant struct {
 // Start starts a provider without any users. It panics if it can't listen.
 func Start() *Provider {
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
-	p := &Provider{Issuer: "http://" + listener.Addr().String(), people: map[string]Claims{},
+	p := &Provider{Issuer: "http://" + listener.Addr().String(), users: map[string]Claims{},
 		grants: map[string]grant{}, requests: map[string]int{}}
 	p.idTokens = map[string]string{}
 	p.RotateKey()
@@ -109,14 +109,14 @@ func (p *Provider) lock() (unlock func()) {
 // address NAME@example.com.
 func (p *Provider) Add(name string, changes Claims) {
 	defer p.lock()()
-	p.people[name] = Claims{"sub": "id-" + name, "preferred_username": name, "name": name + " Example",
+	p.users[name] = Claims{"sub": "id-" + name, "preferred_username": name, "name": name + " Example",
 		"email": name + "@example.com", "email_verified": true}.with(changes)
 }
 
 // Remove removes a user, whose codes and tokens are then rejected with invalid_grant.
 func (p *Provider) Remove(name string) {
 	defer p.lock()()
-	delete(p.people, name)
+	delete(p.users, name)
 }
 
 // Adopt makes the provider accept a refresh token that another provider issued, for the given user and session.
@@ -155,7 +155,7 @@ func (p *Provider) Requests(path string) int {
 // browser is redirected to.
 func (p *Provider) Return(address, name string) *url.URL {
 	defer p.lock()()
-	return p.returnAddress(must(url.Parse(address)).Query(), name)
+	return p.redirectURL(must(url.Parse(address)).Query(), name)
 }
 
 // Code is like Return, but returns only the authorization code.
@@ -167,7 +167,7 @@ func (p *Provider) Code(address, name string) string {
 // sid-NAME.
 func (p *Provider) LogoutToken(name string, changes Claims) string {
 	defer p.lock()()
-	return p.sign(p.envelope().with(Claims{"sub": p.people[name]["sub"], "jti": rand.Text(),
+	return p.sign(p.standardClaims().with(Claims{"sub": p.users[name]["sub"], "jti": rand.Text(),
 		"events": Claims{"http://schemas.openid.net/event/backchannel-logout": Claims{}}}).with(changes))
 }
 
@@ -199,7 +199,7 @@ func reply(w http.ResponseWriter, status int, body Claims) {
 	_ = json.NewEncoder(w).Encode(body)
 }
 
-func (p *Provider) replacement(path string) http.HandlerFunc {
+func (p *Provider) overrideFor(path string) http.HandlerFunc {
 	defer p.lock()()
 	p.requests[path]++
 	if handler := p.behavior.Instead[path]; handler != nil {
@@ -209,7 +209,7 @@ func (p *Provider) replacement(path string) http.HandlerFunc {
 }
 
 func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
-	if handler := p.replacement(r.URL.Path); handler != nil {
+	if handler := p.overrideFor(r.URL.Path); handler != nil {
 		handler(w, r)
 		return
 	}
@@ -242,7 +242,7 @@ func (p *Provider) Answer(w http.ResponseWriter, r *http.Request) {
 	case SignOutPath:
 		p.signOut(w, r)
 	case UserInfoPath:
-		if person := p.people[p.grants[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")].name]; person !=
+		if person := p.users[p.grants[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")].name]; person !=
 			nil {
 			reply(w, http.StatusOK, person.with(p.behavior.UserInfo))
 			return
@@ -255,7 +255,7 @@ func (p *Provider) Answer(w http.ResponseWriter, r *http.Request) {
 
 func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 	if p.signedIn != "" {
-		http.Redirect(w, r, p.returnAddress(r.Form, p.signedIn).String(), http.StatusSeeOther)
+		http.Redirect(w, r, p.redirectURL(r.Form, p.signedIn).String(), http.StatusSeeOther)
 		return
 	}
 	if r.Form.Get("prompt") == "none" {
@@ -265,9 +265,9 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 	}
 	_, _ = io.WriteString(w,
 		`<!doctype html><html lang="en"><title>Test provider</title><link rel="icon" href="data:,"><h1>Who are you?</h1>`)
-	for _, name := range slices.Sorted(maps.Keys(p.people)) {
+	for _, name := range slices.Sorted(maps.Keys(p.users)) {
 		fmt.Fprintf(w, `<p><a id="as-%s" href="%s">%[1]s</a>`,
-			html.EscapeString(name), html.EscapeString(p.returnAddress(r.Form, name).String()))
+			html.EscapeString(name), html.EscapeString(p.redirectURL(r.Form, name).String()))
 	}
 }
 
@@ -282,13 +282,13 @@ func (p *Provider) signOut(w http.ResponseWriter, r *http.Request) {
 	p.signedIn = ""
 }
 
-func (p *Provider) returnAddress(request url.Values, name string) *url.URL {
+func (p *Provider) redirectURL(request url.Values, name string) *url.URL {
 	query := url.Values{"state": {request.Get("state")}}
 	switch {
 	case request.Get("client_id") != ClientID || request.Get("response_type") != "code" ||
 		request.Get("code_challenge_method") != "S256":
 		query.Set("error", "invalid_request")
-	case p.people[name] == nil:
+	case p.users[name] == nil:
 		query.Set("error", "access_denied")
 	default:
 		query.Set("code", p.issue(grant{name, request, time.Now(), "sid-" + name}))
@@ -314,13 +314,13 @@ func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 		Refuse(http.StatusUnauthorized, "invalid_client", "wrong client or secret")(w, r)
 		return
 	}
-	g, err := p.spend(r.Form)
+	g, err := p.redeem(r.Form)
 	if err != nil {
 		Refuse(http.StatusBadRequest, "invalid_grant", err.Error())(w, r)
 		return
 	}
-	claims := p.envelope().with(Claims{"nonce": g.request.Get("nonce"), "sid": g.session, "auth_time": g.at.Unix()}).
-		with(p.people[g.name])
+	claims := p.standardClaims().with(Claims{"nonce": g.request.Get("nonce"), "sid": g.session, "auth_time": g.at.Unix()}).
+		with(p.users[g.name])
 	idToken := p.sign(claims.with(p.behavior.IDToken))
 	if g.name == p.signedIn {
 		p.idTokens[idToken] = g.name
@@ -331,7 +331,7 @@ func (p *Provider) token(w http.ResponseWriter, r *http.Request) {
 }
 
 // redeem validates and consumes the authorization code or refresh token in a request.
-func (p *Provider) spend(form url.Values) (grant, error) {
+func (p *Provider) redeem(form url.Values) (grant, error) {
 	secret := form.Get("code") + form.Get("refresh_token")
 	g, known := p.grants[secret]
 	delete(p.grants, secret)
@@ -339,7 +339,7 @@ func (p *Provider) spend(form url.Values) (grant, error) {
 	switch {
 	case !known:
 		return g, errors.New("unknown or used")
-	case p.people[g.name] == nil:
+	case p.users[g.name] == nil:
 		return g, errors.New("the person is removed")
 	case form.Has("code") && encode(challenge[:]) != g.request.Get("code_challenge"):
 		return g, errors.New("wrong verifier")
@@ -349,7 +349,7 @@ func (p *Provider) spend(form url.Values) (grant, error) {
 	return g, nil
 }
 
-func (p *Provider) envelope() Claims {
+func (p *Provider) standardClaims() Claims {
 	now := time.Now()
 	return Claims{"iss": p.Issuer, "aud": ClientID, "iat": now.Unix(), "exp": now.Add(10 * time.Minute).Unix()}
 }
