@@ -99,7 +99,7 @@ func ParseEnrolment(proof string) (e Enrolment, f chat.NewFactor, _ error) {
 	if json.Unmarshal([]byte(proof), &e) != nil {
 		return e, f, errors.New("the new factor is not the expected JSON")
 	}
-	seed, err := encoding.DecodeString(plain(e.Seed))
+	seed, err := encoding.DecodeString(normaliseCode(e.Seed))
 	if err != nil {
 		return e, f, errors.New("the seed is not base32")
 	}
@@ -120,7 +120,7 @@ func ParseEnrolment(proof string) (e Enrolment, f chat.NewFactor, _ error) {
 
 // normaliseCode removes the spaces, dashes and invisible characters that users and their software put in a code, and
 // converts it to upper case and half width.
-func plain(typed string) string {
+func normaliseCode(typed string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) || unicode.In(r, unicode.Pd, unicode.Cf) {
 			return -1
@@ -131,7 +131,7 @@ func plain(typed string) string {
 
 // WayOf determines whether the input is a TOTP code or a recovery code, so that one prompt can accept both.
 func WayOf(typed string) chat.Way {
-	if code := plain(typed); len(code) == digits && strings.Trim(code, "0123456789") == "" {
+	if code := normaliseCode(typed); len(code) == digits && strings.Trim(code, "0123456789") == "" {
 		return chat.ByCode
 	}
 	return chat.ByRecoveryCode
@@ -142,7 +142,7 @@ func WayOf(typed string) chat.Way {
 func Step(seed, typed string, now time.Time) (step uint64, ok bool) {
 	present := uint64(max(now.Unix()/stepSec, 1))
 	for _, step := range [...]uint64{present + 1, present, present - 1} {
-		if seed != "" && hotp.Validate(plain(typed), step, encoding.EncodeToString([]byte(seed))) {
+		if seed != "" && hotp.Validate(normaliseCode(typed), step, encoding.EncodeToString([]byte(seed))) {
 			return step, true
 		}
 	}
@@ -160,7 +160,7 @@ var lookAlikes = strings.NewReplacer("0", "O", "1", "I", "8", "B")
 
 // HashRecovery returns the stored form of a recovery code. The code is random, so a fast hash is sufficient.
 func HashRecovery(typed string) (hash string, ok bool) {
-	code := lookAlikes.Replace(plain(typed))
+	code := lookAlikes.Replace(normaliseCode(typed))
 	if _, err := encoding.DecodeString(code); err != nil || len(code) != recoveryLen {
 		return "", false
 	}
