@@ -41,7 +41,7 @@ func (c *Client) BeginSignOut(ctx context.Context, state, challenge string, sile
 	}
 	config := c.config(d)
 	config.Scopes = []string{oidc.ScopeOpenID}
-	params := boundTo(challenge)
+	params := pkceParams(challenge)
 	if silent {
 		params = append(params, oauth2.SetAuthURLParam("prompt", "none"))
 	}

@@ -87,7 +87,7 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 		return Person{}, errors.New("the provider has sent no ID token: it must allow the scope openid")
 	}
 	oldSession := nonce != "" && c.isOldSession(d, all)
-	all, gap, err := c.complete(ctx, d, tokens.AccessToken, all)
+	all, gap, err := c.completeClaims(ctx, d, tokens.AccessToken, all)
 	if err != nil {
 		return Person{}, err
 	}
@@ -106,7 +106,7 @@ func (c *Client) identify(ctx context.Context, d *discovery, tokens *oauth2.Toke
 
 // freshSignInSec is the maximum time between a user's sign-in at the provider and the ID token for the sign-in to count
 // as fresh.
-const recentSec = 600
+const freshSignInSec = 600
 
 // isOldSession reports whether the user's sign-in at the provider is too old to count as fresh. It compares two times
 // from the provider's own clock. A browser can remove max_age from the URL, so a missing auth_time counts as old if the
@@ -115,7 +115,7 @@ const recentSec = 600
 func (c *Client) isOldSession(d *discovery, idToken claimSet) bool {
 	signedIn := idToken.number("auth_time")
 	canTell := c.vendor != google && (signedIn != 0 || slices.Contains(d.Claims, "auth_time"))
-	return canTell && idToken.number("iat")-signedIn > recentSec
+	return canTell && idToken.number("iat")-signedIn > freshSignInSec
 }
 
 func (c *Client) groupsClaim() string { return cmp.Or(c.options.GroupsClaim, "groups") }

@@ -31,10 +31,10 @@ type Client struct {
 	transport *transport
 	http      *http.Client
 
-	discovering chan struct{} // guards the fields below; a channel, so that waiting can be cancelled
-	found       *discovery
-	failure     error
-	keepUntil   time.Time
+	discoveryLock chan struct{} // guards the fields below; a channel, so that waiting can be cancelled
+	cached        *discovery
+	cachedErr     error
+	cacheExpiry   time.Time
 }
 
 // discovery holds a provider's discovery document and the token verifier built from it.
@@ -50,15 +50,15 @@ type discovery struct {
 }
 
 const (
-	keepDiscovery = time.Hour   // also how long a key that the provider has withdrawn still works
-	keepFailure   = time.Second // stops unauthenticated clients from making a server flood the provider
+	discoveryTTL      = time.Hour   // also how long a key that the provider has withdrawn still works
+	discoveryErrorTTL = time.Second // stops unauthenticated clients from making a server flood the provider
 )
 
 // New returns a Client. It sends nothing until it is used.
 func New(p chat.Provider) *Client {
 	c := &Client{provider: p, options: OptionsOf(p), vendor: vendorOf(p.Issuer), transport: newTransport(p.Issuer),
-		discovering: make(chan struct{}, 1)}
-	c.http = &http.Client{Transport: c.transport, Timeout: answerWithin}
+		discoveryLock: make(chan struct{}, 1)}
+	c.http = &http.Client{Transport: c.transport, Timeout: requestTimeout}
 	return c
 }
 
@@ -73,24 +73,24 @@ func (c *Client) Close() { c.transport.closeIdle() }
 
 func (c *Client) discover(ctx context.Context) (*discovery, error) {
 	select {
-	case c.discovering <- struct{}{}:
-		defer func() { <-c.discovering }()
+	case c.discoveryLock <- struct{}{}:
+		defer func() { <-c.discoveryLock }()
 	case <-ctx.Done():
 		return nil, unavailable("read the provider's configuration", ctx.Err())
 	}
-	if time.Now().Before(c.keepUntil) {
-		return c.found, c.failure
+	if time.Now().Before(c.cacheExpiry) {
+		return c.cached, c.cachedErr
 	}
-	c.found, c.failure = c.fetchDiscovery(ctx)
-	if c.failure == nil {
-		c.keepUntil = time.Now().Add(keepDiscovery)
+	c.cached, c.cachedErr = c.fetchDiscovery(ctx)
+	if c.cachedErr == nil {
+		c.cacheExpiry = time.Now().Add(discoveryTTL)
 	} else {
-		c.failure = unavailable("read the provider's configuration", c.failure)
+		c.cachedErr = unavailable("read the provider's configuration", c.cachedErr)
 		if ctx.Err() == nil {
-			c.keepUntil = time.Now().Add(keepFailure)
+			c.cacheExpiry = time.Now().Add(discoveryErrorTTL)
 		}
 	}
-	return c.found, c.failure
+	return c.cached, c.cachedErr
 }
 
 func (c *Client) fetchDiscovery(ctx context.Context) (*discovery, error) {
@@ -119,7 +119,7 @@ func (c *Client) fetchDiscovery(ctx context.Context) (*discovery, error) {
 		return nil, fmt.Errorf("it signs only with %s, which has no public key: choose a signing key at the provider",
 			strings.Join(d.Algorithms, ", "))
 	}
-	keys := &http.Client{Transport: &pacedTransport{next: c.transport}, Timeout: answerWithin}
+	keys := &http.Client{Transport: &pacedTransport{next: c.transport}, Timeout: requestTimeout}
 	// checkTimes checks the expiry instead, allowing for clock skew.
 	d.verifier = p.VerifierContext(oidc.ClientContext(context.Background(), keys),
 		&oidc.Config{ClientID: c.provider.ClientID, SkipExpiryCheck: true})
@@ -153,11 +153,11 @@ func (c *Client) Address(ctx context.Context, state, challenge string, fresh boo
 		return "", c.forLog(err, "")
 	}
 	config := c.config(d)
-	params := boundTo(challenge)
+	params := pkceParams(challenge)
 	var prompt []string
 	// max_age obliges a provider to send auth_time (OpenID Connect Core, section 3.1.2.1).
 	if fresh && c.vendor != google {
-		params = append(params, oauth2.SetAuthURLParam("max_age", fmt.Sprint(recentSec/2)))
+		params = append(params, oauth2.SetAuthURLParam("max_age", fmt.Sprint(freshSignInSec/2)))
 		prompt = []string{"login"}
 	}
 	switch {
@@ -180,7 +180,7 @@ func (c *Client) Address(ctx context.Context, state, challenge string, fresh boo
 
 // pkceParams returns the PKCE and nonce parameters that bind an authorization code and its ID token to the holder of
 // the verifier.
-func boundTo(challenge string) []oauth2.AuthCodeOption {
+func pkceParams(challenge string) []oauth2.AuthCodeOption {
 	return []oauth2.AuthCodeOption{oidc.Nonce(nonceOf(challenge)),
 		oauth2.SetAuthURLParam("code_challenge", challenge), oauth2.SetAuthURLParam("code_challenge_method", "S256")}
 }

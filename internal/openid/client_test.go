@@ -114,7 +114,7 @@ func wantError(t *testing.T, err error, code chat.Code, cause string) {
 	if CodeOf(err) != code || !strings.Contains(text, cause) {
 		t.Errorf("got %q, %v; want %q, %s", CodeOf(err), err, code, cause)
 	}
-	if strings.Contains(text, oidctest.SecretPrefix) || strings.ContainsAny(text, "\r\n\x1b") || len(text) > maxError ||
+	if strings.Contains(text, oidctest.SecretPrefix) || strings.ContainsAny(text, "\r\n\x1b") || len(text) > maxErrorLen ||
 		!utf8.ValidString(text) {
 		t.Errorf("not fit for a log: %q", text)
 	}

@@ -13,12 +13,12 @@ import (
 )
 
 // codedError is an error with the code that a sign-in returns for it.
-type failure struct {
+type codedError struct {
 	code chat.Code
 	text string
 }
 
-func (f failure) Error() string { return f.text }
+func (f codedError) Error() string { return f.text }
 
 // CodeOf classifies an error from a Client:
 //
@@ -26,7 +26,7 @@ func (f failure) Error() string { return f.text }
 //	chat.ProviderAway  the provider gave no usable response, or rejected the client
 //	chat.BadProof      a token or proof failed verification
 func CodeOf(err error) chat.Code {
-	if f, ok := errors.AsType[failure](err); ok {
+	if f, ok := errors.AsType[codedError](err); ok {
 		return f.code
 	} else if err != nil {
 		return chat.BadProof
@@ -35,11 +35,11 @@ func CodeOf(err error) chat.Code {
 }
 
 func unavailable(doing string, err error) error {
-	return failure{chat.ProviderAway, fmt.Sprintf("%s: %s", doing,
+	return codedError{chat.ProviderAway, fmt.Sprintf("%s: %s", doing,
 		strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "no answer in time"))}
 }
 
-const maxError = 400 // bytes
+const maxErrorLen = 400 // bytes
 
 // forLog shortens an error to one line and redacts the secrets of its request, which some providers echo in their
 // responses.
@@ -62,11 +62,11 @@ func (c *Client) forLog(err error, clientSecret string, others ...string) error 
 		}
 		return r
 	}, strings.NewReplacer(pairs...).Replace(err.Error()))
-	if len(text) > maxError {
-		text = strings.ToValidUTF8(text[:maxError-len("…")], "") + "…"
+	if len(text) > maxErrorLen {
+		text = strings.ToValidUTF8(text[:maxErrorLen-len("…")], "") + "…"
 	}
 	if kind := FailureOf(err); kind.IsRefusal() {
-		return tokenRefusal{failure{CodeOf(err), text}, kind}
+		return tokenRejection{codedError{CodeOf(err), text}, kind}
 	}
-	return failure{CodeOf(err), text}
+	return codedError{CodeOf(err), text}
 }

@@ -63,7 +63,7 @@ func (c *Client) Exchange(ctx context.Context, secret, proofJSON string) (Person
 }
 
 func (c *Client) exchange(ctx context.Context, secret string, proof Proof) (*discovery, *oauth2.Token, error) {
-	return c.askForTokens(ctx, "exchange the code", secret, func(config *oauth2.Config) (*oauth2.Token, error) {
+	return c.requestTokens(ctx, "exchange the code", secret, func(config *oauth2.Config) (*oauth2.Token, error) {
 		return config.Exchange(ctx, proof.Code, oauth2.VerifierOption(proof.Verifier))
 	})
 }
@@ -72,7 +72,7 @@ func (c *Client) exchange(ctx context.Context, secret string, proof Proof) (*dis
 // claims then fail, it returns the new refresh token together with the error, because the old token may no longer work.
 func (c *Client) Refresh(ctx context.Context, secret, token string) (Person, error) {
 	ctx = oidc.ClientContext(ctx, c.http)
-	d, tokens, err := c.askForTokens(ctx, "refresh a token", secret, func(config *oauth2.Config) (*oauth2.Token, error) {
+	d, tokens, err := c.requestTokens(ctx, "refresh a token", secret, func(config *oauth2.Config) (*oauth2.Token, error) {
 		return config.TokenSource(ctx, &oauth2.Token{RefreshToken: token}).Token()
 	})
 	if err != nil {
@@ -96,13 +96,13 @@ func (c *Client) Check(ctx context.Context, secret string) error {
 	return c.forLog(c.explainClient(err, secret), secret)
 }
 
-var errClientRefused error = failure{chat.ProviderAway,
+var errClientRefused error = codedError{chat.ProviderAway,
 	"the provider refuses the client ID or secret, which may have expired"}
 
 // requestTokens calls the token endpoint. It retries with the other client authentication method only if the provider
 // rejected the client. x/oauth2 would retry after any error, but a provider revokes the grant when it sees a code or
 // token twice.
-func (c *Client) askForTokens(
+func (c *Client) requestTokens(
 	ctx context.Context, doing, secret string, ask func(*oauth2.Config) (*oauth2.Token, error),
 ) (*discovery, *oauth2.Token, error) {
 	d, err := c.discover(ctx)
@@ -138,7 +138,7 @@ func explainTokenError(doing string, err error) error {
 	switch {
 	case status >= http.StatusInternalServerError || status == http.StatusTooManyRequests:
 	case refusal.ErrorCode == "invalid_grant":
-		return failure{chat.ProofSpent, doing + ": it is used, expired or revoked: " + said}
+		return codedError{chat.ProofSpent, doing + ": it is used, expired or revoked: " + said}
 	case refusal.ErrorCode == "invalid_client" || refusal.ErrorCode == "unauthorized_client" ||
 		status == http.StatusUnauthorized:
 		return fmt.Errorf("%w: %s", errClientRefused, said)

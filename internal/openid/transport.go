@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	maxAnswer    = 256 << 10
-	answerWithin = 30 * time.Second // the caller's context may end a request sooner
-	keysEvery    = time.Second
+	maxResponseBytes    = 256 << 10
+	requestTimeout      = 30 * time.Second // the caller's context may end a request sooner
+	minKeyFetchInterval = time.Second
 )
 
 // transport limits the size of the responses that the libraries read, and keeps the bodies of error responses out of
@@ -28,7 +28,7 @@ type transport struct {
 func newTransport(issuer string) *transport {
 	next := &http.Transport{Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 32,
 		IdleConnTimeout:     30 * time.Second,
-		TLSHandshakeTimeout: answerWithin, MaxResponseHeaderBytes: 64 << 10,
+		TLSHandshakeTimeout: requestTimeout, MaxResponseHeaderBytes: 64 << 10,
 		// Disable HTTP/2, which would keep sending all requests on one connection even after it stopped responding.
 		Protocols: new(http.Protocols)}
 	next.Protocols.SetHTTP1(true)
@@ -44,14 +44,14 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	defer answer.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer+1))
+	body, err := io.ReadAll(io.LimitReader(answer.Body, maxResponseBytes+1))
 	hasSecret := r.Method == http.MethodPost || r.Header.Get("Authorization") != ""
 	redirects := answer.StatusCode/100 == 3
 	switch {
 	case err != nil:
 		return nil, err
-	case len(body) > maxAnswer:
-		return nil, fmt.Errorf("the answer is longer than %d KiB", maxAnswer>>10)
+	case len(body) > maxResponseBytes:
+		return nil, fmt.Errorf("the answer is longer than %d KiB", maxResponseBytes>>10)
 	case redirects && hasSecret:
 		return nil, errors.New("the answer is a redirect, which a request with a secret does not follow")
 	case r.Method == http.MethodGet && answer.StatusCode != http.StatusOK && !redirects:
@@ -71,7 +71,7 @@ type pacedTransport struct {
 
 func (t *pacedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	t.mu.Lock()
-	time.Sleep(time.Until(t.last.Add(keysEvery)))
+	time.Sleep(time.Until(t.last.Add(minKeyFetchInterval)))
 	t.last = time.Now()
 	t.mu.Unlock()
 	return t.next.RoundTrip(r)

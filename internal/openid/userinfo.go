@@ -16,19 +16,19 @@ type Gap struct {
 }
 
 // optionalUserInfoTimeout is how long a sign-in waits for claims that no admission rule needs.
-const optionalWithin = 4 * time.Second
+const optionalUserInfoTimeout = 4 * time.Second
 
 // completeClaims adds the claims from UserInfo if they are needed. ofToken is nil if there was no ID token.
-func (c *Client) complete(
+func (c *Client) completeClaims(
 	ctx context.Context, d *discovery, accessToken string, ofToken claimSet,
 ) (claimSet, *Gap, error) {
 	if d.provider.UserInfoEndpoint() == "" || !c.needsUserInfo(ofToken) {
 		return ofToken, nil, nil
 	}
-	mayAdmit := c.lacksForRules(ofToken)
+	mayAdmit := c.lacksClaimsForRules(ofToken)
 	if ofToken != nil && !mayAdmit {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, optionalWithin)
+		ctx, cancel = context.WithTimeout(ctx, optionalUserInfoTimeout)
 		defer cancel()
 	}
 	all, err := withUserInfo(ctx, d, accessToken, ofToken)
@@ -38,7 +38,7 @@ func (c *Client) complete(
 	return ofToken, &Gap{c.forLog(classifyClaims(err), "", accessToken), mayAdmit, ofToken.text("email")}, nil
 }
 
-func (c *Client) lacksForRules(ofToken claimSet) bool {
+func (c *Client) lacksClaimsForRules(ofToken claimSet) bool {
 	lacksAddress := len(c.provider.Domains) > 0 && (ofToken["email"] == nil || ofToken["email_verified"] == nil)
 	lacksGroups := len(c.provider.Groups) > 0 && ofToken.find(c.groupsClaim()) == nil
 	return (lacksAddress || lacksGroups) && !c.provider.Passes(c.personOf(ofToken).Claims)

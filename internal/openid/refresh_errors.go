@@ -12,16 +12,16 @@ import (
 )
 
 // tokenRejection is an error response from the provider that may be about the user.
-type tokenRefusal struct {
+type tokenRejection struct {
 	error
 	kind chat.TokenFailure
 }
 
-func (r tokenRefusal) Unwrap() error { return r.error }
+func (r tokenRejection) Unwrap() error { return r.error }
 
 // FailureOf classifies an error from Client.Refresh. The replica decides whether to act on a rejection.
 func FailureOf(err error) chat.TokenFailure {
-	if r, ok := errors.AsType[tokenRefusal](err); ok {
+	if r, ok := errors.AsType[tokenRejection](err); ok {
 		return r.kind
 	} else if err != nil {
 		return chat.TokenUnanswered
@@ -32,14 +32,14 @@ func FailureOf(err error) chat.TokenFailure {
 // expiredPattern matches error descriptions that mean only that the user must sign in again: Entra's codes for a
 // sign-in frequency policy, an idle token, required 2FA and an expired password, and the messages of Google, Dex and
 // Keycloak. It does not match "expired or revoked".
-var expiryWords = regexp.MustCompile(
+var expiredPattern = regexp.MustCompile(
 	`(?i)^AADSTS(70043|70008|700082|50072|50074|50076|50078|50079|50055)\b|\b(invalid_rapt|rapt_required)\b|` +
 		`^(refresh token (is |has )?expired|token is not active)\.?$`)
 
 // accountGonePattern matches error descriptions that mean that the user's account no longer exists: Entra's codes for
 // disabled and deleted accounts, and messages such as Keycloak's "User disabled". If it misses a description,
 // administrators only lose a hint.
-var departureWords = regexp.MustCompile(
+var accountGonePattern = regexp.MustCompile(
 	`(?i)^AADSTS(50057|50034|500341)\b|(^|[:.] |\()(unknown user|(the |this )?(user account|user|account|person)( is| was| has been)? ` +
 		`(disabled|deactivated|suspended|deleted|removed|not found|does not exist|no longer exists))([.)]|$)`)
 
@@ -50,20 +50,20 @@ func classify(explained, cause error) error {
 		return explained
 	}
 	switch status := answer.Response.StatusCode; {
-	case isNoAnswer(status):
+	case isTransientStatus(status):
 		return explained
 	case status >= http.StatusInternalServerError:
-	case expiryWords.MatchString(answer.ErrorDescription):
-		return tokenRefusal{explained, chat.TokenExpired}
-	case departureWords.MatchString(answer.ErrorDescription):
-		return tokenRefusal{explained, chat.TokenDisowned}
+	case expiredPattern.MatchString(answer.ErrorDescription):
+		return tokenRejection{explained, chat.TokenExpired}
+	case accountGonePattern.MatchString(answer.ErrorDescription):
+		return tokenRejection{explained, chat.TokenDisowned}
 	case answer.ErrorCode == "invalid_grant":
-		return tokenRefusal{explained, chat.TokenInvalid}
+		return tokenRejection{explained, chat.TokenInvalid}
 	}
-	return tokenRefusal{explained, chat.TokenRefused}
+	return tokenRejection{explained, chat.TokenRefused}
 }
 
-func isNoAnswer(status int) bool {
+func isTransientStatus(status int) bool {
 	return status == http.StatusTooManyRequests || status == http.StatusRequestTimeout ||
 		status == http.StatusGatewayTimeout
 }
@@ -78,8 +78,8 @@ func classifyClaims(err error) error {
 		return nil
 	}
 	if match := userInfoStatus.FindStringSubmatch(err.Error()); match != nil {
-		if status, _ := strconv.Atoi(match[1]); !isNoAnswer(status) {
-			return tokenRefusal{err, chat.TokenRefused}
+		if status, _ := strconv.Atoi(match[1]); !isTransientStatus(status) {
+			return tokenRejection{err, chat.TokenRefused}
 		}
 	}
 	return err

@@ -9,8 +9,8 @@ import (
 )
 
 var (
-	inQuotes  = regexp.MustCompile("^[\"'`<].*[\"'`>][,;]?$")
-	afterName = regexp.MustCompile(`^"?[A-Za-z_][\w .-]*"?(=[^=]|: |:")`) // base64 has = only at the end
+	inQuotes   = regexp.MustCompile("^[\"'`<].*[\"'`>][,;]?$")
+	namePrefix = regexp.MustCompile(`^"?[A-Za-z_][\w .-]*"?(=[^=]|: |:")`) // base64 has = only at the end
 )
 
 // explainClient adds the likely cause to an error if the provider rejected the client credentials during a code
@@ -23,7 +23,7 @@ func (c *Client) explainClient(err error, secret string) error {
 	// Authentik returns the same error for an unknown redirect URI.
 	cause := ", which may have expired, or does not know the redirect URI " + c.options.Page + ReturnPath
 	switch {
-	case afterName.MatchString(secret):
+	case namePrefix.MatchString(secret):
 		cause = ". The secret has a prefix such as NAME=, so save it without that"
 	case inQuotes.MatchString(secret):
 		cause = ". The secret is in quotes, so save it without them"
@@ -33,5 +33,5 @@ func (c *Client) explainClient(err error, secret string) error {
 		cause = ". The secret is the same as the client ID"
 	}
 	said := strings.TrimPrefix(err.Error(), errClientRefused.Error())
-	return failure{code: chat.ProviderAway, text: "the provider refuses the client ID or secret" + cause + said}
+	return codedError{code: chat.ProviderAway, text: "the provider refuses the client ID or secret" + cause + said}
 }
