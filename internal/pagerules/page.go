@@ -9,8 +9,8 @@ package pagerules
 import "time"
 
 const (
-	answerWithin = 20 * time.Second
-	slowFor      = time.Minute // how long the timeout stays doubled after a call has timed out
+	callTimeout = 20 * time.Second
+	slowFor     = time.Minute // how long the timeout stays doubled after a call has timed out
 )
 
 // Config is the configuration of a Page, which never changes. Servers are identified by their index, starting at 0.
@@ -116,9 +116,9 @@ func (p *Page) Deadline() time.Duration {
 // callDeadline returns when the oldest pending call times out.
 func (p *Page) callDeadline() time.Duration {
 	if p.busySince < p.slowUntil {
-		return p.busySince + 2*answerWithin
+		return p.busySince + 2*callTimeout
 	}
-	return p.busySince + answerWithin
+	return p.busySince + callTimeout
 }
 
 func (p *Page) tick(out *Output) {
@@ -217,11 +217,11 @@ func (p *Page) returnDelay() time.Duration {
 	const least = 50 * time.Millisecond
 	switch {
 	case p.cfg.Visible:
-		return least + p.partOf(100*time.Millisecond)
+		return least + p.jitter(100*time.Millisecond)
 	case p.cfg.Old:
-		return least + p.partOf(hiddenReturn)
+		return least + p.jitter(hiddenReturn)
 	}
-	return least + p.watch.spread/5 + p.partOf(p.watch.spread*4/5)
+	return least + p.watch.spread/5 + p.jitter(p.watch.spread*4/5)
 }
 
 func (p *Page) drop(out *Output) { p.dropAndYield(p.Yield()/rushReturns, out) }
@@ -234,7 +234,7 @@ func (p *Page) dropAndYield(yield time.Duration, out *Output) {
 	p.busySince = Never
 	pause := min(100*time.Millisecond<<min(p.failures, 5), 2*time.Second) + yield
 	p.failures++
-	p.retryAt = p.now + pause/2 + p.partOf(pause)
+	p.retryAt = p.now + pause/2 + p.jitter(pause)
 	p.toStandby = false
 }
 
@@ -304,7 +304,7 @@ func (p *Page) endSearch(out *Output) {
 }
 
 // jitter returns a random duration below d.
-func (p *Page) partOf(d time.Duration) time.Duration {
+func (p *Page) jitter(d time.Duration) time.Duration {
 	return d * time.Duration(Chance(p.cfg.Seed, p.now)) / Chances
 }
 
