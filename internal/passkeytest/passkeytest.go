@@ -46,9 +46,9 @@ func (b *Browser) Create(challenge []byte) []byte {
 	// The public key in COSE format: ES256, x and y.
 	key := slices.Concat([]byte("\xa5\x01\x02\x03\x26\x20\x01\x21\x58\x20"), point[1:33],
 		[]byte("\x22\x58\x20"), point[33:])
-	data := slices.Concat(b.data(attested), make([]byte, 16), []byte{0, byte(len(b.ID))}, b.ID, key)
+	data := slices.Concat(b.authenticatorData(attested), make([]byte, 16), []byte{0, byte(len(b.ID))}, b.ID, key)
 	cbor := slices.Concat([]byte("\xa3\x63fmt\x64none\x67attStmt\xa0\x68authData\x58"), []byte{byte(len(data))}, data)
-	return b.answer(object{"clientDataJSON": encode(b.clientData("create", challenge)),
+	return b.credentialJSON(object{"clientDataJSON": encode(b.clientData("create", challenge)),
 		"attestationObject": encode(cbor)})
 }
 
@@ -56,13 +56,13 @@ func (b *Browser) Create(challenge []byte) []byte {
 func (b *Browser) Get(challenge []byte) []byte {
 	client := b.clientData("get", challenge)
 	sum := sha256.Sum256(client)
-	sum = sha256.Sum256(append(b.data(0), sum[:]...))
+	sum = sha256.Sum256(append(b.authenticatorData(0), sum[:]...))
 	signature, _ := ecdsa.SignASN1(rand.Reader, b.Key, sum[:])
-	return b.answer(object{"clientDataJSON": encode(client), "authenticatorData": encode(b.data(0)),
+	return b.credentialJSON(object{"clientDataJSON": encode(client), "authenticatorData": encode(b.authenticatorData(0)),
 		"signature": encode(signature)})
 }
 
-func (b *Browser) data(flags byte) []byte {
+func (b *Browser) authenticatorData(flags byte) []byte {
 	host := sha256.Sum256([]byte(b.Host))
 	return binary.BigEndian.AppendUint32(append(host[:], b.Flags|flags), b.Counter)
 }
@@ -72,7 +72,7 @@ func (b *Browser) clientData(ceremony string, challenge []byte) []byte {
 	return text
 }
 
-func (b *Browser) answer(response object) []byte {
+func (b *Browser) credentialJSON(response object) []byte {
 	text, _ := json.Marshal(object{"id": encode(b.ID), "rawId": encode(b.ID), "type": "public-key",
 		"response": response})
 	return text
