@@ -68,10 +68,10 @@ func Table(rows [][]string) string {
 	return text.String()
 }
 
-var markup = regexp.MustCompile("(?m)[\\\\`*<~$]|^[#>+]|\\b_|_\\b")
+var markdownSyntax = regexp.MustCompile("(?m)[\\\\`*<~$]|^[#>+]|\\b_|_\\b")
 
 // Escape escapes plain text so that Markdown renders it literally.
-func Escape(text string) string { return markup.ReplaceAllString(text, `\$0`) }
+func Escape(text string) string { return markdownSyntax.ReplaceAllString(text, `\$0`) }
 
 // Code formats a name or value as inline code. It returns "" for empty text.
 func Code(text string) string {
