@@ -12,12 +12,12 @@ var firstNames = strings.Fields("ada bob cy dora eli fay gus hana ivo jo kim lea
 	"uma vic wen xia yuri zoe")
 
 // accountKindPrefixes names the accounts that belong to no client, whose numbers start at 1000, 2000 and 3000.
-var otherAccounts = [...]string{1: "guest", 2: "imported", 3: "bot"}
+var accountKindPrefixes = [...]string{1: "guest", 2: "imported", 3: "bot"}
 
 // Person returns the name of client n and of its own account: ada, bob, cy and so on, with ada2 following zoe.
 func Person(n int) string {
-	if kind := n / 1000; 0 < kind && kind < len(otherAccounts) {
-		return otherAccounts[kind] + strconv.Itoa(n%1000+1)
+	if kind := n / 1000; 0 < kind && kind < len(accountKindPrefixes) {
+		return accountKindPrefixes[kind] + strconv.Itoa(n%1000+1)
 	}
 	name := firstNames[n%len(firstNames)]
 	if round := n / len(firstNames); round > 0 {
