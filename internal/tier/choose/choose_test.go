@@ -14,9 +14,9 @@ import (
 
 var repository = os.DirFS("../../..")
 
-func mustRead(t *testing.T, tree fs.FS) *source {
+func mustRead(t *testing.T, tree fs.FS) *testIndex {
 	t.Helper()
-	s, err := readSource(tree)
+	s, err := indexTests(tree)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,8 +40,8 @@ func commandsOfCI(tree fs.FS) (commands string) {
 }
 
 // gaps returns each reason for which a test might not run, or run in the wrong part.
-func gaps(s *source) []string {
-	found := s.faults
+func gaps(s *testIndex) []string {
+	found := s.problems
 	commands := commandsOfCI(s.tree)
 	calls := regexp.MustCompile(`(?:\.ci/tests|tier/choose) ([\w-]+)((?: except| \./[\w/]+)*)`).
 		FindAllStringSubmatch(commands, -1)

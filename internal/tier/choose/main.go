@@ -20,7 +20,7 @@ func main() {
 	if len(os.Args) < 2 {
 		log.Fatal("usage: choose slow|PART [[except] DIRECTORY…]")
 	}
-	src, err := readSource(os.DirFS("."))
+	src, err := indexTests(os.DirFS("."))
 	if err != nil {
 		log.Fatalf("read the tests: %v", err)
 	}

@@ -29,18 +29,18 @@ type test struct {
 }
 
 // testIndex describes the tests found in the Go files of a source tree.
-type source struct {
-	tests   []test   // the tests of the main module
-	modules []string // directories of the other modules, which cannot import tier
-	tagged  []string // packages in those modules that have tests outside the plain tier
-	faults  []string // places where a test could silently fail to run
+type testIndex struct {
+	tests    []test   // the tests of the main module
+	modules  []string // directories of the other modules, which cannot import tier
+	tagged   []string // packages in those modules that have tests outside the plain tier
+	problems []string // places where a test could silently fail to run
 
 	tree  fs.FS
 	files *token.FileSet
 }
 
-func readSource(tree fs.FS) (*source, error) {
-	s := &source{tree: tree, files: token.NewFileSet()}
+func indexTests(tree fs.FS) (*testIndex, error) {
+	s := &testIndex{tree: tree, files: token.NewFileSet()}
 	return s, fs.WalkDir(tree, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
@@ -60,7 +60,7 @@ func readSource(tree fs.FS) (*source, error) {
 
 var testName = regexp.MustCompile(`^(Test|Fuzz|Example)(\P{Ll}|$)`)
 
-func (s *source) readFile(name string) error {
+func (s *testIndex) readFile(name string) error {
 	text, err := fs.ReadFile(s.tree, name)
 	isTestFile := strings.HasSuffix(name, "_test.go")
 	if err != nil || (!isTestFile && !strings.Contains(string(text), `"testing"`)) {
@@ -83,7 +83,7 @@ func (s *source) readFile(name string) error {
 		t := s.readTest(f, test{dir: path.Dir(name), name: f.Name.Name, part: part})
 		isLeftOut := !inOtherModule && part == "" && (t.part == "" || t.part == slow)
 		if !isBuilt || isLeftOut {
-			s.fault(f, "the file's build constraint keeps %s out of its tier", t.name)
+			s.addProblem(f, "the file's build constraint keeps %s out of its tier", t.name)
 		}
 		if !inOtherModule {
 			s.tests = append(s.tests, t)
@@ -93,14 +93,14 @@ func (s *source) readFile(name string) error {
 	}
 	for _, example := range doc.Examples(file) {
 		if example.Output == "" && !example.EmptyOutput {
-			s.fault(example.Code, "Example%s has no Output comment, so it never runs", example.Name)
+			s.addProblem(example.Code, "Example%s has no Output comment, so it never runs", example.Name)
 		}
 	}
 	return nil
 }
 
 // firstTier returns the lower of the tiers plain and slow that builds the file, or "" if neither does.
-func (s *source) firstTier(name string) string {
+func (s *testIndex) firstTier(name string) string {
 	for _, tier := range []string{plain, slow} {
 		if s.isBuiltWith(name, tier) {
 			return tier
@@ -110,7 +110,7 @@ func (s *source) firstTier(name string) string {
 }
 
 // isBuiltWith reports whether CI's machines build the file with this tag.
-func (s *source) isBuiltWith(name, tag string) bool {
+func (s *testIndex) isBuiltWith(name, tag string) bool {
 	ci := build.Context{GOOS: "linux", GOARCH: "amd64", BuildTags: []string{tag},
 		ReleaseTags: build.Default.ReleaseTags, JoinPath: path.Join,
 		OpenFile: func(name string) (io.ReadCloser, error) { return s.tree.Open(name) }}
@@ -119,7 +119,7 @@ func (s *source) isBuiltWith(name, tag string) bool {
 }
 
 // readTest sets the tier of t from the calls in the function's top-level statements.
-func (s *source) readTest(f *ast.FuncDecl, t test) test {
+func (s *testIndex) readTest(f *ast.FuncDecl, t test) test {
 	for _, statement := range f.Body.List {
 		var name, part string
 		if e, ok := statement.(*ast.ExprStmt); ok {
@@ -146,16 +146,16 @@ var (
 )
 
 // findHiddenSkips reports each call under node that could skip a test without CI noticing.
-func (s *source) findHiddenSkips(node ast.Node) {
+func (s *testIndex) findHiddenSkips(node ast.Node) {
 	if f, ok := node.(*ast.FuncDecl); ok && slices.ContainsFunc(f.Type.Params.List, maySkip) {
 		return
 	}
 	for n := range ast.Preorder(node) {
 		switch name := calledName(n); {
 		case tierCall.MatchString(name):
-			s.fault(n, "CI cannot see this %s: call it in the test's own body, and write out the part", name)
+			s.addProblem(n, "CI cannot see this %s: call it in the test's own body, and write out the part", name)
 		case skipCall.MatchString(name):
-			s.fault(n, "nobody would notice this skip: name a tier, or call tier.Lacks")
+			s.addProblem(n, "nobody would notice this skip: name a tier, or call tier.Lacks")
 		}
 	}
 }
@@ -166,8 +166,8 @@ func maySkip(parameter *ast.Field) bool {
 	return ok && slices.Contains([]string{"testing.B", "rapid.T"}, dottedName(pointer.X))
 }
 
-func (s *source) fault(at ast.Node, format string, args ...any) {
-	s.faults = append(s.faults, fmt.Sprintf("%s: %s", s.files.Position(at.Pos()), fmt.Sprintf(format, args...)))
+func (s *testIndex) addProblem(at ast.Node, format string, args ...any) {
+	s.problems = append(s.problems, fmt.Sprintf("%s: %s", s.files.Position(at.Pos()), fmt.Sprintf(format, args...)))
 }
 
 // calledName returns "a.b" for the call a.b(…), and "" for a node that is not a call.
