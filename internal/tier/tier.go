@@ -41,21 +41,21 @@ func Nightly(t testing.TB, part string) {
 	if !hasTag("nightly") && !isNamed(t) {
 		t.Skipf("it runs with -tags nightly, or .ci/nightly %s", part)
 	}
-	atNight.Store(t.Name(), true)
+	nightlyTests.Store(t.Name(), true)
 }
 
 // Again makes a part of .ci/nightly run the test as well, for example at a larger Size or in another browser. The test
 // stays in its tier.
-func Again(t testing.TB, part string) { atNight.Store(t.Name(), true) }
+func Again(t testing.TB, part string) { nightlyTests.Store(t.Name(), true) }
 
-var atNight sync.Map // the names of the tests that have called Nightly or Again
+var nightlyTests sync.Map // the names of the tests that have called Nightly or Again
 
 // NightlyCase skips a subtest outside the nightly tier, unless -run contains its name. The parent test must have called
 // Again or Nightly, because otherwise the subtest would never run.
 func NightlyCase(t testing.TB, name string) {
 	t.Helper()
 	test, _, _ := strings.Cut(t.Name(), "/")
-	if _, ok := atNight.Load(test); !ok {
+	if _, ok := nightlyTests.Load(test); !ok {
 		t.Fatalf("the case %s runs only at night: call tier.Again or tier.Nightly in %s", name, test)
 	}
 	// If name is not a subtest, the whole test covers that case and has its own tier.
