@@ -104,7 +104,7 @@ func (sp *spec) administer(s *state, st *step) outcome {
 	case AdminManageRoom:
 		return sp.manageRoom(s, st)
 	case RoomAutoJoin, RoomNoAutoJoin:
-		return sp.operateAutoJoin(s, st)
+		return sp.setAutoJoinAsOperator(s, st)
 	case AdminErase:
 		return sp.eraseUser(s, st)
 	case AdminDeleteRoom:

@@ -1,6 +1,6 @@
 package linearizability
 
-// This file models blocking one user by another, as specified in docs/reference/protocol.md. feedblocked.go checks
+// This file models blocking one user by another, as specified in docs/reference/protocol.md. feed_blocking.go checks
 // which events a block hides from a feed.
 
 const (

@@ -34,19 +34,19 @@ type scheduledFacts struct {
 
 // scheduled is a scheduled message or reminder, together with every call that may refer to it.
 type scheduled struct {
-	*operation              // the call that created the item
-	texts      []*operation // the creating call and the calls that changed the text
-	commands   []*operation // calls on the item that may have taken effect, including deliveries
-	foundGone  uint64       // number of calls that were rejected because the item was gone
-	mayBeShown bool         // a page or push shows a message that may come from this item
+	*operation                 // the call that created the item
+	texts         []*operation // the creating call and the calls that changed the text
+	commands      []*operation // calls on the item that may have taken effect, including deliveries
+	foundGone     uint64       // number of calls that were rejected because the item was gone
+	mayBeObserved bool         // a page or push shows a message that may come from this item
 }
 
 // candidatesFor returns the items that a call may refer to.
-func (f *scheduledFacts) named(o *operation) []*scheduled {
+func (f *scheduledFacts) candidatesFor(o *operation) []*scheduled {
 	if o.source != nil {
 		return []*scheduled{o.source}
 	}
-	if o.tellsNews() {
+	if o.isStandaloneNotice() {
 		return nil
 	}
 	return f.withID(o.seq)
@@ -79,7 +79,7 @@ func (f *scheduledFacts) addText(c *scheduled, o *operation) {
 }
 
 func (f *scheduledFacts) addCommand(o *operation) {
-	for _, c := range f.named(o) {
+	for _, c := range f.candidatesFor(o) {
 		switch {
 		case o.code() == codeGone:
 			c.foundGone++
@@ -131,7 +131,7 @@ func (c *scheduled) times() uint64 {
 }
 
 // noticeItemID returns the ID of the first item that a notice mentions, or 0.
-func toldID(notice string) uint64 {
+func noticeItemID(notice string) uint64 {
 	words := strings.SplitN(notice, " ", 4)
 	if len(words) < 3 || !isNoticeText(notice) {
 		return 0
@@ -160,7 +160,7 @@ func (r *record) noteScheduled() {
 		}
 	}
 	if !slices.ContainsFunc(r.ops, (*operation).byServers) {
-		r.ops = append(r.ops, newInference(r).deliveries()...)
+		r.ops = append(r.ops, newDeliveryInference(r).deliveries()...)
 		slices.SortStableFunc(r.ops, func(a, b *operation) int { return compare(a.call, b.call) })
 	}
 	for _, o := range r.ops {
@@ -174,12 +174,12 @@ func (r *record) noteScheduled() {
 // addSends adds the sends that represent delivery o to f.sends. A send gets an unknown outcome if several items could
 // be its source, or if it goes to a DM that can't be identified.
 func (f *scheduledFacts) addSends(o *operation) {
-	if o.tellsNews() {
+	if o.isStandaloneNotice() {
 		send := o.asSend(o)
 		send.ans.conv = o.conv
 		f.sends = append(f.sends, send)
 	}
-	items := f.named(o)
+	items := f.candidatesFor(o)
 	for _, c := range items {
 		send := o.asSend(c.operation)
 		switch {
@@ -199,53 +199,53 @@ func (f *scheduledFacts) addSends(o *operation) {
 }
 
 // deliveryInference holds the working state for inferring the deliveries of one history.
-type inference struct {
+type deliveryInference struct {
 	*evidence
 	operator int32 // device number of Operator, the caller of inferred deliveries
 	lastID   uint64
 	end      uint64 // time of the last response or push
 
-	sent   map[uint32][]*operation // ordinary sends that may have taken effect, by text
-	direct map[uint64]uint32       // conversation number of each DM, by DM ID
-	top    map[spot]uint64         // highest known sequence number, by conversation (seq is 0)
-	taken  map[spot]bool           // messages that need no delivery with an unknown outcome
-	found  []*operation
+	sent       map[uint32][]*operation    // ordinary sends that may have taken effect, by text
+	direct     map[uint64]uint32          // conversation number of each DM, by DM ID
+	highestSeq map[messageLocation]uint64 // highest known sequence number, by conversation (seq is 0)
+	explained  map[messageLocation]bool   // messages that need no delivery with an unknown outcome
+	inferred   []*operation
 
-	naming []*operation // operations that may have named an account or a room
+	nameAssignments []*operation // operations that may have named an account or a room
 	// unseen lists, for each class, the item of every delivery with an unknown outcome that has been added so far.
-	unseen map[family][]*scheduled
+	unseen map[itemClass][]*scheduled
 }
 
 // itemClass identifies a class of items that no response can distinguish. Any message that one of them explains is also
 // explained by an earlier one, so the search tries only the first few, and only in order.
-type family struct {
-	single       uint64 // ID of the creating call, if the item is in a class of its own
+type itemClass struct {
+	uniqueID     uint64 // ID of the creating call, if the item is in a class of its own
 	device       int32
 	verb, where  string
 	roomID, size uint64
 	placement
-	body   uint32
-	naming int    // number of name assignments before the item was created
-	by     string // RoomDeliver or RoomTell
+	body          uint32
+	namesAssigned int    // number of name assignments before the item was created
+	by            string // RoomDeliver or RoomTell
 }
 
 // messageLocation identifies a message by conversation and sequence number. The conversation is given either by conv,
 // the number assigned to a DM's pair of uids, or by its ID in room.
-type spot struct {
+type messageLocation struct {
 	conv      uint32
 	room, seq uint64
 }
 
 // observedMessage is an unedited message that appears in a page or a push.
-type shownMessage struct {
-	spot
+type observedMessage struct {
+	messageLocation
 	body                 uint32
 	from, viewer, pos, t uint64
 }
 
-func newInference(r *record) *inference {
-	in := &inference{evidence: newEvidence(r), sent: map[uint32][]*operation{}, direct: map[uint64]uint32{},
-		top: map[spot]uint64{}, taken: map[spot]bool{}, unseen: map[family][]*scheduled{}}
+func newDeliveryInference(r *record) *deliveryInference {
+	in := &deliveryInference{evidence: newEvidence(r), sent: map[uint32][]*operation{}, direct: map[uint64]uint32{},
+		highestSeq: map[messageLocation]uint64{}, explained: map[messageLocation]bool{}, unseen: map[itemClass][]*scheduled{}}
 	if !slices.Contains(r.devices, Operator) {
 		r.devices = append(slices.Clip(r.devices), Operator)
 	}
@@ -259,13 +259,13 @@ func newInference(r *record) *inference {
 		}
 		givesName := o.makesAccount() || o.creates() || o.configures() || o.finishesImport()
 		if givesName && o.code() == "" {
-			in.naming = append(in.naming, o)
+			in.nameAssignments = append(in.nameAssignments, o)
 		}
 		if o.op == opSend && o.ok() && o.ans.Seq == 1 {
 			in.direct[o.pos()] = o.ans.conv
 		}
 	}
-	for m := range in.shownMessages {
+	for m := range in.observedMessages {
 		if m.conv != 0 && m.seq == 1 {
 			in.direct[m.pos] = m.conv
 		}
@@ -275,11 +275,11 @@ func newInference(r *record) *inference {
 }
 
 // observedMessages iterates over the unedited messages in all pages, and then over those in all pushes.
-func (in *inference) shownMessages(yield func(shownMessage) bool) {
+func (in *deliveryInference) observedMessages(yield func(observedMessage) bool) {
 	for _, o := range in.ops {
 		for i := 0; o.ok() && i < len(o.ans.Rows); i++ {
 			row := &o.ans.Rows[i]
-			m := shownMessage{spot{o.conv, o.ans.Room, row.Seq}, o.ans.words[i], row.From,
+			m := observedMessage{messageLocation{o.conv, o.ans.Room, row.Seq}, o.ans.words[i], row.From,
 				in.deviceUID[o.device], row.Pos, o.ret}
 			if !row.Edited && !yield(m) {
 				return
@@ -288,7 +288,8 @@ func (in *inference) shownMessages(yield func(shownMessage) bool) {
 	}
 	for _, f := range in.feeds {
 		for e := range f.pushes() {
-			m := shownMessage{spot{e.conv, e.Room, e.Seq}, e.body, e.From, in.deviceUID[f.device], e.Pos, in.later(e.T)}
+			m := observedMessage{messageLocation{e.conv, e.Room, e.Seq}, e.body, e.From,
+				in.deviceUID[f.device], e.Pos, in.later(e.T)}
 			if (e.Kind == PushMessage || e.Kind == PushRoomMessage) && !e.Edited && !yield(m) {
 				return
 			}
@@ -297,59 +298,59 @@ func (in *inference) shownMessages(yield func(shownMessage) bool) {
 }
 
 // normalise rewrites a location in a DM to use the conversation number instead of the ID, if the number is known.
-func (in *inference) normal(at spot) spot {
+func (in *deliveryInference) normalise(at messageLocation) messageLocation {
 	if conv := cmp.Or(at.conv, in.direct[at.room]); conv != 0 {
-		return spot{conv: conv, seq: at.seq}
+		return messageLocation{conv: conv, seq: at.seq}
 	}
 	return at
 }
 
 // mayBeSame reports whether two locations may refer to the same message.
-func (at spot) mayBeSame(other spot) bool {
+func (at messageLocation) mayBeSame(other messageLocation) bool {
 	differ := func(a, b uint64) bool { return a != b && min(a, b) != 0 }
 	return at.seq == other.seq && !differ(uint64(at.conv), uint64(other.conv)) && !differ(at.room, other.room)
 }
 
 // deliveries returns the delivery calls that are missing from the history: first those for observed messages, then
 // those for unexplained sequence numbers.
-func (in *inference) deliveries() []*operation {
-	for m := range in.shownMessages {
+func (in *deliveryInference) deliveries() []*operation {
+	for m := range in.observedMessages {
 		settled := in.explain(m)
 		if settled {
-			in.taken[in.normal(m.spot)] = true
+			in.explained[in.normalise(m.messageLocation)] = true
 		}
 	}
-	in.noteNumbers()
-	open := in.top
-	for at := range in.taken {
-		if conv := (spot{conv: at.conv, room: at.room}); 0 < at.seq && open[conv] > 0 {
+	in.collectSeqs()
+	open := in.highestSeq
+	for at := range in.explained {
+		if conv := (messageLocation{conv: at.conv, room: at.room}); 0 < at.seq && open[conv] > 0 {
 			open[conv]--
 		}
 	}
-	maps.DeleteFunc(open, func(_ spot, n uint64) bool { return n == 0 })
+	maps.DeleteFunc(open, func(_ messageLocation, n uint64) bool { return n == 0 })
 	for _, c := range in.scheduled.list {
 		in.addUnseen(c, open)
 	}
-	return in.found
+	return in.inferred
 }
 
 // explain adds a delivery for an observed message if nothing else can have produced it. It returns false if the message
 // may still need a delivery with an unknown outcome.
-func (in *inference) explain(m shownMessage) (settled bool) {
+func (in *deliveryInference) explain(m observedMessage) (settled bool) {
 	message := in.words.at(m.body)
 	verb := RoomDeliver
 	items := in.scheduled.sourcesOf(message)
 	if m.from == 0 && isNoticeText(message) {
 		verb = RoomTell
-		items = slices.Clone(in.scheduled.withID(toldID(message)))
+		items = slices.Clone(in.scheduled.withID(noticeItemID(message)))
 	}
-	items = slices.DeleteFunc(items, func(c *scheduled) bool { return !in.maySend(c, verb, m) })
+	items = slices.DeleteFunc(items, func(c *scheduled) bool { return !in.mayExplain(c, verb, m) })
 	if len(items) == 0 {
 		return true
 	}
 	others := slices.Clone(in.sent[m.body])
 	for _, c := range items {
-		c.mayBeShown = true
+		c.mayBeObserved = true
 		others = append(others, c.commands...)
 	}
 	inDoubt := len(items) > 1 || (in.meta.Positions == PositionsEvery && m.pos == 0)
@@ -357,35 +358,36 @@ func (in *inference) explain(m shownMessage) (settled bool) {
 		switch {
 		case o.concernsItem() && o.body != m.body && (o.verb != RoomSendNow || verb == RoomTell), o.changesText():
 		case o.unknown():
-			inDoubt = inDoubt || (o.call <= m.t && in.mayWrite(o, cmp.Or(m.from, m.viewer)))
-		case in.isAnsweredWith(o, m):
-			in.seenAgain(o, m)
-			return (m.pos != 0 && m.pos == o.pos()) || in.normal(m.spot) == in.normal(o.spot())
+			inDoubt = inDoubt || (o.call <= m.t && in.mayBeAuthor(o, cmp.Or(m.from, m.viewer)))
+		case in.responseMayMatch(o, m):
+			in.completeResponse(o, m)
+			return (m.pos != 0 && m.pos == o.pos()) || in.normalise(m.messageLocation) == in.normalise(o.location())
 		}
 	}
 	if !inDoubt {
-		in.seenAgain(in.add(items[0], verb, m.body), m)
+		in.completeResponse(in.add(items[0], verb, m.body), m)
 	}
 	return !inDoubt
 }
 
 // location returns the location of the message that an acknowledged send created.
-func (o *operation) spot() spot {
+func (o *operation) location() messageLocation {
 	if o.importsMessage() {
-		return spot{room: o.roomID, seq: o.seq}
+		return messageLocation{room: o.roomID, seq: o.seq}
 	}
-	return spot{cmp.Or(o.ans.conv, o.conv), o.ans.Room, o.ans.Seq}
+	return messageLocation{cmp.Or(o.ans.conv, o.conv), o.ans.Room, o.ans.Seq}
 }
 
 // responseMayMatch reports whether the response to send o may refer to message m.
-func (in *inference) isAnsweredWith(o *operation, m shownMessage) bool {
+func (in *deliveryInference) responseMayMatch(o *operation, m observedMessage) bool {
 	samePos := m.pos == o.pos() || min(m.pos, o.pos()) == 0
-	return in.normal(o.spot()).mayBeSame(in.normal(m.spot)) && (samePos || in.normal(o.spot()) == in.normal(m.spot))
+	return in.normalise(o.location()).mayBeSame(in.normalise(m.messageLocation)) &&
+		(samePos || in.normalise(o.location()) == in.normalise(m.messageLocation))
 }
 
 // completeResponse fills in the response of an inferred delivery from an observation of its message. It does nothing
 // for recorded calls.
-func (in *inference) seenAgain(o *operation, m shownMessage) {
+func (in *deliveryInference) completeResponse(o *operation, m observedMessage) {
 	if o.source == nil {
 		return
 	}
@@ -394,14 +396,14 @@ func (in *inference) seenAgain(o *operation, m shownMessage) {
 	}
 	o.ret = min(o.ret, m.t)
 	o.ans.Room = cmp.Or(o.ans.Room, m.room)
-	if conv := in.normal(m.spot).conv; o.conv == 0 && conv != 0 {
+	if conv := in.normalise(m.messageLocation).conv; o.conv == 0 && conv != 0 {
 		o.conv = conv
 		o.Conv = in.convs[conv].uids()
 	}
 }
 
 // add creates a delivery of item c with an unknown outcome.
-func (in *inference) add(c *scheduled, verb string, body uint32) *operation {
+func (in *deliveryInference) add(c *scheduled, verb string, body uint32) *operation {
 	in.lastID++
 	call := roomCall{verb: verb, source: c}
 	if c.ok() {
@@ -409,7 +411,7 @@ func (in *inference) add(c *scheduled, verb string, body uint32) *operation {
 	}
 	o := &operation{callDetails: &callDetails{roomCall: call, in: in.record}, ID: in.lastID, call: c.call, ret: forever,
 		device: in.operator, key: nobody, body: body, op: opRoom}
-	in.found = append(in.found, o)
+	in.inferred = append(in.inferred, o)
 	if body != 0 {
 		c.commands = append(c.commands, o)
 	}
@@ -417,28 +419,28 @@ func (in *inference) add(c *scheduled, verb string, body uint32) *operation {
 }
 
 // mayBeAuthor reports whether the caller of o may be the account with the given uid. A uid of 0 matches any account.
-func (in *inference) mayWrite(o *operation, uid uint64) bool {
+func (in *deliveryInference) mayBeAuthor(o *operation, uid uint64) bool {
 	return uid == 0 || in.deviceUID[o.device] == 0 || in.deviceUID[o.device] == uid
 }
 
 // mayExplain reports whether item c may be the source of message m, given the message's text, author, location and
 // time.
-func (in *inference) maySend(c *scheduled, verb string, m shownMessage) bool {
+func (in *deliveryInference) mayExplain(c *scheduled, verb string, m observedMessage) bool {
 	isUnsigned := verb == RoomTell || c.verb == RoomRemindMe
 	hasText := c.call <= m.t && (verb == RoomTell || c.mayBeDeliveredAs(in.words.at(m.body), m.t))
-	hasAuthor := isUnsigned == (m.from == 0) && in.mayWrite(c.operation, cmp.Or(m.from, m.viewer))
-	return hasText && hasAuthor && in.mayGo(c, isUnsigned, in.normal(m.spot))
+	hasAuthor := isUnsigned == (m.from == 0) && in.mayBeAuthor(c.operation, cmp.Or(m.from, m.viewer))
+	return hasText && hasAuthor && in.mayDeliverTo(c, isUnsigned, in.normalise(m.messageLocation))
 }
 
 // mayDeliverTo reports whether item c may be delivered to the conversation of at. If toWriter is set, the message is a
 // reminder or notice for the item's author alone.
-func (in *inference) mayGo(c *scheduled, toWriter bool, at spot) bool {
+func (in *deliveryInference) mayDeliverTo(c *scheduled, toWriter bool, at messageLocation) bool {
 	if at.conv == 0 {
 		name := in.rooms.names[at.room]
 		if toWriter || c.schedulesDirect() {
 			return name == ""
 		}
-		return c.roomID == at.room || (c.roomID == 0 && (name == "" || in.rooms.mayNameOne(name, c.where)))
+		return c.roomID == at.room || (c.roomID == 0 && (name == "" || in.rooms.mayBeSameRoom(name, c.where)))
 	}
 	mayBeBetween := func(writer, partner uint64) bool {
 		signup := in.signupOf[partner]
@@ -446,18 +448,18 @@ func (in *inference) mayGo(c *scheduled, toWriter bool, at spot) bool {
 		if toWriter {
 			isNamed = writer == partner
 		}
-		return isNamed && in.mayWrite(c.operation, writer)
+		return isNamed && in.mayBeAuthor(c.operation, writer)
 	}
 	uids := in.convs[at.conv].uids()
 	return mayBeBetween(uids[0], uids[len(uids)-1]) || mayBeBetween(uids[len(uids)-1], uids[0])
 }
 
 // collectSeqs finds the highest sequence number of each conversation, and the numbers that responses account for.
-func (in *inference) noteNumbers() {
-	reach := func(at spot, t uint64) {
-		at = in.normal(at)
-		if conv := (spot{conv: at.conv, room: at.room}); conv != (spot{}) {
-			in.top[conv] = max(in.top[conv], at.seq)
+func (in *deliveryInference) collectSeqs() {
+	reach := func(at messageLocation, t uint64) {
+		at = in.normalise(at)
+		if conv := (messageLocation{conv: at.conv, room: at.room}); conv != (messageLocation{}) {
+			in.highestSeq[conv] = max(in.highestSeq[conv], at.seq)
 		}
 		in.end = max(in.end, t)
 	}
@@ -467,30 +469,30 @@ func (in *inference) noteNumbers() {
 		case !o.ok():
 			findsMessage := o.op == opRoom && !o.concernsItem() && o.code() != codeNoSuchMessage &&
 				o.code() != codeNoSuchRoom
-			reach(spot{room: o.roomID, seq: uint64(bit(findsMessage)) * max(o.seq, o.root)}, o.ret)
+			reach(messageLocation{room: o.roomID, seq: uint64(bit(findsMessage)) * max(o.seq, o.root)}, o.ret)
 		case o.op == opSend || o.op == opHistory || o.op == opRoom:
-			at := o.spot()
+			at := o.location()
 			at.seq = max(o.ans.Seq, o.ans.Last, uint64(bit(o.namesGroup()))) // a group DM starts with a message
 			reach(at, o.ret)
-			at.seq = o.saidSeq()
-			if o.op == opSend || o.makesMessage() || o.announced() || o.verb == RoomSendNow {
-				in.taken[in.normal(at)] = true
+			at.seq = o.postedSeq()
+			if o.op == opSend || o.makesMessage() || o.hasMemberNotice() || o.verb == RoomSendNow {
+				in.explained[in.normalise(at)] = true
 			}
 		}
 	}
 	for _, f := range in.feeds {
 		for e := range f.pushes() {
-			reach(spot{e.conv, e.Room, max(e.Seq, e.ToSeq)}, in.later(e.T))
+			reach(messageLocation{e.conv, e.Room, max(e.Seq, e.ToSeq)}, in.later(e.T))
 		}
 	}
 }
 
 // maxUnseen limits the unobserved deliveries of one item. The search could not finish with that many anyway.
-const mostUnseen = 1000
+const maxUnseen = 1000
 
 // addUnseen adds the unobserved deliveries and notices that item c may need. open holds the number of unexplained
 // sequence numbers in each conversation.
-func (in *inference) addUnseen(c *scheduled, open map[spot]uint64) {
+func (in *deliveryInference) addUnseen(c *scheduled, open map[messageLocation]uint64) {
 	if c.verb == RoomEndStatus {
 		return
 	}
@@ -500,48 +502,48 @@ func (in *inference) addUnseen(c *scheduled, open map[spot]uint64) {
 		deliveries++
 	}
 	for at, n := range open {
-		deliveries += uint64(bit(in.mayGo(c, c.verb == RoomRemindMe, at))) * min(n, mostUnseen)
-		notices += uint64(bit(in.mayGo(c, true, at))) * min(n, mostUnseen)
+		deliveries += uint64(bit(in.mayDeliverTo(c, c.verb == RoomRemindMe, at))) * min(n, maxUnseen)
+		notices += uint64(bit(in.mayDeliverTo(c, true, at))) * min(n, maxUnseen)
 	}
 	timed := 1 + c.count(func(o *operation) bool { return o.changesTime() || o.verb == RoomPutOff })
 	most := c.times() - min(c.times(), c.count(usesTime))
 	if c.mayRepeat() {
-		timed += in.occurrences()
+		timed += in.maxRecurrences()
 		most = timed
 	}
-	in.addToFamily(c, RoomDeliver, deliveries, most)
-	in.addToFamily(c, RoomTell, notices, timed)
+	in.addToClass(c, RoomDeliver, deliveries, most)
+	in.addToClass(c, RoomTell, notices, timed)
 }
 
 // addToClass adds deliveries of item c with an unknown outcome until its class has wanted of them. It adds no more than
 // most.
-func (in *inference) addToFamily(c *scheduled, verb string, wanted, most uint64) {
+func (in *deliveryInference) addToClass(c *scheduled, verb string, wanted, most uint64) {
 	if wanted == 0 {
 		return
 	}
-	f := in.familyOf(c)
+	f := in.classOf(c)
 	f.by = verb
 	earlier := in.unseen[f]
-	for range min(wanted-min(wanted, uint64(len(earlier))), most, mostUnseen) {
+	for range min(wanted-min(wanted, uint64(len(earlier))), most, maxUnseen) {
 		in.unseen[f] = append(in.unseen[f], c)
 		o := in.add(c, verb, 0)
 		if len(earlier) > 0 {
-			o.behind = earlier[len(earlier)-1]
+			o.predecessor = earlier[len(earlier)-1]
 		}
 	}
 }
 
-func (in *inference) familyOf(c *scheduled) family {
-	f := family{device: c.device, verb: c.verb, where: c.where, roomID: c.roomID, placement: c.placement}
+func (in *deliveryInference) classOf(c *scheduled) itemClass {
+	f := itemClass{device: c.device, verb: c.verb, where: c.where, roomID: c.roomID, placement: c.placement}
 	isSingle := !c.ok() || c.repeats || len(c.commands) > 0 || c.foundGone > 0
-	for _, o := range in.naming {
-		f.naming += int(bit(before(o, c.operation)))
+	for _, o := range in.nameAssignments {
+		f.namesAssigned += int(bit(before(o, c.operation)))
 		isSingle = isSingle || (!before(o, c.operation) && !before(c.operation, o))
 	}
 	if isSingle {
-		f.single = c.ID
+		f.uniqueID = c.ID
 	}
-	if c.mayBeShown {
+	if c.mayBeObserved {
 		f.body = c.body
 	}
 	if _, limited := in.firstSet[setMaxBody]; limited {
@@ -551,9 +553,9 @@ func (in *inference) familyOf(c *scheduled) family {
 }
 
 // maxRecurrences returns how often a daily reminder can recur during the history.
-func (in *inference) occurrences() uint64 {
+func (in *deliveryInference) maxRecurrences() uint64 {
 	if in.meta.Clock != ClockMono {
 		return math.MaxInt32
 	}
-	return in.end / (leastPeriodSec * uint64(time.Second) / 100 * (100 - clockErrorPercent))
+	return in.end / (minDailyPeriodSec * uint64(time.Second) / 100 * (100 - clockErrorPercent))
 }

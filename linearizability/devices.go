@@ -71,7 +71,7 @@ func (w *ledgerWriter) endSessions(o *operation, account int32, at uint64) {
 func (sp *spec) manageRoom(s *state, st *step) outcome {
 	r, found := sp.byID(s, st)
 	appoints := st.userName() != ""
-	live := found && r.isLive(s)
+	live := found && r.isActive(s)
 	m, isMember := r.member(s.names[st.key])
 	isRoom := found && !r.isDirect() && !r.isGroup()
 	switch {
@@ -84,7 +84,7 @@ func (sp *spec) manageRoom(s *state, st *step) outcome {
 	case !live, appoints && m.owner:
 		return outcome{}
 	case r.hasOwner(s), st.code() == codeNotAllowed &&
-		slices.ContainsFunc(r.living(s), func(m member) bool { return m.owner }):
+		slices.ContainsFunc(r.activeMembers(s), func(m member) bool { return m.owner }):
 		return outcome{code: codeNotAllowed}
 	case appoints:
 		m.owner = true

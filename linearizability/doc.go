@@ -55,7 +55,7 @@
 //	room_model.go, room_feed.go   rooms and edits: in a file, in a state, in the specification, in feeds
 //	read_mark.go, room_announce.go   read marks; notices of a change of members
 //	operator.go, setting_limits.go   operators and settings; the refusals that settings cause
-//	blocking.go, feedblocked.go      blocks; what they keep out of a feed
+//	blocking.go, feed_blocking.go      blocks; what they keep out of a feed
 //	room_limits.go, room_clean.go   the limits of rooms, and cleaning up
 //	room_threads.go, room_groups.go,
 //	room_configure.go, guests.go   threads; groups; names, renames and shared histories; what guests see
@@ -70,7 +70,7 @@
 //	lease.go               when a lease may end
 //	part.go                what shows that a history is only a part
 //	ledger.go, feedcheck.go,
-//	feedfollow.go, feedrest.go   the certified log, and the streams held to it, or to what the answers say
+//	feedfollow.go, feed_drained.go   the certified log, and the streams held to it, or to what the answers say
 //	partition.go           what can be judged apart
 //	search.go, engine.go   any other order looked for, part by part
 //	key.go                 states and configurations in 128 bits

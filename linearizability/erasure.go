@@ -72,14 +72,14 @@ func (r *room) isReported(s *state, seq uint64) bool {
 func (r *room) addReport(p report) {
 	if !slices.Contains(r.reports, p) {
 		r.reports = append(slices.Clip(r.reports), p)
-		r.details = r.details.xor(p.hash())
+		r.detailsHash = r.detailsHash.xor(p.hash())
 	}
 }
 
 func (r *room) closeReports(seq uint64) {
 	r.reports = slices.DeleteFunc(slices.Clone(r.reports), func(p report) bool {
 		if p.seq == seq {
-			r.details = r.details.xor(p.hash())
+			r.detailsHash = r.detailsHash.xor(p.hash())
 		}
 		return p.seq == seq
 	})
@@ -153,12 +153,12 @@ func (x *roomStep) dismiss(reported bool) string {
 
 func (sp *spec) deleteRoom(s *state, st *step) outcome {
 	r, found := sp.byID(s, st)
-	switch name := fold(normal(st.text())); {
+	switch name := fold(normaliseRoomName(st.text())); {
 	case name == warningRoom && sp.rooms.began[st.roomID] == nil:
 		return outcome{code: st.code()}
 	case !found && !r.deleted, r.isDirect(), r.isGroup():
 		return outcome{code: codeNoSuchRoom}
-	case r.name == general && r.isLive(s):
+	case r.name == general && r.isActive(s):
 		return outcome{code: codeNotAllowed}
 	case name != r.name:
 		return outcome{code: codeNotConfirmed}

@@ -38,17 +38,17 @@ func (c *feedCheck) mayBeErased(uid, t uint64) bool {
 
 // isTextWithheld reports whether a push omits the author's text because the recipient may not read it or the author may
 // have been erased, rather than because of the edit that the push may announce.
-func (w *follower) withholds(f *feed, e *push) bool {
+func (w *follower) isTextWithheld(f *feed, e *push) bool {
 	return e.Edited && (f.body(e) == ReplacedBody || (e.body == 0 && w.mayBeErased(e.From, w.later(e.T))))
 }
 
 // checkErasedPush checks a push that shows a message as erased. The message's room must have been deleted, or it must
 // be possible that the message expired.
-func (w *follower) erasedShown(f *feed, e *push) {
+func (w *follower) checkErasedPush(f *feed, e *push) {
 	var sent *operation
 	if e.Kind == PushRoomErased {
-		w.roomMessage(f, e, e.Seq)
-		sent = w.commands.messages[roomPlace{e.Room, e.Seq}]
+		w.checkRoomMessage(f, e, e.Seq)
+		sent = w.commands.messages[roomSeq{e.Room, e.Seq}]
 	} else {
 		sent = w.sent(e.conv, e.Seq)
 		if w.uid != 0 && !f.conv(e).has(w.uid) {
@@ -61,7 +61,7 @@ func (w *follower) erasedShown(f *feed, e *push) {
 			(o.adminKind() == AdminRoomRetention && w.rooms.mayHaveRetentionOf(e.Room, o.roomID))
 		return covers && o.seconds != 0 && (sent == nil || w.mayHavePassed(o.seconds, instant{t: sent.call}, now))
 	}
-	if !w.mayBeDeleted(e.Room, now.t) && (!w.anyErasure(now.t, expires) || w.logKeeps(e, now)) {
+	if !w.mayBeDeleted(e.Room, now.t) && (!w.anyErasure(now.t, expires) || w.logRulesOutExpiry(e, now)) {
 		w.wrong(RuleFeedErased, f, e, sent,
 			"event %d says that message %d is erased, and no deletion or retention explains that", e.N, e.Seq)
 	}
@@ -69,7 +69,7 @@ func (w *follower) erasedShown(f *feed, e *push) {
 
 // logRulesOutExpiry reports whether the certified log proves that retention can't have erased the message in a push. It
 // returns false unless every command has a log position.
-func (w *follower) logKeeps(e *push, by instant) bool {
+func (w *follower) logRulesOutExpiry(e *push, by instant) bool {
 	if w.l == nil || !w.l.complete {
 		return false
 	}
@@ -88,16 +88,16 @@ func (w *follower) logKeeps(e *push, by instant) bool {
 
 // advancePastErased is the equivalent of roomOrder for an erased push, which may replace either the room's next message
 // or an edit of an earlier one.
-func (w *follower) passErased(f *feed, e *push) {
+func (w *follower) advancePastErased(f *feed, e *push) {
 	switch at, known := w.progressIn(e.Room); {
-	case !known || at.vague:
-		w.progress[e.Room] = roomProgress{round: w.round, member: true, seq: max(at.seq, e.Seq), vague: true}
+	case !known || at.isLowerBound:
+		w.progress[e.Room] = roomProgress{round: w.round, member: true, seq: max(at.seq, e.Seq), isLowerBound: true}
 	case !at.member:
 		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member",
 			e.N, w.roomName(e.Room))
 	default:
-		if e.Seq > w.rooms.late.past(e.Room, at.seq)+1 {
-			w.roomGap(f, e, at.seq+1)
+		if e.Seq > w.rooms.late.skip(e.Room, at.seq)+1 {
+			w.reportRoomGap(f, e, at.seq+1)
 		}
 		w.progress[e.Room] = roomProgress{round: w.round, member: true, seq: max(at.seq, e.Seq)}
 	}
@@ -124,7 +124,7 @@ type seenErased struct {
 // streamPlace identifies a message by its sequence number and either its conversation's ID or, for a DM, the
 // conversation number.
 type streamPlace struct {
-	roomPlace
+	roomSeq
 	conv uint32
 }
 
@@ -133,12 +133,12 @@ func (w *follower) staysErased(f *feed, e *push, seen *seenErased) {
 	if e.From == 0 && e.variant != pushMessage && !e.isErased() {
 		return
 	}
-	at := streamPlace{roomPlace{e.Room, e.Seq}, e.conv}
+	at := streamPlace{roomSeq{e.Room, e.Seq}, e.conv}
 	if first := w.rooms.began[e.Room]; first != nil && first.op == opSend {
 		at.room = 0
 		at.conv = first.ans.conv
 	}
-	in := streamPlace{roomPlace{room: at.room}, at.conv}
+	in := streamPlace{roomSeq{room: at.room}, at.conv}
 	switch {
 	case e.isErased():
 		seen.through[in] = max(seen.through[in], e.Seq)

@@ -63,16 +63,16 @@ func (sp *spec) sees(s *state, st *step, other int32, answered bool) (sees bool)
 	for r := range s.eachRoom {
 		mine, in := r.member(me)
 		if theirs, too := r.member(other); in && too && s.accounts[other].life == alive {
-			sees = sees || answered || (!mine.doubted && !theirs.doubted)
+			sees = sees || answered || (!mine.uncertain && !theirs.uncertain)
 		}
 	}
-	return sees || (answered && sp.mayBeWarned(s, me) && sp.mayBeWarned(s, other))
+	return sees || (answered && sp.mayBeInWarningRoom(s, me) && sp.mayBeInWarningRoom(s, other))
 }
 
 // mayBeInWarningRoom reports whether an account may be a member of warningRoom. Below feature level 9, an administrator
 // who becomes a guest stays in that room until the next warning, and histories don't record the level. No other guest
 // can be a member, because the model allows no invites to that room.
-func (sp *spec) mayBeWarned(s *state, acct int32) bool {
+func (sp *spec) mayBeInWarningRoom(s *state, acct int32) bool {
 	makesGuest := func(o *operation) bool { return o.isKind(AdminMakeGuest) && o.key == sp.signups[acct].operation.key }
 	return sp.rooms.warns && (s.accounts[acct].role != guest || slices.ContainsFunc(sp.rooms.guests, makesGuest))
 }
@@ -89,20 +89,20 @@ func (sp *spec) refusesPartner(s *state, st *step, other int32) bool {
 
 // unknownFact is a yes-or-no question about an account that the history has not yet answered: whether the account is a
 // guest, or whether it is a member of a room.
-type doubt struct {
+type unknownFact struct {
 	account int32
 	room    int32 // number of the room in question, or nobody if the question is about the role
 }
 
 // resolve records the answer to the question, unless it is already known. As long as no command has changed the
 // account's role or memberships, the answer to one question also determines the others.
-func (d doubt) settle(s *state, yes bool) {
+func (d unknownFact) resolve(s *state, yes bool) {
 	a := s.accounts[d.account]
 	linked := a.role == maybeGuest
 	isGuest := yes
 	if d.room != nobody {
 		m, _ := s.room(d.room).member(d.account)
-		linked = m.doubted && !m.vague
+		linked = m.uncertain && !m.markUnknown
 		isGuest = !yes
 	}
 	if a.role == maybeGuest && linked {
@@ -113,13 +113,13 @@ func (d doubt) settle(s *state, yes bool) {
 	}
 	for r := range s.eachRoom {
 		m, _ := r.member(d.account)
-		if !m.doubted || (r.no != d.room && (!linked || m.vague)) {
+		if !m.uncertain || (r.no != d.room && (!linked || m.markUnknown)) {
 			continue
 		}
-		m.doubted = false
+		m.uncertain = false
 		if isGuest {
 			r.remove(d.account)
-			a.outsider = a.outsider || !m.vague
+			a.outsider = a.outsider || !m.markUnknown
 		} else {
 			r.put(m)
 		}
@@ -130,12 +130,12 @@ func (d doubt) settle(s *state, yes bool) {
 
 // unknownMemberships returns the open questions about an account's membership of #general and of any room that the step
 // may refer to.
-func (s *state) roomDoubts(acct int32, st *step) (list []doubt) {
+func (s *state) unknownMemberships(acct int32, st *step) (list []unknownFact) {
 	for r := range s.eachRoom {
 		mayHaveID := st.roomID != 0 && (r.id == st.roomID || r.id == 0)
-		if r.name == general || r.isCalled(st.where) || mayHaveID {
-			if m, _ := r.member(acct); m.doubted {
-				list = append(list, doubt{acct, r.no})
+		if r.name == general || r.hasName(st.where) || mayHaveID {
+			if m, _ := r.member(acct); m.uncertain {
+				list = append(list, unknownFact{acct, r.no})
 			}
 		}
 	}
@@ -143,20 +143,20 @@ func (s *state) roomDoubts(acct int32, st *step) (list []doubt) {
 }
 
 // unknownFacts returns the open questions about the caller and about the account that the step names.
-func (sp *spec) doubts(s *state, st *step) (list []doubt) {
+func (sp *spec) unknownFacts(s *state, st *step) (list []unknownFact) {
 	me := int32(nobody)
 	if d := s.devices[st.dev]; d.life == alive {
 		me = d.account
 	}
 	if me != nobody && s.accounts[me].role == maybeGuest {
-		list = append(list, doubt{me, nobody})
+		list = append(list, unknownFact{me, nobody})
 	}
 	if me != nobody {
-		list = append(list, s.roomDoubts(me, st)...)
+		list = append(list, s.unknownMemberships(me, st)...)
 	}
 	if st.namesMember() || st.adminKind() == AdminManageRoom {
 		if other := s.names[st.key]; other != nobody && other != me {
-			list = append(list, s.roomDoubts(other, st)...)
+			list = append(list, s.unknownMemberships(other, st)...)
 		}
 	}
 	return list
@@ -164,20 +164,20 @@ func (sp *spec) doubts(s *state, st *step) (list []doubt) {
 
 // settleDoubts resolves each open question for which only one answer is consistent with the step's response.
 func (sp *spec) settleDoubts(s *state, st *step) {
-	doubts := sp.doubts(s, st)
+	doubts := sp.unknownFacts(s, st)
 	for i, d := range doubts {
 		if yes := sp.fitsIf(s, st, d, true, doubts[i+1:]); yes != sp.fitsIf(s, st, d, false, doubts[i+1:]) {
-			d.settle(s, yes)
+			d.resolve(s, yes)
 		}
 	}
 }
 
 // fitsIf reports whether the step's response is possible if d has the answer yes, for some combination of answers to
 // others. It does not modify s.
-func (sp *spec) fitsIf(s *state, st *step, d doubt, yes bool, others []doubt) bool {
+func (sp *spec) fitsIf(s *state, st *step, d unknownFact, yes bool, others []unknownFact) bool {
 	s = s.clone()
 	s.journal = nil
-	d.settle(s, yes)
+	d.resolve(s, yes)
 	if len(others) > 0 {
 		return sp.fitsIf(s, st, others[0], true, others[1:]) || sp.fitsIf(s, st, others[0], false, others[1:])
 	}
@@ -186,14 +186,14 @@ func (sp *spec) fitsIf(s *state, st *step, d doubt, yes bool, others []doubt) bo
 }
 
 // resolveMembers uses a recorded member list to resolve the room's unknown memberships.
-func (x *roomStep) settleMembers() {
-	for _, m := range x.room.living(x.s) {
-		if m.doubted {
+func (x *roomStep) resolveMembers() {
+	for _, m := range x.room.activeMembers(x.s) {
+		if m.uncertain {
 			name := x.sp.signups[m.account].userName()
 			listed := slices.ContainsFunc(x.st.ans.Names, func(shown string) bool {
 				return strings.TrimPrefix(shown, "@") == name
 			})
-			doubt{m.account, x.room.no}.settle(x.s, listed)
+			unknownFact{m.account, x.room.no}.resolve(x.s, listed)
 		}
 	}
 	x.room = *x.s.room(x.room.no)
@@ -202,7 +202,7 @@ func (x *roomStep) settleMembers() {
 // skippedGeneral reports whether the feed's account definitely did not join #general when it was created. For a
 // possible guest, this requires a certified log in which every command has a position. Otherwise, a command with an
 // unknown outcome might explain the responses that suggested a guest.
-func (w *follower) isOutsider() bool {
+func (w *follower) skippedGeneral() bool {
 	if signup := w.signupOf[w.uid]; signup != nil && !signup.joinsGeneral() {
 		return true
 	}

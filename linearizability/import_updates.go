@@ -13,7 +13,7 @@ const (
 func (o *operation) updatesImport() bool { return o.isKind(AdminImportLate, AdminImportEdit) }
 
 func (sp *spec) updateImport(s *state, st *step) string {
-	r, people, found := sp.updated(s, st)
+	r, people, found := sp.findImported(s, st)
 	if !found {
 		return codeNoSuchRoom
 	}
@@ -28,7 +28,7 @@ func (sp *spec) updateImport(s *state, st *step) string {
 		return "E_BAD_IMPORT"
 	}
 	for _, m := range r.members { // a member who has read everything stays up to date
-		r.passNext(st, m)
+		r.advanceMarkIfRead(st, m)
 	}
 	if r.isDirect() {
 		msg.other = people[0] + people[1] - msg.author
@@ -45,11 +45,11 @@ func (sp *spec) updateImport(s *state, st *step) string {
 }
 
 // findImported returns the imported conversation that a step updates and, for a DM, its two participants.
-func (sp *spec) updated(s *state, st *step) (r room, people [2]int32, found bool) {
+func (sp *spec) findImported(s *state, st *step) (r room, people [2]int32, found bool) {
 	c := sp.rooms.imports[st.roomID]
 	if !c.isDirect() {
 		r, found = sp.byID(s, st)
-		return r, people, found && r.importing == nil
+		return r, people, found && r.importBegin == nil
 	}
 	if people = [2]int32{sp.find(s, c.begin.Conv[0]),
 		sp.find(s, c.begin.Conv[len(c.begin.Conv)-1])}; people[0] == nobody || people[1] == nobody {
@@ -61,15 +61,15 @@ func (sp *spec) updated(s *state, st *step) (r room, people [2]int32, found bool
 
 // lateMessages holds the locations of the messages that incremental imports added.
 type lateMessages struct {
-	inRoom map[roomPlace]bool
+	inRoom map[roomSeq]bool
 	direct map[convID]map[uint64]bool
 }
 
 func (l *lateMessages) add(c imported, o *operation) {
 	if l.inRoom == nil {
-		*l = lateMessages{map[roomPlace]bool{}, map[convID]map[uint64]bool{}}
+		*l = lateMessages{map[roomSeq]bool{}, map[convID]map[uint64]bool{}}
 	}
-	l.inRoom[roomPlace{o.roomID, o.seq}] = true
+	l.inRoom[roomSeq{o.roomID, o.seq}] = true
 	if c.isDirect() {
 		conv := convOf(c.begin.Conv)
 		if l.direct[conv] == nil {
@@ -80,8 +80,8 @@ func (l *lateMessages) add(c imported, o *operation) {
 }
 
 // skip advances a feed's sequence number in a room past any incrementally imported messages that directly follow it.
-func (l *lateMessages) past(room, seq uint64) uint64 {
-	for l.inRoom[roomPlace{room, seq + 1}] {
+func (l *lateMessages) skip(room, seq uint64) uint64 {
+	for l.inRoom[roomSeq{room, seq + 1}] {
 		seq++
 	}
 	return seq

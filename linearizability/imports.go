@@ -56,7 +56,7 @@ func (o *operation) importsConversation() bool {
 // importCall stores the arguments of an OpAdmin that satisfies importsConversation.
 func (w *recordWriter) importCall(o *operation, l *line) {
 	call := roomCall{roomID: l.Room, seq: l.Seq, placement: placement{l.Root, l.Both && l.Root != 0},
-		spelt: normal(o.text())}
+		spelt: normaliseRoomName(o.text())}
 	o.callDetails = &callDetails{roomCall: call, Conv: l.Conv, uid: l.UID, members: l.Names, edited: l.Edited, in: w.r}
 	if o.importsMessage() {
 		o.body = l.no[cBody]
@@ -94,13 +94,13 @@ func (sp *spec) importConversation(s *state, st *step) outcome {
 			}
 			s.setRoom(room{no: sp.roomNo(roomKey{call: st.ID}), id: id, name: fold(st.spelt),
 				spelt: st.spelt, archived: true,
-				private: st.adminKind() == AdminImportPrivate, creator: nobody, importing: st.operation})
+				private: st.adminKind() == AdminImportPrivate, creator: nobody, importBegin: st.operation})
 		}
 		return outcome{}
 	}
 	r, found := sp.byID(s, st)
 	switch {
-	case !found && sp.rooms.imports[st.roomID].isDirect(), found && r.importing == nil,
+	case !found && sp.rooms.imports[st.roomID].isDirect(), found && r.importBegin == nil,
 		found && st.importsMessage() && st.seq <= r.last.count():
 		return outcome{}
 	case !found:
@@ -122,7 +122,7 @@ func (sp *spec) importConversation(s *state, st *step) outcome {
 
 // finishImport makes a hidden room visible, with all messages marked as read. It returns an error code or "".
 func (sp *spec) finishImport(s *state, st *step, r room) string {
-	if pair := r.importing.Conv; st.spelt == "" && len(pair) > 0 {
+	if pair := r.importBegin.Conv; st.spelt == "" && len(pair) > 0 {
 		return sp.finishDirect(s, r, sp.find(s, pair[0]), sp.find(s, pair[len(pair)-1]))
 	}
 	isGroup := st.spelt == ""
@@ -141,18 +141,18 @@ func (sp *spec) finishImport(s *state, st *step, r room) string {
 				joined: last, mark: last})
 		}
 	}
-	r.importing = nil
+	r.importBegin = nil
 	r.archived = st.adminKind() == AdminImportArchived
 	r.private = r.private || isGroup
 	r.shared = r.private && shares
-	r.archived = r.archived || (r.private && len(r.living(s)) == 0)
+	r.archived = r.archived || (r.private && len(r.activeMembers(s)) == 0)
 	r.setNames(st.spelt, nil)
 	if isGroup {
 		r.setNames(sp.groupName(people), nil)
 		r.retention = 0
 	}
 	switch other := s.roomNamed(r.name); {
-	case other == nil || !r.isLive(s):
+	case other == nil || !r.isActive(s):
 	case r.name != general || other.last != nil || r.private:
 		return codeNameTaken
 	default:
@@ -198,7 +198,7 @@ func (sp *spec) finishDirect(s *state, hidden room, a, b int32) string {
 	}
 	r.id = hidden.id
 	r.edits = hidden.edits
-	r.details = r.details.xor(hidden.details)
+	r.detailsHash = r.detailsHash.xor(hidden.detailsHash)
 	for _, acct := range []int32{a, b} {
 		m, _ := r.member(acct)
 		m.joined = r.last.count()
@@ -232,11 +232,11 @@ func (c imported) isGeneral() bool { return c.finish != nil && fold(c.finish.spe
 // imported #general inherits the retention period of the #general that it replaces.
 func (f *roomFacts) mayHaveRetentionOf(id, other uint64) bool {
 	name := f.names[other]
-	return id == other || (f.imports[id].isGeneral() && (name == "" || f.mayNameOne(name, general)))
+	return id == other || (f.imports[id].isGeneral() && (name == "" || f.mayBeSameRoom(name, general)))
 }
 
 // hasMember reports whether the account with the given uid was a member when the import finished.
-func (c imported) lists(uid uint64) bool {
+func (c imported) hasMember(uid uint64) bool {
 	if c.finish != nil {
 		for listed := range c.finish.eachMember {
 			if listed == uid {

@@ -32,10 +32,10 @@ func (ev *evidence) checkLeases(h *History, certified bool, r *Report) {
 		return
 	}
 	if certified && len(ev.expires) > 0 {
-		ev.earlyExpiry(h, r)
+		ev.checkEarlyExpiry(h, r)
 	}
 	if ev.meta.Clock == ClockMono && !ev.mayBe(LoginMulti) {
-		ev.earlyLogin(h, r)
+		ev.checkEarlyLogin(h, r)
 	}
 }
 
@@ -50,7 +50,7 @@ func (o *operation) renews() bool {
 
 // checkEarlyExpiry checks that a full lease duration of cluster time passed between each logged expiry and the lease's
 // last renewal.
-func (ev *evidence) earlyExpiry(h *History, r *Report) {
+func (ev *evidence) checkEarlyExpiry(h *History, r *Report) {
 	for i, last := range ev.lastRenewals() {
 		end := ev.expires[i]
 		since := ev.timeAt(last.pos)
@@ -121,7 +121,7 @@ func (r *record) timeAt(pos uint64) uint64 {
 
 // checkEarlyLogin uses the recorder's clock to check that a sign-in without Takeover succeeded only after the previous
 // device's lease had expired. Epochs identify the previous device, so no log positions are needed.
-func (ev *evidence) earlyLogin(h *History, r *Report) {
+func (ev *evidence) checkEarlyLogin(h *History, r *Report) {
 	index := newLeaseIndex(ev)
 	lease := millis(ev.meta.LeaseMs)
 	shortest := lease / 100 * (100 - clockErrorPercent)
@@ -184,12 +184,12 @@ func (x leaseIndex) renewalBefore(login *operation) *operation {
 	if slices.ContainsFunc(x.closings[login.key], mayBeBetween) {
 		return nil
 	}
-	return lastUse(holder, x.commands[holder.device], login)
+	return lastRenewalBy(holder, x.commands[holder.device], login)
 }
 
 // lastRenewalBy returns the last of a device's commands that renewed its lease before another device's sign-in,
 // starting from the command that opened the device. It returns nil if the device may have signed out by then.
-func lastUse(opened *operation, commands []*operation, login *operation) *operation {
+func lastRenewalBy(opened *operation, commands []*operation, login *operation) *operation {
 	last := opened
 	for _, o := range commands {
 		switch {

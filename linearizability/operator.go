@@ -25,10 +25,10 @@ const (
 
 // settings holds the settings that were changed during the history. A zero field means that the value in Meta applies.
 type settings struct {
-	otherLogin bool
-	maxDevices uint32
-	limits     roomLimits
-	retention  uint64 // cluster-wide retention period in seconds
+	loginPolicyFlipped bool
+	maxDevices         uint32
+	limits             roomLimits
+	retention          uint64 // cluster-wide retention period in seconds
 	settingLimits
 
 	guestInvite   bool // a guest invite has been created
@@ -47,7 +47,7 @@ func (v settings) hash() key {
 	if v.guestInvite {
 		k = k.with(2)
 	}
-	if v.otherLogin {
+	if v.loginPolicyFlipped {
 		return k.with(1)
 	}
 	return k
@@ -59,7 +59,7 @@ func (s *state) setSettings(v settings) {
 	s.settings = v
 }
 
-func (sp *spec) isExclusive(s *state) bool { return sp.exclusive != s.settings.otherLogin }
+func (sp *spec) isExclusive(s *state) bool { return sp.exclusive != s.settings.loginPolicyFlipped }
 
 func (o *operation) byOperator() bool { return o.op == opAdmin && o.deviceName() == Operator }
 
@@ -106,14 +106,14 @@ func (sp *spec) set(s *state, st *step) {
 	case name == setMaxDevices && 1 <= n && n <= 64:
 		next.maxDevices = uint32(n)
 	case name == setLogin && value == LoginMulti && sp.isExclusive(s):
-		next.otherLogin = !next.otherLogin
+		next.loginPolicyFlipped = !next.loginPolicyFlipped
 		for acct := range s.accounts {
-			sp.allowSeveral(s, int32(acct))
+			sp.switchToMulti(s, int32(acct))
 		}
 	case name == setLogin && value == LoginExclusive && !sp.isExclusive(s):
-		next.otherLogin = !next.otherLogin
+		next.loginPolicyFlipped = !next.loginPolicyFlipped
 		for acct := range s.accounts {
-			sp.allowOne(s, int32(acct))
+			sp.switchToExclusive(s, int32(acct))
 		}
 	default:
 		next.limits = next.limits.with(name, n)
@@ -125,7 +125,7 @@ func (sp *spec) set(s *state, st *step) {
 }
 
 // switchToMulti updates an account when the login policy changes to multi. It closes the account's fenced devices.
-func (sp *spec) allowSeveral(s *state, acct int32) {
+func (sp *spec) switchToMulti(s *state, acct int32) {
 	for _, dev := range sp.openDevices(s, acct) {
 		if s.devices[dev].epoch < s.accounts[acct].epoch {
 			s.close(dev)
@@ -136,7 +136,7 @@ func (sp *spec) allowSeveral(s *state, acct int32) {
 
 // switchToExclusive updates an account when the login policy changes to exclusive. If the account has several open
 // devices, it fences all of them.
-func (sp *spec) allowOne(s *state, acct int32) {
+func (sp *spec) switchToExclusive(s *state, acct int32) {
 	a := s.accounts[acct]
 	open := sp.openDevices(s, acct)
 	if a.life != alive {

@@ -26,38 +26,38 @@ func (ev *evidence) missing() string {
 	if ev.whole {
 		return ""
 	}
-	return cmp.Or(ev.missingRooms(c.made), ev.missingSignIns())
+	return cmp.Or(ev.missingRooms(c.createdNames), ev.missingSignIns())
 }
 
-const nobodyHere = "whom nobody signed up here"
+const noSignupSuffix = "whom nobody signed up here"
 
 // census lists the accounts and devices that a history's own commands account for.
 type census struct {
 	ev *evidence
 
-	opened []bool // by device: it tried to sign up or sign in, or needs no session
-	begun  []bool // by device: the history includes its command number 1
+	opened        []bool // by device: it tried to sign up or sign in, or needs no session
+	seenFromStart []bool // by device: the history includes its command number 1
 
-	made        map[string]bool  // case-folded names that may have been registered
-	firstSignup map[int32]uint64 // time of the first sign-up call, by name key
-	suspended   map[int32]bool   // by name key: a suspension or offboarding was attempted
-	unanswered  bool             // a sign-up got no response, so any uid may belong to its account
-	firstPos    uint64           // log position of the first command that changed state
+	createdNames     map[string]bool  // case-folded names that may have been registered
+	firstSignup      map[int32]uint64 // time of the first sign-up call, by name key
+	suspended        map[int32]bool   // by name key: a suspension or offboarding was attempted
+	hasUnknownSignup bool             // a sign-up got no response, so any uid may belong to its account
+	firstPos         uint64           // log position of the first command that changed state
 
 	hasUserGroups bool // a user group may have been created
 }
 
 func newCensus(ev *evidence) *census {
 	c := &census{
-		ev: ev, opened: make([]bool, len(ev.devices)), begun: make([]bool, len(ev.devices)),
-		made: map[string]bool{}, firstSignup: map[int32]uint64{}, suspended: map[int32]bool{}, firstPos: forever,
+		ev: ev, opened: make([]bool, len(ev.devices)), seenFromStart: make([]bool, len(ev.devices)),
+		createdNames: map[string]bool{}, firstSignup: map[int32]uint64{}, suspended: map[int32]bool{}, firstPos: forever,
 	}
 	for o := range each(ev.ops, ev.denied) {
 		c.add(o)
 	}
 	for _, device := range ev.tokenDevices {
 		c.opened[device] = true
-		c.begun[device] = true
+		c.seenFromStart[device] = true
 	}
 	return c
 }
@@ -70,17 +70,17 @@ func (c *census) add(o *operation) {
 		c.opened[o.device] = true
 	}
 	if o.Dseq == 1 || o.byOperator() || o.byServers() {
-		c.begun[o.device] = true
+		c.seenFromStart[o.device] = true
 	}
 	if o.makesAccount() && o.code() == "" {
 		if t, known := c.firstSignup[o.key]; !known || o.call < t {
 			c.firstSignup[o.key] = o.call
 		}
-		c.made[fold(o.userName())] = true
-		c.unanswered = c.unanswered || o.unknown()
+		c.createdNames[fold(o.userName())] = true
+		c.hasUnknownSignup = c.hasUnknownSignup || o.unknown()
 	}
 	if o.namesUserGroup() && o.code() == "" {
-		c.made[fold(o.userName())] = true
+		c.createdNames[fold(o.userName())] = true
 		c.hasUserGroups = c.hasUserGroups || o.isKind(AdminCreateUserGroup)
 	}
 	if o.pos() != 0 && !o.changesNothing() {
@@ -88,19 +88,19 @@ func (c *census) add(o *operation) {
 	}
 }
 
-func (c *census) signedUp(name string) bool { return c.made[fold(name)] }
+func (c *census) signedUp(name string) bool { return c.createdNames[fold(name)] }
 
 // mayBeUnrecorded reports whether an account may exist even though the history has no sign-up for it. If every
 // participant was recorded, the account must be older than the first command. The uid shows this, because it is the log
 // position of the sign-up.
-func (c *census) mayBeOutsider(uid uint64) bool {
+func (c *census) mayBeUnrecorded(uid uint64) bool {
 	isOlder := c.ev.meta.Positions == PositionsEvery && 0 < uid && uid < c.firstPos
 	return !c.ev.whole || isOlder
 }
 
 // isUnrecordedAuthor reports whether a message's author has no sign-up in the history but may still exist.
-func (c *census) unknownAuthor(uid uint64) bool {
-	return !c.unanswered && uid != 0 && c.ev.signupOf[uid] == nil && c.mayBeOutsider(uid)
+func (c *census) isUnrecordedAuthor(uid uint64) bool {
+	return !c.hasUnknownSignup && uid != 0 && c.ev.signupOf[uid] == nil && c.mayBeUnrecorded(uid)
 }
 
 // missingInCall applies missing to one operation. A rejection contains no uid, so it is never a sign of missing data in
@@ -110,8 +110,8 @@ func (c *census) missingInCall(o *operation) string {
 	switch {
 	case o.isKind(AdminOther) && o.outside():
 	case partial && o.findsNameTaken() && !c.signedUp(o.userName()):
-		return fmt.Sprintf("the name %s was taken by somebody %s", quoted(o.userName()), nobodyHere)
-	case o.ok() && !c.opened[o.device], partial && o.refusedInSession() && !c.begun[o.device]:
+		return fmt.Sprintf("the name %s was taken by somebody %s", quoted(o.userName()), noSignupSuffix)
+	case o.ok() && !c.opened[o.device], partial && o.refusedInSession() && !c.seenFromStart[o.device]:
 		return fmt.Sprintf("device %s acts, but it never signed up or logged in here", o.who())
 	case partial && o.ok() && o.concernsUserGroup() && !c.mayHaveUserGroup(o):
 		return fmt.Sprintf("%s %s, which nobody created here", o.who(), o.deed())
@@ -145,19 +145,19 @@ func (c *census) findsUnknownSuspension(o *operation) bool {
 // missingNamed applies missing to the account that a successful command names.
 func (c *census) missingNamed(o *operation) string {
 	administers := o.op == opAdmin && o.userName() != "" && o.adminKind() != AdminSet // AdminSet names a setting
-	isOutsidePartner := func(uid uint64) bool { return c.mayBeOutsider(uid) && c.ev.deviceUID[o.device] != uid }
+	isOutsidePartner := func(uid uint64) bool { return c.mayBeUnrecorded(uid) && c.ev.deviceUID[o.device] != uid }
 	switch {
 	case o.op == opBlock, o.op == opUnblock, administers:
-		if !c.signedUp(o.userName()) && c.mayBeOutsider(o.ans.UID) {
-			return fmt.Sprintf("%s %s, %s", o.who(), o.deed(), nobodyHere)
+		if !c.signedUp(o.userName()) && c.mayBeUnrecorded(o.ans.UID) {
+			return fmt.Sprintf("%s %s, %s", o.who(), o.deed(), noSignupSuffix)
 		}
 	case o.op == opLogin:
 		beforeSignup := o.ret < c.firstSignup[o.key] && c.ev.signupOf[o.ans.UID] == nil // an earlier owner of the name
-		if (!c.signedUp(o.userName()) || beforeSignup) && c.mayBeOutsider(o.ans.UID) {
-			return fmt.Sprintf("%s logs in as %s, %s", o.who(), quoted(o.userName()), nobodyHere)
+		if (!c.signedUp(o.userName()) || beforeSignup) && c.mayBeUnrecorded(o.ans.UID) {
+			return fmt.Sprintf("%s logs in as %s, %s", o.who(), quoted(o.userName()), noSignupSuffix)
 		}
 	case o.op == opSend && !c.signedUp(o.userName()) && slices.ContainsFunc(o.ans.Conv, isOutsidePartner):
-		return fmt.Sprintf("%s writes to %s, %s", o.who(), quoted(o.userName()), nobodyHere)
+		return fmt.Sprintf("%s writes to %s, %s", o.who(), quoted(o.userName()), noSignupSuffix)
 	}
 	return ""
 }
@@ -168,13 +168,13 @@ func (c *census) missingShown(o *operation) string {
 	case opList:
 		for _, name := range o.ans.Names {
 			if !c.ev.whole && !c.signedUp(name) {
-				return fmt.Sprintf("%s is shown %s, %s", o.who(), quoted(name), nobodyHere)
+				return fmt.Sprintf("%s is shown %s, %s", o.who(), quoted(name), noSignupSuffix)
 			}
 		}
 	case opHistory:
 		for _, row := range o.ans.Rows {
-			if c.unknownAuthor(row.From) {
-				return fmt.Sprintf("%s is shown a message by account %d, %s", o.who(), row.From, nobodyHere)
+			if c.isUnrecordedAuthor(row.From) {
+				return fmt.Sprintf("%s is shown a message by account %d, %s", o.who(), row.From, noSignupSuffix)
 			}
 		}
 	}
@@ -187,8 +187,8 @@ func (c *census) missingInFeed(f *feed) string {
 	}
 	for e := range f.pushes() {
 		isMessage := e.variant == pushMessage || e.Kind == PushRoomMessage
-		if isMessage && c.unknownAuthor(e.From) {
-			return fmt.Sprintf("%s is shown a message by account %d, %s", shortened(f.dev), e.From, nobodyHere)
+		if isMessage && c.isUnrecordedAuthor(e.From) {
+			return fmt.Sprintf("%s is shown a message by account %d, %s", shortened(f.dev), e.From, noSignupSuffix)
 		}
 	}
 	return ""

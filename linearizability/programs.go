@@ -37,7 +37,7 @@ const (
 	codeIsBot      = "E_IS_BOT"
 	codeNotBot     = "E_NOT_A_BOT"
 
-	keptKeys = 1000 // number of keys that servers remember for each webhook or bot
+	keptIdempotencyKeys = 1000 // number of keys that servers remember for each webhook or bot
 )
 
 // program is the part of an account's state that is specific to webhooks and bots.
@@ -131,13 +131,13 @@ func (x *roomStep) createHook() string {
 	}
 	made := x.sp.makeAccount(x.s, x.st, program{x.st.body, x.room.no, x.me.account})
 	x.concerned = made.account
-	x.say()
+	x.postMessage()
 	return made.code
 }
 
 // hasValidToken reports whether an account's token is valid. A webhook stops working when its room is deleted, its
 // label is erased, or its creator is deleted while suspended.
-func (sp *spec) works(s *state, acct int32) bool {
+func (sp *spec) hasValidToken(s *state, acct int32) bool {
 	a := &s.accounts[acct]
 	if a.token == 0 || sp.isBot(acct) {
 		return a.token != 0 && a.life == alive
@@ -150,7 +150,7 @@ func (sp *spec) works(s *state, acct int32) bool {
 // caller may be an administrator. An owner of the room or an operator must succeed.
 func (sp *spec) managedHook(s *state, st *step) int32 {
 	hook := sp.hookByID(s, st)
-	if hook == nobody || !sp.works(s, hook) {
+	if hook == nobody || !sp.hasValidToken(s, hook) {
 		return nobody
 	}
 	if m, _ := s.room(s.accounts[hook].room).member(s.devices[st.dev].account); st.code() == codeNoSuchHook &&
@@ -183,7 +183,7 @@ func (sp *spec) hookByID(s *state, st *step) int32 {
 func (sp *spec) post(s *state, st *step) outcome {
 	acct := int32(nobody)
 	for i := range s.accounts {
-		if a := &s.accounts[i]; a.token != 0 && st.in.words.at(a.token) == st.deviceName() && sp.works(s, int32(i)) {
+		if a := &s.accounts[i]; a.token != 0 && st.in.words.at(a.token) == st.deviceName() && sp.hasValidToken(s, int32(i)) {
 			acct = int32(i)
 		}
 	}
@@ -214,12 +214,12 @@ func (sp *spec) postToHook(s *state, st *step, hook int32) outcome {
 	switch {
 	case s.accounts[a.maker].suspended:
 		return outcome{code: codeSuspended}
-	case !x.room.isLive(s):
+	case !x.room.isActive(s):
 		return outcome{code: codeNoSuchRoom}
 	case st.op != opRoom:
 		return outcome{code: "a message in the webhook's room"}
 	}
-	x.say()
+	x.postMessage()
 	s.setRoom(x.room)
 	return outcome{room: x}
 }
@@ -239,7 +239,7 @@ func (r *record) foldPosts() {
 		}
 		f, known := firsts[o.request()]
 		switch {
-		case !known || keys[o.device]-f.no >= keptKeys/2: // leave a margin for reordered posts
+		case !known || keys[o.device]-f.no >= keptIdempotencyKeys/2: // leave a margin for reordered posts
 			keys[o.device]++
 			firsts[o.request()] = first{o, keys[o.device]}
 			return false

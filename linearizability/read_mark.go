@@ -28,7 +28,7 @@ func (x *roomStep) keptOwn() int {
 func (x *roomStep) mark() {
 	ans := x.st.ans.Seq
 	last := x.room.last.count()
-	to := min(max(x.st.seq, x.room.leastMark(x.me)), last)
+	to := min(max(x.st.seq, x.room.minReadMark(x.me)), last)
 	if x.st.ok() && to < ans && ans+cmp.Or(x.st.in.meta.Counted, maxCounted) <= last {
 		to = ans
 	}
@@ -46,26 +46,26 @@ func (x *roomStep) mark() {
 		x.sp.imprecise = x.sp.imprecise || x.st.unknown()
 	}
 	x.me.setMark(x.seq)
-	own := x.own()
+	own := x.recentOwnMessages()
 	if len(own) > x.keptOwn() {
-		x.me.marked = own[0]
+		x.me.ownSeqAtMark = own[0]
 	}
-	x.me.counted = x.allOwn() > uint64(min(len(own), x.keptOwn()))
+	x.me.hasUnkeptOwn = x.countOwnMessages() > uint64(min(len(own), x.keptOwn()))
 	x.room.put(x.me)
 }
 
 // setMark moves the read mark to seq under both rules.
 func (m *member) setMark(seq uint64) {
 	m.mark = seq
-	m.marked = 0
-	m.passedKept = 0
-	m.passedCounted = 0
-	m.counted = false
+	m.ownSeqAtMark = 0
+	m.advancedKept = 0
+	m.advancedCounted = 0
+	m.hasUnkeptOwn = false
 }
 
 // advanceMarkIfRead moves a member's read mark past the room's next message, under each rule by which the member has no
 // unread messages.
-func (r *room) passNext(st *step, m member) {
+func (r *room) advanceMarkIfRead(st *step, m member) {
 	x := roomStep{st: st, room: *r, me: m}
 	next := r.last.count() + 1
 	_, unreadKept := x.keptMark()
@@ -74,9 +74,9 @@ func (r *room) passNext(st *step, m member) {
 	case unreadKept == 0 && unreadCounted == 0:
 		m.setMark(next)
 	case unreadKept == 0:
-		m.passedKept = next
+		m.advancedKept = next
 	case unreadCounted == 0:
-		m.passedCounted = next
+		m.advancedCounted = next
 	default:
 		return
 	}
@@ -86,7 +86,7 @@ func (r *room) passNext(st *step, m member) {
 // readMark returns the caller's read mark and unread count, using the rule that explains the recorded response.
 func (x *roomStep) readMark() (mark, unread uint64) {
 	mark, unread = x.keptMark()
-	if x.me.counted && (mark != x.st.ans.Seq || unread != x.st.ans.Unread) {
+	if x.me.hasUnkeptOwn && (mark != x.st.ans.Seq || unread != x.st.ans.Unread) {
 		return x.countedMark()
 	}
 	return mark, unread
@@ -94,14 +94,14 @@ func (x *roomStep) readMark() (mark, unread uint64) {
 
 // countedMark returns the read mark and unread count under the rule for feature level 7 and later.
 func (x *roomStep) countedMark() (mark, unread uint64) {
-	if !x.me.counted {
+	if !x.me.hasUnkeptOwn {
 		return x.keptMark()
 	}
-	if x.me.passedCounted == 0 {
-		return x.me.mark, x.room.last.count() - x.me.mark - x.allOwn()
+	if x.me.advancedCounted == 0 {
+		return x.me.mark, x.room.last.count() - x.me.mark - x.countOwnMessages()
 	}
 	passed := *x // none of the member's own messages remained to be counted
-	passed.me.setMark(x.me.passedCounted)
+	passed.me.setMark(x.me.advancedCounted)
 	return passed.keptMark()
 }
 
@@ -109,9 +109,9 @@ func (x *roomStep) countedMark() (mark, unread uint64) {
 // numbers. Each of the member's messages advances the mark to the message that the member sent keptOwn messages
 // earlier.
 func (x *roomStep) keptMark() (mark, unread uint64) {
-	mark = max(x.me.mark, x.me.passedKept)
-	own := x.own()
-	if len(own) > x.keptOwn() && own[0] > x.me.marked {
+	mark = max(x.me.mark, x.me.advancedKept)
+	own := x.recentOwnMessages()
+	if len(own) > x.keptOwn() && own[0] > x.me.ownSeqAtMark {
 		mark = own[x.keptOwn()]
 	}
 	return mark, x.room.last.count() - mark - uint64(min(len(own), x.keptOwn()))
@@ -119,8 +119,8 @@ func (x *roomStep) keptMark() (mark, unread uint64) {
 
 // recentOwnMessages returns the sequence numbers of the caller's messages after both the read mark and the join, newest
 // first. It returns at most keptOwn+1.
-func (x *roomStep) own() (list []uint64) {
-	for m := x.room.last; m.count() > max(x.me.mark, x.me.passedKept, x.me.joined) &&
+func (x *roomStep) recentOwnMessages() (list []uint64) {
+	for m := x.room.last; m.count() > max(x.me.mark, x.me.advancedKept, x.me.joined) &&
 		len(list) <= x.keptOwn(); m = m.prev {
 		if m.signer() == x.me.account {
 			list = append(list, m.count())
@@ -130,7 +130,7 @@ func (x *roomStep) own() (list []uint64) {
 }
 
 // countOwnMessages counts the caller's messages after the read mark.
-func (x *roomStep) allOwn() (n uint64) {
+func (x *roomStep) countOwnMessages() (n uint64) {
 	for m := x.room.last; m.count() > x.me.mark; m = m.prev {
 		if m.signer() == x.me.account {
 			n++

@@ -47,7 +47,7 @@ func (sp *spec) setRetention(s *state, st *step) outcome {
 	case !found || r.isDirect() || r.isGroup():
 		return outcome{code: codeNoSuchRoom}
 	}
-	r.endRetention(s, st)
+	r.recordPossiblyExpired(s, st)
 	r.id = st.roomID
 	r.retention = st.seconds
 	if st.adminKind() == AdminKeepForever {
@@ -61,13 +61,13 @@ func (sp *spec) setClusterRetention(s *state, st *step) {
 	next := s.settings
 	if next.retention != 0 || next.importsByDate {
 		for r := range s.eachRoom {
-			r.endRetention(s, st)
+			r.recordPossiblyExpired(s, st)
 			s.setRoom(r)
 		}
 		for _, last := range s.convs {
 			if last != nil {
 				r := sp.direct(s, last.author, last.other)
-				r.endRetention(s, st)
+				r.recordPossiblyExpired(s, st)
 				s.setRoom(r)
 			}
 		}
@@ -82,16 +82,16 @@ func (sp *spec) setClusterRetention(s *state, st *step) {
 
 // recordPossiblyExpired updates r.overdue with the messages that the current retention period may have erased without
 // any response showing it. Call it before a step changes the retention.
-func (r *room) endRetention(s *state, st *step) {
-	for m := r.last; r.retentionIn(s) != 0 && m.count() > r.overdue; m = m.prev {
-		if r.isOld(s, m, st.latest()) {
-			r.overdue = m.count()
+func (r *room) recordPossiblyExpired(s *state, st *step) {
+	for m := r.last; r.effectiveRetention(s) != 0 && m.count() > r.maybeExpired; m = m.prev {
+		if r.mayExceedRetention(s, m, st.latest()) {
+			r.maybeExpired = m.count()
 		}
 	}
 }
 
 // effectiveRetention returns the retention period that applies to the room in seconds, or 0 if there is none.
-func (r *room) retentionIn(s *state) uint64 {
+func (r *room) effectiveRetention(s *state) uint64 {
 	if r.retention == keepForever {
 		return 0
 	}
@@ -100,8 +100,8 @@ func (r *room) retentionIn(s *state) uint64 {
 
 // mayExceedRetention reports whether the room has a retention period and message m may have reached that age by the
 // given instant.
-func (r *room) isOld(s *state, m *message, by instant) bool {
-	seconds := r.retentionIn(s)
+func (r *room) mayExceedRetention(s *state, m *message, by instant) bool {
+	seconds := r.effectiveRetention(s)
 	return seconds != 0 &&
 		((s.settings.importsByDate && m.op.importsMessage()) ||
 			m.op.in.mayHavePassed(seconds, instant{m.op.call, m.pos}, by))
@@ -109,7 +109,8 @@ func (r *room) isOld(s *state, m *message, by instant) bool {
 
 // mayBeExpired reports whether retention may have erased the messages up to seq by the given instant.
 func (r *room) mayBeExpired(s *state, seq uint64, by instant) bool {
-	return 0 < seq && seq <= r.last.count() && (seq <= max(r.erased, r.overdue) || r.isOld(s, r.last.at(seq), by))
+	return 0 < seq && seq <= r.last.count() &&
+		(seq <= max(r.erased, r.maybeExpired) || r.mayExceedRetention(s, r.last.at(seq), by))
 }
 
 // expireThrough marks the messages up to seq as expired before the step, if they can have expired by then. It reports

@@ -14,7 +14,7 @@ const roomRaise = "raise"
 func (c roomCall) mayAnnounce() bool { return c.is(RoomInvite, RoomRemove, RoomLeave) }
 
 // hasMemberNotice reports whether the response to o includes the sequence number of a membership notice.
-func (o *operation) announced() bool { return o.mayAnnounce() && o.ok() && o.ans.Last != 0 }
+func (o *operation) hasMemberNotice() bool { return o.mayAnnounce() && o.ok() && o.ans.Last != 0 }
 
 // raises returns a roomRaise with an unknown outcome for each command that got no response and may have posted a
 // notice. A valid order may omit them.
@@ -47,15 +47,15 @@ func (f *roomFacts) mayBePrivate(o *operation) bool {
 func (x *roomStep) announce() {
 	r := &x.room
 	isThird := func(m member) bool { return m.account != x.me.account && m.account != x.concerned }
-	isSilent := !r.announces && !x.st.announced()
-	if !r.private || !r.isLive(x.s) || !slices.ContainsFunc(r.living(x.s), isThird) || isSilent {
+	isSilent := !r.announces && !x.st.hasMemberNotice()
+	if !r.private || !r.isActive(x.s) || !slices.ContainsFunc(r.activeMembers(x.s), isThird) || isSilent {
 		return
 	}
-	for _, m := range r.living(x.s) {
-		r.passNext(x.st, m)
+	for _, m := range r.activeMembers(x.s) {
+		r.advanceMarkIfRead(x.st, m)
 	}
 	before := x.seq
-	x.say()
+	x.postMessage()
 	r.announces = true
 	x.notice = x.seq
 	x.seq = before

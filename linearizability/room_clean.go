@@ -52,7 +52,7 @@ func (r *room) hasMessageOf(m member) bool {
 }
 
 // cleanupTargets returns the accounts that the Name of a cleanup command refers to.
-func (sp *spec) meant(s *state, st *step) (list []int32) {
+func (sp *spec) cleanupTargets(s *state, st *step) (list []int32) {
 	if living := s.names[st.key]; living != nobody && st.adminKind() == AdminClean {
 		return []int32{living}
 	}
@@ -69,14 +69,14 @@ func (sp *spec) meant(s *state, st *step) (list []int32) {
 type cleanup struct {
 	s       *state
 	st      *step
-	named   bool
-	meant   []int32 // the accounts that Name refers to
+	hasName bool
+	targets []int32 // the accounts that Name refers to
 	changes int     // rooms archived and members removed so far
 }
 
 func (sp *spec) cleanRooms(s *state, st *step) outcome {
-	c := cleanup{s: s, st: st, named: st.userName() != "", meant: sp.meant(s, st)}
-	if c.named && len(c.meant) == 0 {
+	c := cleanup{s: s, st: st, hasName: st.userName() != "", targets: sp.cleanupTargets(s, st)}
+	if c.hasName && len(c.targets) == 0 {
 		// A guest must not learn which accounts exist.
 		hidesNames := c.onlyLeaves() && s.accounts[c.caller()].role == guest
 		if !hidesNames {
@@ -96,15 +96,15 @@ func (c *cleanup) caller() int32    { return c.s.devices[c.st.dev].account }
 // clean applies the command to one room. It calls sparesPrivateRooms only if the result matters, because the call may
 // make the verdict imprecise.
 func (c *cleanup) clean(sp *spec, r room) {
-	live := r.isLive(c.s)
-	archives := c.archives(&r)
-	leavers := c.leavers(&r, live, archives)
+	live := r.isActive(c.s)
+	archives := c.shouldArchive(&r)
+	leavers := c.membersToRemove(&r, live, archives)
 	closesGroup := r.isGroup() && live && (archives || len(leavers) > 0)
-	if closesGroup && sp.spares(c.st) {
+	if closesGroup && sp.sparesPrivateRooms(c.st) {
 		return
 	}
 	hasPrivateHistory := r.isGroup() || (r.private && r.last.count() > 1)
-	if archives && len(leavers) > 0 && hasPrivateHistory && sp.spares(c.st) {
+	if archives && len(leavers) > 0 && hasPrivateHistory && sp.sparesPrivateRooms(c.st) {
 		leavers = nil
 	}
 	if archives && live {
@@ -119,32 +119,32 @@ func (c *cleanup) clean(sp *spec, r room) {
 
 // shouldArchive reports whether the command archives r: either a target account created the room, or the command has no
 // Name and the room is abandoned.
-func (c *cleanup) archives(r *room) bool {
+func (c *cleanup) shouldArchive(r *room) bool {
 	switch {
 	case c.onlyLeaves(), r.name == general:
 		return false
-	case c.named:
-		return slices.Contains(c.meant, r.creator)
+	case c.hasName:
+		return slices.Contains(c.targets, r.creator)
 	}
-	return c.s.author(r.creator).life != alive && len(r.living(c.s)) == 0
+	return c.s.author(r.creator).life != alive && len(r.activeMembers(c.s)) == 0
 }
 
 // membersToRemove returns the members that the command removes from r. Members who have posted there since joining are
 // kept.
-func (c *cleanup) leavers(r *room, live, archives bool) []member {
-	return slices.DeleteFunc(r.living(c.s), func(m member) bool {
-		invited := m.invited && slices.Contains(c.meant, m.inviter)
-		goes := c.named && archives && invited
+func (c *cleanup) membersToRemove(r *room, live, archives bool) []member {
+	return slices.DeleteFunc(r.activeMembers(c.s), func(m member) bool {
+		invited := m.invited && slices.Contains(c.targets, m.inviter)
+		goes := c.hasName && archives && invited
 		if c.onlyLeaves() {
-			goes = m.account == c.caller() && (invited || (!c.named && !live))
+			goes = m.account == c.caller() && (invited || (!c.hasName && !live))
 		}
 		return !goes || r.hasMessageOf(m)
 	})
 }
 
 func (c *cleanup) remove(r *room, m member) {
-	if m.vague && c.named { // the account may have been a member before the invitation
-		m.doubted = true
+	if m.markUnknown && c.hasName { // the account may have been a member before the invitation
+		m.uncertain = true
 		r.put(m)
 		return
 	}
@@ -156,8 +156,8 @@ func (c *cleanup) remove(r *room, m member) {
 // sparesPrivateRooms reports whether the command leaves group DMs and the members of private rooms untouched, as it
 // does from feature level 8 on. Only the response reveals the level, so a command without one makes the verdict
 // imprecise.
-func (sp *spec) spares(st *step) bool {
-	if st.chose("spam") {
+func (sp *spec) sparesPrivateRooms(st *step) bool {
+	if st.hasOption("spam") {
 		return false
 	}
 	sp.imprecise = sp.imprecise || st.unknown()
@@ -169,7 +169,7 @@ func (sp *spec) spares(st *step) bool {
 func (sp *spec) archiveExcess(s *state, acct int32) {
 	var active []room
 	for r := range s.eachRoom {
-		if r.name != general && r.creator == acct && r.isLive(s) {
+		if r.name != general && r.creator == acct && r.isActive(s) {
 			active = append(active, r)
 		}
 	}
@@ -179,7 +179,7 @@ func (sp *spec) archiveExcess(s *state, acct int32) {
 	// If no limit was set, nothing proves that the cluster is at feature level 7.
 	sp.imprecise = sp.imprecise || s.settings.limits == roomLimits{}
 	for _, r := range active {
-		if len(r.living(s)) == 0 {
+		if len(r.activeMembers(s)) == 0 {
 			r.archived = true
 			s.setRoom(r)
 		}

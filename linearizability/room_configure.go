@@ -23,25 +23,25 @@ const (
 	codeTooManyNames = "E_TOO_MANY_NAMES"
 )
 
-func (c roomCall) configures() bool { return c.mayNotify() || c.verb == RoomFreeName }
+func (c roomCall) configures() bool { return c.postsNoticeIfChanged() || c.verb == RoomFreeName }
 
 // postsNoticeIfChanged reports whether the command posts a notice when it changes something. Its response does not show
 // whether it did.
-func (c roomCall) mayNotify() bool {
+func (c roomCall) postsNoticeIfChanged() bool {
 	return c.is(RoomRename, RoomUnarchive, RoomShare, RoomHide, RoomOwnersOnly, RoomAllWrite)
 }
 
-func beyondASCII(r rune) bool { return r >= utf8.RuneSelf }
+func isNonASCII(r rune) bool { return r >= utf8.RuneSelf }
 
 // normaliseRoomName returns a room name in the form that servers store: NFC-composed, with non-ASCII letters in lower
 // case. It returns other names unchanged.
-func normal(name string) string {
-	if !isRoomName(name) || !strings.ContainsFunc(name, beyondASCII) || !utf8.ValidString(name) {
+func normaliseRoomName(name string) string {
+	if !isRoomName(name) || !strings.ContainsFunc(name, isNonASCII) || !utf8.ValidString(name) {
 		return name
 	}
 	runes := []rune(norm.NFC.String(name))
 	for i, r := range runes {
-		if beyondASCII(r) {
+		if isNonASCII(r) {
 			runes[i] = unicode.ToLower(r)
 		}
 	}
@@ -55,7 +55,7 @@ func (x *roomStep) refusesName() bool {
 	name, isRoom := strings.CutPrefix(fold(x.st.spelt), "#")
 	length := utf8.RuneCountInString(name)
 	bad := func(r rune) bool {
-		if beyondASCII(r) {
+		if isNonASCII(r) {
 			return unicode.In(r, unicode.Z, unicode.Cc, unicode.Co, unicode.Bidi_Control, unicode.Join_Control)
 		}
 		return !unicode.In(r, unicode.L, unicode.N) && !strings.ContainsRune("._-", r)
@@ -66,27 +66,27 @@ func (x *roomStep) refusesName() bool {
 		return true
 	}
 	doubtful := func(r rune) bool {
-		return beyondASCII(r) &&
+		return isNonASCII(r) &&
 			(!unicode.In(r, unicode.L, unicode.N) || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r))
 	}
-	needsTeams := length > maxOldRoomName || strings.ContainsFunc(name, beyondASCII)
+	needsTeams := length > maxOldRoomName || strings.ContainsFunc(name, isNonASCII)
 	if x.st.code() != codeBadName {
 		return false
 	}
-	return strings.ContainsFunc(name, doubtful) || (needsTeams && x.st.creates() && x.sp.mayBeOlder(x.st))
+	return strings.ContainsFunc(name, doubtful) || (needsTeams && x.st.creates() && x.sp.mayBeBelowLevel7(x.st))
 }
 
 // hasName reports whether a case-folded name is the room's current name or one of its old names. Names resolve to a
 // room only while it is not archived.
-func (r *room) isCalled(name string) bool { return r.name == name || slices.Contains(r.oldNames, name) }
+func (r *room) hasName(name string) bool { return r.name == name || slices.Contains(r.oldNames, name) }
 
 func (r *room) setNames(spelt string, old []string) {
 	r.name = fold(spelt)
 	r.spelt = spelt
 	r.oldNames = old
-	r.naming = salt.with(maphash.String(seed, spelt))
+	r.namesHash = salt.with(maphash.String(seed, spelt))
 	for _, name := range old {
-		r.naming = r.naming.xor(key{}.with(maphash.String(seed, name)))
+		r.namesHash = r.namesHash.xor(key{}.with(maphash.String(seed, name)))
 	}
 }
 
@@ -114,7 +114,7 @@ func (x *roomStep) configure() string {
 		return codeNotAllowed
 	case r.shared != shares:
 		r.shared = shares
-		x.say()
+		x.postMessage()
 	}
 	return ""
 }
@@ -139,13 +139,13 @@ func (x *roomStep) rename() string {
 		old = append(old, r.name)
 	}
 	r.setNames(x.st.spelt, old)
-	x.say()
+	x.postMessage()
 	return ""
 }
 
 func (x *roomStep) unarchive() string {
 	switch r := &x.room; {
-	case r.private && len(r.living(x.s)) == 0:
+	case r.private && len(r.activeMembers(x.s)) == 0:
 		return codeNotAllowed
 	case !r.archived:
 		return ""
@@ -156,12 +156,12 @@ func (x *roomStep) unarchive() string {
 	}
 	x.room.archived = false
 	x.room.setNames(x.room.spelt, nil) // archiving released the old names
-	x.say()
+	x.postMessage()
 	return ""
 }
 
 // mayBeSameRoom reports whether two case-folded names may refer to the same conversation, possibly at different times.
-func (f *roomFacts) mayNameOne(a, b string) bool {
+func (f *roomFacts) mayBeSameRoom(a, b string) bool {
 	if a == b || (isGroupName(a) && isGroupName(b)) {
 		return true
 	}
@@ -171,14 +171,14 @@ func (f *roomFacts) mayNameOne(a, b string) bool {
 // sharedHistoryExplains reports whether shared history may explain why an edit was pushed to a member who joined after
 // the message was sent. The history must have been shared when the edit was made, and must not have been permanently
 // hidden before the edit whose text the push contains.
-func (w *follower) mayShowPast(f *feed, e *push) bool {
+func (w *follower) sharedHistoryExplains(f *feed, e *push) bool {
 	event := false
-	text := !e.Edited || e.body == 0 || w.withholds(f, e) // deleting a message removes its text for all users
+	text := !e.Edited || e.body == 0 || w.isTextWithheld(f, e) // deleting a message removes its text for all users
 	for _, o := range w.commands.edits[e.Seq] {
-		if !w.mayBeIn(o, e.Room) || o.call > w.later(e.T) {
+		if !w.mayTargetRoom(o, e.Room) || o.call > w.later(e.T) {
 			continue
 		}
-		shares := w.sharesAfterHides(e, o)
+		shares := w.effectiveShares(e, o)
 		mayBeEvent := w.l == nil || o.pos() == 0 || o.pos() == e.Pos
 		event = event ||
 			(mayBeEvent && slices.ContainsFunc(shares, func(share *operation) bool { return !w.precedes(o, share) }))
@@ -189,12 +189,12 @@ func (w *follower) mayShowPast(f *feed, e *push) bool {
 
 // effectiveShares returns the commands that may have shared the room's history before push e, except those that were
 // definitely undone before the edit.
-func (w *follower) sharesAfterHides(e *push, edit *operation) (list []*operation) {
+func (w *follower) effectiveShares(e *push, edit *operation) (list []*operation) {
 	for _, share := range w.commands.shares {
 		undoes := func(hide *operation) bool {
 			return hide.ans.Room == e.Room && w.precedes(share, hide) && w.precedes(hide, edit)
 		}
-		if w.mayBeIn(share, e.Room) && share.call <= w.later(e.T) && !slices.ContainsFunc(w.commands.hides, undoes) {
+		if w.mayTargetRoom(share, e.Room) && share.call <= w.later(e.T) && !slices.ContainsFunc(w.commands.hides, undoes) {
 			list = append(list, share)
 		}
 	}
@@ -203,7 +203,7 @@ func (w *follower) sharesAfterHides(e *push, edit *operation) (list []*operation
 
 // mayHaveRejoined reports whether the account may have rejoined the room after leaving, and may therefore see an edit
 // through shared history.
-func (w *follower) mayBeBack(e *push, left, edit *operation) bool {
-	return len(w.sharesAfterHides(e, edit)) > 0 && (w.mayHave(roomCall.joins, e.Room) ||
+func (w *follower) mayHaveRejoined(e *push, left, edit *operation) bool {
+	return len(w.effectiveShares(e, edit)) > 0 && (w.mayHaveChangedMembership(roomCall.joins, e.Room) ||
 		slices.ContainsFunc(w.membership(e.Room), func(o *operation) bool { return o.joins() && !w.precedes(o, left) }))
 }

@@ -11,7 +11,7 @@ import (
 
 // roomCommands indexes the commands that may have succeeded by their effect.
 type roomCommands struct {
-	messages    map[roomPlace]*operation
+	messages    map[roomSeq]*operation
 	edits       map[uint64][]*operation    // by the message's sequence number, across all conversations
 	memberships map[[2]uint64][]*operation // joins, invitations, leaves and removals, by room and uid
 	newest      map[uint64]*operation      // each room's last message before the drained phase
@@ -19,23 +19,23 @@ type roomCommands struct {
 	erasures    []*operation // bulk erasures and retention changes
 	// notices holds the acknowledged commands whose response has this sequence number. Each may have posted a notice
 	// there, or may have changed nothing.
-	notices   map[roomPlace][]*operation
-	shares    []*operation       // commands that may have shared a room's history
-	hides     []*operation       // acknowledged commands that hid a room's history
-	autoJoins []*operation       // commands that may have changed a room's auto-join option
-	shown     map[roomPlace]push // first push of each message whose command got no response
-	blocks    map[uint64]bool    // uids that may have blocked someone; 0 stands for any account
-	cleaned   bool               // a command may have ended many memberships
-	limited   bool               // a new account may have been unable to join #general
+	notices             map[roomSeq][]*operation
+	shares              []*operation     // commands that may have shared a room's history
+	hides               []*operation     // acknowledged commands that hid a room's history
+	autoJoins           []*operation     // commands that may have changed a room's auto-join option
+	firstPushes         map[roomSeq]push // first push of each message whose command got no response
+	blocks              map[uint64]bool  // uids that may have blocked someone; 0 stands for any account
+	mayHaveBulkRemovals bool             // a command may have ended many memberships
+	generalMayBeClosed  bool             // a new account may have been unable to join #general
 }
 
-type roomPlace struct{ room, seq uint64 }
+type roomSeq struct{ room, seq uint64 }
 
 func (ev *evidence) roomCommands() roomCommands {
 	c := roomCommands{
-		messages: map[roomPlace]*operation{}, edits: map[uint64][]*operation{},
+		messages: map[roomSeq]*operation{}, edits: map[uint64][]*operation{},
 		memberships: map[[2]uint64][]*operation{}, newest: map[uint64]*operation{},
-		notices: map[roomPlace][]*operation{}, shown: map[roomPlace]push{}, blocks: map[uint64]bool{},
+		notices: map[roomSeq][]*operation{}, firstPushes: map[roomSeq]push{}, blocks: map[uint64]bool{},
 	}
 	if !ev.rooms.used {
 		return c
@@ -62,7 +62,7 @@ func (c *roomCommands) addSetting(ev *evidence, o *operation) {
 	case o.verb == RoomUnarchive: // no one joined #general while it was archived
 		name := ev.rooms.names[o.roomID]
 		mayBeFirstGeneral := (name == "" || name == general) && ev.rooms.began[o.roomID] == nil
-		c.limited = c.limited || mayBeFirstGeneral
+		c.generalMayBeClosed = c.generalMayBeClosed || mayBeFirstGeneral
 	}
 }
 
@@ -74,41 +74,41 @@ func (c *roomCommands) addEffect(ev *evidence, o *operation) {
 	case o.op == opBlock:
 		c.blocks[ev.deviceUID[o.device]] = true
 	case o.op != opRoom:
-		c.cleaned = c.cleaned || o.cleansRooms()
-		c.limited = c.limited || o.setsLimit(ofMembers, ofMemberships)
-	case o.rewrites():
+		c.mayHaveBulkRemovals = c.mayHaveBulkRemovals || o.cleansRooms()
+		c.generalMayBeClosed = c.generalMayBeClosed || o.setsLimit(ofMembers, ofMemberships)
+	case o.changesMessageText():
 		c.edits[o.seq] = append(c.edits[o.seq], o)
 	case o.unknown():
 		c.unanswered = append(c.unanswered, o)
 	case o.makesMessage():
 		c.addMessage(o, ev.drained)
-	case o.mayNotify():
-		at := roomPlace{o.ans.Room, o.ans.Seq}
+	case o.postsNoticeIfChanged():
+		at := roomSeq{o.ans.Room, o.ans.Seq}
 		c.notices[at] = append(c.notices[at], o)
 		c.noteNewest(o, ev.drained)
 	case o.joins() || o.leaves():
 		at := [2]uint64{o.ans.Room, o.ans.UID}
 		c.memberships[at] = append(c.memberships[at], o)
-		if o.announced() {
+		if o.hasMemberNotice() {
 			c.addMessage(o, ev.drained)
 		}
 	}
 }
 
 func (c *roomCommands) addMessage(o *operation, drained uint64) {
-	c.messages[roomPlace{o.ans.Room, o.saidSeq()}] = o
+	c.messages[roomSeq{o.ans.Room, o.postedSeq()}] = o
 	c.noteNewest(o, drained)
 }
 
 func (c *roomCommands) noteNewest(o *operation, drained uint64) {
-	if last := c.newest[o.ans.Room]; o.ret < drained && (last == nil || last.saidSeq() < o.saidSeq()) {
+	if last := c.newest[o.ans.Room]; o.ret < drained && (last == nil || last.postedSeq() < o.postedSeq()) {
 		c.newest[o.ans.Room] = o
 	}
 }
 
 // postedSeq returns the sequence number of the message that an acknowledged command posted.
-func (o *operation) saidSeq() uint64 {
-	if o.announced() {
+func (o *operation) postedSeq() uint64 {
+	if o.hasMemberNotice() {
 		return o.ans.Last
 	}
 	return o.ans.Seq
@@ -124,7 +124,7 @@ type roomProgress struct {
 	seq    uint64 // the last message shown, or the message before the join or leave
 	// isLowerBound is set if only erased pushes have arrived. They may replace edits, so the feed may be further ahead
 	// than seq.
-	vague bool
+	isLowerBound bool
 }
 
 // precedes reports whether a definitely took effect before b, according to the clock or to certified log positions.
@@ -133,33 +133,33 @@ func (w *follower) precedes(a, b *operation) bool {
 }
 
 // callerMayBe reports whether the caller of o may be the account with the given uid.
-func (w *follower) mayBeBy(o *operation, uid uint64) bool {
+func (w *follower) callerMayBe(o *operation, uid uint64) bool {
 	return uid == 0 || w.deviceUID[o.device] == 0 || w.deviceUID[o.device] == uid
 }
 
 // mayTargetRoom reports whether o may refer to the conversation with the given ID.
-func (w *follower) mayBeIn(o *operation, id uint64) bool {
+func (w *follower) mayTargetRoom(o *operation, id uint64) bool {
 	switch name := w.rooms.names[id]; {
 	case o.ok() && o.op != opAdmin:
 		return o.ans.Room == id
 	case o.roomID != 0:
 		return o.roomID == id
 	default:
-		return name == "" || (o.posted && o.where == "") || w.rooms.mayNameOne(name, o.where)
+		return name == "" || (o.posted && o.where == "") || w.rooms.mayBeSameRoom(name, o.where)
 	}
 }
 
 // mayHaveChangedMembership reports whether a command without a response, or a bulk cleanup, may have made the account
 // join or leave a room. does is either roomCall.joins or roomCall.leaves.
-func (w *follower) mayHave(does func(roomCall) bool, id uint64) bool {
+func (w *follower) mayHaveChangedMembership(does func(roomCall) bool, id uint64) bool {
 	signup := w.signupOf[w.uid]
-	return w.uid == 0 || (w.commands.cleaned && does(roomCall{verb: RoomLeave})) ||
+	return w.uid == 0 || (w.commands.mayHaveBulkRemovals && does(roomCall{verb: RoomLeave})) ||
 		slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool {
-			mine := w.mayBeBy(o, w.uid)
+			mine := w.callerMayBe(o, w.uid)
 			if o.namesMember() {
 				mine = signup == nil || signup.key == o.key
 			}
-			return does(o.roomCall) && mine && w.mayBeIn(o, id)
+			return does(o.roomCall) && mine && w.mayTargetRoom(o, id)
 		})
 }
 
@@ -169,24 +169,24 @@ func (w *follower) membership(id uint64) []*operation {
 
 // mayBeInitialMember reports whether the account may have been a member since the room was created or imported, as all
 // participants of a group DM are. Such a membership produces no event.
-func (w *follower) mayBeFounder(id uint64) bool {
+func (w *follower) mayBeInitialMember(id uint64) bool {
 	if c := w.rooms.imports[id]; c.begin != nil {
-		return w.uid == 0 || c.lists(w.uid) || c.isGeneral()
+		return w.uid == 0 || c.hasMember(w.uid) || c.isGeneral()
 	}
 	if o := w.rooms.began[id]; o != nil {
-		return w.mayBeBy(o, w.uid) || (o.namesGroup() && w.mayBeNamed(o))
+		return w.callerMayBe(o, w.uid) || (o.namesGroup() && w.mayBeParticipant(o))
 	}
-	return w.mayHave(roomCall.creates, id) ||
+	return w.mayHaveChangedMembership(roomCall.creates, id) ||
 		slices.ContainsFunc(w.commands.unanswered, func(o *operation) bool {
-			return o.mayOpenGroup() && w.mayBeIn(o, id) && w.mayBeNamed(o)
+			return o.mayOpenGroup() && w.mayTargetRoom(o, id) && w.mayBeParticipant(o)
 		})
 }
 
 // mayHaveJoinedAtSignup reports whether the account may have joined the room automatically when it signed up, as with
 // #general. Such a membership produces no event.
-func (w *follower) mayBeGeneral(id uint64) bool {
+func (w *follower) mayHaveJoinedAtSignup(id uint64) bool {
 	mayTakeNewcomers := w.rooms.names[id] == general || w.rooms.names[id] == "" || w.mayBeAutoJoined(id)
-	return mayTakeNewcomers && !w.isPrivate(id) && !w.isOutsider()
+	return mayTakeNewcomers && !w.isPrivate(id) && !w.skippedGeneral()
 }
 
 func (w *follower) isPrivate(id uint64) bool {
@@ -205,23 +205,23 @@ func (w *follower) wrong(rule string, f *feed, e *push, o *operation, text strin
 func (w *follower) caused(f *feed, e *push) {
 	switch e.Kind {
 	case PushJoined:
-		w.memberChanged(f, e, roomCall.joins)
+		w.checkMembershipPush(f, e, roomCall.joins)
 	case PushLeft:
-		w.memberChanged(f, e, roomCall.leaves)
+		w.checkMembershipPush(f, e, roomCall.leaves)
 	case PushErased, PushRoomErased:
-		w.erasedShown(f, e)
+		w.checkErasedPush(f, e)
 	case PushRoomCatchUp:
-		w.memberAt(f, e, e.Seq)
-		w.memberAt(f, e, e.ToSeq)
-		w.roomMessage(f, e, e.ToSeq)
+		w.checkWasMember(f, e, e.Seq)
+		w.checkWasMember(f, e, e.ToSeq)
+		w.checkRoomMessage(f, e, e.ToSeq)
 	case PushRoomMessage:
-		w.memberAt(f, e, e.Seq)
-		w.roomMessage(f, e, e.Seq)
+		w.checkWasMember(f, e, e.Seq)
+		w.checkRoomMessage(f, e, e.Seq)
 	case PushRoomEdit:
-		if w.isPrivate(e.Room) && !w.mayShowPast(f, e) {
-			w.memberAt(f, e, e.Seq)
+		if w.isPrivate(e.Room) && !w.sharedHistoryExplains(f, e) {
+			w.checkWasMember(f, e, e.Seq)
 		}
-		w.roomMessage(f, e, e.Seq)
+		w.checkRoomMessage(f, e, e.Seq)
 	case PushEdit:
 		if o := w.rooms.began[e.Room]; o != nil && w.uid != 0 && !w.convs[o.ans.conv].has(w.uid) &&
 			!convOf(o.Conv).has(w.uid) {
@@ -233,17 +233,17 @@ func (w *follower) caused(f *feed, e *push) {
 	}
 }
 
-func (w *follower) memberChanged(f *feed, e *push, does func(roomCall) bool) {
+func (w *follower) checkMembershipPush(f *feed, e *push, does func(roomCall) bool) {
 	did := func(o *operation) bool { return does(o.roomCall) && o.ans.Seq == e.Seq && o.call <= w.later(e.T) }
 	deleted := e.Kind == PushLeft && w.mayBeDeleted(e.Room, w.later(e.T))
-	if !slices.ContainsFunc(w.membership(e.Room), did) && !w.mayHave(does, e.Room) && !deleted {
+	if !slices.ContainsFunc(w.membership(e.Room), did) && !w.mayHaveChangedMembership(does, e.Room) && !deleted {
 		w.wrong(RuleFeedAgreement, f, e, nil, "event %d says that %d %s %s after message %d, and no command did that",
 			e.N, w.uid, e.Kind, w.roomName(e.Room), e.Seq)
 	}
 }
 
 // checkWasMember checks that the account may have been a member when message seq was sent.
-func (w *follower) memberAt(f *feed, e *push, seq uint64) {
+func (w *follower) checkWasMember(f *feed, e *push, seq uint64) {
 	var left *operation // the last leave or removal before the message
 	for _, o := range w.membership(e.Room) {
 		if o.leaves() && o.ans.Seq < seq && (left == nil || left.ans.Seq <= o.ans.Seq) {
@@ -255,19 +255,19 @@ func (w *follower) memberAt(f *feed, e *push, seq uint64) {
 		return joinsBefore && (left == nil || (o.ans.Seq >= left.ans.Seq && !w.precedes(o, left)))
 	})
 	switch {
-	case joined || w.mayHave(roomCall.joins, e.Room):
+	case joined || w.mayHaveChangedMembership(roomCall.joins, e.Room):
 	case left != nil:
 		w.wrong(RuleFeedOutsider, f, e, left, "message %d of %s is shown to %d, who was out after message %d",
 			seq, w.roomName(e.Room), w.uid, left.ans.Seq)
-	case !w.mayBeFounder(e.Room) && !w.mayBeGeneral(e.Room):
-		w.wrong(RuleFeedOutsider, f, e, w.commands.messages[roomPlace{e.Room, seq}],
+	case !w.mayBeInitialMember(e.Room) && !w.mayHaveJoinedAtSignup(e.Room):
+		w.wrong(RuleFeedOutsider, f, e, w.commands.messages[roomSeq{e.Room, seq}],
 			"message %d of %s is shown to %d, who had not joined by then", seq, w.roomName(e.Room), w.uid)
 	}
 }
 
 // checkRoomMessage checks that message seq was sent and that it is the same for all users.
-func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
-	late := w.rooms.late.inRoom[roomPlace{e.Room, seq}]
+func (w *follower) checkRoomMessage(f *feed, e *push, seq uint64) {
+	late := w.rooms.late.inRoom[roomSeq{e.Room, seq}]
 	c := w.rooms.imports[e.Room]
 	showsImportAsNew := e.Seq <= c.last && !e.isEdit() && !e.isErased()
 	if showsImportAsNew || (late && e.Kind == PushRoomMessage) {
@@ -277,17 +277,17 @@ func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 	} else if seq <= c.last || late {
 		return
 	}
-	at := roomPlace{e.Room, seq}
+	at := roomSeq{e.Room, seq}
 	hasText := e.Kind != PushRoomCatchUp && !e.Edited && !e.isErased()
 	sent := func(o *operation) bool {
-		mayBeSource := o.mayHaveSaid() && w.mayBeIn(o, e.Room) && w.mayBeBy(o, e.From)
+		mayBeSource := o.mayHavePosted() && w.mayTargetRoom(o, e.Room) && w.callerMayBe(o, e.From)
 		return mayBeSource && (!hasText || o.said(e.body))
 	}
 	sentBefore := func(o *operation) bool { return sent(o) && o.call <= w.later(e.T) }
 	mayBeNotice := func(o *operation) bool {
 		return sentBefore(o) && (e.Kind != PushRoomMessage || w.l == nil || e.Pos == o.pos())
 	}
-	first, seen := w.commands.shown[at]
+	first, seen := w.commands.firstPushes[at]
 	switch o := w.commands.messages[at]; {
 	case o != nil && !sent(o), seen && hasText && (first.body != e.body || first.From != e.From):
 		w.wrong(RuleFeedAgreement, f, e, o, "event %d shows %d:%s as message %d of %s, which is another one for others",
@@ -298,7 +298,7 @@ func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 		w.wrong(RuleFeedEarly, f, e, o, "event %d has message %d of %s, which nobody had sent",
 			e.N, seq, w.roomName(e.Room))
 	case o == nil && hasText:
-		w.commands.shown[at] = *e
+		w.commands.firstPushes[at] = *e
 	case o != nil && e.Kind == PushRoomMessage && e.Pos != o.pos():
 		w.add(PositionContract, RuleFeedAgreement, f, e, "event %d stands at %d in the log", e.N, o.pos()).against(o)
 	}
@@ -308,20 +308,20 @@ func (w *follower) roomMessage(f *feed, e *push, seq uint64) {
 // then. A push contains the text as of the moment it is sent, which may come from a later edit.
 func (w *follower) editShown(f *feed, e *push) {
 	var left *operation
-	withheld := w.withholds(f, e)
+	withheld := w.isTextWithheld(f, e)
 	if withheld && e.body == 0 && !e.isEdit() {
 		return
 	}
 	for _, o := range w.commands.edits[e.Seq] {
 		hasOtherText := e.Edited && !withheld && o.body != e.body
-		if hasOtherText || (o.edits() && !w.mayBeBy(o, e.From)) {
+		if hasOtherText || (o.edits() && !w.callerMayBe(o, e.From)) {
 			continue
 		}
-		if o.call > w.later(e.T) || (e.Room != 0 && !w.mayBeIn(o, e.Room)) {
+		if o.call > w.later(e.T) || (e.Room != 0 && !w.mayTargetRoom(o, e.Room)) {
 			continue
 		}
 		i := slices.IndexFunc(w.membership(e.Room), func(l *operation) bool {
-			return l.leaves() && l.ans.Seq >= e.Seq && w.precedes(l, o) && !w.mayBeBack(e, l, o)
+			return l.leaves() && l.ans.Seq >= e.Seq && w.precedes(l, o) && !w.mayHaveRejoined(e, l, o)
 		})
 		revealsNoEdit := withheld && !e.isEdit()
 		if i < 0 || o.verb != RoomEdit || revealsNoEdit || !w.isPrivate(e.Room) {
@@ -348,7 +348,7 @@ func (w *follower) roomOrder(f *feed, e *push) {
 		return
 	}
 	if e.isErased() {
-		w.passErased(f, e)
+		w.advancePastErased(f, e)
 		return
 	}
 	at, known := w.progressIn(e.Room)
@@ -359,8 +359,8 @@ func (w *follower) roomOrder(f *feed, e *push) {
 	switch {
 	case !known:
 		if e.Kind != PushJoined && e.Kind != PushRoomEdit &&
-			w.owedSinceSignup(w.commands.messages[roomPlace{e.Room, before}]) {
-			w.roomGap(f, e, before)
+			w.isExpectedSinceSignup(w.commands.messages[roomSeq{e.Room, before}]) {
+			w.reportRoomGap(f, e, before)
 		}
 	case e.Kind == PushJoined:
 		if at.member {
@@ -371,8 +371,8 @@ func (w *follower) roomOrder(f *feed, e *push) {
 		w.wrong(RuleFeedOutsider, f, e, nil, "event %d is of %s, and by its own feed the account is no member",
 			e.N, w.roomName(e.Room))
 	case e.Kind == PushRoomEdit:
-	case before > w.rooms.late.past(e.Room, at.seq) && !at.vague:
-		w.roomGap(f, e, at.seq+1)
+	case before > w.rooms.late.skip(e.Room, at.seq) && !at.isLowerBound:
+		w.reportRoomGap(f, e, at.seq+1)
 	case before < at.seq:
 		w.wrong(RuleFeedRepeat, f, e, nil, "event %d goes back to message %d of %s, after message %d",
 			e.N, e.Seq, w.roomName(e.Room), at.seq)
@@ -382,8 +382,8 @@ func (w *follower) roomOrder(f *feed, e *push) {
 	}
 }
 
-func (w *follower) roomGap(f *feed, e *push, seq uint64) {
-	w.wrong(RuleFeedGap, f, e, w.commands.messages[roomPlace{e.Room, seq}],
+func (w *follower) reportRoomGap(f *feed, e *push, seq uint64) {
+	w.wrong(RuleFeedGap, f, e, w.commands.messages[roomSeq{e.Room, seq}],
 		"message %d of %s is missing before event %d", seq, w.roomName(e.Room), e.N)
 }
 
@@ -392,24 +392,24 @@ func (w *follower) progressIn(id uint64) (at roomProgress, known bool) {
 	if at := w.progress[id]; at.round == w.round {
 		return at, true
 	}
-	if c := w.rooms.imports[id]; c.lists(w.uid) {
+	if c := w.rooms.imports[id]; c.hasMember(w.uid) {
 		return roomProgress{member: true, seq: c.last}, w.whole
 	}
-	if o := w.rooms.began[id]; o != nil && w.uid != 0 && (w.deviceUID[o.device] == w.uid || w.isNamed(o)) {
+	if o := w.rooms.began[id]; o != nil && w.uid != 0 && (w.deviceUID[o.device] == w.uid || w.isParticipant(o)) {
 		return roomProgress{member: true}, w.whole
 	}
-	return roomProgress{}, w.whole && !w.mayBeFounder(id) && !w.mayBeGeneral(id)
+	return roomProgress{}, w.whole && !w.mayBeInitialMember(id) && !w.mayHaveJoinedAtSignup(id)
 }
 
 // isExpectedSinceSignup reports whether o posted a message in the original #general that this feed must contain, unless
 // the feed shows that the account left.
-func (w *follower) owedSinceSignup(o *operation) bool {
+func (w *follower) isExpectedSinceSignup(o *operation) bool {
 	signup := w.signupOf[w.uid]
-	if o == nil || o.mayNotify() || signup == nil || !w.whole {
+	if o == nil || o.postsNoticeIfChanged() || signup == nil || !w.whole {
 		return false
 	}
 	joinedBefore := signup.joinsGeneral() && !w.mayBeGuest(w.uid) && w.precedes(signup, o)
-	foundPlace := w.keys <= maxMembers && !w.commands.limited
+	foundPlace := w.keys <= maxMembers && !w.commands.generalMayBeClosed
 	isFirstGeneral := w.rooms.names[o.ans.Room] == general && w.rooms.began[o.ans.Room] == nil
 	createsGeneral := func(c *operation) bool { return c.creates() && c.where == general }
 	return joinedBefore && foundPlace && isFirstGeneral && !slices.ContainsFunc(w.commands.unanswered, createsGeneral)
@@ -424,24 +424,24 @@ func (w *follower) roomsComplete() {
 	for _, id := range slices.Sorted(maps.Keys(w.commands.newest)) {
 		last := w.commands.newest[id]
 		at, known := w.progressIn(id)
-		behind := w.rooms.late.past(id, at.seq) < last.saidSeq()
-		known = known && !at.vague
+		behind := w.rooms.late.skip(id, at.seq) < last.postedSeq()
+		known = known && !at.isLowerBound
 		if !behind {
 			continue
 		}
-		owedAsMember := known && (at.member || w.stays(id, last.saidSeq()))
-		if owedAsMember || (!known && w.owedSinceSignup(last)) {
+		owedAsMember := known && (at.member || w.remainsMember(id, last.postedSeq()))
+		if owedAsMember || (!known && w.isExpectedSinceSignup(last)) {
 			w.wrong(RuleFeedComplete, w.rest, nil, last,
-				"message %d of %s never came, nor a word that the account is out", last.saidSeq(), w.roomName(id))
+				"message %d of %s never came, nor a word that the account is out", last.postedSeq(), w.roomName(id))
 		}
 	}
 }
 
 // remainsMember reports whether the responses prove that the account joined a room before message seq and never left.
-func (w *follower) stays(id, seq uint64) bool {
+func (w *follower) remainsMember(id, seq uint64) bool {
 	list := w.membership(id)
 	blocks := w.commands.blocks[w.uid] || w.commands.blocks[0]
-	return !w.mayHave(roomCall.leaves, id) && !w.mayBeDeleted(id, forever) &&
+	return !w.mayHaveChangedMembership(roomCall.leaves, id) && !w.mayBeDeleted(id, forever) &&
 		slices.ContainsFunc(list, func(o *operation) bool {
 			surelyJoins := o.verb == RoomJoin || (o.verb == RoomInvite && !blocks)
 			return o.ans.Seq < seq && surelyJoins &&

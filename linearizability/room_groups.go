@@ -32,7 +32,7 @@ func (o *operation) sendsToGroup() bool { return o.verb == RoomSend && o.namesGr
 // it.
 func (x *roomStep) findGroup() string {
 	st := x.st
-	people, code := x.people()
+	people, code := x.participants()
 	name := x.sp.groupName(people)
 	group := x.s.roomNamed(name)
 	missedByOrder := st.verb != RoomMembers && name != st.where && st.code() == codeNoSuchRoom
@@ -41,7 +41,7 @@ func (x *roomStep) findGroup() string {
 		// Group DMs allow no room changes, so servers need not find the group for such a command if the names are in a
 		// different order.
 		return codeNoSuchRoom
-	case st.code() == codeNoSuchUser && x.sp.mayBeOlder(st): // below level 7, the list is parsed as one name
+	case st.code() == codeNoSuchUser && x.sp.mayBeBelowLevel7(st): // below level 7, the list is parsed as one name
 		return codeNoSuchUser
 	case code != "":
 		return code
@@ -55,7 +55,7 @@ func (x *roomStep) findGroup() string {
 }
 
 // participants returns the caller and the accounts that the call names, without duplicates.
-func (x *roomStep) people() (list []int32, code string) {
+func (x *roomStep) participants() (list []int32, code string) {
 	list = []int32{x.me.account}
 	for name := range strings.SplitSeq(x.st.where, ",") {
 		key, known := slices.BinarySearch(x.sp.keys, name)
@@ -104,19 +104,19 @@ func (x *roomStep) openGroup(name string, people []int32) string {
 }
 
 // mayBeParticipant reports whether the feed's account may be a participant of the group DM that o sends to.
-func (w *follower) mayBeNamed(o *operation) bool {
+func (w *follower) mayBeParticipant(o *operation) bool {
 	signup := w.signupOf[w.uid]
-	return w.mayBeBy(o, w.uid) || signup == nil || (o.lists(signup) && !w.precedes(o, signup))
+	return w.callerMayBe(o, w.uid) || signup == nil || (o.namesParticipant(signup) && !w.precedes(o, signup))
 }
 
 // isParticipant reports whether the feed's account is definitely a participant of the group DM that o sends to, unless
 // it was deleted by then.
-func (w *follower) isNamed(o *operation) bool {
+func (w *follower) isParticipant(o *operation) bool {
 	signup := w.signupOf[w.uid]
-	return signup != nil && o.lists(signup) && w.precedes(signup, o)
+	return signup != nil && o.namesParticipant(signup) && w.precedes(signup, o)
 }
 
 // namesParticipant reports whether the call names a group DM that includes the name registered by signup.
-func (c roomCall) lists(signup *operation) bool {
+func (c roomCall) namesParticipant(signup *operation) bool {
 	return c.namesGroup() && slices.Contains(strings.Split(c.where, ","), fold(signup.userName()))
 }

@@ -94,9 +94,9 @@ type roomCall struct {
 	before uint64
 	spelt  string // the normalised room name that the call assigns or releases
 
-	repeats bool
-	source  *scheduled // the item that an inferred delivery sends
-	behind  *scheduled // the item of the same class that must be delivered first
+	repeats     bool
+	source      *scheduled // the item that an inferred delivery sends
+	predecessor *scheduled // the item of the same class that must be delivered first
 
 	// The remaining fields apply to a send that represents a scheduled delivery, for which later is true.
 	later    bool
@@ -106,7 +106,7 @@ type roomCall struct {
 
 func (c roomCall) is(verbs ...string) bool { return slices.Contains(verbs, c.verb) }
 func (c roomCall) reads() bool             { return c.readsPage() || c.is(RoomSummary, RoomMembers) }
-func (c roomCall) readsPage() bool         { return c.verb == RoomMessages || c.hasGaps() }
+func (c roomCall) readsPage() bool         { return c.verb == RoomMessages || c.readsFilteredPage() }
 func (c roomCall) showsFirst() bool        { return c.readsPage() || c.verb == RoomSummary }
 func (c roomCall) creates() bool           { return c.is(RoomCreate, RoomCreatePrivate) }
 func (c roomCall) edits() bool             { return c.is(RoomEdit, RoomUnsend) }
@@ -119,18 +119,18 @@ func (c roomCall) namesMember() bool  { return c.is(RoomInvite, RoomRemove, Room
 
 // requiresOwner reports whether the command is restricted to the room's owners, or to administrators while the room has
 // no owner.
-func (c roomCall) manages() bool {
+func (c roomCall) requiresOwner() bool {
 	return c.is(RoomTopic, RoomArchive, RoomRemove, RoomPromote, RoomDemote, RoomCreateHook) || c.configures()
 }
 
 // mayHavePosted reports whether o posted a message, or may have posted one that no response confirms.
-func (o *operation) mayHaveSaid() bool {
-	mayHavePosted := (o.makesMessage() || o.mayNotify()) && o.code() == ""
-	return mayHavePosted || o.announced() || (o.mayAnnounce() && o.unknown())
+func (o *operation) mayHavePosted() bool {
+	mayHavePosted := (o.makesMessage() || o.postsNoticeIfChanged()) && o.code() == ""
+	return mayHavePosted || o.hasMemberNotice() || (o.mayAnnounce() && o.unknown())
 }
 
 func (c roomCall) worksInDirect() bool {
-	touchesMessage := c.edits() || c.attaches() || c.moderates()
+	touchesMessage := c.edits() || c.changesMetadata() || c.moderates()
 	return touchesMessage || c.marks() || c.readsPage() || c.is(RoomSummary, RoomNotifyLevel)
 }
 
@@ -171,18 +171,18 @@ func (c roomCall) models(code string) bool {
 }
 
 func (w *recordWriter) roomCall(o *operation, l *line) {
-	to := normal(w.r.words.at(l.no[cTo]))
+	to := normaliseRoomName(w.r.words.at(l.no[cTo]))
 	call := roomCall{verb: w.r.words.at(l.no[cKind]), where: fold(to), roomID: l.Room, seq: l.Seq,
 		before: l.Before, repeats: l.Repeats}
 	switch {
 	case call.creates():
 		call.spelt = to
 	case call.is(RoomRename, RoomFreeName):
-		call.spelt = normal(w.r.words.at(l.no[cName]))
+		call.spelt = normaliseRoomName(w.r.words.at(l.no[cName]))
 	case call.is(RoomSend, RoomThread, RoomSchedule) || call.follows():
 		call.placement = placement{l.Root, l.Both && l.Root != 0}
 	case call.verb == RoomTell && l.no[cBody] != 0:
-		call.seq = toldID(w.r.words.at(l.no[cBody]))
+		call.seq = noticeItemID(w.r.words.at(l.no[cBody]))
 	}
 	o.callDetails = &callDetails{roomCall: call, After: l.After, Limit: l.Limit, in: w.r}
 	o.body = l.no[cBody]
@@ -205,10 +205,10 @@ func (w *recordWriter) roomCall(o *operation, l *line) {
 
 // roomFacts holds what the responses reveal about rooms, independently of the order of operations.
 type roomFacts struct {
-	used   bool   // the history needs rooms; otherwise the model skips them
-	edited bool   // a message may have been edited or erased
-	since  uint64 // time from which the cluster definitely supported read marks
-	teams  uint64 // time from which the cluster was definitely at feature level 7
+	used           bool   // the history needs rooms; otherwise the model skips them
+	edited         bool   // a message may have been edited or erased
+	readMarksSince uint64 // time from which the cluster definitely supported read marks
+	level7Since    uint64 // time from which the cluster was definitely at feature level 7
 
 	erases  bool // a command may have erased in bulk or set a retention period
 	expires bool // a command may have set a retention period
@@ -235,7 +235,7 @@ func newRoomFacts(ops []*operation) roomFacts {
 		return roomFacts{}
 	}
 	f := roomFacts{
-		used: true, since: forever, teams: forever,
+		used: true, readMarksSince: forever, level7Since: forever,
 		private: map[string]bool{}, renamed: map[string]bool{},
 		names: map[uint64]string{}, began: map[uint64]*operation{},
 		imports: map[uint64]imported{}, importedDirect: map[convID]uint64{},
@@ -256,7 +256,7 @@ func newRoomFacts(ops []*operation) roomFacts {
 func (f *roomFacts) notePossible(o *operation) {
 	f.erases = f.erases || o.erasesInBulk()
 	f.expires = f.expires || o.setsRetention()
-	f.edited = f.edited || f.erases || o.rewrites()
+	f.edited = f.edited || f.erases || o.changesMessageText()
 	// The identity provider may remove a linked account.
 	f.warns = f.warns || o.verb == RoomReport || o.isKind(AdminLink)
 	f.warns = f.warns || (o.isKind(AdminOther) && o.text() == warningRoom)
@@ -276,8 +276,8 @@ func (f *roomFacts) notePossible(o *operation) {
 
 // noteCertain records what the response to a successful operation proves.
 func (f *roomFacts) noteCertain(o *operation) {
-	if o.needsTeams() {
-		f.teams = min(f.teams, o.ret)
+	if o.needsLevel7() {
+		f.level7Since = min(f.level7Since, o.ret)
 	}
 	beginsDirect := o.op == opSend && o.ans.Seq == 1 && o.pos() != 0
 	if beginsDirect {
@@ -286,10 +286,10 @@ func (f *roomFacts) noteCertain(o *operation) {
 	if o.op != opRoom || o.ans.Room == 0 {
 		return
 	}
-	if o.hasGaps() && o.namesPartner() { // servers without room support also serve this read
+	if o.readsFilteredPage() && o.namesPartner() { // servers without room support also serve this read
 		return
 	}
-	f.since = min(f.since, o.ret)
+	f.readMarksSince = min(f.readMarksSince, o.ret)
 	if isRoomName(o.where) || o.namesGroup() {
 		f.names[o.ans.Room] = o.where
 	}
@@ -304,19 +304,19 @@ func (o *operation) needsRooms() bool {
 }
 
 // changesMessageText reports whether the command edits or erases the text of a single message.
-func (c roomCall) rewrites() bool { return c.edits() || c.verb == RoomRemoveMessage }
+func (c roomCall) changesMessageText() bool { return c.edits() || c.verb == RoomRemoveMessage }
 
 // needsLevel7 reports whether o uses a feature that requires feature level 7.
-func (o *operation) needsTeams() bool {
+func (o *operation) needsLevel7() bool {
 	concernsRemoval := o.moderates() || o.erasesInBulk()
-	addsToMessage := o.replies() || o.attaches()
-	usesNewRoomFeature := o.configures() || o.namesGroup() || o.announced() || o.verb == RoomNotifyLevel
+	addsToMessage := o.replies() || o.changesMetadata()
+	usesNewRoomFeature := o.configures() || o.namesGroup() || o.hasMemberNotice() || o.verb == RoomNotifyLevel
 	needsNewAccountKind := o.withoutDevice() || o.makesGuests()
 	return concernsRemoval || addsToMessage || usesNewRoomFeature || needsNewAccountKind
 }
 
 // mayBeBelowLevel7 reports whether the cluster may have been below feature level 7 when the call took effect.
-func (sp *spec) mayBeOlder(st *step) bool { return st.call <= sp.rooms.teams }
+func (sp *spec) mayBeBelowLevel7(st *step) bool { return st.call <= sp.rooms.level7Since }
 
 // missingRooms looks for signs that room activity is missing from the history (see missing). made holds the account
 // names that may have been registered.
@@ -340,22 +340,22 @@ func (ev *evidence) missingRooms(made map[string]bool) string {
 
 // roomCensus lists the rooms and messages that a history's own commands account for.
 type roomCensus struct {
-	ev      *evidence
-	made    map[string]bool // names that accounts may have had
-	created map[string]bool // names that rooms may have had
+	ev           *evidence
+	accountNames map[string]bool // names that accounts may have had
+	roomNames    map[string]bool // names that rooms may have had
 	// messages counts the messages sent, by room ID. ID 0 counts sends without a response, which may be in any room.
 	messages map[uint64]uint64
 }
 
 func newRoomCensus(ev *evidence, made map[string]bool) *roomCensus {
-	c := &roomCensus{ev: ev, made: made, created: map[string]bool{general: true}, messages: map[uint64]uint64{}}
-	maps.Copy(c.created, ev.rooms.renamed)
+	c := &roomCensus{ev: ev, accountNames: made, roomNames: map[string]bool{general: true}, messages: map[uint64]uint64{}}
+	maps.Copy(c.roomNames, ev.rooms.renamed)
 	for o := range each(ev.ops, ev.scheduled.sends) {
 		switch {
 		case o.finishesImport():
-			c.created[fold(o.spelt)] = true
+			c.roomNames[fold(o.spelt)] = true
 			continue
-		case !o.mayHaveSaid():
+		case !o.mayHavePosted():
 			continue
 		case o.ok():
 			c.messages[o.ans.Room]++
@@ -363,7 +363,7 @@ func newRoomCensus(ev *evidence, made map[string]bool) *roomCensus {
 			c.messages[0]++
 		}
 		if o.creates() {
-			c.created[o.where] = true
+			c.roomNames[o.where] = true
 		}
 	}
 	return c
@@ -383,16 +383,16 @@ func (c *roomCensus) missingInCall(o *operation) string {
 	findsNewName := o.verb == RoomRename && o.code() == codeNameTaken
 	refusedAsGuest := o.creates() && o.code() == codeNotAllowed && o.where != general
 	switch {
-	case findsRoom && !c.created[o.where]:
+	case findsRoom && !c.roomNames[o.where]:
 		return fmt.Sprintf("%s finds %s, which nobody created here", o.who(), quoted(o.where))
-	case findsNewName && !c.created[fold(o.spelt)]:
+	case findsNewName && !c.roomNames[fold(o.spelt)]:
 		return fmt.Sprintf("%s finds %s, which nobody created here", o.who(), quoted(o.spelt))
 	case refusedAsGuest && len(c.ev.rooms.guests) == 0:
 		return fmt.Sprintf("%s is refused like a guest, and nobody here made one", o.who())
 	case !o.ok():
-	case o.namesItem() && len(c.ev.scheduled.named(o)) == 0:
+	case o.namesItem() && len(c.ev.scheduled.candidatesFor(o)) == 0:
 		return fmt.Sprintf("%s %s, which nobody scheduled here", o.who(), o.deed())
-	case c.meetsStranger(o):
+	case c.mentionsUnknownAccount(o):
 		return fmt.Sprintf("%s %s, and meets an account that nobody signed up here", o.who(), o.deed())
 	case c.ev.mayFollowSuspension(o):
 		return fmt.Sprintf("%s %s as if its owner were suspended, and nobody here did that", o.who(), o.deed())
@@ -404,8 +404,8 @@ func (c *roomCensus) missingInCall(o *operation) string {
 
 // mentionsUnknownAccount reports whether a call or its response contains an account name that was not registered in the
 // history.
-func (c *roomCensus) meetsStranger(o *operation) bool {
-	stranger := func(name string) bool { return !c.made[fold(strings.TrimPrefix(name, "@"))] } // "@" marks an owner
+func (c *roomCensus) mentionsUnknownAccount(o *operation) bool {
+	stranger := func(name string) bool { return !c.accountNames[fold(strings.TrimPrefix(name, "@"))] } // "@" marks an owner
 	namesStranger := (o.key != nobody && stranger(o.userName())) ||
 		(o.namesGroup() && slices.ContainsFunc(strings.Split(o.where, ","), stranger))
 	return namesStranger || slices.ContainsFunc(o.ans.Names, stranger)

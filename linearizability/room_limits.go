@@ -65,11 +65,11 @@ func (o *operation) setsLimit(places ...int) bool {
 // modelsLimit reports whether o was rejected by a room limit in a history that sets limits. Other histories may come
 // from an older feature level.
 func (o *operation) modelsLimit() bool {
-	return o.ans.Code == codeTooManyRooms && o.takesPlace() && o.in.setsLimits
+	return o.ans.Code == codeTooManyRooms && o.countsTowardsLimits() && o.in.setsLimits
 }
 
 // countsTowardsLimits reports whether o may add a room or a membership.
-func (o *operation) takesPlace() bool {
+func (o *operation) countsTowardsLimits() bool {
 	return o.creates() || o.joins() || o.verb == RoomUnarchive || o.sendsToGroup()
 }
 
@@ -91,7 +91,7 @@ func (x *roomStep) refusedByLimit(acct int32) bool {
 	default:
 		places = []int{ofMemberships, ofJoined, ofRooms, ofCreated, ofClusterRooms}
 	}
-	have := x.s.countFor(caller, acct, x.room.no)
+	have := x.s.limitUsage(caller, acct, x.room.no)
 	if x.sp.rooms.warns { // warningRoom also counts, and any account may be a member
 		have[ofClusterRooms]++
 		have[ofJoined]++
@@ -105,15 +105,15 @@ func (x *roomStep) refusedByLimit(acct int32) bool {
 }
 
 // limitUsage returns the highest possible usage of each limit when caller adds acct to room number no.
-func (s *state) countFor(caller, acct, no int32) (have [limitCount]int) {
+func (s *state) limitUsage(caller, acct, no int32) (have [limitCount]int) {
 	add := func(place int, counts bool) { have[place] += int(bit(counts)) }
 	for r := range s.eachRoom {
-		live := r.isLive(s)
+		live := r.isActive(s)
 		made := r.name != general && r.creator == caller
 		add(ofClusterRooms, live)
 		add(ofCreated, made)
 		add(ofRooms, made && live)
-		for _, m := range r.living(s) {
+		for _, m := range r.activeMembers(s) {
 			invited := m.invited && m.inviter == caller
 			add(ofMemberships, true)
 			add(ofJoined, live && m.account == caller && (!m.invited || r.hasMessageOf(m)))

@@ -64,11 +64,11 @@ func (x *roomStep) execute() string {
 	case st.verb == RoomSummary && x.isMember:
 		x.seq, x.unread = x.readMark()
 	case st.verb == RoomMembers && st.ok():
-		x.settleMembers()
+		x.resolveMembers()
 	case st.reads():
 	case st.verb == roomRaise:
 		x.room.announces = x.room.private
-	case x.room.isGroup() && x.room.isLive(x.s) && st.verb != RoomSend && !st.worksInDirect(),
+	case x.room.isGroup() && x.room.isActive(x.s) && st.verb != RoomSend && !st.worksInDirect(),
 		st.verb == RoomInvite && x.isGuest():
 		return codeNotAllowed
 	case st.is(RoomAutoJoin, RoomNoAutoJoin):
@@ -115,14 +115,14 @@ func (x *roomStep) find() string {
 		}
 	}
 	x.me, x.isMember = r.member(x.me.account)
-	if st.manages() || st.verb == RoomMembers || x.needsOwner() {
+	if st.requiresOwner() || st.verb == RoomMembers || x.needsOwner() {
 		x.manager = x.me.owner || (x.admin && !r.isGroup() && !r.hasOwner(x.s))
 	}
 	findsArchived := st.reads() || st.worksInDirect() || st.is(RoomLeave, RoomUnarchive)
 	switch {
-	case !found, r.importing != nil, r.isDirect() && !st.worksInDirect(),
+	case !found, r.importBegin != nil, r.isDirect() && !st.worksInDirect(),
 		(r.private || x.isGuest()) && !x.isMember && !x.manager,
-		!findsArchived && !r.isLive(x.s), !st.replies() && x.meansAnother():
+		!findsArchived && !r.isActive(x.s), !st.replies() && x.nameAndIDDiffer():
 		return codeNoSuchRoom
 	}
 	x.sp.noteExpired(x.s, st, r, x.me)
@@ -130,7 +130,7 @@ func (x *roomStep) find() string {
 }
 
 // nameAndIDDiffer reports whether the call has both a name and an ID, and they don't identify the same room.
-func (x *roomStep) meansAnother() bool {
+func (x *roomStep) nameAndIDDiffer() bool {
 	if x.st.where == "" || x.st.roomID == 0 {
 		return false
 	}
@@ -156,7 +156,7 @@ func (x *roomStep) create() string {
 		private: st.verb == RoomCreatePrivate,
 		creator: x.me.account, spelt: st.spelt}
 	x.room.put(member{account: x.me.account, owner: true})
-	x.say()
+	x.postMessage()
 	return ""
 }
 
@@ -168,8 +168,8 @@ func (x *roomStep) change() string {
 	case st.marks():
 		x.mark()
 	case st.verb == RoomNotifyLevel:
-	case st.attaches():
-		return x.attach()
+	case st.changesMetadata():
+		return x.changeMetadata()
 	case st.replies():
 		return x.reply()
 	case st.verb == RoomInvite:
@@ -180,7 +180,7 @@ func (x *roomStep) change() string {
 		return x.changeMember(x.s.names[st.key])
 	case x.s.isTooLarge(st):
 		return codeTooLarge
-	case (st.manages() || x.needsOwner()) && !x.manager:
+	case (st.requiresOwner() || x.needsOwner()) && !x.manager:
 		return codeNotAllowed
 	case st.createsHook():
 		return x.createHook()
@@ -188,12 +188,12 @@ func (x *roomStep) change() string {
 		return x.configure()
 	default:
 		x.room.archived = st.verb == RoomArchive
-		x.say()
+		x.postMessage()
 	}
 	return ""
 }
 
-func (x *roomStep) say() {
+func (x *roomStep) postMessage() {
 	x.room.last = x.room.last.then(x.sp.message(message{pos: x.st.at, author: x.me.account, op: x.st.operation}))
 	x.seq = x.room.last.count()
 	if x.st.verb != RoomSend { // a notice can't be edited, so it must hash differently from a message
@@ -207,9 +207,9 @@ func (x *roomStep) add(acct int32) string {
 	x.seq = x.room.last.count()
 	blocked := x.sp.blocks(x.s, acct, x.me.account)
 	switch m, already := x.room.member(acct); {
-	case m.doubted && !blocked:
-		m.doubted = false
-		m.vague = true
+	case m.uncertain && !blocked:
+		m.uncertain = false
+		m.markUnknown = true
 		m.invited = acct != x.me.account
 		m.inviter = x.me.account
 		x.room.put(m)
@@ -232,7 +232,7 @@ func (r *room) isFull(s *state, withDoubted bool) bool {
 }
 
 func (r *room) count(s *state, withDoubted bool) int {
-	return len(slices.DeleteFunc(r.living(s), func(m member) bool { return m.doubted && !withDoubted }))
+	return len(slices.DeleteFunc(r.activeMembers(s), func(m member) bool { return m.uncertain && !withDoubted }))
 }
 
 func (r *room) admit(acct, by int32) {
@@ -241,22 +241,22 @@ func (r *room) admit(acct, by int32) {
 }
 
 func (sp *spec) joinIfOpen(s *state, named *room, acct int32) {
-	if named == nil || named.private || named.isFull(s, false) || s.hasAllMemberships(false) {
+	if named == nil || named.private || named.isFull(s, false) || s.isAtMembershipLimit(false) {
 		return
 	}
 	r := *named
 	last := named.last.count()
-	mayBeFull := named.isFull(s, true) || s.hasAllMemberships(true)
+	mayBeFull := named.isFull(s, true) || s.isAtMembershipLimit(true)
 	// Memberships of warningRoom also count.
 	mayBeFull = mayBeFull || (sp.rooms.warns && s.settings.limits[ofMemberships] != 0)
-	r.put(member{account: acct, inviter: acct, joined: last, mark: last, doubted: s.accounts[acct].role == maybeGuest ||
-		mayBeFull, vague: mayBeFull})
+	r.put(member{account: acct, inviter: acct, joined: last, mark: last, uncertain: s.accounts[acct].role == maybeGuest ||
+		mayBeFull, markUnknown: mayBeFull})
 	s.setRoom(r)
 }
 
 // isAtMembershipLimit reports whether a cluster-wide membership limit was set and has been reached. Uncertain members
 // count only if withDoubted is set.
-func (s *state) hasAllMemberships(withDoubted bool) bool {
+func (s *state) isAtMembershipLimit(withDoubted bool) bool {
 	left := int(s.settings.limits[ofMemberships])
 	if left == 0 {
 		return false
@@ -273,7 +273,7 @@ func (x *roomStep) changeMember(acct int32) string {
 	switch m, isMember := x.room.member(acct); {
 	case !isMember:
 		return codeNotMember
-	case x.st.manages() && !x.manager && !x.removesOwnGuest(m):
+	case x.st.requiresOwner() && !x.manager && !x.removesOwnGuest(m):
 		return codeNotAllowed
 	case x.st.is(RoomLeave, RoomRemove):
 		x.room.remove(acct)
@@ -289,7 +289,7 @@ func (x *roomStep) edit() string {
 	r := &x.room
 	switch {
 	case x.st.verb != RoomEdit:
-	case !r.isLive(x.s):
+	case !r.isActive(x.s):
 		return codeNoSuchRoom
 	case x.blocksPartner():
 		return codeBlocked
@@ -320,20 +320,20 @@ func (x *roomStep) fits() bool {
 		return false
 	case st.readsPage() && x.room.isDirect() && last == 0: // the empty page that execute returns
 		return ans.Room == st.roomID && ans.Last == 0 && len(ans.Rows) == 0 && !ans.More
-	case !x.sp.isID(x.s, x.room, ans.Room), st.showsFirst() && !x.room.firstFits(x.me, ans.First):
+	case !x.sp.bindID(x.s, x.room, ans.Room), st.showsFirst() && !x.room.firstFits(x.me, ans.First):
 		return false
-	case st.hasGaps():
-		return x.gapsFit()
+	case st.readsFilteredPage():
+		return x.filteredPageFits()
 	case st.verb == RoomMessages:
-		return x.sp.rowsFit(x.s, st, &x.room, x.after())
+		return x.sp.rowsFit(x.s, st, &x.room, x.pageStart())
 	case st.verb == RoomMembers:
 		return slices.Equal(ans.Names, x.names())
 	case st.verb == RoomSummary && ans.Last != last, st.mayAnnounce() && ans.Last != x.notice:
 		return false
-	case showsMark && (x.me.vague || (x.isMember && x.room.mayBeExpired(x.s, 1, st.latest()))):
+	case showsMark && (x.me.markUnknown || (x.isMember && x.room.mayBeExpired(x.s, 1, st.latest()))):
 		// Expiry moves read marks at unknown times, so only check the bounds.
 		return ans.Seq >= x.room.erased && ans.Seq+ans.Unread <= last
-	case showsMark && x.room.isDirect() && x.room.last.at(1).op.call <= x.sp.rooms.since:
+	case showsMark && x.room.isDirect() && x.room.last.at(1).op.call <= x.sp.rooms.readMarksSince:
 		// Messages sent before the cluster supported read marks count as read, and histories don't record when that
 		// support began.
 		return ans.Seq+ans.Unread <= last && (ans.Seq >= x.seq || last > uint64(x.keptOwn()))
@@ -343,10 +343,10 @@ func (x *roomStep) fits() bool {
 }
 
 // pageStart returns the sequence number after which the requested page starts.
-func (x *roomStep) after() uint64 { return max(x.st.After, x.room.hidden(x.me)) }
+func (x *roomStep) pageStart() uint64 { return max(x.st.After, x.room.hidden(x.me)) }
 
 func (x *roomStep) names() (names []string) {
-	list := x.room.living(x.s)
+	list := x.room.activeMembers(x.s)
 	slices.SortFunc(list, func(a, b member) int {
 		return int(x.sp.signups[a.account].key - x.sp.signups[b.account].key)
 	})
@@ -370,13 +370,13 @@ func (x *roomStep) answer() Event {
 	case x.concerned != nobody:
 		e.UID = x.s.accounts[x.concerned].uid
 		e.Last = x.notice
-	case x.st.hasGaps():
+	case x.st.readsFilteredPage():
 		e.Last = x.room.last.count()
-		e.Rows, e.More = x.gapsExpected()
+		e.Rows, e.More = x.expectedFilteredPage()
 	case x.st.reads():
 		e.Last = x.room.last.count()
 		e.Names = x.names()
-		e.Rows = rowsExpected(x.s, &x.room, x.after())
+		e.Rows = rowsExpected(x.s, &x.room, x.pageStart())
 	}
 	return e
 }

@@ -19,7 +19,7 @@ const (
 func (x *roomStep) setOwnersOnly(on bool) {
 	if x.room.ownersOnly != on {
 		x.room.ownersOnly = on
-		x.say()
+		x.postMessage()
 	}
 }
 
@@ -40,9 +40,9 @@ func (x *roomStep) setAutoJoin(on bool) string {
 }
 
 // setAutoJoinAsOperator applies an operator's command that sets a room's auto-join option.
-func (sp *spec) operateAutoJoin(s *state, st *step) outcome {
+func (sp *spec) setAutoJoinAsOperator(s *state, st *step) outcome {
 	r, found := sp.byID(s, st)
-	if !found || r.isDirect() || !r.isLive(s) {
+	if !found || r.isDirect() || !r.isActive(s) {
 		return outcome{code: codeNoSuchRoom}
 	}
 	x := roomStep{room: r, admin: true}
@@ -58,7 +58,7 @@ func (sp *spec) operateAutoJoin(s *state, st *step) outcome {
 func (sp *spec) joinAsNewcomer(s *state, acct int32) {
 	var rooms []*room
 	for _, r := range s.rooms {
-		if r != nil && r.autoJoin && r.isLive(s) {
+		if r != nil && r.autoJoin && r.isActive(s) {
 			rooms = append(rooms, r)
 		}
 	}
@@ -75,9 +75,9 @@ func (w *follower) mayBeAutoJoined(id uint64) bool {
 	return slices.ContainsFunc(w.commands.autoJoins, func(on *operation) bool {
 		undoes := func(off *operation) bool {
 			turnsOff := (off.is(RoomNoAutoJoin) || off.isKind(RoomNoAutoJoin)) && off.ok()
-			return turnsOff && w.mayBeIn(off, id) && w.precedes(on, off) && w.precedes(off, signup)
+			return turnsOff && w.mayTargetRoom(off, id) && w.precedes(on, off) && w.precedes(off, signup)
 		}
-		mayTurnOn := (on.is(RoomAutoJoin) || on.isKind(RoomAutoJoin)) && w.mayBeIn(on, id)
+		mayTurnOn := (on.is(RoomAutoJoin) || on.isKind(RoomAutoJoin)) && w.mayTargetRoom(on, id)
 		return mayTurnOn &&
 			(signup == nil || (!w.precedes(signup, on) && !slices.ContainsFunc(w.commands.autoJoins, undoes)))
 	})

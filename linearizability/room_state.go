@@ -15,26 +15,26 @@ type room struct {
 	announces         bool  // the room is private and the cluster is at feature level 7
 	creator           int32 // unused for #general; nobody for an imported room
 
-	shared   bool     // the room is private and members can read its whole history
-	spelt    string   // the name before case folding
-	oldNames []string // case-folded; they resolve only while the room is not archived
-	naming   key      // hash of spelt and oldNames, once a command has changed them
+	shared    bool     // the room is private and members can read its whole history
+	spelt     string   // the name before case folding
+	oldNames  []string // case-folded; they resolve only while the room is not archived
+	namesHash key      // hash of spelt and oldNames, once a command has changed them
 
 	ownersOnly, autoJoin bool
 
 	// last is the newest message. For a DM it is set only in working copies, because state.convs stores it.
-	last    *message
-	members []member // sorted by account; deleted accounts stay in the list but don't count
-	edits   *edit
-	reports []report
-	details key // hash of members, edits and reports
+	last        *message
+	members     []member // sorted by account; deleted accounts stay in the list but don't count
+	edits       *edit
+	reports     []report
+	detailsHash key // hash of members, edits and reports
 
-	importing *operation // the command that started the import, while the room is hidden
+	importBegin *operation // the command that started the import, while the room is hidden
 
-	deleted   bool
-	retention uint64 // the room's own period in seconds; 0 uses the cluster's
-	erased    uint64 // messages up to this sequence number are erased
-	overdue   uint64 // an earlier retention period may have erased messages up to here
+	deleted      bool
+	retention    uint64 // the room's own period in seconds; 0 uses the cluster's
+	erased       uint64 // messages up to this sequence number are erased
+	maybeExpired uint64 // an earlier retention period may have erased messages up to here
 }
 
 // member is an account's membership of a room.
@@ -49,18 +49,18 @@ type member struct {
 	mark    uint64 // the read mark as it was last set
 	// ownSeqAtMark is the member's last own message at the time the mark was set, if more than keptOwn of the member's
 	// messages followed the mark.
-	marked uint64
+	ownSeqAtMark uint64
 	// hasUnkeptOwn is true if, when the mark was set, it was followed by own messages whose sequence numbers the
 	// servers don't keep.
-	counted bool
+	hasUnkeptOwn bool
 
 	// advancedKept and advancedCounted hold the position to which advanceMarkIfRead has since moved the mark, if it
 	// moved under only one of the two rules in read_mark.go.
-	passedKept, passedCounted uint64
+	advancedKept, advancedCounted uint64
 
 	// The next two fields apply to rooms that new accounts join automatically unless they are guests (see guests.go).
-	doubted bool // the account may not be a member
-	vague   bool // the read mark is unknown, and the role alone does not determine membership
+	uncertain   bool // the account may not be a member
+	markUnknown bool // the read mark is unknown, and the role alone does not determine membership
 }
 
 // edit is a node in a room's linked list of edits, newest first.
@@ -89,18 +89,18 @@ func (r *room) put(m member) {
 	r.remove(m.account)
 	i, _ := r.find(m.account)
 	r.members = slices.Insert(slices.Clip(r.members), i, m)
-	r.details = r.details.xor(m.hash())
+	r.detailsHash = r.detailsHash.xor(m.hash())
 }
 
 func (r *room) remove(acct int32) {
 	if i, found := r.find(acct); found {
-		r.details = r.details.xor(r.members[i].hash())
+		r.detailsHash = r.detailsHash.xor(r.members[i].hash())
 		r.members = slices.Concat(r.members[:i], r.members[i+1:])
 	}
 }
 
 // activeMembers returns the members whose accounts are not deleted.
-func (r *room) living(s *state) []member {
+func (r *room) activeMembers(s *state) []member {
 	return slices.DeleteFunc(slices.Clone(r.members), func(m member) bool {
 		return s.accounts[m.account].life != alive
 	})
@@ -108,7 +108,7 @@ func (r *room) living(s *state) []member {
 
 // isActive reports whether the room is not archived. A private room is implicitly archived when it loses its last
 // member, and a group DM when it loses any member.
-func (r *room) isLive(s *state) bool {
+func (r *room) isActive(s *state) bool {
 	has := func(life life) bool {
 		return slices.ContainsFunc(r.members, func(m member) bool { return s.accounts[m.account].life == life })
 	}
@@ -130,11 +130,11 @@ func (r *room) beforeJoin(m member) uint64 {
 	if m.first != 0 {
 		return m.first - 1
 	}
-	return r.leastMark(m)
+	return r.minReadMark(m)
 }
 
 // minReadMark returns the lowest position to which a member can move their read mark.
-func (r *room) leastMark(m member) uint64 {
+func (r *room) minReadMark(m member) uint64 {
 	if r.private {
 		return m.joined
 	}
@@ -153,10 +153,10 @@ func (r *room) edited(seq uint64) *edit {
 
 func (r *room) edit(seq uint64, body uint32) {
 	if old := r.edited(seq); old != nil {
-		r.details = r.details.xor(old.hash())
+		r.detailsHash = r.detailsHash.xor(old.hash())
 	}
 	r.edits = &edit{r.edits, seq, r.last.count(), body}
-	r.details = r.details.xor(r.edits.hash())
+	r.detailsHash = r.detailsHash.xor(r.edits.hash())
 }
 
 // shows reports whether a row has the current text of message m.
@@ -176,7 +176,7 @@ func (o *operation) said(body uint32) bool {
 	if o.says != nil {
 		return o.says(o.in.words.at(body))
 	}
-	if o.mayNotify() {
+	if o.postsNoticeIfChanged() {
 		return strings.HasSuffix(o.in.words.at(body), o.spelt)
 	}
 	if o.createsHook() {
@@ -202,10 +202,10 @@ func (m *message) isNotice() bool {
 }
 
 func (m member) hash() key {
-	return salt.with(uint64(m.account)<<3 | uint64(bit(m.counted)<<2|bit(m.owner)<<1|bit(m.blocks))).with(m.joined).
-		with(m.mark).with(m.marked).
-		with(m.passedKept).with(m.passedCounted).with(m.first).
-		with(uint64(m.inviter)<<3 | uint64(bit(m.doubted)<<2|bit(m.vague)<<1|bit(m.invited)))
+	return salt.with(uint64(m.account)<<3 | uint64(bit(m.hasUnkeptOwn)<<2|bit(m.owner)<<1|bit(m.blocks))).with(m.joined).
+		with(m.mark).with(m.ownSeqAtMark).
+		with(m.advancedKept).with(m.advancedCounted).with(m.first).
+		with(uint64(m.inviter)<<3 | uint64(bit(m.uncertain)<<2|bit(m.markUnknown)<<1|bit(m.invited)))
 }
 
 func (e *edit) hash() key { return salt.with(e.seq).with(uint64(e.body)) }
@@ -216,11 +216,11 @@ func (r *room) hash() key {
 		return key{}
 	}
 	return cellKey(roomCell, r.no).with(r.id).with(
-		uint64(bit(r.importing != nil)<<4 | bit(r.deleted)<<3 | bit(r.shared)<<2 | bit(r.announces)<<1 |
+		uint64(bit(r.importBegin != nil)<<4 | bit(r.deleted)<<3 | bit(r.shared)<<2 | bit(r.announces)<<1 |
 			bit(r.archived)),
 	).
-		with(uint64(bit(r.ownersOnly)<<1 | bit(r.autoJoin))).with(r.retention).with(r.erased).with(r.overdue).
-		withKey(r.details.xor(r.naming)).withKey(r.last.chain())
+		with(uint64(bit(r.ownersOnly)<<1 | bit(r.autoJoin))).with(r.retention).with(r.erased).with(r.maybeExpired).
+		withKey(r.detailsHash.xor(r.namesHash)).withKey(r.last.chain())
 }
 
 func (s *state) room(no int32) *room {
@@ -287,7 +287,7 @@ func (sp *spec) edited(s *state, last *message) room {
 
 func (s *state) roomNamed(name string) *room {
 	for _, r := range s.rooms {
-		if r != nil && !r.isDirect() && r.isCalled(name) && r.isLive(s) {
+		if r != nil && !r.isDirect() && r.hasName(name) && r.isActive(s) {
 			return r
 		}
 	}
@@ -303,7 +303,7 @@ func (sp *spec) byID(s *state, st *step) (found room, ok bool) {
 	var unknown []room
 	name := sp.rooms.names[st.roomID]
 	has := func(r room) bool {
-		if r.id == 0 && (name == "" || sp.rooms.mayNameOne(name, r.name)) {
+		if r.id == 0 && (name == "" || sp.rooms.mayBeSameRoom(name, r.name)) {
 			unknown = append(unknown, r)
 		}
 		return r.id == st.roomID
@@ -333,7 +333,7 @@ func (sp *spec) byID(s *state, st *step) (found room, ok bool) {
 }
 
 // bindID reports whether id can be the ID of conversation r. If r's ID was unknown, it stores id.
-func (sp *spec) isID(s *state, r room, id uint64) bool {
+func (sp *spec) bindID(s *state, r room, id uint64) bool {
 	if r.id != 0 {
 		return r.id == id
 	}

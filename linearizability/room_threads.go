@@ -33,13 +33,17 @@ func (p placement) number() uint64 { return p.root<<1 | uint64(bit(p.both)) }
 
 func (r *Row) placement() placement { return placement{r.Root, r.Both} }
 
-func (c roomCall) hasGaps() bool { return c.verb == RoomThread || c.verb == RoomWithoutReplies }
+func (c roomCall) readsFilteredPage() bool {
+	return c.verb == RoomThread || c.verb == RoomWithoutReplies
+}
 func (c roomCall) reacts() bool  { return c.is(RoomReact, RoomUnreact) }
 func (c roomCall) follows() bool { return c.is(RoomFollow, RoomUnfollow, RoomMarkThread) }
 
 // changesMetadata reports whether the command changes only a message's reactions, pin, followers or thread read mark,
 // none of which appear in recorded responses.
-func (c roomCall) attaches() bool { return c.reacts() || c.follows() || c.is(RoomPin, RoomUnpin) }
+func (c roomCall) changesMetadata() bool {
+	return c.reacts() || c.follows() || c.is(RoomPin, RoomUnpin)
+}
 
 // replies reports whether an OpSend or RoomSend is a reply in a thread.
 func (c roomCall) replies() bool { return c.root != 0 && c.is("", RoomSend) }
@@ -66,20 +70,20 @@ func (x *roomStep) reply() string {
 	switch code := x.room.refuseRoot(x.me, x.st); {
 	case code != "":
 		return code
-	case x.meansAnother():
+	case x.nameAndIDDiffer():
 		return codeNoSuchRoom
 	case x.s.isTooLarge(x.st):
 		return codeTooLarge
 	case x.needsOwner() && !x.manager:
 		return codeNotAllowed
 	}
-	x.say()
+	x.postMessage()
 	return ""
 }
 
 // changeMetadata applies a command that satisfies changesMetadata. The model does not check emoji or reaction limits,
 // so it accepts both of those rejections.
-func (x *roomStep) attach() string {
+func (x *roomStep) changeMetadata() string {
 	st := x.st
 	if st.follows() {
 		x.seq = st.root
@@ -92,7 +96,7 @@ func (x *roomStep) attach() string {
 	switch {
 	case !x.room.has(x.me, st.seq):
 		return codeNoSuchMessage
-	case !x.room.isLive(x.s):
+	case !x.room.isActive(x.s):
 		return codeNoSuchRoom
 	case x.blocksPartner():
 		return codeBlocked
@@ -106,7 +110,7 @@ func (x *roomStep) attach() string {
 
 // filteredPage returns up to most messages for a RoomThread or RoomWithoutReplies read, in ascending order, and reports
 // whether there are more in the read's direction. The result excludes the thread's root.
-func (x *roomStep) pageWithGaps(most int) (page []*message, more bool) {
+func (x *roomStep) filteredPage(most int) (page []*message, more bool) {
 	st := x.st
 	last := x.room.last
 	after := max(x.room.hidden(x.me), st.root)
@@ -137,7 +141,7 @@ func (x *roomStep) pageWithGaps(most int) (page []*message, more bool) {
 }
 
 // visibleRoot returns the message that precedes the replies in a thread page: the root, if the caller may read it.
-func (x *roomStep) shownRoot() []*message {
+func (x *roomStep) visibleRoot() []*message {
 	if !x.room.has(x.me, x.st.root) {
 		return nil
 	}
@@ -145,17 +149,17 @@ func (x *roomStep) shownRoot() []*message {
 }
 
 // filteredPageFits reports whether the recorded response to a RoomThread or RoomWithoutReplies read matches the model.
-func (x *roomStep) gapsFit() bool {
+func (x *roomStep) filteredPageFits() bool {
 	st := x.st
-	root := x.shownRoot()
+	root := x.visibleRoot()
 	n := max(len(st.ans.Rows)-len(root), 0)
-	page, more := x.pageWithGaps(n)
+	page, more := x.filteredPage(n)
 	page = append(root, page...)
 	switch {
 	case st.ans.Last != x.room.last.count(), len(page) != len(st.ans.Rows), st.Limit > 0 && uint64(n) > st.Limit,
 		more && (n == 0 || !fullPage(uint64(n), st.Limit, st.in.rowsPerPage())):
 		return false
-	case more != st.ans.More && (st.ans.More || !x.sp.mayBeOlder(st)):
+	case more != st.ans.More && (st.ans.More || !x.sp.mayBeBelowLevel7(st)):
 		// A server without thread support never sets More.
 		return false
 	}
@@ -168,13 +172,13 @@ func (x *roomStep) gapsFit() bool {
 }
 
 // expectedFilteredPage returns the rows that a correct response to a RoomThread or RoomWithoutReplies read starts with.
-func (x *roomStep) gapsExpected() (rows []Row, more bool) {
+func (x *roomStep) expectedFilteredPage() (rows []Row, more bool) {
 	most := x.st.in.rowsPerPage()
 	if x.st.Limit != 0 {
 		most = min(most, x.st.Limit)
 	}
-	page, more := x.pageWithGaps(int(most))
-	for _, m := range append(x.shownRoot(), page...) {
+	page, more := x.filteredPage(int(most))
+	for _, m := range append(x.visibleRoot(), page...) {
 		rows = append(rows, rowExpected(x.s, &x.room, m))
 	}
 	return rows, more

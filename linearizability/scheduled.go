@@ -50,7 +50,7 @@ const (
 
 	// minDailyPeriodSec is the shortest interval between two occurrences of a daily reminder. A daylight saving change
 	// shortens a day by up to two hours.
-	leastPeriodSec = 22 * 60 * 60
+	minDailyPeriodSec = 22 * 60 * 60
 )
 
 func (c roomCall) makesItem() bool {
@@ -66,7 +66,7 @@ func (c roomCall) delivers() bool    { return c.byServers() || c.verb == RoomSen
 func (c roomCall) cancelsForRoom() bool { return c.verb == RoomCancel && c.where != "" }
 
 // isStandaloneNotice reports whether o is a notice that is not about an item.
-func (o *operation) tellsNews() bool { return o.verb == RoomTell && o.user != 0 }
+func (o *operation) isStandaloneNotice() bool { return o.verb == RoomTell && o.user != 0 }
 
 // namesItem reports whether the call is a user's command on an existing item.
 func (c roomCall) namesItem() bool {
@@ -112,32 +112,32 @@ var mentionPattern = regexp.MustCompile(`(@[\w.-]+( [._-]+)* ?)+`)
 
 // item is the model's state for one scheduled item. Steps modify a copy and store it with setItem.
 type item struct {
-	made   *operation
-	no     int32  // index into state.items
-	id     uint64 // 0 until a response reveals it
-	writer int32
-	key    int32  // name key of the DM's recipient
-	room   int32  // nobody for a DM, or for a group DM that had no messages yet
-	people string // if there is no room, the accounts that the names resolved to at creation
-	text   uint32
+	createdBy  *operation
+	no         int32  // index into state.items
+	id         uint64 // 0 until a response reveals it
+	author     int32
+	key        int32  // name key of the DM's recipient
+	room       int32  // nobody for a DM, or for a group DM that had no messages yet
+	recipients string // if there is no room, the accounts that the names resolved to at creation
+	text       uint32
 
-	stage   stage
-	repeats bool
-	untold  bool
+	stage          itemStage
+	repeats        bool
+	noticeMayBeDue bool
 	// mayHaveEnded is set if the item may be gone although no response showed it, for example a recurring item that a
 	// command ended after it had failed.
-	doubted bool
+	mayHaveEnded bool
 
-	timed   *operation // the operation that last set the due time
-	sent    uint64     // number of deliveries since the due time was set
-	lastDue uint64     // due date of the last of those deliveries, if recorded
+	scheduledBy *operation // the operation that last set the due time
+	sent        uint64     // number of deliveries since the due time was set
+	lastDue     uint64     // due date of the last of those deliveries, if recorded
 }
 
-type stage uint8
+type itemStage uint8
 
 const (
-	waiting  stage = iota
-	reminded       // a personal reminder that was delivered and can be snoozed
+	waiting  itemStage = iota
+	reminded           // a personal reminder that was delivered and can be snoozed
 	gone
 )
 
@@ -145,13 +145,13 @@ func (it *item) hash() key {
 	if it == nil {
 		return key{}
 	}
-	flags := uint64(it.stage)<<3 | uint64(bit(it.repeats)<<2|bit(it.untold)<<1|bit(it.doubted))
-	k := cellKey(itemCell, it.no).with(it.id).with(uint64(it.writer)<<32 | uint64(uint32(it.room))).
+	flags := uint64(it.stage)<<3 | uint64(bit(it.repeats)<<2|bit(it.noticeMayBeDue)<<1|bit(it.mayHaveEnded))
+	k := cellKey(itemCell, it.no).with(it.id).with(uint64(it.author)<<32 | uint64(uint32(it.room))).
 		with(uint64(it.text)<<8 | flags)
-	for _, c := range []byte(it.people) {
+	for _, c := range []byte(it.recipients) {
 		k = k.with(uint64(c))
 	}
-	return k.with(it.timed.ID).with(it.sent).with(it.lastDue)
+	return k.with(it.scheduledBy.ID).with(it.sent).with(it.lastDue)
 }
 
 func (s *state) setItem(no int32, it *item) {
@@ -169,9 +169,9 @@ func (it *item) repeatsInRoom() bool { return it.repeats && it.room != nobody }
 // setTime records that the step gave the item a new due time, which makes it pending again.
 func (it *item) setTime(st *step) {
 	it.stage = waiting
-	it.untold = true
-	it.doubted = false
-	it.timed = st.operation
+	it.noticeMayBeDue = true
+	it.mayHaveEnded = false
+	it.scheduledBy = st.operation
 	it.sent = 0
 	it.lastDue = 0
 }
@@ -180,7 +180,7 @@ func (it *item) setTime(st *step) {
 // whose ID no response has revealed.
 func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 	if known := cmp.Or(st.source, st.in.scheduled.byID[st.seq]); known != nil {
-		if stored := sp.stored(s, known); stored != nil {
+		if stored := sp.storedItem(s, known); stored != nil {
 			return *stored, true
 		}
 		return item{}, false
@@ -188,10 +188,10 @@ func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 	var unknown []*item
 	for _, other := range s.items {
 		switch {
-		case other == nil || other.made.ok():
+		case other == nil || other.createdBy.ok():
 		case other.id == st.seq:
 			return *other, true
-		case other.id == 0 && (st.byServers() || st.cancelsForRoom() || other.writer == s.devices[st.dev].account):
+		case other.id == 0 && (st.byServers() || st.cancelsForRoom() || other.author == s.devices[st.dev].account):
 			unknown = append(unknown, other)
 		}
 	}
@@ -208,7 +208,7 @@ func (sp *spec) findItem(s *state, st *step) (it item, found bool) {
 }
 
 // storedItem returns the state of item c, or nil if it has not been created yet.
-func (sp *spec) stored(s *state, c *scheduled) *item {
+func (sp *spec) storedItem(s *state, c *scheduled) *item {
 	if no, made := sp.itemNos[c.ID]; made && int(no) < len(s.items) {
 		return s.items[no]
 	}
@@ -217,13 +217,13 @@ func (sp *spec) stored(s *state, c *scheduled) *item {
 
 // overtakesPredecessor reports whether an earlier item of the same class (see itemClass) could still perform this step,
 // in which case the search need not try the step.
-func (sp *spec) overtakes(s *state, st *step) bool {
-	if st.behind == nil {
+func (sp *spec) overtakesPredecessor(s *state, st *step) bool {
+	if st.predecessor == nil {
 		return false
 	}
-	first := sp.stored(s, st.behind)
+	first := sp.storedItem(s, st.predecessor)
 	if st.verb == RoomTell {
-		return first != nil && first.untold
+		return first != nil && first.noticeMayBeDue
 	}
 	return first != nil && first.stage == waiting
 }
@@ -233,19 +233,19 @@ func (sp *spec) handleItem(s *state, st *step) outcome {
 	if st.makesItem() {
 		return sp.schedule(s, st)
 	}
-	if st.tellsNews() {
-		return sp.tellNews(s, st)
+	if st.isStandaloneNotice() {
+		return sp.postStandaloneNotice(s, st)
 	}
 	it, found := sp.findItem(s, st)
-	mayAct := st.byServers() || it.writer == s.devices[st.dev].account || (st.cancelsForRoom() && it.repeatsInRoom())
-	if !found || sp.overtakes(s, st) || !mayAct {
+	mayAct := st.byServers() || it.author == s.devices[st.dev].account || (st.cancelsForRoom() && it.repeatsInRoom())
+	if !found || sp.overtakesPredecessor(s, st) || !mayAct {
 		return outcome{code: codeGone}
 	}
 	out := sp.itemOutcome(s, st, st.seq)
 	switch {
 	case st.verb == RoomTell:
-		out = sp.tell(s, st, &it)
-	case it.stage == gone, it.stage == reminded && !st.is(RoomPutOff, RoomDone), it.doubted && st.code() == codeGone:
+		out = sp.postItemNotice(s, st, &it)
+	case it.stage == gone, it.stage == reminded && !st.is(RoomPutOff, RoomDone), it.mayHaveEnded && st.code() == codeGone:
 		out.code = codeGone
 	case st.delivers():
 		out = sp.deliver(s, st, &it)
@@ -265,10 +265,10 @@ func (sp *spec) itemOutcome(s *state, st *step, id uint64) outcome {
 
 // schedule creates an item, provided that its message could be sent now.
 func (sp *spec) schedule(s *state, st *step) outcome {
-	it := item{made: st.operation, id: st.at, writer: s.devices[st.dev].account, key: st.key, room: nobody,
+	it := item{createdBy: st.operation, id: st.at, author: s.devices[st.dev].account, key: st.key, room: nobody,
 		text: st.body, repeats: st.repeats}
 	it.setTime(st)
-	it.doubted = st.verb == RoomEndStatus // a profile change cancels a status expiration
+	it.mayHaveEnded = st.verb == RoomEndStatus // a profile change cancels a status expiration
 	if st.ok() && st.at == 0 {
 		it.id = st.ans.Seq
 	}
@@ -278,19 +278,19 @@ func (sp *spec) schedule(s *state, st *step) outcome {
 	case st.is(RoomSchedule, RoomRemind):
 		trial := s.clone()
 		trial.journal = nil
-		out := sp.sendAs(trial, st.asSend(st.operation, st.key), it.writer)
+		out := sp.sendAs(trial, st.asSend(st.operation, st.key), it.author)
 		if out.code != "" {
 			return outcome{code: out.code}
 		}
 		if out.room != nil && s.room(out.room.room.no) != nil {
 			it.room = out.room.room.no
 		} else {
-			it.people = sp.accountsNamed(s, st.where)
+			it.recipients = sp.accountsNamed(s, st.where)
 		}
 	case st.code() != "": // rejected because of its text or the message that it refers to
 		return outcome{code: st.code()}
 	default:
-		it.key = sp.signups[it.writer].key
+		it.key = sp.signups[it.author].key
 	}
 	if st.verb == RoomRemind && st.seq != 0 && !sp.replaceItem(s, st) {
 		return outcome{code: codeGone}
@@ -310,7 +310,7 @@ func (sp *spec) replaceItem(s *state, st *step) bool {
 	if known == nil {
 		return true
 	}
-	stored := sp.stored(s, known)
+	stored := sp.storedItem(s, known)
 	if stored == nil || stored.stage == gone || !stored.repeatsInRoom() {
 		return false
 	}
@@ -334,21 +334,21 @@ func (sp *spec) accountsNamed(s *state, names string) string {
 
 // change applies a user's item command that posts no message, and returns an error code or "".
 func (it *item) change(st *step) (code string) {
-	isOwn := it.made.verb == RoomRemindMe
+	isOwn := it.createdBy.verb == RoomRemindMe
 	switch {
 	case st.verb == RoomPutOff && !isOwn, st.verb == RoomDone && !isOwn && !it.repeats:
 		return codeBadSchedule
 	case st.verb == RoomDone && it.repeats:
-		it.doubted = true
+		it.mayHaveEnded = true
 	case st.is(RoomDone, RoomCancel):
 		it.stage = gone
-		it.untold = false
+		it.noticeMayBeDue = false
 	case st.verb == RoomPutOff:
 		it.setTime(st)
 	case st.changesTime():
 		it.setTime(st)
 		it.repeats = st.repeats
-		it.doubted = it.made.verb == RoomEndStatus
+		it.mayHaveEnded = it.createdBy.verb == RoomEndStatus
 	}
 	if st.changesText() {
 		it.text = st.body
@@ -358,7 +358,7 @@ func (it *item) change(st *step) (code string) {
 
 // deliver sends the message of a pending item.
 func (sp *spec) deliver(s *state, st *step, it *item) outcome {
-	made := it.made
+	made := it.createdBy
 	text := st.in.words.at(it.text)
 	if code := sp.refuseDelivery(s, st, it); code != "" {
 		return outcome{code: code}
@@ -372,10 +372,10 @@ func (sp *spec) deliver(s *state, st *step, it *item) outcome {
 		send.where = s.room(it.room).name
 		send.roomID = 0
 	}
-	out := sp.sendAs(s, send, it.writer)
+	out := sp.sendAs(s, send, it.author)
 	switch {
 	case it.repeats && st.verb == RoomSendNow:
-		it.doubted = it.doubted || made.verb == RoomRemindMe
+		it.mayHaveEnded = it.mayHaveEnded || made.verb == RoomRemindMe
 	case it.repeats:
 		it.sent++
 		it.lastDue = st.After
@@ -384,27 +384,27 @@ func (sp *spec) deliver(s *state, st *step, it *item) outcome {
 	default:
 		it.stage = gone
 	}
-	it.untold = it.untold && (it.repeats || st.byServers())
+	it.noticeMayBeDue = it.noticeMayBeDue && (it.repeats || st.byServers())
 	return out
 }
 
 // refuseDelivery returns the reason why the item can't be delivered, in addition to the rules for a send, or "".
 // Reasons that are not error codes never match a recorded response.
 func (sp *spec) refuseDelivery(s *state, st *step, it *item) string {
-	writer := s.accounts[it.writer]
-	mayWrite := writer.life == alive && !writer.suspended && (writer.token != 0 || !sp.isBot(it.writer))
+	writer := s.accounts[it.author]
+	mayWrite := writer.life == alive && !writer.suspended && (writer.token != 0 || !sp.isBot(it.author))
 	switch {
-	case it.made.verb == RoomEndStatus:
+	case it.createdBy.verb == RoomEndStatus:
 		return codeBadSchedule
 	case st.byServers() && !mayWrite:
 		return codeSuspended
-	case st.byServers() && st.body != 0 && !it.made.isDeliveredAs(st.text(), st.in.words.at(it.text)):
+	case st.byServers() && st.body != 0 && !it.createdBy.isDeliveredAs(st.text(), st.in.words.at(it.text)):
 		return "the text " + quoted(st.in.words.at(it.text))
 	case st.byServers() && it.sent > 0 && !it.mayBeDueAgain(st):
 		return "nothing before the next occurrence"
-	case it.room != nobody && !s.room(it.room).isLive(s):
+	case it.room != nobody && !s.room(it.room).isActive(s):
 		return codeNoSuchRoom
-	case it.people != "" && it.people != sp.accountsNamed(s, it.made.where):
+	case it.recipients != "" && it.recipients != sp.accountsNamed(s, it.createdBy.where):
 		return codeNoSuchUser
 	}
 	return ""
@@ -416,23 +416,23 @@ func (it *item) mayBeDueAgain(st *step) bool {
 	if st.After != 0 {
 		return st.After > it.lastDue || st.repeats
 	}
-	return st.in.mayHavePassed(it.sent*leastPeriodSec, instant{t: it.timed.call}, instant{t: st.ret})
+	return st.in.mayHavePassed(it.sent*minDailyPeriodSec, instant{t: it.scheduledBy.call}, instant{t: st.ret})
 }
 
 // postItemNotice posts the notice about an item to its author's DM with themselves.
-func (sp *spec) tell(s *state, st *step, it *item) outcome {
-	if !it.untold || s.accounts[it.writer].life != alive {
+func (sp *spec) postItemNotice(s *state, st *step, it *item) outcome {
+	if !it.noticeMayBeDue || s.accounts[it.author].life != alive {
 		return outcome{code: "no notice"}
 	}
-	it.untold = it.repeats
-	send := st.asSend(it.made, sp.signups[it.writer].key)
+	it.noticeMayBeDue = it.repeats
+	send := st.asSend(it.createdBy, sp.signups[it.author].key)
 	if st.body == 0 {
 		send.says = isNoticeText
 	}
-	return sp.sendAs(s, send, it.writer)
+	return sp.sendAs(s, send, it.author)
 }
 
-func (sp *spec) tellNews(s *state, st *step) outcome {
+func (sp *spec) postStandaloneNotice(s *state, st *step) outcome {
 	reader := s.names[st.key]
 	if reader == nobody {
 		return outcome{code: "no notice"}
@@ -492,9 +492,9 @@ func (sp *spec) itemFits(s *state, st *step, out outcome) bool {
 	if out.last != nil {
 		isThere := len(st.Conv) == 0 || sp.isConv(s, out.author, out.account, st.Conv)
 		return isThere && ans.Seq == out.last.count() &&
-			(ans.Room == 0 || sp.isID(s, sp.direct(s, out.author, out.account), ans.Room))
+			(ans.Room == 0 || sp.bindID(s, sp.direct(s, out.author, out.account), ans.Room))
 	}
-	return ans.Seq == out.room.seq && (!st.delivers() || sp.isID(s, out.room.room, ans.Room))
+	return ans.Seq == out.room.seq && (!st.delivers() || sp.bindID(s, out.room.room, ans.Room))
 }
 
 // itemAnswer returns the outcome of an item call as an event.

@@ -72,7 +72,7 @@ func (r *record) noteFirstSets(all []operation) {
 	}
 }
 
-func (o *operation) followsSet(name string) bool {
+func (o *operation) isAfterSetting(name string) bool {
 	first, known := o.in.firstSet[name]
 	return known && first < o.call && o.in.hasAllChanges()
 }
@@ -87,11 +87,11 @@ func (o *operation) writesText() bool {
 func (o *operation) modelsSetting() bool {
 	switch o.code() {
 	case codeRegistrationClosed, codeInviteNeeded:
-		return o.op == opSignup && o.followsSet(setRegistration)
+		return o.op == opSignup && o.isAfterSetting(setRegistration)
 	case codeTooLarge: // a much longer text is rejected before it reaches the log
-		return o.writesText() && len(o.text()) <= 2*highestMaxBody && o.followsSet(setMaxBody)
+		return o.writesText() && len(o.text()) <= 2*highestMaxBody && o.isAfterSetting(setMaxBody)
 	case codeDailyLimit:
-		return o.writesText() && o.followsSet(setDailyBytes)
+		return o.writesText() && o.isAfterSetting(setDailyBytes)
 	}
 	return false
 }
@@ -124,7 +124,7 @@ const (
 	noticeBytes     = 256
 	accountBytes    = 100      // events and mentions, per account
 	unrecordedBytes = 16 << 10 // a report's reason, a push subscription or a status
-	aboutBytes      = 1 << 10  // the text with which a reminder refers to a message
+	messageRefBytes = 1 << 10  // the text with which a reminder refers to a message
 	reminderBytes   = 4000     // the text of a personal reminder
 )
 
@@ -133,7 +133,7 @@ const unboundedBytes = forever >> 24
 
 // maxDailyBytes returns an upper bound on what o counts towards the daily limit, in a cluster with the given number of
 // accounts.
-func (o *operation) mostBytes(accounts uint64) uint64 {
+func (o *operation) maxDailyBytes(accounts uint64) uint64 {
 	n := uint64(len(o.text())+rowBytes) + accountBytes*accounts
 	switch {
 	case o.code() != "", o.isRead():
@@ -141,7 +141,7 @@ func (o *operation) mostBytes(accounts uint64) uint64 {
 	case o.writesText():
 		return n
 	case o.concernsItem():
-		return o.mostItemBytes(n)
+		return o.maxItemDailyBytes(n)
 	case o.concernsUserGroup():
 		return n + userGroupBytes
 	case o.verb == RoomReport, o.isKind(AdminNotify):
@@ -154,20 +154,20 @@ func (o *operation) mostBytes(accounts uint64) uint64 {
 
 // maxItemDailyBytes is maxDailyBytes for a call that satisfies concernsItem. n is the cost of a message with the call's
 // text. Most histories don't record deliveries, so a delivery is charged to the call that enabled it.
-func (o *operation) mostItemBytes(n uint64) uint64 {
+func (o *operation) maxItemDailyBytes(n uint64) uint64 {
 	switch {
 	case o.repeats: // every delivery counts
 		return unboundedBytes
 	case o.verb == RoomEndStatus:
 		return n + unrecordedBytes
 	case o.verb == RoomRemindMe && o.seq != 0:
-		return 2*n + aboutBytes
+		return 2*n + messageRefBytes
 	case o.makesItem(), o.changesText():
 		return 2*n + uint64(len(reminderPrefix))
 	case o.verb == RoomChangeTime: // servers count any text in the command, even though they ignore it
 		return n + 2*highestMaxBody
 	case o.verb == RoomPutOff:
-		return n + aboutBytes + reminderBytes
+		return n + messageRefBytes + reminderBytes
 	}
 	return 0
 }
@@ -190,7 +190,7 @@ func (r *record) noteWritten() {
 		return 0
 	}
 	for _, o := range r.ops {
-		if n := o.mostBytes(accounts); n > 0 && !o.posted {
+		if n := o.maxDailyBytes(accounts); n > 0 && !o.posted {
 			owner := owners[o.device]
 			totals[owner] = append(totals[owner], total{o.call, upTo(owner, forever) + n})
 		}

@@ -49,24 +49,24 @@ func (sp *spec) replace(s *state, st *step, open []int32) bool {
 // inferReplaced chooses the device to evict, preferring those that are not used after the takeover. Among those, it
 // picks the first to be rejected, or else the first to become inactive.
 func (sp *spec) inferReplaced(st *step, open []int32) int32 {
-	usedLater := func(u deviceUse) bool { return u.call > st.ret || (st.at != 0 && u.pos >= st.at) }
+	usedLater := func(u deviceUse) bool { return u.lastCall > st.ret || (st.at != 0 && u.pos >= st.at) }
 	return slices.MinFunc(open, func(a, b int32) int {
 		x, y := st.in.uses[sp.devices[a]], st.in.uses[sp.devices[b]]
 		return cmp.Or(
 			cmp.Compare(bit(usedLater(x)), bit(usedLater(y))),
 			cmp.Compare(bit(x.endedByName), bit(y.endedByName)),
-			compare(cmp.Or(x.refused, forever), cmp.Or(y.refused, forever)),
-			compare(max(x.call, x.feedEnd), max(y.call, y.feedEnd)))
+			compare(cmp.Or(x.firstRejected, forever), cmp.Or(y.firstRejected, forever)),
+			compare(max(x.lastCall, x.feedEnd), max(y.lastCall, y.feedEnd)))
 	})
 }
 
 // deviceUse summarises what the whole history shows about how long a device was open.
 type deviceUse struct {
-	call        uint64 // start time of the last call that found the device open
-	pos         uint64 // highest log position of such a call or of a push
-	feedEnd     uint64 // when the device's last feed was closed
-	refused     uint64 // when the device first got E_NO_SESSION, or 0
-	endedByName bool   // an AdminEndDevice names the device, which explains a rejection
+	lastCall      uint64 // start time of the last call that found the device open
+	pos           uint64 // highest log position of such a call or of a push
+	feedEnd       uint64 // when the device's last feed was closed
+	firstRejected uint64 // when the device first got E_NO_SESSION, or 0
+	endedByName   bool   // an AdminEndDevice names the device, which explains a rejection
 }
 
 // deviceUses returns the deviceUse of each device by name, or nil if no takeover needs them.
@@ -79,9 +79,9 @@ func (r *record) deviceUses() map[string]deviceUse {
 	for _, o := range r.ops {
 		switch u := &list[o.device]; {
 		case o.code() == codeNoSession:
-			u.refused = min(cmp.Or(u.refused, forever), o.ret)
+			u.firstRejected = min(cmp.Or(u.firstRejected, forever), o.ret)
 		case !o.unknown() && !o.outside():
-			u.call = max(u.call, o.call)
+			u.lastCall = max(u.lastCall, o.call)
 			u.pos = max(u.pos, o.pos())
 		}
 		if o.ok() && o.adminKind() == AdminEndDevice {

@@ -19,7 +19,7 @@ func unwrap(r io.Reader) (*bufio.Reader, error) {
 		if err != nil {
 			return nil, fmt.Errorf("unpack gzip: %w", err)
 		}
-		in = bufio.NewReaderSize(gzipped{unpacked}, 1<<16)
+		in = bufio.NewReaderSize(gzipErrorReader{unpacked}, 1<<16)
 	}
 	const tarMagicEnd = 262
 	head, _ := in.Peek(tarMagicEnd)
@@ -36,17 +36,17 @@ func unwrap(r io.Reader) (*bufio.Reader, error) {
 	var order binary.ByteOrder = binary.LittleEndian
 	switch {
 	case bytes.HasPrefix(head, byteOrderMark):
-		return withoutMark(in), nil
+		return skipByteOrderMark(in), nil
 	case bytes.HasPrefix(head, []byte("\xfe\xff")), bytes.HasPrefix(head, []byte("\x00{")):
 		order = binary.BigEndian
 	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("{\x00")):
 	default:
 		return in, nil
 	}
-	return withoutMark(bufio.NewReaderSize(transform.NewReader(in, fromUTF16{order: order}), 1<<16)), nil
+	return skipByteOrderMark(bufio.NewReaderSize(transform.NewReader(in, fromUTF16{order: order}), 1<<16)), nil
 }
 
-func withoutMark(in *bufio.Reader) *bufio.Reader {
+func skipByteOrderMark(in *bufio.Reader) *bufio.Reader {
 	if head, _ := in.Peek(len(byteOrderMark)); bytes.Equal(head, byteOrderMark) {
 		_, _ = in.Discard(len(head)) // can't fail, because the bytes are buffered
 	}
@@ -54,9 +54,9 @@ func withoutMark(in *bufio.Reader) *bufio.Reader {
 }
 
 // gzipErrorReader is a gzip.Reader that identifies gzip as the source of its errors.
-type gzipped struct{ *gzip.Reader }
+type gzipErrorReader struct{ *gzip.Reader }
 
-func (z gzipped) Read(p []byte) (int, error) {
+func (z gzipErrorReader) Read(p []byte) (int, error) {
 	n, err := z.Reader.Read(p)
 	if err != nil && err != io.EOF {
 		err = fmt.Errorf("unpack gzip: %w", err)

@@ -32,17 +32,17 @@ func (o *operation) concernsUserGroup() bool {
 
 // userGroup is the model's state for one user group.
 type userGroup struct {
-	made uint64 // ID of the call that created the group
-	id   uint64 // 0 until a response reveals it
-	name string // case-folded
-	key  int32  // name key of name
+	createdBy uint64 // ID of the call that created the group
+	id        uint64 // 0 until a response reveals it
+	name      string // case-folded
+	key       int32  // name key of name
 }
 
 // setUserGroups replaces the list of user groups. The caller must not modify list afterwards.
 func (s *state) setUserGroups(list []userGroup) {
 	s.note(change{cell: userGroupCell, userGroups: s.userGroups})
 	for _, g := range slices.Concat(s.userGroups, list) {
-		s.hash = s.hash.xor(cellKey(userGroupCell, g.key).with(g.made).with(g.id))
+		s.hash = s.hash.xor(cellKey(userGroupCell, g.key).with(g.createdBy).with(g.id))
 	}
 	s.userGroups = list
 }
@@ -77,7 +77,7 @@ func (sp *spec) changeUserGroup(s *state, st *step) outcome {
 	list := slices.Clone(s.userGroups)
 	at := len(list)
 	if st.isKind(AdminCreateUserGroup) {
-		list = append(list, userGroup{made: st.ID, id: st.at, key: nobody})
+		list = append(list, userGroup{createdBy: st.ID, id: st.at, key: nobody})
 	} else if at = sp.findUserGroup(s, st); at < 0 {
 		return outcome{code: codeNoSuchUserGroup}
 	}

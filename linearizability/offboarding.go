@@ -20,12 +20,14 @@ const (
 )
 
 // hasOption reports whether the Body of an OpAdmin contains the given word.
-func (o *operation) chose(word string) bool { return slices.Contains(strings.Fields(o.choices), word) }
+func (o *operation) hasOption(word string) bool {
+	return slices.Contains(strings.Fields(o.choices), word)
+}
 
 // hasOwner reports whether the room has an owner who is not suspended, which is the rule from feature level 8 on. Below
 // that level, servers reject an administrator like any other member, and the checker accepts that too.
 func (r *room) hasOwner(s *state) bool {
-	return slices.ContainsFunc(r.living(s), func(m member) bool { return m.owner && !s.accounts[m.account].suspended })
+	return slices.ContainsFunc(r.activeMembers(s), func(m member) bool { return m.owner && !s.accounts[m.account].suspended })
 }
 
 // mayFollowSuspension reports whether an unrecorded suspension of a room's creator could explain o. That is the case if
@@ -33,7 +35,7 @@ func (r *room) hasOwner(s *state) bool {
 // not used afterwards. Clients don't record suspensions by an operator.
 func (ev *evidence) mayFollowSuspension(o *operation) bool {
 	created := ev.rooms.began[o.ans.Room]
-	if !o.manages() || created == nil || !created.creates() || ev.deviceUID[o.device] == ev.deviceUID[created.device] {
+	if !o.requiresOwner() || created == nil || !created.creates() || ev.deviceUID[o.device] == ev.deviceUID[created.device] {
 		return false
 	}
 	return !slices.ContainsFunc(ev.ops, func(p *operation) bool {
@@ -61,7 +63,7 @@ func (sp *spec) offboard(s *state, st *step) outcome {
 	acct := sp.withUID(s, st, func(acct int32) bool {
 		return s.accounts[acct].life != unborn && sp.signups[acct].key == st.key && !sp.signups[acct].makesLabel()
 	})
-	to := sp.takesOver(s, st)
+	to := sp.successor(s, st)
 	switch {
 	case acct == nobody:
 		return outcome{code: codeNoSuchUser}
@@ -81,7 +83,7 @@ func (sp *spec) offboard(s *state, st *step) outcome {
 }
 
 // successor returns the account that To names, or nobody if that account is not eligible to take over.
-func (sp *spec) takesOver(s *state, st *step) int32 {
+func (sp *spec) successor(s *state, st *step) int32 {
 	for i, a := range s.accounts {
 		isNamed := a.life == alive && fold(sp.signups[i].userName()) == fold(st.text())
 		if isNamed && !a.suspended && a.role != guest && !sp.isBot(int32(i)) {
@@ -95,14 +97,14 @@ func (sp *spec) takesOver(s *state, st *step) int32 {
 // member of such a room, the option archive-rooms archives it.
 func handOverRooms(s *state, st *step, from, to int32) {
 	for r := range s.eachRoom {
-		if m, _ := r.member(from); !m.owner || !r.isLive(s) || r.hasOwner(s) {
+		if m, _ := r.member(from); !m.owner || !r.isActive(s) || r.hasOwner(s) {
 			continue
 		}
 		if m, isMember := r.member(to); isMember {
 			m.owner = true
 			r.put(m)
 		} else {
-			r.archived = st.chose("archive-rooms") && r.name != general
+			r.archived = st.hasOption("archive-rooms") && r.name != general
 		}
 		s.setRoom(r)
 	}
@@ -112,8 +114,8 @@ func handOverRooms(s *state, st *step, from, to int32) {
 func (sp *spec) handOverPrograms(s *state, st *step, from, to int32) {
 	for acct := range int32(len(s.accounts)) {
 		switch p, bot := s.accounts[acct], sp.isBot(acct); {
-		case p.maker != from || acct == from || !sp.works(s, acct):
-		case bot && !st.chose("keep-tokens"), !bot && st.chose("end-hooks"):
+		case p.maker != from || acct == from || !sp.hasValidToken(s, acct):
+		case bot && !st.hasOption("keep-tokens"), !bot && st.hasOption("end-hooks"):
 			p.token = 0
 			s.setAccount(acct, p)
 			sp.closeWhere(s, acct, func(int32) bool { return true })

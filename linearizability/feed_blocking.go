@@ -47,16 +47,16 @@ func (c *feedCheck) hears(uid uint64, o *operation) (must, mustNot bool) {
 		return false, false
 	case (len(list) > 0 && o.place() == 0) || (o.posted && from == 0): // unknown position or author
 		return false, false
-	case o.later && from == 0 && c.mayBlockWriter(uid, o):
+	case o.later && from == 0 && c.mayHaveBlockedAuthor(uid, o):
 		return false, false
 	}
-	on := blockedAt(list, o.place())
+	on := isBlockedAt(list, o.place())
 	return !on, on
 }
 
 // mayHaveBlockedAuthor is used for a scheduled delivery whose author is unknown. It reports whether, at the time of the
 // delivery, the account may have blocked a user who could be the author.
-func (c *feedCheck) mayBlockWriter(uid uint64, o *operation) bool {
+func (c *feedCheck) mayHaveBlockedAuthor(uid uint64, o *operation) bool {
 	byToken := strings.HasPrefix(o.deviceName(), TokenPrefix)
 	for pair, list := range c.blocked {
 		made := c.signupOf[pair[1]]
@@ -64,7 +64,7 @@ func (c *feedCheck) mayBlockWriter(uid uint64, o *operation) bool {
 		if pair[0] != uid || (byToken && isPerson) {
 			continue
 		}
-		if o.place() == 0 || blockedAt(list, o.place()) {
+		if o.place() == 0 || isBlockedAt(list, o.place()) {
 			return true
 		}
 	}
@@ -72,7 +72,7 @@ func (c *feedCheck) mayBlockWriter(uid uint64, o *operation) bool {
 }
 
 // isBlockedAt reports whether the last change in list before the given log position is a block.
-func blockedAt(list []blocking, position uint64) bool {
+func isBlockedAt(list []blocking, position uint64) bool {
 	on := false
 	for _, b := range list {
 		if b.at < position {
