@@ -12,12 +12,12 @@ import (
 // accounts maps devices, names and uids to each other, based on responses and independently of their order. Names are
 // in lower case.
 type accounts struct {
-	uids     map[string]uint64   // the account of each device
-	devices  map[string][]string // the account names that each device may belong to
-	names    map[uint64]string   // by uid
-	made     map[uint64]bool     // uids that recorded calls created, including those of webhooks
-	signUps  map[string][]*call  // sign-ups that were not rejected, by name
-	erasures []*call
+	uids        map[string]uint64   // the account of each device
+	deviceNames map[string][]string // the account names that each device may belong to
+	names       map[uint64]string   // by uid
+	created     map[uint64]bool     // uids that recorded calls created, including those of webhooks
+	signUps     map[string][]*call  // sign-ups that were not rejected, by name
+	erasures    []*call
 
 	groupNames []*call // calls that may have named a user group
 }
@@ -31,8 +31,8 @@ func (c *call) signsUp() bool {
 }
 
 func findAccounts(calls []*call) *accounts {
-	a := &accounts{uids: map[string]uint64{}, devices: map[string][]string{}, names: map[uint64]string{},
-		made:    map[uint64]bool{},
+	a := &accounts{uids: map[string]uint64{}, deviceNames: map[string][]string{}, names: map[uint64]string{},
+		created: map[uint64]bool{},
 		signUps: map[string][]*call{}}
 	var nameless []*call // a terminal client that waits for approval may not send a name
 	for _, c := range calls {
@@ -50,7 +50,7 @@ func findAccounts(calls []*call) *accounts {
 }
 
 func (a *accounts) learn(c *call) {
-	name := lower(c.Name)
+	name := lowerASCII(c.Name)
 	uid := c.answer.UID
 	if c.signsUp() {
 		a.signUps[name] = append(a.signUps[name], c)
@@ -59,23 +59,23 @@ func (a *accounts) learn(c *call) {
 		a.groupNames = append(a.groupNames, c)
 	}
 	if c.ok() && (c.signsUp() || c.isAdmin(lin.AdminImportLabel) || c.inRoom(lin.RoomCreateHook)) {
-		a.made[uid] = true
+		a.created[uid] = true
 		a.names[uid] = name
 	}
 	switch opens := c.Op == lin.OpSignup || c.Op == lin.OpLogin; {
 	case opens && c.ok():
 		a.uids[c.Dev] = uid
-		a.devices[c.Dev] = []string{name}
+		a.deviceNames[c.Dev] = []string{name}
 		a.names[uid] = name
-	case opens && a.uids[c.Dev] == 0 && !slices.Contains(a.devices[c.Dev], name):
-		a.devices[c.Dev] = append(a.devices[c.Dev], name)
+	case opens && a.uids[c.Dev] == 0 && !slices.Contains(a.deviceNames[c.Dev], name):
+		a.deviceNames[c.Dev] = append(a.deviceNames[c.Dev], name)
 	case c.Erase, c.isAdmin(lin.AdminErase):
 		a.erasures = append(a.erasures, c)
 	}
 }
 
 // lowerASCII converts only A to Z to lower case, because names are case-sensitive in all other letters.
-func lower(name string) string {
+func lowerASCII(name string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {
 			r += 'a' - 'A'
@@ -85,10 +85,10 @@ func lower(name string) string {
 }
 
 // assign adds a call to the partition of the name that it affects.
-func (a *accounts) sort(c *call, all *partitions) {
+func (a *accounts) assign(c *call, all *partitions) {
 	add := func(name string, k kind, uid uint64, optional bool) {
 		if name != "" {
-			all.of(object{name: lower(name)}).add(c, operation{kind: k, uid: uid}, optional)
+			all.of(object{name: lowerASCII(name)}).add(c, operation{kind: k, uid: uid}, optional)
 		}
 	}
 	switch {
@@ -98,18 +98,18 @@ func (a *accounts) sort(c *call, all *partitions) {
 		add(c.Name, findFree, 0, false)
 	case c.refused():
 	case c.namesUserGroup() || c.isAdmin(lin.AdminDeleteUserGroup):
-		a.sortUserGroup(c, all)
+		a.assignUserGroup(c, all)
 	case c.signsUp():
 		add(c.Name, signUp, c.answer.UID, c.unknown())
 	case c.Op == lin.OpLogin && c.ok():
 		add(c.Name, findTaken, c.answer.UID, false)
 	case c.Op == lin.OpDelete:
-		for _, name := range a.devices[c.Dev] {
-			add(name, deleteAccount, a.uids[c.Dev], c.unknown() || len(a.devices[c.Dev]) > 1)
+		for _, name := range a.deviceNames[c.Dev] {
+			add(name, deleteAccount, a.uids[c.Dev], c.unknown() || len(a.deviceNames[c.Dev]) > 1)
 		}
 	case c.isAdmin(lin.AdminDelete):
 		add(c.Name, deleteAccount, 0, c.unknown())
-	case c.isAdmin(lin.AdminErase) && c.ok() && a.made[c.UID]:
+	case c.isAdmin(lin.AdminErase) && c.ok() && a.created[c.UID]:
 		add(c.Name, eraseAccount, c.UID, false)
 	case c.isAdmin(lin.AdminErase): // the uid may belong to a sign-up that got no response
 		add(c.Name, deleteAccount, c.UID, true)
@@ -125,14 +125,14 @@ func (c *call) groupID() uint64 { return cmp.Or(c.answer.Room, c.Room) }
 
 // assignUserGroup is assign for a call that names a user group or releases its name. A call that identifies the group
 // by ID releases every name that the group may have had.
-func (a *accounts) sortUserGroup(c *call, all *partitions) {
+func (a *accounts) assignUserGroup(c *call, all *partitions) {
 	done := map[string]bool{"": true}
 	add := func(name string, k kind, optional bool) {
-		if !done[lower(name)] {
-			all.of(object{name: lower(name)}).add(c, operation{kind: k, uid: c.groupID(), group: true},
+		if !done[lowerASCII(name)] {
+			all.of(object{name: lowerASCII(name)}).add(c, operation{kind: k, uid: c.groupID(), group: true},
 				optional || c.unknown())
 		}
-		done[lower(name)] = true
+		done[lowerASCII(name)] = true
 	}
 	if c.isAdmin(lin.AdminCreateUserGroup) {
 		add(c.Name, signUp, false)
@@ -157,7 +157,7 @@ func (a *accounts) sortUserGroup(c *call, all *partitions) {
 
 // partner returns the uid that had the name c.To during an acknowledged call, or 0 if that is ambiguous.
 func (a *accounts) partner(c *call) (uid uint64) {
-	signUps := a.signUps[lower(c.To)]
+	signUps := a.signUps[lowerASCII(c.To)]
 	for _, s := range signUps {
 		replaces := func(next *call) bool { return s.ok() && next.ok() && s.to < next.from && next.to < c.from }
 		switch {
@@ -174,7 +174,7 @@ func (a *accounts) partner(c *call) (uid uint64) {
 // mayBeBetween reports whether a call may come from the account caller and name the account other.
 func (a *accounts) mayBeBetween(c *call, caller, other uint64) bool {
 	mayBeFromCaller := a.uids[c.Dev] == 0 || a.uids[c.Dev] == caller || c.inRoom(lin.RoomRemoveMessage)
-	return mayBeFromCaller && (c.To == "" || a.names[other] == "" || a.names[other] == lower(c.To))
+	return mayBeFromCaller && (c.To == "" || a.names[other] == "" || a.names[other] == lowerASCII(c.To))
 }
 
 // mayBeErased reports whether a call to erase the account had started by the given time.
@@ -186,21 +186,21 @@ func (a *accounts) mayBeErased(uid uint64, at int64) bool {
 }
 
 // mayHaveAssigned reports whether a call may have assigned the name to an account or a user group.
-func (a *accounts) mayHaveGiven(name string) bool {
-	return a.signUps[lower(name)] != nil || slices.ContainsFunc(a.groupNames, func(c *call) bool {
-		return lower(c.Name) == lower(name)
+func (a *accounts) mayHaveAssigned(name string) bool {
+	return a.signUps[lowerASCII(name)] != nil || slices.ContainsFunc(a.groupNames, func(c *call) bool {
+		return lowerASCII(c.Name) == lowerASCII(name)
 	})
 }
 
 // unrecordedAccount describes an account that a call's response reveals but that did not sign up in this history. It
 // returns "" if there is none.
-func (a *accounts) stranger(c *call) string {
+func (a *accounts) unrecordedAccount(c *call) string {
 	switch {
-	case (c.signsUp() || c.namesUserGroup()) && c.answer.Code == "E_NAME_TAKEN" && !a.mayHaveGiven(c.Name):
+	case (c.signsUp() || c.namesUserGroup()) && c.answer.Code == "E_NAME_TAKEN" && !a.mayHaveAssigned(c.Name):
 		return quote(c.Name)
-	case c.ok() && c.isAdmin(lin.AdminRenameUserGroup, lin.AdminDeleteUserGroup) && c.To != "" && !a.mayHaveGiven(c.To):
+	case c.ok() && c.isAdmin(lin.AdminRenameUserGroup, lin.AdminDeleteUserGroup) && c.To != "" && !a.mayHaveAssigned(c.To):
 		return quote(c.To)
-	case c.ok() && a.devices[c.Dev] == nil && c.Dev != lin.Operator && !strings.HasPrefix(c.Dev, lin.TokenPrefix):
+	case c.ok() && a.deviceNames[c.Dev] == nil && c.Dev != lin.Operator && !strings.HasPrefix(c.Dev, lin.TokenPrefix):
 		return "the owner of device " + quote(c.Dev)
 	}
 	uids := append([]uint64{c.answer.UID}, c.answer.Conv...)
@@ -208,7 +208,7 @@ func (a *accounts) stranger(c *call) string {
 		uids = append(uids, row.From)
 	}
 	for _, uid := range uids {
-		if uid != 0 && !a.made[uid] {
+		if uid != 0 && !a.created[uid] {
 			return fmt.Sprintf("account %d", uid)
 		}
 	}

@@ -34,11 +34,11 @@ func (c *call) isPage() bool {
 
 // recording holds the calls of a history that got a response or may have taken effect.
 type recording struct {
-	calls  []*call // in order of start time
-	faults []lin.Event
-	end    int64 // a time after every response
-	ended  bool  // the end event is present and its line count is correct
-	whole  bool  // the history declares that every client was recorded
+	calls         []*call // in order of start time
+	faults        []lin.Event
+	end           int64 // a time after every response
+	hasEndEvent   bool  // the end event is present and its line count is correct
+	hasAllClients bool  // the history declares that every client was recorded
 }
 
 // readCalls pairs calls with their responses. It ignores feed events and log entries.
@@ -53,11 +53,11 @@ func readCalls(h *lin.History) recording {
 			byID[e.ID] = &call{Event: e, from: int64(e.T)}
 			r.calls = append(r.calls, byID[e.ID])
 		case e.E == lin.Phase:
-			r.whole = r.whole || e.Name == lin.PhaseWhole || e.Name == lin.PhaseDrained
+			r.hasAllClients = r.hasAllClients || e.Name == lin.PhaseWhole || e.Name == lin.PhaseDrained
 		case e.E == lin.Fault:
 			r.faults = append(r.faults, e)
 		case e.E == lin.End:
-			r.ended = e.Lines == uint64(h.Len())
+			r.hasEndEvent = e.Lines == uint64(h.Len())
 		case c == nil:
 		case e.E == lin.Fail, e.Never:
 			delete(byID, e.ID)
@@ -67,14 +67,14 @@ func readCalls(h *lin.History) recording {
 		}
 	}
 	r.calls = slices.DeleteFunc(r.calls, func(c *call) bool { return byID[c.ID] == nil || (c.unknown() && c.IsRead()) })
-	r.calls = joinRepeatedPosts(r.calls)
+	r.calls = mergeRetriedPosts(r.calls)
 	return r
 }
 
 // mergeRetriedPosts merges the webhook or bot posts that share a token and idempotency key into one call, which lasts
 // until the first response. A post that received a different sequence number remains a separate call, because servers
 // forget old keys.
-func joinRepeatedPosts(calls []*call) []*call {
+func mergeRetriedPosts(calls []*call) []*call {
 	type key struct {
 		token  string
 		number uint64

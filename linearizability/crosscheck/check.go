@@ -10,7 +10,7 @@
 //	accounts.go, conversations.go  convert calls into operations and assign each to an object
 //	scheduled.go                   does the same for scheduled messages, which are delivered without a call
 //	partition.go                   the search for one object, including unknown outcomes and the search budget
-//	explain.go, picture.go         a failure's text description and Porcupine's visualization
+//	explain.go, visualisation.go   a failure's text description and Porcupine's visualisation
 package crosscheck
 
 import (
@@ -101,34 +101,34 @@ func Check(h *lin.History, o Options) Report {
 	r := Report{Findings: []lin.Finding{}, people: people, faults: rec.faults}
 	stranger := ""
 	for _, c := range rec.calls {
-		people.sort(c, &all)
+		people.assign(c, &all)
 		c.count(&r.Counts.Sends, &r.Counts.Pages)
-		if stranger == "" && !rec.whole && !o.Whole {
-			stranger = people.stranger(c)
+		if stranger == "" && !rec.hasAllClients && !o.Whole {
+			stranger = people.unrecordedAccount(c)
 		}
 	}
-	findConversations(rec.calls, people, rec.whole || o.Whole).sort(rec.calls, &all)
+	findConversations(rec.calls, people, rec.hasAllClients || o.Whole).assign(rec.calls, &all)
 	for _, p := range all.list {
 		switch result := r.search(p, cmp.Or(o.Budget, DefaultBudget)); {
 		case result == porcupine.Ok:
-			r.decided(p, &r.passed)
+			r.addDecided(p, &r.passed)
 		case result == porcupine.Unknown:
-			r.undecided(p, lin.RuleBudget, "the search was not done after %d steps", cmp.Or(o.Budget, DefaultBudget))
+			r.addUndecided(p, lin.RuleBudget, "the search was not done after %d steps", cmp.Or(o.Budget, DefaultBudget))
 		case stranger != "":
-			r.undecided(p, lin.RulePart, "no order fits, but %s has not signed up in this history. %s",
+			r.addUndecided(p, lin.RulePart, "no order fits, but %s has not signed up in this history. %s",
 				stranger, joinHint)
-		case !rec.whole && !o.Whole && p.mayBeOlder():
-			r.undecided(p, lin.RulePart, "it has more messages than were sent in this history. %s", joinHint)
+		case !rec.hasAllClients && !o.Whole && p.mayPredateHistory():
+			r.addUndecided(p, lin.RulePart, "it has more messages than were sent in this history. %s", joinHint)
 		default:
-			r.decided(p, &r.failed)
+			r.addDecided(p, &r.failed)
 			r.add(lin.RuleSearch, lin.Illegal, p.explain)
 		}
 	}
-	if !rec.ended {
-		r.doubt(lin.RuleEnd, "the recording has no end, or lacks lines, so it cannot pass")
+	if !rec.hasEndEvent {
+		r.addUnknown(lin.RuleEnd, "the recording has no end, or lacks lines, so it cannot pass")
 	}
 	if r.Counts.Checked+r.Counts.Unknown == 0 {
-		r.doubt(lin.RuleVacuous, "no call that the model knows has an answer")
+		r.addUnknown(lin.RuleVacuous, "no call that the model knows has an answer")
 	}
 	return r
 }
@@ -137,7 +137,7 @@ const joinHint = "All recordings of the cluster together can be checked (parley 
 
 // mayPredateHistory reports whether the partition's room may have existed before the history began, with messages from
 // unrecorded clients.
-func (p *partition) mayBeOlder() bool {
+func (p *partition) mayPredateHistory() bool {
 	return p.room != 0 && p.hasGaps() && !p.entries[0].call.inRoom(lin.RoomCreate, lin.RoomCreatePrivate)
 }
 
@@ -156,7 +156,7 @@ func (r *Report) search(p *partition, budget int) porcupine.CheckResult {
 	return result
 }
 
-func (r *Report) decided(p *partition, list *[]*partition) {
+func (r *Report) addDecided(p *partition, list *[]*partition) {
 	*list = append(*list, p)
 	for _, e := range p.entries {
 		if !e.optional {
@@ -166,16 +166,16 @@ func (r *Report) decided(p *partition, list *[]*partition) {
 	}
 }
 
-func (r *Report) undecided(p *partition, rule, format string, args ...any) {
+func (r *Report) addUndecided(p *partition, rule, format string, args ...any) {
 	for _, e := range p.entries {
 		if !e.optional {
 			r.Counts.Unknown++
 		}
 	}
-	r.doubt(rule, p.String()+": "+fmt.Sprintf(format, args...))
+	r.addUnknown(rule, p.String()+": "+fmt.Sprintf(format, args...))
 }
 
-func (r *Report) doubt(rule, text string) {
+func (r *Report) addUnknown(rule, text string) {
 	r.add(rule, lin.Unknown, func() (string, []uint64) { return text, nil })
 }
 

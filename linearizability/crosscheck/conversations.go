@@ -13,22 +13,22 @@ import (
 // three ways: by its two uids, by the other participant's name, or by an ID, as for a room.
 type conversations struct {
 	*accounts
-	byID     map[uint64]object
-	public   map[uint64]bool      // rooms whose members can read the whole history
-	importOf map[uint64][]uint64  // the two uids of an imported DM, by ID
-	imported map[uint64][]message // the messages imported so far, by ID
-	finished map[uint64]bool      // IDs of finished imports, whose later commands are retries
-	pageSize uint64               // the smallest size to which a server may truncate a page
+	byID            map[uint64]object
+	public          map[uint64]bool      // rooms whose members can read the whole history
+	importPairs     map[uint64][]uint64  // the two uids of an imported DM, by ID
+	imported        map[uint64][]message // the messages imported so far, by ID
+	finishedImports map[uint64]bool      // IDs of finished imports, whose later commands are retries
+	pageSize        uint64               // the smallest size to which a server may truncate a page
 
-	named   map[string][]uint64 // IDs of the rooms that each name has resolved to
-	items   []*scheduled
-	seesLog bool // the history has a call for every delivery of a scheduled item
-	renames bool // the history may rename a user group
+	roomsByName       map[string][]uint64 // IDs of the rooms that each name has resolved to
+	items             []*scheduledItem
+	recordsDeliveries bool // the history has a call for every delivery of a scheduled item
+	renamesUserGroups bool // the history may rename a user group
 
-	onlyName map[uint64]string // by ID: the name of each room that was definitely never renamed
+	fixedNames map[uint64]string // by ID: the name of each room that was definitely never renamed
 }
 
-func between(uids ...uint64) object {
+func directObject(uids ...uint64) object {
 	if len(uids) == 0 || slices.Contains(uids, 0) {
 		return object{}
 	}
@@ -39,8 +39,8 @@ func (c *call) namesRoom() bool { return strings.HasPrefix(c.To, "#") || strings
 
 func findConversations(calls []*call, a *accounts, whole bool) *conversations {
 	v := &conversations{accounts: a, byID: map[uint64]object{}, public: map[uint64]bool{},
-		importOf: map[uint64][]uint64{},
-		imported: map[uint64][]message{}, finished: map[uint64]bool{}, pageSize: 50, named: map[string][]uint64{}}
+		importPairs: map[uint64][]uint64{},
+		imported:    map[uint64][]message{}, finishedImports: map[uint64]bool{}, pageSize: 50, roomsByName: map[string][]uint64{}}
 	sends := map[string][]*call{} // by text
 	for _, c := range calls {
 		if size, is := strings.CutPrefix(c.Name, "page-messages="); is && c.isAdmin(lin.AdminSet) && !c.refused() {
@@ -58,37 +58,37 @@ func findConversations(calls []*call, a *accounts, whole bool) *conversations {
 		// A text that was sent only once identifies the conversation that has this ID.
 		for _, row := range c.answer.Rows {
 			if s := sends[row.Body]; len(s) == 1 && !row.Edited && s[0].answer.Seq == row.Seq {
-				v.identify(c.answer.Room, between(s[0].answer.Conv...))
+				v.identify(c.answer.Room, directObject(s[0].answer.Conv...))
 			}
 		}
 	}
 	if whole { // otherwise a rename may be missing
-		v.onlyName = onlyNames(calls)
+		v.fixedNames = findFixedNames(calls)
 	}
 	v.findScheduled(calls)
 	return v
 }
 
 func (v *conversations) learnID(c *call) {
-	for _, name := range []string{lower(c.To), lower(c.Name)} { // a rename has the new name in Name
-		if c.Op == lin.OpRoom && c.answer.Room != 0 && !slices.Contains(v.named[name], c.answer.Room) {
-			v.named[name] = append(v.named[name], c.answer.Room)
+	for _, name := range []string{lowerASCII(c.To), lowerASCII(c.Name)} { // a rename has the new name in Name
+		if c.Op == lin.OpRoom && c.answer.Room != 0 && !slices.Contains(v.roomsByName[name], c.answer.Room) {
+			v.roomsByName[name] = append(v.roomsByName[name], c.answer.Room)
 		}
 	}
 	switch id := c.answer.Room; {
 	case c.isAdmin(lin.AdminImportBegin, lin.AdminImportPrivate):
-		v.importOf[id] = c.Conv
-	case c.finishesImport() && c.To == "" && len(v.importOf[c.Room]) > 0:
-		v.identify(c.Room, between(v.importOf[c.Room]...))
+		v.importPairs[id] = c.Conv
+	case c.finishesImport() && c.To == "" && len(v.importPairs[c.Room]) > 0:
+		v.identify(c.Room, directObject(v.importPairs[c.Room]...))
 	case c.finishesImport():
 		v.identify(c.Room, object{room: c.Room})
-	case c.Op != lin.OpRoom, c.To == "", lower(c.To) == "#parley":
+	case c.Op != lin.OpRoom, c.To == "", lowerASCII(c.To) == "#parley":
 		// This includes #parley, where the servers post messages that are not recorded.
 	case c.namesRoom():
 		v.identify(id, object{room: id})
 		v.public[id] = v.public[id] || c.inRoom(lin.RoomCreate)
 	default:
-		v.identify(id, v.of(c))
+		v.identify(id, v.objectOf(c))
 	}
 }
 
@@ -103,14 +103,14 @@ func (v *conversations) identify(id uint64, o object) {
 }
 
 // objectOf returns the conversation of a call, or the zero object if the history does not reveal it.
-func (v *conversations) of(c *call) object {
+func (v *conversations) objectOf(c *call) object {
 	switch known := v.byID[cmp.Or(c.answer.Room, c.Room)]; {
 	case c.Op == lin.OpSend:
-		return between(c.answer.Conv...)
+		return directObject(c.answer.Conv...)
 	case c.Op == lin.OpHistory:
-		return between(c.Conv...)
+		return directObject(c.Conv...)
 	case known == object{} && c.ok() && c.To != "" && !c.namesRoom():
-		return between(v.uids[c.Dev], v.partner(c))
+		return directObject(v.uids[c.Dev], v.partner(c))
 	default:
 		return known
 	}
@@ -128,11 +128,11 @@ func (v *conversations) mayBeIn(c *call, k kind, o object) bool {
 
 // assign adds each call to the partition of its conversation. A command whose conversation is unknown is added as an
 // optional operation to every conversation that it may have targeted.
-func (v *conversations) sort(calls []*call, all *partitions) {
+func (v *conversations) assign(calls []*call, all *partitions) {
 	var unplaced []entry
 	for _, c := range calls {
 		op, modelled := v.operation(c)
-		switch o := v.of(c); {
+		switch o := v.objectOf(c); {
 		case !modelled:
 		case o != object{}:
 			all.of(o).add(c, op, c.unknown() || c.mayWriteNotice())
@@ -147,7 +147,7 @@ func (v *conversations) sort(calls []*call, all *partitions) {
 			}
 		}
 	}
-	v.sortScheduled(all)
+	v.assignScheduled(all)
 }
 
 // mayWriteNotice reports whether the command posts a notice when it changes something. Its response does not show
@@ -166,7 +166,7 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	case c.isSend():
 		return operation{kind: send, number: c.answer.Seq, messages: text, unanswered: c.unknown()}, true
 	case c.inRoom(lin.RoomTell) && c.Name != "":
-		return operation{kind: send, number: c.answer.Seq, messages: []message{{author: servers, text: c.Body}}}, true
+		return operation{kind: send, number: c.answer.Seq, messages: []message{{author: serverAuthor, text: c.Body}}}, true
 	case c.inRoom(lin.RoomTell):
 		return operation{kind: send, number: c.answer.Seq, messages: []message{notice}, unanswered: c.unknown()}, true
 	case c.inRoom(lin.RoomCreate, lin.RoomCreatePrivate, lin.RoomTopic, lin.RoomArchive, lin.RoomCreateHook),
@@ -187,9 +187,9 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	case c.isAdmin(lin.AdminImportLate):
 		return operation{kind: send, number: c.Seq,
 			messages: []message{{author: c.UID, text: c.Body, edited: c.Edited || c.Body == ""}}}, true
-	case c.finishesImport() && !v.finished[c.Room]: // all imported messages appear in one step
+	case c.finishesImport() && !v.finishedImports[c.Room]: // all imported messages appear in one step
 		messages := v.imported[c.Room]
-		v.finished[c.Room] = true
+		v.finishedImports[c.Room] = true
 		return operation{kind: send, number: uint64(len(messages)), messages: messages}, len(messages) > 0
 	}
 	return operation{}, false

@@ -22,7 +22,7 @@ func (r Report) Explanation() string {
 		expected = fmt.Sprintf("the latest message is %v (message %d)", s.current(s.newest.message), s.count)
 	}
 	return fmt.Sprintf("%s: %s, but at that point %s",
-		r.named(p.String()), r.action(e), r.named(expected+s.difference(e)))
+		r.withAccountNames(p.String()), r.action(e), r.withAccountNames(expected+s.difference(e)))
 }
 
 // explain is the text of a failed partition's finding. Scripts read it, so its wording is fixed.
@@ -90,9 +90,9 @@ func (s state) describe(isName bool) string {
 	switch {
 	case s.group:
 		return "it belongs to a user group"
-	case s.holder == somebody:
+	case s.holder == unknownHolder:
 		return "it is taken"
-	case s.holder != nobody:
+	case s.holder != noHolder:
 		return fmt.Sprintf("it belongs to account %d", s.holder)
 	case s.count > 0:
 		return fmt.Sprintf("its last message is number %d, %v", s.count, s.current(s.newest.message))
@@ -128,7 +128,7 @@ func (m message) String() string {
 }
 
 func uidText(word string, uid uint64) string {
-	if uid == 0 || uid == servers {
+	if uid == 0 || uid == serverAuthor {
 		return ""
 	}
 	return fmt.Sprintf("%s account %d", word, uid)
@@ -139,17 +139,17 @@ func (e *entry) String() string {
 	if e.optional {
 		text += "perhaps "
 	}
-	return text + e.deed()
+	return text + e.describe()
 }
 
-func (o *operation) deed() string {
+func (o *operation) describe() string {
 	switch {
 	case o.group && (o.kind == signUp || o.kind == rename):
 		return "gives the name to a user group"
 	case o.group:
 		return "takes the name from a user group"
 	case o.kind >= schedule:
-		return o.itemDeed()
+		return o.describeItem()
 	case o.kind == signUp:
 		return "signs up" + uidText(" as", o.uid)
 	case o.kind == findTaken:
@@ -171,7 +171,7 @@ func (o *operation) deed() string {
 }
 
 // describePlainly is like describe, but worded for a human reader.
-func (o *operation) plainDeed() string {
+func (o *operation) describePlainly() string {
 	switch {
 	case o.kind == read && o.number == 0 && len(o.messages) == 0:
 		return "sees no messages"
@@ -182,11 +182,11 @@ func (o *operation) plainDeed() string {
 		sent.author = 0 // the sentence already names the caller
 		return fmt.Sprintf("sends %v, which is stored as message %d", sent, o.number)
 	}
-	return o.deed()
+	return o.describe()
 }
 
 // describeItem describes an operation on a scheduled item, identifying the item by the call that created it.
-func (o *operation) itemDeed() string {
+func (o *operation) describeItem() string {
 	switch {
 	case o.kind == schedule:
 		return fmt.Sprintf("schedules %v", o.messages[0])

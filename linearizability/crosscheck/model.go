@@ -68,7 +68,7 @@ type state struct {
 	group  bool   // the holder is a user group
 
 	count  uint64            // number of messages in a conversation
-	newest *sent             // the messages with their original text, newest first
+	newest *messageNode      // the messages with their original text, newest first
 	edits  map[uint64]string // current text of the edited messages, by sequence number
 	items  map[uint64]item   // scheduled items that still exist
 }
@@ -80,28 +80,28 @@ type item struct {
 }
 
 const (
-	nobody   = 0
-	somebody = math.MaxUint64 // an account whose uid no response has revealed yet
-	servers  = somebody - 1   // author of personal reminders, which pages show with author 0
+	noHolder      = 0
+	unknownHolder = math.MaxUint64    // an account whose uid no response has revealed yet
+	serverAuthor  = unknownHolder - 1 // author of personal reminders, which pages show with author 0
 )
 
-type sent struct {
+type messageNode struct {
 	message
-	previous *sent
+	previous *messageNode
 }
 
 // step reports whether the operation and its response are possible in this state, and returns the next state.
 func (s state) step(o *operation) (bool, state) {
 	switch o.kind {
 	case signUp:
-		return s.holder == nobody, state{holder: cmp.Or(o.uid, somebody), group: o.group}
+		return s.holder == noHolder, state{holder: cmp.Or(o.uid, unknownHolder), group: o.group}
 	case rename:
-		return s.holder == nobody || (s.group && s.isHeldBy(o.uid)),
-			state{holder: cmp.Or(o.uid, s.holder, somebody), group: true}
+		return s.holder == noHolder || (s.group && s.isHeldBy(o.uid)),
+			state{holder: cmp.Or(o.uid, s.holder, unknownHolder), group: true}
 	case findTaken:
 		return s.isHeldBy(o.uid) && (o.uid == 0 || !s.group), state{holder: cmp.Or(o.uid, s.holder), group: s.group}
 	case findFree:
-		return s.holder == nobody || s.group, s
+		return s.holder == noHolder || s.group, s
 	case deleteAccount:
 		return s.isHeldBy(o.uid) && s.group == o.group, state{}
 	case eraseAccount:
@@ -120,7 +120,7 @@ func (s state) step(o *operation) (bool, state) {
 }
 
 func (s state) isHeldBy(uid uint64) bool {
-	return s.holder != nobody && (uid == 0 || s.holder == uid || s.holder == somebody)
+	return s.holder != noHolder && (uid == 0 || s.holder == uid || s.holder == unknownHolder)
 }
 
 // send appends the messages, giving each the next sequence number.
@@ -131,7 +131,7 @@ func (s state) send(o *operation) (bool, state) {
 	for _, m := range o.messages {
 		s.count++
 		m.number = s.count
-		s.newest = &sent{m, s.newest}
+		s.newest = &messageNode{m, s.newest}
 	}
 	return true, s
 }
@@ -175,7 +175,7 @@ func (s state) changeItem(o *operation) (ok bool, _ state) {
 		fits, s = s.send(&operation{number: o.number, messages: []message{it.message}, unanswered: o.unanswered})
 		ok = ok && fits && (len(o.messages) == 0 || it.hasText(o.messages[0].text))
 		it.reminded = !it.repeats
-		there = it.repeats || it.author == servers
+		there = it.repeats || it.author == serverAuthor
 	}
 	if !ok {
 		return false, s
@@ -230,7 +230,7 @@ func (s state) current(m message) message {
 
 // matches reports whether a message in a page matches the expected one.
 func (m message) matches(want message) bool {
-	authorFits := want.author == 0 || cmp.Or(m.author, servers) == want.author
+	authorFits := want.author == 0 || cmp.Or(m.author, serverAuthor) == want.author
 	textFits := m.anyText || (m.edited == want.edited && (want.anyText || want.hasText(m.text)))
 	return authorFits && textFits
 }

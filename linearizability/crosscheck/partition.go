@@ -22,10 +22,10 @@ type partition struct {
 
 	// The remaining fields summarise what the responses reveal about a conversation. They let the search skip orders
 	// that are bound to fail.
-	highest uint64
-	given   map[uint64]bool    // sequence numbers of acknowledged sends
-	shown   map[uint64]message // unedited messages in pages, by sequence number
-	edited  map[message]bool   // sequence numbers and texts of the edited messages in pages
+	highestSeq uint64
+	ackedSeqs  map[uint64]bool    // sequence numbers of acknowledged sends
+	observed   map[uint64]message // unedited messages in pages, by sequence number
+	edited     map[message]bool   // sequence numbers and texts of the edited messages in pages
 }
 
 // entry is an operation in a partition.
@@ -44,7 +44,7 @@ type partitions struct {
 
 func (all *partitions) of(o object) *partition {
 	if all.byObject[o] == nil {
-		all.byObject[o] = &partition{object: o, end: all.end, given: map[uint64]bool{}, shown: map[uint64]message{},
+		all.byObject[o] = &partition{object: o, end: all.end, ackedSeqs: map[uint64]bool{}, observed: map[uint64]message{},
 			edited: map[message]bool{}}
 		all.list = append(all.list, all.byObject[o])
 	}
@@ -56,28 +56,28 @@ func (p *partition) add(c *call, op operation, optional bool) {
 	if optional {
 		return
 	}
-	p.highest = max(p.highest, op.number)
+	p.highestSeq = max(p.highestSeq, op.number)
 	if op.kind == deliver {
-		p.given[op.number] = true
+		p.ackedSeqs[op.number] = true
 	}
 	for i, m := range op.messages {
 		switch {
 		case op.kind == send:
-			p.given[op.number-uint64(i)] = true
+			p.ackedSeqs[op.number-uint64(i)] = true
 		case op.kind == read && m.edited:
 			p.edited[message{number: m.number, text: m.text}] = true
 		case op.kind == read:
-			p.shown[m.number] = m
+			p.observed[m.number] = m
 		}
 	}
 }
 
 // hasGaps reports whether the conversation has sequence numbers that no acknowledged send received.
-func (p *partition) hasGaps() bool { return uint64(len(p.given)) < p.highest }
+func (p *partition) hasGaps() bool { return uint64(len(p.ackedSeqs)) < p.highestSeq }
 
 // isUnneeded reports whether e is an optional operation that no response depends on. If a valid order with it exists,
 // so does one without it.
-func (p *partition) isUnseen(e *entry) bool {
+func (p *partition) isUnneeded(e *entry) bool {
 	if !e.optional {
 		return false
 	}
@@ -89,21 +89,21 @@ func (p *partition) isUnseen(e *entry) bool {
 
 // mayHaveSeq reports whether the responses allow the message of an optional operation to have the given sequence
 // number.
-func (p *partition) mayGet(m message, number uint64) bool {
-	shown, isShown := p.shown[number]
-	return number <= p.highest && !p.given[number] && (!isShown || shown.matches(m))
+func (p *partition) mayHaveSeq(m message, number uint64) bool {
+	shown, isShown := p.observed[number]
+	return number <= p.highestSeq && !p.ackedSeqs[number] && (!isShown || shown.matches(m))
 }
 
 // endOfHistory is both a sentinel operation that follows every response and the state after it. An optional operation
 // that never took effect is ordered after the sentinel.
-type theEnd struct{}
+type endOfHistory struct{}
 
 // history returns the partition's operations in Porcupine's format.
 func (p *partition) history() []porcupine.Operation {
 	var ops []porcupine.Operation
 	for _, e := range p.entries {
 		switch {
-		case p.isUnseen(e):
+		case p.isUnneeded(e):
 		case e.optional:
 			ops = append(ops, porcupine.Operation{Input: e, Output: p, Call: e.call.from, Return: p.end + 1})
 		default:
@@ -111,7 +111,7 @@ func (p *partition) history() []porcupine.Operation {
 		}
 	}
 	if slices.ContainsFunc(ops, func(o porcupine.Operation) bool { return o.Return > p.end }) {
-		ops = append(ops, porcupine.Operation{Input: theEnd{}, Output: p, Call: p.end, Return: p.end + 1})
+		ops = append(ops, porcupine.Operation{Input: endOfHistory{}, Output: p, Call: p.end, Return: p.end + 1})
 	}
 	return ops
 }
@@ -125,12 +125,12 @@ func newModel() porcupine.Model {
 			s, running := from.(state)
 			e, isEntry := input.(*entry)
 			if !running || !isEntry {
-				return true, theEnd{}
+				return true, endOfHistory{}
 			}
 			switch p := output.(*partition); {
-			case e.optional && e.kind == send && !p.mayGet(e.messages[0], s.count+1):
+			case e.optional && e.kind == send && !p.mayHaveSeq(e.messages[0], s.count+1):
 				return false, nil
-			case e.optional && e.kind == deliver && !p.mayGet(s.items[e.item].message, s.count+1):
+			case e.optional && e.kind == deliver && !p.mayHaveSeq(s.items[e.item].message, s.count+1):
 				return false, nil
 			}
 			if ok, next := s.step(&e.operation); ok {

@@ -16,11 +16,11 @@ import (
 // number needs are omitted.
 
 // scheduledItem is an item: the call that created it, and the calls that refer to it.
-type scheduled struct {
+type scheduledItem struct {
 	*call
-	commands  []*call
-	in        []*partition // the partitions that contain the item's calls
-	delivered int          // number of certain deliveries that have no recorded call
+	commands   []*call
+	partitions []*partition // the partitions that contain the item's calls
+	delivered  int          // number of certain deliveries that have no recorded call
 }
 
 func (c *call) schedules() bool { return c.inRoom(lin.RoomSchedule, lin.RoomRemind, lin.RoomRemindMe) }
@@ -40,10 +40,10 @@ func (c *call) namesItem() bool {
 // findScheduled collects the items and their commands. A command whose ID appears in no response may refer to any item
 // whose creation got no response.
 func (v *conversations) findScheduled(calls []*call) {
-	byID := map[uint64]*scheduled{}
-	var unanswered []*scheduled
+	byID := map[uint64]*scheduledItem{}
+	var unanswered []*scheduledItem
 	for _, c := range calls {
-		switch it := (&scheduled{call: c}); {
+		switch it := (&scheduledItem{call: c}); {
 		case c.inRoom(lin.RoomEndStatus) && c.ok():
 			byID[c.answer.Seq] = it
 		case c.schedules() && c.ok():
@@ -55,17 +55,17 @@ func (v *conversations) findScheduled(calls []*call) {
 		}
 	}
 	for _, c := range calls {
-		v.renames = v.renames || (c.isAdmin(lin.AdminRenameUserGroup) && !c.refused())
+		v.renamesUserGroups = v.renamesUserGroups || (c.isAdmin(lin.AdminRenameUserGroup) && !c.refused())
 		if c.inRoom(lin.RoomDeliver, lin.RoomTell) {
-			v.seesLog = true
-			v.identify(c.answer.Room, cmp.Or(between(c.Conv...), object{room: c.answer.Room}))
+			v.recordsDeliveries = true
+			v.identify(c.answer.Room, cmp.Or(directObject(c.Conv...), object{room: c.answer.Room}))
 		}
 		if !c.namesItem() || c.refused() {
 			continue
 		}
 		named := unanswered
 		if it := byID[c.Seq]; it != nil {
-			named = []*scheduled{it}
+			named = []*scheduledItem{it}
 			v.identify(c.answer.Room, v.target(it, c.answer.Room))
 		}
 		for _, it := range named {
@@ -76,28 +76,28 @@ func (v *conversations) findScheduled(calls []*call) {
 
 // target returns the conversation of an item, given the conversation ID in a response. It returns the zero object if
 // the history does not reveal the conversation.
-func (v *conversations) target(it *scheduled, id uint64) object {
+func (v *conversations) target(it *scheduledItem, id uint64) object {
 	switch writer := v.uids[it.Dev]; {
 	case it.inRoom(lin.RoomRemindMe):
-		return between(writer)
-	case lower(it.To) == "#parley" || it.unknown():
+		return directObject(writer)
+	case lowerASCII(it.To) == "#parley" || it.unknown():
 		return object{}
 	case it.namesRoom():
 		return object{room: id}
 	default:
-		return between(writer, v.partner(it.call))
+		return directObject(writer, v.partner(it.call))
 	}
 }
 
-func (o object) isWithOneself() bool { return o.low != 0 && o.low == o.high }
+func (o object) isSelfDM() bool { return o.low != 0 && o.low == o.high }
 
 // findFixedNames returns, by ID, the names of the rooms that a call created and no call may have renamed. It omits
 // imported rooms, because an incremental import can rename them without a rename call.
-func onlyNames(calls []*call) map[uint64]string {
+func findFixedNames(calls []*call) map[uint64]string {
 	names := map[uint64]string{}
 	for _, c := range calls {
 		if c.inRoom(lin.RoomCreate, lin.RoomCreatePrivate) && c.answer.Room != 0 && c.ok() && isPlainRoomName(c.To) {
-			names[c.answer.Room] = lower(c.To)
+			names[c.answer.Room] = lowerASCII(c.To)
 		}
 	}
 	for _, c := range calls {
@@ -121,17 +121,17 @@ func isPlainRoomName(name string) bool {
 }
 
 // namesOtherRoom reports whether an item is addressed to a name that room o has never had.
-func (v *conversations) namesOtherRoom(it *scheduled, o object) bool {
-	name := v.onlyName[o.room]
-	return name != "" && isPlainRoomName(it.To) && lower(it.To) != name
+func (v *conversations) namesOtherRoom(it *scheduledItem, o object) bool {
+	name := v.fixedNames[o.room]
+	return name != "" && isPlainRoomName(it.To) && lowerASCII(it.To) != name
 }
 
 // mayDeliverTo reports whether an item may be addressed to conversation o. Any room name may resolve to a room that may
 // have been renamed.
-func (v *conversations) mayGoInto(it *scheduled, o object) bool {
+func (v *conversations) mayDeliverTo(it *scheduledItem, o object) bool {
 	switch {
 	case it.inRoom(lin.RoomRemindMe):
-		return o.isWithOneself() && v.mayBeBetween(it.call, o.low, o.low)
+		return o.isSelfDM() && v.mayBeBetween(it.call, o.low, o.low)
 	case it.namesRoom():
 		return o.room != 0 && (it.Room == 0 || it.Room == o.room) && !v.namesOtherRoom(it, o)
 	}
@@ -139,21 +139,21 @@ func (v *conversations) mayGoInto(it *scheduled, o object) bool {
 }
 
 // message returns the message that an item with the given text is delivered as.
-func (v *conversations) message(it *scheduled, text string) message {
+func (v *conversations) message(it *scheduledItem, text string) message {
 	switch {
 	case it.inRoom(lin.RoomSchedule):
-		return message{author: v.uids[it.Dev], text: text, renamed: v.renames}
+		return message{author: v.uids[it.Dev], text: text, renamed: v.renamesUserGroups}
 	case it.inRoom(lin.RoomRemind):
-		return message{author: v.uids[it.Dev], text: "Reminder: " + text, renamed: v.renames}
+		return message{author: v.uids[it.Dev], text: "Reminder: " + text, renamed: v.renamesUserGroups}
 	case it.Seq == 0:
-		return message{author: servers, text: "Reminder: " + text}
+		return message{author: serverAuthor, text: "Reminder: " + text}
 	case text != "":
 		text = ": " + text
 	}
-	return message{author: servers, prefix: "Reminder about ", text: text}
+	return message{author: serverAuthor, prefix: "Reminder about ", text: text}
 }
 
-func (v *conversations) mayBeDeliveredAs(it *scheduled, shown message) bool {
+func (v *conversations) mayBeDeliveredAs(it *scheduledItem, shown message) bool {
 	return shown.matches(v.message(it, it.Body)) ||
 		slices.ContainsFunc(it.commands, func(c *call) bool {
 			return c.changesText() && shown.matches(v.message(it, c.Body))
@@ -162,11 +162,11 @@ func (v *conversations) mayBeDeliveredAs(it *scheduled, shown message) bool {
 
 // include adds an item's calls to a partition. Deliveries that may have gone to other conversations are added as
 // optional.
-func (v *conversations) include(it *scheduled, p *partition) {
-	if slices.Contains(it.in, p) {
+func (v *conversations) include(it *scheduledItem, p *partition) {
+	if slices.Contains(it.partitions, p) {
 		return
 	}
-	it.in = append(it.in, p)
+	it.partitions = append(it.partitions, p)
 	p.add(it.call, operation{kind: schedule, item: it.ID, messages: []message{v.message(it, it.Body)},
 		repeats: it.Repeats}, it.unknown())
 	for _, c := range it.commands {
@@ -180,7 +180,7 @@ func (v *conversations) include(it *scheduled, p *partition) {
 			if c.inRoom(lin.RoomDeliver) && c.Body != "" {
 				op.messages = []message{{text: c.Body}}
 			}
-			optional = optional || v.of(c) != p.object
+			optional = optional || v.objectOf(c) != p.object
 		case c.changesText():
 			op.messages = []message{v.message(it, c.Body)}
 		case c.inRoom(lin.RoomPutOff):
@@ -198,18 +198,18 @@ func (v *conversations) include(it *scheduled, p *partition) {
 
 // assignScheduled adds the items and their deliveries to the partitions, which must already contain all other
 // operations.
-func (v *conversations) sortScheduled(all *partitions) {
+func (v *conversations) assignScheduled(all *partitions) {
 	for _, it := range v.items {
 		for _, c := range it.commands {
-			if o := v.of(c); c.delivers() && o != (object{}) && !v.namesOtherRoom(it, o) {
+			if o := v.objectOf(c); c.delivers() && o != (object{}) && !v.namesOtherRoom(it, o) {
 				v.include(it, all.of(o))
 			}
 		}
 	}
 	for _, p := range all.list {
-		for _, number := range slices.Sorted(maps.Keys(p.shown)) {
-			if !p.given[number] && len(v.items) > 0 {
-				v.explain(p, p.shown[number])
+		for _, number := range slices.Sorted(maps.Keys(p.observed)) {
+			if !p.ackedSeqs[number] && len(v.items) > 0 {
+				v.explain(p, p.observed[number])
 			}
 		}
 	}
@@ -228,99 +228,101 @@ func (v *conversations) explain(p *partition, shown message) {
 			by = min(by, e.call.to)
 		}
 	}
-	isNotice := p.isWithOneself() && shown.matches(notice)
-	sources := slices.DeleteFunc(slices.Clone(v.items), func(it *scheduled) bool {
+	isNotice := p.isSelfDM() && shown.matches(notice)
+	sources := slices.DeleteFunc(slices.Clone(v.items), func(it *scheduledItem) bool {
 		if isNotice {
-			return it.from > by || !v.mayWrite(it, p.low) || !it.mayBeToldIn(shown.text)
+			return it.from > by || !v.mayBeAuthor(it, p.low) || !it.mayBeInNotice(shown.text)
 		}
-		return it.from > by || !v.mayGoInto(it, p.object) || !v.mayBeDeliveredAs(it, shown)
+		return it.from > by || !v.mayDeliverTo(it, p.object) || !v.mayBeDeliveredAs(it, shown)
 	})
 	maySendToo := func(e *entry) bool { return e.optional && e.kind == send && shown.matches(e.messages[0]) }
 	switch {
-	case len(sources) == 0 || v.seesLog:
+	case len(sources) == 0 || v.recordsDeliveries:
 	case isNotice:
-		p.add(sources[0].byServers(by), operation{kind: send, number: shown.number, messages: []message{notice}}, false)
+		p.add(sources[0].serverCall(by), operation{kind: send, number: shown.number, messages: []message{notice}}, false)
 	case len(sources) == 1 && !slices.ContainsFunc(p.entries, maySendToo) &&
-		!slices.ContainsFunc(sources[0].commands, v.isUnplaced):
+		!slices.ContainsFunc(sources[0].commands, v.isUnlocatedDelivery):
 		v.include(sources[0], p)
 		sources[0].delivered++
-		p.add(sources[0].byServers(by), operation{kind: deliver, item: sources[0].ID, number: shown.number}, false)
+		p.add(sources[0].serverCall(by), operation{kind: deliver, item: sources[0].ID, number: shown.number}, false)
 	}
 }
 
 // notice matches the notice that items were late, failed or are held.
-var notice = message{author: servers, prefix: "Scheduled "}
+var notice = message{author: serverAuthor, prefix: "Scheduled "}
 
 // mayBeInNotice reports whether the item may be the first one that a notice mentions.
-func (it *scheduled) mayBeToldIn(text string) bool {
+func (it *scheduledItem) mayBeInNotice(text string) bool {
 	words := append(strings.Fields(text), "", "", "")
 	return it.unknown() || strings.TrimSuffix(words[2], ",") == strconv.FormatUint(it.answer.Seq, 10)
 }
 
-func (v *conversations) mayWrite(it *scheduled, uid uint64) bool {
+func (v *conversations) mayBeAuthor(it *scheduledItem, uid uint64) bool {
 	return v.uids[it.Dev] == 0 || v.uids[it.Dev] == uid
 }
 
 // isUnlocatedDelivery reports whether a call may have delivered an item to a conversation that the history does not
 // reveal.
-func (v *conversations) isUnplaced(c *call) bool { return c.delivers() && v.of(c) == object{} }
+func (v *conversations) isUnlocatedDelivery(c *call) bool {
+	return c.delivers() && v.objectOf(c) == object{}
+}
 
 // serverCall returns a synthetic call for an action of the servers on the item, which happens between the item's
 // creation and time by.
-func (it *scheduled) byServers(by int64) *call {
+func (it *scheduledItem) serverCall(by int64) *call {
 	return &call{Event: lin.Event{ID: it.ID, Dev: lin.Operator}, from: it.from, to: by}
 }
 
 // maxUnseen limits the optional deliveries of one item. The search could not finish with that many anyway.
-const mostUnseen = 1000
+const maxUnseen = 1000
 
 // fillGaps adds optional deliveries and notices for the sequence numbers that are still unexplained.
 func (v *conversations) fillGaps(p *partition) {
 	var shown []message
-	for number, m := range p.shown {
-		if !p.given[number] {
+	for number, m := range p.observed {
+		if !p.ackedSeqs[number] {
 			shown = append(shown, m)
 		}
 	}
-	unseen := int(min(p.highest-uint64(min(len(p.given)+len(shown), int(p.highest))), mostUnseen))
+	unseen := int(min(p.highestSeq-uint64(min(len(p.ackedSeqs)+len(shown), int(p.highestSeq))), maxUnseen))
 	notices := unseen
-	added := map[family]int{}
+	added := map[itemClass]int{}
 	for _, it := range v.items {
-		for ; notices > 0 && p.isWithOneself() && v.mayWrite(it, p.low) && !v.seesLog; notices-- {
-			p.add(it.byServers(0), operation{kind: send, messages: []message{notice}, unanswered: true}, true)
+		for ; notices > 0 && p.isSelfDM() && v.mayBeAuthor(it, p.low) && !v.recordsDeliveries; notices-- {
+			p.add(it.serverCall(0), operation{kind: send, messages: []message{notice}, unanswered: true}, true)
 		}
-		if !v.mayGoInto(it, p.object) {
+		if !v.mayDeliverTo(it, p.object) {
 			continue
 		}
 		wanted := len(slices.DeleteFunc(slices.Clone(shown), func(m message) bool {
 			return !v.mayBeDeliveredAs(it, m)
 		}))
-		f := it.family(wanted > 0)
-		if ids := v.named[lower(it.To)]; !it.namesRoom() || len(ids) == 0 || slices.Contains(ids, p.room) {
+		f := it.class(wanted > 0)
+		if ids := v.roomsByName[lowerASCII(it.To)]; !it.namesRoom() || len(ids) == 0 || slices.Contains(ids, p.room) {
 			wanted += unseen
 		}
-		if wanted > 0 && slices.ContainsFunc(it.commands, v.isUnplaced) {
+		if wanted > 0 && slices.ContainsFunc(it.commands, v.isUnlocatedDelivery) {
 			v.include(it, p)
 		}
-		for n := min(wanted-added[f], it.deliveriesLeft()); n > 0 && !v.seesLog; n-- {
+		for n := min(wanted-added[f], it.deliveriesLeft()); n > 0 && !v.recordsDeliveries; n-- {
 			added[f]++
 			v.include(it, p)
-			p.add(it.byServers(0), operation{kind: deliver, item: it.ID, unanswered: true}, true)
+			p.add(it.serverCall(0), operation{kind: deliver, item: it.ID, unanswered: true}, true)
 		}
 	}
 }
 
 // itemClass identifies a class of items that no response can distinguish. Any message that one of them explains is also
 // explained by an earlier one.
-type family struct {
-	single                 *scheduled // set for an item that is in a class of its own
+type itemClass struct {
+	unique                 *scheduledItem // set for an item that is in a class of its own
 	device, kind, to, text string
 }
 
-func (it *scheduled) family(textIsShown bool) family {
-	f := family{device: it.Dev, kind: it.Kind, to: it.To}
+func (it *scheduledItem) class(textIsShown bool) itemClass {
+	f := itemClass{device: it.Dev, kind: it.Kind, to: it.To}
 	if it.unknown() || it.Repeats || it.Seq != 0 || len(it.commands) > 0 {
-		f.single = it
+		f.unique = it
 	}
 	if textIsShown {
 		f.text = it.Body
@@ -329,12 +331,12 @@ func (it *scheduled) family(textIsShown bool) family {
 }
 
 // deliveriesLeft returns how many more times the item may have been delivered, in addition to its certain deliveries.
-func (it *scheduled) deliveriesLeft() int {
+func (it *scheduledItem) deliveriesLeft() int {
 	left := 1 - it.delivered
 	for _, c := range append([]*call{it.call}, it.commands...) {
 		switch {
 		case c.Repeats:
-			return mostUnseen
+			return maxUnseen
 		case c.inRoom(lin.RoomPutOff):
 			left++
 		case it.ok() && c.ok() && (c.delivers() || c.inRoom(lin.RoomCancel)):

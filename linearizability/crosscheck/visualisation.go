@@ -22,7 +22,7 @@ func (r Report) WithNames(rename func(name string) string) Report {
 
 // maxDrawnOps limits the operations in a visualisation, because browsers are slow with more. The first failed object is
 // always drawn in full.
-const mostDrawn = 2000
+const maxDrawnOps = 2000
 
 // HTML writes Porcupine's visualisation as a self-contained web page. It shows the objects that failed or, if none did,
 // those that passed. It labels users by account name and marks the history's faults.
@@ -35,7 +35,7 @@ func (r Report) HTML(w io.Writer) error {
 	drawn := 0
 	lanes := 0
 	for _, p := range list {
-		if ops := p.history(); len(ops) > 0 && (drawn+len(ops) <= mostDrawn || (drawn == 0 && len(r.failed) > 0)) {
+		if ops := p.history(); len(ops) > 0 && (drawn+len(ops) <= maxDrawnOps || (drawn == 0 && len(r.failed) > 0)) {
 			histories = append(histories, ops)
 			drawn += len(ops)
 			lanes += assignLanes(ops, lanes)
@@ -51,10 +51,10 @@ func (r Report) HTML(w io.Writer) error {
 		}
 		return "the history ends"
 	}
-	model.DescribeOperationMetadata = func(p any) string { return plain(r.named(fmt.Sprint(p))) }
+	model.DescribeOperationMetadata = func(p any) string { return plain(r.withAccountNames(fmt.Sprint(p))) }
 	model.DescribeState = func(from any) string {
 		if s, running := from.(state); running {
-			return plain(r.named(s.describe(false)))
+			return plain(r.withAccountNames(s.describe(false)))
 		}
 		return "what comes now never took effect"
 	}
@@ -81,7 +81,7 @@ func assignLanes(ops []porcupine.Operation, first int) int {
 	return len(busyUntil)
 }
 
-func (r Report) shown(name string) string {
+func (r Report) displayName(name string) string {
 	if r.rename == nil {
 		return name
 	}
@@ -94,17 +94,17 @@ func (r Report) describe(e *entry) string { return fmt.Sprintf("%s (call %d)", r
 // action describes who made a call and what it did.
 func (r Report) action(e *entry) string {
 	who := fmt.Sprintf("device %.12s", e.call.Dev)
-	switch names := r.people.devices[e.call.Dev]; {
+	switch names := r.people.deviceNames[e.call.Dev]; {
 	case len(names) == 1:
-		who = r.shown(names[0])
+		who = r.displayName(names[0])
 	case e.call.Op == lin.OpSignup || e.call.Op == lin.OpLogin:
-		who = r.shown(lower(e.call.Name))
+		who = r.displayName(lowerASCII(e.call.Name))
 	case strings.HasPrefix(e.call.Dev, lin.TokenPrefix):
 		who = "a program"
 	case e.call.Dev == lin.Operator:
 		who = "an operator"
 	}
-	deed := strings.TrimSuffix(strings.TrimSuffix(r.named(e.plainDeed()), " by "+who), " as "+who)
+	deed := strings.TrimSuffix(strings.TrimSuffix(r.withAccountNames(e.describePlainly()), " by "+who), " as "+who)
 	if e.optional {
 		who += " perhaps"
 	}
@@ -115,7 +115,7 @@ var quoteOrAccounts = regexp.MustCompile(`the name "[^"]*"|"(?:[^"\\]|\\.)*"|acc
 
 // withAccountNames replaces the account numbers in the text of a finding with names. Quoted user text is left
 // unchanged.
-func (r Report) named(text string) string {
+func (r Report) withAccountNames(text string) string {
 	return quoteOrAccounts.ReplaceAllStringFunc(text, func(s string) string {
 		switch words := strings.Fields(s); words[0] {
 		case "account":
@@ -123,7 +123,7 @@ func (r Report) named(text string) string {
 		case "accounts":
 			return r.accountName(words[1]) + " and " + r.accountName(words[3])
 		case "the":
-			return `the name "` + r.shown(strings.Trim(strings.TrimPrefix(s, "the name "), `"`)) + `"`
+			return `the name "` + r.displayName(strings.Trim(strings.TrimPrefix(s, "the name "), `"`)) + `"`
 		}
 		return s
 	})
@@ -138,9 +138,9 @@ func (r Report) accountName(number string) string {
 	case name == "":
 		return "account " + number
 	case len(r.people.signUps[name]) > 1:
-		return fmt.Sprintf("%s (account %d)", r.shown(name), uid)
+		return fmt.Sprintf("%s (account %d)", r.displayName(name), uid)
 	}
-	return r.shown(name)
+	return r.displayName(name)
 }
 
 // faultBars returns annotations that draw the faults in separate rows, without overlaps.
@@ -153,7 +153,7 @@ func (r Report) faultBars(plain func(string) string) (bars []porcupine.Annotatio
 	for i, f := range r.faults {
 		text := f.Kind
 		if f.On != "" {
-			text += " of " + r.shown(f.On)
+			text += " of " + r.displayName(f.On)
 		}
 		bars = append(bars, porcupine.Annotation{Tag: fmt.Sprintf("faults %02d", spans[i].ClientId),
 			Start: spans[i].Call, End: spans[i].Return,
