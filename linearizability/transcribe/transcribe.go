@@ -44,22 +44,22 @@ func Command(cmd chat.Command) lin.Event {
 		return configureRoom(c)
 	case chat.SetRoomOption:
 		if c.Option == chat.OwnersOnly {
-			return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomOwnersOnly, lin.RoomAllWrite)})
+			return roomCall(c.Room, lin.Event{Kind: either(c.On, lin.RoomOwnersOnly, lin.RoomAllWrite)})
 		}
 		// An unknown option is rejected in the same way as auto-join.
-		return in(c.Room, lin.Event{Kind: either(c.On, lin.RoomAutoJoin, lin.RoomNoAutoJoin)})
+		return roomCall(c.Room, lin.Event{Kind: either(c.On, lin.RoomAutoJoin, lin.RoomNoAutoJoin)})
 	case chat.SetChoice:
-		return other("set-choice")
+		return otherCommand("set-choice")
 	case chat.ChangeSidebar:
-		return other("change-sidebar")
+		return otherCommand("change-sidebar")
 	case chat.React:
-		return in(c.In, lin.Event{Kind: either(c.Remove, lin.RoomUnreact, lin.RoomReact), Seq: c.Seq, Body: c.Emoji})
+		return roomCall(c.In, lin.Event{Kind: either(c.Remove, lin.RoomUnreact, lin.RoomReact), Seq: c.Seq, Body: c.Emoji})
 	case chat.Pin:
-		return in(c.In, lin.Event{Kind: either(c.Remove, lin.RoomUnpin, lin.RoomPin), Seq: c.Seq})
+		return roomCall(c.In, lin.Event{Kind: either(c.Remove, lin.RoomUnpin, lin.RoomPin), Seq: c.Seq})
 	case chat.Follow:
-		return in(c.In, lin.Event{Kind: either(c.Stop, lin.RoomUnfollow, lin.RoomFollow), Root: root(c.Seq)})
+		return roomCall(c.In, lin.Event{Kind: either(c.Stop, lin.RoomUnfollow, lin.RoomFollow), Root: threadRoot(c.Seq)})
 	case chat.MarkThread:
-		return in(c.In, lin.Event{Kind: lin.RoomMarkThread, Root: root(c.Root), Seq: c.Seq})
+		return roomCall(c.In, lin.Event{Kind: lin.RoomMarkThread, Root: threadRoot(c.Root), Seq: c.Seq})
 	case chat.SetProfile, chat.SetPhoto:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminProfile}
 	case chat.DropFile:
@@ -69,24 +69,24 @@ func Command(cmd chat.Command) lin.Event {
 	case chat.Unsubscribe:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminUnsubscribe}
 	case chat.SetNotifyLevel:
-		return in(c.In, lin.Event{Kind: lin.RoomNotifyLevel})
+		return roomCall(c.In, lin.Event{Kind: lin.RoomNotifyLevel})
 	case chat.Edit:
-		return in(c.In, lin.Event{Kind: lin.RoomEdit, Seq: c.Seq, Body: c.Body})
+		return roomCall(c.In, lin.Event{Kind: lin.RoomEdit, Seq: c.Seq, Body: c.Body})
 	case chat.Unsend:
-		return in(c.In, lin.Event{Kind: lin.RoomUnsend, Seq: c.Seq})
+		return roomCall(c.In, lin.Event{Kind: lin.RoomUnsend, Seq: c.Seq})
 	case chat.RemoveMessage:
-		return in(c.In, lin.Event{Kind: lin.RoomRemoveMessage, Seq: c.Seq})
+		return roomCall(c.In, lin.Event{Kind: lin.RoomRemoveMessage, Seq: c.Seq})
 	case chat.ReportMessage:
-		return in(c.In, lin.Event{Kind: lin.RoomReport, Seq: c.Seq})
+		return roomCall(c.In, lin.Event{Kind: lin.RoomReport, Seq: c.Seq})
 	case chat.DismissReport:
-		return in(c.In, lin.Event{Kind: lin.RoomDismiss, Seq: c.Seq})
+		return roomCall(c.In, lin.Event{Kind: lin.RoomDismiss, Seq: c.Seq})
 	case chat.MarkRead:
-		return in(c.In, lin.Event{Kind: either(c.Back, lin.RoomMarkUnread, lin.RoomMarkRead), Seq: c.Seq})
+		return roomCall(c.In, lin.Event{Kind: either(c.Back, lin.RoomMarkUnread, lin.RoomMarkRead), Seq: c.Seq})
 	}
-	return administration(cmd)
+	return adminCommand(cmd)
 }
 
-func administration(cmd chat.Command) lin.Event {
+func adminCommand(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.CreateInvite:
 		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Guest, lin.AdminInviteGuest, lin.AdminInvite)}
@@ -127,34 +127,36 @@ func administration(cmd chat.Command) lin.Event {
 	case chat.AgeImports:
 		return lin.Event{Op: lin.OpAdmin, Kind: either(c.DateMs != 0, lin.AdminAgeByDate, lin.AdminAgeFromImport)}
 	}
-	return signIn(cmd)
+	return signInCommand(cmd)
 }
 
 // otherCommand returns the event for a command that the checker knows only by name.
-func other(name string) lin.Event { return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: name} }
+func otherCommand(name string) lin.Event {
+	return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOther, To: name}
+}
 
 // signInCommand converts the SSO, 2FA and device approval commands, omitting all codes and hashes. It passes other
 // commands to integrationCommand.
-func signIn(cmd chat.Command) lin.Event {
+func signInCommand(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.LinkProvider:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminLink}
 	case chat.Unlink:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminUnlink, Name: c.Name}
 	case chat.Prove:
-		return other("prove")
+		return otherCommand("prove")
 	case chat.ApproveDevice:
-		return other("approve-device")
+		return otherCommand("approve-device")
 	case chat.CreateSinglePassword:
-		return other("create-single-password")
+		return otherCommand("create-single-password")
 	case chat.AddFactor:
-		return other("add-factor")
+		return otherCommand("add-factor")
 	case chat.RemoveFactor:
-		return other("remove-factor")
+		return otherCommand("remove-factor")
 	case chat.ResetFactors:
-		return other("reset-factors")
+		return otherCommand("reset-factors")
 	}
-	return program(cmd)
+	return integrationCommand(cmd)
 }
 
 // setRetention converts a SetRetention. An invalid command is recorded with an excessive period, which is rejected with
@@ -175,7 +177,7 @@ func setRetention(c chat.SetRetention) lin.Event {
 func send(c chat.Send) lin.Event {
 	e := lin.Event{Op: lin.OpSend, To: c.To, Body: c.Body}
 	if c.Placement != chat.InConversation {
-		e.Root = root(c.ReplyTo)
+		e.Root = threadRoot(c.ReplyTo)
 		e.Both = c.Placement == chat.InBoth
 	}
 	if chat.IsRoom(c.To) || chat.IsGroup(c.To) {
@@ -188,20 +190,20 @@ func send(c chat.Send) lin.Event {
 
 // threadRoot returns the Root for a thread's first message. In a history, 0 means no thread, so a seq of 0 is mapped to
 // a number that no message has.
-func root(seq uint64) uint64 { return min(cmp.Or(seq, maxNumber), maxNumber) }
+func threadRoot(seq uint64) uint64 { return min(cmp.Or(seq, maxNumber), maxNumber) }
 
 func configureRoom(c chat.ConfigureRoom) lin.Event {
 	switch c.Op {
 	case chat.RenameRoom:
-		return in(c.Room, lin.Event{Kind: lin.RoomRename, Name: c.Name})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomRename, Name: c.Name})
 	case chat.FreeRoomName:
-		return in(c.Room, lin.Event{Kind: lin.RoomFreeName, Name: c.Name})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomFreeName, Name: c.Name})
 	case chat.UnarchiveRoom:
-		return in(c.Room, lin.Event{Kind: lin.RoomUnarchive})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomUnarchive})
 	case chat.ShareHistory:
-		return in(c.Room, lin.Event{Kind: lin.RoomShare})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomShare})
 	case chat.HideHistory:
-		return in(c.Room, lin.Event{Kind: lin.RoomHide})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomHide})
 	}
 	return lin.Event{}
 }
@@ -209,22 +211,22 @@ func configureRoom(c chat.ConfigureRoom) lin.Event {
 func changeRoom(c chat.ChangeRoom) lin.Event {
 	switch c.Op {
 	case chat.CreateRoom:
-		return in(chat.Where{Name: c.Room.Name},
+		return roomCall(chat.Where{Name: c.Room.Name},
 			lin.Event{Kind: either(c.Private, lin.RoomCreatePrivate, lin.RoomCreate), Body: c.Topic})
 	case chat.SetTopic:
-		return in(c.Room, lin.Event{Kind: lin.RoomTopic, Body: c.Topic})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomTopic, Body: c.Topic})
 	case chat.ArchiveRoom:
-		return in(c.Room, lin.Event{Kind: lin.RoomArchive})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomArchive})
 	case chat.JoinRoom:
-		return in(c.Room, lin.Event{Kind: lin.RoomJoin})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomJoin})
 	case chat.LeaveRoom:
-		return in(c.Room, lin.Event{Kind: lin.RoomLeave})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomLeave})
 	case chat.InviteMember:
-		return in(c.Room, lin.Event{Kind: lin.RoomInvite, Name: c.User})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomInvite, Name: c.User})
 	case chat.RemoveMember:
-		return in(c.Room, lin.Event{Kind: lin.RoomRemove, Name: c.User})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomRemove, Name: c.User})
 	case chat.SetMemberRole:
-		return in(c.Room, lin.Event{Kind: either(c.Owner, lin.RoomPromote, lin.RoomDemote), Name: c.User})
+		return roomCall(c.Room, lin.Event{Kind: either(c.Owner, lin.RoomPromote, lin.RoomDemote), Name: c.User})
 	}
 	return lin.Event{}
 }
@@ -234,7 +236,7 @@ func changeRoom(c chat.ChangeRoom) lin.Event {
 const maxNumber = 1<<53 - 1
 
 // roomCall turns e into an OpRoom call for the given conversation.
-func in(where chat.Where, e lin.Event) lin.Event {
+func roomCall(where chat.Where, e lin.Event) lin.Event {
 	e.Op = lin.OpRoom
 	e.Room = min(uint64(where.ID), maxNumber)
 	e.Seq = min(e.Seq, maxNumber)
@@ -262,25 +264,25 @@ func Query(query replica.Query) lin.Event {
 	case replica.History:
 		switch {
 		case q.Root != 0 || q.WithoutReplies:
-			return pageWithGaps(q)
+			return filteredPage(q)
 		case q.Before != 0 || q.Latest:
 		case q.Conversation != 0 || chat.IsRoom(q.With) || chat.IsGroup(q.With):
-			return in(chat.Where{Name: q.With, ID: q.Conversation},
+			return roomCall(chat.Where{Name: q.With, ID: q.Conversation},
 				lin.Event{Kind: lin.RoomMessages, After: q.After, Limit: uint64(q.Limit)})
 		case q.With == "":
 			return lin.Event{Op: lin.OpHistory, Conv: uids(q.Members), After: q.After, Limit: uint64(q.Limit)}
 		}
 	case replica.ListConversations:
 		if q.Only != (chat.Where{}) {
-			return in(q.Only, lin.Event{Kind: lin.RoomSummary})
+			return roomCall(q.Only, lin.Event{Kind: lin.RoomSummary})
 		}
 	case replica.ListMembers:
-		return in(q.Room, lin.Event{Kind: lin.RoomMembers})
+		return roomCall(q.Room, lin.Event{Kind: lin.RoomMembers})
 	}
 	return lin.Event{}
 }
 
-func pageWithGaps(q replica.History) lin.Event {
+func filteredPage(q replica.History) lin.Event {
 	if q.Conversation == 0 && q.Members != [2]chat.UID{} {
 		return lin.Event{}
 	}
@@ -290,7 +292,7 @@ func pageWithGaps(q replica.History) lin.Event {
 	if q.Latest && q.Before == 0 {
 		e.Before = maxNumber
 	}
-	return in(chat.Where{Name: q.With, ID: q.Conversation}, e)
+	return roomCall(chat.Where{Name: q.With, ID: q.Conversation}, e)
 }
 
 // uids returns the sorted uids that identify a DM. A DM with oneself has a single uid.
@@ -311,9 +313,9 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 		e.Names = reply.Page.Names
 		e.More = reply.Page.More
 	case reply.Thread != nil:
-		thread(&e, op, reply.Thread)
+		fillPage(&e, op, reply.Thread)
 	case reply.Listing != nil && len(reply.Listing.Conversations) == 1:
-		listing(&e, reply.Listing)
+		fillListing(&e, reply.Listing)
 	case op == lin.OpSignup || op == lin.OpBlock || op == lin.OpUnblock:
 		e.UID = uint64(res.UID)
 	case op == lin.OpLogin:
@@ -342,8 +344,8 @@ func Answer(op lin.Op, reply *replica.Reply) lin.Event {
 	return e
 }
 
-func thread(e *lin.Event, op lin.Op, t *replica.Thread) {
-	e.First = first(t.First)
+func fillPage(e *lin.Event, op lin.Op, t *replica.Thread) {
+	e.First = firstSeq(t.First)
 	e.Last = t.Last
 	if op == lin.OpRoom {
 		e.Room = min(uint64(t.Conversation), maxNumber)
@@ -360,19 +362,19 @@ func thread(e *lin.Event, op lin.Op, t *replica.Thread) {
 }
 
 // firstSeq returns the value of First for a page or summary, which is 0 if the conversation is readable from message 1.
-func first(seq uint64) uint64 {
+func firstSeq(seq uint64) uint64 {
 	if seq == 1 {
 		return 0
 	}
 	return seq
 }
 
-func listing(e *lin.Event, l *replica.Listing) {
+func fillListing(e *lin.Event, l *replica.Listing) {
 	c := &l.Conversations[0]
 	e.Room = uint64(c.ID)
 	if len(l.Members) == 0 {
 		e.Seq = c.Read
-		e.First = first(c.First)
+		e.First = firstSeq(c.First)
 		e.Last = c.Last
 		e.Unread = c.Unread
 	}
@@ -406,7 +408,9 @@ func Push(sub uint64, p *replica.Push) lin.Event {
 	return e
 }
 
-func noAccount(name string) bool { return chat.IsRoom(name) || chat.IsGroup(name) || name == "system" }
+func isNotAccountName(name string) bool {
+	return chat.IsRoom(name) || chat.IsGroup(name) || name == "system"
+}
 
 // PushKind returns the kind under which a feed event is recorded in a history.
 func PushKind(p *replica.Push) string {
@@ -415,7 +419,7 @@ func PushKind(p *replica.Push) string {
 	}
 	switch inRoom := p.Room != ""; p.Event.Kind {
 	case chat.MessageEvent:
-		if p.Event.Conversation == 0 && slices.ContainsFunc(p.Names[:], noAccount) {
+		if p.Event.Conversation == 0 && slices.ContainsFunc(p.Names[:], isNotAccountName) {
 			return lin.PushUpgrade
 		}
 		return either(inRoom, lin.PushRoomMessage, lin.PushMessage)

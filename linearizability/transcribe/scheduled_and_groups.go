@@ -9,30 +9,30 @@ import (
 
 // scheduledOrGroupCommand converts the commands for scheduled messages, user groups and custom emoji. It passes other
 // commands to emailCommand.
-func everyday(cmd chat.Command) lin.Event {
+func scheduledOrGroupCommand(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.Schedule:
 		return schedule(c)
 	case chat.ChangeScheduled:
 		return changeScheduled(c)
 	case chat.HoldScheduled:
-		return other("hold-scheduled")
+		return otherCommand("hold-scheduled")
 	case chat.ManageScheduled:
 		kinds := map[chat.ScheduledOp]string{chat.SendScheduledNow: lin.RoomSendNow,
 			chat.PutOffReminder: lin.RoomPutOff,
 			chat.ReminderDone:   lin.RoomDone}
 		// An unknown operation is recorded as a cancellation, because the checker trusts its rejection.
-		return aboutItem(cmp.Or(kinds[c.Op], lin.RoomCancel), c.ID)
+		return itemCall(cmp.Or(kinds[c.Op], lin.RoomCancel), c.ID)
 	case chat.ManageReminder:
 		return manageReminder(c)
 	case chat.ChangeUserGroup:
 		return changeUserGroup(c)
 	case chat.AddEmoji:
-		return other("add-emoji")
+		return otherCommand("add-emoji")
 	case chat.RemoveEmoji:
-		return other("remove-emoji")
+		return otherCommand("remove-emoji")
 	}
-	return email(cmd)
+	return emailCommand(cmd)
 }
 
 func schedule(c chat.Schedule) lin.Event {
@@ -56,7 +56,7 @@ func schedule(c chat.Schedule) lin.Event {
 func changeScheduled(c chat.ChangeScheduled) lin.Event {
 	changesText := c.Parts&chat.ScheduledText != 0
 	changesTime := c.Parts&chat.ScheduledTime != 0
-	e := aboutItem(either(changesText, either(changesTime, lin.RoomChangeBoth, lin.RoomChangeText), lin.RoomChangeTime),
+	e := itemCall(either(changesText, either(changesTime, lin.RoomChangeBoth, lin.RoomChangeText), lin.RoomChangeTime),
 		c.ID)
 	e.Body = either(changesText, c.Body, "")
 	e.Repeats = changesTime && c.Repeat != chat.Repeat{}
@@ -64,11 +64,11 @@ func changeScheduled(c chat.ChangeScheduled) lin.Event {
 }
 
 func manageReminder(c chat.ManageReminder) lin.Event {
-	e := aboutItem(lin.RoomCancel, c.ID)
+	e := itemCall(lin.RoomCancel, c.ID)
 	e.To = either(chat.IsRoom(c.Room), c.Room, "#") // a name that is not a room's always fails
 	switch c.Op {
 	case chat.SkipReminder: // histories have no dates
-		return other("skip-reminder")
+		return otherCommand("skip-reminder")
 	case chat.TakeOverReminder:
 		e.Kind = lin.RoomRemind
 		e.Body = c.Body
@@ -77,7 +77,7 @@ func manageReminder(c chat.ManageReminder) lin.Event {
 	return e
 }
 
-func aboutItem(kind string, id chat.ScheduledID) lin.Event {
+func itemCall(kind string, id chat.ScheduledID) lin.Event {
 	return lin.Event{Op: lin.OpRoom, Kind: kind, Seq: min(uint64(id), maxNumber)}
 }
 

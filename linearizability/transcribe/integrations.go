@@ -22,13 +22,13 @@ func Post(q replica.Post) lin.Event {
 		e.Kind = lin.RoomSend
 	}
 	key := binary.BigEndian.Uint64(q.Key[:8])*0x9e3779b97f4a7c15 + binary.BigEndian.Uint64(q.Key[8:])*0xc2b2ae3d27d4eb4f
-	e.Dev = token(q.Hash)
+	e.Dev = tokenName(q.Hash)
 	e.Dseq = (key^key>>32)%maxNumber + 1
 	return e
 }
 
 // tokenName returns the name of a token in a history. The name is derived from the token's hash, which is not secret.
-func token(hash chat.InviteHash) string {
+func tokenName(hash chat.InviteHash) string {
 	if hash == (chat.InviteHash{}) {
 		return ""
 	}
@@ -37,23 +37,23 @@ func token(hash chat.InviteHash) string {
 
 // integrationCommand converts the commands for webhooks, bots, offboarding and imports. It passes other commands to
 // scheduledOrGroupCommand.
-func program(cmd chat.Command) lin.Event {
+func integrationCommand(cmd chat.Command) lin.Event {
 	switch c := cmd.(type) {
 	case chat.CreateHook:
-		return in(c.Room, lin.Event{Kind: lin.RoomCreateHook, Name: c.Name, Body: token(c.Hash)})
+		return roomCall(c.Room, lin.Event{Kind: lin.RoomCreateHook, Name: c.Name, Body: tokenName(c.Hash)})
 	case chat.RevokeHook:
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminRevokeHook, UID: min(uint64(c.ID), maxNumber)}
 	case chat.TakeHook:
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminTakeHook, UID: min(uint64(c.ID), maxNumber), To: token(c.Hash)}
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminTakeHook, UID: min(uint64(c.ID), maxNumber), To: tokenName(c.Hash)}
 	case chat.Offboard:
 		choices := either(c.EndHooks, "end-hooks ", "") + either(c.KeepTokens, "keep-tokens ", "") +
 			either(c.ArchiveRooms, "archive-rooms", "")
 		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminOffboard, Name: c.Name, UID: min(uint64(c.UID), maxNumber),
 			To: c.To, Body: strings.TrimSpace(choices)}
 	case chat.CreateBot:
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminCreateBot, Name: c.Name, To: token(c.Hash)}
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminCreateBot, Name: c.Name, To: tokenName(c.Hash)}
 	case chat.SetBotToken:
-		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminBotToken, Name: c.Name, To: token(c.Hash)}
+		return lin.Event{Op: lin.OpAdmin, Kind: lin.AdminBotToken, Name: c.Name, To: tokenName(c.Hash)}
 	case chat.ImportAccount:
 		return importAccount(c)
 	case chat.BeginImport:
@@ -70,23 +70,23 @@ func program(cmd chat.Command) lin.Event {
 			Seq:  c.Seq, UID: uint64(c.Author), Body: c.Body, Root: c.Root, Both: c.Placement == chat.InBoth,
 			Edited: c.Edited}
 	case chat.UpdateImport:
-		return other("update-import")
+		return otherCommand("update-import")
 	case chat.NoteImport:
-		return other("note-import")
+		return otherCommand("note-import")
 	case chat.AdjustImport:
-		return other("adjust-import")
+		return otherCommand("adjust-import")
 	case chat.RematchImport:
-		return other("rematch-import")
+		return otherCommand("rematch-import")
 	case chat.SetBotOption:
-		return other("set-bot-option")
+		return otherCommand("set-bot-option")
 	case chat.SetHookOption:
-		return other("set-hook-option")
+		return otherCommand("set-hook-option")
 	case chat.NoteRefusal:
-		return other("note-refusal")
+		return otherCommand("note-refusal")
 	case chat.NoteDelivery:
-		return other("note-delivery")
+		return otherCommand("note-delivery")
 	case chat.FinishRestore:
-		e := program(c.Finish)
+		e := integrationCommand(c.Finish)
 		for i := range min(len(c.First), len(e.Names)) {
 			e.Names[i] += fmt.Sprint("/", c.First[i])
 		}
@@ -99,7 +99,7 @@ func program(cmd chat.Command) lin.Event {
 		}
 		return e
 	}
-	return everyday(cmd)
+	return scheduledOrGroupCommand(cmd)
 }
 
 // importAccount converts an ImportAccount. It returns an empty event for a command that only links an import source to
