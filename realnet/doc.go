@@ -77,9 +77,9 @@
 //	file_jobs.go file_transfers.go file_service.go file_fetch.go file_disk.go file_stall.go file_owner.go bucket.go
 //	file_admin.go file_operator.go file_tools.go file_emoji.go
 //
-// Notifications: hands them to push services, reads clocks and time zones, and warns of scheduled messages that wait.
+// Workers: what they need of a server (realnet/internal/worker). Push notifications are in realnet/internal/pushworker.
 //
-//	web_push.go time_zones.go scheduled.go
+//	worker_host.go
 //
 // Email: submits it to the SMTP relay, tests the relay, and handles password reset and unsubscribe requests.
 //
@@ -89,5 +89,5 @@
 //
 //	admin.go operator.go operator_reads.go import.go provider_admin.go domain_revoke.go
 //	status.go tasks.go warnings.go send_times.go save_times.go delivery_times.go
-//	link_quality.go crashes.go disk_failure.go
+//	link_quality.go crashes.go disk_failure.go scheduled.go
 package realnet

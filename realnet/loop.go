@@ -9,6 +9,7 @@ import (
 
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/realnet/internal/pushworker"
 	"parley/realnet/internal/webpush"
 	"parley/realnet/search"
 	"parley/realnet/wire"
@@ -89,7 +90,7 @@ type loop struct {
 	purger    *purger
 	passwords *passwordPool
 	factors   *factorChecker
-	notifier  *notifier
+	notifier  *pushworker.Worker
 	keepalive *loopKeepalive
 	conns     map[replica.Conn]*chatSession
 	answers   map[replica.Conn]chan<- replica.Reply // to questions of this process
@@ -120,7 +121,7 @@ func newLoop(s *Server) *loop {
 	l.searchers = newStoreWorkers(s, search.Searchers)
 	l.porter = newPorter(s)
 	l.purger = newPurger(s)
-	l.notifier = newNotifier(s)
+	l.notifier = pushworker.New(workerHost{s}, &s.zones)
 	l.factors = newFactorChecker(s)
 	l.passwords = newPasswordPool(s.cfg.Argon, func(job passwordJob, ok bool, hash string) {
 		s.post(happening{input: passwordAnswer(job, ok, hash)})
@@ -140,7 +141,7 @@ func (l *loop) close() {
 	l.sendTimes.failOlder(0, l.now())
 	l.files.close()
 	l.provider.close()
-	l.notifier.close()
+	l.notifier.Close()
 	l.mailer.close()
 	l.passwords.close()
 	l.factors.close()
@@ -473,7 +474,7 @@ func (l *loop) handOut() {
 		l.files.start(job)
 	}
 	l.handOutToProvider()
-	l.notifier.handOut(o)
+	l.notifier.Start(o)
 	l.mailer.handOut(o.Mails)
 	l.handOutFactors()
 	l.handOutPasswords()

@@ -16,6 +16,7 @@ import (
 	"parley/internal/mailconfig"
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/internal/mail"
+	"parley/realnet/internal/worker"
 	"parley/realnet/wire"
 )
 
@@ -174,10 +175,10 @@ func describeMail(reply *wire.StatusReply, st replica.MailStatus) {
 	switch {
 	case reply.Role != wire.Role_ROLE_LEADER || !st.On:
 	case st.Unconfirmed:
-		addClusterWarning(reply, "mail unconfirmed", "this cluster was restored and sends no email. "+
+		worker.AddClusterWarning(reply, "mail unconfirmed", "this cluster was restored and sends no email. "+
 			"If the old cluster has been shut down permanently, run parleyd confirm-restore")
 	case st.FailingFor >= warnOfMailAfter:
-		addClusterWarning(reply, "mail relay",
+		worker.AddClusterWarning(reply, "mail relay",
 			fmt.Sprintf("the SMTP relay has accepted no email for %d minutes: %s. For details, run parleyd mail test ADDRESS",
 				st.FailingFor/time.Minute, st.Failure))
 	}

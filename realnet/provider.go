@@ -16,6 +16,7 @@ import (
 	"parley/internal/openid"
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/internal/pages"
+	"parley/realnet/internal/worker"
 	"parley/realnet/wire"
 )
 
@@ -262,7 +263,7 @@ func (l *loop) describeProvider(reply *wire.StatusReply) {
 	if page == "" || reply.Role != wire.Role_ROLE_LEADER || reply.Mending != "" {
 		return
 	}
-	warn := func(topic, text string) { addClusterWarning(reply, topic, text) }
+	warn := func(topic, text string) { worker.AddClusterWarning(reply, topic, text) }
 	if trouble := l.machine.ProviderTrouble(); trouble != "" {
 		warn("provider", trouble)
 	}

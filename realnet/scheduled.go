@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parley/core/replica"
+	"parley/realnet/internal/worker"
 	"parley/realnet/wire"
 )
 
@@ -23,7 +24,7 @@ func describeScheduled(reply *wire.StatusReply, st *replica.ScheduledStatus) {
 	if reply.Role != wire.Role_ROLE_LEADER {
 		return
 	}
-	warn := func(topic, text string) { addClusterWarning(reply, topic, text) }
+	warn := func(topic, text string) { worker.AddClusterWarning(reply, topic, text) }
 	if st.Unconfirmed {
 		warn("scheduled messages unconfirmed",
 			"this cluster was restored, and holds the scheduled messages and reminders of its backup "+

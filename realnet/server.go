@@ -33,6 +33,7 @@ import (
 	"parley/realnet/internal/logfilter"
 	"parley/realnet/internal/pages"
 	"parley/realnet/internal/pause"
+	"parley/realnet/internal/timezone"
 	"parley/realnet/internal/transport"
 	"parley/realnet/search"
 	"parley/realnet/sqlite"
@@ -143,7 +144,7 @@ type Server struct {
 	posts    postCounts
 	guests   *guests
 	reach    reachCheck
-	zones    timeZones
+	zones    timezone.Cache
 	started  time.Time // the origin of the monotonic time the machine is given
 
 	gatewayConn   leaderConn // for the commands of browser tabs

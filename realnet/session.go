@@ -19,6 +19,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/realnet/internal/passkey"
+	"parley/realnet/internal/pushworker"
 	"parley/realnet/internal/transport"
 	"parley/realnet/wire"
 )
@@ -331,10 +332,10 @@ func (c *chatSession) calls(list []*wire.Call) error {
 		if err != nil && !errors.Is(err, wire.ErrUnknown) { // the replica refuses that one alone
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
-		call.Conn, call.Origin, call.Command = c.conn, c.origin, withValidKey(call.Command)
+		call.Conn, call.Origin, call.Command = c.conn, c.origin, pushworker.WithValidKey(call.Command)
 		c.server.mailer.addClientLink(&call)
 		call.Short = tooShort(call.Command, &secrets, c.server.minPassword())
-		call.UnknownZone = c.server.zones.lacks(chat.ZoneOf(call.Command))
+		call.UnknownZone = c.server.zones.IsUnknown(chat.ZoneOf(call.Command))
 		if call.Way == chat.ByPasskey {
 			call.Passkey = passkey.Credential([]byte(secrets.Proof))
 		}

@@ -12,6 +12,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/host"
 	"parley/realnet/internal/fdlimit"
+	"parley/realnet/internal/worker"
 	"parley/realnet/sqlite"
 )
 
@@ -94,11 +95,4 @@ func AwaitRoom(ctx context.Context, dir string, pause time.Duration, log *slog.L
 	return false
 }
 
-func rest(ctx context.Context, pause time.Duration) bool {
-	select {
-	case <-time.After(pause):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
+func rest(ctx context.Context, pause time.Duration) bool { return worker.Sleep(ctx, pause) }

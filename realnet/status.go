@@ -10,6 +10,7 @@ import (
 
 	"parley/core/raft"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/pushworker"
 	"parley/realnet/internal/socket"
 	"parley/realnet/trust"
 	"parley/realnet/wire"
@@ -49,7 +50,7 @@ func (l *loop) status() *wire.StatusReply {
 	reply.WarningTopics, reply.Warnings = l.warnings.list()
 	l.describeCopies(reply)
 	l.describeIndex(reply)
-	describeWebPush(reply, &st.WebPush)
+	pushworker.Describe(reply, &st.WebPush)
 	describeMail(reply, l.machine.MailStatus())
 	describeScheduled(reply, &st.Scheduled)
 	if st.Mending == "" {

@@ -46,13 +46,6 @@ func (w *warnings) list() (topics, texts []string) {
 	return topics, texts
 }
 
-// addClusterWarning puts a warning of the leader into its status. The topic is the cluster's, so the next leader does
-// not tell administrators again.
-func addClusterWarning(reply *wire.StatusReply, topic, text string) {
-	reply.WarningTopics = append(reply.WarningTopics, "cluster "+topic)
-	reply.Warnings = append(reply.Warnings, text)
-}
-
 // warn puts text into the server's status, and logs it if the topic had no warning. An empty text ends the topic's
 // warning. The text says what is wrong and what to do; status puts the server's name before it.
 func (s *Server) warn(topic, text string) {

@@ -1,4 +1,4 @@
-package realnet
+package pushworker
 
 import (
 	"slices"
@@ -32,7 +32,7 @@ func TestWebPushWarnings(t *testing.T) {
 		"restored, no user": {wire.Role_ROLE_LEADER, replica.WebPushStatus{Unconfirmed: true}, nil},
 	} {
 		reply := &wire.StatusReply{Role: c.role}
-		describeWebPush(reply, &c.status)
+		Describe(reply, &c.status)
 		if !slices.Equal(reply.WarningTopics, c.want) || len(reply.Warnings) != len(c.want) {
 			t.Errorf("%s: %q, %q; want the topics %q", name, reply.WarningTopics, reply.Warnings, c.want)
 		}
@@ -41,7 +41,7 @@ func TestWebPushWarnings(t *testing.T) {
 
 // A service that fails and works by turns gets two lines a minute in the log, and hides no other service's failure.
 func TestPushFailuresDoNotFloodTheLog(t *testing.T) {
-	n := &notifier{logged: map[string]loggedFailure{}}
+	n := &Worker{logged: map[string]loggedFailure{}}
 	lines := 0
 	for now := time.Duration(0); now < 3*time.Minute; now += time.Second {
 		for _, outcome := range []replica.NotificationOutcome{replica.Failed, replica.Gone, replica.Accepted} {
@@ -52,20 +52,5 @@ func TestPushFailuresDoNotFloodTheLog(t *testing.T) {
 	}
 	if other := n.isNews("Google", replica.Failed, 179*time.Second); lines != 6 || !other {
 		t.Errorf("%d lines in three minutes, want 6; another service's failure is logged: %t", lines, other)
-	}
-}
-
-// Offsets follow summer time. Names that are no zone, or mean the server's own, are left out.
-func TestTimeZones(t *testing.T) {
-	var zones timeZones
-	names := []string{"", "Europe/Berlin", "Local", "Mars/Olympus", "localtime", "America/St_Johns"}
-	for month, want := range map[time.Month][2]int{time.January: {60, -210}, time.July: {120, -150}} {
-		date := time.Date(2025, month, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
-		got := zones.read(replica.ClockQuery{Zones: names}, func() int64 { return date })
-		if got.Date != date || !slices.Equal(
-			got.Offsets, []replica.ZoneOffset{{Zone: names[1], Minutes: want[0]}, {Zone: names[5], Minutes: want[1]}},
-		) {
-			t.Errorf("in %s: %+v", month, got)
-		}
 	}
 }

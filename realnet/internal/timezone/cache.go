@@ -1,4 +1,5 @@
-package realnet
+// Package timezone answers the replica's queries about the wall clock and time zones.
+package timezone
 
 import (
 	"sync"
@@ -8,8 +9,8 @@ import (
 	"parley/core/replica"
 )
 
-// timeZones tells the replica about the zones of people's quiet hours and repeating reminders. The zero value is ready.
-type timeZones struct {
+// Cache tells the replica about the zones of people's quiet hours and repeating reminders. The zero value is ready.
+type Cache struct {
 	mu     sync.Mutex
 	byName map[string]*time.Location // nil: there is no such zone
 }
@@ -17,8 +18,8 @@ type timeZones struct {
 // mostZones is more than there are. People choose the names, so the cache begins anew when it has so many.
 const mostZones = 1024
 
-// read answers a query of the replica.
-func (z *timeZones) read(q replica.ClockQuery, date func() int64) replica.ClockRead {
+// Read answers a query of the replica.
+func (z *Cache) Read(q replica.ClockQuery, date func() int64) replica.ClockRead {
 	names := q.Zones
 	zones := make([]*time.Location, len(names))
 	for i, name := range names {
@@ -56,10 +57,10 @@ func spansAround(date int64, zone *time.Location) (spans []replica.ZoneSpan) {
 	return spans
 }
 
-// lacks says that a name is given, and is that of no zone.
-func (z *timeZones) lacks(name string) bool { return name != "" && z.load(name) == nil }
+// IsUnknown says that a name is given, and is that of no zone.
+func (z *Cache) IsUnknown(name string) bool { return name != "" && z.load(name) == nil }
 
-func (z *timeZones) load(name string) *time.Location {
+func (z *Cache) load(name string) *time.Location {
 	if name == "" || name == "Local" || name == "localtime" { // these would be UTC, and the server's own zone
 		return nil
 	}
