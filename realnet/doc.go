@@ -81,9 +81,9 @@
 //
 //	worker_host.go
 //
-// Email: submits it to the SMTP relay, tests the relay, and handles password reset and unsubscribe requests.
+// Email: connects realnet/internal/mailworker to the server, to operators and to the gateway.
 //
-//	mail.go mail_admin.go gateway_mail.go
+//	mail_host.go mail_admin.go gateway_mail.go
 //
 // Operators: both ends of the socket in a server's directory, and what a server says of its state.
 //

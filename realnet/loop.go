@@ -142,7 +142,7 @@ func (l *loop) close() {
 	l.files.close()
 	l.provider.close()
 	l.notifier.Close()
-	l.mailer.close()
+	l.mailer.Close()
 	l.passwords.close()
 	l.factors.close()
 	l.readers.close()
@@ -475,7 +475,7 @@ func (l *loop) handOut() {
 	}
 	l.handOutToProvider()
 	l.notifier.Start(o)
-	l.mailer.handOut(o.Mails)
+	l.mailer.Start(o.Mails)
 	l.handOutFactors()
 	l.handOutPasswords()
 	l.handOutMatches()

@@ -97,7 +97,7 @@ func (a *admin) Operate(ctx context.Context, w *wire.OperatorCommand) (*wire.Rep
 func (s *Server) complete(cmd chat.Command, password string) (chat.Command, error) {
 	switch c := cmd.(type) {
 	case chat.MailInvite:
-		return s.mailer.withLink(c, randomMailSeed), nil
+		return s.mailer.WithRandomLink(c), nil
 	case chat.DeleteUser:
 		c.Date = s.cfg.WallDate()
 		return c, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -12,6 +11,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/replica"
+	"parley/realnet/internal/worker"
 	"parley/realnet/wire"
 )
 
@@ -19,7 +19,7 @@ import (
 
 var errNoMajority = errors.New("no answer in time: is there a majority?")
 
-const pageWithin = 10 * time.Second
+const pageWithin = worker.ReadTimeout
 
 // ReadSettings asks the server that runs in dir for the settings in force.
 func ReadSettings(ctx context.Context, dir string) ([]chat.Setting, error) {

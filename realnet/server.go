@@ -31,6 +31,7 @@ import (
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/heap"
 	"parley/realnet/internal/logfilter"
+	"parley/realnet/internal/mailworker"
 	"parley/realnet/internal/pages"
 	"parley/realnet/internal/pause"
 	"parley/realnet/internal/timezone"
@@ -190,7 +191,7 @@ type Server struct {
 	bucket    bucketWatch
 	diskTest  diskTest
 	provider  *providerWorkers
-	mailer    *mailer
+	mailer    *mailworker.Worker
 	pauses    *pause.Watch
 
 	inputLog      bool        // it has begun one, which may have ended since
@@ -402,8 +403,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	if !host.From(ctx).SharesProcess {
 		helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
 	}
-	helpers.Go(func() { s.mailer.maintain(dialing) })
-	helpers.Go(func() { s.mailer.serveResets(dialing) })
+	helpers.Go(func() { s.mailer.Maintain(dialing) })
+	helpers.Go(func() { s.mailer.ServeResets(dialing) })
 	helpers.Go(func() { s.pauses.Run(dialing) })
 	helpers.Go(func() { s.runGateway(dialing) })
 	helpers.Go(func() { s.savePages(dialing) })

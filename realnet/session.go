@@ -244,7 +244,7 @@ func (s *Server) policy() *wire.Policy {
 		FactorRequired: set.RequireFactor, Passkeys: s.hasPasskeys.Load(),
 		ProviderPage: s.provider.page(), ProviderName: s.provider.current().Name, ProviderRequired: set.RequireProvider,
 		EmojiVersion: s.emojiVersion.bytes(), CallUrl: s.texts.Load().callURL,
-		Mail: s.mailer.settings.Load().relay.IsOn(), MailResets: s.mailer.settings.Load().offersResets,
+		Mail: s.mailer.Settings().Relay.IsOn(), MailResets: s.mailer.Settings().OffersResets,
 	}
 }
 
@@ -333,7 +333,7 @@ func (c *chatSession) calls(list []*wire.Call) error {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 		call.Conn, call.Origin, call.Command = c.conn, c.origin, pushworker.WithValidKey(call.Command)
-		c.server.mailer.addClientLink(&call)
+		c.server.mailer.AddClientLink(&call)
 		call.Short = tooShort(call.Command, &secrets, c.server.minPassword())
 		call.UnknownZone = c.server.zones.IsUnknown(chat.ZoneOf(call.Command))
 		if call.Way == chat.ByPasskey {

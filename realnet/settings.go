@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"parley/core/chat"
+	"parley/realnet/internal/mailworker"
 )
 
 // noteSettings lets sessions see the settings in force. While the rows are fetched again, the last known ones stay.
@@ -26,7 +27,7 @@ func (s *Server) noteSettings() {
 		s.texts.Store(new(now))
 	}
 	s.provider.use(s.machine.Chat().Provider())
-	s.mailer.noteSettings(s.machine.Chat())
+	s.mailer.NoteSettings(s.machine.Chat())
 }
 
 // BackupRecipient is chat.State.BackupRecipient, as far as this server has applied the log.
@@ -58,14 +59,14 @@ type liveSettings struct {
 
 	emojiVersion uint64
 	callURL      string
-	mail         *mailSettings // replaced whenever they change
+	mail         *mailworker.Settings // replaced whenever they change
 }
 
 func (s *Server) liveSettings() liveSettings {
 	set := s.settings.Load()
 	return liveSettings{s.largestFile(), s.texts.Load().teamName, set.EditAlways,
 		s.provider.current().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load(),
-		s.emojiVersion.told.Load(), s.texts.Load().callURL, s.mailer.settings.Load()}
+		s.emojiVersion.told.Load(), s.texts.Load().callURL, s.mailer.Settings()}
 }
 
 // noteLiveSettings tells sessions when these change.

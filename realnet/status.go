@@ -10,6 +10,7 @@ import (
 
 	"parley/core/raft"
 	"parley/realnet/internal/fingerprint"
+	"parley/realnet/internal/mailworker"
 	"parley/realnet/internal/pushworker"
 	"parley/realnet/internal/socket"
 	"parley/realnet/trust"
@@ -51,7 +52,7 @@ func (l *loop) status() *wire.StatusReply {
 	l.describeCopies(reply)
 	l.describeIndex(reply)
 	pushworker.Describe(reply, &st.WebPush)
-	describeMail(reply, l.machine.MailStatus())
+	mailworker.Describe(reply, l.machine.MailStatus())
 	describeScheduled(reply, &st.Scheduled)
 	if st.Mending == "" {
 		reply.ToldWarnings = l.machine.Chat().Warnings()

@@ -67,3 +67,6 @@ func AddClusterWarning(reply *wire.StatusReply, topic, text string) {
 	reply.WarningTopics = append(reply.WarningTopics, "cluster "+topic)
 	reply.Warnings = append(reply.Warnings, text)
 }
+
+// ReadTimeout is how long an operator's request may wait for a linearizable read.
+const ReadTimeout = 10 * time.Second

@@ -1,4 +1,4 @@
-package realnet
+package mailworker
 
 import (
 	"fmt"
@@ -24,7 +24,7 @@ func TestMailWarnings(t *testing.T) {
 		{wire.Role_ROLE_FOLLOWER, replica.MailStatus{On: true, Unconfirmed: true}, ""},
 	} {
 		reply := &wire.StatusReply{Role: c.role}
-		describeMail(reply, c.status)
+		Describe(reply, c.status)
 		if got := strings.Join(reply.WarningTopics, ","); got != c.want {
 			t.Errorf("%v with %+v: got %q, want %q", c.role, c.status, got, c.want)
 		}
