@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parley/core/chat"
+	"parley/realnet/internal/worker"
 	"parley/realnet/wire"
 )
 
@@ -111,14 +112,7 @@ func TryBucket(ctx context.Context, dir, url string, write bool) (problem string
 
 // TryBucket implements the wire's Admin.
 func (a *admin) TryBucket(ctx context.Context, r *wire.TryBucketRequest) (*wire.TryBucketReply, error) {
-	return &wire.TryBucketReply{Problem: problemOf(a.server.tryBucket(ctx, r.GetUrl(), r.GetWrite()))}, nil
-}
-
-func problemOf(err error) string {
-	if err == nil {
-		return ""
-	}
-	return strings.ToValidUTF8(err.Error(), "?")
+	return &wire.TryBucketReply{Problem: worker.ErrorText(a.server.tryBucket(ctx, r.GetUrl(), r.GetWrite()))}, nil
 }
 
 func (s *Server) tryBucket(ctx context.Context, url string, write bool) error {
@@ -245,7 +239,7 @@ func (s *Server) watchBucket(ctx context.Context) {
 		if b.URL == "" {
 			continue
 		}
-		problem := problemOf(s.tryBucket(ctx, b.Place(), write && b.Epoch == s.home.Epoch))
+		problem := worker.ErrorText(s.tryBucket(ctx, b.Place(), write && b.Epoch == s.home.Epoch))
 		switch {
 		case ctx.Err() != nil:
 			return

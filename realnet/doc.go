@@ -62,15 +62,15 @@
 //
 //	session.go session_stream.go outbox.go outbox_gate.go screen.go beats.go
 //
-// Signing in: checks passwords, second factors and company sign-in outside the loop, and logs wrong guesses.
+// Signing in: checks passwords, 2FA and SSO (realnet/internal/ssoworker) outside the loop, and logs wrong guesses.
 //
-//	passwords.go factors.go provider.go provider_userinfo.go guess_log.go
+//	passwords.go factors.go provider_host.go guess_log.go
 //
 // The gateway: what the page, webhooks and the Web API need of a server, and forwarding to the leader.
 //
 //	gateway.go gateway_session.go gateway_writers.go gateway_forward.go gateway_post.go gateway_bot.go gateway_refusals.go
 //	gateway_delivery.go gateway_reached.go gateway_wait.go session_forward.go forward_quota.go
-//	gateway_pages.go gateway_provider.go provider_sign_ins.go passkey_advice.go
+//	gateway_pages.go gateway_provider.go passkey_advice.go
 //
 // People's files: uploads, downloads, copies between servers, and the disk or bucket that holds them.
 //

@@ -10,6 +10,7 @@ import (
 
 	"parley/core/chat"
 	"parley/core/row"
+	"parley/realnet/internal/worker"
 	"parley/realnet/wire"
 )
 
@@ -48,7 +49,7 @@ func (a *admin) RevokeDomain(ctx context.Context, _ *wire.RevokeDomainRequest) (
 	}
 	reply := new(wire.RevokeDomainReply)
 	if reply.Done, err = a.server.certs.Revoke(ctx); err != nil {
-		reply.Problem = problemOf(err)
+		reply.Problem = worker.ErrorText(err)
 	}
 	return reply, nil
 }

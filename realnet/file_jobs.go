@@ -18,6 +18,7 @@ import (
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/socket"
 	"parley/realnet/internal/transfer"
+	"parley/realnet/internal/worker"
 )
 
 // files moves the bytes of people's files, as the replica decides (core/replica/internal/files). Nothing here waits in
@@ -215,7 +216,7 @@ func plainly(err error) string {
 	case (errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError))) && errors.As(err, &errno):
 		return "the server's disk: " + errno.Error()
 	}
-	return problemOf(err)
+	return worker.ErrorText(err)
 }
 
 var jobNames = map[replica.FileJobKind]string{

@@ -140,7 +140,7 @@ func passwordAnswer(job passwordJob, ok bool, hash string) replica.Input {
 func (l *loop) close() {
 	l.sendTimes.failOlder(0, l.now())
 	l.files.close()
-	l.provider.close()
+	l.provider.Close()
 	l.notifier.Close()
 	l.mailer.Close()
 	l.passwords.close()

@@ -2,7 +2,6 @@ package realnet
 
 import (
 	"context"
-	"errors"
 	"iter"
 
 	"google.golang.org/grpc"
@@ -17,7 +16,7 @@ import (
 
 // What an operator reads through a server's socket. Each answer shows all that was acknowledged before the call.
 
-var errNoMajority = errors.New("no answer in time: is there a majority?")
+var errNoMajority = worker.ErrNoMajority
 
 const pageWithin = worker.ReadTimeout
 

@@ -34,6 +34,7 @@ import (
 	"parley/realnet/internal/mailworker"
 	"parley/realnet/internal/pages"
 	"parley/realnet/internal/pause"
+	"parley/realnet/internal/ssoworker"
 	"parley/realnet/internal/timezone"
 	"parley/realnet/internal/transport"
 	"parley/realnet/search"
@@ -190,7 +191,7 @@ type Server struct {
 	certs     *certs.Cluster
 	bucket    bucketWatch
 	diskTest  diskTest
-	provider  *providerWorkers
+	provider  *ssoworker.Worker
 	mailer    *mailworker.Worker
 	pauses    *pause.Watch
 
@@ -399,7 +400,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.keepIndex(dialing) })
 	helpers.Go(func() { s.files.run(dialing) })
 	helpers.Go(func() { s.watchBucket(dialing) })
-	helpers.Go(func() { s.provider.watchSecret(dialing) })
+	helpers.Go(func() { s.provider.WatchSecret(dialing) })
 	if !host.From(ctx).SharesProcess {
 		helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })
 	}

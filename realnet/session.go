@@ -242,7 +242,7 @@ func (s *Server) policy() *wire.Policy {
 		MinPassword: uint32(s.minPassword()), InviteOnly: set.InviteOnly, Contact: s.texts.Load().contact,
 		TeamName: s.texts.Load().teamName, EditAlways: set.EditAlways,
 		FactorRequired: set.RequireFactor, Passkeys: s.hasPasskeys.Load(),
-		ProviderPage: s.provider.page(), ProviderName: s.provider.current().Name, ProviderRequired: set.RequireProvider,
+		ProviderPage: s.provider.Page(), ProviderName: s.provider.Provider().Name, ProviderRequired: set.RequireProvider,
 		EmojiVersion: s.emojiVersion.bytes(), CallUrl: s.texts.Load().callURL,
 		Mail: s.mailer.Settings().Relay.IsOn(), MailResets: s.mailer.Settings().OffersResets,
 	}

@@ -26,7 +26,7 @@ func (s *Server) noteSettings() {
 		s.machine.Chat().BackupRecipient(), s.machine.Chat().CallURL()}); now != *s.texts.Load() {
 		s.texts.Store(new(now))
 	}
-	s.provider.use(s.machine.Chat().Provider())
+	s.provider.Use(s.machine.Chat().Provider())
 	s.mailer.NoteSettings(s.machine.Chat())
 }
 
@@ -65,7 +65,7 @@ type liveSettings struct {
 func (s *Server) liveSettings() liveSettings {
 	set := s.settings.Load()
 	return liveSettings{s.largestFile(), s.texts.Load().teamName, set.EditAlways,
-		s.provider.current().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load(),
+		s.provider.Provider().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load(),
 		s.emojiVersion.told.Load(), s.texts.Load().callURL, s.mailer.Settings()}
 }
 

@@ -77,7 +77,7 @@ func (l *loop) status() *wire.StatusReply {
 	reply.PageTaken, _ = l.pageTaken.Load().(string)
 	reply.PageAddress = l.pages.View().Own().GetAddress()
 	l.certs.Describe(reply)
-	l.describeProvider(reply)
+	l.provider.Describe(reply, l.machine)
 	l.describePasskeys(reply)
 	l.describeTasks(reply)
 	c := l.roster.now()

@@ -10,7 +10,9 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"strings"
 	"time"
 
 	"parley/core/chat"
@@ -70,3 +72,14 @@ func AddClusterWarning(reply *wire.StatusReply, topic, text string) {
 
 // ReadTimeout is how long an operator's request may wait for a linearizable read.
 const ReadTimeout = 10 * time.Second
+
+// ErrNoMajority reports that a read or a command timed out, which usually means that the cluster has no quorum.
+var ErrNoMajority = errors.New("no answer in time: is there a majority?")
+
+// ErrorText returns an error's text as valid UTF-8, which protobuf strings require. It returns "" for nil.
+func ErrorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return strings.ToValidUTF8(err.Error(), "?")
+}

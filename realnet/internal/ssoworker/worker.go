@@ -1,4 +1,4 @@
-package realnet
+package ssoworker
 
 import (
 	"cmp"
@@ -20,10 +20,11 @@ import (
 	"parley/realnet/wire"
 )
 
-// providerWorkers ask the company's provider what the replica wants to know (core/replica/proof.go and
+// Worker ask the company's provider what the replica wants to know (core/replica/proof.go and
 // refresh_host.go). Nothing here waits in the loop, and no error here stops the server.
-type providerWorkers struct {
-	server *Server
+type Worker struct {
+	host   Host
+	cfg    Config
 	client atomic.Pointer[openid.Client] // for the provider in force, even if that is none. Only the loop replaces it
 
 	ctx        context.Context // ends with the loop
@@ -51,84 +52,80 @@ const (
 	maxExchanges = 16  // at a time. The replica bounds refreshes itself, so sign-ins cannot delay a removal
 	maxSignIns   = 256 // further ones are refused as busy, and repeated
 
-	signInWithin  = 10 * time.Second // including the wait for one of maxExchanges
+	SignInTimeout = 10 * time.Second // including the wait for one of maxExchanges
 	refreshWithin = 30 * time.Second // longer, because an answer that is lost may have the only valid token
 
 	providerLines = 20 // of each message in logfilter.Age: strangers decide how many sign-ins fail
 )
 
-func newProviderWorkers(s *Server) *providerWorkers {
-	w := &providerWorkers{server: s, exchanging: make(chan struct{}, maxExchanges), logged: map[string]int{}}
+// New returns a worker with SSO turned off, until Use is called.
+func New(h Host, cfg Config) *Worker {
+	w := &Worker{host: h, cfg: cfg, exchanging: make(chan struct{}, maxExchanges), logged: map[string]int{}}
 	w.ctx, w.stop = context.WithCancel(context.Background())
 	w.client.Store(openid.New(chat.Provider{}))
 	return w
 }
 
-// close cancels all requests, and waits for their goroutines. The loop has ended.
-func (w *providerWorkers) close() {
+// Close cancels all requests, and waits for their goroutines. The loop has ended.
+func (w *Worker) Close() {
 	w.stop()
 	w.working.Wait()
 	w.client.Load().Close()
 }
 
-// current returns the provider, as far as this server has applied the log.
-func (w *providerWorkers) current() chat.Provider { return w.client.Load().Provider() }
+// Provider returns the provider, as far as this server has applied the log.
+func (w *Worker) Provider() chat.Provider { return w.client.Load().Provider() }
 
-// page returns the origin to which the provider sends browsers back.
-func (w *providerWorkers) page() string { return w.client.Load().Page() }
+// Page returns the origin to which the provider sends browsers back.
+func (w *Worker) Page() string { return w.client.Load().Page() }
 
-// use puts a provider in force.
-func (w *providerWorkers) use(p chat.Provider) {
-	if p.Version != w.current().Version {
+// Use puts a provider in force.
+func (w *Worker) Use(p chat.Provider) {
+	if p.Version != w.Provider().Version {
 		w.client.Swap(openid.New(p)).Close()
 	}
 }
 
 // clientFor returns the client for a job, whose provider may have been replaced in the same round.
-func (w *providerWorkers) clientFor(p chat.Provider) *openid.Client {
+func (w *Worker) clientFor(p chat.Provider) *openid.Client {
 	if c := w.client.Load(); c.Provider().Version == p.Version {
 		return c
 	}
 	return openid.New(p)
 }
 
-// handOutToProvider begins what the replica asks for. Each job is answered once.
-func (l *loop) handOutToProvider() {
-	w := l.provider
-	w.noteReplies(l.out.Replies)
-	for _, job := range l.out.Proofs {
-		if job.Way != chat.ByProvider {
-			continue
-		}
-		secrets, ok := l.secretsOf(job.Conn, job.Call)
-		if !ok || w.signIns.Load() >= maxSignIns {
-			l.again = append(l.again, replica.ProofChecked{ID: job.ID, Busy: true})
-			continue
-		}
-		w.signIns.Add(1)
-		w.working.Go(func() {
-			defer w.signIns.Add(-1)
-			sent := parsePageProof(secrets.Proof)
-			proof := w.signIn(job, secrets, sent)
-			l.post(happening{input: replica.ProofChecked{ID: job.ID, Proof: proof, ConfirmName: sent.Confirm}})
-		})
+// StartSignIn begins to verify a sign-in, and later posts exactly one replica.ProofChecked. If too many sign-ins are in
+// progress, it returns false and posts nothing. Only the loop calls it.
+func (w *Worker) StartSignIn(job replica.CheckProof, secrets wire.Secrets) bool {
+	if w.signIns.Load() >= maxSignIns {
+		return false
 	}
-	for _, job := range l.out.Refreshes {
-		w.working.Go(func() { l.post(happening{input: w.refresh(job)}) })
-	}
+	w.signIns.Add(1)
+	w.working.Go(func() {
+		defer w.signIns.Add(-1)
+		sent := parsePageProof(secrets.Proof)
+		proof := w.signIn(job, secrets, sent)
+		w.host.Post(replica.ProofChecked{ID: job.ID, Proof: proof, ConfirmName: sent.Confirm})
+	})
+	return true
+}
+
+// StartRefresh begins a token refresh, and later posts exactly one replica.RefreshDone.
+func (w *Worker) StartRefresh(job replica.Refresh) {
+	w.working.Go(func() { w.host.Post(w.refresh(job)) })
 }
 
 const signInFailed = "a company sign-in has failed"
 
-func (w *providerWorkers) signIn(job replica.CheckProof, secrets wire.Secrets, sent pageProof) chat.Proof {
+func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent pageProof) chat.Proof {
 	if sent.Kept {
-		return w.exchanged.reuse(job, sent.Proof, w.server.now())
+		return w.exchanged.reuse(job, sent.Proof, w.host.Now())
 	}
 	refuse := func(code chat.Code, err error) chat.Proof {
 		w.log(signInFailed, "reason", err)
 		return chat.Proof{Refusal: code}
 	}
-	ctx, cancel := context.WithTimeout(w.ctx, signInWithin)
+	ctx, cancel := context.WithTimeout(w.ctx, SignInTimeout)
 	defer cancel()
 	select {
 	case w.exchanging <- struct{}{}:
@@ -147,22 +144,18 @@ func (w *providerWorkers) signIn(job replica.CheckProof, secrets wire.Secrets, s
 	if err != nil {
 		return refuse(openid.CodeOf(err), err)
 	}
-	w.exchanged.add(exchangedCode{job: job, proof: sent.Proof, person: person, until: w.server.now() + keepClaims})
+	w.exchanged.add(exchangedCode{job: job, proof: sent.Proof, person: person, until: w.host.Now() + keepClaims})
 	if len(secrets.Invite) == 0 {
-		w.server.post(happening{reached: func() { w.logRefusal(person) }})
+		w.host.Inspect(func(s *chat.State) { w.logRefusal(s, person) })
 	}
 	return chat.Proof{Claims: person.Claims}
 }
 
 // logRefusal logs why the rules of admission refuse somebody, because only the shell knows what was wrong with the
 // claims. The loop calls it.
-func (w *providerWorkers) logRefusal(person openid.Person) {
-	m := w.server.machine
-	if m.Settings() == (chat.Settings{}) { // its rows were discarded just now
-		return
-	}
-	p := m.Chat().Provider()
-	if v := m.Chat().Verdict(person.Claims); v.Code == chat.BadProof {
+func (w *Worker) logRefusal(s *chat.State, person openid.Person) {
+	p := s.Provider()
+	if v := s.Verdict(person.Claims); v.Code == chat.BadProof {
 		w.log(signInFailed, "reason", "the subject is too long")
 	} else if v.Code == chat.NotAdmitted && v.Account != "" {
 		w.log("somebody with a company account has the name of a suspended account, or its refused address",
@@ -173,7 +166,7 @@ func (w *providerWorkers) logRefusal(person openid.Person) {
 	}
 }
 
-func (w *providerWorkers) refresh(job replica.Refresh) replica.RefreshDone {
+func (w *Worker) refresh(job replica.Refresh) replica.RefreshDone {
 	ctx, cancel := context.WithTimeout(w.ctx, refreshWithin)
 	defer cancel()
 	var person openid.Person
@@ -185,14 +178,14 @@ func (w *providerWorkers) refresh(job replica.Refresh) replica.RefreshDone {
 		person.Subject = "" // a missing claim must not count as a lost group
 		err = person.Gap.Cause
 	}
-	done := replica.RefreshDone{ID: job.ID, Claims: person.Claims, Date: w.server.cfg.WallDate()}
+	done := replica.RefreshDone{ID: job.ID, Claims: person.Claims, Date: w.host.WallDate()}
 	if err == nil {
 		return done
 	}
 	failure := openid.FailureOf(err)
 	switch {
 	case person.RefreshToken != "":
-		w.unchecked.Store(&uncheckedRefresh{err, w.server.now()})
+		w.unchecked.Store(&uncheckedRefresh{err, w.host.Now()})
 		w.log("a company sign-in was renewed, but its domain and groups were not checked",
 			"subject", job.Subject, "reason", err)
 		if hasRules := len(job.Provider.Domains)+len(job.Provider.Groups) > 0; !hasRules && !failure.IsRefusal() {
@@ -208,9 +201,9 @@ func (w *providerWorkers) refresh(job replica.Refresh) replica.RefreshDone {
 	return done
 }
 
-func (w *providerWorkers) log(message string, args ...any) {
+func (w *Worker) log(message string, args ...any) {
 	w.mu.Lock()
-	if now := w.server.now(); now-w.logAt >= logfilter.Age {
+	if now := w.host.Now(); now-w.logAt >= logfilter.Age {
 		clear(w.logged)
 		w.logAt = now
 	}
@@ -218,35 +211,34 @@ func (w *providerWorkers) log(message string, args ...any) {
 	lines := w.logged[message]
 	w.mu.Unlock()
 	if lines <= providerLines && w.ctx.Err() == nil {
-		w.server.log.Warn(message, args...)
+		w.host.Log().Warn(message, args...)
 	}
 }
 
 // secret reads the client secret for each request, so a new one needs no restart.
-func (w *providerWorkers) secret() (string, error) {
-	cfg := &w.server.cfg
-	secret, err := openid.ReadSecret(cmp.Or(cfg.ClientSecretFile, filepath.Join(cfg.Dir, openid.SecretFile)))
+func (w *Worker) secret() (string, error) {
+	secret, err := openid.ReadSecret(cmp.Or(w.cfg.SecretFile, filepath.Join(w.cfg.Dir, openid.SecretFile)))
 	if err != nil {
-		return "", fmt.Errorf("%s lacks the client secret (%s: %w)", NodeName(w.server.home.ID), openid.SecretFile, err)
+		return "", fmt.Errorf("%s lacks the client secret (%s: %w)", w.host.ID(), openid.SecretFile, err)
 	}
 	return secret, nil
 }
 
-// watchSecret keeps the warning of checkSecret up to date, until ctx ends.
-func (w *providerWorkers) watchSecret(ctx context.Context) {
-	for w.checkSecret(); rest(ctx, time.Second); {
+// WatchSecret keeps the warning of checkSecret up to date, until ctx ends.
+func (w *Worker) WatchSecret(ctx context.Context) {
+	for w.checkSecret(); worker.Sleep(ctx, time.Second); {
 		w.checkSecret()
 	}
 }
 
 // checkSecret warns on followers too, because any server may lead next.
-func (w *providerWorkers) checkSecret() {
+func (w *Worker) checkSecret() {
 	remedy := ". On that server, run parleyd sso set --client-secret-file FILE"
-	if w.server.cfg.ClientSecretFile != "" {
+	if w.cfg.SecretFile != "" {
 		remedy = ". That server reads it from its own --client-secret-file: give parleyd sso set the same secret"
 	}
 	warning := ""
-	if p := w.current(); p.Issuer != "" {
+	if p := w.Provider(); p.Issuer != "" {
 		secret, err := w.secret()
 		if mark := openid.MarkOf(secret); err != nil {
 			warning = fmt.Sprintf("%v, so company sign-in fails while it leads%s", err, remedy)
@@ -254,29 +246,29 @@ func (w *providerWorkers) checkSecret() {
 			warning = "its client secret for company sign-in is not the one that was set last" + remedy
 		}
 	}
-	w.server.warn("client secret", warning)
+	w.host.Warn("client secret", warning)
 }
 
-// describeProvider adds the leader's warnings to a status.
-func (l *loop) describeProvider(reply *wire.StatusReply) {
-	page := l.provider.page()
+// Describe adds the leader's warnings to a status.
+func (w *Worker) Describe(reply *wire.StatusReply, r Replica) {
+	page := w.Page()
 	if page == "" || reply.Role != wire.Role_ROLE_LEADER || reply.Mending != "" {
 		return
 	}
 	warn := func(topic, text string) { worker.AddClusterWarning(reply, topic, text) }
-	if trouble := l.machine.ProviderTrouble(); trouble != "" {
+	if trouble := r.ProviderTrouble(); trouble != "" {
 		warn("provider", trouble)
 	}
-	if lost := l.machine.Chat().RuleWarning(); lost != "" {
+	if lost := r.Chat().RuleWarning(); lost != "" {
 		warn(strings.TrimPrefix(chat.RuleWarningTopic, "cluster "), lost)
 	}
-	if p, last := l.provider.current(), l.provider.unchecked.Load(); last != nil &&
-		l.now()-last.at < 2*time.Duration(p.RefreshNs()) {
+	if p, last := w.Provider(), w.unchecked.Load(); last != nil &&
+		w.host.Now()-last.at < 2*time.Duration(p.RefreshNs()) {
 		warn("provider claims",
 			fmt.Sprintf("a company sign-in was renewed without a check of its domain and groups: %.200v. Try parleyd sso test",
 				last.cause))
 	}
-	if d := l.machine.Chat().Domain(); d != nil && d.Name != "" && d.Name != pages.Host(page) && reply.Page != page {
+	if d := r.Chat().Domain(); d != nil && d.Name != "" && d.Name != pages.Host(page) && reply.Page != page {
 		warn("provider page", fmt.Sprintf("company sign-in returns to %s, but the cluster's domain is %s. "+
 			"Change the redirect URI at the provider, and run parleyd sso set --url %s", page,
 			d.Name, "https://"+d.Name))

@@ -1,4 +1,4 @@
-package realnet
+package ssoworker
 
 import (
 	"encoding/json"
@@ -66,8 +66,8 @@ func (e *exchangedCodes) reuse(job replica.CheckProof, proof openid.Proof, now t
 	return chat.Proof{Refusal: chat.ProofSpent}
 }
 
-// noteReplies keeps or drops the codes whose calls are answered. The loop calls it.
-func (w *providerWorkers) noteReplies(replies []replica.Reply) {
+// NoteReplies keeps or drops the codes whose calls are answered. The loop calls it.
+func (w *Worker) NoteReplies(replies []replica.Reply) {
 	e := &w.exchanged
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -82,11 +82,11 @@ func (w *providerWorkers) noteReplies(replies []replica.Reply) {
 			}
 		}
 	}
-	now := w.server.now()
+	now := w.host.Now()
 	e.list = slices.DeleteFunc(e.list, func(c exchangedCode) bool { return now >= c.until })
 }
 
-func (w *providerWorkers) noteReply(c *exchangedCode, code string) {
+func (w *Worker) noteReply(c *exchangedCode, code string) {
 	c.awaitsName = code == string(replica.NameNeeded)
 	if !c.awaitsName {
 		c.until = 0
