@@ -15,6 +15,7 @@ import (
 	"parley/internal/durable"
 	"parley/internal/mailconfig"
 	"parley/internal/openid"
+	"parley/realnet/internal/attachments"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/filelock"
 )
@@ -141,7 +142,7 @@ func usePreparedFiles(dir string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(mark.Close(), claimFiles(disk.System{}, dir))
+	return errors.Join(mark.Close(), attachments.Claim(disk.System{}, dir))
 }
 
 // removeDraftsCopies removes the copies of people's files in dir, but only if they came from the draft.

@@ -72,10 +72,9 @@
 //	gateway_delivery.go gateway_reached.go gateway_wait.go session_forward.go forward_quota.go
 //	gateway_pages.go gateway_provider.go passkey_advice.go
 //
-// People's files: uploads, downloads, copies between servers, and the disk or bucket that holds them.
+// Attachments: connects realnet/internal/attachments to the server, to peers, to operators and to the gateway.
 //
-//	file_jobs.go file_transfers.go file_service.go file_fetch.go file_disk.go file_stall.go file_owner.go bucket.go
-//	file_admin.go file_operator.go file_tools.go file_emoji.go
+//	file_host.go file_fetch.go gateway_files.go bucket.go file_admin.go file_operator.go file_tools.go file_emoji.go
 //
 // Workers: what they need of a server (realnet/internal/worker). Push notifications are in realnet/internal/pushworker.
 //

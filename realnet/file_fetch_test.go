@@ -9,12 +9,12 @@ import (
 	"io/fs"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
 
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/host"
+	"parley/realnet/internal/attachments"
 	"parley/realnet/internal/fingerprint"
 	"parley/realnet/trust"
 )
@@ -27,13 +27,13 @@ func TestFetchFileIsForMembers(t *testing.T) {
 	key := chat.FileKey{ID: 1 << 40, Sum: sha256.Sum256(data)}
 	size := int64(len(data))
 	n1 := p.n1.keys.of(1)
-	if err := p.n1.files.store.Put(t.Context(), key, size, bytes.NewReader(data)); err != nil {
+	if err := FilesIn(p.n1.cfg.Dir).store.Put(t.Context(), key, size, bytes.NewReader(data)); err != nil {
 		t.Fatal(err)
 	}
 	fetch := func(from trust.Key, as tls.Certificate) ([]byte, error) {
 		cc := must(dialMember(host.Host{}, p.n1.Addr(), from, as))
 		defer cc.Close()
-		r, err := fetchFile(t.Context(), cc, key, size)
+		r, err := attachments.Fetch(t.Context(), cc, key, size)
 		if err != nil {
 			return nil, err
 		}
@@ -48,7 +48,7 @@ func TestFetchFileIsForMembers(t *testing.T) {
 	}
 	clear := must(dialClear(p.n1.Addr()))
 	defer clear.Close()
-	_, err := fetchFile(t.Context(), clear, key, size)
+	_, err := attachments.Fetch(t.Context(), clear, key, size)
 	refused("clear text, while the key of n2 is not known", err)
 	p.link(showing(p.n2), accepted)
 	_, err = fetch(n1, certificate(p.birth, 2))
@@ -61,7 +61,7 @@ func TestFetchFileIsForMembers(t *testing.T) {
 	if _, err := fetch(fingerprint.Of(p.n2.Leaf), p.n2); err == nil {
 		t.Error("a file was taken from a server with another key")
 	}
-	if err := os.WriteFile(p.n1.files.store.Path(key), bytes.ToUpper(data), 0o600); err != nil {
+	if err := os.WriteFile(FilesIn(p.n1.cfg.Dir).store.Path(key), bytes.ToUpper(data), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := fetch(n1, p.n2); len(got) > 0 || !errors.Is(err, fs.ErrNotExist) {
@@ -73,18 +73,4 @@ func TestFetchFileIsForMembers(t *testing.T) {
 	p.n1.roster.adopt(without)
 	_, err = fetch(n1, p.n2)
 	refused("a server that was removed", err)
-}
-
-// The text of a failed file job goes into replies and the status. So it has no path, and is UTF-8
-// whatever a bucket has said.
-func TestFileErrorsAreFitForClients(t *testing.T) {
-	for want, err := range map[string]error{
-		"the server's disk: " + syscall.EACCES.Error(): &fs.PathError{Op: "open", Path: "/var/lib/parley/files",
-			Err: syscall.EACCES},
-		"acc?s refus?": errors.New("acc\xe8s refus\xe9"),
-	} {
-		if got := plainly(err); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
 }

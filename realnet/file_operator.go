@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"google.golang.org/grpc"
 
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/adminsocket"
+	"parley/realnet/internal/attachments"
 	"parley/realnet/wire"
 )
 
@@ -23,18 +23,10 @@ import (
 // UploadFile implements the wire's Admin.
 func (a *admin) UploadFile(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
 	if !a.transfers.TryRLock() {
-		return a.server.files.interrupted()
+		return a.server.files.Interrupted()
 	}
 	defer a.transfers.RUnlock()
-	body := newUploadBody(a.server, stream)
-	head, err := body.head()
-	if err != nil {
-		return err
-	}
-	_ = body.setDeadline(time.Time{}) // it cannot fail
-	u := body.upload(head)
-	u.SetDeadline = nil
-	return a.server.files.answerUpload(stream, fileClient{byOperator: true}, u)
+	return a.server.files.UploadForOperator(stream)
 }
 
 // sendUpload is the operator's end of UploadFile.
@@ -47,7 +39,7 @@ func sendUpload(
 	if err == nil && answer.GetRefusal() == nil {
 		sum := sha256.New()
 		ended := errors.New("the server has ended the upload")
-		err = sendParts(io.TeeReader(body, sum), func(data []byte) error {
+		err = attachments.SendParts(io.TeeReader(body, sum), func(data []byte) error {
 			if stream.Send(&wire.UploadPart{Data: data}) != nil {
 				return ended
 			}
@@ -144,10 +136,8 @@ func (d *operatorDownload) Close() error { return d.conn.Close() }
 // DownloadFile implements the wire's Admin.
 func (a *admin) DownloadFile(r *wire.DownloadRequest, stream grpc.ServerStreamingServer[wire.DownloadPart]) error {
 	if !a.transfers.TryRLock() {
-		return a.server.files.interrupted()
+		return a.server.files.Interrupted()
 	}
 	defer a.transfers.RUnlock()
-	ctx, stop := a.server.files.untilStop(stream.Context())
-	defer stop()
-	return a.server.files.answerDownload(ctx, fileClient{byOperator: true}, r, stream.Send, nil)
+	return a.server.files.DownloadForOperator(r, stream)
 }

@@ -18,12 +18,22 @@ import (
 	"parley/internal/disk"
 	"parley/internal/durable"
 	"parley/internal/host"
+	"parley/realnet/internal/attachments"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
 	"parley/realnet/internal/fingerprint"
 )
 
 // Backups and repairs reach files with nothing but a server's directory, whether that server runs or not.
+
+// ForeignFilesError says that a server's folder of files is outside its directory, and belongs to another one. It has
+// three string fields: Folder is DIR/files, Owner is the path of the other directory when it last used the folder, and
+// Record is the file that names the owner.
+type ForeignFilesError = attachments.ForeignFilesError
+
+// MayUseFiles fails with a ForeignFilesError if the folder of files in dir belongs to another directory.
+// It changes nothing.
+func MayUseFiles(dir string) error { return attachments.MayUseFiles(dir) }
 
 // FileFolder is the copies of people's files in a server's directory.
 type FileFolder struct {
@@ -43,7 +53,7 @@ func (d FileFolder) Mounted() error {
 		return nil // Get and Put report it
 	}
 	if err := d.store.Mounted(); err != nil {
-		return fmt.Errorf("%w. %s", err, mountRemedy(d.store))
+		return fmt.Errorf("%w. %s", err, attachments.MountRemedy(d.store))
 	}
 	return nil
 }
@@ -164,7 +174,7 @@ func (p FilePeer) Get(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 	if c.err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", NodeName(p.ID), c.err)
 	}
-	return fetchFile(ctx, c.cc, f.Key(), f.Size)
+	return attachments.Fetch(ctx, c.cc, f.Key(), f.Size)
 }
 
 // Close ends the connection.

@@ -75,12 +75,12 @@ func newCerts(s *Server) *certs.Cluster {
 	return c
 }
 
-// noteDomain lets the page see the domain in force, and watchBucket the bucket. While the rows are fetched again, the
+// noteDomain lets the page see the domain in force, and WatchBucket the bucket. While the rows are fetched again, the
 // last known certificates stay.
 func (s *Server) noteDomain() {
 	if s.machine.Settings() != (chat.Settings{}) {
 		s.certs.Publish(s.machine.Chat().Domain())
-		s.bucket.note(s.machine.Chat().Bucket())
+		s.files.NoteBucket(s.machine.Chat().Bucket())
 	}
 }
 

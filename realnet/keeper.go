@@ -28,9 +28,9 @@ func (k *storeKeeper) run() {
 		runtime.Gosched()
 		runtime.Gosched()
 		begin := time.Now()
-		k.server.files.throttle.Saving(k.server.now())
+		k.server.files.Throttle.Saving(k.server.now())
 		saved, err := k.server.store.Save(save)
-		k.server.files.throttle.Saved(k.server.now())
+		k.server.files.Throttle.Saved(k.server.now())
 		in, stop := replica.SaveAnswer(&save, saved, err)
 		if stop != nil {
 			k.server.stop(stop)

@@ -156,3 +156,16 @@ func socketError(ctx context.Context, dir string, err, undecided error) error {
 	}
 	return adminError(err, undecided)
 }
+
+// askFor makes a call for a client; false: ctx or the loop has ended.
+func (s *Server) askFor(ctx context.Context, call replica.Call) (replica.Reply, bool) {
+	answer := make(chan replica.Reply, 1)
+	s.said(happening{question: &call, answer: answer, arrived: s.now()})
+	select {
+	case r := <-answer:
+		return r, true
+	case <-s.over:
+	case <-ctx.Done():
+	}
+	return replica.Reply{}, false
+}

@@ -139,7 +139,7 @@ func passwordAnswer(job passwordJob, ok bool, hash string) replica.Input {
 // close ends what the loop began.
 func (l *loop) close() {
 	l.sendTimes.failOlder(0, l.now())
-	l.files.close()
+	l.files.Close()
 	l.provider.Close()
 	l.notifier.Close()
 	l.mailer.Close()
@@ -471,7 +471,7 @@ func (l *loop) handOut() {
 	l.porter.handOut(o)
 	l.purger.handOut(o)
 	for _, job := range o.FileJobs {
-		l.files.start(job)
+		l.files.Start(job)
 	}
 	l.handOutToProvider()
 	l.notifier.Start(o)

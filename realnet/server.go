@@ -26,6 +26,7 @@ import (
 	"parley/internal/latency"
 	"parley/internal/longtask"
 	"parley/realnet/client"
+	"parley/realnet/internal/attachments"
 	"parley/realnet/internal/buildinfo"
 	"parley/realnet/internal/certs"
 	"parley/realnet/internal/datadir"
@@ -140,7 +141,7 @@ type Server struct {
 	index    *search.Index
 	space    *space
 	tasks    *longtask.Board
-	files    *files
+	files    *attachments.Service
 	refusals logfilter.News
 	warnings warnings
 	posts    postCounts
@@ -189,7 +190,6 @@ type Server struct {
 	webIsOpen atomic.Bool  // see Gateway.SetWebOpen
 	pages     *pages.Directory
 	certs     *certs.Cluster
-	bucket    bucketWatch
 	diskTest  diskTest
 	provider  *ssoworker.Worker
 	mailer    *mailworker.Worker
@@ -282,7 +282,6 @@ func newServer(cfg ServerConfig, h *Home) *Server {
 	s.aborted, s.abort = context.WithCancel(context.Background())
 	s.pages, s.certs = openPages(s), newCerts(s)
 	s.pauses = pause.NewWatch(filepath.Join(cfg.Dir, "pauses"), s.log, pause.Tracing{AfterPause: cfg.TracePauses, Always: cfg.RecordPauses})
-	s.bucket.init()
 	s.provider = newProviderWorkers(s)
 	s.mailer = newMailer(s)
 	s.roster = newRoster(s)
@@ -382,7 +381,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	s.grpc = grpc.NewServer(append(transport.ServerOptions(loginWithin), grpc.Creds(newPortCredentials(s.keys.cert)), grpc.InTapHandle(s.beginStream))...)
 	wire.RegisterPeersServer(s.grpc, s)
 	wire.RegisterChatServer(s.grpc, s)
-	wire.RegisterFilesServer(s.grpc, fileService{files: s.files})
+	wire.RegisterFilesServer(s.grpc, s.files.FilesServer())
 	wire.RegisterSuccessionServer(s.grpc, s.lineage)
 
 	var helpers sync.WaitGroup
@@ -398,8 +397,8 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.lineage.run(dialing) })
 	helpers.Go(func() { s.watchContact(dialing) })
 	helpers.Go(func() { s.keepIndex(dialing) })
-	helpers.Go(func() { s.files.run(dialing) })
-	helpers.Go(func() { s.watchBucket(dialing) })
+	helpers.Go(func() { s.files.Run(dialing) })
+	helpers.Go(func() { s.files.WatchBucket(dialing) })
 	helpers.Go(func() { s.provider.WatchSecret(dialing) })
 	if !host.From(ctx).SharesProcess {
 		helpers.Go(func() { heap.Pace(dialing, s.sessions.Load) })

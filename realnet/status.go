@@ -58,11 +58,8 @@ func (l *loop) status() *wire.StatusReply {
 		reply.ToldWarnings = l.machine.Chat().Warnings()
 		reply.NoAdministrator = l.machine.Chat().LacksAdministrator()
 	}
-	st.Files.BucketError = l.bucket.problem(st.Files.Bucket, st.Files.BucketError)
-	reply.Files = wire.EncodeFileStatus(&st.Files)
-	l.files.describeDisk(reply, l.machine.Settings().ClusterFileQuota)
-	reply.Files.BucketKeepsDeleted = l.bucket.keepsDeleted(st.Files.Bucket)
-	st.Erasure.Files += l.files.store.HeldBack()
+	l.files.Describe(reply, &st.Files, l.machine.Settings().ClusterFileQuota)
+	st.Erasure.Files += l.files.HeldBack()
 	reply.Erasure = wire.EncodeErasureStatus(&st.Erasure)
 	reply.Erasure.InputLog, reply.Erasure.BeforeRecover = l.inputLog, l.beforeRecover.Load()
 	reply.DiskTestOverdue = l.diskTest.isOverdue()

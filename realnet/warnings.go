@@ -2,11 +2,14 @@ package realnet
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/dustin/go-humanize"
 
 	"parley/realnet/wire"
 )
@@ -88,4 +91,14 @@ func (l *loop) rollbackReports() (list []*wire.RollbackReport) {
 		}
 	}
 	return list
+}
+
+// lowSpace returns the warning for a disk with less than 1 GiB and less than a fifth free, or nothing. That is before
+// anything is refused.
+func lowSpace(path string, free, total int64, refused string) string {
+	if free >= min(ampleSpace, total/5) {
+		return ""
+	}
+	return fmt.Sprintf("the disk of %s has only %s free, and %s stop when it is nearly full. Make room there, or enlarge it",
+		path, humanize.IBytes(uint64(max(free, 0))), refused)
 }

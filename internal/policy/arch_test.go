@@ -209,15 +209,18 @@ var rooms = []room{
 		"core/chat core/raft core/replica internal/mailconfig realnet/wire", modules: "google.golang.org/grpc"},
 	{name: "realnet/internal/ssoworker", ours: inRealnet("logfilter pages worker") +
 		"core/chat core/replica internal/openid realnet/wire"},
+	{name: "realnet/internal/attachments", ours: inRealnet("blob contact datadir logfilter media socket transfer worker") +
+		"core/chat core/raft core/replica core/session internal/disk internal/emojiname realnet/emoji realnet/wire",
+		modules: "github.com/dustin/go-humanize google.golang.org/grpc"},
 	{name: "realnet/client", ours: "internal/host " + inRealnet("filelock fingerprint hostport socket transport words") + machines +
 		" internal/durable internal/onpanic core/watch realnet/trust realnet/wire",
 		modules: "google.golang.org/grpc google.golang.org/protobuf",
 		tests:   inRealnet("testport") + "realnet realnet/loopback realnet/realnettest " + goCmp},
-	{name: "realnet", ours: "internal/adminsocket internal/disk internal/emojiname internal/host internal/latency " +
-		inRealnet("blob media transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
-		inRealnet("worker mailworker pushworker ssoworker timezone") +
+	{name: "realnet", ours: "internal/adminsocket internal/disk internal/host internal/latency internal/mailconfig " +
+		inRealnet("blob transfer buildinfo certs contact datadir fdlimit filelock fingerprint heap hostport logfilter pages passkey password pasted pause socket succession transport webpush") +
+		inRealnet("attachments worker mailworker pushworker ssoworker timezone") +
 		machines + " internal/durable core/successor internal/onetime internal/openid realnet/client realnet/trust " +
-		"realnet/emoji realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure internal/longtask",
+		"realnet/search realnet/sqlite realnet/wire realnet/progress internal/exposure internal/longtask",
 		modules: "github.com/dustin/go-humanize google.golang.org/grpc golang.org/x/crypto/argon2 golang.org/x/net/netutil",
 		tests: inRealnet("testport webpush/pushtest") + "internal/passkeytest core/replica/storagetest linearizability linearizability/transcribe realnet/backup realnet/diary realnet/realnettest " +
 			"google.golang.org/protobuf " + goCmp},

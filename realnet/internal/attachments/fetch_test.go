@@ -1,4 +1,4 @@
-package realnet
+package attachments
 
 import (
 	"context"
@@ -57,7 +57,7 @@ func TestFetchTimeoutGrowsAndShrinks(t *testing.T) {
 			want    error
 		}{{50, errFetchStalled}, {50, errFetchStalled}, {50, nil}, {50, nil}, {1, nil}, {50, errFetchStalled}} {
 			source := &slowSource{interval: c.seconds * time.Second, parts: 10}
-			r, err := fetchAdaptively(t.Context(), source, chat.FileKey{}, 10*wire.PartSize, &stalls)
+			r, err := FetchAdaptively(t.Context(), source, chat.FileKey{}, 10*wire.PartSize, &stalls)
 			if err == nil {
 				_, err = io.Copy(io.Discard, r)
 				_ = r.Close()

@@ -1,4 +1,4 @@
-package realnet
+package attachments
 
 import (
 	"context"
@@ -16,13 +16,14 @@ import (
 	"parley/core/replica"
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/datadir"
+	"parley/realnet/internal/worker"
 	"parley/realnet/wire"
 )
 
 // fileDisk is what a server knows of the disk of its files. That disk may be away, fill up or refuse writes while the
 // store's works.
 type fileDisk struct {
-	rescanAt time.Duration // 0: the last scan was complete. Only files.run uses it
+	rescanAt time.Duration // 0: the last scan was complete. Only Service.Run uses it
 
 	telling sync.Mutex   // keeps FilesDisk.Away and the next FilesFound in order
 	away    atomic.Bool  // the replica was told so. It changes under telling
@@ -41,11 +42,11 @@ const (
 	lowTopic     = "files disk space"
 )
 
-func (f *files) folder() string { return datadir.FilesPath(f.server.cfg.Dir) }
+func (f *Service) folder() string { return datadir.FilesPath(f.cfg.Dir) }
 
 // noticeAway looks whether the disk is there. If it is not, the replica has been told by the time that
 // noticeAway returns.
-func (f *files) noticeAway() bool {
+func (f *Service) noticeAway() bool {
 	err := f.store.Mounted()
 	if err == nil {
 		return false
@@ -53,41 +54,42 @@ func (f *files) noticeAway() bool {
 	f.disk.telling.Lock()
 	defer f.disk.telling.Unlock()
 	if !f.disk.away.Swap(true) {
-		f.server.warn(awayTopic, fmt.Sprintf("it stores and serves no files, because %v. %s",
-			err, mountRemedy(f.store)))
-		f.server.post(happening{input: replica.FilesDisk{Away: true}})
+		f.host.Warn(awayTopic, fmt.Sprintf("it stores and serves no files, because %v. %s",
+			err, MountRemedy(f.store)))
+		f.host.Post(replica.FilesDisk{Away: true})
 	}
 	return true
 }
 
-func mountRemedy(store *blob.Store) string {
+// MountRemedy tells the operator what to do about a disk that is not mounted.
+func MountRemedy(store *blob.Store) string {
 	return "Mount the disk. If it is lost for good, put an empty one in its place, and delete " + store.NotePath()
 }
 
 // scan tells the replica which copies are on the disk: at the start, and when the disk is back.
-func (f *files) scan(ctx context.Context) {
+func (f *Service) scan(ctx context.Context) {
 	if f.noticeAway() || f.disk.jobs.Load() > 0 {
 		return
 	}
 	if f.disk.away.Load() {
-		if err := MayUseFiles(f.server.cfg.Dir); err != nil {
-			f.server.warn(awayTopic,
+		if err := MayUseFiles(f.cfg.Dir); err != nil {
+			f.host.Warn(awayTopic,
 				fmt.Sprintf("it stores and serves no files: %v. Mount this server's own disk", err))
 			return
 		}
 		f.claim()
 	}
 	found, err := f.store.Recover(ctx)
-	for attempt := 1; err != nil && attempt < scanAttempts && rest(ctx, lookEvery); attempt++ {
+	for attempt := 1; err != nil && attempt < scanAttempts && worker.Sleep(ctx, lookEvery); attempt++ {
 		found, err = f.store.Recover(ctx)
 	}
-	elsewhere := filesAreElsewhere(f.server.cfg.Dir)
+	elsewhere := filesAreElsewhere(f.cfg.Dir)
 	if ctx.Err() != nil || f.noticeAway() {
 		return
 	}
 	if err != nil {
-		f.disk.rescanAt = f.server.now() + rescanEvery
-		f.server.warn(filesTopic,
+		f.disk.rescanAt = f.host.Now() + rescanEvery
+		f.host.Warn(filesTopic,
 			fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk, then restart the server", err))
 	}
 	if elsewhere {
@@ -101,37 +103,40 @@ func (f *files) scan(ctx context.Context) {
 	defer f.disk.telling.Unlock()
 	f.tellFound(found)
 	f.disk.away.Store(false)
-	f.server.warn(awayTopic, "")
+	f.host.Warn(awayTopic, "")
 }
 
-const rescanEvery = time.Minute
+const (
+	lookEvery   = time.Second
+	rescanEvery = time.Minute
+)
 
 // rescan completes a scan that met errors, once the disk works again.
-func (f *files) rescan(ctx context.Context) {
-	if f.disk.rescanAt == 0 || f.server.now() < f.disk.rescanAt {
+func (f *Service) rescan(ctx context.Context) {
+	if f.disk.rescanAt == 0 || f.host.Now() < f.disk.rescanAt {
 		return
 	}
-	began := f.server.now()
+	began := f.host.Now()
 	found, err := f.store.Recover(ctx)
 	f.tellFound(found) // a later list only adds copies, so it may be incomplete
 	if err != nil {
-		now := f.server.now()
+		now := f.host.Now()
 		f.disk.rescanAt = now + max(rescanEvery, 20*(now-began)) // a permanent error must not keep a large disk busy
 		return
 	}
 	f.disk.rescanAt = 0
-	f.server.warn(filesTopic, "")
+	f.host.Warn(filesTopic, "")
 }
 
 // lookAtFileDisk measures the disk, and tries a write if one has failed.
-func (f *files) lookAtFileDisk(ctx context.Context) {
+func (f *Service) lookAtFileDisk(ctx context.Context) {
 	d := &f.disk
 	if free, total, err := f.diskSpace(); err == nil && d.elsewhere.Load() {
-		text := lowSpace(f.folder(), free, total, "uploads")
+		text := f.host.LowSpaceWarning(f.folder(), free, total)
 		d.free.Store(free)
 		d.low.Store(text != "")
-		f.server.warn(lowTopic, text)
-		f.server.post(happening{input: replica.FilesDisk{Room: free - 2*f.reserve(total)}})
+		f.host.Warn(lowTopic, text)
+		f.host.Post(replica.FilesDisk{Room: free - 2*f.reserve(total)})
 	}
 	if d.doubted.Swap(false) || d.failing.Load() {
 		text := ""
@@ -139,26 +144,23 @@ func (f *files) lookAtFileDisk(ctx context.Context) {
 			text = fmt.Sprintf("it cannot store files: %v. %s", err, writeRemedy(err))
 		}
 		d.failing.Store(text != "")
-		f.server.warn(failingTopic, text)
+		f.host.Warn(failingTopic, text)
 	}
 }
 
 // reserve is space.soft for a disk of files with this size.
-func (f *files) reserve(total int64) int64 {
-	if f.disk.elsewhere.Load() {
-		return min(f.soft, total/ofDisk)
-	}
-	return f.soft
+func (f *Service) reserve(total int64) int64 {
+	return f.host.Reserve(total, f.disk.elsewhere.Load())
 }
 
 // doubt schedules a trial write, if an error may come from the disk.
-func (f *files) doubt(err error) {
+func (f *Service) doubt(err error) {
 	if errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError)) {
 		f.disk.doubted.Store(true)
 	}
 }
 
-func (f *files) tryWrite(ctx context.Context) error {
+func (f *Service) tryWrite(ctx context.Context) error {
 	draft, err := f.store.Receive(ctx, 1, strings.NewReader("?"))
 	if err != nil {
 		return err
@@ -180,8 +182,16 @@ func writeRemedy(err error) string {
 	return "Check that disk (see dmesg), and that it is mounted for writing. The service also needs its folder in ReadWritePaths"
 }
 
+// Describe adds the state of the files, the bucket and the disk to a status. quota is the cluster's quota in bytes.
+func (f *Service) Describe(reply *wire.StatusReply, st *replica.FileStatus, quota int64) {
+	st.BucketError = f.bucket.problem(st.Bucket, st.BucketError)
+	reply.Files = wire.EncodeFileStatus(st)
+	f.describeDisk(reply, quota)
+	reply.Files.BucketKeepsDeleted = f.bucket.keepsDeleted(st.Bucket)
+}
+
 // describeDisk completes a status. The leader warns of the quota for all, once nine tenths of it are used.
-func (f *files) describeDisk(reply *wire.StatusReply, quota int64) {
+func (f *Service) describeDisk(reply *wire.StatusReply, quota int64) {
 	d := &f.disk
 	s := reply.Files
 	s.DiskFree = d.free.Load()
@@ -196,14 +206,4 @@ func (f *files) describeDisk(reply *wire.StatusReply, quota int64) {
 				"Erase old files, or raise it: parleyd set file-quota-cluster SIZE", humanize.IBytes(uint64(used)),
 				humanize.IBytes(uint64(quota))))
 	}
-}
-
-// lowSpace returns the warning for a disk with less than 1 GiB and less than a fifth free, or nothing. That is before
-// anything is refused.
-func lowSpace(path string, free, total int64, refused string) string {
-	if free >= min(ampleSpace, total/5) {
-		return ""
-	}
-	return fmt.Sprintf("the disk of %s has only %s free, and %s stop when it is nearly full. Make room there, or enlarge it",
-		path, humanize.IBytes(uint64(max(free, 0))), refused)
 }

@@ -1,4 +1,4 @@
-package realnet
+package attachments
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 
 	"parley/internal/disk"
 	"parley/realnet/internal/blob"
+	"parley/realnet/internal/worker"
 )
 
 // A stalled disk returns no error, so blob.Monitor times each operation. While one is overdue, the server warns and
@@ -15,31 +16,31 @@ import (
 const stalledTopic = "files disk stalled"
 
 // reportStalls keeps the warning up to date until ctx ends. It never touches the disk.
-func (f *files) reportStalls(ctx context.Context) {
-	for rest(ctx, lookEvery) {
+func (f *Service) reportStalls(ctx context.Context) {
+	for worker.Sleep(ctx, lookEvery) {
 		f.reportStall()
 	}
 }
 
-func (f *files) reportStall() {
+func (f *Service) reportStall() {
 	text := ""
 	if f.store.IO.Stalled() {
 		text = fmt.Sprintf("it cannot store files, because the disk of %s does not respond. "+
 			"Check that disk (see dmesg), and whether its file system is frozen", f.folder())
 	}
-	f.server.warn(stalledTopic, text)
+	f.host.Warn(stalledTopic, text)
 }
 
 // monitorFor returns m, or nil if the client has no other server to try and is better off waiting.
-func (f *files) monitorFor(c fileClient, m *blob.Monitor) *blob.Monitor {
-	if c.byOperator || f.server.roster.now().Alone(f.server.home.ID) {
+func (f *Service) monitorFor(c fileClient, m *blob.Monitor) *blob.Monitor {
+	if c.byOperator || f.host.IsAlone() {
 		return nil
 	}
 	return m
 }
 
 // receiveUnlessStalled is Store.Receive that can fail with blob.ErrStalled. It never reads body after it has returned.
-func (f *files) receiveUnlessStalled(
+func (f *Service) receiveUnlessStalled(
 	ctx context.Context, c fileClient, size int64, body io.Reader,
 ) (*blob.Draft, error) {
 	r := &detachableReader{from: body}
@@ -69,10 +70,10 @@ func (r *detachableReader) detach() {
 }
 
 // diskSpace measures the disk. That can block on a network file system.
-func (f *files) diskSpace() (free, total int64, err error) {
+func (f *Service) diskSpace() (free, total int64, err error) {
 	space, err := blob.Await(&f.store.Reads, func() ([2]int64, error) {
 		defer f.store.BeginRead()()
-		free, total, err := f.server.space.disk.Space(f.folder())
+		free, total, err := f.cfg.Disk.Space(f.folder())
 		return [2]int64{free, total}, err
 	}, nil)
 	return space[0], space[1], err

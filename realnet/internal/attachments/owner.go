@@ -1,4 +1,4 @@
-package realnet
+package attachments
 
 import (
 	"encoding/json"
@@ -70,8 +70,8 @@ func readFileOwner(d disk.Disk, record string) (owner fileOwner, err error) {
 	return owner, err
 }
 
-// claimFiles records that the folder of files belongs to dir, if there is such a folder yet.
-func claimFiles(d disk.Disk, dir string) error {
+// Claim records that the folder of files belongs to dir, if there is such a folder yet.
+func Claim(d disk.Disk, dir string) error {
 	if _, err := d.Stat(datadir.FilesPath(dir)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -105,12 +105,12 @@ func sameFile(a, b string) bool {
 }
 
 // claim keeps copies of the server's directory from using its folder of files. A full disk must not stop the server.
-func (f *files) claim() {
+func (f *Service) claim() {
 	if f.store.Mounted() != nil {
 		return
 	}
-	if err := claimFiles(f.server.cfg.disk(), f.server.cfg.Dir); err != nil {
-		f.server.log.Warn("cannot record that the folder of files belongs to this directory", "err", err)
+	if err := Claim(f.cfg.Disk, f.cfg.Dir); err != nil {
+		f.host.Log().Warn("cannot record that the folder of files belongs to this directory", "err", err)
 	}
 }
 

@@ -1,4 +1,4 @@
-package realnet
+package attachments
 
 import (
 	"bytes"
@@ -15,35 +15,32 @@ import (
 	"parley/realnet/internal/blob"
 	"parley/realnet/internal/media"
 	"parley/realnet/internal/transfer"
+	"parley/realnet/internal/worker"
 )
 
-// MayUpload says whether a file would be taken now. Like Upload and OpenFile, it fails with a *transfer.Refusal.
-func (g *Gateway) MayUpload(ctx context.Context, conn *GatewayConn, who transfer.Caller, key uint64, size int64) error {
-	f := g.server.files
-	_, err := f.mayUpload(ctx, fileClient{Caller: who, conn: conn.guest}, key, size, f.receiving.Load())
+// MayUpload checks whether a file would be accepted now. Like Upload and OpenFile, it fails with a *transfer.Refusal.
+func (f *Service) MayUpload(ctx context.Context, conn Conn, who transfer.Caller, key uint64, size int64) error {
+	_, err := f.mayUpload(ctx, fileClient{Caller: who, conn: conn}, key, size, f.receiving.Load())
 	return err
 }
 
-// Upload takes a file, and returns when it is stored. It checks all that MayUpload does before it reads a byte.
-func (g *Gateway) Upload(
-	ctx context.Context, conn *GatewayConn, who transfer.Caller, u transfer.Upload,
-) (chat.File, error) {
-	return g.server.files.upload(ctx, fileClient{Caller: who, conn: conn.guest}, u, nil)
+// Upload receives a file, and returns when it is stored. It makes the checks of MayUpload before it reads any data.
+func (f *Service) Upload(ctx context.Context, conn Conn, who transfer.Caller, u transfer.Upload) (chat.File, error) {
+	return f.upload(ctx, fileClient{Caller: who, conn: conn}, u, nil)
 }
 
-// OpenFile opens a file that the caller may read. If this server lacks it, the first read fetches it. ctx
-// also bounds the reads.
-func (g *Gateway) OpenFile(
-	ctx context.Context, conn *GatewayConn, who transfer.Caller, id chat.FileID,
+// OpenFile opens a file that the caller may read. If this server has no copy, the first read fetches one. ctx also
+// bounds the reads.
+func (f *Service) OpenFile(
+	ctx context.Context, conn Conn, who transfer.Caller, id chat.FileID,
 ) (*transfer.Download, error) {
-	return g.server.files.openAs(ctx, fileClient{Caller: who, conn: conn.guest},
-		replica.OpenFile{ID: id, Describe: true})
+	return f.openAs(ctx, fileClient{Caller: who, conn: conn}, replica.OpenFile{ID: id, Describe: true})
 }
 
 // fileClient is who asks for a transfer, and on which connection.
 type fileClient struct {
 	transfer.Caller
-	conn       *guestConn
+	conn       Conn
 	byOperator bool // there is neither a device nor a connection
 }
 
@@ -59,9 +56,10 @@ func (c fileClient) uploadWithin(usual time.Duration) time.Duration {
 // How long a transfer waits before its client is told to try again, perhaps at another server.
 const (
 	uploadSlotWithin   = 2 * time.Second
-	downloadSlotWithin = 10 * time.Second // a browser does not ask for a picture again
-	leaderWithin       = 5 * time.Second  // while the replica says that it cannot answer
-	fileCallWithin     = 15 * time.Second // while it says "not yet", and the file is not moving between servers
+	downloadSlotWithin = 10 * time.Second      // a browser does not ask for a picture again
+	askAgain           = 50 * time.Millisecond // between two queries of one transfer
+	leaderWithin       = 5 * time.Second       // while the replica says that it cannot answer
+	fileCallWithin     = 15 * time.Second      // while it says "not yet", and the file is not moving between servers
 	operatorWithin     = 24 * time.Hour
 	slowestSpread      = 256 << 10       // bytes a second: an upload has more time for reaching the other servers
 	syncsPerUpload     = 12              // in sequence, on all servers: an upload has more time on slow disks
@@ -73,7 +71,7 @@ func storeWithin(size int64, slowest time.Duration) time.Duration {
 	return fileCallWithin + time.Duration(size/slowestSpread)*time.Second + syncsPerUpload*min(slowest, slowestSync)
 }
 
-func (f *files) upload(ctx context.Context, c fileClient, u transfer.Upload, goAhead func() error) (chat.File, error) {
+func (f *Service) upload(ctx context.Context, c fileClient, u transfer.Upload, goAhead func() error) (chat.File, error) {
 	ctx, stop := f.untilStop(ctx)
 	defer stop()
 	if u.ForEmoji {
@@ -104,15 +102,15 @@ func (f *files) upload(ctx context.Context, c fileClient, u transfer.Upload, goA
 }
 
 // untilStop gives a context that also ends with the loop.
-func (f *files) untilStop(ctx context.Context) (context.Context, func()) {
+func (f *Service) untilStop(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	detach := context.AfterFunc(f.ctx, cancel)
 	return ctx, func() { detach(); cancel() }
 }
 
 // mayUpload takes into account the bytes that other uploads have yet to write.
-func (f *files) mayUpload(ctx context.Context, c fileClient, key uint64, size, others int64) (chat.UID, error) {
-	c.conn.keepPace(ctx, 1)
+func (f *Service) mayUpload(ctx context.Context, c fileClient, key uint64, size, others int64) (chat.UID, error) {
+	c.conn.Throttle(ctx)
 	r, err := f.ask(ctx, c, replica.MayUpload{Key: key, Size: size, Receiving: others, ByOperator: c.byOperator},
 		c.uploadWithin(fileCallWithin))
 	if err != nil {
@@ -127,7 +125,7 @@ func (f *files) mayUpload(ctx context.Context, c fileClient, key uint64, size, o
 	return r.Result.UID, nil
 }
 
-func (f *files) takeSlot(
+func (f *Service) takeSlot(
 	ctx context.Context, slots *transfer.Slots, uid chat.UID, within time.Duration, what string,
 ) (release func(), err error) {
 	ctx, stop := context.WithTimeout(ctx, within)
@@ -141,14 +139,14 @@ func (f *files) takeSlot(
 		what += " of one person"
 	}
 	return nil, &transfer.Refusal{Code: string(replica.Busy), Again: true,
-		Why: fmt.Sprintf("%s serves no more than %d %s at once", NodeName(f.server.home.ID), most, what)}
+		Why: fmt.Sprintf("%s serves no more than %d %s at once", f.host.ID().String(), most, what)}
 }
 
 // receive writes and syncs the bytes of an upload. others is what the replica was told of other uploads.
-func (f *files) receive(
+func (f *Service) receive(
 	ctx context.Context, c fileClient, u *transfer.Upload, others int64, goAhead func() error,
 ) (*blob.Draft, error) {
-	pause := f.server.guests.limits.Stall
+	pause := f.cfg.Stall
 	body := &roomyReader{files: f, left: u.Size, count: &f.receiving,
 		from: &transfer.Paced{From: u.Body, SetDeadline: u.SetDeadline, Pace: transfer.Pace{Pause: pause}}}
 	now := f.receiving.Add(u.Size) - u.Size
@@ -159,7 +157,7 @@ func (f *files) receive(
 		}
 	}
 	if goAhead != nil && goAhead() != nil {
-		return nil, f.interrupted()
+		return nil, f.Interrupted()
 	}
 	draft, err := f.receiveUnlessStalled(ctx, c, u.Size, body)
 	switch {
@@ -175,7 +173,7 @@ func (f *files) receive(
 	case errors.Is(err, blob.ErrWrong):
 		return nil, &transfer.Refusal{Code: string(chat.BadFile), Why: err.Error()}
 	case f.ctx.Err() != nil:
-		return nil, f.interrupted()
+		return nil, f.Interrupted()
 	case errors.As(err, new(*transfer.SourceError)), ctx.Err() != nil:
 		if refusal, ok := errors.AsType[*transfer.Refusal](err); ok {
 			return nil, refusal
@@ -187,7 +185,7 @@ func (f *files) receive(
 }
 
 // awaitStored offers a draft to the replica, until the file is stored.
-func (f *files) awaitStored(
+func (f *Service) awaitStored(
 	ctx context.Context, c fileClient, u *transfer.Upload, draft *blob.Draft,
 ) (chat.File, error) {
 	f.mu.Lock()
@@ -218,12 +216,12 @@ func (f *files) awaitStored(
 }
 
 // open returns when this server has a copy.
-func (f *files) open(ctx context.Context, c fileClient, id chat.FileID) (*transfer.Download, error) {
+func (f *Service) open(ctx context.Context, c fileClient, id chat.FileID) (*transfer.Download, error) {
 	return f.openAs(ctx, c, replica.OpenFile{ID: id, ByOperator: c.byOperator})
 }
 
-func (f *files) openAs(ctx context.Context, c fileClient, q replica.OpenFile) (*transfer.Download, error) {
-	c.conn.keepPace(ctx, 1)
+func (f *Service) openAs(ctx context.Context, c fileClient, q replica.OpenFile) (*transfer.Download, error) {
+	c.conn.Throttle(ctx)
 	r, err := f.ask(ctx, c, q, fileCallWithin)
 	if err != nil {
 		return nil, err
@@ -241,29 +239,28 @@ func (f *files) openAs(ctx context.Context, c fileClient, q replica.OpenFile) (*
 		return fetch()
 	}
 	return transfer.NewDownload(*r.File, transfer.Source{
-		Store: f.store, Pause: f.server.guests.limits.Stall, Fetch: fetch, Repair: repair, Refuse: f.refuseDisk,
+		Store: f.store, Pause: f.cfg.Stall, Fetch: fetch, Repair: repair, Refuse: f.refuseDisk,
 		HasRoom: f.hasRoom, Release: release,
 		Reads: f.monitorFor(c, &f.store.Reads),
 	}), nil
 }
 
 // ask repeats a query for a client until the replica has applied it, or refused it for good, or the time is up.
-func (f *files) ask(ctx context.Context, c fileClient, q replica.Query, within time.Duration) (replica.Reply, error) {
-	s := f.server
-	until := s.now() + within
-	lastBusy := s.now()
+func (f *Service) ask(ctx context.Context, c fileClient, q replica.Query, within time.Duration) (replica.Reply, error) {
+	until := f.host.Now() + within
+	lastBusy := f.host.Now()
 	for {
-		asked := s.now()
-		r, ok := s.askFor(ctx, replica.Call{Device: c.Device, Token: c.Token, Bot: c.Bot, Query: q})
+		asked := f.host.Now()
+		r, ok := f.host.Call(ctx, replica.Call{Device: c.Device, Token: c.Token, Bot: c.Bot, Query: q})
 		if !ok {
-			return r, f.interrupted()
+			return r, f.Interrupted()
 		}
 		if r.Class == session.Applied {
-			s.guests.connLoggedIn(c.conn)
+			c.conn.SignedIn()
 			return r, nil
 		}
 		if f.isMoving(q) {
-			until = s.now() + within
+			until = f.host.Now() + within
 		}
 		if f.disk.away.Load() && r.Code == string(replica.Unavailable) { // waiting here would not help
 			return r, f.refuseDisk(blob.ErrAway)
@@ -274,50 +271,36 @@ func (f *files) ask(ctx context.Context, c fileClient, q replica.Query, within t
 			if f.monitorFor(c, &f.store.IO).Stalled() {
 				return r, f.refuseDisk(blob.ErrStalled)
 			}
-			lastBusy = s.now()
+			lastBusy = f.host.Now()
 			refusal.Why = cmp.Or(r.Why, "the servers have not passed the file on in time")
 		case replica.Unavailable, replica.NotLeader:
 			refusal.Code = string(replica.Unavailable)
-			refusal.Why = cmp.Or(r.Why, NodeName(s.home.ID)+" does not reach a majority of the servers")
+			refusal.Why = cmp.Or(r.Why, f.host.ID().String()+" does not reach a majority of the servers")
 		default:
 			refusal.Again = r.Code == string(replica.Rate) || r.Code == string(replica.Differ)
 			return r, refusal
 		}
-		if s.now() >= until || (s.now() >= lastBusy+leaderWithin && !c.byOperator) {
+		if f.host.Now() >= until || (f.host.Now() >= lastBusy+leaderWithin && !c.byOperator) {
 			return r, refusal
 		}
-		if !rest(ctx, asked+askAgain-s.now()) { // no pause if the replica has waited
-			return r, f.interrupted()
+		if !worker.Sleep(ctx, asked+askAgain-f.host.Now()) { // no pause if the replica has waited
+			return r, f.Interrupted()
 		}
 	}
 }
 
-// askFor makes a call for a client; false: ctx or the loop has ended.
-func (s *Server) askFor(ctx context.Context, call replica.Call) (replica.Reply, bool) {
-	answer := make(chan replica.Reply, 1)
-	s.said(happening{question: &call, answer: answer, arrived: s.now()})
-	select {
-	case r := <-answer:
-		return r, true
-	case <-s.over:
-	case <-ctx.Done():
-	}
-	return replica.Reply{}, false
-}
-
-// interrupted is the answer when the server stops. A client that has gone gets the same, and does not read it.
-func (f *files) interrupted() error {
+// Interrupted is the answer when the server stops. A client that has gone gets the same, and does not read it.
+func (f *Service) Interrupted() error {
 	return &transfer.Refusal{Code: string(replica.Unavailable),
-		Why: NodeName(f.server.home.ID) + " is stopping", Again: true}
+		Why: f.host.ID().String() + " is stopping", Again: true}
 }
 
 // refuseDisk is the answer when this server's disk fails a transfer.
-func (f *files) refuseDisk(err error) error {
-	s := f.server
+func (f *Service) refuseDisk(err error) error {
 	f.doubt(err)
 	f.reportStall()
-	if s.refusals.IsNews("transfer: "+plainly(err), s.now()) {
-		s.log.Warn("cannot write or read a file", "err", err)
+	if f.cfg.Logged.IsNews("transfer: "+plainly(err), f.host.Now()) {
+		f.host.Log().Warn("cannot write or read a file", "err", err)
 	}
 	if blob.NoSpace(err) {
 		return &transfer.Refusal{Code: string(replica.NoSpace), Why: plainly(err)}

@@ -1,4 +1,4 @@
-package realnet
+package attachments
 
 import (
 	"context"
@@ -19,33 +19,37 @@ import (
 	"parley/realnet/wire"
 )
 
+// FilesServer returns the gRPC service through which clients upload and download files.
+func (f *Service) FilesServer() wire.FilesServer { return fileService{files: f} }
+
 // fileService implements the wire's Files. Until the replica has accepted its login, a stream is a stranger's: what it
 // sends is small, comes soon, and counts against Limits.Buffers. So do the bytes that a client has not read yet.
 type fileService struct {
 	wire.UnimplementedFilesServer
-	files *files
+	files *Service
 }
 
 const (
-	mostFileHead = 16 << 10 // bytes of the first message of an upload or a download
-	mostFilePart = 1 << 20  // bytes of data in a later one
+	headWithin   = 10 * time.Second // from the start of an upload to its first message
+	mostFileHead = 16 << 10         // bytes of the first message of an upload or a download
+	mostFilePart = 1 << 20          // bytes of data in a later one
 )
 
 // Upload implements the wire's Files.
 func (fs fileService) Upload(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
-	body := newUploadBody(fs.files.server, stream)
+	body := newUploadBody(fs.files.host, stream)
 	head, err := body.head()
 	if err != nil {
 		return err
 	}
-	c, err := clientOf(stream.Context(), head.GetDevice(), head.GetSecret())
+	c, err := fs.files.clientOf(stream.Context(), head.GetDevice(), head.GetSecret())
 	if err != nil {
 		return err
 	}
 	return fs.files.answerUpload(stream, c, body.upload(head))
 }
 
-func (f *files) answerUpload(
+func (f *Service) answerUpload(
 	stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply], c fileClient, u transfer.Upload,
 ) error {
 	file, err := f.upload(stream.Context(), c, u, func() error { return stream.Send(&wire.UploadReply{}) })
@@ -55,11 +59,11 @@ func (f *files) answerUpload(
 	return stream.Send(&wire.UploadReply{File: wire.EncodeFile(&file)})
 }
 
-func clientOf(ctx context.Context, device, secret []byte) (c fileClient, err error) {
+func (f *Service) clientOf(ctx context.Context, device, secret []byte) (c fileClient, err error) {
 	if c.Device, c.Token, err = wire.DecodeDevice(device, secret); err != nil {
 		return c, status.Error(codes.InvalidArgument, err.Error())
 	}
-	c.conn = connOf(ctx)
+	c.conn = f.host.ConnOf(ctx)
 	return c, nil
 }
 
@@ -82,6 +86,7 @@ func encodeRefusal(err error) *wire.Reply {
 // calls it. That receives one part while the one before is written.
 type uploadBody struct {
 	stream   grpc.ServerStream
+	conn     Conn
 	free     chan *wire.Part // to receive into; has room for all
 	received chan *wire.Part // has room for all; closed after failed is set
 	failed   error
@@ -94,12 +99,13 @@ type uploadBody struct {
 
 const uploadParts = 2
 
-func newUploadBody(s *Server, stream grpc.ServerStream) *uploadBody {
-	b := &uploadBody{stream: stream, free: make(chan *wire.Part, uploadParts),
+func newUploadBody(h Host, stream grpc.ServerStream) *uploadBody {
+	b := &uploadBody{stream: stream, conn: h.ConnOf(stream.Context()),
+		free:     make(chan *wire.Part, uploadParts),
 		received: make(chan *wire.Part, uploadParts),
-		deadline: time.NewTimer(helloWithin)}
+		deadline: time.NewTimer(headWithin)}
 	b.free <- &wire.Part{Frame: &wire.UploadPart{}, Most: mostFileHead}
-	s.streams.Go(func() {
+	h.Go(func() {
 		defer close(b.received)
 		b.failed = b.receive()
 	})
@@ -114,7 +120,7 @@ func (b *uploadBody) receive() error {
 			if err := b.stream.RecvMsg(part); err != nil {
 				return err
 			}
-			connOf(ctx).account(func(held *buffered) { held.unread -= messageHead + part.Bytes })
+			b.conn.Consumed(part.Bytes)
 			b.received <- part
 		case <-ctx.Done():
 			return ctx.Err()
@@ -208,12 +214,12 @@ func (fs fileService) Download(r *wire.DownloadRequest, stream grpc.ServerStream
 	}
 	ctx, stop := fs.files.untilStop(stream.Context())
 	defer stop()
-	c, err := clientOf(ctx, r.GetDevice(), r.GetSecret())
+	c, err := fs.files.clientOf(ctx, r.GetDevice(), r.GetSecret())
 	if err != nil {
 		return err
 	}
-	c.conn.account(func(b *buffered) { b.unread -= messageHead + r.Size() })
-	unwritten := &wire.Meter{Holds: c.conn.hold}
+	c.conn.Consumed(r.Size())
+	unwritten := &wire.Meter{Holds: c.conn.Hold}
 	send := func(part *wire.DownloadPart) error {
 		return stream.SendMsg(&wire.Metered{Frame: part, Meter: unwritten})
 	}
@@ -223,7 +229,7 @@ func (fs fileService) Download(r *wire.DownloadRequest, stream grpc.ServerStream
 }
 
 // answerDownload sends the file and its bytes, or a refusal. setDeadline is that of a transfer.Download.
-func (f *files) answerDownload(
+func (f *Service) answerDownload(
 	ctx context.Context, c fileClient, r *wire.DownloadRequest, send func(*wire.DownloadPart) error,
 	setDeadline func(time.Time) error,
 ) error {
@@ -236,7 +242,7 @@ func (f *files) answerDownload(
 		return err
 	}
 	d.SetDeadline = setDeadline
-	err = sendParts(d, func(data []byte) error { return send(&wire.DownloadPart{Data: data}) })
+	err = SendParts(d, func(data []byte) error { return send(&wire.DownloadPart{Data: data}) })
 	if errors.As(err, new(*transfer.Refusal)) {
 		return send(&wire.DownloadPart{Refusal: encodeRefusal(err)})
 	}
@@ -244,7 +250,7 @@ func (f *files) answerDownload(
 }
 
 // openAt gives a download that is ready at the offset.
-func (f *files) openAt(ctx context.Context, c fileClient, r *wire.DownloadRequest) (*transfer.Download, error) {
+func (f *Service) openAt(ctx context.Context, c fileClient, r *wire.DownloadRequest) (*transfer.Download, error) {
 	key, _ := chat.ParseFileKey(r.GetKey()) // no file has the id 0
 	d, err := f.open(ctx, c, key.ID)
 	if err != nil {

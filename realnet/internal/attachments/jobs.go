@@ -1,4 +1,4 @@
-package realnet
+package attachments
 
 import (
 	"context"
@@ -21,23 +21,13 @@ import (
 	"parley/realnet/internal/worker"
 )
 
-// files moves the bytes of people's files, as the replica decides (core/replica/internal/files). Nothing here waits in
+// Service moves the bytes of people's files, as the replica decides (core/replica/internal/files). Nothing here waits in
 // the loop, and no error here stops the server.
-//
-//   - file_jobs.go: the replica's jobs.
-//   - file_disk.go: the scan, and a disk that is away, fills up or refuses writes.
-//   - file_stall.go: a disk that does not respond.
-//   - file_fetch.go: how one server fetches a file from another.
-//   - file_transfers.go: uploads and downloads, for gRPC and for the page.
-//   - file_service.go: their gRPC streams.
-//   - file_admin.go: the surveys and checks that operators ask for.
-//   - file_operator.go: their uploads and downloads.
-//   - file_tools.go: how backups and repairs reach files without a running server.
-//   - file_owner.go: what keeps a copy of the server's directory from deleting the original's files.
-type files struct {
-	server *Server
+type Service struct {
+	host   Host
+	cfg    Config
 	store  *blob.Store
-	soft   int64 // see space
+	bucket bucketWatch
 	disk   fileDisk
 
 	copied  bool        // the server's directory may be a copy
@@ -49,9 +39,9 @@ type files struct {
 	scanned chan struct{}  // closed when the replica has been told what is on the disk, or that it is away
 
 	uploads, downloads *transfer.Slots
-	receiving          atomic.Int64 // bytes that uploads have yet to write
-	throttle           transfer.Throttle
-	fetchTimeout       socket.Timeout // of the connections on which peers fetch files
+	receiving          atomic.Int64      // bytes that uploads have yet to write
+	Throttle           transfer.Throttle // is told when the store saves
+	FetchTimeout       socket.Timeout    // of the connections on which peers fetch files
 
 	mu       sync.Mutex
 	drafts   map[uint64]*blob.Draft // of the uploads that wait for the replica, by replica.Upload.Temp
@@ -60,41 +50,48 @@ type files struct {
 	sending  map[[32]byte]int    // copies that peers are fetching, by SHA-256
 }
 
-func openFiles(s *Server) (*files, error) {
-	store, err := blob.OpenOn(s.cfg.disk(), datadir.FilesPath(s.cfg.Dir))
+// Open opens the folder of files. It fails with a *ForeignFilesError if the folder belongs to another directory.
+func Open(h Host, cfg Config) (*Service, error) {
+	store, err := blob.OpenOn(cfg.Disk, datadir.FilesPath(cfg.Dir))
 	if err != nil {
 		return nil, fmt.Errorf("open the directory of files: %w", err)
 	}
-	if err := MayUseFiles(s.cfg.Dir); err != nil && store.Mounted() == nil { // else scan asks when the disk is back
+	if err := MayUseFiles(cfg.Dir); err != nil && store.Mounted() == nil { // else scan asks when the disk is back
 		return nil, err
 	}
-	limits := s.guests.limits
-	f := &files{
-		server: s, store: store, soft: s.space.soft, copied: isCopy(s.cfg.disk(), s.cfg.Dir), scanned: make(chan struct{}),
+	f := &Service{
+		host: h, cfg: cfg, store: store, copied: isCopy(cfg.Disk, cfg.Dir), scanned: make(chan struct{}),
 		drafts: map[uint64]*blob.Draft{}, arriving: map[chat.FileID]int{}, sending: map[[32]byte]int{},
-		uploads:   transfer.NewSlots(limits.Uploads, max(1, limits.Uploads/4)),
-		downloads: transfer.NewSlots(limits.Downloads, max(1, limits.Downloads/8)),
+		uploads:   transfer.NewSlots(cfg.Uploads, max(1, cfg.Uploads/4)),
+		downloads: transfer.NewSlots(cfg.Downloads, max(1, cfg.Downloads/8)),
 	}
 	f.ctx, f.stop = context.WithCancel(context.Background())
+	f.bucket.init()
 	store.Yield = f.yield
 	f.claim()
 	return f, nil
 }
 
-// close cancels all jobs and transfers, and waits for the jobs. The loop has ended.
-func (f *files) close() {
+// Close cancels all jobs and transfers, and waits for the jobs. The loop has ended.
+func (f *Service) Close() {
 	f.stop()
 	f.working.Wait()
 }
+
+// Context returns a context that Close cancels.
+func (f *Service) Context() context.Context { return f.ctx }
+
+// HeldBack returns the number of removals that are waiting for a backup to finish.
+func (f *Service) HeldBack() int { return f.store.HeldBack() }
 
 const (
 	scanAttempts = 3
 	filesTopic   = "files"
 )
 
-// run tells the replica which copies are on the disk. Until ctx ends it then watches the disk, and does the removals
+// Run tells the replica which copies are on the disk. Until ctx ends it then watches the disk, and does the removals
 // that a backup has held back.
-func (f *files) run(ctx context.Context) {
+func (f *Service) Run(ctx context.Context) {
 	var reporter sync.WaitGroup
 	defer reporter.Wait()
 	reporter.Go(func() { f.reportStalls(ctx) })
@@ -103,7 +100,7 @@ func (f *files) run(ctx context.Context) {
 		return
 	}
 	close(f.scanned)
-	for rest(ctx, lookEvery) {
+	for worker.Sleep(ctx, lookEvery) {
 		if f.disk.away.Load() {
 			f.scan(ctx)
 		} else if !f.noticeAway() {
@@ -115,16 +112,16 @@ func (f *files) run(ctx context.Context) {
 	}
 }
 
-func (f *files) tellFound(found []blob.Copy) {
+func (f *Service) tellFound(found []blob.Copy) {
 	list := make([]replica.FoundFile, len(found))
 	for i, c := range found {
 		list[i] = replica.FoundFile(c)
 	}
-	f.server.post(happening{input: replica.FilesFound{List: list}})
+	f.host.Post(replica.FilesFound{List: list})
 }
 
-// start begins a job, which is answered once. The loop calls it.
-func (f *files) start(job replica.FileJob) {
+// Start begins a job, which is answered once. The loop calls it.
+func (f *Service) Start(job replica.FileJob) {
 	f.disk.jobs.Add(1)
 	f.working.Go(func() {
 		defer f.disk.jobs.Add(-1)
@@ -139,18 +136,18 @@ func (f *files) start(job replica.FileJob) {
 			f.claim()
 		}
 		if job.Bucket != "" && done.Failure == replica.FileFailed {
-			f.server.bucket.jobFailed()
+			f.bucket.jobFailed()
 		}
 		f.noticeAway()
-		f.server.post(happening{input: done})
+		f.host.Post(done)
 	})
 }
 
-func (f *files) do(ctx context.Context, job *replica.FileJob) (listed []replica.FoundFile, err error) {
+func (f *Service) do(ctx context.Context, job *replica.FileJob) (listed []replica.FoundFile, err error) {
 	var bucket Bucket
 	if job.Bucket != "" {
-		ctx = f.server.onHost(ctx)
-		if bucket, err = f.server.openBucket(job.Bucket); err != nil {
+		ctx = f.host.WithNetwork(ctx)
+		if bucket, err = f.host.OpenBucket(job.Bucket); err != nil {
 			return nil, err
 		}
 	}
@@ -167,7 +164,7 @@ func (f *files) do(ctx context.Context, job *replica.FileJob) (listed []replica.
 		return nil, f.putInBucket(ctx, job, bucket)
 	case replica.RemoveFromBucket:
 		if f.copied { // a failure would count against the bucket. The next listing finds the object again
-			f.server.warn("copied directory", keepsBucket)
+			f.host.Warn("copied directory", keepsBucket)
 			return nil, errNoCopy
 		}
 		return nil, bucket.Remove(ctx, job.Key.String())
@@ -227,22 +224,21 @@ var jobNames = map[replica.FileJobKind]string{
 }
 
 // logFailure tells of each bad copy, and once a minute of other failures of one kind.
-func (f *files) logFailure(job *replica.FileJob, failure replica.FileFailure, err error) {
-	s := f.server
+func (f *Service) logFailure(job *replica.FileJob, failure replica.FileFailure, err error) {
 	switch {
 	case f.ctx.Err() != nil:
 	case job.Kind == replica.CheckFile && (failure != replica.FileFailed || errors.Is(err, blob.ErrDamaged)):
-		if s.refusals.IsNews("bad copy "+job.Key.String(), s.now()) {
-			s.log.Warn("the copy of a file is damaged or gone, and is fetched again. Check the disk",
+		if f.cfg.Logged.IsNews("bad copy "+job.Key.String(), f.host.Now()) {
+			f.host.Log().Warn("the copy of a file is damaged or gone, and is fetched again. Check the disk",
 				"file", job.Key.String(), "err", err)
 		}
 	case failure != replica.FileMissing &&
-		s.refusals.IsNews(fmt.Sprint("file job ", job.Kind, job.From, failure), s.now()):
-		s.log.Warn("cannot "+jobNames[job.Kind]+", and will try again", "file", job.Key.ID, "err", err)
+		f.cfg.Logged.IsNews(fmt.Sprint("file job ", job.Kind, job.From, failure), f.host.Now()):
+		f.host.Log().Warn("cannot "+jobNames[job.Kind]+", and will try again", "file", job.Key.ID, "err", err)
 	}
 }
 
-func (f *files) keep(job *replica.FileJob) error {
+func (f *Service) keep(job *replica.FileJob) error {
 	f.mu.Lock()
 	draft := f.drafts[job.Temp]
 	f.mu.Unlock()
@@ -256,12 +252,12 @@ func (f *files) keep(job *replica.FileJob) error {
 	return err
 }
 
-func (f *files) pull(ctx context.Context, job *replica.FileJob, bucket Bucket) (err error) {
+func (f *Service) pull(ctx context.Context, job *replica.FileJob, bucket Bucket) (err error) {
 	var from io.ReadCloser
 	if bucket != nil {
 		from, err = bucket.Get(ctx, job.Key.String())
 	} else {
-		from, err = f.server.fetchFrom(ctx, job.From, job.Key, job.Size)
+		from, err = f.host.FetchFrom(ctx, job.From, job.Key, job.Size)
 	}
 	if err != nil {
 		return asMissing(err)
@@ -276,7 +272,7 @@ func (f *files) pull(ctx context.Context, job *replica.FileJob, bucket Bucket) (
 	return err
 }
 
-func (f *files) countArriving(id chat.FileID, more int) {
+func (f *Service) countArriving(id chat.FileID, more int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.arriving[id] += more; f.arriving[id] == 0 {
@@ -284,7 +280,7 @@ func (f *files) countArriving(id chat.FileID, more int) {
 	}
 }
 
-func (f *files) countSending(sum [32]byte, more int) {
+func (f *Service) countSending(sum [32]byte, more int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.sending[sum] += more
@@ -294,7 +290,7 @@ func (f *files) countSending(sum [32]byte, more int) {
 }
 
 // isMoving reports whether the file that a query waits for is being transferred between servers.
-func (f *files) isMoving(q replica.Query) bool {
+func (f *Service) isMoving(q replica.Query) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch q := q.(type) {
@@ -306,14 +302,7 @@ func (f *files) isMoving(q replica.Query) bool {
 	return false
 }
 
-func (s *Server) openBucket(url string) (Bucket, error) {
-	if s.cfg.OpenBucket == nil {
-		return nil, fmt.Errorf("the program that runs %s has no client for buckets", NodeName(s.home.ID))
-	}
-	return s.cfg.OpenBucket(url)
-}
-
-func (f *files) putInBucket(ctx context.Context, job *replica.FileJob, bucket Bucket) error {
+func (f *Service) putInBucket(ctx context.Context, job *replica.FileJob, bucket Bucket) error {
 	r, err := f.store.Open(job.Key, job.Size)
 	if err != nil {
 		return asMissing(err)
@@ -334,21 +323,21 @@ func listBucket(ctx context.Context, bucket Bucket) (found []replica.FoundFile, 
 }
 
 // suspect tells the replica of a copy that a reader has found wrong, or gone.
-func (f *files) suspect(key chat.FileKey) {
+func (f *Service) suspect(key chat.FileKey) {
 	f.noticeAway()
-	f.server.post(happening{input: replica.FileDamaged{Key: key}})
+	f.host.Post(replica.FileDamaged{Key: key})
 }
 
 // hasRoom says whether the disk takes so many bytes, and stays well above what the chat needs. The replica has said so
 // before, but others write to the disk too, and the files may be on another one than the store.
-func (f *files) hasRoom(bytes int64) bool {
+func (f *Service) hasRoom(bytes int64) bool {
 	free, total, err := f.diskSpace()
 	return err != nil || bytes <= free-f.reserve(total)*3/2
 }
 
 // roomyReader fails as a full disk does, as soon as the rest of a file would not fit.
 type roomyReader struct {
-	files     *files
+	files     *Service
 	from      io.Reader
 	left      int64
 	unchecked int           // bytes until the next look at the disk
@@ -374,12 +363,12 @@ func (r *roomyReader) Read(b []byte) (int, error) {
 }
 
 // yield waits for a transfer's turn, and then a little for a save that is late.
-func (f *files) yield(ctx context.Context) {
-	if pause := f.throttle.Turn(f.server.now()); pause > 0 {
-		rest(ctx, pause)
+func (f *Service) yield(ctx context.Context) {
+	if pause := f.Throttle.Turn(f.host.Now()); pause > 0 {
+		worker.Sleep(ctx, pause)
 	}
-	until := f.server.now() + mostYield
-	for f.throttle.SaveIsLate(f.server.now()) && f.server.now() < until && rest(ctx, time.Millisecond) {
+	until := f.host.Now() + mostYield
+	for f.Throttle.SaveIsLate(f.host.Now()) && f.host.Now() < until && worker.Sleep(ctx, time.Millisecond) {
 	}
 }
 

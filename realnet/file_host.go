@@ -1,0 +1,103 @@
+package realnet
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/realnet/internal/attachments"
+)
+
+func openFiles(s *Server) (*attachments.Service, error) {
+	limits := s.guests.limits
+	return attachments.Open(fileHost{workerHost{s}}, attachments.Config{
+		Dir: s.cfg.Dir, Disk: s.cfg.disk(), Logged: &s.refusals,
+		Uploads: limits.Uploads, Downloads: limits.Downloads, Stall: limits.Stall,
+	})
+}
+
+// fileHost implements attachments.Host.
+type fileHost struct{ workerHost }
+
+func (h fileHost) Call(ctx context.Context, call replica.Call) (replica.Reply, bool) {
+	return h.server.askFor(ctx, call)
+}
+
+func (h fileHost) FileRows(after chat.FileID, limit int) ([]chat.FileRow, chat.Bucket) {
+	var bucket chat.Bucket
+	page := make(chan []chat.FileRow, 1)
+	h.server.post(happening{reached: func() {
+		var rows []chat.FileRow
+		rows, bucket = h.server.fileRows(after, limit)
+		page <- rows
+	}})
+	select {
+	case rows := <-page:
+		return rows, bucket
+	case <-h.server.over:
+		return nil, chat.Bucket{}
+	}
+}
+
+// fileRows gives a page of the rows of files, and the bucket in force. The loop calls it.
+func (s *Server) fileRows(after chat.FileID, limit int) (rows []chat.FileRow, bucket chat.Bucket) {
+	if s.machine.Settings() == (chat.Settings{}) { // they were discarded
+		return nil, bucket
+	}
+	for row := range s.machine.Chat().FilesAfter(after) {
+		if rows = append(rows, *row); len(rows) == limit {
+			break
+		}
+	}
+	return rows, s.machine.Chat().Bucket()
+}
+
+func (h fileHost) IsAlone() bool { return h.server.roster.now().Alone(h.ID()) }
+
+func (h fileHost) FetchFrom(ctx context.Context, peer raft.ID, key chat.FileKey, size int64) (io.ReadCloser, error) {
+	return h.server.fetchFrom(ctx, peer, key, size)
+}
+
+func (h fileHost) OpenBucket(url string) (attachments.Bucket, error) {
+	if h.server.cfg.OpenBucket == nil {
+		return nil, fmt.Errorf("the program that runs %s has no client for buckets", NodeName(h.ID()))
+	}
+	return h.server.cfg.OpenBucket(url)
+}
+
+func (h fileHost) WithNetwork(ctx context.Context) context.Context { return h.server.onHost(ctx) }
+
+func (h fileHost) ConnOf(ctx context.Context) attachments.Conn { return transferConn{connOf(ctx)} }
+
+func (h fileHost) Go(read func()) { h.server.streams.Go(read) }
+
+func (h fileHost) Reserve(total int64, separate bool) int64 {
+	if separate {
+		return min(h.server.space.soft, total/ofDisk)
+	}
+	return h.server.space.soft
+}
+
+func (h fileHost) LowSpaceWarning(path string, free, total int64) string {
+	return lowSpace(path, free, total, "uploads")
+}
+
+// transferConn implements attachments.Conn. conn is nil for a stream that didn't arrive on the server's port.
+type transferConn struct{ conn *guestConn }
+
+func (c transferConn) Throttle(ctx context.Context) { c.conn.keepPace(ctx, 1) }
+func (c transferConn) Hold(bytes int)               { c.conn.hold(bytes) }
+func (c transferConn) Close() error                 { return c.conn.Close() }
+
+func (c transferConn) SignedIn() {
+	if c.conn != nil {
+		c.conn.guests.connLoggedIn(c.conn)
+	}
+}
+
+func (c transferConn) Consumed(bytes int) {
+	c.conn.account(func(b *buffered) { b.unread -= messageHead + bytes })
+}

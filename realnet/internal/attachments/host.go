@@ -1,0 +1,71 @@
+// Package attachments stores and transfers the contents of files, as the replica decides.
+package attachments
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"parley/core/chat"
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/internal/disk"
+	"parley/realnet/internal/logfilter"
+	"parley/realnet/internal/worker"
+)
+
+// Host contains the operations that the service needs from its server. All of them are safe for concurrent use.
+type Host interface {
+	worker.Host
+
+	// Call submits a client's call to the replica, once. It returns false if ctx is done or the server loop has exited.
+	Call(context.Context, replica.Call) (replica.Reply, bool)
+	// FileRows returns up to limit rows of files whose IDs follow after, and the current bucket. The read may be stale.
+	// It returns no rows if the replica has discarded its state or the loop has exited.
+	FileRows(after chat.FileID, limit int) ([]chat.FileRow, chat.Bucket)
+
+	// IsAlone reports whether this server is the cluster's only member.
+	IsAlone() bool
+	// FetchFrom calls FetchAdaptively on a connection to a peer.
+	FetchFrom(ctx context.Context, peer raft.ID, key chat.FileKey, size int64) (io.ReadCloser, error)
+	// OpenBucket returns a client for a bucket.
+	OpenBucket(url string) (Bucket, error)
+	// WithNetwork returns a context that makes connections use the server's network.
+	WithNetwork(context.Context) context.Context
+
+	// ConnOf returns the connection of the gRPC stream that has the given context.
+	ConnOf(context.Context) Conn
+	// Go runs a stream's reader on a goroutine that the server waits for when it stops.
+	Go(func())
+
+	// Reserve returns the free space below which the server refuses commands. If the files have a separate disk, it is
+	// scaled down to that disk's total size.
+	Reserve(total int64, separate bool) int64
+	// LowSpaceWarning returns a warning if the disk of path is nearly too full for uploads, and otherwise "".
+	LowSpaceWarning(path string, free, total int64) string
+}
+
+// Conn is the connection that carries a transfer. The server uses it to limit the calls and memory of each client.
+type Conn interface {
+	// Throttle waits until the client may make another call, or ctx is done. It doesn't wait after SignedIn.
+	Throttle(context.Context)
+	// SignedIn records that the replica has accepted the client's credentials.
+	SignedIn()
+	// Consumed records that a received message of the given size has left gRPC's buffers.
+	Consumed(bytes int)
+	// Hold adds to the count of bytes that are buffered for sending. A negative number releases them.
+	Hold(bytes int)
+	// Close closes the connection, including its other streams.
+	Close() error
+}
+
+// Config is fixed for the life of a Service.
+type Config struct {
+	Dir  string // the server's data directory
+	Disk disk.Disk
+
+	Uploads, Downloads int           // the maximum numbers of concurrent transfers
+	Stall              time.Duration // how long a client may pause a transfer
+
+	Logged *logfilter.News // suppresses repeated log messages
+}
