@@ -8,15 +8,16 @@ import (
 	"parley/sim"
 )
 
-// failovers are those of one cause in a fleet. No single one is too slow, but it is a failure when too many are.
+// failovers holds the statistics of all failovers with the same cause in a batch of simulation runs. A single slow
+// failover is acceptable, but too many of them are a failure.
 type failovers struct {
 	Count   int   `json:"count"`
-	Slow    int   `json:"slow"` // took longer than usual
+	Slow    int   `json:"slow"` // number that took longer than UsualMs
 	MeanMs  int64 `json:"mean_ms"`
 	UsualMs int64 `json:"usual_ms"`
 
 	sum    time.Duration
-	recent []timing // the last failoverWindow
+	recent []timing // the latest failoverWindow samples
 }
 
 type timing struct {
@@ -24,20 +25,22 @@ type timing struct {
 	took time.Duration
 }
 
-// Fewer than one failover in 100 is slow by chance. Then 8 of 24 in a row are less than once in 10 billion times.
+// Fewer than 1 in 100 failovers is slow by chance, so the probability that 8 of 24 consecutive ones are slow is below 1
+// in 10 billion.
 const (
 	failoverWindow = 24
 	tooManySlow    = 8
 )
 
-// failover is the name under which that fails. It takes a fleet to see it.
+// failover is the checker name under which too many slow failovers are reported. Only a batch of runs can trigger it.
 const failover = "failover"
 
 func (f *failovers) String() string {
 	return fmt.Sprintf("%d ms (%d of %d above %d)", f.MeanMs, f.Slow, f.Count, f.UsualMs)
 }
 
-// compare counts the failovers of a world, and has the world fail if one of them is one slow one too many.
+// compare adds a run's failovers to the statistics, and marks the run as failed if one of them brings the number of
+// recent slow failovers to the limit.
 func (t *tally) compare(o *outcome) {
 	for _, one := range o.stats.Failovers {
 		f := t.Failovers[one.Cause]

@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// A guard is a mutant that takes a security check out. Its first line names the test that must fail:
-// "test: PACKAGE TestName".
+// This file implements parleysim guards. A guard patch is a mutant that removes a security check. Its first line,
+// "test: PACKAGE TestName", names the test that must then fail.
 
 func newGuards(s stdio) *cobra.Command {
 	return &cobra.Command{
@@ -77,8 +77,8 @@ func (l *lab) tryGuards(ctx context.Context, s stdio, names []string) error {
 	return err
 }
 
-// buildTests builds the tests of a package with all guards grafted, so that packages share what is compiled. The tests
-// of the chosen ones must pass while nothing is taken out.
+// buildTests builds a package's tests with all guard patches compiled in behind switches, so that packages can share
+// the build cache. It then checks that the chosen guards' tests pass while no patch is enabled.
 func (l *lab) buildTests(ctx context.Context, pkg string, all, chosen []mutant) (err error) {
 	tree := <-l.trees
 	defer func() { l.trees <- tree }()

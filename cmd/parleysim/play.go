@@ -16,7 +16,7 @@ import (
 	"parley/sim"
 )
 
-// playCommand is `parleysim play`.
+// playCommand implements `parleysim play`.
 type playCommand struct {
 	stdio
 	conditions
@@ -108,15 +108,17 @@ func (c *playCommand) page() ([]byte, error) {
 	return page.Bytes(), nil
 }
 
-// maxPlayRequest is in bytes.
+// maxPlayRequestBytes limits the size of a request to run a simulation.
 const maxPlayRequest = 1 << 20
 
-// newPlayHandler serves the page, and runs its worlds. It keeps no plan: each request brings its own.
+// newPlayHandler serves the playground page and runs its simulations. It is stateless: each request contains its own
+// plan.
 func newPlayHandler(page []byte, noCheckers []string, runner *challengeRunner) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		if r.Header.Get("Sec-Fetch-Site") == "cross-site" { // start.js then asks before it runs the plan in the URL
+		// On a cross-site navigation, start.js asks the user before it runs the plan in the URL.
+		if r.Header.Get("Sec-Fetch-Site") == "cross-site" {
 			_, _ = w.Write(bytes.Replace(page, []byte("<body>"), []byte("<body data-cross-site>"), 1))
 			return
 		}
@@ -133,10 +135,10 @@ func newPlayHandler(page []byte, noCheckers []string, runner *challengeRunner) h
 		}
 		return sim.Play(request, noCheckers...)
 	}
-	turn := make(chan struct{}, 1) // one world at a time bounds the memory
+	turn := make(chan struct{}, 1) // run one simulation at a time, to bound memory use
 	mux.HandleFunc("POST /run", func(w http.ResponseWriter, r *http.Request) {
 		request, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxPlayRequest))
-		if err != nil { // after any other error, nobody is left to read this
+		if err != nil { // any other error means that the client has disconnected
 			http.Error(w, "this plan is too large to play: the limit is 1 MiB", http.StatusRequestEntityTooLarge)
 			return
 		}
@@ -160,8 +162,8 @@ func answerPlay(w http.ResponseWriter, picture []byte, err error) {
 	_, _ = w.Write(picture)
 }
 
-// onlyOwnPage keeps other sites from using the port through the visitor's browser: by a request, in a frame, or under
-// a name of their own that resolves to 127.0.0.1.
+// sameOriginOnly prevents other websites from using the port through the user's browser, whether by cross-origin
+// requests, framing or DNS rebinding to 127.0.0.1.
 func onlyOwnPage(next http.Handler) http.Handler {
 	next = http.NewCrossOriginProtection().Handler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -14,13 +14,13 @@ import (
 	"parley/cmd/parleysim/internal/challenge"
 )
 
-// playerPackage is the program that runs challenges, and all worlds of the static folder.
+// playerPackage is the package of the program that runs the challenges, and all simulations in the static playground.
 const playerPackage = "./cmd/parleysim/internal/player"
 
-// checkout is the root of Parley's source.
+// checkout is the path of the root directory of Parley's source tree.
 type checkout string
 
-// findCheckout looks in the current directory and above it.
+// findCheckout searches the current directory and its parents for Parley's source tree.
 func findCheckout() (checkout, error) {
 	start, err := os.Getwd()
 	if err != nil {
@@ -51,15 +51,15 @@ func (c checkout) mutant(patch string) (m mutant, text string, err error) {
 	return m, string(data), nil
 }
 
-// playerBuild says how the player is built.
+// playerBuild holds the options for building the player program.
 type playerBuild struct {
-	program     string // the file to write
+	program     string // the output path
 	forBrowsers bool
-	progress    func(pkg string) // called for each package that the build cache lacks
+	progress    func(pkg string) // called for each package that has to be compiled
 }
 
-// buildPlayer builds one program with the bugs of all challenges grafted in. An overlay leaves the checkout as it is,
-// and lets Go reuse each package that does not depend on a bug.
+// buildPlayer builds one program that contains the planted bugs of all challenges. It uses a build overlay, which
+// leaves the checkout unchanged and lets Go reuse the cached packages that don't depend on a bug.
 func (c checkout) buildPlayer(ctx context.Context, b playerBuild) error {
 	for _, tool := range []string{"go", "git"} {
 		if _, err := exec.LookPath(tool); err != nil {
@@ -79,9 +79,9 @@ func (c checkout) buildPlayer(ctx context.Context, b playerBuild) error {
 		return err
 	}
 	args := []string{"build", "-v", "-buildvcs=false", "-ldflags=-s -w", "-overlay", overlay, "-o", b.program}
-	env := append(os.Environ(), "GOTMPDIR="+scratch) // an interrupted build leaves its files behind
+	env := append(os.Environ(), "GOTMPDIR="+scratch) // so that an interrupted build's files are removed too
 	if b.forBrowsers {
-		args = append(args, "-trimpath") // the program is published
+		args = append(args, "-trimpath") // keep local paths out of the published program
 		env = append(env, "GOOS=js", "GOARCH=wasm")
 	}
 	cmd := exec.CommandContext(ctx, "go", append(args, playerPackage)...)
@@ -93,7 +93,8 @@ func (c checkout) buildPlayer(ctx context.Context, b playerBuild) error {
 	return nil
 }
 
-// runBuild runs go build -v, which prints the name of each package, and the compiler's errors between them.
+// runBuild runs go build -v and separates its output into package names, which it passes to progress, and compiler
+// errors.
 func runBuild(cmd *exec.Cmd, progress func(pkg string)) error {
 	output, err := cmd.StderrPipe()
 	if err != nil {
@@ -117,7 +118,8 @@ func runBuild(cmd *exec.Cmd, progress func(pkg string)) error {
 	return nil
 }
 
-// writeOverlay grafts the bugs onto copies of their files in scratch, and returns the file for go build -overlay.
+// writeOverlay inserts the planted bugs into copies of their source files in scratch, and returns the path of the file
+// to pass to go build -overlay.
 func (c checkout) writeOverlay(ctx context.Context, scratch string) (string, error) {
 	l := lab{dir: scratch, root: string(c)}
 	g := graft{tree: filepath.Join(scratch, "tree"), lines: map[string][]insertion{}, files: map[string]string{}}

@@ -16,16 +16,18 @@ import (
 	"parley/cmd/parleysim/internal/challenge"
 )
 
-// manifestName is the file beside the page that tells it which challenges there are, and who runs its worlds.
+// manifestName is the name of the file from which the playground page learns the list of challenges and where
+// simulations run.
 const manifestName = "play.json"
 
-// manifest is that file. page/manifest.d.ts in sim/internal/report has this type for the scripts.
+// manifest is the content of the manifest file. page/manifest.d.ts in sim/internal/report declares the same type for
+// the page's scripts.
 type manifest struct {
 	Challenges []challenge.Challenge `json:"challenges"`
-	Simulator  *simulatorFile        `json:"simulator"` // nil: the page's server runs the worlds
+	Simulator  *simulatorFile        `json:"simulator"` // nil if the web server runs the simulations
 }
 
-// challenges returns all challenges with their bugs, as this checkout has them.
+// challenges returns all challenges, with their planted bugs read from this checkout.
 func (c checkout) challenges() ([]challenge.Challenge, error) {
 	all := challenge.All()
 	for i := range all {
@@ -42,14 +44,15 @@ func (c checkout) challenges() ([]challenge.Challenge, error) {
 	return all, nil
 }
 
-// challengeRunner runs the challenges of one parleysim play. It builds the player when the first is chosen.
+// challengeRunner runs the challenges for parleysim play. It builds the player program when the first challenge is
+// selected.
 type challengeRunner struct {
 	challenges []challenge.Challenge
 	source     checkout
-	obstacle   error // why no challenge can be played; nil: they can
+	obstacle   error // why challenges can't be played, or nil
 
 	mu  sync.Mutex // held during the build
-	dir string     // has the player; empty until it is built
+	dir string     // the directory containing the player, or empty until it is built
 }
 
 func newChallengeRunner() *challengeRunner {
@@ -59,19 +62,19 @@ func newChallengeRunner() *challengeRunner {
 		r.challenges, r.obstacle = r.source.challenges()
 	}
 	if r.obstacle != nil {
-		r.challenges = challenge.All() // the page lists them, and tells the obstacle to whoever chooses one
+		r.challenges = challenge.All() // the page still lists them, and shows the error on selection
 	}
 	return r
 }
 
-// close removes the player. It waits for a build, whose context must have ended.
+// close deletes the player. It waits for any running build, whose context must already be cancelled.
 func (r *challengeRunner) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	os.RemoveAll(r.dir)
 }
 
-// player returns the program's file, and builds it if that has not been done.
+// player returns the path of the player program, building it first if necessary.
 func (r *challengeRunner) player(ctx context.Context, progress func(pkg string)) (string, error) {
 	if r.obstacle != nil {
 		return "", r.obstacle
@@ -94,7 +97,8 @@ func (r *challengeRunner) player(ctx context.Context, progress func(pkg string))
 	return program, nil
 }
 
-// serveBuild answers with a line for each package that is compiled. Then comes an empty line, and "ready" or the error.
+// serveBuild builds the player and streams one line for each compiled package, followed by an empty line and either
+// "ready" or the error.
 func (r *challengeRunner) serveBuild(w http.ResponseWriter, request *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, err := r.player(request.Context(), func(pkg string) {
@@ -108,7 +112,7 @@ func (r *challengeRunner) serveBuild(w http.ResponseWriter, request *http.Reques
 	fmt.Fprint(w, "\n", outcome)
 }
 
-// play is sim.Play with the bug of the challenge that has this name.
+// play is like sim.Play, but enables the planted bug of the named challenge.
 func (r *challengeRunner) play(ctx context.Context, name string, request []byte) ([]byte, error) {
 	i := slices.IndexFunc(r.challenges, func(c challenge.Challenge) bool { return c.Name == name })
 	if i < 0 {

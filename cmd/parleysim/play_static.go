@@ -16,24 +16,25 @@ import (
 	"strings"
 )
 
-// workerScript runs the player in a web worker. It follows Go's wasm_exec.js in one file.
+// workerScript runs the player in a web worker. It is appended to Go's wasm_exec.js to form a single file.
 //
 //go:embed play_worker.js
 var workerScript []byte
 
-// simulatorName is the player as WebAssembly. The page unpacks it, so the host need not compress or know any type.
+// simulatorName is the file name of the player's WebAssembly build. The page decompresses it, so the web server needs
+// no compression or MIME type configuration.
 const simulatorName = "simulator.wasm.gz"
 
-// simulatorFile tells the page where the player is. The addresses change with its bytes, so that no cache
-// mixes two versions.
+// simulatorFile tells the page where to load the player from. The URLs contain a content hash, so that caches can't mix
+// two versions.
 type simulatorFile struct {
 	Worker   string `json:"worker"`
 	Program  string `json:"program"`
-	Packed   int    `json:"packed"` // its size in bytes
+	Packed   int    `json:"packed"` // compressed size in bytes
 	Unpacked int    `json:"unpacked"`
 }
 
-// writeStatic writes the playground into dir, as files that any web server can serve.
+// writeStatic writes the playground to the --static directory, as files that any web server can serve.
 func (c *playCommand) writeStatic(ctx context.Context, page []byte) error {
 	if err := makeStaticDir(c.static); err != nil {
 		return err
@@ -74,7 +75,8 @@ func (c *playCommand) writeStatic(ctx context.Context, page []byte) error {
 	return nil
 }
 
-// makeStaticDir makes the folder. It refuses one that has other files, because its index.html would be replaced.
+// makeStaticDir creates the output directory. It rejects a directory with unrelated files, because its index.html would
+// be overwritten.
 func makeStaticDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return fmt.Errorf("--static: %w", err)
@@ -113,7 +115,7 @@ func (c *playCommand) buildWebAssembly(ctx context.Context, source checkout) ([]
 	return os.ReadFile(program)
 }
 
-// wasmRuntime returns wasm_exec.js, which must come from the Go that has compiled the program.
+// wasmRuntime returns wasm_exec.js, which must come from the same Go toolchain that compiled the program.
 func (c checkout) wasmRuntime(ctx context.Context) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "go", "env", "GOROOT")
 	cmd.Dir = string(c)
@@ -127,7 +129,7 @@ func (c checkout) wasmRuntime(ctx context.Context) ([]byte, error) {
 func gzipped(data []byte) []byte {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	_, _ = w.Write(data) // a buffer does not fail
+	_, _ = w.Write(data) // writing to a buffer can't fail
 	w.Close()
 	return packed.Bytes()
 }

@@ -1,5 +1,6 @@
-// The web worker of the static playground. It runs one build of the simulator, so that a long run does not block the page.
-// Its first message has the compiled program and the bug to plant. Each later one is a request, and gets one answer.
+// This is the web worker of the static playground. It runs one build of the simulator, so that a long run doesn't block
+// the page. The first message contains the compiled program and the bug to plant. Each later message is a request,
+// which gets exactly one response.
 /* global Go, parleyPlay */
 
 /** @type {Promise<void>} */
@@ -9,7 +10,7 @@ let started;
 async function start({ program, mutant }) {
   const go = new Go();
   go.env = { PARLEY_PLANTED: mutant };
-  go.run(await WebAssembly.instantiate(program, go.importObject)); // it returns once main waits for requests
+  go.run(await WebAssembly.instantiate(program, go.importObject)); // returns once main is waiting for requests
 }
 
 /** @param {MessageEvent} message */

@@ -14,11 +14,11 @@ import (
 	"strings"
 )
 
-// Go's own coverage counts blocks, so it cannot say that one half of a && b was never false. For that, each condition
-// is wrapped in a call that notes its value. The compiler reads these copies through -overlay, and the tree stays as it
-// is.
+// This file implements condition coverage. Go's own coverage counts blocks, so it can't show that one operand of a && b
+// was never false. Instead, each condition is wrapped in a call that records its value. The compiler reads the
+// instrumented copies through -overlay, so the source tree is unchanged.
 
-// probe is one condition in the source, and the worlds in which it had each value.
+// conditionProbe is one instrumented condition, with the number of simulation runs in which it was true and false.
 type probe struct {
 	File  string `json:"file"`
 	Line  int    `json:"line"`
@@ -41,7 +41,7 @@ func Saw[B ~bool](id int, b B) B {
 }
 `
 
-// probeProgram runs the plan on its standard input, and writes a byte for each probe.
+// probeProgram is the source of a program that runs the plan on its standard input and writes one byte for each probe.
 const probeProgram = `package main
 
 import (
@@ -67,7 +67,7 @@ func main() {
 }
 `
 
-// buildProbed builds that program, with probes in the files of core whose paths begin with a prefix.
+// buildProbed builds probeProgram, instrumenting the files in core whose paths begin with prefix.
 func buildProbed(ctx context.Context, program, prefix string) (probes []probe, err error) {
 	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output()
 	module, root, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
@@ -107,7 +107,7 @@ func buildWithOverlay(ctx context.Context, root, program string, files map[strin
 			return err
 		}
 	}
-	overlay, _ := json.Marshal(map[string]any{"Replace": replace}) // only strings
+	overlay, _ := json.Marshal(map[string]any{"Replace": replace}) // can't fail
 	if err := os.WriteFile(program+".json", overlay, 0o666); err != nil {
 		return err
 	}
@@ -120,8 +120,8 @@ func buildWithOverlay(ctx context.Context, root, program string, files map[strin
 	return nil
 }
 
-// addProbes returns a file's source with its conditions wrapped, and appends them to probes. All lines
-// keep their numbers.
+// addProbes returns a file's source with its conditions instrumented, and appends them to probes. Line numbers are
+// preserved.
 func addProbes(probes *[]probe, module, name, source string) (string, error) {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, name, source, parser.SkipObjectResolution)
@@ -146,8 +146,8 @@ func addProbes(probes *[]probe, module, name, source string) (string, error) {
 	return source, nil
 }
 
-// conditionsIn lists the comparisons, the operands of && and ||, and what if, for and case test. It leaves out those
-// that lead straight to a panic, and tests of err, which repeat a condition elsewhere.
+// conditionsIn returns a file's comparisons, operands of && and ||, and the conditions of if, for and case. It omits
+// conditions that lead directly to a panic, and checks of err, which only repeat a condition elsewhere.
 func conditionsIn(file *ast.File) (list []ast.Expr) {
 	tested := map[ast.Expr]bool{}
 	ast.Inspect(file, func(n ast.Node) bool {
@@ -177,7 +177,7 @@ func conditionsIn(file *ast.File) (list []ast.Expr) {
 	return list
 }
 
-// isCondition says whether an expression gets a probe. Of one that is made of conditions, it notes the parts as tested.
+// isCondition reports whether e should get a probe. For a compound condition, it marks the operands as tested instead.
 func isCondition(e ast.Expr, tested map[ast.Expr]bool) bool {
 	switch e := e.(type) {
 	case *ast.ParenExpr:

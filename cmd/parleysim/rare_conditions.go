@@ -16,15 +16,15 @@ import (
 	"parley/realnet/progress"
 )
 
-// rareConditions is `parleysim conditions`.
+// rareConditions implements `parleysim conditions`.
 type rareConditions struct {
 	fleet
 	prefix  string
 	percent int
 
-	mu     sync.Mutex // of what follows
+	mu     sync.Mutex // guards the fields below
 	probes []probe
-	worlds int // that have passed
+	worlds int // number of simulation runs that have passed
 }
 
 func newConditions(io stdio) *cobra.Command {
@@ -80,7 +80,8 @@ func (c *rareConditions) run(ctx context.Context) error {
 	return err
 }
 
-// runWorlds gives each world a process, because the counters are global. It stops at the first world that fails.
+// runSimulations runs each seed in its own process, because the probe counters are global. It stops at the first
+// failing run.
 func (c *rareConditions) runWorlds(ctx context.Context, program string, done func()) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -118,7 +119,7 @@ func (c *rareConditions) count(ctx context.Context, program string, seed uint64)
 	return nil
 }
 
-// add takes what probeProgram has written.
+// add adds the output of one run of probeProgram to the counts.
 func (c *rareConditions) add(seen []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

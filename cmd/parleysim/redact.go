@@ -11,25 +11,25 @@ import (
 	"parley/core/row"
 )
 
-// A real server's inputs and outputs carry private keys in commands, log entries, rows and pieces of snapshots. So a
-// text or a run of bytes is shown only by its length, unless its field is known to be harmless. A new field is then
-// hidden without anybody's help.
+// A real server's inputs and outputs contain private keys in commands, log entries, rows and snapshot chunks. Strings
+// and byte slices are therefore displayed only as their length, unless their field is on an allowlist. New fields are
+// hidden by default.
 
-// harmlessFields are the names of the fields whose texts and bytes are shown.
+// harmlessFields is the allowlist of field names whose strings and bytes are displayed.
 var harmlessFields = []string{"Device", "Name", "To", "Code", "Why", "Fatal"}
 
-// redacted describes an input or an output in one line, without the fields that are zero.
+// redacted formats an input or output as one line, omitting zero fields and hiding sensitive data.
 func redacted(value any) string { return redactedValue(reflect.ValueOf(&value).Elem(), false) }
 
 func redactedValue(v reflect.Value, harmless bool) string {
 	if v.CanInterface() && !v.IsZero() {
 		switch known := v.Interface().(type) {
 		case *raft.Message:
-			return known.String() // it names entries only by their indexes
+			return known.String() // shows only the indexes of entries
 		case *row.Table:
 			return known.Name
 		case chat.Letter:
-			known.To = "" // an email address, unlike other fields of that name
+			known.To = "" // unlike other To fields, this one is an email address
 			return redactedStruct(reflect.ValueOf(known))
 		}
 	}
