@@ -6,21 +6,22 @@ import (
 	"strings"
 )
 
-// Bug is what a patch of sim/mutants does to the source.
+// Bug describes the changes that a patch in sim/mutants makes to the source.
 type Bug struct {
-	Source string `json:"source"` // who has described or shipped such a bug
+	Source string `json:"source"` // where a real bug of this kind was described or shipped
 	Hunks  []Hunk `json:"hunks"`
 }
 
-// Hunk is one changed place.
+// Hunk is one contiguous change in a patch.
 type Hunk struct {
 	File string `json:"file"`
-	Line int    `json:"line"` // of the first change, in the source as it is
-	// each begins with "-" if Parley has it, with "+" if the bug has it, and with a space if both do
+	Line int    `json:"line"` // line number of the first change in the current source
+	// Lines holds the hunk in unified diff format: "-" starts a correct line, "+" a buggy line, and a space a context
+	// line.
 	Lines []string `json:"lines"`
 }
 
-// ReadHunks finds the hunks of a patch in a tree. It ignores the patch's line numbers, which grow old as
+// ReadHunks parses a patch and locates its hunks in tree. It ignores the patch's line numbers, which become outdated as
 // the source changes.
 func ReadHunks(tree fs.FS, patch string) ([]Hunk, error) {
 	var hunks []Hunk

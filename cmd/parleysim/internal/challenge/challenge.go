@@ -14,34 +14,35 @@ import (
 //go:embed plans/*.json
 var files embed.FS
 
-// Challenge is won by clicks after which Porcupine finds no order for what the people saw. The page gets it as JSON.
+// Challenge is a playground puzzle. The player wins by making edits after which Porcupine finds that the users' history
+// is not linearizable. The page receives it as JSON.
 type Challenge struct {
-	Name   string   `json:"name"`  // in the page's address
+	Name   string   `json:"name"`  // identifies the challenge in the page's URL
 	Patch  string   `json:"patch"` // a path relative to sim/mutants
 	Title  string   `json:"title"`
 	Task   string   `json:"task"`
-	Hints  []string `json:"hints"`  // the vaguest first
-	Clicks []Click  `json:"clicks"` // they win, and are the last hint
-	Moral  string   `json:"moral"`  // why the right line is needed
-	Plan   string   `json:"plan"`   // a text, because JavaScript would round its numbers
-	Bug    *Bug     `json:"bug"`    // nil unless somebody has read it from a checkout
+	Hints  []string `json:"hints"`  // ordered from vaguest to most specific
+	Clicks []Click  `json:"clicks"` // a winning solution, offered as the last hint
+	Moral  string   `json:"moral"`  // explains why the correct code is needed
+	Plan   string   `json:"plan"`   // JSON in a string, because JavaScript would round its numbers
+	Bug    *Bug     `json:"bug"`    // nil unless it has been read from a checkout
 }
 
-// Click is an edit as the page sends it to sim.Play, and what it does in words.
+// Click is a plan edit, in the form that the page sends to sim.Play, together with a description.
 type Click struct {
 	Edit  map[string]string `json:"edit"`
 	Words string            `json:"words"`
 }
 
-// Mutant is the id of the planted bug, such as M17.
+// Mutant returns the ID of the planted bug, such as M17.
 func (c *Challenge) Mutant() string {
 	id, _, _ := strings.Cut(path.Base(c.Patch), "-")
 	return id
 }
 
-// All returns the challenges, the easiest first.
+// All returns the challenges, easiest first.
 func All() []Challenge {
-	entries, _ := files.ReadDir("plans") // the compiler has found it
+	entries, _ := files.ReadDir("plans") // can't fail for an embedded directory
 	var all []Challenge
 	for _, entry := range entries {
 		c, err := read("plans/" + entry.Name())
