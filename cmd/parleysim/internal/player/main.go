@@ -6,7 +6,7 @@ package main
 import "runtime/debug"
 
 func main() {
-	debug.SetGCPercent(800)         // a world is small and soon gone
-	debug.SetMemoryLimit(512 << 20) // but a browser never gets memory back
+	debug.SetGCPercent(800)         // simulations are small and short-lived, so collect rarely
+	debug.SetMemoryLimit(512 << 20) // WebAssembly memory is never returned to the browser
 	serve()
 }

@@ -10,7 +10,8 @@ import (
 	"parley/sim"
 )
 
-// serve answers the one request on standard input. A refusal goes to standard error, with exit code 1.
+// serve handles a single request from standard input. If the request is rejected, it prints the error to standard error
+// and exits with code 1.
 func serve() {
 	if err := answer(os.Stdin, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, err)

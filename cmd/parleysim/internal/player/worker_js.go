@@ -6,7 +6,8 @@ import (
 	"parley/sim"
 )
 
-// serve gives the worker's script the function parleyPlay, which takes a request and returns {picture} or {refusal}.
+// serve exposes the function parleyPlay to the worker's script. The function takes a request and returns {picture} or
+// {refusal}.
 func serve() {
 	js.Global().Set("parleyPlay", js.FuncOf(func(_ js.Value, args []js.Value) any {
 		picture, err := sim.Play([]byte(args[0].String()))
