@@ -15,17 +15,17 @@ import (
 	"parley/core/row"
 )
 
-// FileRows is what rows say of files. The zero value has none.
+// FileRows collects the attachment metadata from a sequence of rows. The zero value is ready to use.
 type FileRows struct {
-	Files []chat.File // stored or lost, in the order of the rows, which is by id
+	Files []chat.File // stored and lost files, in row order, which is by ID
 
-	since  map[chat.FileID]uint64 // chat.FileRow.Bucket
-	places map[uint64]string      // by chat.Bucket.Since
-	latest uint64                 // the Since of the bucket in force
+	since  map[chat.FileID]uint64 // each file's chat.FileRow.Bucket
+	places map[uint64]string      // keyed by chat.Bucket.Since
+	latest uint64                 // the Since of the currently configured bucket
 }
 
-// Take notes what a row of any table says of files. No message can name an upload that is only reserved,
-// so that is left out.
+// Take records the attachment or bucket that a row describes, and ignores other rows. It omits uploads that are only
+// reserved, because no message can refer to them.
 func (s *FileRows) Take(r row.Row) error {
 	if !r.Table.Hot {
 		return nil
@@ -49,11 +49,11 @@ func (s *FileRows) Take(r row.Row) error {
 	return errors.Join(err, bad)
 }
 
-// Bucket is the URL of the folder in a bucket that has acknowledged a file, or empty.
+// Bucket returns the URL of the bucket folder that acknowledged storing f, or "" if there is none.
 func (s *FileRows) Bucket(f chat.File) string { return s.places[s.since[f.ID]] }
 
-// InBucket reports whether a file needs no copy on a disk, because the bucket in force has it. An earlier
-// bucket may be gone.
+// InBucket reports whether f is stored in the current bucket and therefore needs no copy on a disk. Earlier buckets
+// don't count, because they may no longer exist.
 func (s *FileRows) InBucket(f chat.File) bool {
 	return f.State == chat.FileStored && s.since[f.ID] == s.latest && s.Bucket(f) != ""
 }
@@ -61,22 +61,22 @@ func (s *FileRows) InBucket(f chat.File) bool {
 // HasBucket reports whether the cluster has ever had a bucket.
 func (s *FileRows) HasBucket() bool { return len(s.places) > 0 }
 
-// Contents says whether a backup holds the bytes of its files.
+// Contents describes whether a backup contains the data of its attachments.
 type Contents uint8
 
 // The values of Contents.
 const (
-	Beside   Contents = iota // it holds none: they are in a folder beside it, or the rows name none
-	Inside                   // it holds all that could be had when it was made
-	CutShort                 // it should hold them, but its end is missing or damaged
+	Beside   Contents = iota // contains none: they are in an adjacent folder, or there are none
+	Inside                   // contains all that were available when it was created
+	CutShort                 // should contain them, but its end is truncated or corrupt
 )
 
-// listHead describes the list of files that follows the head. The rows say the same, but the list can be
-// read without them.
+// listHead describes the attachment list that follows the backup's header. The list duplicates information in the rows,
+// so that it can be read without them.
 type listHead struct {
 	Count  uint32 `json:"count"`
-	Sum    string `json:"sha256"` // of the list
-	Inside bool   `json:"inside"` // their bytes follow the rows
+	Sum    string `json:"sha256"` // SHA-256 of the list
+	Inside bool   `json:"inside"` // whether the attachments' data follows the rows
 }
 
 const listEntry = 8 + sha256.Size + 8 + 1
@@ -104,8 +104,9 @@ func hexSum(b []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// ReadFileList reads the start of a backup, and gives the files that it names, each with only its id, sum, size and
-// state. What is no backup, or has a damaged start, cannot be restored and so names none.
+// ReadFileList reads the start of a backup and returns the attachments that it lists, with only their ID, hash, size
+// and state set. It returns no files if r is not a backup or its start is corrupt, because such a file can't be
+// restored.
 func ReadFileList(r io.Reader) (files []chat.File, err error) {
 	v, text, err := readStart(r)
 	if err != nil && !errors.Is(err, errCut) && !errors.Is(err, errNoBackup) {
@@ -131,9 +132,9 @@ func ReadFileList(r io.Reader) (files []chat.File, err error) {
 	return files, nil
 }
 
-// WriteWithFiles writes the backup again, with its files, and returns the Sum of that. open gives the bytes of a file,
-// or nil if they cannot be had; the caller checks them. Without open the files are only listed, for a backup that has
-// them beside it.
+// WriteWithFiles writes a copy of the backup that includes its attachments, and returns the copy's Sum. open returns an
+// attachment's data, or nil if it is unavailable, and is responsible for verifying it. If open is nil, the attachments
+// are only listed, for a backup that keeps them in an adjacent folder.
 func (b *Backup) WriteWithFiles(w io.Writer, open func(chat.File) (io.ReadCloser, error)) (sum string, err error) {
 	list := encodeList(b.Files)
 	head := fileHead{b.Head, b.ancestors, &listHead{uint32(len(b.Files)), hexSum(list), open != nil}}
@@ -161,7 +162,8 @@ func (b *Backup) WriteWithFiles(w io.Writer, open func(chat.File) (io.ReadCloser
 	return sum, err
 }
 
-// findFiles compares the list with the rows, and works out where in a file of so many bytes each file lies.
+// findFiles checks the attachment list against the rows, and computes each attachment's offset in a backup file of size
+// bytes.
 func (b *Backup) findFiles(size int64) error {
 	if b.list == nil {
 		return nil
@@ -192,7 +194,7 @@ func (b *Backup) findFiles(size int64) error {
 	}
 	b.offsets = map[chat.FileKey]int64{}
 	for i, f := range b.Files {
-		// Without marks this is a guess, which each file's SHA-256 tests.
+		// Without the trailing presence flags, the offsets are a guess, which each file's SHA-256 later verifies.
 		if (marks != nil && marks[i] == 1) || (marks == nil && f.State != chat.FileLost) {
 			b.offsets[f.Key()] = at
 			at += f.Size
@@ -204,7 +206,8 @@ func (b *Backup) findFiles(size int64) error {
 	return nil
 }
 
-// OpenFile gives the bytes that the backup holds of a file, unchecked. Its only error is fs.ErrNotExist.
+// OpenFile returns an attachment's data from the backup, without verifying it. The only possible error is
+// fs.ErrNotExist.
 func (b *Backup) OpenFile(f chat.File) (*io.SectionReader, error) {
 	at, there := b.offsets[f.Key()]
 	if !there {
@@ -213,7 +216,7 @@ func (b *Backup) OpenFile(f chat.File) (*io.SectionReader, error) {
 	return io.NewSectionReader(b.file, at, f.Size), nil
 }
 
-// RowsSize estimates how many bytes of a backup file of so many are rows, to show the progress of Read.
+// RowsSize estimates how many of a backup file's size bytes are rows, for showing the progress of Read.
 func RowsSize(file io.ReaderAt, size int64) int64 {
 	var head fileHead
 	if _, text, err := readStart(io.NewSectionReader(file, 0, size)); err != nil || json.Unmarshal(text, &head) != nil {
