@@ -35,29 +35,33 @@ import (
 	"parley/realnet/trust"
 )
 
-// Config says how a bot logs in, and what it hears. Only the first run needs Server, Name and Token.
+// Config specifies how a bot signs in and which messages it receives. Server, Name and Token are needed only on the
+// first run.
 type Config struct {
-	// Server is an invite, as parley invite --no-code prints it: it has the servers' addresses and keys. Addresses
-	// between commas do for servers on this machine. Empty means the directory's servers, or at first those of parleyd
-	// dev. Another value than last time replaces them.
+	// Server is an invite, as printed by parley invite --no-code, which contains the servers' addresses and keys. For
+	// servers on this machine, a comma-separated list of addresses is enough. If it is empty, the bot uses the servers
+	// stored in its directory or, on the first run, those of parleyd dev. A value that differs from the previous one
+	// replaces the stored servers.
 	Server string
 
-	Name  string // of the bot's account
-	Token string // used only when the directory is not logged in, and never stored
+	Name  string // the bot's account name
+	Token string // used only if the directory isn't signed in, and never stored
 
-	// HearPrograms has Messages also yield what other bots and webhooks write. Two bots that answer each
-	// other never stop.
+	// HearPrograms makes Messages also yield messages from other bots and webhooks. Beware that two bots that reply to
+	// each other will loop forever.
 	HearPrograms bool
 }
 
-// File describes a file of a message, or one that was uploaded for an answer. Its name is text: never use it as a path.
+// File describes a message's attachment, or a file that was uploaded for a response. Its name is untrusted text, so
+// never use it as a path.
 type File = chat.File
 
-// ErrLoggedOut says that the directory needs a token: it is new, its token was revoked or replaced, or the bot has
-// logged in elsewhere. Open it with a valid one. It keeps its place and its stored answers.
+// ErrLoggedOut means that the bot needs a token: its directory is new, its token was revoked or replaced, or it has
+// signed in elsewhere. Call Open again with a valid token. The directory keeps its feed position and its stored
+// responses.
 var ErrLoggedOut = errors.New("the bot is not logged in")
 
-// RefusedError is the cluster's final no.
+// RefusedError means that the cluster has definitively rejected a request.
 type RefusedError struct {
 	Code string // such as E_NOT_MEMBER or E_TOO_LARGE
 	what string
@@ -71,7 +75,7 @@ func (e *RefusedError) Error() string {
 	return text
 }
 
-// remedies explain the refusals that a bot commonly meets.
+// errorHints maps the error codes that bots commonly encounter to advice on fixing them.
 var remedies = map[string]string{
 	string(replica.BadPassword):    "this is not the bot's token; an administrator makes a new one with parley bot token NAME",
 	string(chat.NoSuchUser):        "no account has that name",
@@ -89,27 +93,27 @@ type Bot struct {
 	dir          *directory
 	hearPrograms bool
 
-	// These are set by Open, and stay.
+	// These fields are set by Open and don't change afterwards.
 	client  *client.Client
 	outbox  *client.OutboxFile
 	account account
-	hangUp  func() // ends client, outbox and the goroutine that logs their news; nil: there are none
+	hangUp  func() // closes client and outbox and stops the event logger; nil before connecting
 
-	// turn is a lock that a context can interrupt. Its holder may use state and closed.
+	// stateLock guards state and closed. It is a channel so that waiting for it can be cancelled with a context.
 	turn   chan struct{}
-	state  state // as it is on the disk
+	state  state // mirrors the state file
 	closed bool
 
-	reading atomic.Bool // a loop over Messages runs
-	mu      sync.Mutex  // of err
+	reading atomic.Bool // set while a loop over Messages is running
+	mu      sync.Mutex  // guards err
 	err     error
 }
 
-// Open opens a bot's directory, or makes it. The directory holds the login, so only its owner may read it, and only one
-// process can have it open.
+// Open opens or creates a bot's directory. The directory holds credentials, so only its owner may read it. Only one
+// process can have it open at a time.
 //
-// A directory that is logged in waits for the cluster as long as ctx allows, and then sends what an earlier run has
-// left. If Config.Server is new and no server answers, Open fails at once.
+// If the directory is already signed in, Open waits for the cluster for as long as ctx allows, and then sends any
+// commands left over from a previous run. If Config.Server is new and no server responds, Open fails without waiting.
 func Open(ctx context.Context, dir string, cfg Config) (*Bot, error) {
 	d, err := openDirectory(dir)
 	if err != nil {
@@ -122,10 +126,10 @@ func Open(ctx context.Context, dir string, cfg Config) (*Bot, error) {
 	return b, nil
 }
 
-// Close hangs up, and frees the directory. A bot that ends without it loses nothing.
+// Close disconnects the bot and unlocks its directory. A bot that exits without calling Close loses no data.
 func (b *Bot) Close() error {
 	if b.hangUp != nil {
-		b.hangUp() // so the holder of the turn stops waiting
+		b.hangUp() // unblocks the current holder of stateLock
 	}
 	b.turn <- struct{}{}
 	defer func() { <-b.turn }()
@@ -136,7 +140,7 @@ func (b *Bot) Close() error {
 	return b.dir.close()
 }
 
-// inTurn runs do as the only user of the state.
+// withStateLock calls do with stateLock held. It fails if ctx is cancelled or the bot is closed.
 func (b *Bot) inTurn(ctx context.Context, do func() error) error {
 	select {
 	case b.turn <- struct{}{}:
@@ -153,14 +157,14 @@ func (b *Bot) inTurn(ctx context.Context, do func() error) error {
 	return do()
 }
 
-// Send writes to "ada", "#ops" or "ada,bob" of the bot's own accord, and waits until the cluster has decided. Each call
-// sends one message. After any error but a *RefusedError, and if the bot is killed during the call, the message may
-// still be sent later, once. So do not repeat the call.
+// Send sends an unprompted message to "ada", "#ops" or "ada,bob", and waits until the cluster has accepted or rejected
+// it. Each call sends one message. After any error other than a *RefusedError, or if the bot is killed during the call,
+// the message may still be sent later, exactly once, so don't retry the call.
 //
-// To answer a message, use [Message.Send]: a call of this one is repeated if the message is yielded again.
+// To respond to a message, use [Message.Send]. A call to Bot.Send would be repeated if the message were yielded again.
 func (b *Bot) Send(ctx context.Context, to, text string, files ...File) error {
 	return b.inTurn(ctx, func() error {
-		if _, err := b.sendPending(ctx); err != nil { // so the refusal below is this message's
+		if _, err := b.sendPending(ctx); err != nil { // so that any rejection below concerns this message
 			return err
 		}
 		next := b.state
@@ -173,9 +177,9 @@ func (b *Bot) Send(ctx context.Context, to, text string, files ...File) error {
 	})
 }
 
-// Upload stores a file for a later Reply or Send. A file that no message names expires after a day. Content that is an
-// [io.ReaderAt] and an [io.Seeker], such as a regular *os.File, is read where it is, from its present offset. Other
-// content is first read into memory.
+// Upload stores a file for use in a later Reply or Send. A file that isn't attached to any message expires after a day.
+// If content is an [io.ReaderAt] and an [io.Seeker], such as a regular *os.File, it is read in place from its current
+// offset. Any other content is first read into memory.
 func (b *Bot) Upload(ctx context.Context, name string, content io.Reader) (File, error) {
 	section, err := b.rereadable(ctx, content)
 	for err == nil {
@@ -185,20 +189,21 @@ func (b *Bot) Upload(ctx context.Context, name string, content io.Reader) (File,
 		); err == nil {
 			return file, nil
 		}
-		if errors.As(err, new(*client.NotAppliedError)) { // no server could take it for a while
+		if errors.As(err, new(*client.NotAppliedError)) { // no server accepted the upload in time, so retry
 			err = ctx.Err()
 		}
 	}
 	return File{}, fmt.Errorf("upload %q: %w", name, err)
 }
 
-// rereadable gives content in a form that a second server can get too.
+// seekableContent returns content in a form that can be read again, so that the upload can be retried on another
+// server.
 func (b *Bot) rereadable(ctx context.Context, content io.Reader) (*io.SectionReader, error) {
 	if file, ok := content.(interface {
 		io.ReaderAt
 		io.Seeker
 	}); ok {
-		if from, err := file.Seek(0, io.SeekCurrent); err == nil { // a pipe cannot
+		if from, err := file.Seek(0, io.SeekCurrent); err == nil { // fails for a pipe
 			end, err := file.Seek(0, io.SeekEnd)
 			return io.NewSectionReader(file, from, end-from), err
 		}
@@ -207,11 +212,12 @@ func (b *Bot) rereadable(ctx context.Context, content io.Reader) (*io.SectionRea
 	if err != nil {
 		return nil, err
 	}
-	data, err := io.ReadAll(io.LimitReader(content, largest+1)) // the servers refuse that size, and name their limit
+	// Read one byte too many, so that the server rejects an oversized file and reports its limit.
+	data, err := io.ReadAll(io.LimitReader(content, largest+1))
 	return io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), err
 }
 
-// Download writes the bytes of a message's file. After an error, discard what was written.
+// Download writes the content of a message's attachment to to. After an error, discard whatever was written.
 func (b *Bot) Download(ctx context.Context, file File, to io.Writer) error {
 	if _, err := b.client.Download(ctx, client.Download{File: file.Key(), Size: file.Size, To: to}); err != nil {
 		return fmt.Errorf("download %q: %w", file.Name, err)
@@ -219,7 +225,8 @@ func (b *Bot) Download(ctx context.Context, file File, to io.Writer) error {
 	return nil
 }
 
-// await repeats a request until the cluster decides it. A refusal is a *RefusedError that names what, or ErrLoggedOut.
+// await submits a request, which the client retries until the cluster accepts or rejects it. A rejection is returned as
+// ErrLoggedOut, or as a *RefusedError that describes the operation as what.
 func (b *Bot) await(ctx context.Context, what string, r client.Request) (replica.Reply, error) {
 	done := make(chan client.Outcome, 1)
 	r.Done = func(o client.Outcome) { done <- o }
@@ -263,7 +270,7 @@ func loggedOut(why replica.Why, by string) error {
 	return fmt.Errorf("%w: %s; start it with a valid token, from parley bot token NAME", ErrLoggedOut, cause)
 }
 
-// logNews says why a bot is silent, until stop is closed.
+// logClientEvents logs outages and recoveries, which explain why a bot isn't responding, until stop is closed.
 func logNews(news <-chan client.Note, stop <-chan struct{}) {
 	for down := false; ; {
 		select {

@@ -14,28 +14,29 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// directory is where a bot keeps all that it must not forget:
+// stateDir is the directory that holds a bot's persistent data:
 //
-//	lock         held by the process that has it open
-//	state        the login, the place in the feed, and the commands that wait: see state
-//	servers      addresses and keys: see servers.go
-//	outbox-ID    the client's outbox, for the device with that id
-//	outbox.lock  the client's lock of it
+//	lock          held by the process that has the directory open
+//	state         credentials, feed position and pending commands; see persistentState
+//	servers       the servers' addresses and keys; see servers.go
+//	outbox-ID     the client's outbox for the device with that ID
+//	outbox.lock   the client's lock on the outbox
 type directory struct {
 	path string
 	lock *client.FileLock
 }
 
-// state is replaced as a whole. That is how an answer and the place behind its message become durable together.
+// persistentState is the content of the state file. The file is replaced atomically, so a response and the feed
+// position after its message become durable together.
 type state struct {
 	Format  int     `json:"format"`
-	Device  *device `json:"device,omitempty"` // nil: none is drawn
-	Account account `json:"account"`          // zero before the first login
+	Device  *device `json:"device,omitempty"` // nil until a device has been generated
+	Account account `json:"account"`          // zero before the first sign-in
 	History history `json:"history"`
 
-	Place   *place    `json:"place,omitempty"` // nil: wherever the cluster believes that the device stands
+	Place   *place    `json:"place,omitempty"` // if nil, resume from the cluster's cursor for the device
 	Pending []pending `json:"pending,omitempty"`
-	Keys    uint64    `json:"keys"` // how many pending commands there have been
+	Keys    uint64    `json:"keys"` // counter that generates the keys of pending commands
 }
 
 const stateFormat = 1
@@ -44,7 +45,7 @@ type device struct {
 	ID     session.DeviceID `json:"id"`
 	Secret [32]byte         `json:"secret"`
 
-	LoggingIn bool `json:"logging_in,omitempty"` // its login is not known to have succeeded
+	LoggingIn bool `json:"logging_in,omitempty"` // set until the sign-in is known to have succeeded
 }
 
 type account struct {
@@ -52,20 +53,20 @@ type account struct {
 	UID  chat.UID `json:"uid"`
 }
 
-// history names the history of the cluster in which Place and the numbers in Pending count. A restore or a rollback
-// begins another.
+// historyID identifies the history of the cluster to which Place and the sequence numbers in Pending refer. A restore
+// or rollback starts a new history.
 type history struct {
 	Epoch     uint64 `json:"epoch"`
-	Crossings uint64 `json:"crossings"` // of Device
+	Crossings uint64 `json:"crossings"` // number of rollbacks that the device has crossed
 }
 
-// place says how far the feed is handled.
+// feedPosition records how much of the feed has been handled.
 type place struct {
-	Event  uint64         `json:"event"`         // all up to this one
-	Seq    uint64         `json:"seq,omitempty"` // of the next one, which may name many, the messages up to this number
+	Event  uint64         `json:"event"`         // all events up to this one are handled
+	Seq    uint64         `json:"seq,omitempty"` // last message handled in the next event, if that is a catch-up
 	Anchor session.Anchor `json:"anchor"`
 
-	// The message at position Message has got Parts parts of its answer by Flush.
+	// Parts is the number of parts of a response that Flush has committed for the message whose log index is Message.
 	Message uint64 `json:"message,omitempty"`
 	Parts   int    `json:"parts,omitempty"`
 }
@@ -96,7 +97,7 @@ func (d *directory) outbox(id session.DeviceID) string {
 	return d.file(fmt.Sprintf("outbox-%x", id[:]))
 }
 
-// read leaves value as it is if the file is missing.
+// read decodes the JSON file name into value. It leaves value unchanged if the file doesn't exist.
 func (d *directory) read(name string, value any) error {
 	data, err := os.ReadFile(d.file(name))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -132,7 +133,8 @@ func (d *directory) readState() (state, error) {
 	return s, nil
 }
 
-// save makes next the state. After a failure nobody knows which of the two is on the disk, so the bot stops for good.
+// save persists next and makes it the current state. After a failure, either state may be on disk, so the bot shuts
+// down permanently.
 func (b *Bot) save(next state) error {
 	if err := b.dir.write("state", next); err != nil {
 		if b.hangUp != nil {

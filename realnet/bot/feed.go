@@ -12,15 +12,15 @@ import (
 	"parley/realnet/client"
 )
 
-// Messages yields the messages in the bot's conversations, each conversation's in order, beginning with those that came
-// while it was away. It leaves out the bot's own, notices such as a new topic, messages that were taken back, and
-// edits.
+// Messages yields the messages in the bot's conversations, in order within each conversation, starting with those that
+// arrived while the bot was offline. It skips the bot's own messages, notices such as topic changes, deleted messages
+// and edits.
 //
-// A message is handled when the loop's body ends, also by break or return. It is not, and comes again, if the body
-// panics, the process ends, or ctx has ended by then.
+// A message counts as handled when the loop body finishes, including by break or return. If the body panics, the
+// process exits or ctx has been cancelled by then, the message is not handled and will be yielded again.
 //
-// The loop waits through all failures of servers. It ends when ctx does, or if the bot cannot go on: [Bot.Err] says
-// why. Only one loop may run at a time.
+// The loop waits out any server failures. It ends when ctx is cancelled or the bot can't continue, and [Bot.Err] then
+// returns the reason. Only one loop may run at a time.
 func (b *Bot) Messages(ctx context.Context) iter.Seq[*Message] {
 	return func(yield func(*Message) bool) {
 		if !b.reading.CompareAndSwap(false, true) {
@@ -40,7 +40,8 @@ func (b *Bot) Messages(ctx context.Context) iter.Seq[*Message] {
 	}
 }
 
-// Err says why the last loop over Messages has ended. It is nil if the body ended it, and the answer was sent.
+// Err returns the error that ended the last loop over Messages. It is nil if the body exited the loop and the response
+// was sent.
 func (b *Bot) Err() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -52,7 +53,7 @@ var (
 	errLeft         = errors.New("the body has left the loop")
 )
 
-// reader follows one feed, in one history of the cluster.
+// feedReader follows one feed within one history of the cluster.
 type reader struct {
 	*Bot
 	yield func(*Message) bool
@@ -60,11 +61,11 @@ type reader struct {
 
 	feed     *client.Feed
 	history  history
-	at       place // as it is stored
-	answered bool  // the present event has got an answer
+	at       place // the position as stored in the state file
+	answered bool  // whether the current event has produced a response
 }
 
-// run ends only with an error. After errOtherHistory a new reader goes on.
+// run handles feed events until an error occurs. After errHistoryChanged, the caller continues with a new feedReader.
 func (r *reader) run(ctx context.Context) error {
 	if err := r.inTurn(ctx, func() error { return r.attach(ctx) }); err != nil {
 		return err
@@ -85,7 +86,7 @@ func (r *reader) run(ctx context.Context) error {
 	}
 }
 
-// attach sends what is pending, and opens the feed at the stored place. The caller has the turn.
+// attach sends the pending commands and opens the feed at the stored position. The caller must hold stateLock.
 func (r *reader) attach(ctx context.Context) (err error) {
 	if _, err := r.followHistory(ctx); err != nil {
 		return err
@@ -112,11 +113,12 @@ func (r *reader) attach(ctx context.Context) (err error) {
 		r.feed.Close()
 		return errOtherHistory
 	}
-	r.feed.Ack(r.at.Event) // the last run may have ended before it said so
+	r.feed.Ack(r.at.Event) // the previous run may have exited before acknowledging it
 	return nil
 }
 
-// feedEnded says what follows from the end of a feed. The caller has the turn.
+// handleFeedEnd maps the error that ended a feed to the error that run returns. If the stored position is no longer
+// valid, it clears the position and returns errHistoryChanged. The caller must hold stateLock.
 func (r *reader) feedEnded(err error) error {
 	var ended *client.FeedEndedError
 	switch {
@@ -135,10 +137,10 @@ func (r *reader) feedEnded(err error) error {
 	return errOtherHistory
 }
 
-// settleWithin is how long the bot waits for the cluster to note its place.
+// settleTimeout is how long the bot waits for the cluster to record its feed position.
 const settleWithin = time.Second
 
-// take handles an event, and acknowledges it once the place behind it is stored.
+// handleEvent processes a feed event, and acknowledges it once the position after it is stored.
 func (r *reader) take(ctx context.Context, p *replica.Push) (err error) {
 	e := p.Event
 	behind := place{Event: p.Event.N}
@@ -161,8 +163,9 @@ func (r *reader) take(ctx context.Context, p *replica.Push) (err error) {
 		r.feed.Ack(e.N)
 	}
 	if r.answered && (err == nil || err == errLeft) {
-		// The cluster notes acknowledgements only now and then. A backup between the answer and that note would have
-		// the message answered again after a restore, so this keeps the time short. Nothing else depends on it.
+		// The cluster records acknowledgements only periodically. If a backup were taken between the response and that
+		// record, a restore would make the bot respond again. Settling now only narrows that window, and nothing else
+		// depends on it.
 		ctx, cancel := context.WithTimeout(ctx, settleWithin)
 		defer cancel()
 		_ = r.feed.Settle(ctx, e.N)
@@ -180,11 +183,11 @@ func authorOf(p *replica.Push) string {
 	return p.Names[1]
 }
 
-// catchUpPage is how many messages are read at once.
+// catchUpPageSize is the number of messages that catchUp reads per request.
 const catchUpPage = 100
 
-// catchUp offers the messages that an event names in the place of many events. Some may be erased, or out of the bot's
-// reach by now.
+// catchUp delivers the messages of a catch-up event, which replaces many message events. Some of them may have been
+// erased or may no longer be accessible to the bot.
 func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
 	e := p.Event
 	q := replica.History{Conversation: e.Conversation, After: max(e.From-1, r.at.Seq), Limit: catchUpPage}
@@ -218,16 +221,17 @@ func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
 	return nil
 }
 
-// offer yields a message if it is for the bot, and commits the answer with the place behind the message.
+// deliver yields a message unless the bot ignores it, and then commits the response together with the position after
+// the message.
 func (r *reader) offer(ctx context.Context, m *chat.Message, room, author string, behind place) error {
 	fromIgnoredProgram := m.Program && !r.hearPrograms
 	if m.Author == r.account.UID || m.Notice || m.Unsent() || fromIgnoredProgram {
 		return nil
 	}
-	if err := ctx.Err(); err != nil { // the feed gives what it has even then
+	if err := ctx.Err(); err != nil { // the feed returns buffered events even after cancellation
 		return err
 	}
-	var failed error // of a Flush; nothing may be committed after it, or a part would be missing
+	var failed error // after a failed Flush, nothing may be committed, or a part would be missing
 	message := newMessage(m, room, author, r.account.Name)
 	parts := 0
 	message.flush = func(part []chat.Command) (refused error) {
@@ -250,10 +254,11 @@ func (r *reader) offer(ctx context.Context, m *chat.Message, room, author string
 	return failed
 }
 
-// commit stores an answer and a place in one write, and then sends the answer.
+// commit stores a response and a feed position in one atomic write, and then sends the response.
 func (r *reader) commit(ctx context.Context, answer []chat.Command, at place) (refused, err error) {
 	err = r.inTurn(ctx, func() (err error) {
-		if len(answer) > 0 { // after a restore its numbers may be those of other messages
+		// After a restore, the response's sequence numbers may refer to different messages.
+		if len(answer) > 0 {
 			if same, err := r.followHistory(ctx); err != nil {
 				return err
 			} else if !same {

@@ -17,7 +17,8 @@ import (
 	"parley/realnet/client"
 )
 
-// start goes on with the directory's device, or logs in with a new one. Nobody else has the bot yet.
+// start resumes the session of the directory's device, or signs in with a new device. It runs before the Bot is shared,
+// so it needs no locks.
 func (b *Bot) start(ctx context.Context, cfg Config) (err error) {
 	if b.state, err = b.dir.readState(); err != nil {
 		return err
@@ -53,7 +54,7 @@ func (b *Bot) start(ctx context.Context, cfg Config) (err error) {
 	return err
 }
 
-// resume connects as the directory's device, and sends what is pending.
+// resume connects as the directory's existing device and sends the pending commands.
 func (b *Bot) resume(ctx context.Context, servers client.Config, token string) error {
 	if err := b.connect(servers); err != nil {
 		return err
@@ -69,32 +70,35 @@ func (b *Bot) resume(ctx context.Context, servers client.Config, token string) e
 	if unsettled != nil {
 		return cmp.Or(err, unsettled)
 	}
-	// A device that was closed is still told what became of the command that it had sent. So the next one
-	// does not repeat it.
+	// A signed-out device can still learn the outcome of the command that it had sent, which keeps the next device from
+	// sending that command again.
 	_, unsent := b.sendPending(ctx)
 	return cmp.Or(unsent, err)
 }
 
-// settleLogin takes a login that has succeeded out of the outbox. The client stores an answer a moment after it has
-// told it, so a kill can leave the login there. It then waits for its token, and all commands wait behind it. The
-// cluster repeats its answer without the token. Call it after a read: that gives the client an anchor, so no server
-// answers from a state before the login.
+// settleLogin removes a successful sign-in command from the outbox. The client persists a response shortly after
+// delivering it, so a kill can leave the sign-in there. That command then waits for its token and blocks all later
+// commands. On a retry, the cluster returns the cached response without needing the token. Call settleLogin after a
+// read, which gives the client an anchor, so that no server responds from a state before the sign-in.
 func (b *Bot) settleLogin(ctx context.Context, servers client.Config) error {
 	lines := b.client.Pending()
-	if len(lines) == 0 || !lines[0].Secret { // a bot's only secret is its token, and the login is its first command
+	// A bot's only secret is its token, and the sign-in is its first command.
+	if len(lines) == 0 || !lines[0].Secret {
 		return nil
 	}
 	reply, err := b.await(ctx, "confirm the login", client.Request{Retry: lines[0].DSeq})
-	forgotten := reply.Code == string(session.Window) // the directory is an older copy; that settles the login too
+	// This means that the directory is an older copy, which also resolves the sign-in.
+	forgotten := reply.Code == string(session.Window)
 	if err != nil && !forgotten {
 		return err
 	}
-	b.hangUp() // stores the answer. Otherwise the login would come back if the client read its outbox again
+	// Disconnecting persists the response. Otherwise the sign-in would reappear if the client reloaded its outbox.
+	b.hangUp()
 	return b.connect(servers)
 }
 
-// resumeLogin finds out what became of a login that an earlier run has begun. Just another one would find the bot
-// logged in elsewhere.
+// resumeLogin determines the outcome of a sign-in that a previous run started. Simply signing in again could fail,
+// because the bot would appear to be signed in elsewhere.
 func (b *Bot) resumeLogin(ctx context.Context, token string) error {
 	for _, line := range b.client.Pending() {
 		if token == "" {
@@ -110,7 +114,7 @@ func (b *Bot) resumeLogin(ctx context.Context, token string) error {
 	return b.finishLogin(ctx)
 }
 
-// logIn replaces the device. The new one is on the disk before the first byte leaves.
+// logIn signs in with a new device, replacing any existing one. The new device is saved before any request is sent.
 func (b *Bot) logIn(ctx context.Context, servers client.Config, name, token string) error {
 	if b.hangUp != nil {
 		b.hangUp()
@@ -125,12 +129,12 @@ func (b *Bot) logIn(ctx context.Context, servers client.Config, name, token stri
 		return err
 	}
 	if old != nil {
-		_ = os.Remove(b.dir.outbox(old.ID)) // nothing reads it again
+		_ = os.Remove(b.dir.outbox(old.ID)) // best effort, since the old outbox is never read again
 	}
 	if err := b.connect(servers); err != nil {
 		return err
 	}
-	host, _ := os.Hostname() // the label is only for people
+	host, _ := os.Hostname() // the label is only informational
 	login := chat.Login{Name: name, Token: sha256.Sum256(next.Device.Secret[:]),
 		Label: strings.TrimSpace("bot " + host)}
 	if _, err := b.await(ctx, "log in as "+name, client.Request{Command: login, Password: token}); err != nil {
@@ -139,8 +143,8 @@ func (b *Bot) logIn(ctx context.Context, servers client.Config, name, token stri
 	return b.finishLogin(ctx)
 }
 
-// finishLogin keeps the place and the pending commands of an earlier device, if they are of this account
-// and this history.
+// finishLogin records a successful sign-in. It keeps a previous device's feed position and pending responses only if
+// they belong to the same account and history.
 func (b *Bot) finishLogin(ctx context.Context) error {
 	reply, err := b.await(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
 	if err != nil {
@@ -148,14 +152,14 @@ func (b *Bot) finishLogin(ctx context.Context) error {
 	}
 	me := reply.Identity
 	next := b.state
-	if !me.Bot { // other bots would answer it, and it them
-		_, _ = b.await(ctx, "log out", client.Request{Command: chat.Logout{}}) // else the next run tries again
+	if !me.Bot { // other bots would respond to a user's account, causing loops
+		_, _ = b.await(ctx, "log out", client.Request{Command: chat.Logout{}}) // on failure, the next run retries
 		return fmt.Errorf("%s is a person's account: an administrator makes a bot with parley bot create NAME", me.Name)
 	}
 	now := history{reply.Pos.Epoch, b.client.Crossings()}
 	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch ||
 		(next.Place != nil && next.Place.Event < me.Cursor) {
-		next.Place = nil // in the last case another device has read on
+		next.Place = nil // in the last case, another device has read further
 	}
 	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch {
 		next.dropAnswers()
@@ -170,7 +174,7 @@ func (b *Bot) finishLogin(ctx context.Context) error {
 	return err
 }
 
-// connect makes the client of the state's device.
+// connect creates the client for the device in the current state.
 func (b *Bot) connect(cfg client.Config) error {
 	d := b.state.Device
 	outbox, err := client.OpenOutbox(b.dir.outbox(d.ID), b.dir.file("outbox.lock"), d.ID)
@@ -193,7 +197,7 @@ func (b *Bot) connect(cfg client.Config) error {
 		c.Close()
 		close(stop)
 		logging.Wait()
-		_ = outbox.Close() // each step was synced when it was made
+		_ = outbox.Close() // every change has already been synced
 	})
 	return nil
 }

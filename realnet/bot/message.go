@@ -9,28 +9,29 @@ import (
 	"parley/realnet/emoji"
 )
 
-// Message is what somebody wrote. Its methods collect the answer, and may only be called by the body of the loop that
-// got it. They send nothing: the answer is sent when the body ends, or at Flush.
+// Message is an incoming message. Its methods build up the bot's response, and may be called only from the loop body
+// that received it. They don't send anything: the response is sent when the body finishes or calls Flush.
 type Message struct {
-	// the same each time that this message is yielded, and no other message's. Use it as a key in other systems
+	// ID uniquely identifies the message and stays the same if the message is yielded again. Use it as an idempotency
+	// key in other systems.
 	ID           string
 	From         string // the author's account name
-	Conversation string // "#ops", "ada,bob,echo" for a group, or the author's name in a direct conversation
-	Text         string // as it was typed, without the lines that name its files
+	Conversation string // "#ops", "ada,bob,echo" for a group DM, or the author's name for a DM
+	Text         string // as typed, without the lines that list its attachments
 	Files        []File
 	Date         time.Time
-	ToMe         bool // it is a direct message, or mentions the bot by name or through a user group
-	Program      bool // a bot or a webhook wrote it: see Config.HearPrograms
+	ToMe         bool // true for a DM, or if it mentions the bot directly or via a user group
+	Program      bool // true if a bot or webhook sent it; see Config.HearPrograms
 
-	back   chat.Send // to its conversation, and to no namesake
+	back   chat.Send // addresses the conversation by ID, in case its name is reused
 	in     chat.Where
 	seq    uint64
-	root   uint64 // of the thread that it is a reply in; 0: none
+	root   uint64 // the root of the thread that contains this reply, or 0
 	answer []chat.Command
-	flush  func(answer []chat.Command) error // nil once the body has ended
+	flush  func(answer []chat.Command) error // nil once the loop body has finished
 }
 
-// newMessage describes m. room is empty in a direct conversation.
+// newMessage converts m to a Message. room is empty for a direct message.
 func newMessage(m *chat.Message, room, author, me string) *Message {
 	message := &Message{
 		ID: fmt.Sprintf("%d-%d-%x", m.Conversation, m.Seq, m.Chain[:8]), From: author,
@@ -53,8 +54,8 @@ func newMessage(m *chat.Message, room, author, me string) *Message {
 	return message
 }
 
-// Reply answers where the message is: in its thread, if it is in one. Elsewhere in a room or a group the
-// reply quotes it.
+// Reply adds a reply in the message's conversation, or in its thread if it is in one. Outside a thread, a reply in a
+// room or group DM quotes the message.
 func (m *Message) Reply(text string, files ...File) {
 	if m.root != 0 {
 		m.ReplyInThread(text, files...)
@@ -68,7 +69,7 @@ func (m *Message) Reply(text string, files ...File) {
 	m.add(client.Attach(reply, files...))
 }
 
-// ReplyInThread answers in the thread that the message is in, or begins one at the message.
+// ReplyInThread adds a reply in the message's thread, starting a thread at the message if it isn't in one.
 func (m *Message) ReplyInThread(text string, files ...File) {
 	reply := m.back
 	reply.Body = text
@@ -80,22 +81,22 @@ func (m *Message) ReplyInThread(text string, files ...File) {
 	m.add(client.Attach(reply, files...))
 }
 
-// React gives the message a reaction: an emoji, or its name, such as "tada" or ":+1:".
+// React adds a reaction to the message. with is an emoji or its shortcode, such as "tada" or ":+1:".
 func (m *Message) React(with string) {
 	m.add(chat.React{In: m.in, Seq: m.seq, Emoji: emoji.Typed(with)})
 }
 
-// Send writes to "ada", "#ops" or "ada,bob", as a part of the answer.
+// Send adds a message to "ada", "#ops" or "ada,bob" to the response.
 func (m *Message) Send(to, text string, files ...File) {
 	m.add(client.Attach(chat.Send{To: to, Body: text}, files...))
 }
 
-// Flush sends the answer so far, and waits until the cluster has decided it. Use it before slow work, or to learn of a
-// refusal, which is a [*RefusedError].
+// Flush sends the response collected so far, and waits until the cluster has accepted or rejected it. Use it before
+// slow work, or to detect a rejection, which is returned as a [*RefusedError].
 //
-// If the bot is killed later in the body, it gets the message again. The same call of Flush, be it the first or the
-// third, then drops what was collected, and returns nil. So each part of the answer is sent once, but two parts may
-// come from two runs.
+// If the bot is killed later in the loop body, it receives the message again. Each Flush call that had already
+// completed, identified by its position in the sequence of calls, then discards the collected commands and returns nil.
+// Each part of the response is therefore sent once, but different parts may come from different runs.
 func (m *Message) Flush() error {
 	m.checkOpen()
 	part := m.answer
@@ -108,7 +109,7 @@ func (m *Message) add(cmd chat.Command) {
 	m.answer = append(m.answer, cmd)
 }
 
-// checkOpen keeps a late answer from being lost in silence.
+// checkOpen panics if the loop body has finished, so that a late response isn't silently lost.
 func (m *Message) checkOpen() {
 	if m.flush == nil {
 		panic("bot: a message is answered outside the body of the loop that got it; use Bot.Send there")

@@ -16,16 +16,18 @@ import (
 	"parley/realnet/wire"
 )
 
-// pending is a command that is stored, and is not known to be decided. Commands are sent one at a time, and each leaves
-// the state before the next one is sent. So only the first can be in doubt, and its key in the outbox settles that.
+// pendingCommand is a stored command whose outcome isn't known yet. Commands are sent one at a time, and each is
+// removed from the state before the next is sent. Only the first one can therefore have been sent already, and its
+// idempotency key in the outbox resolves that.
 type pending struct {
 	Key     uint64 `json:"key"`
 	Command []byte `json:"command"`
-	Answer  bool   `json:"answer,omitempty"` // it is bound to the history of the message that it answers
+	Answer  bool   `json:"answer,omitempty"` // a response, which is valid only in its message's history
 	Date    int64  `json:"date"`             // when it was stored, in Unix milliseconds
 }
 
-// closedDevicesLast is how long the cluster tells a closed device what became of its commands, with a day to spare.
+// closedDeviceRetention is how long the cluster reports command outcomes to a signed-out device, minus a safety margin
+// of one day.
 const closedDevicesLast = 6 * 24 * time.Hour
 
 func (s *state) add(cmd chat.Command, answer bool) {
@@ -33,13 +35,14 @@ func (s *state) add(cmd chat.Command, answer bool) {
 	s.Pending = append(slices.Clip(s.Pending), pending{s.Keys, chat.EncodeCommand(cmd), answer, time.Now().UnixMilli()})
 }
 
-// dropAnswers is for another history. Their messages are either lost there, or are yielded again.
+// dropResponses discards the pending responses after a change of history. The messages that they respond to either
+// don't exist in the new history or will be yielded again.
 func (s *state) dropAnswers() {
 	s.Pending = slices.DeleteFunc(slices.Clone(s.Pending), func(p pending) bool { return p.Answer })
 }
 
-// sendPending has all pending commands decided, in order. One that is refused is logged and dropped, so it cannot
-// silence the bot. The caller has the turn.
+// sendPending submits all pending commands in order. A rejected command is logged and dropped, so that it can't block
+// the bot. The caller must hold stateLock.
 func (b *Bot) sendPending(ctx context.Context) (refused, _ error) {
 	for len(b.state.Pending) > 0 {
 		next := b.state
@@ -61,7 +64,8 @@ func (b *Bot) sendPending(ctx context.Context) (refused, _ error) {
 	return refused, nil
 }
 
-// decide gives a command to the cluster. It stays pending after an error, but not after a refusal.
+// submit sends one command and waits for its outcome. The command stays pending after an error, but not after a
+// rejection, which is returned as refused.
 func (b *Bot) decide(ctx context.Context, p pending) (refused, _ error) {
 	cmd, err := chat.DecodeCommand(p.Command)
 	if err != nil {
@@ -90,8 +94,8 @@ func (b *Bot) decide(ctx context.Context, p pending) (refused, _ error) {
 	return nil, err
 }
 
-// followHistory asks the cluster whether it was restored or put back to an older copy. If so, the bot goes on from
-// where that history has it. The caller has the turn.
+// checkHistory asks the cluster whether it has been restored or rolled back. If so, it resets the bot to continue from
+// its position in the new history, and returns false. The caller must hold stateLock.
 func (b *Bot) followHistory(ctx context.Context) (same bool, _ error) {
 	reply, err := b.await(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
 	if err != nil {

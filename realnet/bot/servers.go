@@ -16,20 +16,20 @@ import (
 	"parley/realnet/trust"
 )
 
-// servers is the file that says where the cluster is.
+// serversFile is the content of the file that stores the cluster's addresses and keys.
 type servers struct {
-	From string `json:"from"` // a hash of Config.Server, which may hold a secret code
-	// by Config.Server, without those that have left the cluster since
+	From string `json:"from"` // a hash of Config.Server, which may contain a secret invite code
+	// Named lists the addresses from Config.Server, except those of servers that have since left the cluster.
 	Named   []string          `json:"named"`
-	Members []string          `json:"members,omitempty"` // as the servers said last
+	Members []string          `json:"members,omitempty"` // the most recent member list from the cluster
 	Keys    trust.ClusterKeys `json:"keys"`
 }
 
-// firstContactWithin is how long servers that are named for the first time may take to answer.
+// firstContactTimeout is how long newly configured servers may take to respond.
 const firstContactWithin = 10 * time.Second
 
-// findServers gives the configuration of a client that follows the cluster's addresses and keys, and
-// keeps them in the directory.
+// findServers returns a client configuration that tracks changes to the cluster's addresses and keys and saves them in
+// the directory.
 func (d *directory) findServers(ctx context.Context, server string) (client.Config, error) {
 	var s servers
 	if err := d.read("servers", &s); err != nil {
@@ -53,7 +53,7 @@ func (d *directory) findServers(ctx context.Context, server string) (client.Conf
 			cfg.Servers = append(cfg.Servers, address)
 		}
 	}
-	var mu sync.Mutex // of s, from here on
+	var mu sync.Mutex // guards s from here on
 	keep := func(change func()) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -67,7 +67,7 @@ func (d *directory) findServers(ctx context.Context, server string) (client.Conf
 	return cfg, nil
 }
 
-// follow takes in the members that a server has named.
+// updateMembers records the member addresses that a server has reported, and forgets configured servers that have left.
 func (s *servers) follow(members []string) {
 	if len(members) == 0 {
 		return
@@ -81,7 +81,8 @@ func (s *servers) follow(members []string) {
 	s.Members = members
 }
 
-// meetServers reads Config.Server, and checks that one of them answers with a key that is known or vouched for.
+// contactServers parses Config.Server and checks that one of its servers responds with a key that is known or vouched
+// for.
 func meetServers(ctx context.Context, server string, known trust.ClusterKeys) (s servers, err error) {
 	ctx, cancel := context.WithTimeout(ctx, firstContactWithin)
 	defer cancel()
