@@ -19,24 +19,25 @@ import (
 )
 
 const (
-	asPicture = "\ufe0f"     // asks for the picture of a character that also has a form as text
+	asPicture = "\ufe0f"     // requests emoji presentation of a character that also has a text form
 	lightest  = '\U0001f3fb' // the first of the five skin tones, which Slack numbers 2 to 6
 
-	// newerPeople take a skin tone, though the module has no names for that.
+	// extraToneBases are emoji that accept a skin tone, although the emoji module has no names for their variants.
 	newerPeople = "👫👬👭💏💑🤌🤏🤝🥷🦵🦶🦸🦹🦻🧍🧎🧏🫃🫄🫅🫰🫱🫲🫳🫴🫵🫶\U0001faf7\U0001faf8"
 )
 
 type table struct {
 	byName map[string]string
-	people []rune // the characters that take a skin tone, sorted
+	people []rune // the emoji that accept a skin tone, sorted
 }
 
 var theTable = sync.OnceValue(func() table {
 	t := table{byName: map[string]string{}}
-	fullest := map[string]string{} // the sources differ in where they write asPicture
+	// fullest holds the longest spelling of each emoji, because the sources use variationSelector inconsistently.
+	fullest := map[string]string{}
 	for code, emoji := range source.CodeMap() {
 		name := strings.Trim(code, ":")
-		if strings.Contains(name, "_tone") { // such as wave_tone3, which Slack writes :wave::skin-tone-4:
+		if strings.Contains(name, "_tone") { // such as wave_tone3, which is :wave::skin-tone-4: in Slack
 			first, _ := utf8.DecodeRuneInString(emoji)
 			t.people = append(t.people, first)
 			continue
@@ -46,7 +47,7 @@ var theTable = sync.OnceValue(func() table {
 			fullest[key] = emoji
 		}
 		if country, ok := strings.CutPrefix(name, "flag_"); ok && len(country) == 2 {
-			name = "flag-" + country // as Slack writes it
+			name = "flag-" + country // Slack's spelling
 		}
 		if strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_+-") == "" {
 			t.byName[name] = emoji
@@ -55,7 +56,7 @@ var theTable = sync.OnceValue(func() table {
 	for name, emoji := range t.byName {
 		t.byName[name] = fullest[bare(emoji)]
 	}
-	// For these two names, the module has other emoji than Slack.
+	// The emoji module maps these two names differently from Slack.
 	t.byName["pencil"] = "📝"
 	t.byName["m"] = "Ⓜ" + asPicture
 	for pair := range strings.FieldsSeq(slackAliases) {
@@ -70,7 +71,7 @@ var theTable = sync.OnceValue(func() table {
 
 func bare(emoji string) string { return strings.ReplaceAll(emoji, asPicture, "") }
 
-// Typed gives the emoji of :name: or :name::skin-tone-N:, or the same text if there is none.
+// Typed returns the emoji for the shortcode :name: or :name::skin-tone-N:, or text unchanged if there is no such emoji.
 func Typed(text string) string {
 	name, number, _ := strings.Cut(strings.Trim(text, ":"), "::skin-tone-")
 	tone, _ := strconv.Atoi(number)
@@ -85,8 +86,8 @@ func IsStandard(name string) bool {
 	return Typed(code) != code || skinTone.MatchString(name)
 }
 
-// named gives the emoji of a name, or "". tone is 0, or the number in :skin-tone-2: to :skin-tone-6:.
-// page/chat/emoji.js does the same.
+// lookUp returns the emoji with the given name, or "". tone is 0, or the number from :skin-tone-2: to :skin-tone-6:.
+// The web app's page/chat/emoji.js implements the same logic.
 func named(name string, tone int) string {
 	t := theTable()
 	emoji := t.byName[name]
@@ -96,13 +97,13 @@ func named(name string, tone int) string {
 	skin := string(lightest + rune(tone-2))
 	first, size := utf8.DecodeRuneInString(emoji)
 	if !slices.Contains(t.people, first) {
-		return emoji + skin // a font joins the two if it can
+		return emoji + skin // the font combines the two if it can
 	}
 	return emoji[:size] + skin + strings.TrimPrefix(emoji[size:], asPicture)
 }
 
-// Code is the reverse of Typed: it gives :name: or :name::skin-tone-N: with Slack's name, or the same text if it has no
-// name. Of several skin tones it keeps the first.
+// Code is the inverse of Typed. It returns :name: or :name::skin-tone-N: using Slack's name, or emoji unchanged if it
+// has no name. If there are several skin tones, it keeps the first.
 func Code(emoji string) string {
 	tone := ""
 	plain := strings.Map(func(r rune) rune {
@@ -118,7 +119,7 @@ func Code(emoji string) string {
 	return emoji
 }
 
-// theNames has one name for each bare emoji.
+// preferredNames maps each emoji, without variation selectors, to its preferred name.
 var theNames = sync.OnceValue(func() map[string]string {
 	names := map[string]string{}
 	for name, emoji := range theTable().byName {
@@ -132,7 +133,8 @@ var theNames = sync.OnceValue(func() map[string]string {
 	return names
 })
 
-// simplerName guesses which of two names is Slack's, because the module does not say. Only Slack writes hyphens.
+// isPreferredName guesses whether a rather than b is Slack's name for an emoji, because the emoji module doesn't record
+// that. Only Slack's names contain hyphens.
 func simplerName(a, b string) bool {
 	if hyphen := strings.Contains(a, "-"); hyphen != strings.Contains(b, "-") {
 		return hyphen
@@ -140,7 +142,7 @@ func simplerName(a, b string) bool {
 	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) < 0
 }
 
-// JSON is the table for the page: {"names": {"🎉": "party_popper tada", …}, "people": "☝⛹…"}.
+// JSON returns the emoji table for the web app: {"names": {"🎉": "party_popper tada", …}, "people": "☝⛹…"}.
 func JSON() string {
 	t := theTable()
 	lists := map[string][]string{}
@@ -152,11 +154,11 @@ func JSON() string {
 		slices.Sort(list)
 		names[emoji] = strings.Join(list, " ")
 	}
-	text, _ := json.Marshal(map[string]any{"names": names, "people": string(t.people)}) // strings cannot fail
+	text, _ := json.Marshal(map[string]any{"names": names, "people": string(t.people)}) // can't fail
 	return string(text)
 }
 
-// Names lists the names that begin with a prefix, sorted.
+// Names returns the sorted emoji names that begin with prefix.
 func Names(prefix string) (names []string) {
 	for name := range theTable().byName {
 		if strings.HasPrefix(name, prefix) {

@@ -1,10 +1,10 @@
 package emoji
 
-// Where the module's names differ from Slack's. Both lists come from a comparison with version 16 of iamcal/emoji-data
-// (MIT), the table that Slack uses.
+// This file lists where the emoji module's names differ from Slack's. Both lists come from a comparison with version 16
+// of iamcal/emoji-data (MIT), the table that Slack uses.
 
-// slackAliases are names that the module lacks or gives to another emoji, each with a name that it has
-// for the same one.
+// slackAliases lists alias=name pairs. Each alias is a Slack name that the emoji module is missing or maps to a
+// different emoji, and name is the module's name for the same emoji.
 const slackAliases = `
 face_with_finger_covering_closed_lips=shushing_face face_with_one_eyebrow_raised=face_with_raised_eyebrow
 face_with_open_mouth_vomiting=face_vomiting grinning_face_with_one_large_and_one_small_eye=zany_face
@@ -15,7 +15,7 @@ shocked_face_with_exploding_head=exploding_head smiling_face_with_smiling_eyes_a
 staff_of_aesculapius=medical_symbol sun_behind_cloud=barely_sunny sun_small_cloud=mostly_sunny tornado_cloud=tornado
 woman-with-bunny-ears-partying=women-with-bunny-ears-partying`
 
-// slackPrefers are Slack's names for those emoji of which simplerName would choose another.
+// slackPreferredNames lists Slack's names for the emoji for which isPreferredName would choose a different name.
 const slackPrefers = `
 admission_tickets airplane_arriving airplane_departure arrow_double_down arrow_double_up arrow_forward arrow_lower_left
 arrow_lower_right arrow_up_down arrow_upper_left arrow_upper_right athletic_shoe atom_symbol badminton_racquet_and_shuttlecock
