@@ -8,14 +8,14 @@ import (
 	"net"
 )
 
-// The ports lie above those of pages, and below those that the system gives to outgoing connections.
+// The port range is above the web app's default ports and below the system's ephemeral ports.
 const (
 	firstPort = 27000
 	ports     = 5000
 )
 
-// Reserve finds n addresses that nobody listens on. Until release is called, no other call in any process gets one of
-// them, also while its server is down: the UDP port of the same number is held.
+// Reserve returns n loopback addresses whose TCP ports are free. Until release is called, no other call in any process
+// returns the same ports, even while their servers are down, because Reserve holds the UDP ports with the same numbers.
 func Reserve(n int) (addresses []string, release func(), err error) {
 	var held []net.PacketConn
 	release = func() {
