@@ -6,8 +6,8 @@ import (
 	"parley/internal/latency"
 )
 
-// histograms collects how long sends, saves and deliveries take. It does not ask the server, so it also works while
-// that restarts.
+// histograms is a Prometheus collector for the latencies of sends, saves and deliveries. It doesn't query the server,
+// so it also works during a restart.
 type histograms struct{ set *latency.Set }
 
 var (

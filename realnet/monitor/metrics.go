@@ -8,10 +8,10 @@ import (
 	"parley/realnet/wire"
 )
 
-// Describe names nothing beforehand: which metrics there are depends on the server's state.
+// Describe implements prometheus.Collector. It describes no metrics, because the set depends on the server's state.
 func (Source) Describe(chan<- *prometheus.Desc) {}
 
-// Collect makes metrics of one status.
+// Collect implements prometheus.Collector. It derives all metrics from a single status request.
 func (s Source) Collect(to chan<- prometheus.Metric) {
 	put := func(kind prometheus.ValueType, name, help string, value float64, labels prometheus.Labels) {
 		if m, err := prometheus.NewConstMetric(

@@ -19,15 +19,15 @@ import (
 	"parley/realnet/wire"
 )
 
-// Source gives the server's status.
+// Source returns the server's current status.
 type Source func(context.Context) (*wire.StatusReply, error)
 
-// ErrNotOpen is what a Source says while the server opens its store, or waits to try again.
+// ErrNotOpen is the error that a Source returns while the server is opening its store or waiting to retry.
 var ErrNotOpen = errors.New("the store is not open: the server starts, or waits for its disk")
 
 const (
 	answerWithin    = 5 * time.Second
-	mostConnections = 16 // they use the descriptors that a server keeps for tools
+	mostConnections = 16 // uses the file descriptors that a server reserves for tools
 )
 
 func (s Source) ask() (*wire.StatusReply, error) {
@@ -36,7 +36,7 @@ func (s Source) ask() (*wire.StatusReply, error) {
 	return s(ctx)
 }
 
-// Serve answers on l until ctx ends.
+// Serve serves h on l until ctx is cancelled.
 func Serve(ctx context.Context, l net.Listener, h http.Handler) {
 	server := &http.Server{Handler: h, ReadTimeout: answerWithin, WriteTimeout: 2 * answerWithin,
 		MaxHeaderBytes: 8 << 10}
@@ -44,19 +44,19 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler) {
 	_ = server.Serve(netutil.LimitListener(l, mostConnections))
 }
 
-// Handler has /metrics, /healthz and /readyz, and with profiles also /debug/pprof/.
+// Handler returns a handler for /metrics, /healthz and /readyz. If profiles is true, it also serves /debug/pprof/.
 func Handler(source Source, profiles bool) http.Handler {
 	return HandlerWithLatencies(source, nil, profiles)
 }
 
-// HandlerWithLatencies is Handler with the histograms that a server fills as its ServerConfig.Latencies. With nil there
-// are none. It is for parleyd: other programs use Handler.
+// HandlerWithLatencies is like Handler, but also exports the histograms that a server records in
+// ServerConfig.Latencies. latencies may be nil. It is intended for parleyd, and other programs should use Handler.
 func HandlerWithLatencies(source Source, latencies *latency.Set, profiles bool) http.Handler {
 	return HandlerWithVerdict(source, func() *Verdict { return nil }, latencies, profiles)
 }
 
-// HandlerWithVerdict is HandlerWithLatencies with metrics for the whole cluster. verdict must not block, and returns
-// nil while there is none. It is for parleyd too.
+// HandlerWithVerdict is like HandlerWithLatencies, but also exports metrics on the health of the whole cluster. verdict
+// must not block, and returns nil while no result is available. It is also intended for parleyd.
 func HandlerWithVerdict(source Source, verdict func() *Verdict, latencies *latency.Set, profiles bool) http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(verdictSource(verdict))
@@ -69,7 +69,7 @@ func HandlerWithVerdict(source Source, verdict func() *Verdict, latencies *laten
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	mux.Handle("GET /healthz", check(source.healthy))
 	mux.Handle("GET /readyz", check(func() error { return ready(source.ask()) }))
-	if profiles { // but not the command line, which may have a token
+	if profiles { // omit /debug/pprof/cmdline, which could reveal a token
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
@@ -87,7 +87,8 @@ func check(problem func() error) http.HandlerFunc {
 	}
 }
 
-// healthy says why a restart might help. It does not while the server reads its store, or waits for the others.
+// checkLiveness returns an error if a restart might help. It returns nil while the server is opening its store or
+// waiting for its peers.
 func (s Source) healthy() error {
 	if _, err := s.ask(); err != nil && !errors.Is(err, ErrNotOpen) {
 		return fmt.Errorf("the server does not answer: %w", err)
@@ -95,7 +96,7 @@ func (s Source) healthy() error {
 	return nil
 }
 
-// ready says why clients should use another server.
+// checkReadiness returns an error if clients should use another server.
 func ready(r *wire.StatusReply, err error) error {
 	switch {
 	case err != nil:

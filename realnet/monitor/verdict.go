@@ -2,17 +2,18 @@ package monitor
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Verdict is the health of the whole cluster as one server sees it, which parleyd status would print there.
+// Verdict is one server's assessment of the whole cluster's health, as parleyd status would print it on that server.
 type Verdict struct {
 	Available bool
 	CanLose   int
-	Causes    map[string]bool // whether each possible cause of trouble is present
+	Causes    map[string]bool // whether each possible problem is present
 }
 
-// verdictSource returns nil while there is no verdict.
+// verdictSource is a Prometheus collector for the Verdict that the function returns, which is nil while none is
+// available.
 type verdictSource func() *Verdict
 
-// Describe names nothing, because the metrics are missing until the first verdict.
+// Describe implements prometheus.Collector. It describes no metrics, because they are absent until the first verdict.
 func (verdictSource) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
