@@ -9,8 +9,8 @@ import (
 	"parley/realnet/internal/media"
 )
 
-// Draw gives the upright middle square of a PNG, JPEG, GIF or WebP, at most 512 pixels wide, and a file name for it.
-// The result has none of the picture's metadata, such as where it was taken: everybody can fetch a person's photo.
+// Draw crops a PNG, JPEG, GIF or WebP image to its upright central square, at most 512 pixels wide, and returns it with
+// a file name. It strips metadata such as the location, because every user can download a profile photo.
 func Draw(picture []byte) (drawn []byte, name string, err error) {
 	if drawn, err = media.Photo(bytes.NewReader(picture), int64(len(picture))); err != nil {
 		return nil, "", err
