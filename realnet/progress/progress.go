@@ -15,22 +15,23 @@ import (
 	"parley/internal/longtask"
 )
 
-// Line shows one step of work at a time. A nil Line shows nothing, so callers need not ask where their output goes.
-// Add, Set and the writers of Above are for any goroutine; steps start and end in one.
+// Line displays the progress of one step at a time. A nil Line displays nothing, so callers needn't check whether their
+// output is a terminal. Add, Set and the writers that Above returns are safe for concurrent use, but steps must be
+// started and ended by one goroutine.
 type Line struct {
 	terminal io.Writer
 	columns  func() int
 	current  atomic.Pointer[step]
 
-	mu    sync.Mutex // of the terminal
+	mu    sync.Mutex // guards writes to terminal, and drawn
 	drawn bool
 }
 
-// redrawEvery is also how long a step takes before it is shown.
+// redrawInterval is the time between redraws, and also the delay before a step first appears.
 const redrawEvery = 250 * time.Millisecond
 
-// New returns the Line of w, or nil unless w is a terminal that can erase one. A writer with a method
-// Columns counts as one.
+// New returns a Line that draws on w, or nil if w is not a terminal that can erase a line. Any writer with a Columns
+// method is treated as such a terminal.
 func New(w io.Writer) *Line {
 	if t, ok := w.(interface{ Columns() int }); ok {
 		return &Line{terminal: w, columns: t.Columns}
@@ -50,7 +51,7 @@ func New(w io.Writer) *Line {
 // Hidden returns a Line that only tracks progress for Report.
 func Hidden() *Line { return &Line{terminal: io.Discard, columns: func() int { return 80 }} }
 
-// Report describes the current step, for Parley's own server. Between steps, its name is empty.
+// Report describes the current step. It is intended for Parley's own server. Between steps, the report's name is empty.
 func (l *Line) Report() longtask.Report {
 	s := l.step()
 	if s == nil {
@@ -63,24 +64,25 @@ func (l *Line) Report() longtask.Report {
 
 type contextKey struct{}
 
-// With returns a context whose work is shown on l.
+// With returns a context that carries l, so that operations using the context report their progress there.
 func With(ctx context.Context, l *Line) context.Context {
 	return context.WithValue(ctx, contextKey{}, l)
 }
 
-// From returns the Line given to With, or nil.
+// From returns the Line that With stored in ctx, or nil.
 func From(ctx context.Context) *Line {
 	l, _ := ctx.Value(contextKey{}).(*Line)
 	return l
 }
 
-// Start shows a step until end is called, which erases it. A step that starts meanwhile hides it, and ends first.
-// If total is 0, the time spent is shown instead of the time left.
+// Start displays a step until end is called, which erases it. Steps may nest: an inner step hides the outer one and
+// must end first. If total is 0, the elapsed time is shown instead of the remaining time.
 func (l *Line) Start(what string, total int64, unit Unit) (end func()) {
 	return l.Poll(what, total, unit, nil)
 }
 
-// Poll is Start for work that does not report: another goroutine asks done how far it is.
+// Poll is like Start, for work that doesn't report its own progress. A background goroutine calls done periodically to
+// measure it.
 func (l *Line) Poll(what string, total int64, unit Unit, done func() int64) (end func()) {
 	if l == nil {
 		return func() {}
@@ -109,14 +111,14 @@ func (l *Line) Poll(what string, total int64, unit Unit, done func() int64) (end
 	})
 }
 
-// Add says that n more of the current step are done.
+// Add adds n to the amount of work completed in the current step.
 func (l *Line) Add(n int64) {
 	if s := l.step(); s != nil {
 		s.done.Add(n)
 	}
 }
 
-// Set says that n of the current step are done.
+// Set sets the amount of work completed in the current step to n.
 func (l *Line) Set(n int64) {
 	if s := l.step(); s != nil {
 		s.done.Store(n)
@@ -130,7 +132,7 @@ func (l *Line) step() *step {
 	return l.current.Load()
 }
 
-// Reader adds what is read from r to the current step.
+// Reader wraps r so that the bytes read from it count as progress of the current step.
 func (l *Line) Reader(r io.Reader) io.Reader {
 	if l == nil {
 		return r
@@ -141,7 +143,7 @@ func (l *Line) Reader(r io.Reader) io.Reader {
 	}))
 }
 
-// Above returns w for whole lines that are printed during a step.
+// Above wraps w so that each write first erases the progress line. Use it to print complete lines during a step.
 func (l *Line) Above(w io.Writer) io.Writer {
 	if l == nil {
 		return w
@@ -170,7 +172,7 @@ func (l *Line) draw(s *step) {
 	text := s.text(time.Since(s.started))
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fmt.Fprintf(l.terminal, "%s%.*s", eraseLine, l.columns()-1, text) // a line that wraps cannot be erased
+	fmt.Fprintf(l.terminal, "%s%.*s", eraseLine, l.columns()-1, text) // truncate, since a wrapped line can't be erased
 	l.drawn = true
 }
 
@@ -181,14 +183,14 @@ func (l *Line) erase() {
 	}
 }
 
-// Unit is what a step counts.
+// Unit is the unit in which a step's progress is counted.
 type Unit uint8
 
-// The units.
+// The values of Unit.
 const (
 	Items Unit = iota
 	Bytes
-	Share // only the percentage means something to people
+	Share // an arbitrary unit, displayed only as a percentage
 )
 
 func (u Unit) format(n int64) string {
