@@ -13,19 +13,20 @@ import (
 	"parley/realnet/wire"
 )
 
-// Refused is a server's refusal of an upload or a download.
+// Refused is the error for an upload or download that a server has rejected.
 type Refused struct{ *wire.Reply }
 
 func (r Refused) Error() string {
 	return r.GetCode() + " " + r.GetResult().GetLabel() + ": " + r.GetWhy()
 }
 
-// Uploading is an upload at one server, on which a test says exactly what is sent. It ends with its context.
+// Uploading is an upload in progress to one server, which gives a test full control over what is sent. It is aborted
+// when its context is cancelled.
 type Uploading struct {
 	Stream grpc.BidiStreamingClient[wire.UploadPart, wire.UploadReply]
 }
 
-// filesAt connects to a server until ctx ends.
+// dialFiles returns a client for a server's file service. The connection is closed when ctx is cancelled.
 func filesAt(ctx context.Context, address string) (wire.FilesClient, error) {
 	cc, err := dial(address)
 	if err != nil {
@@ -35,8 +36,8 @@ func filesAt(ctx context.Context, address string) (wire.FilesClient, error) {
 	return wire.NewFilesClient(cc), nil
 }
 
-// BeginUpload sends the head of an upload, and waits for the go-ahead. Like the other calls here, it may
-// fail with Refused.
+// BeginUpload sends an upload's header and waits for the server to accept it. Like the other upload and download calls,
+// it may return a Refused error.
 func (p *Person) BeginUpload(
 	ctx context.Context, address string, key uint64, name string, size int,
 ) (*Uploading, error) {
@@ -55,20 +56,20 @@ func (p *Person) BeginUpload(
 	return u, err
 }
 
-// Write sends data. If that fails, Answer says why.
+// Write sends data. If that fails, Answer returns the error.
 func (u *Uploading) Write(data []byte) {
 	for part := range slices.Chunk(data, wire.PartSize) {
 		_ = u.Stream.Send(&wire.UploadPart{Data: part})
 	}
 }
 
-// Finish sends the sum, and waits for the answer.
+// Finish sends the file's SHA-256 and waits for the server's response.
 func (u *Uploading) Finish(sum [sha256.Size]byte) (chat.File, error) {
 	_ = u.Stream.Send(&wire.UploadPart{Sum: sum[:]})
 	return u.Answer()
 }
 
-// Answer waits for what the server says next.
+// Answer waits for the server's next response.
 func (u *Uploading) Answer() (chat.File, error) {
 	r, err := u.Stream.Recv()
 	switch {
@@ -80,7 +81,7 @@ func (u *Uploading) Answer() (chat.File, error) {
 	return chat.File{}, err
 }
 
-// Upload makes one attempt to upload a file at a server.
+// Upload makes a single attempt to upload a file to the server at address.
 func (p *Person) Upload(ctx context.Context, address string, key uint64, name string, data []byte) (chat.File, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -92,7 +93,8 @@ func (p *Person) Upload(ctx context.Context, address string, key uint64, name st
 	return u.Finish(sha256.Sum256(data))
 }
 
-// Download makes one attempt to read a file at a server. After an error it gives the bytes that came before.
+// Download makes a single attempt to download a file from the server at address. On an error, it also returns the data
+// received so far.
 func (p *Person) Download(
 	ctx context.Context, address string, key chat.FileKey, offset int64,
 ) (data []byte, err error) {

@@ -11,15 +11,16 @@ import (
 	"parley/realnet/wire"
 )
 
-// Raw is a connection that writes HTTP/2 by hand, for what no gRPC client does: it can stop in the middle of a message,
-// and it takes no answers after the first 64 KiB. A write that fails shows in Ended.
+// Raw is a connection that writes HTTP/2 frames directly, to do things that no gRPC client does. It can stop in the
+// middle of a message, and it never extends the flow-control window, so it accepts only the first 64 KiB of responses.
+// Write errors are ignored, but close Ended.
 type Raw struct {
 	net.Conn
-	Ended  <-chan struct{} // closed when the connection is
-	stream uint32          // the latest
+	Ended  <-chan struct{} // closed when the connection closes
+	stream uint32          // ID of the most recently opened stream
 }
 
-// Types and flags of frames, from RFC 9113.
+// The HTTP/2 frame types and flags, from RFC 9113.
 const (
 	dataFrame     = 0
 	headersFrame  = 1
@@ -28,7 +29,7 @@ const (
 	endHeaders    = 4
 )
 
-// DialRaw connects to a server with TLS, whatever its key.
+// DialRaw connects to a server with TLS, without verifying its key.
 func DialRaw(address string) (*Raw, error) {
 	conn, err := tls.Dial("tcp", address,
 		&tls.Config{InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519}})
@@ -51,10 +52,10 @@ func (r *Raw) frame(kind, flags byte, stream uint32, payload []byte) {
 	_, _ = r.Write(append(binary.BigEndian.AppendUint32(append(b, flags), stream), payload...))
 }
 
-// KeepAlive shows the server that somebody is there.
+// KeepAlive sends an empty SETTINGS frame, so that the server sees activity on the connection.
 func (r *Raw) KeepAlive() { r.frame(settingsFrame, 0, 0, nil) }
 
-// Open begins a stream, on which all goes that follows.
+// Open starts a new stream for a gRPC method. Subsequent messages are sent on that stream.
 func (r *Raw) Open(method string) {
 	var b []byte
 	for _, h := range [][2]string{{":method", "POST"}, {":scheme", "http"}, {":path", method}, {":authority", "test"},
@@ -66,32 +67,32 @@ func (r *Raw) Open(method string) {
 	r.frame(headersFrame, endHeaders, r.stream, b)
 }
 
-// Message announces a message of so many bytes, and sends those that it is given.
+// Message sends a gRPC message header that announces size bytes, followed by b, which may be shorter.
 func (r *Raw) Message(size int, b []byte) {
 	for piece := range slices.Chunk(append(binary.BigEndian.AppendUint32([]byte{0}, uint32(size)), b...), 16<<10) {
 		r.frame(dataFrame, 0, r.stream, piece)
 	}
 }
 
-// CloseSend says that no more messages come on the stream.
+// CloseSend half-closes the current stream.
 func (r *Raw) CloseSend() { r.frame(dataFrame, endStream, r.stream, nil) }
 
-// Session begins a session with a hello, and with what else is in the frame.
+// Session opens a session stream and sends f, with a hello added, as its first frame.
 func (r *Raw) Session(f *wire.ClientFrame) {
 	f.Hello = &wire.ClientHello{Protocol: wire.Protocol}
-	b, _ := wire.Codec{}.Marshal(f) // a frame is a message
+	b, _ := wire.Codec{}.Marshal(f) // can't fail for a protobuf message
 	r.Open(wire.Chat_Session_FullMethodName)
 	r.Message(b.Len(), b.Materialize())
 }
 
-// Asking is a frame in which the person asks the same question n times.
+// Asking returns a frame that contains n calls of the query q from this user.
 func (p *Person) Asking(n int, q replica.Query) *wire.ClientFrame {
 	f := &wire.ClientFrame{}
 	for id := range uint64(n) {
 		w, err := wire.EncodeCall(&replica.Call{ID: id + 1, Device: p.Device, Query: q},
 			&wire.Secrets{Device: p.Secrets.Device})
 		if err != nil {
-			panic(err) // the test asks what the wire does not know
+			panic(err) // the test used a query that has no wire encoding
 		}
 		f.Calls = append(f.Calls, w)
 	}
