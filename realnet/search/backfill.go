@@ -26,27 +26,28 @@ const (
 CREATE TABLE IF NOT EXISTS gap(id INTEGER PRIMARY KEY, before INTEGER);
 CREATE TABLE IF NOT EXISTS gap_root(id INTEGER PRIMARY KEY);`
 
-	// hasGaps is prefixed to progress.history, so that versions which know no gaps rebuild the file.
+	// incompletePrefix is prepended to progress.history while there are gaps, so that older versions, which don't
+	// support gaps, rebuild the index.
 	hasGaps = "incomplete "
 
-	maxLag = 20_000 // entries; an index that is further behind skips all but a tenth of this
+	maxLag = 20_000 // an index more entries behind than this skips all but a tenth of them
 )
 
 // Build is the progress of an index that is still missing older messages.
 type Build struct {
-	Done, Total uint64        // log entries
-	Left        time.Duration // estimated; 0 if not known yet
+	Done, Total uint64        // counted in log entries
+	Left        time.Duration // estimated time remaining, or 0 if not known yet
 }
 
-// Building returns the progress of the build, or nil if the index is complete or unavailable. It never waits.
+// Building returns the progress of the build, or nil if the index is complete or unavailable. It never blocks.
 func (x *Index) Building() *Build { return x.progress.Load().build }
 
-// backfill is the writer's knowledge of the gaps.
+// backfill is the writer's in-memory summary of the gaps.
 type backfill struct {
 	newest  entryRange // zero if there is no gap
-	missing uint64     // entries in all gaps
-	since   time.Time  // when this process started to fill them
-	filled  uint64     // entries since then
+	missing uint64     // total number of log entries in all gaps
+	since   time.Time  // when this process started to fill the gaps
+	filled  uint64     // number of entries filled since startedAt
 }
 
 func (g *backfill) load(f file) error {
@@ -68,8 +69,8 @@ func (g *backfill) progress(at position) *Build {
 	return b
 }
 
-// skipAhead opens a gap if the index is far behind the store. During a flood it does so only for a waiting search,
-// because each gap leaves a small part behind.
+// skipAhead creates a gap if the index is far behind the store. During a burst of writes, it does so only if a search
+// is waiting, because each gap leaves a small part behind.
 func (x *Index) skipAhead() error {
 	if x.log.flood && x.waiting.Load() == 0 {
 		return nil
@@ -94,14 +95,14 @@ func (x *Index) skipAhead() error {
 	return nil
 }
 
-// skip records a gap that ends with the entry to, and returns the new position.
+// skip records a gap from the position at up to and including the entry to, and returns the new position.
 func (u *update) skip(at position, to raft.Index) position {
 	var parts []part
 	parts, u.err = readParts(context.Background(), u.tx)
 	u.exec("UPDATE progress SET history = ? || history WHERE NOT EXISTS (SELECT 1 FROM gap)", hasGaps)
 	u.exec("INSERT INTO gap VALUES (?, ?)", at.messages+1, to+1)
 	at.messages = to
-	if len(parts) == 0 { // there is no text that an edit could replace
+	if len(parts) == 0 { // an empty index has no text that an edit could replace
 		at.edits = max(at.edits, to)
 	}
 	u.setPosition(at)
@@ -129,7 +130,7 @@ func (x *Index) fillGap() error {
 	return nil
 }
 
-// readOlder extends b.fills towards the start of the gap.
+// readOlder adds the next older messages to the batch, extending b.fills towards the start of the gap.
 func (b *batch) readOlder(rows Rows) error {
 	older := chat.MessageAt(b.gap.from)
 	older.To = chat.MessageAt(b.fills.from - 1).To
@@ -153,7 +154,7 @@ func (b *batch) readOlder(rows Rows) error {
 
 func (b *batch) fillsGap() bool { return b.fills != entryRange{} }
 
-// makeRoomInGap ensures that a part with room starts where the gap starts, and returns all parts.
+// ensureGapPart ensures that a part with spare capacity starts where the gap starts, and returns all parts.
 func (u *update) makeRoomInGap(parts []part, gap entryRange, partBytes int) []part {
 	if p := partOf(parts, gap.from); p != nil && p.from == gap.from {
 		if p.bytes < partBytes {

@@ -11,24 +11,26 @@ import (
 	"parley/core/row"
 )
 
-// Rows reads a server's store: see replica.Store.
+// Rows reads ranges of rows from a server's store. See replica.Store.
 type Rows func([]row.Range) (replica.Rows, error)
 
-// document is a message as the index sees it.
+// document holds the parts of a message that are indexed.
 type document struct {
 	entry        uint64
 	conversation chat.ConversationID
 	seq          uint64
-	body         string   // its present text; empty: it has none
-	edited       bool     // the index may have an earlier text
-	author       chat.UID // an edit has neither this …
-	date         int64    // … nor this
-	inThread     bool     // it is a reply, or has replies. With edited, that is all that may have changed
-	keepsFiles   bool     // it has files that its edited text no longer names
-	reminds      chat.UID // the account to which the servers have written it; 0: it is no reminder or notice of theirs
+	body         string   // the current text, or empty if there is none
+	edited       bool     // the index may already contain an earlier text
+	author       chat.UID // not set for an edit
+	date         int64    // in Unix milliseconds; not set for an edit
+	// inThread is true for a reply or a thread root. If edited is also set, this may be the only change.
+	inThread   bool
+	keepsFiles bool // has attachments that its edited text no longer lists
+	// reminderFor is the recipient of a reminder or notice that the servers generated, and 0 for any other message.
+	reminds chat.UID
 }
 
-// owner is the account whose erasure takes the message.
+// owner returns the account whose erasure also erases the message.
 func (d *document) owner() chat.UID { return cmp.Or(d.author, d.reminds) }
 
 func documentOf(m *chat.Message) document {
@@ -38,43 +40,44 @@ func documentOf(m *chat.Message) document {
 	}
 }
 
-// position is how far an index has followed the log. Edits have a number of their own, so that an index which lacks
-// many messages can forget a text without catching up first.
+// logPosition is how far an index has followed the log. Edits are tracked separately, so that an index that is missing
+// many messages can remove a replaced text without catching up first.
 type position struct {
-	messages raft.Index // it has the messages up to here, except those in gaps …
-	edits    raft.Index // … and none with a text that was replaced up to here
+	messages raft.Index // messages up to this entry are indexed, except those in gaps
+	edits    raft.Index // edits up to this entry have been applied to the index
 }
 
-// through is the last entry up to which nothing is missing outside of gaps.
+// through returns the last entry up to which both messages and edits are indexed, apart from gaps.
 func (p position) through() raft.Index { return min(p.messages, p.edits) }
 
-// batch is what the entries behind some position change in the index.
+// batch holds the index changes that result from a run of log entries.
 type batch struct {
-	position             // that the index has afterwards
-	documents []document // by entry
+	position             // the index's position after the batch is written
+	documents []document // sorted by entry
 	audiences map[chat.ConversationID]chat.Audience
-	erased    *erasures      // as of stored, or later
-	roots     map[place]bool // of the replies among the documents
+	erased    *erasures      // the erasures as of storeIndex or later
+	roots     map[place]bool // thread roots of the replies in documents
 	bytes     int
-	stored    raft.Index // how far the store is
+	stored    raft.Index // the store's applied index when the batch was read
 
 	gap   entryRange // the newest gap before this batch, if any: see backfill.go
-	fills entryRange // the entries of that gap which the batch covers; zero if the batch follows the log
+	fills entryRange // the gap entries that the batch covers; zero if the batch follows the log
 }
 
 func newBatch(at position) *batch {
 	return &batch{position: at, audiences: map[chat.ConversationID]chat.Audience{}, roots: map[place]bool{}}
 }
 
-// A read of the store is short, as clients' reads wait for it. A transaction is long, as FTS5 makes a segment of each.
+// Reads of the store are kept small, because clients' reads wait for them. Index transactions are large, because FTS5
+// creates a segment for each one.
 const (
 	rowsAtOnce  = 128
 	batchBytes  = 1 << 20
-	perDocument = 128 // bytes beside its body
+	perDocument = 128 // estimated bytes per document in addition to its body
 )
 
-// readBatch reads what follows a position. Messages and edits are stored in log order until they are erased, so it
-// makes no difference whether they came in entries, in a snapshot or from a backup.
+// readBatch reads the messages and edits that follow a position. They are stored in log order until they are erased, so
+// it makes no difference whether they arrived in log entries, in a snapshot or from a backup.
 func readBatch(rows Rows, after position, known *erasures) (b *batch, err error) {
 	b = newBatch(after)
 	for more := true; more; more = b.through() < b.stored && b.bytes < batchBytes {
@@ -85,12 +88,12 @@ func readBatch(rows Rows, after position, known *erasures) (b *batch, err error)
 	return b, b.complete(rows, known)
 }
 
-// complete reads everything else that is needed to index the batch's documents.
+// loadMetadata reads the thread roots, erasures and audiences that are needed to index the batch's documents.
 func (b *batch) complete(rows Rows, known *erasures) (err error) {
 	if err := b.markRoots(rows); err != nil {
 		return err
 	}
-	// FTS5 is slow out of order
+	// FTS5 inserts are slow unless they are in rowid order.
 	slices.SortStableFunc(b.documents, func(x, y document) int { return cmp.Compare(x.entry, y.entry) })
 	if b.erased, err = known.refresh(rows); err != nil {
 		return err
@@ -102,7 +105,7 @@ func (b *batch) complete(rows Rows, known *erasures) (err error) {
 	return nil
 }
 
-// markReminders finds the messages without an author in an account's conversation with itself.
+// markReminders sets reminderFor on the messages that have no author and are in an account's conversation with itself.
 func (b *batch) markReminders() {
 	for i := range b.documents {
 		d := &b.documents[i]
@@ -130,7 +133,7 @@ func (b *batch) readMore(rows Rows) error {
 	}
 	var documents []document
 	for _, e := range edits {
-		if e.Message <= uint64(b.messages) { // a later message is read with its present text
+		if e.Message <= uint64(b.messages) { // later messages will be read with their current text
 			documents = append(documents,
 				document{entry: e.Message, conversation: e.Conversation, seq: e.Seq, edited: true})
 		}
@@ -147,7 +150,7 @@ func (b *batch) readMore(rows Rows) error {
 	return b.addWithPresentTexts(rows, documents)
 }
 
-// documentsOf converts messages, and adds the roots of the replies among them to b.roots.
+// documentsOf converts messages to documents, and adds the roots of any replies to b.threadRoots.
 func (b *batch) documentsOf(messages []chat.Message) (documents []document) {
 	for _, m := range messages {
 		if !m.Notice {
@@ -160,8 +163,8 @@ func (b *batch) documentsOf(messages []chat.Message) (documents []document) {
 	return documents
 }
 
-// addWithPresentTexts adds documents, each with the text of its newest edit if it has one. The row of such a message
-// holds chat.ReplacedBody, or a first text that the sweep has yet to blank.
+// addWithCurrentTexts adds documents to the batch, using the text of the newest edit for each edited message. The row
+// of such a message holds either chat.ReplacedBody or an original text that the sweep hasn't blanked yet.
 func (b *batch) addWithPresentTexts(rows Rows, documents []document) error {
 	if len(documents) == 0 {
 		return nil
@@ -189,7 +192,8 @@ func (b *batch) addWithPresentTexts(rows Rows, documents []document) error {
 	return err
 }
 
-// editRanges asks for the edits of documents. Messages that follow each other in a conversation share a range.
+// editRanges returns the row ranges that hold the edits of documents. Consecutive messages in a conversation share a
+// range.
 func editRanges(documents []document) (ranges []row.Range) {
 	last := map[chat.ConversationID]int{}
 	for _, d := range documents {
@@ -210,10 +214,11 @@ func (b *batch) add(d document) {
 
 func (d *document) bytes() int { return perDocument + len(d.body) }
 
-// entryRange is the entries from one on, and below another.
+// entryRange is the half-open range of log entries [from, before).
 type entryRange struct{ from, before uint64 }
 
-// days gives the range of the batch's new messages for each day, counted from 1970 in UTC.
+// entriesByDay returns the range of the batch's new messages for each day. Days are numbered from the Unix epoch, in
+// UTC.
 func (b *batch) days() map[int64]entryRange {
 	days := map[int64]entryRange{}
 	for _, d := range b.documents {

@@ -28,21 +28,25 @@ import (
 
 const (
 	fileName = "index.db"
-	format   = "4/" + words.Version // of the schema and the terms; 0.2 has "1". A file of another one is built again
+	// indexFormat identifies the schema and the tokenisation rules. Release 0.2 used "1". A file with any other format
+	// is rebuilt.
+	format = "4/" + words.Version
 )
 
 var errOtherFormat = errors.New("it is of another version")
 
-// The terms are in FTS5 tables, one for each part of the log (part.go). A message's rowid there, and its id in origin,
-// is the index of its entry. No text is stored, only terms. The terms of who wrote a message and of who may read it
-// begin with an underscore, which no word does. A power cut may lose the last transactions; the position, in progress
-// and edits, goes back with them. Every version has the same progress table, and so sees that a file is another's.
+// The terms are stored in FTS5 tables, one for each part of the log (part.go). A message's rowid in such a table, and
+// its id in the origin table, is the index of its log entry. Only terms are stored, never text. The terms for a
+// message's author and readers begin with an underscore, which no word does. A power failure may lose the latest
+// transactions, but the position in the progress and edits tables rolls back with them. The progress table is the same
+// in all versions, so each version can recognise another version's file.
 //
-// Dates need not grow with the entries, because a clock may be put back. So day only narrows the entries that a search
-// looks at, and origin decides. origin.in_thread keeps for an edit what its row does not say.
+// Dates don't always increase with the log index, because a clock may be set back. The day table therefore only narrows
+// the range of entries to search, and origin.date decides whether a message matches. origin.in_thread preserves the
+// thread flag for reindexing after an edit, whose row doesn't contain it.
 //
-// Forgetting needs three pragmas. With auto_vacuum the file has no free pages. With secure_delete a page that is used
-// again holds nothing from before. With temp_store no term is written to a temporary file.
+// Erasure depends on three pragmas. auto_vacuum leaves no free pages in the file, secure_delete clears a page before it
+// is reused, and temp_store keeps terms out of temporary files.
 const (
 	schema = `
 CREATE TABLE IF NOT EXISTS part(id INTEGER PRIMARY KEY, bytes INTEGER, stale INTEGER);
@@ -53,13 +57,15 @@ CREATE TABLE IF NOT EXISTS edits(id INTEGER PRIMARY KEY, through INTEGER);
 CREATE TABLE IF NOT EXISTS progress(id INTEGER PRIMARY KEY, history TEXT, through INTEGER);
 INSERT OR IGNORE INTO edits VALUES (1, 0);`
 
-	filePragmas = "PRAGMA auto_vacuum = full; PRAGMA journal_mode = wal;" // in this order, and before the first table
+	// filePragmas must run in this order, before the first table is created.
+	filePragmas = "PRAGMA auto_vacuum = full; PRAGMA journal_mode = wal;"
 
 	pragmas = "_pragma=busy_timeout(1000)&_pragma=synchronous(normal)&_pragma=secure_delete(1)&_pragma=temp_store(memory)" +
 		"&_pragma=journal_size_limit(4194304)&_pragma=cell_size_check(1)&_pragma=cache_size(-1024)"
 
-	// Materialized, so that all work is done in the first step, which a context can interrupt. A bare parameter as the
-	// limit would make SQLite prepare the statement twice.
+	// matchSQL searches one part. The query is materialised so that all the work happens in the first step, which a
+	// context can interrupt. The "+ 0" is needed because a bare parameter as the limit would make SQLite prepare the
+	// statement twice.
 	matchSQL = `
 WITH hit AS MATERIALIZED (
 	SELECT rowid AS id FROM $part WHERE $part MATCH ?1 AND rowid >= ?2 AND rowid < ?3
@@ -89,14 +95,14 @@ func anyAuthor(uids []chat.UID) string {
 	return "(" + strings.Join(terms, " OR ") + ")"
 }
 
-// file is the database.
+// indexDB is the open SQLite database of the index.
 type file struct {
 	*sql.DB
 	vocabulary *vocabulary
-	patience   time.Duration // a partial search starts no further part after this time
+	patience   time.Duration // a partial search starts no further part after this long
 }
 
-// openFile opens or makes the database in dir, and says how far it knows the log.
+// openFile opens or creates the database in dir, and returns the log position up to which it is complete.
 func openFile(dir, history string) (f file, at position, err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return file{}, at, err
@@ -108,7 +114,7 @@ func openFile(dir, history string) (f file, at position, err error) {
 	if vfs := shmguard.VFS(); vfs != "" {
 		name.RawQuery += "&vfs=" + vfs
 	}
-	// SQLite would make it readable for all. Its other files get the mode of this one.
+	// Create the file here, because SQLite would make it world-readable. The WAL and other files inherit its mode.
 	if made, err := os.OpenFile(name.Path, os.O_CREATE|os.O_EXCL, 0o600); err == nil {
 		_ = made.Close()
 	}
@@ -139,14 +145,14 @@ func openFile(dir, history string) (f file, at position, err error) {
 	return f, at, nil
 }
 
-// update is a transaction that writes. After an error its methods do nothing.
+// writeTx is a write transaction on the index. It keeps its first error, after which its methods do nothing.
 type update struct {
 	tx       *sql.Tx
 	prepared map[string]*sql.Stmt
 	err      error
 }
 
-// update commits what change does, unless some of it fails.
+// update runs change in a write transaction, and commits it unless a statement has failed.
 func (f file) update(change func(*update)) error {
 	tx, err := f.Begin()
 	if err != nil {
@@ -170,7 +176,7 @@ func (u *update) exec(query string, args ...any) {
 	}
 }
 
-// write stores a batch in one transaction. New messages begin a new part if the last one has partBytes.
+// write stores a batch in one transaction. New messages start a new part if the last one has reached partBytes.
 func (f file) write(b *batch, partBytes int) error {
 	return f.update(func(u *update) {
 		var parts []part
@@ -178,7 +184,7 @@ func (f file) write(b *batch, partBytes int) error {
 		if b.fillsGap() {
 			u.shrinkGap(b)
 		}
-		var target *part // of the new messages
+		var target *part // the part that receives the new messages
 		added := 0
 		for _, d := range b.documents {
 			if d.edited && d.inThread {
@@ -233,8 +239,9 @@ func (u *update) insert(p *part, d *document, terms string, a chat.Audience) {
 	u.exec("INSERT INTO "+p.table+"(rowid, terms) VALUES (?, ?)", d.entry, terms)
 }
 
-// withdraw removes the earlier text of an edited message, and fills in its author and date. It reports whether there
-// was one. There is none if the message is a notice, or erased. A root that is indexed as one already stays as it is.
+// removePreviousText removes an edited message's previous text from the index, and copies its author and date into d.
+// It reports whether the message must be indexed again. That isn't the case if the message is a notice, has been
+// erased, or is a thread root that is already indexed as one.
 func (u *update) withdraw(parts []part, d *document) bool {
 	wasInThread := false
 	if u.err == nil {
@@ -258,16 +265,17 @@ func (u *update) withdraw(parts []part, d *document) bool {
 	return u.err == nil
 }
 
-// scope is the entries, dates and rooms that one query looks at.
+// searchScope restricts a query to a range of entries and dates, and excludes some rooms.
 type scope struct {
 	entryRange
-	anyOrigin    bool // the next need not be checked
+	anyOrigin    bool // true if since, until and excludedRooms need not be checked
 	since, until int64
-	hidden       []chat.ConversationID // the rooms to leave out. As terms behind a NOT, hundreds of them are slow
-	stopBy       time.Time             // when a partial search stops; zero for other searches
+	// excludedRooms is checked against the origin table, because hundreds of NOT terms would be slow in FTS5.
+	hidden []chat.ConversationID
+	stopBy time.Time // when a partial search stops; zero for other searches
 }
 
-// stoppedAt is the error of a partial search that ran out of time. Its hits are complete from this entry on.
+// partialResultError means that a partial search ran out of time. Its hits are complete from this entry onwards.
 type stoppedAt uint64
 
 func (s stoppedAt) Error() string { return fmt.Sprintf("the search stopped at entry %d", uint64(s)) }
@@ -287,8 +295,8 @@ func (f file) scopeOf(ctx context.Context, q *replica.Match) (scope, error) {
 	return s, err
 }
 
-// find gives the newest messages that match a query and q's filter, among those that the asker may see. The empty query
-// matches all. The entries are also valid with a stoppedAt error.
+// find returns the entries of the newest messages that match query and q's filter, and that the searching user may
+// read. The empty query matches every message. The entries are also valid when the error is a partialResultError.
 func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (entries []uint64, err error) {
 	within, err := f.scopeOf(ctx, q)
 	if err != nil {
@@ -306,7 +314,8 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 		filters += " NOT " + conversationTerm(id)
 	}
 	query = query.WithForms(f.vocabulary.mayHave)
-	first := map[string]uint64{} // by the term that gives access: the first number that may be read
+	// first maps each term that grants access to the first sequence number that the user may read.
+	first := map[string]uint64{}
 	if q.Account != 0 {
 		first[publicTerm] = 0
 		first[accountTerm(q.Account)] = 0
@@ -328,8 +337,8 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 			case h.seq >= first[term]:
 				entries = append(entries, h.entry)
 			default:
-				// The rest of this room is from before the account joined, too. If an import has made it private,
-				// publicTerm still matches it.
+				// The room's remaining hits also predate the user's membership. Exclude the room explicitly, because
+				// publicTerm still matches it if an import has made it private.
 				delete(first, term)
 				within.hidden = append(within.hidden, h.conversation)
 				within.anyOrigin = false
@@ -342,9 +351,9 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 	return entries[:min(len(entries), q.Limit)], err
 }
 
-// match runs one query in each part, the newest first.
+// match runs an FTS5 query against each part, newest first, until it has limit hits.
 func (f file) match(ctx context.Context, expression string, s scope, limit int) (hits []document, err error) {
-	tx, err := f.BeginTx(ctx, nil) // no part goes meanwhile
+	tx, err := f.BeginTx(ctx, nil) // the transaction keeps parts from being dropped meanwhile
 	if err != nil {
 		return nil, err
 	}
@@ -370,11 +379,11 @@ func (f file) match(ctx context.Context, expression string, s scope, limit int) 
 	return hits, err
 }
 
-// match adds hits, up to limit.
+// match searches this part and appends its results to hits, up to a total of limit.
 func (p *part) match(
 	ctx context.Context, tx *sql.Tx, hits []document, expression string, s scope, limit int,
 ) ([]document, error) {
-	hidden, _ := json.Marshal(append([]chat.ConversationID{}, s.hidden...)) // plain numbers
+	hidden, _ := json.Marshal(append([]chat.ConversationID{}, s.hidden...)) // can't fail
 	rows, err := tx.QueryContext(ctx, p.sql(matchSQL), expression, s.from, s.before, limit-len(hits), s.anyOrigin,
 		s.since, s.until, string(hidden))
 	if err != nil {
@@ -391,7 +400,8 @@ func (p *part) match(
 	return hits, rows.Err()
 }
 
-// isDamage tells an error of the file from a shortage that passes, such as of file descriptors.
+// isCorruption reports whether err indicates a broken index file, as opposed to a transient problem such as a lack of
+// file descriptors.
 func isDamage(err error) bool {
 	var e *sqlite.Error
 	passing := []int{lib.SQLITE_BUSY, lib.SQLITE_NOMEM, lib.SQLITE_INTERRUPT, lib.SQLITE_CANTOPEN}

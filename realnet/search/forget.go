@@ -16,15 +16,16 @@ import (
 	"parley/core/row"
 )
 
-// The index forgets in two steps. First a message leaves its answers: one that is edited, taken back or removed when
-// the index reads the edit (file.write), all others in a round through the parts (followErasures). Then Purge removes
-// the bytes.
+// Erased messages are removed from the index in two steps. First, a message is removed from search results. For an
+// edited, deleted or removed message, that happens when the index reads the edit (indexDB.write). For bulk erasures, it
+// happens in a pass over all parts (followErasures). Later, Purge removes the message's terms from the disk.
 
-// erasures says which messages are erased in bulk. The rows say it, so a snapshot brings it too. A value never changes.
+// erasures is an immutable summary of which messages have been erased in bulk. It is derived from the stored rows, so
+// it also covers erasures that arrive in a snapshot.
 type erasures struct {
-	last     uint64                         // the position of the last erasure of any kind when they were read
-	version  uint64                         // what last was when the maps changed; 0: they are empty
-	through  map[chat.ConversationID]uint64 // the last number that is gone
+	last     uint64                         // log index of the latest erasure of any kind, when the rows were read
+	version  uint64                         // value of lastErasure when the maps last changed, or 0 if they are empty
+	through  map[chat.ConversationID]uint64 // highest erased sequence number, by conversation
 	accounts map[chat.UID]bool
 }
 
@@ -32,7 +33,7 @@ func (e *erasures) cover(d *document) bool {
 	return d.seq <= e.through[d.conversation] || e.accounts[d.owner()]
 }
 
-// refresh gives the erasures that the store has now.
+// refresh returns the store's current erasures, which is e itself if nothing has been erased since.
 func (e *erasures) refresh(rows Rows) (*erasures, error) {
 	view, err := rows([]row.Range{chat.LastErasureRange()})
 	if err != nil {
@@ -63,25 +64,26 @@ func (e *erasures) refresh(rows Rows) (*erasures, error) {
 }
 
 const (
-	forgetShare = 4           // forgetting takes one part in forgetShare of the time, so that sends do not suffer
-	purgeWait   = time.Minute // for the index to read the edits
+	forgetShare = 4           // erasure runs for 1/4 of the time, so that it doesn't slow down sends
+	purgeWait   = time.Minute // how long Purge waits for the index to read the edits
 )
 
-// followErasures takes erased messages out of the answers, until ctx ends.
+// followErasures removes erased messages from the search results whenever there are new erasures, until ctx is
+// cancelled.
 func (x *Index) followErasures(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-x.newErasures:
-			_ = x.forget(ctx, false) // a failure is logged, and deletes the index
+			_ = x.forget(ctx, false) // a failure is logged and discards the index
 		}
 	}
 }
 
-// Purge returns nil when no file of the index holds anything of a text that was replaced or erased up to an entry, and
-// the file system has their space back. The store must have that entry, and Run must be running. Searches go on
-// meanwhile.
+// Purge erases deleted text from the index files. When it returns nil, no file contains any term of a text that was
+// replaced or erased up to the entry through, and the space has been returned to the file system. The store must
+// already contain that entry, and Run must be running. Searches continue meanwhile.
 func (x *Index) Purge(ctx context.Context, through raft.Index) error {
 	waiting, stop := context.WithTimeout(ctx, purgeWait)
 	defer stop()
@@ -96,7 +98,8 @@ func (x *Index) Purge(ctx context.Context, through raft.Index) error {
 	return nil
 }
 
-// forget goes through the parts once, and removes the erased messages from each. With bytes it removes their bytes too.
+// eraseAllParts makes one pass over the parts and removes the erased messages from each. If bytes is true, it also
+// removes their terms from the disk.
 func (x *Index) forget(ctx context.Context, bytes bool) error {
 	select {
 	case x.forgetting <- struct{}{}:
@@ -129,8 +132,9 @@ func (x *Index) forget(ctx context.Context, bytes bool) error {
 
 var errNotReady = errors.New("it is closed, or cannot read the store")
 
-// change calls write as the only writer, and says how long that took. If write meets damage, or the index is off,
-// change sees to it that there is no file. An index that is built later never holds what was erased before.
+// withWriter calls write with the writer lock held, and returns how long that took. If write fails or the index is
+// disabled, it deletes the index file instead. That is safe, because a rebuilt index never contains previously erased
+// messages.
 func (x *Index) change(write func() error) (time.Duration, error) {
 	x.writer.Lock()
 	defer x.writer.Unlock()
@@ -149,7 +153,8 @@ func (x *Index) change(write func() error) (time.Duration, error) {
 	return time.Since(begin), err
 }
 
-// forgetInPart works on the first part from an entry on that needs it, and says where that part ends.
+// eraseNextPart processes the first part that starts at or after from and needs work, and returns the entry at which
+// that part ends.
 func (x *Index) forgetInPart(from uint64, bytes bool) (next uint64, err error) {
 	next = math.MaxInt64
 	err = x.file.update(func(u *update) {
@@ -167,7 +172,7 @@ func (x *Index) forgetInPart(from uint64, bytes bool) (next uint64, err error) {
 			delete(x.checked, p.from)
 			return
 		}
-		x.checked[p.from] = x.erased.version // a failure deletes the file
+		x.checked[p.from] = x.erased.version // safe before the commit, since a failure deletes the index
 		if bytes && p.stale {
 			u.rewrite(p)
 		}
@@ -175,8 +180,8 @@ func (x *Index) forgetInPart(from uint64, bytes bool) (next uint64, err error) {
 	return next, err
 }
 
-// removeErased removes the erased messages of a part, and reports whether any others are left. If none
-// is, it drops the part.
+// removeErased removes the erased messages from a part, and reports whether any messages remain. If none do, it drops
+// the part.
 func (u *update) removeErased(p *part, e *erasures) bool {
 	var erased []uint64
 	var others bool
@@ -193,7 +198,7 @@ func (u *update) removeErased(p *part, e *erasures) bool {
 	return true
 }
 
-// erased lists the messages of a part that are erased, and says whether it has others.
+// listErased returns the entries of the part's erased messages, and reports whether the part has any other messages.
 func (p *part) erased(tx *sql.Tx, e *erasures) (entries []uint64, others bool, err error) {
 	rows, err := tx.Query("SELECT id, author, conversation, seq FROM origin WHERE id >= ? AND id < ? ORDER BY id",
 		p.from, p.before)
@@ -201,7 +206,7 @@ func (p *part) erased(tx *sql.Tx, e *erasures) (entries []uint64, others bool, e
 		return nil, false, err
 	}
 	defer rows.Close()
-	var entry, author, conversation, seq int64 // database/sql scans other types through strings
+	var entry, author, conversation, seq int64 // database/sql would convert other types via strings
 	for rows.Next() {
 		if err := rows.Scan(&entry, &author, &conversation, &seq); err != nil {
 			return nil, false, err
@@ -219,9 +224,9 @@ func (p *part) erased(tx *sql.Tx, e *erasures) (entries []uint64, others bool, e
 
 var errWALInUse = errors.New("another program is reading it")
 
-// emptyWAL moves the WAL into the database, and cuts it to nothing. That needs a moment without searches.
+// emptyWAL checkpoints the WAL and truncates it to zero bytes. It briefly blocks searches.
 func (x *Index) emptyWAL() error {
-	if _, err := x.file.Exec("PRAGMA wal_checkpoint(passive)"); err != nil { // most of the work
+	if _, err := x.file.Exec("PRAGMA wal_checkpoint(passive)"); err != nil { // does most of the work without the lock
 		return err
 	}
 	x.mu.Lock()

@@ -24,63 +24,65 @@ import (
 	"parley/realnet/internal/words"
 )
 
-// Config is fixed for the life of an Index.
+// Config configures an Index. It can't change after New.
 type Config struct {
-	Dir     string // the index's own; it is made and deleted as needed
-	History string // differs between clusters, and between epochs of one
+	Dir     string // a directory for the index alone, created and deleted as needed
+	History string // identifies the cluster and its epoch
 	Rows    Rows
-	Spare   func() int64 // bytes of the disk that the index may still take; below 0 it has to go
+	Spare   func() int64 // disk bytes that the index may still use; if negative, it is deleted
 	Log     *slog.Logger
-	Opened  func() // if set, it is called after the index is opened or created
-	Off     bool   // keep no index: Run only deletes one that is there
+	Opened  func() // optional; called after the index is opened or created
+	Off     bool   // disables the index, so that Run only deletes an existing one
 }
 
-// Searchers is how many calls of Find are worth making at once.
+// Searchers is the useful number of concurrent calls to Find.
 const Searchers = 2
 
 const (
 	followEvery  = time.Second
-	waitAtMost   = 2 * time.Second // for the index to reach a search's position
+	waitAtMost   = 2 * time.Second // how long a search waits for the index to catch up
 	findWithin   = 2 * time.Second
 	partialAfter = time.Second // see replica.Search.Partial
 
-	// While the log grows by more entries a second, indexing takes only one part in floodShare of the time, unless a
-	// search waits.
+	// While the log grows by more than burstRate entries per second, indexing runs for only 1/burstTimeDivisor of the
+	// time, unless a search is waiting.
 	floodRate  = 2_000
 	floodShare = 50
 )
 
-// Index follows a store while Run runs. It is safe for concurrent use.
+// Index is a full-text index that follows a store while Run is running. It is safe for concurrent use.
 type Index struct {
 	cfg       Config
-	wake      chan struct{} // cap 1
-	damaged   chan error    // cap 1: why the file is to be deleted
-	condemned atomic.Bool   // the store's rows are of no use
-	waiting   atomic.Int32  // searches and purges that wait for progress
+	wake      chan struct{} // capacity 1; wakes the indexing loop
+	damaged   chan error    // capacity 1; requests deletion of the file, with the reason
+	condemned atomic.Bool   // set while the store's rows are invalid and being fetched again
+	waiting   atomic.Int32  // number of searches and purges waiting for the index to catch up
 	progress  atomic.Pointer[progress]
 
-	newErasures chan struct{} // cap 1
-	forgetting  chan struct{} // cap 1: full during a round through the parts
+	newErasures chan struct{} // capacity 1; wakes followErasures
+	forgetting  chan struct{} // semaphore held during an erasure pass over the parts
 
 	log growth // used only by the goroutine that calls step
 
-	mu   sync.RWMutex // searches hold it to read; a writer, to open and close the file and to empty its WAL
+	// mu is read-locked by searches. The writer locks it to open or close the file and to truncate the WAL.
+	mu   sync.RWMutex
 	file file
 
-	writer    disk.Mutex // held to change the file, progress, and what follows
-	needs     int64      // spare bytes without which Run does not build the index
+	writer    disk.Mutex // held while changing the file, progress or the fields below
+	needs     int64      // spare disk bytes needed before Run builds the index
 	partBytes int
 	maxLag    raft.Index
 	gaps      backfill
-	rebuildAt time.Time         // when it logged the start of a build; zero: none is in progress
-	erased    *erasures         // as last read; nil: not since the file was opened
-	checked   map[uint64]uint64 // by a part's first entry: the version of the erasures of which it has no message
+	rebuildAt time.Time // when the start of a build was logged, or zero if none is running
+	erased    *erasures // the most recently read erasures, or nil since the file was opened
+	// erasureVersions maps a part's first entry to the version of the erasures that has been applied to that part.
+	checked map[uint64]uint64
 }
 
-// progress is how the index stands. A writer replaces it, and then closes outdated.
+// indexState is an immutable snapshot of the index's state. The writer publishes a new one and then closes outdated.
 type progress struct {
 	position
-	off      error  // why there is no index
+	off      error  // why the index can't be used, or nil
 	build    *Build // nil if the index has no gaps
 	outdated chan struct{}
 }
@@ -94,7 +96,7 @@ var (
 	errSlow      = errors.New("the search took too long: use rarer words, or name a conversation")
 )
 
-// New touches no file yet. condemned is that of replica.Recovered.
+// New returns an Index without accessing any files. Pass replica.Recovered.Condemned as condemned.
 func New(cfg Config, condemned bool) *Index {
 	x := &Index{
 		cfg: cfg, wake: make(chan struct{}, 1), damaged: make(chan error, 1), partBytes: partBytes, maxLag: maxLag,
@@ -109,12 +111,12 @@ func New(cfg Config, condemned bool) *Index {
 	return x
 }
 
-// Saved tells the index of a save that the store has done. It never waits.
+// Saved notifies the index of a save that the store has completed. It never blocks.
 func (x *Index) Saved(s *replica.Save) {
 	if s.Condemn || s.Install != nil {
 		x.condemned.Store(s.Install == nil)
 	}
-	if s.Condemn { // the index was made of these rows
+	if s.Condemn { // the index was built from the condemned rows
 		offer(x.damaged, errCondemned)
 	}
 	if s.Condemn || (s.Applied != 0 && x.waiting.Load() > 0) {
@@ -129,7 +131,7 @@ func offer[T any](to chan<- T, v T) {
 	}
 }
 
-// Run keeps the index up to date until ctx ends.
+// Run keeps the index up to date until ctx is cancelled.
 func (x *Index) Run(ctx context.Context) {
 	if x.cfg.Off {
 		if err := os.RemoveAll(x.cfg.Dir); err != nil {
@@ -150,7 +152,7 @@ func (x *Index) follow(ctx context.Context) {
 	var (
 		pause   = followEvery
 		wake    = x.wake
-		backoff time.Duration // after the next failure
+		backoff time.Duration // the delay after the next failure
 	)
 	x.log = growth{at: time.Now()}
 	for {
@@ -175,7 +177,7 @@ func (x *Index) follow(ctx context.Context) {
 			continue
 		case x.log.floods(b.stored, begin) && x.waiting.Load() == 0:
 			pause = min((floodShare-1)*time.Since(begin), 5*followEvery)
-			if b.through() == b.stored { // else an index that has caught up would look again at once
+			if b.through() == b.stored { // otherwise an up-to-date index would poll again immediately
 				pause = max(pause, followEvery)
 			}
 		case b.through() == b.stored && x.Building() == nil:
@@ -186,7 +188,8 @@ func (x *Index) follow(ctx context.Context) {
 	}
 }
 
-// growth measures how fast the log grows, over a second at least: rows are stored in batches.
+// growthMeter detects bursts in the log's growth. It measures over at least a second, because rows are stored in
+// batches.
 type growth struct {
 	stored raft.Index
 	at     time.Time
@@ -200,8 +203,8 @@ func (g *growth) floods(stored raft.Index, now time.Time) bool {
 	return g.flood
 }
 
-// step indexes and returns the next batch; none, if there is to be no index now. Once the index has reached the end
-// of the log, step also fills a part of a gap.
+// step indexes the next batch and returns it, or returns nil if the index is currently disabled. Once the index has
+// reached the end of the log, step also fills a part of a gap.
 func (x *Index) step() (*batch, error) {
 	x.writer.Lock()
 	defer x.writer.Unlock()
@@ -215,7 +218,8 @@ func (x *Index) step() (*batch, error) {
 		return nil, x.discard(errCondemned)
 	case x.cfg.Spare() < x.needs:
 		if info, err := os.Stat(filepath.Join(x.cfg.Dir, fileName)); err == nil {
-			x.needs = 2*info.Size() + 16*batchBytes // more than it frees, or it would be built and deleted for ever
+			// Require more space than deleting the index frees, or it would be rebuilt and deleted endlessly.
+			x.needs = 2*info.Size() + 16*batchBytes
 		}
 		return nil, x.discard(errNoSpace)
 	}
@@ -274,14 +278,14 @@ func (x *Index) advance(b *batch) {
 	x.publish(b.position, nil)
 }
 
-// open opens the file, or sees that the open one is still there.
+// open opens the index file. If the file is already open, it checks that the file still exists.
 func (x *Index) open() error {
 	if x.file.DB != nil {
 		_, err := os.Stat(filepath.Join(x.cfg.Dir, fileName))
 		return err
 	}
 	f, at, err := openFile(x.cfg.Dir, x.cfg.History)
-	if errors.Is(err, errOtherFormat) { // as after an upgrade: no failure
+	if errors.Is(err, errOtherFormat) { // expected after an upgrade, so not a failure
 		x.cfg.Log.Info("building the search index again, because another version made it")
 		x.rebuildAt = time.Now()
 		if err = os.RemoveAll(x.cfg.Dir); err == nil {
@@ -312,7 +316,7 @@ func (x *Index) close() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.file.DB != nil {
-		_ = x.file.Close() // the next open finds what is wrong
+		_ = x.file.Close() // the next open detects any problem
 		x.file = file{}
 	}
 }
@@ -331,7 +335,8 @@ func (x *Index) publish(at position, off error) {
 	close(x.progress.Swap(&progress{at, off, x.gaps.progress(at), make(chan struct{})}).outdated)
 }
 
-// Find answers a Match that was asked for at some moment. Its wait for the index counts from then.
+// Find executes the search q, which was requested at the time asked. The limit on waiting for the index to catch up is
+// measured from that time.
 func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) replica.Matched {
 	answer := replica.Matched{ID: q.ID}
 	query, err := queryOf(q)
@@ -356,7 +361,7 @@ func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) rep
 	return answer
 }
 
-// queryOf checks a Match, and reads its words.
+// queryOf validates q and parses its words.
 func queryOf(q *replica.Match) (words.Query, error) {
 	isNarrowed := q.Account == 0 || q.Filter != (replica.Filter{}) || len(q.NotFrom)+len(q.NotIn) > 0
 	switch {
@@ -372,7 +377,8 @@ func queryOf(q *replica.Match) (words.Query, error) {
 	return query.WithAliases(q.Aliases), err
 }
 
-// await lets the index reach an entry. It does not wait for a long backlog of edits.
+// await waits until the index has reached the entry through, or until the deadline. It doesn't wait for a long backlog
+// of edits.
 func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) {
 	ctx, stop := context.WithDeadline(ctx, until)
 	defer stop()
@@ -384,7 +390,8 @@ func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) 
 	})
 }
 
-// awaitProgress has Run index without pauses until its progress is enough. It reports false if ctx ends before.
+// awaitProgress makes Run index without throttling until enough returns true. It returns false if ctx is cancelled
+// first.
 func (x *Index) awaitProgress(ctx context.Context, enough func(*progress) bool) bool {
 	x.waiting.Add(1)
 	defer x.waiting.Add(-1)

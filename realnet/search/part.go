@@ -10,27 +10,29 @@ import (
 	"strings"
 )
 
-// part is the FTS5 table of the messages in one range of entries. To forget a text, the index rewrites the table that
-// held it. So the size of a part bounds that work, however large the index is. Edits fall into the newest parts, and
-// expiry into the oldest.
+// indexPart is the FTS5 table that holds the messages in one range of log entries. To erase a text, the index rewrites
+// the table that held it, so the size of a part bounds that work regardless of the size of the index. Edits mostly
+// affect the newest parts, and retention the oldest.
 type part struct {
-	entryRange // it ends where the next part begins
+	entryRange // ends where the next part begins
 	table      string
-	bytes      int  // of the documents that were added
-	stale      bool // a document was removed since the last rewrite. FTS5 only marks it as deleted, and keeps its terms
+	bytes      int // total size of the documents that were added
+	// hasDeletions is set if a document was removed since the last rewrite. FTS5 only marks a document as deleted, and
+	// keeps its terms.
+	stale bool
 }
 
-// partBytes is about 40,000 messages of a dozen words.
+// partBytes is the target size of a part, which is about 40,000 messages of a dozen words.
 const partBytes = 8 << 20
 
 func newPart(from uint64) part {
 	return part{entryRange: entryRange{from, math.MaxInt64}, table: "message_" + strconv.FormatUint(from, 10)}
 }
 
-// sql puts the table's name in place of $part.
+// sql returns query with $part replaced by the table's name.
 func (p *part) sql(query string) string { return strings.ReplaceAll(query, "$part", p.table) }
 
-// readParts lists the parts, the oldest first.
+// readParts returns all parts, oldest first.
 func readParts(ctx context.Context, tx *sql.Tx) (parts []part, err error) {
 	rows, err := tx.QueryContext(ctx, "SELECT id, bytes, stale FROM part ORDER BY id")
 	if err != nil {
@@ -53,7 +55,7 @@ func readParts(ctx context.Context, tx *sql.Tx) (parts []part, err error) {
 	return parts, rows.Err()
 }
 
-// partOf gives the part that an entry belongs in; nil if it lies before all.
+// partOf returns the part whose range contains entry, or nil if entry precedes all parts.
 func partOf(parts []part, entry uint64) *part {
 	if i := sort.Search(len(parts), func(i int) bool { return parts[i].from > entry }); i > 0 {
 		return &parts[i-1]
@@ -61,14 +63,15 @@ func partOf(parts []part, entry uint64) *part {
 	return nil
 }
 
-// createSQL also indexes the beginnings of words. For a beginning without such an index, FTS5 first collects all
-// messages that have it. That is slow for common words, and those are short.
+// createSQL creates a part's table with prefix indexes. Without one, FTS5 must first collect all messages that match a
+// prefix. That is slow for common prefixes, which are the short ones.
 const createSQL = `CREATE VIRTUAL TABLE $part USING fts5(
 	terms, content='', contentless_delete=1, prefix='3 4 5 6', tokenize="ascii tokenchars '_'")`
 
 const mergeSQL = "INSERT INTO $part($part) VALUES ('optimize')"
 
-// makeRoom ensures that there is a part with room for a batch's new messages, which start at entry.
+// ensurePart ensures that there is a part with spare capacity for a batch's new messages, which start at entry. It
+// returns all parts.
 func (u *update) makeRoom(parts []part, b *batch, entry uint64, partBytes int) []part {
 	if b.fillsGap() {
 		return u.makeRoomInGap(parts, b.gap, partBytes)
@@ -78,7 +81,7 @@ func (u *update) makeRoom(parts []part, b *batch, entry uint64, partBytes int) [
 		if last.bytes < partBytes && last.from >= b.gap.from {
 			return parts
 		}
-		u.exec(last.sql(mergeSQL)) // a search looks into every segment of every part
+		u.exec(last.sql(mergeSQL)) // merge the finished part, since a search reads every segment
 	}
 	if len(parts) == 0 || parts[len(parts)-1].from < b.gap.from { // the gap's messages can share this part
 		entry = cmp.Or(b.gap.from, entry)
@@ -93,7 +96,7 @@ func (u *update) create(from uint64) part {
 	return p
 }
 
-// remove takes a message out of all answers. Its terms stay in the file until the part is rewritten.
+// remove removes a message from search results. Its terms stay in the file until the part is rewritten.
 func (u *update) remove(p *part, entry uint64) {
 	u.exec("DELETE FROM "+p.table+" WHERE rowid = ?", entry)
 	u.exec("DELETE FROM origin WHERE id = ?", entry)
@@ -103,9 +106,9 @@ func (u *update) remove(p *part, entry uint64) {
 	}
 }
 
-// rewrite leaves nothing of removed messages in a part. The merge makes one segment without their terms. But when
-// SQLite has moved a row to another page, a copy may have stayed in the gap of the old one, even with secure_delete. So
-// both tables that hold terms are then emptied, which zeroes their pages, and filled again.
+// rewrite erases all traces of removed messages from a part. Merging produces a single segment without their terms. But
+// when SQLite moves a row to another page, a copy may remain in the old page's unused space, even with secure_delete.
+// Both tables that hold terms are therefore emptied, which zeroes their pages, and then refilled.
 func (u *update) rewrite(p *part) {
 	u.exec(p.sql(mergeSQL))
 	for _, table := range []string{p.table + "_data", p.table + "_idx"} {

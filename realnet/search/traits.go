@@ -1,6 +1,7 @@
 package search
 
-// has:link, has:file and is:thread. Each is a term of the message, so it costs a search no more than a word does.
+// This file implements the has:link, has:file and is:thread filters. Each trait is indexed as a term of the message, so
+// filtering by it costs no more than searching for a word.
 
 import (
 	"maps"
@@ -16,7 +17,7 @@ import (
 
 const knownTraits = replica.HasLink | replica.HasFile | replica.IsThread
 
-// traitTerms gives the term of each trait, with a separator before it.
+// traitTerms returns the index terms for traits, each preceded by separator.
 func traitTerms(separator string, traits replica.Traits) (terms string) {
 	for trait := replica.Traits(1); trait < knownTraits; trait <<= 1 {
 		if traits&trait != 0 {
@@ -40,7 +41,7 @@ func (d *document) traits() (traits replica.Traits) {
 }
 
 func hasLink(body string) bool {
-	mayHave := func(part string) bool { return strings.Contains(body, part) } // spares most texts the parser
+	mayHave := func(part string) bool { return strings.Contains(body, part) } // avoids parsing most texts
 	isLink := func(s markup.Span) bool { return s.Target != "" }
 	return slices.ContainsFunc([]string{"://", "](", "w.", "W."}, mayHave) &&
 		slices.ContainsFunc(markup.Parse(body), func(l markup.Line) bool {
@@ -48,13 +49,13 @@ func hasLink(body string) bool {
 		})
 }
 
-// namesFile looks for a line of chat.WithFiles, because an import can bring the file itself later, without an edit.
-// The replica checks that the file is there.
+// listsAttachment reports whether body has an attachment line as written by chat.WithFiles. The text is checked because
+// an import can add the file itself later, without an edit. The replica verifies that the file exists.
 func namesFile(body string) bool {
 	return strings.HasPrefix(body, "[file: ") || strings.Contains(body, "\n[file: ")
 }
 
-// editedWithFiles returns the entries of the messages that have files although their edited text names none.
+// editedWithFiles returns the entries of the messages that have attachments although their edited text lists none.
 func editedWithFiles(rows Rows, edits []chat.Revision) (map[uint64]bool, error) {
 	var ranges []row.Range
 	for _, e := range edits {
@@ -76,14 +77,14 @@ func editedWithFiles(rows Rows, edits []chat.Revision) (map[uint64]bool, error) 
 	return entries, err
 }
 
-// place is how a reply names its root.
+// rootRef identifies a thread root in the way that a reply refers to it.
 type place struct {
 	conversation chat.ConversationID
 	seq          uint64
 }
 
-// markRoots puts the roots of the batch's replies into their threads. FTS5 cannot add a term to a message, so a root
-// of an earlier batch is indexed again, like an edit.
+// markRoots sets inThread on the roots of the batch's replies. FTS5 can't add a term to an existing row, so a root from
+// an earlier batch is reindexed as if it had been edited.
 func (b *batch) markRoots(rows Rows) error {
 	for i, d := range b.documents {
 		if at := (place{d.conversation, d.seq}); b.roots[at] && !d.edited {
@@ -109,7 +110,7 @@ func (b *batch) markRoots(rows Rows) error {
 	return nil
 }
 
-// readRoots finds each root's entry in its activity. It leaves out those that are erased.
+// readRoots loads the given thread roots, looking up each one's log entry in its activity row. It omits erased roots.
 func readRoots(rows Rows, places []place) ([]chat.Message, error) {
 	var ofActivities, ofMessages []row.Range
 	for _, at := range places {

@@ -9,14 +9,15 @@ import (
 	"sync/atomic"
 )
 
-// vocabulary is a Bloom filter of the index's terms. A word has dozens of possible forms, and FTS5 looks each one up in
-// every part. The filter spares it those that nobody has written. It changes no result, and is only in memory.
+// vocabulary is an in-memory Bloom filter of the index's terms. A word has dozens of possible inflected forms, and FTS5
+// looks up each one in every part. The filter skips the forms that appear in no message. It never changes a search
+// result.
 type vocabulary struct {
 	seed maphash.Seed
-	bits [1 << 17]atomic.Uint64 // 1 MiB. Of a million terms, it wrongly lets 3 % of all others pass
+	bits [1 << 17]atomic.Uint64 // 1 MiB, which gives 3% false positives with a million terms
 
-	// unread is an entry: the parts that begin below it may have terms that the filter lacks. Only the
-	// writer changes it.
+	// unloadedBelow is a log index. The terms of parts that start below it haven't been loaded into the filter yet.
+	// Only the writer changes it.
 	unread atomic.Uint64
 }
 
@@ -26,7 +27,7 @@ func newVocabulary() *vocabulary {
 	return v
 }
 
-// placesOf gives the three bits of a term.
+// bitPositions returns the positions of a term's three bits in the filter.
 func (v *vocabulary) placesOf(term string) (places [3]uint64) {
 	hash := maphash.String(v.seed, term)
 	for i := range places {
@@ -35,7 +36,7 @@ func (v *vocabulary) placesOf(term string) (places [3]uint64) {
 	return places
 }
 
-// add takes terms with spaces between them.
+// add inserts a space-separated list of terms into the filter.
 func (v *vocabulary) add(terms string) {
 	for term := range strings.SplitSeq(terms, " ") {
 		for _, at := range v.placesOf(term) {
@@ -46,7 +47,7 @@ func (v *vocabulary) add(terms string) {
 
 func (v *vocabulary) isComplete() bool { return v.unread.Load() == 0 }
 
-// mayHave is false only if no message has the term.
+// mayHave reports whether any message may contain term. It never returns a false negative.
 func (v *vocabulary) mayHave(term string) bool {
 	if !v.isComplete() {
 		return true
@@ -59,7 +60,7 @@ func (v *vocabulary) mayHave(term string) bool {
 	return true
 }
 
-// readVocabulary gives the filter the terms of one more part of the file, the newest first.
+// readVocabulary loads the terms of one more part into the Bloom filter, newest part first.
 func (f file) readVocabulary() error {
 	if f.vocabulary.isComplete() {
 		return nil
@@ -68,7 +69,7 @@ func (f file) readVocabulary() error {
 	if err != nil {
 		return err
 	}
-	defer tx.Rollback() // which also drops the temporary table
+	defer tx.Rollback() // also drops the temporary table
 	parts, err := readParts(context.Background(), tx)
 	if err != nil {
 		return err
@@ -84,7 +85,7 @@ func (f file) readVocabulary() error {
 	return err
 }
 
-// eachTerm leaves out the terms of readers and authors, which are no words.
+// eachTerm calls take for each term in the part, except the reader and author terms, which aren't words.
 func (p *part) eachTerm(tx *sql.Tx, take func(term string)) error {
 	if _, err := tx.Exec(p.sql("CREATE VIRTUAL TABLE temp.vocabulary USING fts5vocab(main, $part, row)")); err != nil {
 		return err
