@@ -10,8 +10,8 @@ import (
 var namedDots = map[string]string{"good": "🟢", "green": "🟢", "warning": "🟡", "yellow": "🟡", "orange": "🟡",
 	"danger": "🔴", "red": "🔴"}
 
-// dotOf stands for the colour of an attachment's bar, if it is one of a traffic light. Other colours are mostly a
-// sender's brand.
+// statusDot returns a coloured dot emoji for the colour of an attachment's bar, if the colour is red, yellow or green.
+// It returns "" for other colours, which usually just reflect the sender's brand.
 func dotOf(colour string) string {
 	colour = strings.ToLower(strings.TrimSpace(colour))
 	hex := strings.TrimPrefix(colour, "#")
@@ -36,25 +36,26 @@ func dotOf(colour string) string {
 	return namedDots["green"]
 }
 
-// isMessage says that an attachment is a forwarded message, or the quote below a link to one. The link
-// dies with the workspace.
+// isForwardedMessage reports whether an attachment is a forwarded message, or the quote that Slack shows below a link
+// to a message. Such a quote must be kept, because the link stops working when the workspace is gone.
 func isMessage(a node) bool {
 	return a.flag("is_share") || a.flag("is_msg_unfurl") || a.flag("is_reply_unfurl") ||
 		strings.Contains(a.text("from_url"), ".slack.com/archives/")
 }
 
-// isPreview says whether Slack has added an attachment for a link in the text. A forwarded message is no preview.
+// isLinkPreview reports whether an attachment is a preview that Slack added for a link in text. Forwarded messages
+// don't count as previews.
 func isPreview(a node, text string) bool {
 	if isMessage(a) {
 		return false
 	}
 	title := a.text("title_link")
 	return cmp.Or(a.text("from_url"), a.text("original_url"), a.text("app_unfurl_url"), a.text("service_name")) != "" ||
-		// Slack's longest text; bounds the search
+		// Search only the first 40,000 bytes, which is Slack's maximum text length.
 		(title != "" && strings.Contains(text[:min(len(text), 40_000)], escape(title)))
 }
 
-// attachment writes the parts in the order in which Slack shows them.
+// attachment converts an attachment to text, with its parts in the order in which Slack displays them.
 func (n Names) attachment(a node) string {
 	author := n.link(cmp.Or(a.text("author_name"), a.text("author_subname")), a.text("author_link"))
 	parts := []string{n.title(a.text("title"), a.text("title_link")), n.mrkdwn(a.text("text"))}
@@ -74,7 +75,7 @@ func (n Names) attachment(a node) string {
 			quote(lines(bold(n.unformatted(cmp.Or(a.text("author_name"), a.text("author_subname")))), body)))
 	}
 	if dot := dotOf(a.text("color")); dot != "" && body == "" {
-		body = dot // the text stands beside the attachment
+		body = dot // the message's text is outside the attachment
 	} else if dot != "" {
 		separator := " "
 		if beginsBlock(body) {
@@ -85,7 +86,7 @@ func (n Names) attachment(a node) string {
 	return lines(pretext, author, body, n.actions(a.list("actions")), n.mrkdwn(a.text("footer")))
 }
 
-// beginsBlock says whether a text begins with a mark that counts only at the beginning of a line.
+// beginsBlock reports whether text starts with quote or list markup, which is recognised only at the start of a line.
 func beginsBlock(text string) bool {
 	first, _, _ := strings.Cut(strings.TrimLeft(text, " "), " ")
 	beginsList := first == "-" || first == "*" || first == "•" || first == "1."
@@ -119,7 +120,7 @@ func (n Names) field(f node) string {
 	return join(" ", bold(title), value)
 }
 
-// bold makes a title bold, unless it has such marks of its own.
+// bold returns text as one bold line, unless it already contains asterisks.
 func bold(text string) string {
 	if text = oneLine(text); strings.Contains(text, "*") {
 		return text

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// blocks converts the blocks of Block Kit, one below the other.
+// blocks converts a list of Block Kit blocks to text, starting each on a new line.
 func (n Names) blocks(list []node, depth int) string { return lines(n.each(list, depth)...) }
 
 func (n Names) each(list []node, depth int) (texts []string) {
@@ -15,15 +15,15 @@ func (n Names) each(list []node, depth int) (texts []string) {
 	return texts
 }
 
-// block converts a block, an element or a text object. What takes input is left out, because nobody would
-// get the answer.
+// block converts a block, an element or a text object to text. Interactive elements are omitted, because nothing would
+// receive their input.
 func (n Names) block(b node, depth int) string {
 	if b == nil || depth > maxDepth {
 		return ""
 	}
 	switch b.text("type") {
 	case "mrkdwn":
-		if b.flag("verbatim") { // only what is in angle brackets mentions
+		if b.flag("verbatim") { // only references in angle brackets are mentions
 			return n.mrkdwn(verbatim(b.text("text")))
 		}
 		return n.mrkdwn(b.text("text"))
@@ -54,7 +54,7 @@ func (n Names) block(b node, depth int) string {
 	case "rich_text":
 		return n.richText(b.list("elements"))
 	}
-	// Slack adds kinds of blocks, such as cards and alerts. They have these fields.
+	// Slack keeps adding block types, such as cards and alerts, which use these fields.
 	parts := []string{bold(n.block(b.child("title"), depth+1))}
 	for _, key := range []string{"subtitle", "label", "text", "body", "elements", "blocks"} {
 		parts = append(parts, n.blocks(b.list(key), depth))
@@ -66,7 +66,7 @@ func captionOf(b node) string {
 	return literal(cmp.Or(b.text("title"), b.text("alt_text")))
 }
 
-// context is a line of small print. Its pictures are icons.
+// context converts a context block, which is one line of small print. Its images are only icons, so they are omitted.
 func (n Names) context(elements []node, depth int) string {
 	var parts []string
 	for _, e := range elements {
@@ -77,7 +77,7 @@ func (n Names) context(elements []node, depth int) string {
 	return join(" · ", parts...)
 }
 
-// actions keeps the buttons and the items of menus that open a URL.
+// actions converts the buttons and menu items that open a URL to links, and omits the rest.
 func (n Names) actions(elements []node) string {
 	var links []string
 	for _, e := range elements {
@@ -90,7 +90,8 @@ func (n Names) actions(elements []node) string {
 	return join(" · ", links...)
 }
 
-// table writes a line for each row. A code block could align the columns, but would show no links and no mentions.
+// table converts a table to one line per row. A code block could align the columns, but wouldn't render links or
+// mentions.
 func (n Names) table(t node, depth int) string {
 	out := []string{bold(literal(unescape(t.text("caption"))))}
 	rows, _ := t["rows"].([]any)

@@ -6,8 +6,8 @@ import (
 	"parley/realnet/emoji"
 )
 
-// Emoji gives the emoji of a reaction's name, such as clap::skin-tone-2. For a name that a workspace has added it gives
-// :name: and false. Several names can have the same emoji.
+// Emoji returns the emoji for a Slack reaction name, such as clap::skin-tone-2. For a workspace's custom emoji, it
+// returns :name: and false. Several names can map to the same emoji.
 func Emoji(name string) (string, bool) {
 	name, tones, _ := strings.Cut(strings.Trim(name, ":"), "::skin-tone-")
 	typed := ":" + name + ":"
@@ -15,12 +15,13 @@ func Emoji(name string) (string, bool) {
 	if plain == typed {
 		return typed, false
 	}
-	// Two people may have two tones, as in handshake::skin-tone-2-5. Parley's names have one.
+	// An emoji of two people may have two skin tones, as in handshake::skin-tone-2-5. Parley's shortcodes support only
+	// one.
 	if tone, _, _ := strings.Cut(tones, "-"); len(tone) == 1 && "2" <= tone && tone <= "6" {
 		return emoji.Typed(typed + ":skin-tone-" + tone + ":"), true
 	}
 	return plain, true
 }
 
-// EmojiName is the reverse of Emoji. It returns an emoji that has no name as it is.
+// EmojiName is the inverse of Emoji. It returns an emoji that has no name unchanged.
 func EmojiName(reaction string) string { return strings.Trim(emoji.Code(reaction), ":") }

@@ -1,7 +1,8 @@
 package slack
 
-// In plain text, Slack takes an @ literally. Whether Parley would read it as a mention depends on the finished text
-// around it. So during the conversion a NUL follows each such @, and the last step turns these marks into offsets.
+// In plain text, Slack treats an @ literally. Whether Parley would parse it as a mention depends on the surrounding
+// text of the final result. During conversion, each such @ is therefore marked with a following NUL, and the last step
+// replaces these markers with a list of offsets.
 
 import (
 	"regexp"
@@ -10,17 +11,18 @@ import (
 
 const literalAt = "@\x00"
 
-// literal marks each @ of a text in which Slack mentions nobody.
+// markLiteral marks every @ in text as literal. It is for text in which Slack recognises no mentions.
 func literal(text string) string { return strings.ReplaceAll(text, "@", literalAt) }
 
 func unmarked(text string) string { return strings.ReplaceAll(text, literalAt, "@") }
 
 var markedUser = regexp.MustCompile(`<@\x00([\pL\pN][\pL\pM\pN._-]*(?:\|[^<>]*)?>)`)
 
-// verbatim is literal for mrkdwn in which only angle brackets mention.
+// markVerbatim is like markLiteral, but preserves user references in angle brackets, which are the only mentions in
+// verbatim mrkdwn.
 func verbatim(text string) string { return markedUser.ReplaceAllString(literal(text), "<@$1") }
 
-// markMarkdown makes the blocks of Markdown verbatim. They have no flag of their own for that.
+// markMarkdown applies markVerbatim to the Markdown blocks, which have no verbatim flag of their own.
 func markMarkdown(blocks []node) {
 	for _, b := range blocks {
 		if b.text("type") == "markdown" {
@@ -29,11 +31,11 @@ func markMarkdown(blocks []node) {
 	}
 }
 
-// markAttachment makes the texts of an attachment verbatim, whatever their fields are called.
+// markAttachment applies markVerbatim to all the strings in an attachment, regardless of their field names.
 func markAttachment(a node) {
 	for key, value := range a {
 		switch key {
-		case "actions": // their labels are literal anyway
+		case "actions": // action labels are always literal
 		case "blocks":
 			markMarkdown(nodes(value))
 		default:
@@ -58,7 +60,7 @@ func markStrings(value any) any {
 	return value
 }
 
-// takeLiterals removes the marks, and returns the offsets of those @ that can begin a name.
+// extractLiterals removes the NUL markers, and returns the offsets of the marked @ signs that could start a mention.
 func takeLiterals(marked string) (text string, literals []int) {
 	var out strings.Builder
 	for {

@@ -1,8 +1,8 @@
 package slack
 
-// From mrkdwn to Parley's text. Both have the same marks for styles, code and quotes. What differs is in angle
-// brackets, and that &, < and > are escaped. Brackets are read first, and each part is unescaped once, so &lt;@U1&gt;
-// is no mention.
+// This file converts Slack's mrkdwn to Parley's text. Both use the same markup for styles, code and quotes. They differ
+// in that mrkdwn puts references in angle brackets and escapes &, < and >. Brackets are parsed first and each part is
+// unescaped only once, so &lt;@U1&gt; is not a mention.
 
 import (
 	"cmp"
@@ -22,10 +22,10 @@ var (
 	unescape = strings.NewReplacer("&amp;", "&", "&lt;", "<", "&gt;", ">").Replace
 )
 
-// mrkdwn converts a whole text.
+// mrkdwn converts a mrkdwn text to Parley's text.
 func (n Names) mrkdwn(text string) string {
 	var out strings.Builder
-	quoteFrom := -1 // where >>> stood, which quotes all that follows
+	quoteFrom := -1 // output offset of a >>>, which quotes the rest of the text
 	for done, at := 0, 0; ; {
 		next := strings.IndexAny(text[at:], "<`&>")
 		if next < 0 {
@@ -62,7 +62,8 @@ func (n Names) mrkdwn(text string) string {
 	return out.String()
 }
 
-// markdown converts the names and labelled links that Slack reads in Markdown too. Code stays as it is.
+// markdown converts the mentions and labelled links in angle brackets, which Slack also recognises in Markdown. Code is
+// left unchanged.
 func (n Names) markdown(text string) string {
 	var out strings.Builder
 	for {
@@ -85,7 +86,8 @@ func (n Names) markdown(text string) string {
 	}
 }
 
-// code converts code with its backticks. The addresses of links follow a span, where people can open them.
+// code converts a code span or block, including its backticks. The URLs of links in a span are placed after the span,
+// where users can open them.
 func (n Names) code(text string) string {
 	if strings.HasPrefix(text, "```") {
 		return n.unformatted(text)
@@ -98,12 +100,13 @@ func (n Names) code(text string) string {
 	return text + addresses.String()
 }
 
-// unformatted converts a text in which Parley shows no links with labels: a block of code, or the label of a link.
+// unformatted converts text in which Parley doesn't render labelled links: a code block, or the label of a link.
 func (n Names) unformatted(text string) string {
 	return n.replaceReferences(text, func(r reference) string { return cmp.Or(r.text, r.url) + r.hiddenAddress() })
 }
 
-// hiddenAddress returns " (URL)", unless the label shows that: Slack makes a link of main.py.
+// urlSuffix returns " (URL)", or "" if the label already shows the URL. That happens when Slack links text such as
+// main.py automatically.
 func (r reference) hiddenAddress() string {
 	label := unmarked(r.text)
 	url := unmarked(r.url)
@@ -131,8 +134,8 @@ func (n Names) replaceReferences(text string, replace func(reference) string) st
 	}
 }
 
-// codeLength measures from backticks to those that close them, by Parley's rule. Backticks that nothing closes stand
-// for themselves.
+// codeLength returns the length of the code span or block at the start of s, according to Parley's rules. For unclosed
+// backticks, which are literal text, it returns their number.
 func codeLength(s string) int {
 	backticks := func(at int) int { return len(s) - at - len(strings.TrimLeft(s[at:], "`")) }
 	opening := backticks(0)
@@ -153,7 +156,7 @@ var (
 	emojiName    = regexp.MustCompile(`:[^:]+:(?::skin-tone-[2-6](?:-[2-6])?:)?`)
 )
 
-// prose converts what is neither code nor in brackets. It will follow what is in out.
+// convertProse converts text that is outside code and angle brackets. out holds the output that precedes it.
 func prose(text string, out *strings.Builder) string {
 	text = unescape(text)
 	if strings.Contains(text, "◦") || strings.Contains(text, "▪") {
@@ -173,8 +176,9 @@ func prose(text string, out *strings.Builder) string {
 	return result.String() + text[done:]
 }
 
-// emojiRun keeps names such as :tada:, which Parley shows as Slack does. It puts the emoji in their place where Parley
-// would not: in thanks:pray:, and with two skin tones. It leaves job:warning:rate5m and std::thread::spawn alone.
+// convertEmojiRun converts a run of shortcodes. It keeps those such as :tada: that Parley renders as Slack does, and
+// substitutes the emoji where Parley wouldn't render it: in thanks:pray:, and with two skin tones. It leaves
+// job:warning:rate5m and std::thread::spawn unchanged.
 func emojiRun(before, names, after string) string {
 	left := isAlphanumeric(lastRune(before))
 	right := isAlphanumeric(firstRune(after))
@@ -193,9 +197,9 @@ func emojiRun(before, names, after string) string {
 	})
 }
 
-// reference is what stands in angle brackets.
+// reference is a parsed mrkdwn reference in angle brackets: a mention, channel, date or link.
 type reference struct {
-	text   string // a name with its @ or #, or a label
+	text   string // a name including its @ or #, or a link's label
 	url    string
 	isName bool
 }
@@ -205,8 +209,8 @@ var (
 	someURL = regexp.MustCompile(`^(?i:[a-z][a-z\d+.-]*://\S|(?:mailto|tel|sms):\S|www\.\S)`)
 )
 
-// reference reads the brackets with which s begins, and returns their length. That is 0 if they mean nothing to Slack:
-// senders forget to escape the ones in List<String>.
+// reference parses the angle-bracket reference at the start of s and returns its length. The length is 0 if Slack
+// wouldn't recognise it, because senders forget to escape text such as List<String>.
 func (n Names) reference(s string) (r reference, size int) {
 	end := 1 + strings.IndexAny(s[1:], "<>")
 	if end < 2 || s[end] != '>' {
@@ -230,7 +234,7 @@ func (n Names) reference(s string) (r reference, size int) {
 		r = name("#", n.Channel, target[1:])
 	case target == "!here", target == "!channel", target == "!everyone":
 		r = reference{text: "@" + target[1:], isName: true}
-	case target == "!group": // the old word for a private channel
+	case target == "!group": // Slack's former term for a private channel
 		r = reference{text: "@channel", isName: true}
 	case command == "!subteam":
 		r = name("@", n.Group, argument)
@@ -247,7 +251,8 @@ func (n Names) reference(s string) (r reference, size int) {
 	return r, end + 1
 }
 
-// person keeps the reference to somebody whom Parley does not know from mentioning a user group of that name.
+// userReference prevents a reference to an unknown user from mentioning a user group with the same name, by using a
+// full-width ＠.
 func (n Names) person(id string, r reference) reference {
 	label := r.text[1:]
 	isKnown := n.User != nil && n.User(id) != ""
@@ -260,7 +265,7 @@ func (n Names) person(id string, r reference) reference {
 
 var leadingName = regexp.MustCompile(`^[A-Za-z0-9._-]*`)
 
-// date writes seconds since 1970 in UTC, because the readers' time zones are unknown.
+// formatDate formats a Unix timestamp in UTC, because the readers' time zones are unknown.
 func date(seconds string) string {
 	n, err := strconv.ParseInt(seconds, 10, 64)
 	if err != nil {
@@ -269,7 +274,7 @@ func date(seconds string) string {
 	return time.Unix(n, 0).UTC().Format("2006-01-02 15:04 UTC")
 }
 
-// writeTo adds a space where a name or an address would otherwise run into the words around it.
+// writeTo writes the reference to out, adding spaces where a name or URL would otherwise merge with the adjacent text.
 func (r reference) writeTo(out *strings.Builder, after string) {
 	text := r.text
 	if !r.isName {
@@ -303,8 +308,8 @@ func isWeb(url string) bool {
 	return hasPrefix(url, "http://") || hasPrefix(url, "https://") || hasPrefix(url, "www.")
 }
 
-// link writes a label and its URL, either of which may be empty. A label that Parley cannot make a link of stands
-// before the URL.
+// formatLink formats a label and URL, either of which may be empty, as a Parley link. If Parley can't render the label
+// as a link, the label is followed by the URL in parentheses.
 func link(label, url string) string {
 	if url = strings.TrimSpace(url); url == "" {
 		return label
@@ -320,7 +325,7 @@ func link(label, url string) string {
 	case label == "" || repeats(url):
 		return cmp.Or(label, url)
 	case repeats(rest), hasPrefix(label, "www.") && unmarked("//"+label) == unmarked(rest):
-		// Slack has made the link from what was typed
+		// Slack linked the typed text automatically.
 		return label
 	case strings.ContainsAny(label, "[]") || (!isWeb(url) && !strings.EqualFold(scheme, "mailto")):
 		return label + " (" + address(url) + ")"
@@ -332,7 +337,7 @@ func link(label, url string) string {
 
 var plainParentheses = regexp.MustCompile(`^(?:[^()]|\([^()]*\))*$`)
 
-// address escapes the characters at which Parley would end a link.
+// escapeLinkAddress percent-encodes the characters at which Parley would end a link.
 func address(url string) string {
 	oddParentheses := strings.ContainsAny(url, "()") && !plainParentheses.MatchString(url)
 	var out strings.Builder
@@ -352,7 +357,7 @@ func inAddress(r rune) bool {
 	return (r > ' ' && r < 0x7f && !strings.ContainsRune("<>\"`", r)) || isWordCharacter(r)
 }
 
-// quote marks each line as a quote, but for those in a code block, which would show the mark.
+// quote prefixes each line with a quote marker, except inside a code block, where the marker would be displayed.
 func quote(text string) string {
 	var out strings.Builder
 	inCode := false
@@ -368,7 +373,7 @@ func quote(text string) string {
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-// firstRune and lastRune give a space for the empty text.
+// firstRune and lastRune return a space for an empty string.
 func firstRune(s string) rune {
 	r, _ := utf8.DecodeRuneInString(cmp.Or(s, " "))
 	return r

@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// maxDepth is how deep blocks may lie in each other. Slack's deepest, a list in a table's cell, needs five levels.
+// maxDepth limits the nesting of blocks. Slack's deepest structure, a list in a table cell, needs five levels.
 const maxDepth = 16
 
 // node is a JSON object. A field that is missing or has an unexpected type reads as empty.
 type node map[string]any
 
-// decodeList reads attachments or blocks. Some senders give them as a string that holds the JSON, as
-// Slack's forms want.
+// decodeList decodes a list of attachments or blocks. Some senders pass it as a JSON-encoded string, as Slack's
+// form-encoded requests require.
 func decodeList(raw json.RawMessage) []node {
 	if len(raw) == 0 {
 		return nil
@@ -23,7 +23,7 @@ func decodeList(raw json.RawMessage) []node {
 	if text, ok := value.(string); ok {
 		value = decode([]byte(text))
 	}
-	if scalar(value) != "" { // such as the false by which PHP means none
+	if scalar(value) != "" { // such as false, which PHP senders use for "none"
 		return nil
 	}
 	return nodes(value)
@@ -38,11 +38,11 @@ func decode(data []byte) (value any) {
 	return value
 }
 
-// maxListed bounds a list, because each of its values may become a map. Slack allows a hundred blocks, and shows far
-// fewer pieces of text.
+// maxListLength limits the length of a list, because each value may allocate a map. Slack allows 100 blocks, and
+// displays far fewer text elements than this limit.
 const maxListed = 10_000
 
-// nodes reads a list. A single value stands for a list of one.
+// nodes converts a JSON array to nodes. A single value is treated as an array with one element.
 func nodes(value any) (list []node) {
 	values, ok := value.([]any)
 	if !ok && value != nil {
@@ -54,7 +54,7 @@ func nodes(value any) (list []node) {
 	return list
 }
 
-// nodeOf reads an object. A string or a number stands for an object with that text.
+// nodeOf converts a JSON object to a node. A scalar becomes a mrkdwn text object.
 func nodeOf(value any) node {
 	if object, ok := value.(map[string]any); ok {
 		return object
@@ -80,7 +80,7 @@ func scalar(value any) string {
 func (n node) child(key string) node  { return nodeOf(n[key]) }
 func (n node) list(key string) []node { return nodes(n[key]) }
 
-// text reads a string, or the text of an object that stands in its place.
+// text returns a field as a string. If the field is an object, it returns that object's "text" field.
 func (n node) text(key string) string {
 	if object, ok := n[key].(map[string]any); ok {
 		return scalar(object["text"])
@@ -90,7 +90,7 @@ func (n node) text(key string) string {
 
 func (n node) flag(key string) bool { return n.text(key) == "true" || n.text(key) == "1" }
 
-// number reads a whole number, and brings it between 0 and most.
+// number returns a field as an integer, clamped to the range from 0 to most.
 func (n node) number(key string, most int) int {
 	i, _ := strconv.Atoi(strings.TrimSpace(n.text(key)))
 	return min(max(i, 0), most)

@@ -6,23 +6,25 @@ import (
 	"strings"
 )
 
-// Post is a message that a program sends now, as Parley's text.
+// Post is a new message from a bot or webhook, converted to Parley's text.
 type Post struct {
 	Text     string
-	Literals []int // as TextAndLiterals gives them
+	Literals []int // offsets of the literal @ signs; see TextAndLiterals
 
-	AttachmentsLine int      // the line, from 1, with which the attachments begin or would begin
-	LeftOut         []string // what Parley cannot show, such as `button "Approve"`. Text names these too
+	AttachmentsLine int      // the 1-based line at which the attachments start, or would start
+	LeftOut         []string // unsupported elements, such as `button "Approve"`; also listed in Text
 }
 
-// Post is TextAndLiterals for a program's new message. Its readers may be expected to press a button, so the text says
-// what is left out. It also links to the pictures that stand beside a text.
+// Post is like TextAndLiterals, but for a new message from a bot or webhook. Readers may be expected to press a button,
+// so the text lists the omitted elements. It also links to thumbnails and other images that Slack displays next to the
+// text.
 func (c Content) Post(names Names) (p Post) {
 	return post(names, string(c.Body), decodeList(c.Blocks), decodeList(c.Attachments))
 }
 
-// VerbatimPost is Post for a sender that has turned link_names off. In the text, the attachments and Markdown, only
-// what is in angle brackets mentions. As in Slack, the text objects of blocks go by their own flag verbatim.
+// VerbatimPost is like Post, for a sender that has disabled link_names. In the text, attachments and Markdown blocks,
+// only references in angle brackets are mentions. As in Slack, the text objects in blocks follow their own verbatim
+// flag.
 func (c Content) VerbatimPost(names Names) Post {
 	blocks := decodeList(c.Blocks)
 	attachments := decodeList(c.Attachments)
@@ -57,7 +59,8 @@ func post(names Names, body string, blocks, attachments []node) (p Post) {
 	return p
 }
 
-// remainder is what the text of blocks or attachments does not show.
+// omittedContent collects the interactive elements and side images that the text conversion of blocks or attachments
+// drops.
 type remainder struct{ leftOut, pictures []string }
 
 func (r *remainder) collect(list []node, depth int) {
@@ -81,7 +84,7 @@ func (r *remainder) collect(list []node, depth int) {
 	}
 }
 
-// unshownKind returns people's word for an element that Parley cannot show, or nothing.
+// unsupportedKind returns a user-facing name for an element that Parley can't display, or "" if it can.
 func unshownKind(e node) string {
 	opensNoURL := func(choice node) bool { return choice.text("url") == "" }
 	switch kind := e.text("type"); {

@@ -1,7 +1,7 @@
 package slack
 
-// Rich text is what Slack's editor makes: sections, lists, quotes and code, which hold runs of styled text. The runs
-// are first written as mrkdwn, so that names and links are converted in one place.
+// Slack's editor produces rich text: sections, lists, quotes and code, each containing runs of styled text. The runs
+// are first converted to mrkdwn, so that mentions and links are handled in one place.
 
 import (
 	"cmp"
@@ -44,7 +44,8 @@ func (n Names) richList(list node) string {
 	return lines(items...)
 }
 
-// codeBlock keeps three backticks in the code from ending the block, by a space without width.
+// codeBlock wraps code in a code block. It inserts zero-width spaces into any triple backticks in the code, so that
+// they don't end the block.
 func codeBlock(code string) string {
 	if strings.TrimSpace(code) == "" {
 		return ""
@@ -54,19 +55,19 @@ func codeBlock(code string) string {
 
 type style struct{ name, mark string }
 
-// styles go from the outside in.
+// styles lists the text styles in nesting order, outermost first.
 var styles = []style{{"bold", "*"}, {"italic", "_"}, {"strike", "~"}, {"code", "`"}}
 
-// styledRuns writes runs as mrkdwn. Neighbours that share a style share its marks.
+// styledRuns converts runs to mrkdwn. Adjacent runs with the same style share one pair of markers.
 func styledRuns(runs []node, styles []style) string { return styledBetween(runs, styles, ' ', ' ') }
 
-// styledBetween is styledRuns for runs that stand between two characters.
+// styledBetween is like styledRuns, for runs that appear between the characters before and after.
 func styledBetween(runs []node, styles []style, before, after rune) string {
 	var out strings.Builder
 	if len(styles) == 0 {
 		for _, r := range runs {
 			text := run(r)
-			if r.text("type") == "text" { // mentions are runs of their own
+			if r.text("type") == "text" { // real mentions are separate runs
 				text = literal(text)
 			}
 			out.WriteString(text)
@@ -96,8 +97,8 @@ func styledBetween(runs []node, styles []style, before, after rune) string {
 	return out.String()
 }
 
-// styled puts marks around each line of a text that stands between two characters. It leaves them out where Parley
-// would show the marks and not the style, as within a word.
+// applyStyle wraps each line of text, which appears between the characters before and after, in a style marker. It
+// omits the markers where Parley would display them literally, such as inside a word.
 func styled(mark, text string, before, after rune) string {
 	isEdge := func(r rune, also string) bool {
 		return (r >= 0x80 && !isWordCharacter(r)) || strings.ContainsRune("\t\n \"'*_~"+also, r)
@@ -119,7 +120,7 @@ func styled(mark, text string, before, after rune) string {
 	return strings.Join(all, "\n")
 }
 
-// run writes one element of a section as mrkdwn, without its style.
+// runToMrkdwn converts one element of a rich text section to mrkdwn, ignoring its style.
 func run(r node) string {
 	brackets := func(target, label string) string {
 		return "<" + escape(strings.ReplaceAll(target, "|", "%7C")) + "|" + escape(label) + ">"

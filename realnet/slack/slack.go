@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 )
 
-// Content is what a message says. Embed it in the struct into which a message or a webhook's payload is decoded.
+// Content is the content of a Slack message. Embed it in the struct into which a message or webhook payload is decoded.
 type Content struct {
 	Body        String          `json:"text"` // in mrkdwn, which is Slack's markup
 	Attachments json.RawMessage `json:"attachments,omitempty"`
@@ -26,9 +26,9 @@ type Content struct {
 // String is a JSON string that may also be a number or a boolean. Any other value is decoded as "".
 type String string
 
-// UnmarshalJSON takes every JSON value.
+// UnmarshalJSON implements json.Unmarshaler. It accepts any JSON value.
 func (s *String) UnmarshalJSON(data []byte) error {
-	// most texts, and much faster
+	// Use a fast path for strings without escapes, which are the common case.
 	if n := len(data); n >= 2 && data[0] == '"' && bytes.IndexByte(data, '\\') < 0 && utf8.Valid(data) {
 		*s = String(data[1 : n-1])
 		return nil
@@ -43,33 +43,34 @@ func (s *String) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// Names gives Parley's names for Slack's ids, without @ or #. If a function is nil or returns "", the text keeps its
-// label or the id.
+// Names maps Slack IDs to Parley names, without the @ or #. If a function is nil or returns "", the reference's label
+// or ID is used instead.
 type Names struct {
 	User, Channel, Group func(id string) string
-	// IsGroup reports whether name is that of a user group. If it is, an unknown person of that name, as in
-	// <@U1|oncall>, is written with a wide ＠, so that the text does not mention the group.
+	// IsGroup reports whether name belongs to a user group. If so, an unknown user with that name, as in <@U1|oncall>,
+	// is written with a full-width ＠, so that the text doesn't mention the group.
 	IsGroup func(name string) bool
 }
 
-// Text gives the message as Parley's text, or "" if it shows nothing. The text is valid UTF-8 without NUL and without
-// Slack's tokens, and may have any length. The previews of links are kept only if the message is from a program.
+// Text converts the message to Parley's text, and returns "" if it has no visible content. The result is valid UTF-8 of
+// any length, without NUL characters or Slack tokens. Link previews are kept only if the message is from a bot or
+// webhook.
 //
-// Where Slack takes @here, @channel or @everyone literally, they get a wide ＠. Text does not know who will read the
-// message, so other names keep their @: see TextAndLiterals.
+// Where Slack treats @here, @channel or @everyone literally, they get a full-width ＠. Other literal names keep their @,
+// because Text doesn't know who will read the message. See TextAndLiterals.
 func (c Content) Text(names Names, fromProgram bool) string {
 	text, literals := c.TextAndLiterals(names, fromProgram)
 	reachesMany := func(name string) bool { return chat.ReachOf("@"+name) != chat.ReachesNamed }
 	return chat.Disarm(text, literals, math.MaxInt, reachesMany)
 }
 
-// TextAndLiterals is Text with every @ as it was sent. It also returns the offsets of those that Slack takes literally,
-// as in plain_text, for chat.Disarm.
+// TextAndLiterals is like Text, but leaves every @ unchanged. It also returns the offsets of the @ signs that Slack
+// treats literally, such as those in plain_text, for use with chat.Disarm.
 func (c Content) TextAndLiterals(names Names, fromProgram bool) (text string, literals []int) {
 	if fromProgram || strings.TrimSpace(string(c.Body)) == "" || !onlyRichText(c.Blocks) {
 		text = names.blocks(decodeList(c.Blocks), 0)
 	}
-	if text == "" { // beside blocks, Slack shows the text only in notifications
+	if text == "" { // if there are blocks, Slack shows the text only in notifications
 		text = names.mrkdwn(string(c.Body))
 	}
 	parts := []string{text}
@@ -85,8 +86,8 @@ func finish(parts []string) (text string, literals []int) {
 	return takeLiterals(strings.TrimSpace(Redact(clean(lines(parts...)))))
 }
 
-// onlyRichText says whether blocks are such as Slack's own editor makes. It writes the same into the text, which is
-// faster to read.
+// onlyRichText reports whether all blocks are rich text, as Slack's own editor produces. The editor puts the same
+// content in the text field, which is faster to convert.
 func onlyRichText(blocks json.RawMessage) bool {
 	var list []struct{ Type String }
 	if len(blocks) > 0 && json.Unmarshal(blocks, &list) != nil {
@@ -100,14 +101,14 @@ func onlyRichText(blocks json.RawMessage) bool {
 	return true
 }
 
-// withoutNUL keeps only the marks of literals.
+// withoutNUL removes all NUL characters except the markers of literal @ signs.
 var withoutNUL = strings.NewReplacer(literalAt, literalAt, "\x00", "").Replace
 
 func clean(text string) string {
 	return strings.ReplaceAll(withoutNUL(strings.ToValidUTF8(text, "\ufffd")), "\r\n", "\n")
 }
 
-// lines puts each part that is not blank on lines of its own.
+// joinLines joins the parts that aren't blank with newlines.
 func lines(parts ...string) string { return join("\n", parts...) }
 
 func join(separator string, parts ...string) string {

@@ -1,6 +1,7 @@
 package slack
 
-// From Parley's text to mrkdwn, for the export. Code, links and names are found as core/chat/mention.go finds them.
+// This file converts Parley's text to mrkdwn, for exports. It recognises code, links and names by the same rules as
+// mention parsing in package chat.
 
 import (
 	"regexp"
@@ -15,24 +16,25 @@ var (
 	addressBegins = lazyPattern(`^(?i:https?://|www\.)[\pL\pN\[]`)
 	accountName   = lazyPattern(`^@[A-Za-z0-9][A-Za-z0-9._-]*`)
 	roomName      = lazyPattern(`^#[\pL\pN][\pL\pM\pN._-]*`)
-	// Slack has one mark for each style. The groups are what stands before, the words, and what follows.
+	// Slack uses a single marker character for each style. These patterns capture the preceding character, the styled
+	// words and the following character.
 	doubleBold   = lazyPattern(`(^|[\s("'_~>])\*\*([^\s*](?:[^*\n]*[^\s*])?)\*\*($|[^\pL\pN*])`)
 	doubleStruck = lazyPattern(`(^|[\s("'_*>])~~([^\s~](?:[^~\n]*[^\s~])?)~~($|[^\pL\pN~])`)
 )
 
-// Mrkdwn gives a text of Parley as Slack writes it. userID and channelID get a name as it was typed, and return its id
-// or "". Either may be nil. IDs.Mrkdwn also converts the mentions of user groups.
+// Mrkdwn converts Parley's text to Slack's mrkdwn. userID and channelID receive a name as it was typed, and return its
+// Slack ID or "". Either may be nil. Use IDs.Mrkdwn to also convert mentions of user groups.
 func Mrkdwn(text string, userID, channelID func(name string) string) string {
 	return IDs{User: userID, Channel: channelID}.Mrkdwn(text)
 }
 
-// IDs is the reverse of Names. Each function gets a name as it was typed, without @ or #, and returns its
-// id or "". Any may be nil.
+// IDs is the inverse of Names. Each function receives a name as it was typed, without the @ or #, and returns its Slack
+// ID or "". Any of them may be nil.
 type IDs struct {
 	User, Channel, Group func(name string) string
 }
 
-// Mrkdwn gives a text of Parley as Slack writes it. A name without an id stays as it is.
+// Mrkdwn converts Parley's text to Slack's mrkdwn. Names without an ID are left unchanged.
 func (ids IDs) Mrkdwn(text string) string {
 	var out strings.Builder
 	done := 0
@@ -50,7 +52,7 @@ func (ids IDs) Mrkdwn(text string) string {
 }
 
 func singleMarks(text string) string {
-	for range 2 { // neighbours share the character between them
+	for range 2 { // two passes, because adjacent matches share the character between them
 		if strings.Contains(text, "**") {
 			text = doubleBold().ReplaceAllString(text, "$1*$2*$3")
 		}
@@ -61,7 +63,7 @@ func singleMarks(text string) string {
 	return text
 }
 
-// piece converts the code, link or name with which s begins, and returns its length in s. That is 0 if there is none.
+// convertToken converts the code, link or name at the start of s, and returns its length in s, or 0 if there is none.
 func (ids IDs) piece(s string, before rune) (string, int) {
 	switch {
 	case s[0] == '`':
@@ -94,7 +96,7 @@ func (ids IDs) piece(s string, before rune) (string, int) {
 		}
 	case hasPrefix(s, "http://"), hasPrefix(s, "https://"),
 		hasPrefix(s, "www.") && !strings.ContainsRune("./-", before):
-		whole := s[:addressLength(s)] // it mentions nobody, though the link may end before it does
+		whole := s[:addressLength(s)] // contains no mentions, even after the link itself ends
 		switch url := linkIn(whole); {
 		case url == "":
 			return escape(whole), len(whole)
@@ -107,7 +109,7 @@ func (ids IDs) piece(s string, before rune) (string, int) {
 	return "", 0
 }
 
-// addressLength measures an address with the punctuation behind it.
+// addressLength returns the length of the URL at the start of s, including trailing punctuation.
 func addressLength(s string) int {
 	n := 1
 	for n < len(s) && continuesAddress(s[n-1], s[n]) {
@@ -116,12 +118,13 @@ func addressLength(s string) int {
 	return n
 }
 
-// continuesAddress says whether c belongs to the address that has come as far as previous.
+// continuesAddress reports whether c continues a URL whose last byte so far is previous.
 func continuesAddress(previous, c byte) bool {
 	return c > ' ' && strings.IndexByte("<>\"`", c) < 0 && (c != '@' || previous < 0x80)
 }
 
-// findID looks up a name with its @ or #. A name may end in a full stop, and so may a sentence.
+// findID looks up a name that includes its @ or #. Trailing punctuation may belong to the name or to the sentence, so
+// it tries the name both with and without it.
 func findID(typed string, find func(string) string) (id, name string) {
 	if typed == "" || find == nil {
 		return "", ""
@@ -133,7 +136,7 @@ func findID(typed string, find func(string) string) (id, name string) {
 	return find(name[1:]), name
 }
 
-// linkIn gives the link with which s begins, without the punctuation of the sentence around it.
+// leadingLink returns the link at the start of s, without the punctuation of the surrounding sentence.
 func linkIn(s string) string {
 	if !addressBegins().MatchString(s) {
 		return ""
@@ -155,7 +158,8 @@ func linkIn(s string) string {
 
 func escapeURL(url string) string { return escape(strings.ReplaceAll(url, "|", "%7C")) }
 
-// lazyPattern compiles a pattern at its first use. Those with classes of Unicode would slow the start of each command.
+// lazyPattern compiles a regular expression on first use. Compiling patterns with Unicode classes during initialisation
+// would slow the start of every command.
 func lazyPattern(expr string) func() *regexp.Regexp {
 	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expr) })
 }
