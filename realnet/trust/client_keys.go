@@ -8,11 +8,11 @@ import (
 	"parley/realnet/wire"
 )
 
-// handle gives the field in Keyring an unexported name.
+// handle is an alias that gives the embedded field in Keyring an unexported name.
 type handle = transport.Handle
 
-// clientKeys is a Keyring as a client's connections use it. These methods are not on Keyring, where they
-// would be public.
+// clientKeys implements transport.Keys for a Keyring. The methods aren't defined on Keyring itself, where they would be
+// public API.
 type clientKeys struct{ ring *Keyring }
 
 func (k clientKeys) Dial(ctx context.Context, address string, insecure bool) (*transport.Conn, error) {

@@ -18,20 +18,21 @@ import (
 	"parley/realnet/wire"
 )
 
-// Invitation is all that a person needs to join a cluster, as one string:
+// Invitation contains everything that a user needs to join a cluster. Its string form is:
 //
 //	parley://10.0.0.1:2056,10.0.0.2:2056/#KEYS.CODE
 //
-// With a code it is a secret.
+// An invitation that includes a code must be kept secret.
 type Invitation struct {
 	Servers []string
-	Keys    []Key  // of the first servers, at least of one
-	Code    []byte // none: it only says where the cluster is
+	Keys    []Key  // the keys of the first servers in Servers; there is at least one
+	Code    []byte // the sign-up code; without one, the invitation only locates the cluster
 }
 
 const invitationScheme = "parley://"
 
-// Invitation names the servers and their keys, those with a key first.
+// Invitation returns an invitation with the known servers and keys, and the given code. Servers with a key are listed
+// first.
 func (k ClusterKeys) Invitation(code []byte) Invitation {
 	in := Invitation{Code: code}
 	var keyless []string
@@ -47,7 +48,7 @@ func (k ClusterKeys) Invitation(code []byte) Invitation {
 	return in
 }
 
-// ClusterKeys is what a client knows that was given the invitation.
+// ClusterKeys returns the keys that a client trusts after receiving the invitation.
 func (in Invitation) ClusterKeys() ClusterKeys {
 	k := ClusterKeys{Servers: map[string]Key{}, Required: true, Chosen: true}
 	for i, key := range in.Keys {
@@ -67,8 +68,8 @@ func (in Invitation) String() string {
 	return text
 }
 
-// ParseInvitation reads an invitation, also as mail and chat programs wrap and quote it, and among other text.
-// Its errors never hold the code.
+// ParseInvitation parses an invitation, even if an email or chat program has wrapped or quoted it or it is surrounded
+// by other text. Errors never include the code.
 func ParseInvitation(text string) (in Invitation, err error) {
 	rest, ok := strings.CutPrefix(pasted.Token(text), invitationScheme)
 	if !ok {
@@ -85,7 +86,8 @@ func ParseInvitation(text string) (in Invitation, err error) {
 	if in.Servers, err = hostport.Complete(strings.Split(strings.TrimSuffix(servers, "/"), ",")); err != nil {
 		return in, fmt.Errorf("read the invite: %w", err)
 	}
-	if _, err := hostport.Complete(in.Servers); err != nil { // a host with a stray bracket has become no address
+	// A host with a stray bracket passes the first check, but produces an invalid address.
+	if _, err := hostport.Complete(in.Servers); err != nil {
 		return Invitation{}, errDamagedInvitation
 	}
 	for key := range slices.Chunk(keys, len(Key{})) {
@@ -102,7 +104,7 @@ func ParseInvitation(text string) (in Invitation, err error) {
 
 var errDamagedInvitation = errors.New("the invite is damaged or cut off: copy all of it")
 
-// Lifetime is how long an invite lasts, as the value of a flag: a time.Duration, or whole days such as 7d.
+// Lifetime is a flag value for how long an invite is valid. It accepts a time.Duration, or whole days such as 7d.
 type Lifetime time.Duration
 
 const day = 24 * time.Hour
@@ -114,7 +116,7 @@ func (l Lifetime) String() string {
 	return fmt.Sprintf("%dd", time.Duration(l)/day)
 }
 
-// Set reads a flag's value.
+// Set parses a flag's value.
 func (l *Lifetime) Set(text string) error {
 	d, _ := time.ParseDuration(text)
 	if number, ok := strings.CutSuffix(text, "d"); ok {
@@ -128,10 +130,11 @@ func (l *Lifetime) Set(text string) error {
 	return nil
 }
 
-// Type names the value in a command's help.
+// Type returns the name of the value in a command's help.
 func (*Lifetime) Type() string { return "TIME" }
 
-// NewInvite draws a code, and gives the command that makes it an invite. The command has only the code's hash.
+// NewInvite generates a random invite code, and returns it with the command that creates the invite. The command
+// contains only the code's hash.
 func NewInvite(uses int, life time.Duration, admin bool) (code []byte, cmd chat.CreateInvite) {
 	code = make([]byte, wire.InviteLen)
 	rand.Read(code) // never fails

@@ -15,15 +15,15 @@ import (
 	"parley/realnet/wire"
 )
 
-// ServersPath is where a page names its cluster's addresses and keys, as an Invitation without a code.
+// ServersPath is the web app path that serves the cluster's addresses and keys, as an Invitation without a code.
 const ServersPath = "/api/servers"
 
-// Link is the invitation as a link to the page at the given URL: https://NAME/join#CODE.
+// Link returns the invitation as a link to the web app at the URL page: https://NAME/join#CODE.
 func (in Invitation) Link(page string) string {
 	return strings.TrimSuffix(page+"/join#"+base64.RawURLEncoding.EncodeToString(in.Code), "#")
 }
 
-// Text is the form to pass on: Link if other machines can open the page, else String.
+// Text returns the form of the invitation to share: Link if other machines can open the web app, and String otherwise.
 func (in Invitation) Text(page string) string {
 	if strings.HasPrefix(page, "https://") && len(in.Code) > 0 {
 		return in.Link(page)
@@ -31,8 +31,9 @@ func (in Invitation) Text(page string) string {
 	return in.String()
 }
 
-// ResolveInvitation reads an invitation in either form. For a link it asks the page for addresses and keys, and trusts
-// them as it trusts the page's certificate. The code is not sent there, and is in no error.
+// ResolveInvitation parses an invitation in either form. For a link, it fetches the addresses and keys from the web
+// app, and trusts them on the basis of the web app's TLS certificate. The code is not sent in that request and never
+// appears in an error.
 func ResolveInvitation(ctx context.Context, text string) (Invitation, error) {
 	link := pasted.Token(text)
 	if !strings.HasPrefix(link, "https://") && !strings.HasPrefix(link, "http://") {
@@ -75,7 +76,7 @@ func fetchServers(ctx context.Context, page string) (Invitation, error) {
 	}
 	request.Close = true
 	client := http.Client{Timeout: 30 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error {
-		return http.ErrUseLastResponse // it could lead to clear text
+		return http.ErrUseLastResponse // a redirect could downgrade to plain HTTP
 	}}
 	answer, err := client.Do(request)
 	if err != nil {

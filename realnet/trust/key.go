@@ -7,19 +7,20 @@ import (
 	"parley/realnet/internal/fingerprint"
 )
 
-// Key names a server's public key: the first 144 bits of the SHA-256 of its DER form. There is no certificate
-// authority; servers and clients accept exactly the keys that they know. The zero Key is none.
+// Key is the fingerprint of a server's public key: the first 144 bits of the SHA-256 of its DER encoding. There is no
+// certificate authority, so servers and clients accept only the keys that they know. The zero Key means that there is
+// no key.
 type Key [18]byte
 
-// String gives the 24 characters that people compare.
+// String returns the key as 24 base64url characters, the form that users compare.
 func (k Key) String() string { return base64.RawURLEncoding.EncodeToString(k[:]) }
 
-// MarshalText is String, and nothing for no key.
+// MarshalText returns the same text as String, or empty text for the zero Key.
 func (k Key) MarshalText() ([]byte, error) {
 	return base64.RawURLEncoding.AppendEncode(nil, fingerprint.Bytes(k)), nil
 }
 
-// UnmarshalText reads what MarshalText wrote.
+// UnmarshalText parses the output of MarshalText.
 func (k *Key) UnmarshalText(text []byte) error {
 	b, err := base64.RawURLEncoding.DecodeString(string(text))
 	if err != nil || (len(b) != 0 && len(b) != len(k)) {

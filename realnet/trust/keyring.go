@@ -20,19 +20,19 @@ import (
 	"parley/realnet/wire"
 )
 
-// ClusterKeys is what a client knows of the keys of one cluster. A program keeps it as JSON.
+// ClusterKeys holds the server keys that a client knows for one cluster. Programs store it as JSON.
 type ClusterKeys struct {
-	Cluster  string         `json:"cluster,omitempty"`  // its id, once a server has told it
-	Servers  map[string]Key `json:"servers"`            // by address; each key is accepted at all of them
-	Required bool           `json:"required,omitempty"` // all servers have keys: clear text is never spoken
-	// Chosen says that a person gave or confirmed the first key. If not, another cluster may take the place of this one
-	// on loopback, where clusters are made and thrown away, and no key is asked about.
+	Cluster  string         `json:"cluster,omitempty"`  // the cluster ID, once a server has reported it
+	Servers  map[string]Key `json:"servers"`            // by address; any of the keys is accepted at any address
+	Required bool           `json:"required,omitempty"` // all servers have keys, so plaintext is never used
+	// Chosen is true if a user supplied or confirmed the first key. Otherwise, a different cluster may replace this one
+	// on loopback without confirmation, because local clusters are often created and discarded.
 	Chosen bool `json:"chosen,omitempty"`
-	// Epoch and Index say how new the list of servers is; 0: not known.
+	// Epoch and Index are the version of the server list, or 0 if it is unknown.
 	Epoch uint64 `json:"epoch,omitempty"`
 	Index uint64 `json:"index,omitempty"`
-	// StatusKey, which only a server's directory gives, has servers tell the details of their status. It
-	// is never kept as JSON.
+	// StatusKey authorises requests for a server's detailed status. It can be obtained only from a server's data
+	// directory, and is never stored as JSON.
 	StatusKey []byte `json:"-"`
 }
 
@@ -43,47 +43,50 @@ func (k ClusterKeys) clone() ClusterKeys {
 	return k
 }
 
-// Has says whether a key is that of one of the servers.
+// Has reports whether key belongs to one of the servers.
 func (k ClusterKeys) Has(key Key) bool {
 	return fingerprint.Known(key) && slices.Contains(slices.Collect(maps.Values(k.Servers)), key)
 }
 
-// Keyring decides which servers the clients of one cluster accept, and learns the keys of the others from those. It is
-// safe for concurrent use.
+// Keyring decides which servers the clients of one cluster accept, and learns the keys of other servers from the
+// accepted ones. It is safe for concurrent use.
 type Keyring struct {
-	handle // by which clients reach the unexported methods: see clientKeys
+	handle // gives clients access to the unexported methods; see clientKeys
 
 	save      func(ClusterKeys)
-	clearHere bool // loopback is spoken to in clear text, whatever is known
+	clearHere bool // always use plaintext on loopback, even if keys are known
 
-	mu      sync.Mutex
-	keys    ClusterKeys
-	saved   ClusterKeys
-	refused map[string]*TLSError // why the last connection to an address was not made: gRPC keeps only an error's text
-	asked   time.Time            // see whomToAsk
+	mu    sync.Mutex
+	keys  ClusterKeys
+	saved ClusterKeys
+	// dialErrors holds the TLS error of the last dial to each address, because gRPC preserves only an error's text.
+	refused map[string]*TLSError
+	asked   time.Time // rate-limits refreshCandidates
 }
 
-// NewKeyring begins with what is known, which may be nothing. save, if not nil, is told of each change.
+// NewKeyring returns a Keyring that starts with the known keys, which may be empty. If save is not nil, it is called
+// after each change.
 func NewKeyring(known ClusterKeys, save func(ClusterKeys)) *Keyring {
 	r := &Keyring{save: save, keys: known.clone(), saved: known.clone(), refused: map[string]*TLSError{}}
 	r.handle = transport.NewHandle(clientKeys{r})
 	return r
 }
 
-// Keys is what is known now.
+// Keys returns a copy of the currently known keys.
 func (r *Keyring) Keys() ClusterKeys {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.keys.clone()
 }
 
-// Unknown says that nothing is known of a server on another machine: no connection is made until somebody
-// confirms its key.
+// Unknown reports whether address is on another machine and no keys are known. No connection is made to such a server
+// until a user confirms its key.
 func (r *Keyring) Unknown(address string) bool {
 	return !hostport.IsLoopback(address) && len(r.Keys().Servers) == 0
 }
 
-// dial connects to a server, with TLS unless it may have no key. insecure is that of client.Config.
+// dial connects to a server. It uses TLS unless the server is allowed to have no key. See client.Config for the meaning
+// of insecure.
 func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *transport.Conn, err error) {
 	var wrong *TLSError
 	defer func() {
@@ -93,7 +96,7 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *t
 	}()
 	known := r.Keys()
 	want := known.Servers[address]
-	// until all have keys, one may go back to a version without
+	// Until all servers have keys, any of them may be downgraded to a version without TLS.
 	mayClear := !known.Required && (insecure || hostport.IsLoopback(address))
 	conn, err := socket.Dial(ctx, address)
 	prefersClear := (mayClear && !fingerprint.Known(want)) || r.clearHere
@@ -112,7 +115,7 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *t
 	return c, err
 }
 
-// accept checks the key that a server shows.
+// accept verifies the key that a server presents in the TLS handshake.
 func (r *Keyring) accept(address string, certs []*x509.Certificate, insecure bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -142,7 +145,8 @@ func onLoopback(servers map[string]Key) bool {
 	return true
 }
 
-// certified says that an authority which the system trusts vouches for a server: a proxy ends TLS in front of it.
+// hasTrustedCertificate reports whether the server's certificate is signed by a CA that the system trusts, which is the
+// case when a proxy terminates TLS in front of it.
 func certified(address string, certs []*x509.Certificate) bool {
 	host, _, _ := net.SplitHostPort(address)
 	options := x509.VerifyOptions{DNSName: host, Intermediates: x509.NewCertPool()}
@@ -153,14 +157,15 @@ func certified(address string, certs []*x509.Certificate) bool {
 	return err == nil
 }
 
-// keyedMember is a member in a hello or in a status.
+// keyedMember is a cluster member as listed in a ServerHello or a StatusReply.
 type keyedMember interface {
 	GetId() uint64
 	GetAddress() string
 	GetKey() []byte
 }
 
-// keysTold is what the server with an id says of its cluster's keys, when it is asked at an address.
+// announcedKeys returns the cluster keys that the server with the given ID has announced. The server's own key is also
+// listed under the address at which it was reached.
 func keysTold[M keyedMember](address string, cluster []byte, id uint64, members []M) ClusterKeys {
 	told := ClusterKeys{Cluster: hex.EncodeToString(cluster), Servers: map[string]Key{}, Required: true}
 	for _, m := range members {
@@ -174,9 +179,10 @@ func keysTold[M keyedMember](address string, cluster []byte, id uint64, members 
 	return told
 }
 
-// learn takes what a server has told at an address. shown is its key in TLS.
+// learn merges the keys that the server at address has announced, if the announcement can be trusted. shown is the key
+// that the server presented in TLS.
 func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
-	if !fingerprint.Known(told.Servers[address]) { // a version without keys
+	if !fingerprint.Known(told.Servers[address]) { // the server runs a version without keys
 		return
 	}
 	r.mu.Lock()
@@ -184,8 +190,9 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 	k := &r.keys
 	before := r.saved
 	age := cmp.Or(cmp.Compare(told.Epoch, k.Epoch), cmp.Compare(told.Index, k.Index))
-	recovered := fingerprint.Known(shown) && told.Epoch > max(k.Epoch, 1) // the same key in a new cluster
-	// Behind a proxy, the keys are never seen.
+	// A recovered cluster has a new ID and a later epoch, but its server keeps its key.
+	recovered := fingerprint.Known(shown) && told.Epoch > max(k.Epoch, 1)
+	// Behind a proxy, the client never sees the server's own key.
 	isProxy := fingerprint.Known(shown) && (!k.Has(shown) || shown != told.Servers[address])
 	lacksRequiredTLS := !fingerprint.Known(shown) && k.Required
 	isOtherCluster := k.Cluster != "" && k.Cluster != told.Cluster && !recovered
@@ -193,14 +200,15 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 	if isProxy || lacksRequiredTLS || isOtherCluster || isOutdated {
 		return
 	}
-	if age > 0 && told.Required && fingerprint.Known(shown) { // a server that was removed is not trusted any more
+	if age > 0 && told.Required && fingerprint.Known(shown) { // stop trusting servers that were removed
 		maps.DeleteFunc(k.Servers, func(_ string, key Key) bool { return !told.Has(key) })
 		k.Epoch = told.Epoch
 		k.Index = told.Index
 	}
 	for address, key := range told.Servers {
 		if !fingerprint.Known(k.Servers[address]) ||
-			(k.Required && fingerprint.Known(key)) { // as long as first keys may be taken, none is changed
+			// While keys are still accepted on first use, a known key is never replaced.
+			(k.Required && fingerprint.Known(key)) {
 			k.Servers[address] = key
 		}
 	}
@@ -214,7 +222,7 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 	}
 }
 
-// explain gives the reason for which no call to an address could be made.
+// explain returns the TLS error with which the last dial to address failed, or err if there is none.
 func (r *Keyring) explain(address string, err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -224,7 +232,8 @@ func (r *Keyring) explain(address string, err error) error {
 	return err
 }
 
-// whomToAsk gives the servers that may know more about a key that was refused; once a second.
+// refreshCandidates returns the trusted servers that may know about a key that was rejected. It returns them at most
+// once per second, and nil otherwise.
 func (r *Keyring) whomToAsk() (addresses []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -240,13 +249,13 @@ func (r *Keyring) whomToAsk() (addresses []string) {
 	return addresses
 }
 
-// AskStatus asks the server at an address how it is, and checks its key if that is known.
+// AskStatus requests the status of the server at address, and verifies the server's key if it is known.
 func (k ClusterKeys) AskStatus(ctx context.Context, address string) (*wire.StatusReply, error) {
 	return k.askStatus(ctx, transport.Target{Address: address})
 }
 
-// AskStatusAfterDiskTest is AskStatus, but the server first syncs a small file. That reveals a stalled disk in an idle
-// cluster. If the sync needs over a second, the server answers with DiskTestOverdue.
+// AskStatusAfterDiskTest is like AskStatus, but the server first syncs a small file, which reveals a stalled disk in an
+// idle cluster. If the sync takes more than a second, the server responds with DiskTestOverdue.
 func (k ClusterKeys) AskStatusAfterDiskTest(ctx context.Context, address string) (*wire.StatusReply, error) {
 	return k.askStatus(ctx, transport.Target{Address: address, TestDisk: true})
 }

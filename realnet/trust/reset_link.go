@@ -13,17 +13,17 @@ import (
 	"parley/realnet/wire"
 )
 
-// ResetLink lets its holder choose a new password for an account, once. It is a secret, and has two forms:
+// ResetLink is a single-use secret that lets its holder choose a new password for an account. It has two forms:
 //
 //	https://chat.example.com/reset#NAME.CODE
 //	parley://10.0.0.1:2056,10.0.0.2:2056/reset#KEYS.NAME.CODE
 type ResetLink struct {
-	Invitation Invitation // where the cluster is, and the code
+	Invitation Invitation // the cluster's addresses and keys, and the reset code
 	Name       string
 }
 
-// NewReset draws a code, and gives the command that makes it the reset link of an account. The command
-// has only the code's hash.
+// NewReset generates a random code, and returns it with the command that creates a password reset link for an account.
+// The command contains only the code's hash.
 func NewReset(name string, life time.Duration) (code []byte, cmd chat.CreateReset) {
 	code, invite := NewInvite(1, life, false)
 	return code, chat.CreateReset{Name: name, Hash: invite.Hash, LifeNs: invite.LifeNs}
@@ -33,16 +33,16 @@ func (l ResetLink) secret() string {
 	return l.Name + "." + base64.RawURLEncoding.EncodeToString(l.Invitation.Code)
 }
 
-// link is the form for the page at the given URL.
+// link returns the reset link for the web app at the URL page.
 func (l ResetLink) link(page string) string { return page + "/reset#" + l.secret() }
 
-// String is the form that needs no page.
+// String returns the parley:// form of the link, which works without the web app.
 func (l ResetLink) String() string {
 	where := Invitation{Servers: l.Invitation.Servers, Keys: l.Invitation.Keys}
 	return strings.Replace(where.String(), "/#", "/reset#", 1) + "." + l.secret()
 }
 
-// Text is the form to pass on: the link to the page if other machines can open that, else String.
+// Text returns the form of the link to share: the web app link if other machines can open it, and String otherwise.
 func (l ResetLink) Text(page string) string {
 	if strings.HasPrefix(page, "https://") {
 		return l.link(page)
@@ -50,11 +50,11 @@ func (l ResetLink) Text(page string) string {
 	return l.String()
 }
 
-// ResolveResetLink reads a reset link in either form, as ResolveInvitation reads an invite. The code is sent nowhere,
-// and is in no error.
+// ResolveResetLink parses a reset link in either form, in the same way as ResolveInvitation. The code is not sent
+// anywhere and never appears in an error.
 func ResolveResetLink(ctx context.Context, text string) (l ResetLink, err error) {
 	where, secret, _ := strings.Cut(pasted.Token(text), "#")
-	where, _, _ = strings.Cut(where, "?") // link scanners add such things
+	where, _, _ = strings.Cut(where, "?") // email link scanners may add a query string
 	where, ok := strings.CutSuffix(where, "/reset")
 	if !ok {
 		return l, fmt.Errorf("this is not a reset link: those look like https://NAME/reset#… or %s…/reset#…",

@@ -8,27 +8,27 @@ import (
 	"parley/realnet/internal/transport"
 )
 
-// TLSError says why a server that can be reached is not spoken to.
+// TLSError explains why the client refuses to communicate with a reachable server.
 type TLSError struct {
 	Server    string
 	Problem   TLSProblem
-	Got, Want Key // what it shows, and what is known of it
+	Got, Want Key // the key that the server presented, and the key expected
 }
 
-// TLSProblem is what is wrong with a server's encryption.
+// TLSProblem classifies a TLSError.
 type TLSProblem uint8
 
-// The problems of a TLSError.
+// The values of TLSProblem.
 const (
-	NoTLS        TLSProblem = iota + 1 // it speaks clear text only
-	UnknownKey                         // no key is known for it
-	ChangedKey                         // another one is
-	OtherCluster                       // and it says that it belongs to another cluster
+	NoTLS        TLSProblem = iota + 1 // the server supports only plaintext
+	UnknownKey                         // no key is known for the server
+	ChangedKey                         // the server's key differs from the known one
+	OtherCluster                       // the key differs, and the server belongs to another cluster
 )
 
 func (e *TLSError) Error() string { return e.Server + ": " + e.Reason() }
 
-// Reason is the error without the server's address.
+// Reason returns the error text without the server's address.
 func (e *TLSError) Reason() string {
 	switch {
 	case e.Problem == NoTLS && fingerprint.Known(e.Want):
@@ -43,7 +43,7 @@ func (e *TLSError) Reason() string {
 	return fmt.Sprintf("its key has changed from %v to %v", e.Want, e.Got)
 }
 
-// wrongKey is the error for a server of the given cluster that shows a key which is not accepted.
+// keyMismatchError returns the error for a server that presents an unaccepted key. cluster is the expected cluster ID.
 func wrongKey(server string, cert *x509.Certificate, want Key, cluster string) *TLSError {
 	e := &TLSError{Server: server, Problem: ChangedKey, Got: fingerprint.Of(cert), Want: want}
 	switch {

@@ -8,11 +8,12 @@ import (
 	"parley/core/chat"
 )
 
-// tokenLetters need no quoting in a URL or a shell, and pass the checks that senders of webhooks make.
+// tokenEncoding uses characters that need no quoting in a URL or a shell, and that pass the URL validation of webhook
+// senders.
 var tokenLetters = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567")
 
-// NewToken draws the token of a webhook or a bot: 160 random bits as 32 letters and digits. Commands take only its
-// hash, so nobody can show the token again.
+// NewToken generates a webhook or bot token: 160 random bits, encoded as 32 letters and digits. Commands contain only
+// its hash, so the token can't be retrieved later.
 func NewToken() (token string, hash chat.InviteHash) {
 	var bits [20]byte
 	rand.Read(bits[:]) // never fails
@@ -20,5 +21,5 @@ func NewToken() (token string, hash chat.InviteHash) {
 	return token, TokenHash(token)
 }
 
-// TokenHash is what the servers know of the token of a webhook or a bot.
+// TokenHash returns the hash of a webhook or bot token, which is all that the servers store.
 func TokenHash(token string) chat.InviteHash { return sha256.Sum256([]byte(token)) }
