@@ -16,11 +16,11 @@ type failovers struct {
 	MeanMs  int64 `json:"mean_ms"`
 	UsualMs int64 `json:"usual_ms"`
 
-	sum    time.Duration
-	recent []timing // the latest failoverWindow samples
+	total  time.Duration
+	recent []failoverSample // the latest failoverWindow samples
 }
 
-type timing struct {
+type failoverSample struct {
 	seed uint64
 	took time.Duration
 }
@@ -28,8 +28,8 @@ type timing struct {
 // Fewer than 1 in 100 failovers is slow by chance, so the probability that 8 of 24 consecutive ones are slow is below 1
 // in 10 billion.
 const (
-	failoverWindow = 24
-	tooManySlow    = 8
+	failoverWindow    = 24
+	slowFailoverLimit = 8
 )
 
 // failover is the checker name under which too many slow failovers are reported. Only a batch of runs can trigger it.
@@ -49,9 +49,9 @@ func (t *tally) compare(o *outcome) {
 			t.Failovers[one.Cause] = f
 		}
 		f.Count++
-		f.sum += one.Took
-		f.MeanMs = f.sum.Milliseconds() / int64(f.Count)
-		f.recent = append(f.recent[max(0, len(f.recent)+1-failoverWindow):], timing{o.seed, one.Took})
+		f.total += one.Took
+		f.MeanMs = f.total.Milliseconds() / int64(f.Count)
+		f.recent = append(f.recent[max(0, len(f.recent)+1-failoverWindow):], failoverSample{o.seed, one.Took})
 		if one.Took <= one.Usual {
 			continue
 		}
@@ -62,7 +62,7 @@ func (t *tally) compare(o *outcome) {
 				slow = append(slow, r.seed)
 			}
 		}
-		if len(slow) < tooManySlow || o.failure != nil || slices.Contains(t.conditions.noCheckers, failover) {
+		if len(slow) < slowFailoverLimit || o.failure != nil || slices.Contains(t.conditions.noCheckers, failover) {
 			continue
 		}
 		o.failure = &sim.Failure{Checker: failover, At: o.stats.Virtual, Event: o.stats.Events,

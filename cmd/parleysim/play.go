@@ -109,7 +109,7 @@ func (c *playCommand) page() ([]byte, error) {
 }
 
 // maxPlayRequestBytes limits the size of a request to run a simulation.
-const maxPlayRequest = 1 << 20
+const maxPlayRequestBytes = 1 << 20
 
 // newPlayHandler serves the playground page and runs its simulations. It is stateless: each request contains its own
 // plan.
@@ -137,7 +137,7 @@ func newPlayHandler(page []byte, noCheckers []string, runner *challengeRunner) h
 	}
 	turn := make(chan struct{}, 1) // run one simulation at a time, to bound memory use
 	mux.HandleFunc("POST /run", func(w http.ResponseWriter, r *http.Request) {
-		request, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxPlayRequest))
+		request, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxPlayRequestBytes))
 		if err != nil { // any other error means that the client has disconnected
 			http.Error(w, "this plan is too large to play: the limit is 1 MiB", http.StatusRequestEntityTooLarge)
 			return
@@ -146,14 +146,14 @@ func newPlayHandler(page []byte, noCheckers []string, runner *challengeRunner) h
 		case turn <- struct{}{}:
 			defer func() { <-turn }()
 			picture, err := play(r, request)
-			answerPlay(w, picture, err)
+			writePlayResponse(w, picture, err)
 		case <-r.Context().Done():
 		}
 	})
-	return onlyOwnPage(mux)
+	return sameOriginOnly(mux)
 }
 
-func answerPlay(w http.ResponseWriter, picture []byte, err error) {
+func writePlayResponse(w http.ResponseWriter, picture []byte, err error) {
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusUnprocessableEntity)
 		return
@@ -164,7 +164,7 @@ func answerPlay(w http.ResponseWriter, picture []byte, err error) {
 
 // sameOriginOnly prevents other websites from using the port through the user's browser, whether by cross-origin
 // requests, framing or DNS rebinding to 127.0.0.1.
-func onlyOwnPage(next http.Handler) http.Handler {
+func sameOriginOnly(next http.Handler) http.Handler {
 	next = http.NewCrossOriginProtection().Handler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, err := net.SplitHostPort(r.Host)

@@ -47,9 +47,9 @@ func (c checkout) challenges() ([]challenge.Challenge, error) {
 // challengeRunner runs the challenges for parleysim play. It builds the player program when the first challenge is
 // selected.
 type challengeRunner struct {
-	challenges []challenge.Challenge
-	source     checkout
-	obstacle   error // why challenges can't be played, or nil
+	challenges  []challenge.Challenge
+	source      checkout
+	unavailable error // why challenges can't be played, or nil
 
 	mu  sync.Mutex // held during the build
 	dir string     // the directory containing the player, or empty until it is built
@@ -57,11 +57,11 @@ type challengeRunner struct {
 
 func newChallengeRunner() *challengeRunner {
 	r := &challengeRunner{}
-	r.source, r.obstacle = findCheckout()
-	if r.obstacle == nil {
-		r.challenges, r.obstacle = r.source.challenges()
+	r.source, r.unavailable = findCheckout()
+	if r.unavailable == nil {
+		r.challenges, r.unavailable = r.source.challenges()
 	}
-	if r.obstacle != nil {
+	if r.unavailable != nil {
 		r.challenges = challenge.All() // the page still lists them, and shows the error on selection
 	}
 	return r
@@ -76,8 +76,8 @@ func (r *challengeRunner) close() {
 
 // player returns the path of the player program, building it first if necessary.
 func (r *challengeRunner) player(ctx context.Context, progress func(pkg string)) (string, error) {
-	if r.obstacle != nil {
-		return "", r.obstacle
+	if r.unavailable != nil {
+		return "", r.unavailable
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -52,7 +52,7 @@ func TestPlayServesOnlyItsOwnPage(t *testing.T) {
 		{"GET", "", "Sec-Fetch-Site", "cross-site", "", 200, "<body data-cross-site>"},
 		{"GET", "run", "Sec-Fetch-Site", "cross-site", "", 405, ""},
 		{"POST", "run", "Host", "localhost", `{"plan":"{\"voters\":9}"}`, 422, "9 voters, want 1 to 7"},
-		{"POST", "run", "Host", "localhost", strings.Repeat(" ", maxPlayRequest+1), 413, "too large"},
+		{"POST", "run", "Host", "localhost", strings.Repeat(" ", maxPlayRequestBytes+1), 413, "too large"},
 	} {
 		request, _ := http.NewRequestWithContext(t.Context(), c.method, url+c.path, strings.NewReader(c.body))
 		request.Header.Set(c.header, c.value)

@@ -19,7 +19,7 @@ import (
 // instrumented copies through -overlay, so the source tree is unchanged.
 
 // conditionProbe is one instrumented condition, with the number of simulation runs in which it was true and false.
-type probe struct {
+type conditionProbe struct {
 	File  string `json:"file"`
 	Line  int    `json:"line"`
 	Text  string `json:"condition"`
@@ -68,7 +68,7 @@ func main() {
 `
 
 // buildProbed builds probeProgram, instrumenting the files in core whose paths begin with prefix.
-func buildProbed(ctx context.Context, program, prefix string) (probes []probe, err error) {
+func buildProbed(ctx context.Context, program, prefix string) (probes []conditionProbe, err error) {
 	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output()
 	module, root, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
 	names, _ := filepath.Glob(filepath.Join(root, "core", "*", "*.go"))
@@ -122,7 +122,7 @@ func buildWithOverlay(ctx context.Context, root, program string, files map[strin
 
 // addProbes returns a file's source with its conditions instrumented, and appends them to probes. Line numbers are
 // preserved.
-func addProbes(probes *[]probe, module, name, source string) (string, error) {
+func addProbes(probes *[]conditionProbe, module, name, source string) (string, error) {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, name, source, parser.SkipObjectResolution)
 	if err != nil {
@@ -133,7 +133,7 @@ func addProbes(probes *[]probe, module, name, source string) (string, error) {
 		from, to := set.Position(e.Pos()), set.Position(e.End()).Offset
 		edits = append(edits, insertion{from.Offset, fmt.Sprintf("probed.Saw(%d, ", len(*probes))}, insertion{to, ")"})
 		*probes = append(*probes,
-			probe{File: name, Line: from.Line, Text: strings.Join(strings.Fields(source[from.Offset:to]), " ")})
+			conditionProbe{File: name, Line: from.Line, Text: strings.Join(strings.Fields(source[from.Offset:to]), " ")})
 	}
 	if edits != nil {
 		edits = append(edits,

@@ -18,7 +18,7 @@ func TestProbesWrapEachCondition(t *testing.T) {
 		"const c = 1 < 2; if err != nil {}":   "const c = 1 < 2; if err != nil {}",
 		"if n < 0 { panic(n) }; n = -(n + 1)": "if n < 0 { panic(n) }; n = -(n + 1)",
 	} {
-		got, err := addProbes(new([]probe), "m", "f.go", "package p\nfunc f() {\n"+code+"\n}")
+		got, err := addProbes(new([]conditionProbe), "m", "f.go", "package p\nfunc f() {\n"+code+"\n}")
 		if err != nil || strings.Split(got, "\n")[2] != strings.ReplaceAll(want, "@", "probed.Saw(") {
 			t.Errorf("%s: got %s, %v", code, got, err)
 		}
@@ -30,11 +30,11 @@ func TestRareConditionsAreListed(t *testing.T) {
 	var out strings.Builder
 	c := &rareConditions{fleet: fleet{stdio: stdio{out: &out}}, percent: 50}
 	for i, text := range strings.Fields("a b c d e") {
-		c.probes = append(c.probes, probe{File: "f.go", Line: i + 1, Text: text})
+		c.probes = append(c.probes, conditionProbe{File: "f.go", Line: i + 1, Text: text})
 	}
 	c.add([]byte{0, 1, 2, 3, 3})
 	c.add([]byte{0, 1, 0, 2, 3})
-	c.list()
+	c.printReport()
 	want := `f.go:1: never reached: a
 f.go:2: never false: b
 f.go:3: never true: c

@@ -22,9 +22,9 @@ type rareConditions struct {
 	prefix  string
 	percent int
 
-	mu     sync.Mutex // guards the fields below
-	probes []probe
-	worlds int // number of simulation runs that have passed
+	mu         sync.Mutex // guards the fields below
+	probes     []conditionProbe
+	passedRuns int // number of simulation runs that have passed
 }
 
 func newConditions(io stdio) *cobra.Command {
@@ -72,17 +72,17 @@ func (c *rareConditions) run(ctx context.Context) error {
 		return err
 	}
 	end = line.Start("running worlds", int64(c.seeds.count()), progress.Items)
-	err = c.runWorlds(ctx, program, func() { line.Add(1) })
+	err = c.runSimulations(ctx, program, func() { line.Add(1) })
 	end()
-	if c.worlds > 0 {
-		c.list()
+	if c.passedRuns > 0 {
+		c.printReport()
 	}
 	return err
 }
 
 // runSimulations runs each seed in its own process, because the probe counters are global. It stops at the first
 // failing run.
-func (c *rareConditions) runWorlds(ctx context.Context, program string, done func()) error {
+func (c *rareConditions) runSimulations(ctx context.Context, program string, done func()) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var running sync.WaitGroup
@@ -93,7 +93,7 @@ func (c *rareConditions) runWorlds(ctx context.Context, program string, done fun
 			break
 		}
 		running.Go(func() {
-			if err := c.count(ctx, program, seed); err != nil {
+			if err := c.runSeed(ctx, program, seed); err != nil {
 				stop(err)
 			}
 			done()
@@ -104,7 +104,7 @@ func (c *rareConditions) runWorlds(ctx context.Context, program string, done fun
 	return context.Cause(ctx)
 }
 
-func (c *rareConditions) count(ctx context.Context, program string, seed uint64) error {
+func (c *rareConditions) runSeed(ctx context.Context, program string, seed uint64) error {
 	var failure bytes.Buffer
 	p := c.plan(seed)
 	cmd := exec.CommandContext(ctx, program)
@@ -123,20 +123,20 @@ func (c *rareConditions) count(ctx context.Context, program string, seed uint64)
 func (c *rareConditions) add(seen []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.worlds++
+	c.passedRuns++
 	for i, values := range seen {
 		c.probes[i].True += int(values & 1)
 		c.probes[i].False += int(values >> 1)
 	}
 }
 
-func (c *rareConditions) list() {
+func (c *rareConditions) printReport() {
 	var never, seldom int
 	for _, p := range c.probes {
 		switch rarer := min(p.True, p.False); {
 		case rarer == 0:
 			never++
-		case 100*rarer <= c.percent*c.worlds:
+		case 100*rarer <= c.percent*c.passedRuns:
 			seldom++
 		default:
 			continue
@@ -149,11 +149,11 @@ func (c *rareConditions) list() {
 	}
 	if !c.json {
 		fmt.Fprintf(c.stdio.out, "Of %d conditions, %d worlds saw %d never both ways, and %d seldom.\n",
-			len(c.probes), c.worlds, never, seldom)
+			len(c.probes), c.passedRuns, never, seldom)
 	}
 }
 
-func (p probe) verdict() string {
+func (p conditionProbe) verdict() string {
 	switch {
 	case p.True+p.False == 0:
 		return "never reached"
