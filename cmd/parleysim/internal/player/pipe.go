@@ -13,13 +13,13 @@ import (
 // serve handles a single request from standard input. If the request is rejected, it prints the error to standard error
 // and exits with code 1.
 func serve() {
-	if err := answer(os.Stdin, os.Stdout); err != nil {
+	if err := handleRequest(os.Stdin, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func answer(in io.Reader, out io.Writer) error {
+func handleRequest(in io.Reader, out io.Writer) error {
 	request, err := io.ReadAll(in)
 	if err != nil {
 		return err
