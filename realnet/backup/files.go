@@ -19,9 +19,9 @@ import (
 type FileRows struct {
 	Files []chat.File // stored and lost files, in row order, which is by ID
 
-	since  map[chat.FileID]uint64 // each file's chat.FileRow.Bucket
-	places map[uint64]string      // keyed by chat.Bucket.Since
-	latest uint64                 // the Since of the currently configured bucket
+	bucketOf      map[chat.FileID]uint64 // each file's chat.FileRow.Bucket
+	bucketURLs    map[uint64]string      // keyed by chat.Bucket.Since
+	currentBucket uint64                 // the Since of the currently configured bucket
 }
 
 // Take records the attachment or bucket that a row describes, and ignores other rows. It omits uploads that are only
@@ -30,36 +30,36 @@ func (s *FileRows) Take(r row.Row) error {
 	if !r.Table.Hot {
 		return nil
 	}
-	if s.since == nil {
-		s.since = map[chat.FileID]uint64{}
-		s.places = map[uint64]string{}
+	if s.bucketOf == nil {
+		s.bucketOf = map[chat.FileID]uint64{}
+		s.bucketURLs = map[uint64]string{}
 	}
 	files, err := chat.FilesOf([]row.Row{r})
 	buckets, bad := chat.BucketsOf([]row.Row{r})
 	for _, f := range files {
 		if f.State != chat.FileReserved {
 			s.Files = append(s.Files, f.File)
-			s.since[f.ID] = f.Bucket
+			s.bucketOf[f.ID] = f.Bucket
 		}
 	}
 	for _, b := range buckets {
-		s.places[b.Since] = b.Place()
-		s.latest = max(s.latest, b.Since)
+		s.bucketURLs[b.Since] = b.Place()
+		s.currentBucket = max(s.currentBucket, b.Since)
 	}
 	return errors.Join(err, bad)
 }
 
 // Bucket returns the URL of the bucket folder that acknowledged storing f, or "" if there is none.
-func (s *FileRows) Bucket(f chat.File) string { return s.places[s.since[f.ID]] }
+func (s *FileRows) Bucket(f chat.File) string { return s.bucketURLs[s.bucketOf[f.ID]] }
 
 // InBucket reports whether f is stored in the current bucket and therefore needs no copy on a disk. Earlier buckets
 // don't count, because they may no longer exist.
 func (s *FileRows) InBucket(f chat.File) bool {
-	return f.State == chat.FileStored && s.since[f.ID] == s.latest && s.Bucket(f) != ""
+	return f.State == chat.FileStored && s.bucketOf[f.ID] == s.currentBucket && s.Bucket(f) != ""
 }
 
 // HasBucket reports whether the cluster has ever had a bucket.
-func (s *FileRows) HasBucket() bool { return len(s.places) > 0 }
+func (s *FileRows) HasBucket() bool { return len(s.bucketURLs) > 0 }
 
 // Contents describes whether a backup contains the data of its attachments.
 type Contents uint8
@@ -79,13 +79,13 @@ type listHead struct {
 	Inside bool   `json:"inside"` // whether the attachments' data follows the rows
 }
 
-const listEntry = 8 + sha256.Size + 8 + 1
+const listEntrySize = 8 + sha256.Size + 8 + 1
 
 func (l *listHead) size() int64 {
 	if l == nil {
 		return 0
 	}
-	return int64(l.Count) * listEntry
+	return int64(l.Count) * listEntrySize
 }
 
 func encodeList(files []chat.File) (list []byte) {
@@ -120,11 +120,11 @@ func ReadFileList(r io.Reader) (files []chat.File, err error) {
 	if err != nil || hexSum(list) != head.Files.Sum {
 		return nil, err
 	}
-	for ; len(list) >= listEntry; list = list[listEntry:] {
+	for ; len(list) >= listEntrySize; list = list[listEntrySize:] {
 		f := chat.File{ID: chat.FileID(binary.BigEndian.Uint64(list)),
 			Size: int64(binary.BigEndian.Uint64(list[8+sha256.Size:])), State: chat.FileStored}
 		copy(f.Sum[:], list[8:])
-		if list[listEntry-1] != 0 {
+		if list[listEntrySize-1] != 0 {
 			f.State = chat.FileLost
 		}
 		files = append(files, f)
