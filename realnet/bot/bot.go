@@ -63,20 +63,20 @@ var ErrLoggedOut = errors.New("the bot is not logged in")
 
 // RefusedError means that the cluster has definitively rejected a request.
 type RefusedError struct {
-	Code string // such as E_NOT_MEMBER or E_TOO_LARGE
-	what string
+	Code      string // such as E_NOT_MEMBER or E_TOO_LARGE
+	operation string
 }
 
 func (e *RefusedError) Error() string {
-	text := e.what + ": refused with " + e.Code
-	if remedy := remedies[e.Code]; remedy != "" {
+	text := e.operation + ": refused with " + e.Code
+	if remedy := errorHints[e.Code]; remedy != "" {
 		text += ": " + remedy
 	}
 	return text
 }
 
 // errorHints maps the error codes that bots commonly encounter to advice on fixing them.
-var remedies = map[string]string{
+var errorHints = map[string]string{
 	string(replica.BadPassword):    "this is not the bot's token; an administrator makes a new one with parley bot token NAME",
 	string(chat.NoSuchUser):        "no account has that name",
 	string(chat.Suspended):         "the bot is suspended; an administrator ends that with parley user resume NAME",
@@ -90,19 +90,19 @@ var remedies = map[string]string{
 
 // Bot is one device of a bot's account. Its methods are safe for concurrent use.
 type Bot struct {
-	dir          *directory
+	dir          *stateDir
 	hearPrograms bool
 
 	// These fields are set by Open and don't change afterwards.
-	client  *client.Client
-	outbox  *client.OutboxFile
-	account account
-	hangUp  func() // closes client and outbox and stops the event logger; nil before connecting
+	client     *client.Client
+	outbox     *client.OutboxFile
+	account    account
+	disconnect func() // closes client and outbox and stops the event logger; nil before connecting
 
 	// stateLock guards state and closed. It is a channel so that waiting for it can be cancelled with a context.
-	turn   chan struct{}
-	state  state // mirrors the state file
-	closed bool
+	stateLock chan struct{}
+	state     persistentState // mirrors the state file
+	closed    bool
 
 	reading atomic.Bool // set while a loop over Messages is running
 	mu      sync.Mutex  // guards err
@@ -119,7 +119,7 @@ func Open(ctx context.Context, dir string, cfg Config) (*Bot, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open bot %q: %w", dir, err)
 	}
-	b := &Bot{dir: d, hearPrograms: cfg.HearPrograms, turn: make(chan struct{}, 1)}
+	b := &Bot{dir: d, hearPrograms: cfg.HearPrograms, stateLock: make(chan struct{}, 1)}
 	if err := b.start(ctx, cfg); err != nil {
 		return nil, errors.Join(fmt.Errorf("open bot %q: %w", dir, err), b.Close())
 	}
@@ -128,11 +128,11 @@ func Open(ctx context.Context, dir string, cfg Config) (*Bot, error) {
 
 // Close disconnects the bot and unlocks its directory. A bot that exits without calling Close loses no data.
 func (b *Bot) Close() error {
-	if b.hangUp != nil {
-		b.hangUp() // unblocks the current holder of stateLock
+	if b.disconnect != nil {
+		b.disconnect() // unblocks the current holder of stateLock
 	}
-	b.turn <- struct{}{}
-	defer func() { <-b.turn }()
+	b.stateLock <- struct{}{}
+	defer func() { <-b.stateLock }()
 	if b.closed {
 		return nil
 	}
@@ -141,13 +141,13 @@ func (b *Bot) Close() error {
 }
 
 // withStateLock calls do with stateLock held. It fails if ctx is cancelled or the bot is closed.
-func (b *Bot) inTurn(ctx context.Context, do func() error) error {
+func (b *Bot) withStateLock(ctx context.Context, do func() error) error {
 	select {
-	case b.turn <- struct{}{}:
+	case b.stateLock <- struct{}{}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	defer func() { <-b.turn }()
+	defer func() { <-b.stateLock }()
 	if b.closed {
 		return client.ErrClosed
 	}
@@ -163,7 +163,7 @@ func (b *Bot) inTurn(ctx context.Context, do func() error) error {
 //
 // To respond to a message, use [Message.Send]. A call to Bot.Send would be repeated if the message were yielded again.
 func (b *Bot) Send(ctx context.Context, to, text string, files ...File) error {
-	return b.inTurn(ctx, func() error {
+	return b.withStateLock(ctx, func() error {
 		if _, err := b.sendPending(ctx); err != nil { // so that any rejection below concerns this message
 			return err
 		}
@@ -181,7 +181,7 @@ func (b *Bot) Send(ctx context.Context, to, text string, files ...File) error {
 // If content is an [io.ReaderAt] and an [io.Seeker], such as a regular *os.File, it is read in place from its current
 // offset. Any other content is first read into memory.
 func (b *Bot) Upload(ctx context.Context, name string, content io.Reader) (File, error) {
-	section, err := b.rereadable(ctx, content)
+	section, err := b.seekableContent(ctx, content)
 	for err == nil {
 		var file File
 		if file, err = b.client.Upload(
@@ -198,7 +198,7 @@ func (b *Bot) Upload(ctx context.Context, name string, content io.Reader) (File,
 
 // seekableContent returns content in a form that can be read again, so that the upload can be retried on another
 // server.
-func (b *Bot) rereadable(ctx context.Context, content io.Reader) (*io.SectionReader, error) {
+func (b *Bot) seekableContent(ctx context.Context, content io.Reader) (*io.SectionReader, error) {
 	if file, ok := content.(interface {
 		io.ReaderAt
 		io.Seeker
@@ -251,14 +251,14 @@ func (b *Bot) await(ctx context.Context, what string, r client.Request) (replica
 	case "":
 		return o.Reply, nil
 	case string(session.NoSession):
-		return o.Reply, loggedOut(replica.NoSession, o.Reply.Why)
+		return o.Reply, loggedOutError(replica.NoSession, o.Reply.Why)
 	case string(chat.Fenced):
-		return o.Reply, loggedOut(replica.Fenced, "")
+		return o.Reply, loggedOutError(replica.Fenced, "")
 	}
-	return o.Reply, &RefusedError{Code: code, what: what}
+	return o.Reply, &RefusedError{Code: code, operation: what}
 }
 
-func loggedOut(why replica.Why, by string) error {
+func loggedOutError(why replica.Why, by string) error {
 	if why == replica.Fenced || why == replica.TakenOver {
 		return fmt.Errorf("%w: it has logged in elsewhere; stop that one, and start this one with its token",
 			ErrLoggedOut)
@@ -271,7 +271,7 @@ func loggedOut(why replica.Why, by string) error {
 }
 
 // logClientEvents logs outages and recoveries, which explain why a bot isn't responding, until stop is closed.
-func logNews(news <-chan client.Note, stop <-chan struct{}) {
+func logClientEvents(news <-chan client.Note, stop <-chan struct{}) {
 	for down := false; ; {
 		select {
 		case <-stop:

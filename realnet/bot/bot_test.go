@@ -247,7 +247,7 @@ func TestTakenOverBotEnds(t *testing.T) {
 func TestCatchUpIsExpanded(t *testing.T) {
 	w := newTeam(t, 1)
 	var want, got []string
-	for i := range chat.RoomQueue + catchUpPage + 20 {
+	for i := range chat.RoomQueue + catchUpPageSize + 20 {
 		want = append(want, fmt.Sprint(i))
 		w.say("#ops", want[i])
 	}

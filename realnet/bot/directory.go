@@ -21,22 +21,22 @@ import (
 //	servers       the servers' addresses and keys; see servers.go
 //	outbox-ID     the client's outbox for the device with that ID
 //	outbox.lock   the client's lock on the outbox
-type directory struct {
+type stateDir struct {
 	path string
 	lock *client.FileLock
 }
 
 // persistentState is the content of the state file. The file is replaced atomically, so a response and the feed
 // position after its message become durable together.
-type state struct {
-	Format  int     `json:"format"`
-	Device  *device `json:"device,omitempty"` // nil until a device has been generated
-	Account account `json:"account"`          // zero before the first sign-in
-	History history `json:"history"`
+type persistentState struct {
+	Format  int       `json:"format"`
+	Device  *device   `json:"device,omitempty"` // nil until a device has been generated
+	Account account   `json:"account"`          // zero before the first sign-in
+	History historyID `json:"history"`
 
-	Place   *place    `json:"place,omitempty"` // if nil, resume from the cluster's cursor for the device
-	Pending []pending `json:"pending,omitempty"`
-	Keys    uint64    `json:"keys"` // counter that generates the keys of pending commands
+	Place   *feedPosition    `json:"place,omitempty"` // if nil, resume from the cluster's cursor for the device
+	Pending []pendingCommand `json:"pending,omitempty"`
+	Keys    uint64           `json:"keys"` // counter that generates the keys of pending commands
 }
 
 const stateFormat = 1
@@ -55,13 +55,13 @@ type account struct {
 
 // historyID identifies the history of the cluster to which Place and the sequence numbers in Pending refer. A restore
 // or rollback starts a new history.
-type history struct {
+type historyID struct {
 	Epoch     uint64 `json:"epoch"`
 	Crossings uint64 `json:"crossings"` // number of rollbacks that the device has crossed
 }
 
 // feedPosition records how much of the feed has been handled.
-type place struct {
+type feedPosition struct {
 	Event  uint64         `json:"event"`         // all events up to this one are handled
 	Seq    uint64         `json:"seq,omitempty"` // last message handled in the next event, if that is a catch-up
 	Anchor session.Anchor `json:"anchor"`
@@ -71,7 +71,7 @@ type place struct {
 	Parts   int    `json:"parts,omitempty"`
 }
 
-func openDirectory(path string) (*directory, error) {
+func openDirectory(path string) (*stateDir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, err
 	}
@@ -86,19 +86,19 @@ func openDirectory(path string) (*directory, error) {
 	if err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
-	return &directory{path, lock}, nil
+	return &stateDir{path, lock}, nil
 }
 
-func (d *directory) close() error { return d.lock.Close() }
+func (d *stateDir) close() error { return d.lock.Close() }
 
-func (d *directory) file(name string) string { return filepath.Join(d.path, name) }
+func (d *stateDir) file(name string) string { return filepath.Join(d.path, name) }
 
-func (d *directory) outbox(id session.DeviceID) string {
+func (d *stateDir) outbox(id session.DeviceID) string {
 	return d.file(fmt.Sprintf("outbox-%x", id[:]))
 }
 
 // read decodes the JSON file name into value. It leaves value unchanged if the file doesn't exist.
-func (d *directory) read(name string, value any) error {
+func (d *stateDir) read(name string, value any) error {
 	data, err := os.ReadFile(d.file(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -113,7 +113,7 @@ func (d *directory) read(name string, value any) error {
 	return nil
 }
 
-func (d *directory) write(name string, value any) error {
+func (d *stateDir) write(name string, value any) error {
 	data, err := json.Marshal(value)
 	if err != nil {
 		return err
@@ -121,8 +121,8 @@ func (d *directory) write(name string, value any) error {
 	return datadir.ReplaceFile(d.file(name), append(data, '\n'))
 }
 
-func (d *directory) readState() (state, error) {
-	s := state{Format: stateFormat}
+func (d *stateDir) readState() (persistentState, error) {
+	s := persistentState{Format: stateFormat}
 	if err := d.read("state", &s); err != nil {
 		return s, err
 	}
@@ -135,10 +135,10 @@ func (d *directory) readState() (state, error) {
 
 // save persists next and makes it the current state. After a failure, either state may be on disk, so the bot shuts
 // down permanently.
-func (b *Bot) save(next state) error {
+func (b *Bot) save(next persistentState) error {
 	if err := b.dir.write("state", next); err != nil {
-		if b.hangUp != nil {
-			b.hangUp()
+		if b.disconnect != nil {
+			b.disconnect()
 		}
 		b.closed = true
 		return errors.Join(fmt.Errorf("save the bot's state: %w", err), b.dir.close())

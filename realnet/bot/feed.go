@@ -27,10 +27,10 @@ func (b *Bot) Messages(ctx context.Context) iter.Seq[*Message] {
 			panic("bot: two loops over Messages at a time")
 		}
 		defer b.reading.Store(false)
-		err := errOtherHistory
-		for errors.Is(err, errOtherHistory) {
-			r := &reader{Bot: b, yield: yield}
-			if err = r.run(ctx); r.left && (err == errLeft || errors.Is(err, errOtherHistory)) {
+		err := errHistoryChanged
+		for errors.Is(err, errHistoryChanged) {
+			r := &feedReader{Bot: b, yield: yield}
+			if err = r.run(ctx); r.loopExited && (err == errLoopExited || errors.Is(err, errHistoryChanged)) {
 				err = nil
 			}
 		}
@@ -49,25 +49,25 @@ func (b *Bot) Err() error {
 }
 
 var (
-	errOtherHistory = errors.New("the cluster went back to an earlier time")
-	errLeft         = errors.New("the body has left the loop")
+	errHistoryChanged = errors.New("the cluster went back to an earlier time")
+	errLoopExited     = errors.New("the body has left the loop")
 )
 
 // feedReader follows one feed within one history of the cluster.
-type reader struct {
+type feedReader struct {
 	*Bot
-	yield func(*Message) bool
-	left  bool // yield has returned false
+	yield      func(*Message) bool
+	loopExited bool // yield has returned false
 
-	feed     *client.Feed
-	history  history
-	at       place // the position as stored in the state file
-	answered bool  // whether the current event has produced a response
+	feed      *client.Feed
+	history   historyID
+	position  feedPosition // the position as stored in the state file
+	responded bool         // whether the current event has produced a response
 }
 
 // run handles feed events until an error occurs. After errHistoryChanged, the caller continues with a new feedReader.
-func (r *reader) run(ctx context.Context) error {
-	if err := r.inTurn(ctx, func() error { return r.attach(ctx) }); err != nil {
+func (r *feedReader) run(ctx context.Context) error {
+	if err := r.withStateLock(ctx, func() error { return r.attach(ctx) }); err != nil {
 		return err
 	}
 	defer r.feed.Close()
@@ -75,11 +75,11 @@ func (r *reader) run(ctx context.Context) error {
 		p, err := r.feed.Next(ctx)
 		switch {
 		case err != nil:
-			return r.inTurn(ctx, func() error { return r.feedEnded(err) })
+			return r.withStateLock(ctx, func() error { return r.handleFeedEnd(err) })
 		case p.Pos.Epoch != r.history.Epoch:
-			return errOtherHistory
+			return errHistoryChanged
 		case p.IsEvent():
-			if err := r.take(ctx, &p); err != nil {
+			if err := r.handleEvent(ctx, &p); err != nil {
 				return err
 			}
 		}
@@ -87,8 +87,8 @@ func (r *reader) run(ctx context.Context) error {
 }
 
 // attach sends the pending commands and opens the feed at the stored position. The caller must hold stateLock.
-func (r *reader) attach(ctx context.Context) (err error) {
-	if _, err := r.followHistory(ctx); err != nil {
+func (r *feedReader) attach(ctx context.Context) (err error) {
+	if _, err := r.checkHistory(ctx); err != nil {
 		return err
 	}
 	if _, err := r.sendPending(ctx); err != nil {
@@ -97,33 +97,33 @@ func (r *reader) attach(ctx context.Context) (err error) {
 	r.history = r.state.History
 	from := client.WatchFrom{Cursor: true, Level: chat.NewestLevel}
 	if at := r.state.Place; at != nil {
-		r.at = *at
+		r.position = *at
 		from.Cursor = false
 		from.After = at.Event
 		from.Anchor = at.Anchor
 		from.Epoch = r.history.Epoch
 	}
 	if r.feed, err = r.client.Watch(ctx, from); err != nil {
-		return r.feedEnded(err)
+		return r.handleFeedEnd(err)
 	}
 	if from.Cursor {
-		r.at = place{Event: r.feed.Attached().After}
+		r.position = feedPosition{Event: r.feed.Attached().After}
 	}
 	if r.feed.Attached().Pos.Epoch != r.history.Epoch {
 		r.feed.Close()
-		return errOtherHistory
+		return errHistoryChanged
 	}
-	r.feed.Ack(r.at.Event) // the previous run may have exited before acknowledging it
+	r.feed.Ack(r.position.Event) // the previous run may have exited before acknowledging it
 	return nil
 }
 
 // handleFeedEnd maps the error that ended a feed to the error that run returns. If the stored position is no longer
 // valid, it clears the position and returns errHistoryChanged. The caller must hold stateLock.
-func (r *reader) feedEnded(err error) error {
+func (r *feedReader) handleFeedEnd(err error) error {
 	var ended *client.FeedEndedError
 	switch {
 	case errors.As(err, &ended) && !ended.WentBack && ended.Why != replica.OtherHistory:
-		return loggedOut(ended.Why, ended.By)
+		return loggedOutError(ended.Why, ended.By)
 	case ended == nil && !errors.As(err, new(*client.GapError)), r.state.Place == nil:
 		return err
 	}
@@ -134,27 +134,27 @@ func (r *reader) feedEnded(err error) error {
 	if err := r.save(next); err != nil {
 		return err
 	}
-	return errOtherHistory
+	return errHistoryChanged
 }
 
 // settleTimeout is how long the bot waits for the cluster to record its feed position.
-const settleWithin = time.Second
+const settleTimeout = time.Second
 
 // handleEvent processes a feed event, and acknowledges it once the position after it is stored.
-func (r *reader) take(ctx context.Context, p *replica.Push) (err error) {
+func (r *feedReader) handleEvent(ctx context.Context, p *replica.Push) (err error) {
 	e := p.Event
-	behind := place{Event: p.Event.N}
-	r.answered = false
+	behind := feedPosition{Event: p.Event.N}
+	r.responded = false
 	switch {
 	case e.Kind == chat.MessageEvent && p.Message != nil:
-		err = r.offer(ctx, p.Message, p.Room, authorOf(p), behind)
+		err = r.deliver(ctx, p.Message, p.Room, authorOf(p), behind)
 	case e.Kind == chat.CatchUpEvent:
 		err = r.catchUp(ctx, p)
 	}
-	if err == nil && r.at.Event < e.N {
+	if err == nil && r.position.Event < e.N {
 		_, err = r.commit(ctx, nil, behind)
 	}
-	if r.at.Event < e.N {
+	if r.position.Event < e.N {
 		return err
 	}
 	if p.Room == "" && (e.Kind == chat.MessageEvent || e.Kind == chat.CatchUpEvent) {
@@ -162,11 +162,11 @@ func (r *reader) take(ctx context.Context, p *replica.Push) (err error) {
 	} else {
 		r.feed.Ack(e.N)
 	}
-	if r.answered && (err == nil || err == errLeft) {
+	if r.responded && (err == nil || err == errLoopExited) {
 		// The cluster records acknowledgements only periodically. If a backup were taken between the response and that
 		// record, a restore would make the bot respond again. Settling now only narrows that window, and nothing else
 		// depends on it.
-		ctx, cancel := context.WithTimeout(ctx, settleWithin)
+		ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 		defer cancel()
 		_ = r.feed.Settle(ctx, e.N)
 	}
@@ -184,13 +184,13 @@ func authorOf(p *replica.Push) string {
 }
 
 // catchUpPageSize is the number of messages that catchUp reads per request.
-const catchUpPage = 100
+const catchUpPageSize = 100
 
 // catchUp delivers the messages of a catch-up event, which replaces many message events. Some of them may have been
 // erased or may no longer be accessible to the bot.
-func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
+func (r *feedReader) catchUp(ctx context.Context, p *replica.Push) error {
 	e := p.Event
-	q := replica.History{Conversation: e.Conversation, After: max(e.From-1, r.at.Seq), Limit: catchUpPage}
+	q := replica.History{Conversation: e.Conversation, After: max(e.From-1, r.position.Seq), Limit: catchUpPageSize}
 	if p.Room == "" {
 		q.Conversation = 0
 		q.Members = p.Members
@@ -199,7 +199,7 @@ func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
 		reply, err := r.await(ctx, "read missed messages", client.Request{Query: q})
 		switch code := chat.Code(reply.Code); {
 		case reply.Pos.Epoch != r.history.Epoch && reply.Pos.Epoch != 0:
-			return errOtherHistory
+			return errHistoryChanged
 		case code == chat.NotMember, code == chat.NoSuchRoom, code == chat.NoSuchMessage:
 			return nil
 		case err != nil:
@@ -213,7 +213,7 @@ func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
 			if m.Seq > e.To {
 				break
 			}
-			if err := r.offer(ctx, m, p.Room, reply.Thread.Author(i), place{Event: e.N - 1, Seq: m.Seq}); err != nil {
+			if err := r.deliver(ctx, m, p.Room, reply.Thread.Author(i), feedPosition{Event: e.N - 1, Seq: m.Seq}); err != nil {
 				return err
 			}
 		}
@@ -223,7 +223,7 @@ func (r *reader) catchUp(ctx context.Context, p *replica.Push) error {
 
 // deliver yields a message unless the bot ignores it, and then commits the response together with the position after
 // the message.
-func (r *reader) offer(ctx context.Context, m *chat.Message, room, author string, behind place) error {
+func (r *feedReader) deliver(ctx context.Context, m *chat.Message, room, author string, behind feedPosition) error {
 	fromIgnoredProgram := m.Program && !r.hearPrograms
 	if m.Author == r.account.UID || m.Notice || m.Unsent() || fromIgnoredProgram {
 		return nil
@@ -235,34 +235,34 @@ func (r *reader) offer(ctx context.Context, m *chat.Message, room, author string
 	message := newMessage(m, room, author, r.account.Name)
 	parts := 0
 	message.flush = func(part []chat.Command) (refused error) {
-		if parts++; failed == nil && (r.at.Message != m.Index || parts > r.at.Parts) {
-			at := r.at
+		if parts++; failed == nil && (r.position.Message != m.Index || parts > r.position.Parts) {
+			at := r.position
 			at.Message = m.Index
 			at.Parts = parts
 			refused, failed = r.commit(ctx, part, at)
 		}
 		return errors.Join(failed, refused)
 	}
-	r.left = !r.yield(message)
+	r.loopExited = !r.yield(message)
 	message.flush = nil
 	if failed == nil {
-		_, failed = r.commit(ctx, message.answer, behind)
+		_, failed = r.commit(ctx, message.response, behind)
 	}
-	if failed == nil && r.left {
-		return errLeft
+	if failed == nil && r.loopExited {
+		return errLoopExited
 	}
 	return failed
 }
 
 // commit stores a response and a feed position in one atomic write, and then sends the response.
-func (r *reader) commit(ctx context.Context, answer []chat.Command, at place) (refused, err error) {
-	err = r.inTurn(ctx, func() (err error) {
+func (r *feedReader) commit(ctx context.Context, answer []chat.Command, at feedPosition) (refused, err error) {
+	err = r.withStateLock(ctx, func() (err error) {
 		// After a restore, the response's sequence numbers may refer to different messages.
 		if len(answer) > 0 {
-			if same, err := r.followHistory(ctx); err != nil {
+			if same, err := r.checkHistory(ctx); err != nil {
 				return err
 			} else if !same {
-				return errOtherHistory
+				return errHistoryChanged
 			}
 		}
 		next := r.state
@@ -274,8 +274,8 @@ func (r *reader) commit(ctx context.Context, answer []chat.Command, at place) (r
 		if err := r.save(next); err != nil {
 			return err
 		}
-		r.at = at
-		r.answered = r.answered || len(answer) > 0
+		r.position = at
+		r.responded = r.responded || len(answer) > 0
 		refused, err = r.sendPending(ctx)
 		return err
 	})

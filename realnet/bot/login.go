@@ -62,7 +62,7 @@ func (b *Bot) resume(ctx context.Context, servers client.Config, token string) e
 	if b.state.Device.LoggingIn {
 		return b.resumeLogin(ctx, token)
 	}
-	_, err := b.followHistory(ctx)
+	_, err := b.checkHistory(ctx)
 	if err != nil && !errors.Is(err, ErrLoggedOut) {
 		return err
 	}
@@ -93,7 +93,7 @@ func (b *Bot) settleLogin(ctx context.Context, servers client.Config) error {
 		return err
 	}
 	// Disconnecting persists the response. Otherwise the sign-in would reappear if the client reloaded its outbox.
-	b.hangUp()
+	b.disconnect()
 	return b.connect(servers)
 }
 
@@ -116,8 +116,8 @@ func (b *Bot) resumeLogin(ctx context.Context, token string) error {
 
 // logIn signs in with a new device, replacing any existing one. The new device is saved before any request is sent.
 func (b *Bot) logIn(ctx context.Context, servers client.Config, name, token string) error {
-	if b.hangUp != nil {
-		b.hangUp()
+	if b.disconnect != nil {
+		b.disconnect()
 	}
 	old := b.state.Device
 	next := b.state
@@ -156,13 +156,13 @@ func (b *Bot) finishLogin(ctx context.Context) error {
 		_, _ = b.await(ctx, "log out", client.Request{Command: chat.Logout{}}) // on failure, the next run retries
 		return fmt.Errorf("%s is a person's account: an administrator makes a bot with parley bot create NAME", me.Name)
 	}
-	now := history{reply.Pos.Epoch, b.client.Crossings()}
+	now := historyID{reply.Pos.Epoch, b.client.Crossings()}
 	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch ||
 		(next.Place != nil && next.Place.Event < me.Cursor) {
 		next.Place = nil // in the last case, another device has read further
 	}
 	if next.Account.UID != me.UID || next.History.Epoch != now.Epoch {
-		next.dropAnswers()
+		next.dropResponses()
 	}
 	next.Device = &device{ID: next.Device.ID, Secret: next.Device.Secret}
 	next.Account = account{me.Name, me.UID}
@@ -190,10 +190,10 @@ func (b *Bot) connect(cfg client.Config) error {
 	}
 	var logging sync.WaitGroup
 	stop := make(chan struct{})
-	logging.Go(func() { logNews(c.Events(), stop) })
+	logging.Go(func() { logClientEvents(c.Events(), stop) })
 	b.client = c
 	b.outbox = outbox
-	b.hangUp = sync.OnceFunc(func() {
+	b.disconnect = sync.OnceFunc(func() {
 		c.Close()
 		close(stop)
 		logging.Wait()

@@ -57,7 +57,7 @@ func TestMessageBehindLoginIsSent(t *testing.T) {
 // leaveLoginInOutbox logs in, and leaves the directory as a kill does after the state has the login, and before the
 // outbox has its answer.
 func (w *team) leaveLoginInOutbox() {
-	d := &directory{path: w.dir}
+	d := &stateDir{path: w.dir}
 	w.must(os.MkdirAll(w.dir, 0o700))
 	_, err := d.findServers(w.ctx, w.login.Server)
 	w.must(err)
@@ -87,7 +87,7 @@ func (w *team) leaveMessageInOutbox(text string) {
 	w.must(err)
 	servers, err := d.findServers(w.ctx, "")
 	w.must(err)
-	b := &Bot{dir: d, state: w.stored(), turn: make(chan struct{}, 1)}
+	b := &Bot{dir: d, state: w.stored(), stateLock: make(chan struct{}, 1)}
 	w.must(b.connect(servers))
 	defer b.Close()
 	w.interrupt(func(ctx context.Context) error { return b.Send(ctx, "ada", text) }, func() bool {

@@ -23,12 +23,12 @@ type Message struct {
 	ToMe         bool // true for a DM, or if it mentions the bot directly or via a user group
 	Program      bool // true if a bot or webhook sent it; see Config.HearPrograms
 
-	back   chat.Send // addresses the conversation by ID, in case its name is reused
-	in     chat.Where
-	seq    uint64
-	root   uint64 // the root of the thread that contains this reply, or 0
-	answer []chat.Command
-	flush  func(answer []chat.Command) error // nil once the loop body has finished
+	replyTemplate chat.Send // addresses the conversation by ID, in case its name is reused
+	location      chat.Where
+	seq           uint64
+	threadRoot    uint64 // the root of the thread that contains this reply, or 0
+	response      []chat.Command
+	flush         func(response []chat.Command) error // nil once the loop body has finished
 }
 
 // newMessage converts m to a Message. room is empty for a direct message.
@@ -37,19 +37,19 @@ func newMessage(m *chat.Message, room, author, me string) *Message {
 		ID: fmt.Sprintf("%d-%d-%x", m.Conversation, m.Seq, m.Chain[:8]), From: author,
 		Conversation: room, Text: m.Text(),
 		Date: time.UnixMilli(m.Date), ToMe: room == "" || m.MentionedAs != "" || chat.Mentions(m.Body, me),
-		Program: m.Program,
-		back:    chat.Send{To: room, ToUID: chat.UID(m.Conversation)}, seq: m.Seq,
+		Program:       m.Program,
+		replyTemplate: chat.Send{To: room, ToUID: chat.UID(m.Conversation)}, seq: m.Seq,
 	}
 	if room == "" {
 		message.Conversation = author
-		message.back = chat.Send{To: author, ToUID: m.Author}
+		message.replyTemplate = chat.Send{To: author, ToUID: m.Author}
 	}
-	message.in = chat.Where{Name: message.Conversation, ID: m.Conversation}
+	message.location = chat.Where{Name: message.Conversation, ID: m.Conversation}
 	if m.Files != nil {
 		message.Files = m.Files.List
 	}
 	if m.Placement != chat.InConversation {
-		message.root = m.ReplyTo
+		message.threadRoot = m.ReplyTo
 	}
 	return message
 }
@@ -57,11 +57,11 @@ func newMessage(m *chat.Message, room, author, me string) *Message {
 // Reply adds a reply in the message's conversation, or in its thread if it is in one. Outside a thread, a reply in a
 // room or group DM quotes the message.
 func (m *Message) Reply(text string, files ...File) {
-	if m.root != 0 {
+	if m.threadRoot != 0 {
 		m.ReplyInThread(text, files...)
 		return
 	}
-	reply := m.back
+	reply := m.replyTemplate
 	reply.Body = text
 	if chat.IsRoom(reply.To) || chat.IsGroup(reply.To) {
 		reply.ReplyTo = m.seq
@@ -71,19 +71,19 @@ func (m *Message) Reply(text string, files ...File) {
 
 // ReplyInThread adds a reply in the message's thread, starting a thread at the message if it isn't in one.
 func (m *Message) ReplyInThread(text string, files ...File) {
-	reply := m.back
+	reply := m.replyTemplate
 	reply.Body = text
 	reply.ReplyTo = m.seq
 	reply.Placement = chat.InThread
-	if m.root != 0 {
-		reply.ReplyTo = m.root
+	if m.threadRoot != 0 {
+		reply.ReplyTo = m.threadRoot
 	}
 	m.add(client.Attach(reply, files...))
 }
 
 // React adds a reaction to the message. with is an emoji or its shortcode, such as "tada" or ":+1:".
 func (m *Message) React(with string) {
-	m.add(chat.React{In: m.in, Seq: m.seq, Emoji: emoji.Typed(with)})
+	m.add(chat.React{In: m.location, Seq: m.seq, Emoji: emoji.Typed(with)})
 }
 
 // Send adds a message to "ada", "#ops" or "ada,bob" to the response.
@@ -99,14 +99,14 @@ func (m *Message) Send(to, text string, files ...File) {
 // Each part of the response is therefore sent once, but different parts may come from different runs.
 func (m *Message) Flush() error {
 	m.checkOpen()
-	part := m.answer
-	m.answer = nil
+	part := m.response
+	m.response = nil
 	return m.flush(part)
 }
 
 func (m *Message) add(cmd chat.Command) {
 	m.checkOpen()
-	m.answer = append(m.answer, cmd)
+	m.response = append(m.response, cmd)
 }
 
 // checkOpen panics if the loop body has finished, so that a late response isn't silently lost.

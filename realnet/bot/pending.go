@@ -19,7 +19,7 @@ import (
 // pendingCommand is a stored command whose outcome isn't known yet. Commands are sent one at a time, and each is
 // removed from the state before the next is sent. Only the first one can therefore have been sent already, and its
 // idempotency key in the outbox resolves that.
-type pending struct {
+type pendingCommand struct {
 	Key     uint64 `json:"key"`
 	Command []byte `json:"command"`
 	Answer  bool   `json:"answer,omitempty"` // a response, which is valid only in its message's history
@@ -28,17 +28,17 @@ type pending struct {
 
 // closedDeviceRetention is how long the cluster reports command outcomes to a signed-out device, minus a safety margin
 // of one day.
-const closedDevicesLast = 6 * 24 * time.Hour
+const closedDeviceRetention = 6 * 24 * time.Hour
 
-func (s *state) add(cmd chat.Command, answer bool) {
+func (s *persistentState) add(cmd chat.Command, answer bool) {
 	s.Keys++
-	s.Pending = append(slices.Clip(s.Pending), pending{s.Keys, chat.EncodeCommand(cmd), answer, time.Now().UnixMilli()})
+	s.Pending = append(slices.Clip(s.Pending), pendingCommand{s.Keys, chat.EncodeCommand(cmd), answer, time.Now().UnixMilli()})
 }
 
 // dropResponses discards the pending responses after a change of history. The messages that they respond to either
 // don't exist in the new history or will be yielded again.
-func (s *state) dropAnswers() {
-	s.Pending = slices.DeleteFunc(slices.Clone(s.Pending), func(p pending) bool { return p.Answer })
+func (s *persistentState) dropResponses() {
+	s.Pending = slices.DeleteFunc(slices.Clone(s.Pending), func(p pendingCommand) bool { return p.Answer })
 }
 
 // sendPending submits all pending commands in order. A rejected command is logged and dropped, so that it can't block
@@ -47,8 +47,8 @@ func (b *Bot) sendPending(ctx context.Context) (refused, _ error) {
 	for len(b.state.Pending) > 0 {
 		next := b.state
 		if next.Pending[0].Answer && b.client.Crossings() != next.History.Crossings {
-			next.dropAnswers()
-		} else if no, err := b.decide(ctx, next.Pending[0]); err != nil {
+			next.dropResponses()
+		} else if no, err := b.submit(ctx, next.Pending[0]); err != nil {
 			return refused, err
 		} else {
 			next.Pending = next.Pending[1:]
@@ -66,7 +66,7 @@ func (b *Bot) sendPending(ctx context.Context) (refused, _ error) {
 
 // submit sends one command and waits for its outcome. The command stays pending after an error, but not after a
 // rejection, which is returned as refused.
-func (b *Bot) decide(ctx context.Context, p pending) (refused, _ error) {
+func (b *Bot) submit(ctx context.Context, p pendingCommand) (refused, _ error) {
 	cmd, err := chat.DecodeCommand(p.Command)
 	if err != nil {
 		return fmt.Errorf("read a stored command: %w", err), nil
@@ -88,7 +88,7 @@ func (b *Bot) decide(ctx context.Context, p pending) (refused, _ error) {
 		return fmt.Errorf("%s: the directory is an older copy, so nobody knows whether it was sent", what), nil
 	case no != nil:
 		return no, nil
-	case errors.Is(err, ErrLoggedOut) && given && time.Since(time.UnixMilli(p.Date)) > closedDevicesLast:
+	case errors.Is(err, ErrLoggedOut) && given && time.Since(time.UnixMilli(p.Date)) > closedDeviceRetention:
 		return fmt.Errorf("%s: the bot was logged out too long ago, so nobody knows whether it was sent", what), nil
 	}
 	return nil, err
@@ -96,12 +96,12 @@ func (b *Bot) decide(ctx context.Context, p pending) (refused, _ error) {
 
 // checkHistory asks the cluster whether it has been restored or rolled back. If so, it resets the bot to continue from
 // its position in the new history, and returns false. The caller must hold stateLock.
-func (b *Bot) followHistory(ctx context.Context) (same bool, _ error) {
+func (b *Bot) checkHistory(ctx context.Context) (same bool, _ error) {
 	reply, err := b.await(ctx, "ask who the bot is", client.Request{Query: replica.Whoami{}})
 	if err != nil {
 		return false, err
 	}
-	now := history{reply.Pos.Epoch, b.client.Crossings()}
+	now := historyID{reply.Pos.Epoch, b.client.Crossings()}
 	next := b.state
 	if now == next.History {
 		return true, nil
@@ -109,6 +109,6 @@ func (b *Bot) followHistory(ctx context.Context) (same bool, _ error) {
 	slog.Warn("bot: the cluster went back to an earlier time; messages whose answers it has lost are answered again")
 	next.History = now
 	next.Place = nil
-	next.dropAnswers()
+	next.dropResponses()
 	return false, b.save(next)
 }

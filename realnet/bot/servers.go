@@ -17,7 +17,7 @@ import (
 )
 
 // serversFile is the content of the file that stores the cluster's addresses and keys.
-type servers struct {
+type serversFile struct {
 	From string `json:"from"` // a hash of Config.Server, which may contain a secret invite code
 	// Named lists the addresses from Config.Server, except those of servers that have since left the cluster.
 	Named   []string          `json:"named"`
@@ -26,19 +26,19 @@ type servers struct {
 }
 
 // firstContactTimeout is how long newly configured servers may take to respond.
-const firstContactWithin = 10 * time.Second
+const firstContactTimeout = 10 * time.Second
 
 // findServers returns a client configuration that tracks changes to the cluster's addresses and keys and saves them in
 // the directory.
-func (d *directory) findServers(ctx context.Context, server string) (client.Config, error) {
-	var s servers
+func (d *stateDir) findServers(ctx context.Context, server string) (client.Config, error) {
+	var s serversFile
 	if err := d.read("servers", &s); err != nil {
 		return client.Config{}, err
 	}
 	server = strings.TrimSpace(server)
 	if from := fmt.Sprintf("%x", sha256.Sum256([]byte(server))); len(s.Named) == 0 || (server != "" && from != s.From) {
 		var err error
-		if s, err = meetServers(ctx, server, s.Keys); err != nil {
+		if s, err = contactServers(ctx, server, s.Keys); err != nil {
 			return client.Config{}, err
 		}
 		s.From = from
@@ -63,12 +63,12 @@ func (d *directory) findServers(ctx context.Context, server string) (client.Conf
 		}
 	}
 	cfg.Keys = trust.NewKeyring(s.Keys, func(keys trust.ClusterKeys) { keep(func() { s.Keys = keys }) })
-	cfg.MembersChanged = func(members []string) { keep(func() { s.follow(members) }) }
+	cfg.MembersChanged = func(members []string) { keep(func() { s.updateMembers(members) }) }
 	return cfg, nil
 }
 
 // updateMembers records the member addresses that a server has reported, and forgets configured servers that have left.
-func (s *servers) follow(members []string) {
+func (s *serversFile) updateMembers(members []string) {
 	if len(members) == 0 {
 		return
 	}
@@ -83,8 +83,8 @@ func (s *servers) follow(members []string) {
 
 // contactServers parses Config.Server and checks that one of its servers responds with a key that is known or vouched
 // for.
-func meetServers(ctx context.Context, server string, known trust.ClusterKeys) (s servers, err error) {
-	ctx, cancel := context.WithTimeout(ctx, firstContactWithin)
+func contactServers(ctx context.Context, server string, known trust.ClusterKeys) (s serversFile, err error) {
+	ctx, cancel := context.WithTimeout(ctx, firstContactTimeout)
 	defer cancel()
 	s.Keys = known
 	switch {

@@ -114,15 +114,15 @@ func (w *team) open(dir string, cfg Config) *Bot {
 	return b
 }
 
-func (w *team) stored() state {
-	s, err := (&directory{path: w.dir}).readState()
+func (w *team) stored() persistentState {
+	s, err := (&stateDir{path: w.dir}).readState()
 	w.must(err)
 	return s
 }
 
 // outboxLines are the commands without an answer in the outbox of a bot that does not run.
 func (w *team) outboxLines() []session.Line {
-	d := &directory{path: w.dir}
+	d := &stateDir{path: w.dir}
 	id := w.stored().Device.ID
 	outbox, err := client.OpenOutbox(d.outbox(id), d.file("outbox.lock"), id)
 	w.must(err)
