@@ -19,30 +19,30 @@ import (
 )
 
 const (
-	asPicture = "\ufe0f"     // requests emoji presentation of a character that also has a text form
-	lightest  = '\U0001f3fb' // the first of the five skin tones, which Slack numbers 2 to 6
+	variationSelector = "\ufe0f"     // requests emoji presentation of a character that also has a text form
+	lightestSkinTone  = '\U0001f3fb' // the first of the five skin tones, which Slack numbers 2 to 6
 
 	// extraToneBases are emoji that accept a skin tone, although the emoji module has no names for their variants.
-	newerPeople = "👫👬👭💏💑🤌🤏🤝🥷🦵🦶🦸🦹🦻🧍🧎🧏🫃🫄🫅🫰🫱🫲🫳🫴🫵🫶\U0001faf7\U0001faf8"
+	extraToneBases = "👫👬👭💏💑🤌🤏🤝🥷🦵🦶🦸🦹🦻🧍🧎🧏🫃🫄🫅🫰🫱🫲🫳🫴🫵🫶\U0001faf7\U0001faf8"
 )
 
-type table struct {
-	byName map[string]string
-	people []rune // the emoji that accept a skin tone, sorted
+type shortcodeTable struct {
+	byName    map[string]string
+	toneBases []rune // the emoji that accept a skin tone, sorted
 }
 
-var theTable = sync.OnceValue(func() table {
-	t := table{byName: map[string]string{}}
+var loadTable = sync.OnceValue(func() shortcodeTable {
+	t := shortcodeTable{byName: map[string]string{}}
 	// fullest holds the longest spelling of each emoji, because the sources use variationSelector inconsistently.
 	fullest := map[string]string{}
 	for code, emoji := range source.CodeMap() {
 		name := strings.Trim(code, ":")
 		if strings.Contains(name, "_tone") { // such as wave_tone3, which is :wave::skin-tone-4: in Slack
 			first, _ := utf8.DecodeRuneInString(emoji)
-			t.people = append(t.people, first)
+			t.toneBases = append(t.toneBases, first)
 			continue
 		}
-		if key := bare(emoji); len(emoji) > len(fullest[key]) ||
+		if key := stripVariation(emoji); len(emoji) > len(fullest[key]) ||
 			(len(emoji) == len(fullest[key]) && emoji < fullest[key]) {
 			fullest[key] = emoji
 		}
@@ -54,52 +54,52 @@ var theTable = sync.OnceValue(func() table {
 		}
 	}
 	for name, emoji := range t.byName {
-		t.byName[name] = fullest[bare(emoji)]
+		t.byName[name] = fullest[stripVariation(emoji)]
 	}
 	// The emoji module maps these two names differently from Slack.
 	t.byName["pencil"] = "📝"
-	t.byName["m"] = "Ⓜ" + asPicture
+	t.byName["m"] = "Ⓜ" + variationSelector
 	for pair := range strings.FieldsSeq(slackAliases) {
 		alias, name, _ := strings.Cut(pair, "=")
 		t.byName[alias] = t.byName[name]
 	}
-	t.people = append(t.people, []rune(newerPeople)...)
-	slices.Sort(t.people)
-	t.people = slices.Compact(t.people)
+	t.toneBases = append(t.toneBases, []rune(extraToneBases)...)
+	slices.Sort(t.toneBases)
+	t.toneBases = slices.Compact(t.toneBases)
 	return t
 })
 
-func bare(emoji string) string { return strings.ReplaceAll(emoji, asPicture, "") }
+func stripVariation(emoji string) string { return strings.ReplaceAll(emoji, variationSelector, "") }
 
 // Typed returns the emoji for the shortcode :name: or :name::skin-tone-N:, or text unchanged if there is no such emoji.
 func Typed(text string) string {
 	name, number, _ := strings.Cut(strings.Trim(text, ":"), "::skin-tone-")
 	tone, _ := strconv.Atoi(number)
-	return cmp.Or(named(name, tone), text)
+	return cmp.Or(lookUp(name, tone), text)
 }
 
-var skinTone = regexp.MustCompile(`^skin-tone-[1-6]$`)
+var skinTonePattern = regexp.MustCompile(`^skin-tone-[1-6]$`)
 
 // IsStandard reports whether a name, without colons, belongs to a standard emoji or a skin tone.
 func IsStandard(name string) bool {
 	code := ":" + name + ":"
-	return Typed(code) != code || skinTone.MatchString(name)
+	return Typed(code) != code || skinTonePattern.MatchString(name)
 }
 
 // lookUp returns the emoji with the given name, or "". tone is 0, or the number from :skin-tone-2: to :skin-tone-6:.
 // The web app's page/chat/emoji.js implements the same logic.
-func named(name string, tone int) string {
-	t := theTable()
+func lookUp(name string, tone int) string {
+	t := loadTable()
 	emoji := t.byName[name]
 	if emoji == "" || tone == 0 {
 		return emoji
 	}
-	skin := string(lightest + rune(tone-2))
+	skin := string(lightestSkinTone + rune(tone-2))
 	first, size := utf8.DecodeRuneInString(emoji)
-	if !slices.Contains(t.people, first) {
+	if !slices.Contains(t.toneBases, first) {
 		return emoji + skin // the font combines the two if it can
 	}
-	return emoji[:size] + skin + strings.TrimPrefix(emoji[size:], asPicture)
+	return emoji[:size] + skin + strings.TrimPrefix(emoji[size:], variationSelector)
 }
 
 // Code is the inverse of Typed. It returns :name: or :name::skin-tone-N: using Slack's name, or emoji unchanged if it
@@ -107,35 +107,35 @@ func named(name string, tone int) string {
 func Code(emoji string) string {
 	tone := ""
 	plain := strings.Map(func(r rune) rune {
-		if r < lightest || r > lightest+4 {
+		if r < lightestSkinTone || r > lightestSkinTone+4 {
 			return r
 		}
-		tone = cmp.Or(tone, ":skin-tone-"+strconv.Itoa(int(r-lightest)+2)+":")
+		tone = cmp.Or(tone, ":skin-tone-"+strconv.Itoa(int(r-lightestSkinTone)+2)+":")
 		return -1
-	}, bare(emoji))
-	if name := theNames()[plain]; name != "" {
+	}, stripVariation(emoji))
+	if name := preferredNames()[plain]; name != "" {
 		return ":" + name + ":" + tone
 	}
 	return emoji
 }
 
 // preferredNames maps each emoji, without variation selectors, to its preferred name.
-var theNames = sync.OnceValue(func() map[string]string {
+var preferredNames = sync.OnceValue(func() map[string]string {
 	names := map[string]string{}
-	for name, emoji := range theTable().byName {
-		if other, ok := names[bare(emoji)]; !ok || simplerName(name, other) {
-			names[bare(emoji)] = name
+	for name, emoji := range loadTable().byName {
+		if other, ok := names[stripVariation(emoji)]; !ok || isPreferredName(name, other) {
+			names[stripVariation(emoji)] = name
 		}
 	}
-	for name := range strings.FieldsSeq(slackPrefers) {
-		names[bare(theTable().byName[name])] = name
+	for name := range strings.FieldsSeq(slackPreferredNames) {
+		names[stripVariation(loadTable().byName[name])] = name
 	}
 	return names
 })
 
 // isPreferredName guesses whether a rather than b is Slack's name for an emoji, because the emoji module doesn't record
 // that. Only Slack's names contain hyphens.
-func simplerName(a, b string) bool {
+func isPreferredName(a, b string) bool {
 	if hyphen := strings.Contains(a, "-"); hyphen != strings.Contains(b, "-") {
 		return hyphen
 	}
@@ -144,7 +144,7 @@ func simplerName(a, b string) bool {
 
 // JSON returns the emoji table for the web app: {"names": {"🎉": "party_popper tada", …}, "people": "☝⛹…"}.
 func JSON() string {
-	t := theTable()
+	t := loadTable()
 	lists := map[string][]string{}
 	for name, emoji := range t.byName {
 		lists[emoji] = append(lists[emoji], name)
@@ -154,13 +154,13 @@ func JSON() string {
 		slices.Sort(list)
 		names[emoji] = strings.Join(list, " ")
 	}
-	text, _ := json.Marshal(map[string]any{"names": names, "people": string(t.people)}) // can't fail
+	text, _ := json.Marshal(map[string]any{"names": names, "people": string(t.toneBases)}) // can't fail
 	return string(text)
 }
 
 // Names returns the sorted emoji names that begin with prefix.
 func Names(prefix string) (names []string) {
-	for name := range theTable().byName {
+	for name := range loadTable().byName {
 		if strings.HasPrefix(name, prefix) {
 			names = append(names, name)
 		}

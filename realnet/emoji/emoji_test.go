@@ -16,7 +16,7 @@ func TestSlackNames(t *testing.T) {
 		{"flag-de", 2, "🇩🇪🏻"},
 		{"", 0, ""}, {"nothing", 3, ""}, {"Cancer", 0, ""}, {"wave_tone3", 0, ""},
 	} {
-		if got := named(c.name, c.tone); got != c.want {
+		if got := lookUp(c.name, c.tone); got != c.want {
 			t.Errorf("%s with tone %d is %+q, want %+q", c.name, c.tone, got, c.want)
 		}
 	}
@@ -30,11 +30,11 @@ func TestCodeIsSlacksName(t *testing.T) {
 		"👏🏽": ":clap::skin-tone-4:", "🦸🏿\u200d♀\ufe0f": ":female_superhero::skin-tone-6:",
 		"no emoji": "no emoji", "": "",
 	} {
-		if got := Code(emoji); got != want || bare(Typed(got)) != bare(emoji) {
+		if got := Code(emoji); got != want || stripVariation(Typed(got)) != stripVariation(emoji) {
 			t.Errorf("%+q has the code %s, want %s; that is %+q", emoji, got, want, Typed(got))
 		}
 	}
-	for name, emoji := range theTable().byName {
+	for name, emoji := range loadTable().byName {
 		if back := Typed(Code(emoji)); back != emoji || emoji == "" {
 			t.Errorf("%s is %+q, whose code %s is %+q", name, emoji, Code(emoji), back)
 		}

@@ -26,11 +26,11 @@ func TestEveryEmojiIsAReaction(t *testing.T) {
 	for code, emoji := range source.CodeMap() {
 		all[emoji] = code
 	}
-	for name, emoji := range theTable().byName {
+	for name, emoji := range loadTable().byName {
 		all[emoji] = name
-		if first, _ := utf8.DecodeRuneInString(emoji); slices.Contains(theTable().people, first) {
+		if first, _ := utf8.DecodeRuneInString(emoji); slices.Contains(loadTable().toneBases, first) {
 			for tone := 2; tone <= 6; tone++ {
-				all[named(name, tone)] = name + " with a skin tone"
+				all[lookUp(name, tone)] = name + " with a skin tone"
 			}
 		}
 	}

@@ -16,7 +16,7 @@ staff_of_aesculapius=medical_symbol sun_behind_cloud=barely_sunny sun_small_clou
 woman-with-bunny-ears-partying=women-with-bunny-ears-partying`
 
 // slackPreferredNames lists Slack's names for the emoji for which isPreferredName would choose a different name.
-const slackPrefers = `
+const slackPreferredNames = `
 admission_tickets airplane_arriving airplane_departure arrow_double_down arrow_double_up arrow_forward arrow_lower_left
 arrow_lower_right arrow_up_down arrow_upper_left arrow_upper_right athletic_shoe atom_symbol badminton_racquet_and_shuttlecock
 baguette_bread ballot_box_with_ballot ballot_box_with_check beach_with_umbrella bearded_person bellhop_bell biohazard_sign
