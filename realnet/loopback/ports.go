@@ -11,7 +11,7 @@ import (
 // The port range is above the web app's default ports and below the system's ephemeral ports.
 const (
 	firstPort = 27000
-	ports     = 5000
+	portCount = 5000
 )
 
 // Reserve returns n loopback addresses whose TCP ports are free. Until release is called, no other call in any process
@@ -24,11 +24,11 @@ func Reserve(n int) (addresses []string, release func(), err error) {
 		}
 	}
 	for tries := 0; len(addresses) < n; tries++ {
-		address := fmt.Sprint("127.0.0.1:", firstPort+rand.IntN(ports))
-		if udp, err := hold(address); err == nil {
+		address := fmt.Sprint("127.0.0.1:", firstPort+rand.IntN(portCount))
+		if udp, err := reservePort(address); err == nil {
 			addresses = append(addresses, address)
 			held = append(held, udp)
-		} else if tries > ports {
+		} else if tries > portCount {
 			release()
 			return nil, nil, fmt.Errorf("find a free port: %w", err)
 		}
@@ -36,7 +36,7 @@ func Reserve(n int) (addresses []string, release func(), err error) {
 	return addresses, release, nil
 }
 
-func hold(address string) (net.PacketConn, error) {
+func reservePort(address string) (net.PacketConn, error) {
 	udp, err := net.ListenPacket("udp", address)
 	if err != nil {
 		return nil, err
