@@ -23,17 +23,17 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 	gauge := func(name, help string, value float64) { put(prometheus.GaugeValue, name, help, value, nil) }
 	counter := func(name, help string, value uint64) { put(prometheus.CounterValue, name, help, float64(value), nil) }
 
-	r, err := s.ask()
-	gauge("running", "1 if the database is open and the server is responding.", one(err == nil))
-	gauge("ready", "1 if /readyz reports that the server is ready.", one(ready(r, err) == nil))
+	r, err := s.fetchStatus()
+	gauge("running", "1 if the database is open and the server is responding.", boolToFloat(err == nil))
+	gauge("ready", "1 if /readyz reports that the server is ready.", boolToFloat(checkReadiness(r, err) == nil))
 	if err != nil {
 		return
 	}
 	put(prometheus.GaugeValue, "info", "Always 1. The labels identify the server.", 1,
 		prometheus.Labels{"cluster": r.GetClusterName(), "node": raft.ID(r.GetId()).String(),
 			"version": r.GetVersion()})
-	gauge("has_leader", "1 if this server knows the current leader.", one(r.GetLeader() != 0))
-	gauge("is_leader", "1 if this server is the leader.", one(r.GetRole() == wire.Role_ROLE_LEADER))
+	gauge("has_leader", "1 if this server knows the current leader.", boolToFloat(r.GetLeader() != 0))
+	gauge("is_leader", "1 if this server is the leader.", boolToFloat(r.GetRole() == wire.Role_ROLE_LEADER))
 	collectVoters(r, gauge)
 	gauge("term", "The current Raft term, which increases with each election.", float64(r.GetTerm()))
 	gauge("commit_index", "The index of the last log entry that this server knows to be committed.",
@@ -55,16 +55,16 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 		"How long the disk has been stalled, once the server has stopped serving; otherwise 0.",
 		float64(r.GetStalledMs())/1e3)
 	gauge("disk_free_bytes", "Free disk space, excluding the server's reserved space (ballast).", float64(r.GetFree()))
-	gauge("disk_short", "1 if this server is rejecting messages because disk space is low.", one(r.GetShortOfSpace()))
+	gauge("disk_short", "1 if this server is rejecting messages because disk space is low.", boolToFloat(r.GetShortOfSpace()))
 	gauge("damaged", "1 if this server is repairing corrupt data or still holds the corrupt copy.",
-		one(r.GetMending() != "" || r.GetAside() || (r.GetQuarantine() != "" && r.GetQuarantine() != replica.Joining)))
-	gauge("diverged", "1 if writes have stopped because servers hold different data.", one(r.GetDiverged()))
+		boolToFloat(r.GetMending() != "" || r.GetAside() || (r.GetQuarantine() != "" && r.GetQuarantine() != replica.Joining)))
+	gauge("diverged", "1 if writes have stopped because servers hold different data.", boolToFloat(r.GetDiverged()))
 	if b := r.GetBackups(); b != nil {
 		gauge("backup_interval_seconds", "The interval between this server's automatic backups.",
 			float64(b.GetEveryMs())/1e3)
 		gauge("backup_failed",
 			"1 if the last backup failed or was lost, or its destination is missing or unresponsive.",
-			one(b.GetError() != ""))
+			boolToFloat(b.GetError() != ""))
 		if b.GetAgeMs() >= 0 {
 			gauge("backup_age_seconds", "Time since the last good backup.", float64(b.GetAgeMs())/1e3)
 		}
@@ -100,17 +100,17 @@ func (s Source) Collect(to chan<- prometheus.Metric) {
 		put(prometheus.GaugeValue, "certificate_lifetime_seconds",
 			"The length of the certificate's validity period.", float64(c.GetNotAfterMs()-c.GetNotBeforeMs())/1e3, name)
 		put(prometheus.GaugeValue, "certificate_order_failed", "1 if the last certificate order failed.",
-			one(c.GetError() != ""), name)
+			boolToFloat(c.GetError() != ""), name)
 	}
 	for _, old := range r.GetDomain().GetOldNames() {
 		put(prometheus.GaugeValue, "certificate_old_name_in_use",
 			"1 if a previous domain is still in use and its certificate expires within 14 days.",
-			one(old.GetUrgent()), prometheus.Labels{"name": old.GetName()})
+			boolToFloat(old.GetUrgent()), prometheus.Labels{"name": old.GetName()})
 	}
 	for _, m := range r.GetMembers() {
 		if m.GetId() != r.GetId() {
 			put(prometheus.GaugeValue, "peer_linked", "1 if the peer is directly connected to this server.",
-				one(m.GetLinked()),
+				boolToFloat(m.GetLinked()),
 				prometheus.Labels{"peer": raft.ID(m.GetId()).String()})
 		}
 	}
@@ -121,8 +121,8 @@ func collectVoters(r *wire.StatusReply, gauge func(name, help string, value floa
 	for _, m := range r.GetMembers() {
 		if !m.GetLearner() && !m.GetLeaving() {
 			voters++
-			linked += one(m.GetLinked())
-			self += one(m.GetId() == r.GetId())
+			linked += boolToFloat(m.GetLinked())
+			self += boolToFloat(m.GetId() == r.GetId())
 		}
 	}
 	gauge("is_voter", "1 if this server counts towards quorum.", self)
@@ -143,11 +143,11 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 	count("files_in_bucket", "Files stored in the S3 bucket.", f.GetInBucket().GetFiles(), f.GetInBucket().GetBytes())
 	gauge("files_lost", "Files with no known copy.", float64(lost.GetFiles()))
 	gauge("files_given_up", "Files that an operator has marked as lost.", float64(f.GetGivenUp().GetFiles()))
-	gauge("files_no_room", "1 if this server has no disk space for more files.", one(f.GetNoRoom()))
+	gauge("files_no_room", "1 if this server has no disk space for more files.", boolToFloat(f.GetNoRoom()))
 	gauge("files_disk_low", "1 if the separate attachment disk has less than 1 GiB and less than 20% free.",
-		one(f.GetDiskLow()))
+		boolToFloat(f.GetDiskLow()))
 	gauge("files_disk_failing", "1 if the attachment disk is unmounted, unwritable or stalled.",
-		one(f.GetDiskAway() || f.GetDiskFailing()))
+		boolToFloat(f.GetDiskAway() || f.GetDiskFailing()))
 	if f.GetDiskFree() > 0 || f.GetDiskLow() {
 		gauge("files_disk_free_bytes", "Free space on the separate attachment disk, if there is one.",
 			float64(f.GetDiskFree()))
@@ -157,9 +157,9 @@ func collectFiles(f *wire.FileStatus, gauge func(name, help string, value float6
 			float64(all.GetBytes())/float64(f.GetQuota()))
 	}
 	gauge("files_change_waits", "1 on the leader while a membership change is waiting for files.",
-		one(f.GetChangeWaits() != ""))
+		boolToFloat(f.GetChangeWaits() != ""))
 	gauge("bucket_failing", "1 if this server's last request to the attachment bucket failed.",
-		one(f.GetBucketError() != ""))
+		boolToFloat(f.GetBucketError() != ""))
 	if f.GetScanned() {
 		count("files_held", "Files stored on this server's disk.", f.GetHeld().GetFiles(), f.GetHeld().GetBytes())
 		count("files_lacking", "Files that are missing from this server.",
@@ -192,7 +192,7 @@ func collectScheduled(s *wire.ScheduledStatus, gauge func(name, help string, val
 		float64(s.GetFailed()))
 	gauge("scheduled_held", "Scheduled messages and reminders that are held after a restore.", float64(s.GetHeld()))
 	gauge("scheduled_unconfirmed", "1 if scheduled messages are on hold until you run parleyd confirm-restore.",
-		one(s.GetUnconfirmed()))
+		boolToFloat(s.GetUnconfirmed()))
 	gauge("scheduled_overdue_seconds",
 		"How overdue the oldest scheduled message is, by the leader's clock; 0 on followers.",
 		float64(s.GetOverdueMs())/1e3)
@@ -222,9 +222,9 @@ func collectPush(
 		gauge   = prometheus.GaugeValue
 		counter = prometheus.CounterValue
 	)
-	put(gauge, "push_off", "1 if an operator has turned Web Push off.", one(p.GetOff()), nil)
+	put(gauge, "push_off", "1 if an operator has turned Web Push off.", boolToFloat(p.GetOff()), nil)
 	put(gauge, "push_unconfirmed",
-		"1 if push notifications are paused until you run parleyd confirm-restore.", one(p.GetUnconfirmed()), nil)
+		"1 if push notifications are paused until you run parleyd confirm-restore.", boolToFloat(p.GetUnconfirmed()), nil)
 	put(gauge, "push_waiting", "Unread messages with undelivered push notifications, counted once per account.",
 		float64(p.GetWaiting()), nil)
 	for _, s := range p.GetServices() {
@@ -245,7 +245,7 @@ func collectPush(
 	}
 }
 
-func one(yes bool) float64 {
+func boolToFloat(yes bool) float64 {
 	if yes {
 		return 1
 	}

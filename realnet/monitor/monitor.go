@@ -26,22 +26,22 @@ type Source func(context.Context) (*wire.StatusReply, error)
 var ErrNotOpen = errors.New("the store is not open: the server starts, or waits for its disk")
 
 const (
-	answerWithin    = 5 * time.Second
-	mostConnections = 16 // uses the file descriptors that a server reserves for tools
+	statusTimeout  = 5 * time.Second
+	maxConnections = 16 // uses the file descriptors that a server reserves for tools
 )
 
-func (s Source) ask() (*wire.StatusReply, error) {
-	ctx, stop := context.WithTimeout(context.Background(), answerWithin)
+func (s Source) fetchStatus() (*wire.StatusReply, error) {
+	ctx, stop := context.WithTimeout(context.Background(), statusTimeout)
 	defer stop()
 	return s(ctx)
 }
 
 // Serve serves h on l until ctx is cancelled.
 func Serve(ctx context.Context, l net.Listener, h http.Handler) {
-	server := &http.Server{Handler: h, ReadTimeout: answerWithin, WriteTimeout: 2 * answerWithin,
+	server := &http.Server{Handler: h, ReadTimeout: statusTimeout, WriteTimeout: 2 * statusTimeout,
 		MaxHeaderBytes: 8 << 10}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
-	_ = server.Serve(netutil.LimitListener(l, mostConnections))
+	_ = server.Serve(netutil.LimitListener(l, maxConnections))
 }
 
 // Handler returns a handler for /metrics, /healthz and /readyz. If profiles is true, it also serves /debug/pprof/.
@@ -67,8 +67,8 @@ func HandlerWithVerdict(source Source, verdict func() *Verdict, latencies *laten
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	mux.Handle("GET /healthz", check(source.healthy))
-	mux.Handle("GET /readyz", check(func() error { return ready(source.ask()) }))
+	mux.Handle("GET /healthz", checkHandler(source.checkLiveness))
+	mux.Handle("GET /readyz", checkHandler(func() error { return checkReadiness(source.fetchStatus()) }))
 	if profiles { // omit /debug/pprof/cmdline, which could reveal a token
 		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
@@ -77,7 +77,7 @@ func HandlerWithVerdict(source Source, verdict func() *Verdict, latencies *laten
 	return mux
 }
 
-func check(problem func() error) http.HandlerFunc {
+func checkHandler(problem func() error) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if err := problem(); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -89,15 +89,15 @@ func check(problem func() error) http.HandlerFunc {
 
 // checkLiveness returns an error if a restart might help. It returns nil while the server is opening its store or
 // waiting for its peers.
-func (s Source) healthy() error {
-	if _, err := s.ask(); err != nil && !errors.Is(err, ErrNotOpen) {
+func (s Source) checkLiveness() error {
+	if _, err := s.fetchStatus(); err != nil && !errors.Is(err, ErrNotOpen) {
 		return fmt.Errorf("the server does not answer: %w", err)
 	}
 	return nil
 }
 
 // checkReadiness returns an error if clients should use another server.
-func ready(r *wire.StatusReply, err error) error {
+func checkReadiness(r *wire.StatusReply, err error) error {
 	switch {
 	case err != nil:
 		return err

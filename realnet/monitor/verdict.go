@@ -26,11 +26,11 @@ func (source verdictSource) Collect(to chan<- prometheus.Metric) {
 		desc := prometheus.NewDesc("parley_"+name, help, nil, labels)
 		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value)
 	}
-	gauge("cluster_available", "1 if this server can confirm that the cluster accepts messages.", one(v.Available), nil)
+	gauge("cluster_available", "1 if this server can confirm that the cluster accepts messages.", boolToFloat(v.Available), nil)
 	gauge("cluster_can_lose", "How many voters can fail, counting only those that this server can confirm as healthy.",
 		float64(v.CanLose), nil)
 	for cause, isPresent := range v.Causes {
-		gauge("cluster_problem", "1 if parleyd status on this server reports a finding with this cause.", one(isPresent),
+		gauge("cluster_problem", "1 if parleyd status on this server reports a finding with this cause.", boolToFloat(isPresent),
 			prometheus.Labels{"cause": cause})
 	}
 }
