@@ -28,7 +28,7 @@ type Line struct {
 }
 
 // redrawInterval is the time between redraws, and also the delay before a step first appears.
-const redrawEvery = 250 * time.Millisecond
+const redrawInterval = 250 * time.Millisecond
 
 // New returns a Line that draws on w, or nil if w is not a terminal that can erase a line. Any writer with a Columns
 // method is treated as such a terminal.
@@ -59,7 +59,7 @@ func (l *Line) Report() longtask.Report {
 	}
 	done := max(s.done.Load(), 0)
 	left := longtask.Estimate(done, s.total, time.Since(s.started))
-	return longtask.Report{Name: s.what, Done: min(done, s.total), Total: s.total, Left: left}
+	return longtask.Report{Name: s.name, Done: min(done, s.total), Total: s.total, Left: left}
 }
 
 type contextKey struct{}
@@ -87,14 +87,14 @@ func (l *Line) Poll(what string, total int64, unit Unit, done func() int64) (end
 	if l == nil {
 		return func() {}
 	}
-	s := &step{what: what, total: total, unit: unit, poll: done, started: time.Now()}
+	s := &step{name: what, total: total, unit: unit, poll: done, started: time.Now()}
 	outer := l.current.Swap(s)
 	ended := make(chan struct{})
 	var drawing sync.WaitGroup
 	drawing.Go(func() {
 		for {
 			select {
-			case <-time.After(redrawEvery):
+			case <-time.After(redrawInterval):
 				l.draw(s)
 			case <-ended:
 				return
@@ -204,7 +204,7 @@ func (u Unit) format(n int64) string {
 }
 
 type step struct {
-	what    string
+	name    string
 	total   int64
 	unit    Unit
 	poll    func() int64
@@ -214,7 +214,7 @@ type step struct {
 
 func (s *step) text(spent time.Duration) string {
 	done := max(s.done.Load(), 0)
-	text := s.what + ": "
+	text := s.name + ": "
 	switch {
 	case s.total <= 0 && done > 0:
 		text += s.unit.format(done) + ", "

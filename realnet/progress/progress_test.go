@@ -27,7 +27,7 @@ func TestTextOfStep(t *testing.T) {
 		{1 << 20, 0, Bytes, "1.0 MiB, 10s so far"},
 		{0, 0, Items, "10s so far"},
 	} {
-		s := step{what: "work", total: c.total, unit: c.unit}
+		s := step{name: "work", total: c.total, unit: c.unit}
 		s.done.Store(c.done)
 		if got := s.text(10 * time.Second); got != "work: "+c.want {
 			t.Errorf("got %q, want %q", got, c.want)
@@ -41,7 +41,7 @@ func TestLineOnTerminal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var screen strings.Builder
 		l := &Line{terminal: &screen, columns: func() int { return 11 }}
-		tick := func() { <-time.After(redrawEvery); synctest.Wait() }
+		tick := func() { <-time.After(redrawInterval); synctest.Wait() }
 		l.Start("short", 1, Items)()
 		end := l.Start("outer", 4, Items)
 		_, _ = io.Copy(io.Discard, l.Reader(strings.NewReader("x")))
