@@ -27,7 +27,7 @@ type Uploading struct {
 }
 
 // dialFiles returns a client for a server's file service. The connection is closed when ctx is cancelled.
-func filesAt(ctx context.Context, address string) (wire.FilesClient, error) {
+func dialFiles(ctx context.Context, address string) (wire.FilesClient, error) {
 	cc, err := dial(address)
 	if err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func filesAt(ctx context.Context, address string) (wire.FilesClient, error) {
 func (p *Person) BeginUpload(
 	ctx context.Context, address string, key uint64, name string, size int,
 ) (*Uploading, error) {
-	files, err := filesAt(ctx, address)
+	files, err := dialFiles(ctx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func (p *Person) Download(
 ) (data []byte, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	files, err := filesAt(ctx, address)
+	files, err := dialFiles(ctx, address)
 	if err != nil {
 		return nil, err
 	}
