@@ -28,7 +28,7 @@ CREATE TABLE IF NOT EXISTS gap_root(id INTEGER PRIMARY KEY);`
 
 	// incompletePrefix is prepended to progress.history while there are gaps, so that older versions, which don't
 	// support gaps, rebuild the index.
-	hasGaps = "incomplete "
+	incompletePrefix = "incomplete "
 
 	maxLag = 20_000 // an index more entries behind than this skips all but a tenth of them
 )
@@ -44,27 +44,27 @@ func (x *Index) Building() *Build { return x.progress.Load().build }
 
 // backfill is the writer's in-memory summary of the gaps.
 type backfill struct {
-	newest  entryRange // zero if there is no gap
-	missing uint64     // total number of log entries in all gaps
-	since   time.Time  // when this process started to fill the gaps
-	filled  uint64     // number of entries filled since startedAt
+	newestGap      entryRange // zero if there is no gap
+	missingEntries uint64     // total number of log entries in all gaps
+	startedAt      time.Time  // when this process started to fill the gaps
+	filledEntries  uint64     // number of entries filled since startedAt
 }
 
-func (g *backfill) load(f file) error {
-	if g.missing == 0 {
-		*g = backfill{since: time.Now()}
+func (g *backfill) load(f indexDB) error {
+	if g.missingEntries == 0 {
+		*g = backfill{startedAt: time.Now()}
 	}
 	const query = "SELECT ifnull(max(id), 0), ifnull(max(before), 0), ifnull(sum(before - id), 0) FROM gap"
-	return f.QueryRow(query).Scan(&g.newest.from, &g.newest.before, &g.missing)
+	return f.QueryRow(query).Scan(&g.newestGap.from, &g.newestGap.before, &g.missingEntries)
 }
 
-func (g *backfill) progress(at position) *Build {
-	if g.missing == 0 {
+func (g *backfill) progress(at logPosition) *Build {
+	if g.missingEntries == 0 {
 		return nil
 	}
-	b := &Build{Done: uint64(at.messages) - g.missing, Total: uint64(at.messages)}
-	if g.filled > 0 {
-		b.Left = time.Duration(float64(time.Since(g.since)) * float64(g.missing) / float64(g.filled))
+	b := &Build{Done: uint64(at.messages) - g.missingEntries, Total: uint64(at.messages)}
+	if g.filledEntries > 0 {
+		b.Left = time.Duration(float64(time.Since(g.startedAt)) * float64(g.missingEntries) / float64(g.filledEntries))
 	}
 	return b
 }
@@ -72,34 +72,34 @@ func (g *backfill) progress(at position) *Build {
 // skipAhead creates a gap if the index is far behind the store. During a burst of writes, it does so only if a search
 // is waiting, because each gap leaves a small part behind.
 func (x *Index) skipAhead() error {
-	if x.log.flood && x.waiting.Load() == 0 {
+	if x.logRate.inBurst && x.waiting.Load() == 0 {
 		return nil
 	}
 	view, err := x.cfg.Rows([]row.Range{chat.LastErasureRange()}) // any read returns the store's position
 	if err != nil {
 		return storeError(err)
 	}
-	at := x.progress.Load().position
+	at := x.progress.Load().logPosition
 	if view.Index <= at.messages+x.maxLag {
 		return nil
 	}
-	err = x.file.update(func(u *update) { at = u.skip(at, view.Index-x.maxLag/10) })
+	err = x.file.update(func(u *writeTx) { at = u.skip(at, view.Index-x.maxLag/10) })
 	if err = errors.Join(err, x.gaps.load(x.file)); err != nil {
-		return errors.Join(err, x.discard(errBroken))
+		return errors.Join(err, x.discard(errIndexFailed))
 	}
-	if x.rebuildAt.IsZero() {
-		x.cfg.Log.Info("building the search index, newest messages first", "entries", x.gaps.missing)
-		x.rebuildAt = time.Now()
+	if x.rebuildStart.IsZero() {
+		x.cfg.Log.Info("building the search index, newest messages first", "entries", x.gaps.missingEntries)
+		x.rebuildStart = time.Now()
 	}
 	x.publish(at, nil)
 	return nil
 }
 
 // skip records a gap from the position at up to and including the entry to, and returns the new position.
-func (u *update) skip(at position, to raft.Index) position {
-	var parts []part
+func (u *writeTx) skip(at logPosition, to raft.Index) logPosition {
+	var parts []indexPart
 	parts, u.err = readParts(context.Background(), u.tx)
-	u.exec("UPDATE progress SET history = ? || history WHERE NOT EXISTS (SELECT 1 FROM gap)", hasGaps)
+	u.exec("UPDATE progress SET history = ? || history WHERE NOT EXISTS (SELECT 1 FROM gap)", incompletePrefix)
 	u.exec("INSERT INTO gap VALUES (?, ?)", at.messages+1, to+1)
 	at.messages = to
 	if len(parts) == 0 { // an empty index has no text that an edit could replace
@@ -111,20 +111,20 @@ func (u *update) skip(at position, to raft.Index) position {
 
 // fillGap indexes one batch from the end of the newest gap.
 func (x *Index) fillGap() error {
-	b := newBatch(x.progress.Load().position)
-	b.gap = x.gaps.newest
+	b := newBatch(x.progress.Load().logPosition)
+	b.gap = x.gaps.newestGap
 	b.fills = entryRange{b.gap.before, b.gap.before}
 	for b.fills.from > b.gap.from && b.bytes < min(batchBytes, x.partBytes) {
 		if err := b.readOlder(x.cfg.Rows); err != nil {
 			return storeError(err)
 		}
 	}
-	if err := b.complete(x.cfg.Rows, x.erased); err != nil {
+	if err := b.loadMetadata(x.cfg.Rows, x.erased); err != nil {
 		return storeError(err)
 	}
-	x.gaps.filled += b.fills.before - b.fills.from
+	x.gaps.filledEntries += b.fills.before - b.fills.from
 	if err := errors.Join(x.file.write(b, x.partBytes), x.gaps.load(x.file)); err != nil {
-		return errors.Join(err, x.discard(errBroken))
+		return errors.Join(err, x.discard(errIndexFailed))
 	}
 	x.advance(b)
 	return nil
@@ -135,7 +135,7 @@ func (b *batch) readOlder(rows Rows) error {
 	older := chat.MessageAt(b.gap.from)
 	older.To = chat.MessageAt(b.fills.from - 1).To
 	older.Desc = true
-	older.Limit = rowsAtOnce
+	older.Limit = rowsPerRead
 	view, err := rows([]row.Range{older})
 	if err != nil {
 		return err
@@ -146,16 +146,16 @@ func (b *batch) readOlder(rows Rows) error {
 	}
 	slices.Reverse(messages)
 	b.fills.from = b.gap.from
-	if len(messages) == rowsAtOnce {
+	if len(messages) == rowsPerRead {
 		b.fills.from = messages[0].Index
 	}
-	return b.addWithPresentTexts(rows, b.documentsOf(messages))
+	return b.addWithCurrentTexts(rows, b.documentsOf(messages))
 }
 
 func (b *batch) fillsGap() bool { return b.fills != entryRange{} }
 
 // ensureGapPart ensures that a part with spare capacity starts where the gap starts, and returns all parts.
-func (u *update) makeRoomInGap(parts []part, gap entryRange, partBytes int) []part {
+func (u *writeTx) ensureGapPart(parts []indexPart, gap entryRange, partBytes int) []indexPart {
 	if p := partOf(parts, gap.from); p != nil && p.from == gap.from {
 		if p.bytes < partBytes {
 			return parts
@@ -172,12 +172,12 @@ func (u *update) makeRoomInGap(parts []part, gap entryRange, partBytes int) []pa
 }
 
 // noteRootInGap remembers that a message starts a thread, if the message is in a gap.
-func (u *update) noteRootInGap(entry uint64) {
+func (u *writeTx) noteRootInGap(entry uint64) {
 	u.exec("INSERT OR IGNORE INTO gap_root SELECT ?1 FROM gap WHERE id <= ?1 AND ?1 < before", entry)
 }
 
 // shrinkGap removes a batch's entries from their gap, and marks the thread roots among its documents.
-func (u *update) shrinkGap(b *batch) {
+func (u *writeTx) shrinkGap(b *batch) {
 	var roots map[uint64]bool
 	if u.err == nil {
 		roots, u.err = takeRoots(u.tx, b.fills.from)
@@ -187,7 +187,7 @@ func (u *update) shrinkGap(b *batch) {
 	}
 	u.exec("UPDATE gap SET before = ? WHERE id = ?", b.fills.from, b.gap.from)
 	u.exec("DELETE FROM gap WHERE id = before")
-	u.exec("UPDATE progress SET history = substr(history, ?) WHERE NOT EXISTS (SELECT 1 FROM gap)", len(hasGaps)+1)
+	u.exec("UPDATE progress SET history = substr(history, ?) WHERE NOT EXISTS (SELECT 1 FROM gap)", len(incompletePrefix)+1)
 }
 
 func takeRoots(tx *sql.Tx, from uint64) (map[uint64]bool, error) {

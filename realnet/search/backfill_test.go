@@ -19,14 +19,14 @@ func withBacklog(t *testing.T) (*fixture, *chat.Message) {
 	f.partBytes = 1
 	f.at.Date = dayMs
 	oldest := f.say("ada", "ada", "rare")
-	for range 6 * rowsAtOnce {
+	for range 6 * rowsPerRead {
 		f.say("ada", "ada", "filler")
 	}
 	return f, oldest
 }
 
 func (f *fixture) finishBuild() {
-	for b, err := f.step(); b == nil || b.through() < b.stored || f.Building() != nil; b, err = f.step() {
+	for b, err := f.step(); b == nil || b.through() < b.storeIndex || f.Building() != nil; b, err = f.step() {
 		f.must(err)
 	}
 }
@@ -34,7 +34,7 @@ func (f *fixture) finishBuild() {
 func (f *fixture) isUsableByOlderVersions() bool {
 	var history string
 	f.must(f.file.QueryRow("SELECT history FROM progress").Scan(&history))
-	return strings.HasPrefix(history, format+" ")
+	return strings.HasPrefix(history, indexFormat+" ")
 }
 
 // A new index finds recent messages after one step, reports that it is incomplete, and resumes after a restart.
@@ -73,7 +73,7 @@ func TestErasureDuringBackfill(t *testing.T) {
 		h.partBytes = 1 + int(seed%2)*15_000
 		h.longest = 1
 		for range 3 {
-			for range 3 * rowsAtOnce {
+			for range 3 * rowsPerRead {
 				h.send()
 			}
 			h.follow()
@@ -100,7 +100,7 @@ func TestErasureDuringBackfill(t *testing.T) {
 func TestPartialSearchContinues(t *testing.T) {
 	f, _ := withBacklog(t)
 	f.finishBuild()
-	f.file.patience = 0
+	f.file.partialTimeout = 0
 	for _, word := range []string{"rare", "filler"} {
 		q := f.query("ada")
 		q.Words = word

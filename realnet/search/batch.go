@@ -27,11 +27,11 @@ type document struct {
 	inThread   bool
 	keepsFiles bool // has attachments that its edited text no longer lists
 	// reminderFor is the recipient of a reminder or notice that the servers generated, and 0 for any other message.
-	reminds chat.UID
+	reminderFor chat.UID
 }
 
 // owner returns the account whose erasure also erases the message.
-func (d *document) owner() chat.UID { return cmp.Or(d.author, d.reminds) }
+func (d *document) owner() chat.UID { return cmp.Or(d.author, d.reminderFor) }
 
 func documentOf(m *chat.Message) document {
 	return document{
@@ -42,54 +42,54 @@ func documentOf(m *chat.Message) document {
 
 // logPosition is how far an index has followed the log. Edits are tracked separately, so that an index that is missing
 // many messages can remove a replaced text without catching up first.
-type position struct {
+type logPosition struct {
 	messages raft.Index // messages up to this entry are indexed, except those in gaps
 	edits    raft.Index // edits up to this entry have been applied to the index
 }
 
 // through returns the last entry up to which both messages and edits are indexed, apart from gaps.
-func (p position) through() raft.Index { return min(p.messages, p.edits) }
+func (p logPosition) through() raft.Index { return min(p.messages, p.edits) }
 
 // batch holds the index changes that result from a run of log entries.
 type batch struct {
-	position             // the index's position after the batch is written
-	documents []document // sorted by entry
-	audiences map[chat.ConversationID]chat.Audience
-	erased    *erasures      // the erasures as of storeIndex or later
-	roots     map[place]bool // thread roots of the replies in documents
-	bytes     int
-	stored    raft.Index // the store's applied index when the batch was read
+	logPosition            // the index's position after the batch is written
+	documents   []document // sorted by entry
+	audiences   map[chat.ConversationID]chat.Audience
+	erased      *erasures        // the erasures as of storeIndex or later
+	threadRoots map[rootRef]bool // thread roots of the replies in documents
+	bytes       int
+	storeIndex  raft.Index // the store's applied index when the batch was read
 
 	gap   entryRange // the newest gap before this batch, if any: see backfill.go
 	fills entryRange // the gap entries that the batch covers; zero if the batch follows the log
 }
 
-func newBatch(at position) *batch {
-	return &batch{position: at, audiences: map[chat.ConversationID]chat.Audience{}, roots: map[place]bool{}}
+func newBatch(at logPosition) *batch {
+	return &batch{logPosition: at, audiences: map[chat.ConversationID]chat.Audience{}, threadRoots: map[rootRef]bool{}}
 }
 
 // Reads of the store are kept small, because clients' reads wait for them. Index transactions are large, because FTS5
 // creates a segment for each one.
 const (
-	rowsAtOnce  = 128
-	batchBytes  = 1 << 20
-	perDocument = 128 // estimated bytes per document in addition to its body
+	rowsPerRead      = 128
+	batchBytes       = 1 << 20
+	documentOverhead = 128 // estimated bytes per document in addition to its body
 )
 
 // readBatch reads the messages and edits that follow a position. They are stored in log order until they are erased, so
 // it makes no difference whether they arrived in log entries, in a snapshot or from a backup.
-func readBatch(rows Rows, after position, known *erasures) (b *batch, err error) {
+func readBatch(rows Rows, after logPosition, known *erasures) (b *batch, err error) {
 	b = newBatch(after)
-	for more := true; more; more = b.through() < b.stored && b.bytes < batchBytes {
+	for more := true; more; more = b.through() < b.storeIndex && b.bytes < batchBytes {
 		if err := b.readMore(rows); err != nil {
 			return nil, err
 		}
 	}
-	return b, b.complete(rows, known)
+	return b, b.loadMetadata(rows, known)
 }
 
 // loadMetadata reads the thread roots, erasures and audiences that are needed to index the batch's documents.
-func (b *batch) complete(rows Rows, known *erasures) (err error) {
+func (b *batch) loadMetadata(rows Rows, known *erasures) (err error) {
 	if err := b.markRoots(rows); err != nil {
 		return err
 	}
@@ -110,15 +110,15 @@ func (b *batch) markReminders() {
 	for i := range b.documents {
 		d := &b.documents[i]
 		if pair := b.audiences[d.conversation].Pair; !d.edited && d.author == 0 && pair[0] == pair[1] {
-			d.reminds = pair[0]
+			d.reminderFor = pair[0]
 		}
 	}
 }
 
 func (b *batch) readMore(rows Rows) error {
-	ranges := []row.Range{chat.ChangesAfter(uint64(b.messages), rowsAtOnce)[0],
+	ranges := []row.Range{chat.ChangesAfter(uint64(b.messages), rowsPerRead)[0],
 		chat.EditLogRange(uint64(b.edits)+1, math.MaxInt64)}
-	ranges[1].Limit = rowsAtOnce
+	ranges[1].Limit = rowsPerRead
 	view, err := rows(ranges)
 	if err != nil {
 		return err
@@ -139,15 +139,15 @@ func (b *batch) readMore(rows Rows) error {
 		}
 	}
 	documents = append(documents, b.documentsOf(messages)...)
-	b.position = position{view.Index, view.Index}
-	b.stored = view.Index
-	if len(messages) == rowsAtOnce {
-		b.messages = raft.Index(messages[rowsAtOnce-1].Index)
+	b.logPosition = logPosition{view.Index, view.Index}
+	b.storeIndex = view.Index
+	if len(messages) == rowsPerRead {
+		b.messages = raft.Index(messages[rowsPerRead-1].Index)
 	}
-	if len(edits) == rowsAtOnce {
-		b.edits = raft.Index(edits[rowsAtOnce-1].Index)
+	if len(edits) == rowsPerRead {
+		b.edits = raft.Index(edits[rowsPerRead-1].Index)
 	}
-	return b.addWithPresentTexts(rows, documents)
+	return b.addWithCurrentTexts(rows, documents)
 }
 
 // documentsOf converts messages to documents, and adds the roots of any replies to b.threadRoots.
@@ -157,7 +157,7 @@ func (b *batch) documentsOf(messages []chat.Message) (documents []document) {
 			documents = append(documents, documentOf(&m))
 		}
 		if m.Placement != chat.InConversation {
-			b.roots[place{m.Conversation, m.ReplyTo}] = true
+			b.threadRoots[rootRef{m.Conversation, m.ReplyTo}] = true
 		}
 	}
 	return documents
@@ -165,7 +165,7 @@ func (b *batch) documentsOf(messages []chat.Message) (documents []document) {
 
 // addWithCurrentTexts adds documents to the batch, using the text of the newest edit for each edited message. The row
 // of such a message holds either chat.ReplacedBody or an original text that the sweep hasn't blanked yet.
-func (b *batch) addWithPresentTexts(rows Rows, documents []document) error {
+func (b *batch) addWithCurrentTexts(rows Rows, documents []document) error {
 	if len(documents) == 0 {
 		return nil
 	}
@@ -212,14 +212,14 @@ func (b *batch) add(d document) {
 	b.bytes += d.bytes()
 }
 
-func (d *document) bytes() int { return perDocument + len(d.body) }
+func (d *document) bytes() int { return documentOverhead + len(d.body) }
 
 // entryRange is the half-open range of log entries [from, before).
 type entryRange struct{ from, before uint64 }
 
 // entriesByDay returns the range of the batch's new messages for each day. Days are numbered from the Unix epoch, in
 // UTC.
-func (b *batch) days() map[int64]entryRange {
+func (b *batch) entriesByDay() map[int64]entryRange {
 	days := map[int64]entryRange{}
 	for _, d := range b.documents {
 		if day := d.date / dayMs; !d.edited {
@@ -235,7 +235,7 @@ func (b *batch) readAudiences(rows Rows) error {
 		ids = append(ids, d.conversation)
 	}
 	slices.Sort(ids)
-	for some := range slices.Chunk(slices.Compact(ids), rowsAtOnce) {
+	for some := range slices.Chunk(slices.Compact(ids), rowsPerRead) {
 		view, err := rows(chat.AudienceRanges(some))
 		if err != nil {
 			return err

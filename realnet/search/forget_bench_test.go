@@ -71,7 +71,7 @@ func benchParts(b *testing.B, partBytes int) {
 	f.must(err)
 	purge := func() {
 		for from := uint64(0); from != math.MaxInt64; f.must(err) {
-			from, err = f.forgetInPart(from, true)
+			from, err = f.eraseNextPart(from, true)
 		}
 	}
 	eraseAccounts := func(n chat.UID) {
@@ -109,12 +109,12 @@ func benchParts(b *testing.B, partBytes int) {
 func benchSecureDelete(b *testing.B) {
 	f := newFixture(b)
 	f.must(f.open())
-	exec := func(query string) { f.must(f.file.update(func(u *update) { u.exec(query) })) }
+	exec := func(query string) { f.must(f.file.update(func(u *writeTx) { u.exec(query) })) }
 	exec(`CREATE VIRTUAL TABLE message USING fts5(terms, tokenize="ascii tokenchars '_'")`)
 	exec("INSERT INTO message(message, rank) VALUES ('secure-delete', 1)")
 	f.measure("index", func() {
 		benchBatches(func(next *batch) {
-			f.must(f.file.update(func(u *update) {
+			f.must(f.file.update(func(u *writeTx) {
 				for _, d := range next.documents {
 					u.exec("INSERT INTO origin VALUES (?, ?, 0, 1, ?, false)", d.entry, d.author, d.seq)
 					u.exec("INSERT INTO message(rowid, terms) VALUES (?, ?)",

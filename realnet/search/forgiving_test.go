@@ -177,7 +177,7 @@ func TestTraits(t *testing.T) {
 		finds(replica.HasLink|replica.HasFile, 0, file)
 		finds(replica.IsThread, replica.HasLink, root)
 		finds(0, replica.IsThread|replica.HasFile, code)
-		_ = f.discard(errBroken)
+		_ = f.discard(errIndexFailed)
 	}
 	if _, err := queryOf(&replica.Match{Filter: replica.Filter{Without: knownTraits + 1}}); err == nil {
 		t.Error("an unknown trait is ignored")
@@ -199,7 +199,7 @@ func TestHasFileAfterEdit(t *testing.T) {
 	}
 	for range 2 { // incrementally, and after a rebuild
 		f.finds("ada", "plan", shared)
-		_ = f.discard(errBroken)
+		_ = f.discard(errIndexFailed)
 	}
 }
 

@@ -3,7 +3,7 @@
 // The index is derived from the stored rows and nothing else depends on it, so it is deleted and rebuilt if anything
 // goes wrong. It returns only references to entries. The replica then reads the messages from its store and checks
 // permissions again (core/replica/search.go). Erased messages are removed from both the results and the index file
-// (forget.go).
+// (erasure.go).
 package search
 
 import (
@@ -39,15 +39,15 @@ type Config struct {
 const Searchers = 2
 
 const (
-	followEvery  = time.Second
-	waitAtMost   = 2 * time.Second // how long a search waits for the index to catch up
-	findWithin   = 2 * time.Second
-	partialAfter = time.Second // see replica.Search.Partial
+	pollInterval   = time.Second
+	maxCatchUpWait = 2 * time.Second // how long a search waits for the index to catch up
+	searchTimeout  = 2 * time.Second
+	partialAfter   = time.Second // see replica.Search.Partial
 
 	// While the log grows by more than burstRate entries per second, indexing runs for only 1/burstTimeDivisor of the
 	// time, unless a search is waiting.
-	floodRate  = 2_000
-	floodShare = 50
+	burstRate        = 2_000
+	burstTimeDivisor = 50
 )
 
 // Index is a full-text index that follows a store while Run is running. It is safe for concurrent use.
@@ -57,54 +57,54 @@ type Index struct {
 	damaged   chan error    // capacity 1; requests deletion of the file, with the reason
 	condemned atomic.Bool   // set while the store's rows are invalid and being fetched again
 	waiting   atomic.Int32  // number of searches and purges waiting for the index to catch up
-	progress  atomic.Pointer[progress]
+	progress  atomic.Pointer[indexState]
 
 	newErasures chan struct{} // capacity 1; wakes followErasures
-	forgetting  chan struct{} // semaphore held during an erasure pass over the parts
+	erasureSlot chan struct{} // semaphore held during an erasure pass over the parts
 
-	log growth // used only by the goroutine that calls step
+	logRate growthMeter // used only by the goroutine that calls step
 
 	// mu is read-locked by searches. The writer locks it to open or close the file and to truncate the WAL.
 	mu   sync.RWMutex
-	file file
+	file indexDB
 
-	writer    disk.Mutex // held while changing the file, progress or the fields below
-	needs     int64      // spare disk bytes needed before Run builds the index
-	partBytes int
-	maxLag    raft.Index
-	gaps      backfill
-	rebuildAt time.Time // when the start of a build was logged, or zero if none is running
-	erased    *erasures // the most recently read erasures, or nil since the file was opened
+	writer        disk.Mutex // held while changing the file, progress or the fields below
+	requiredSpace int64      // spare disk bytes needed before Run builds the index
+	partBytes     int
+	maxLag        raft.Index
+	gaps          backfill
+	rebuildStart  time.Time // when the start of a build was logged, or zero if none is running
+	erased        *erasures // the most recently read erasures, or nil since the file was opened
 	// erasureVersions maps a part's first entry to the version of the erasures that has been applied to that part.
-	checked map[uint64]uint64
+	erasureVersions map[uint64]uint64
 }
 
 // indexState is an immutable snapshot of the index's state. The writer publishes a new one and then closes outdated.
-type progress struct {
-	position
-	off      error  // why the index can't be used, or nil
-	build    *Build // nil if the index has no gaps
-	outdated chan struct{}
+type indexState struct {
+	logPosition
+	unavailable error  // why the index can't be used, or nil
+	build       *Build // nil if the index has no gaps
+	outdated    chan struct{}
 }
 
 var (
-	errStarting  = errors.New("the search index is being opened: try again")
-	errOff       = errors.New("this server runs with --no-search")
-	errCondemned = errors.New("this server is fetching its data again")
-	errNoSpace   = errors.New("the server's disk has no room for the search index")
-	errBroken    = errors.New("the search index has failed, and will be built again: the server's log says why")
-	errSlow      = errors.New("the search took too long: use rarer words, or name a conversation")
+	errStarting      = errors.New("the search index is being opened: try again")
+	errOff           = errors.New("this server runs with --no-search")
+	errCondemned     = errors.New("this server is fetching its data again")
+	errNoSpace       = errors.New("the server's disk has no room for the search index")
+	errIndexFailed   = errors.New("the search index has failed, and will be built again: the server's log says why")
+	errSearchTimeout = errors.New("the search took too long: use rarer words, or name a conversation")
 )
 
 // New returns an Index without accessing any files. Pass replica.Recovered.Condemned as condemned.
 func New(cfg Config, condemned bool) *Index {
 	x := &Index{
 		cfg: cfg, wake: make(chan struct{}, 1), damaged: make(chan error, 1), partBytes: partBytes, maxLag: maxLag,
-		newErasures: make(chan struct{}, 1), forgetting: make(chan struct{}, 1),
+		newErasures: make(chan struct{}, 1), erasureSlot: make(chan struct{}, 1),
 	}
-	first := &progress{off: errStarting, outdated: make(chan struct{})}
+	first := &indexState{unavailable: errStarting, outdated: make(chan struct{})}
 	if cfg.Off {
-		first.off = errOff
+		first.unavailable = errOff
 	}
 	x.progress.Store(first)
 	x.Saved(&replica.Save{Condemn: condemned})
@@ -117,14 +117,14 @@ func (x *Index) Saved(s *replica.Save) {
 		x.condemned.Store(s.Install == nil)
 	}
 	if s.Condemn { // the index was built from the condemned rows
-		offer(x.damaged, errCondemned)
+		trySend(x.damaged, errCondemned)
 	}
 	if s.Condemn || (s.Applied != 0 && x.waiting.Load() > 0) {
-		offer(x.wake, struct{}{})
+		trySend(x.wake, struct{}{})
 	}
 }
 
-func offer[T any](to chan<- T, v T) {
+func trySend[T any](to chan<- T, v T) {
 	select {
 	case to <- v:
 	default:
@@ -150,11 +150,11 @@ func (x *Index) Run(ctx context.Context) {
 
 func (x *Index) follow(ctx context.Context) {
 	var (
-		pause   = followEvery
+		pause   = pollInterval
 		wake    = x.wake
 		backoff time.Duration // the delay after the next failure
 	)
-	x.log = growth{at: time.Now()}
+	x.logRate = growthMeter{at: time.Now()}
 	for {
 		select {
 		case <-ctx.Done():
@@ -164,7 +164,7 @@ func (x *Index) follow(ctx context.Context) {
 		}
 		begin := time.Now()
 		b, err := x.step()
-		pause = followEvery
+		pause = pollInterval
 		wake = x.wake
 		switch {
 		case err != nil:
@@ -175,12 +175,12 @@ func (x *Index) follow(ctx context.Context) {
 			continue
 		case b == nil:
 			continue
-		case x.log.floods(b.stored, begin) && x.waiting.Load() == 0:
-			pause = min((floodShare-1)*time.Since(begin), 5*followEvery)
-			if b.through() == b.stored { // otherwise an up-to-date index would poll again immediately
-				pause = max(pause, followEvery)
+		case x.logRate.isBurst(b.storeIndex, begin) && x.waiting.Load() == 0:
+			pause = min((burstTimeDivisor-1)*time.Since(begin), 5*pollInterval)
+			if b.through() == b.storeIndex { // otherwise an up-to-date index would poll again immediately
+				pause = max(pause, pollInterval)
 			}
-		case b.through() == b.stored && x.Building() == nil:
+		case b.through() == b.storeIndex && x.Building() == nil:
 			backoff = 0
 		default:
 			pause = 0
@@ -190,17 +190,17 @@ func (x *Index) follow(ctx context.Context) {
 
 // growthMeter detects bursts in the log's growth. It measures over at least a second, because rows are stored in
 // batches.
-type growth struct {
-	stored raft.Index
-	at     time.Time
-	flood  bool
+type growthMeter struct {
+	stored  raft.Index
+	at      time.Time
+	inBurst bool
 }
 
-func (g *growth) floods(stored raft.Index, now time.Time) bool {
-	if took := now.Sub(g.at); took >= followEvery {
-		*g = growth{stored, now, float64(stored)-float64(g.stored) > floodRate*took.Seconds()}
+func (g *growthMeter) isBurst(stored raft.Index, now time.Time) bool {
+	if took := now.Sub(g.at); took >= pollInterval {
+		*g = growthMeter{stored, now, float64(stored)-float64(g.stored) > burstRate*took.Seconds()}
 	}
-	return g.flood
+	return g.inBurst
 }
 
 // step indexes the next batch and returns it, or returns nil if the index is currently disabled. Once the index has
@@ -210,35 +210,35 @@ func (x *Index) step() (*batch, error) {
 	defer x.writer.Unlock()
 	select {
 	case err := <-x.damaged:
-		return nil, errors.Join(err, x.discard(errBroken))
+		return nil, errors.Join(err, x.discard(errIndexFailed))
 	default:
 	}
 	switch {
 	case x.condemned.Load():
 		return nil, x.discard(errCondemned)
-	case x.cfg.Spare() < x.needs:
+	case x.cfg.Spare() < x.requiredSpace:
 		if info, err := os.Stat(filepath.Join(x.cfg.Dir, fileName)); err == nil {
 			// Require more space than deleting the index frees, or it would be rebuilt and deleted endlessly.
-			x.needs = 2*info.Size() + 16*batchBytes
+			x.requiredSpace = 2*info.Size() + 16*batchBytes
 		}
 		return nil, x.discard(errNoSpace)
 	}
 	if err := x.open(); err != nil {
-		return nil, errors.Join(err, x.discard(errBroken))
+		return nil, errors.Join(err, x.discard(errIndexFailed))
 	}
 	if err := x.skipAhead(); err != nil {
 		return nil, err
 	}
 	b, err := x.followLog()
-	if err != nil || b.through() < b.stored {
+	if err != nil || b.through() < b.storeIndex {
 		return b, err
 	}
-	if x.gaps.missing > 0 {
+	if x.gaps.missingEntries > 0 {
 		err = x.fillGap()
 	}
-	if err == nil && !x.rebuildAt.IsZero() && x.gaps.missing == 0 {
-		x.cfg.Log.Info("the search index is complete again", "took", time.Since(x.rebuildAt).Round(time.Millisecond))
-		x.rebuildAt = time.Time{}
+	if err == nil && !x.rebuildStart.IsZero() && x.gaps.missingEntries == 0 {
+		x.cfg.Log.Info("the search index is complete again", "took", time.Since(x.rebuildStart).Round(time.Millisecond))
+		x.rebuildStart = time.Time{}
 	}
 	return b, err
 }
@@ -248,22 +248,22 @@ func storeError(err error) error { return fmt.Errorf("read the store: %w", err) 
 
 // followLog indexes the batch after the current position.
 func (x *Index) followLog() (*batch, error) {
-	at := x.progress.Load().position
+	at := x.progress.Load().logPosition
 	b, err := readBatch(x.cfg.Rows, at, cmp.Or(x.erased, new(erasures)))
 	switch through := max(at.messages, at.edits); {
 	case err != nil:
 		return nil, storeError(err)
-	case b.stored < through:
-		err = fmt.Errorf("the index is at entry %d, the store only at %d", through, b.stored)
+	case b.storeIndex < through:
+		err = fmt.Errorf("the index is at entry %d, the store only at %d", through, b.storeIndex)
 	case len(b.documents) > 0:
-		b.gap = x.gaps.newest
+		b.gap = x.gaps.newestGap
 		err = x.file.write(b, x.partBytes)
 	}
 	if err == nil {
 		err = x.file.readVocabulary()
 	}
 	if err != nil {
-		return nil, errors.Join(err, x.discard(errBroken))
+		return nil, errors.Join(err, x.discard(errIndexFailed))
 	}
 	x.advance(b)
 	return b, nil
@@ -272,10 +272,10 @@ func (x *Index) followLog() (*batch, error) {
 // advance publishes the state after a batch was written.
 func (x *Index) advance(b *batch) {
 	if b.erased.version != cmp.Or(x.erased, new(erasures)).version {
-		offer(x.newErasures, struct{}{})
+		trySend(x.newErasures, struct{}{})
 	}
 	x.erased = b.erased
-	x.publish(b.position, nil)
+	x.publish(b.logPosition, nil)
 }
 
 // open opens the index file. If the file is already open, it checks that the file still exists.
@@ -287,7 +287,7 @@ func (x *Index) open() error {
 	f, at, err := openFile(x.cfg.Dir, x.cfg.History)
 	if errors.Is(err, errOtherFormat) { // expected after an upgrade, so not a failure
 		x.cfg.Log.Info("building the search index again, because another version made it")
-		x.rebuildAt = time.Now()
+		x.rebuildStart = time.Now()
 		if err = os.RemoveAll(x.cfg.Dir); err == nil {
 			f, at, err = openFile(x.cfg.Dir, x.cfg.History)
 		}
@@ -301,9 +301,9 @@ func (x *Index) open() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.file = f
-	x.needs = 0
+	x.requiredSpace = 0
 	x.erased = nil
-	x.checked = map[uint64]uint64{}
+	x.erasureVersions = map[uint64]uint64{}
 	x.gaps = backfill{}
 	if err := x.gaps.load(f); err != nil {
 		return err
@@ -317,22 +317,22 @@ func (x *Index) close() {
 	defer x.mu.Unlock()
 	if x.file.DB != nil {
 		_ = x.file.Close() // the next open detects any problem
-		x.file = file{}
+		x.file = indexDB{}
 	}
 }
 
 func (x *Index) discard(why error) error {
 	x.gaps = backfill{}
-	if x.progress.Load().off != why {
+	if x.progress.Load().unavailable != why {
 		x.cfg.Log.Warn("search is off on this server for now", "reason", why)
-		x.publish(position{}, why)
+		x.publish(logPosition{}, why)
 	}
 	x.close()
 	return os.RemoveAll(x.cfg.Dir)
 }
 
-func (x *Index) publish(at position, off error) {
-	close(x.progress.Swap(&progress{at, off, x.gaps.progress(at), make(chan struct{})}).outdated)
+func (x *Index) publish(at logPosition, off error) {
+	close(x.progress.Swap(&indexState{at, off, x.gaps.progress(at), make(chan struct{})}).outdated)
 }
 
 // Find executes the search q, which was requested at the time asked. The limit on waiting for the index to catch up is
@@ -345,9 +345,9 @@ func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) rep
 		answer.Why = err.Error()
 		return answer
 	}
-	x.await(ctx, q.Through, asked.Add(waitAtMost))
+	x.await(ctx, q.Through, asked.Add(maxCatchUpWait))
 	begin := time.Now()
-	var stopped stoppedAt
+	var stopped partialResultError
 	if entries, at, err := x.find(ctx, query, q); err == nil || errors.As(err, &stopped) {
 		answer.Entries = entries
 		answer.Indexed = at.through()
@@ -382,9 +382,9 @@ func queryOf(q *replica.Match) (words.Query, error) {
 func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) {
 	ctx, stop := context.WithDeadline(ctx, until)
 	defer stop()
-	x.awaitProgress(ctx, func(p *progress) bool {
-		if p.off != nil {
-			return p.off != errStarting && p.off != errBroken
+	x.awaitProgress(ctx, func(p *indexState) bool {
+		if p.unavailable != nil {
+			return p.unavailable != errStarting && p.unavailable != errIndexFailed
 		}
 		return p.messages >= through && (p.edits >= through || through-p.edits > maxLag)
 	})
@@ -392,10 +392,10 @@ func (x *Index) await(ctx context.Context, through raft.Index, until time.Time) 
 
 // awaitProgress makes Run index without throttling until enough returns true. It returns false if ctx is cancelled
 // first.
-func (x *Index) awaitProgress(ctx context.Context, enough func(*progress) bool) bool {
+func (x *Index) awaitProgress(ctx context.Context, enough func(*indexState) bool) bool {
 	x.waiting.Add(1)
 	defer x.waiting.Add(-1)
-	offer(x.wake, struct{}{})
+	trySend(x.wake, struct{}{})
 	for p := x.progress.Load(); !enough(p); p = x.progress.Load() {
 		select {
 		case <-p.outdated:
@@ -406,25 +406,25 @@ func (x *Index) awaitProgress(ctx context.Context, enough func(*progress) bool) 
 	return true
 }
 
-func (x *Index) find(ctx context.Context, query words.Query, q *replica.Match) ([]uint64, *progress, error) {
-	ctx, stop := context.WithTimeout(ctx, findWithin)
+func (x *Index) find(ctx context.Context, query words.Query, q *replica.Match) ([]uint64, *indexState, error) {
+	ctx, stop := context.WithTimeout(ctx, searchTimeout)
 	defer stop()
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	p := x.progress.Load()
-	if p.off != nil || x.file.DB == nil {
-		return nil, nil, cmp.Or(p.off, errStarting)
+	if p.unavailable != nil || x.file.DB == nil {
+		return nil, nil, cmp.Or(p.unavailable, errStarting)
 	}
 	entries, err := x.file.find(ctx, query, q)
 	switch {
-	case err == nil, errors.As(err, new(stoppedAt)):
+	case err == nil, errors.As(err, new(partialResultError)):
 		return entries, p, err
 	case ctx.Err() != nil:
-		return nil, nil, errSlow
-	case !isDamage(err):
+		return nil, nil, errSearchTimeout
+	case !isCorruption(err):
 		return nil, nil, fmt.Errorf("read the search index: %w", err)
 	}
-	offer(x.damaged, err)
-	offer(x.wake, struct{}{})
-	return nil, nil, errBroken
+	trySend(x.damaged, err)
+	trySend(x.wake, struct{}{})
+	return nil, nil, errIndexFailed
 }

@@ -132,7 +132,7 @@ func (f *fixture) parse(query string) words.Query {
 // finds demands that the index, once it is level, gives exactly these as its first three hits.
 func (f *fixture) finds(who, query string, want ...*chat.Message) {
 	f.Helper()
-	if b, err := f.step(); err != nil || b == nil || b.through() != b.stored {
+	if b, err := f.step(); err != nil || b == nil || b.through() != b.storeIndex {
 		f.Fatalf("the index is not level: %v", err)
 	}
 	got, err := f.file.find(f.Context(), f.parse(query), f.query(who))
@@ -362,7 +362,7 @@ func TestEditsAreFollowed(t *testing.T) {
 	unsent := f.say("ada", "ada", "first")
 	f.finds("ada", "first", unsent, edited)
 	var said []*chat.Message
-	for i := range rowsAtOnce + 2 {
+	for i := range rowsPerRead + 2 {
 		said = append(said, f.say("ada", "ada", fmt.Sprint("n", i)))
 		f.do("ada", chat.Edit{In: in, Seq: edited.Seq, Body: "between"}, edited)
 		f.do("ada", chat.Edit{In: in, Seq: edited.Seq, Body: "second"}, edited)
@@ -375,7 +375,7 @@ func TestEditsAreFollowed(t *testing.T) {
 		for i, m := range said {
 			f.finds("ada", fmt.Sprint("n", i), m)
 		}
-		_ = f.discard(errBroken)
+		_ = f.discard(errIndexFailed)
 	}
 }
 
@@ -392,7 +392,7 @@ func TestIndexIsBuiltAgain(t *testing.T) {
 		"removed":        func(f *fixture) { _ = os.RemoveAll(f.cfg.Dir) },
 		"no database":    func(f *fixture) { overwrite(f, 0) },
 		"other epoch":    func(f *fixture) { f.close(); f.cfg.History = "other" },
-		"store put back": func(f *fixture) { f.publish(position{1000, 1000}, nil) },
+		"store put back": func(f *fixture) { f.publish(logPosition{1000, 1000}, nil) },
 		"wrong rows": func(f *fixture) {
 			f.Saved(&replica.Save{Condemn: true})
 			f.Saved(&replica.Save{Install: new(replica.Snapshot)})
@@ -401,7 +401,7 @@ func TestIndexIsBuiltAgain(t *testing.T) {
 		"a search meets damage": func(f *fixture) {
 			overwrite(f, 2*4096) // the list of parts
 			f.must(f.open())
-			for err := errSlow; err == errSlow; {
+			for err := errSearchTimeout; err == errSearchTimeout; {
 				_, _, err = f.find(f.Context(), f.parse("word"), f.query("ada"))
 			}
 		},

@@ -13,35 +13,35 @@ import (
 // indexPart is the FTS5 table that holds the messages in one range of log entries. To erase a text, the index rewrites
 // the table that held it, so the size of a part bounds that work regardless of the size of the index. Edits mostly
 // affect the newest parts, and retention the oldest.
-type part struct {
+type indexPart struct {
 	entryRange // ends where the next part begins
 	table      string
 	bytes      int // total size of the documents that were added
 	// hasDeletions is set if a document was removed since the last rewrite. FTS5 only marks a document as deleted, and
 	// keeps its terms.
-	stale bool
+	hasDeletions bool
 }
 
 // partBytes is the target size of a part, which is about 40,000 messages of a dozen words.
 const partBytes = 8 << 20
 
-func newPart(from uint64) part {
-	return part{entryRange: entryRange{from, math.MaxInt64}, table: "message_" + strconv.FormatUint(from, 10)}
+func newPart(from uint64) indexPart {
+	return indexPart{entryRange: entryRange{from, math.MaxInt64}, table: "message_" + strconv.FormatUint(from, 10)}
 }
 
 // sql returns query with $part replaced by the table's name.
-func (p *part) sql(query string) string { return strings.ReplaceAll(query, "$part", p.table) }
+func (p *indexPart) sql(query string) string { return strings.ReplaceAll(query, "$part", p.table) }
 
 // readParts returns all parts, oldest first.
-func readParts(ctx context.Context, tx *sql.Tx) (parts []part, err error) {
+func readParts(ctx context.Context, tx *sql.Tx) (parts []indexPart, err error) {
 	rows, err := tx.QueryContext(ctx, "SELECT id, bytes, stale FROM part ORDER BY id")
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
 	for rows.Next() {
-		var stored part
-		if err := rows.Scan(&stored.from, &stored.bytes, &stored.stale); err != nil {
+		var stored indexPart
+		if err := rows.Scan(&stored.from, &stored.bytes, &stored.hasDeletions); err != nil {
 			return nil, err
 		}
 		if len(parts) > 0 {
@@ -49,14 +49,14 @@ func readParts(ctx context.Context, tx *sql.Tx) (parts []part, err error) {
 		}
 		p := newPart(stored.from)
 		p.bytes = stored.bytes
-		p.stale = stored.stale
+		p.hasDeletions = stored.hasDeletions
 		parts = append(parts, p)
 	}
 	return parts, rows.Err()
 }
 
 // partOf returns the part whose range contains entry, or nil if entry precedes all parts.
-func partOf(parts []part, entry uint64) *part {
+func partOf(parts []indexPart, entry uint64) *indexPart {
 	if i := sort.Search(len(parts), func(i int) bool { return parts[i].from > entry }); i > 0 {
 		return &parts[i-1]
 	}
@@ -72,9 +72,9 @@ const mergeSQL = "INSERT INTO $part($part) VALUES ('optimize')"
 
 // ensurePart ensures that there is a part with spare capacity for a batch's new messages, which start at entry. It
 // returns all parts.
-func (u *update) makeRoom(parts []part, b *batch, entry uint64, partBytes int) []part {
+func (u *writeTx) ensurePart(parts []indexPart, b *batch, entry uint64, partBytes int) []indexPart {
 	if b.fillsGap() {
-		return u.makeRoomInGap(parts, b.gap, partBytes)
+		return u.ensureGapPart(parts, b.gap, partBytes)
 	}
 	if len(parts) > 0 {
 		last := &parts[len(parts)-1]
@@ -89,7 +89,7 @@ func (u *update) makeRoom(parts []part, b *batch, entry uint64, partBytes int) [
 	return append(parts, u.create(entry))
 }
 
-func (u *update) create(from uint64) part {
+func (u *writeTx) create(from uint64) indexPart {
 	p := newPart(from)
 	u.exec(p.sql(createSQL))
 	u.exec("INSERT INTO part VALUES (?, 0, false)", from)
@@ -97,11 +97,11 @@ func (u *update) create(from uint64) part {
 }
 
 // remove removes a message from search results. Its terms stay in the file until the part is rewritten.
-func (u *update) remove(p *part, entry uint64) {
+func (u *writeTx) remove(p *indexPart, entry uint64) {
 	u.exec("DELETE FROM "+p.table+" WHERE rowid = ?", entry)
 	u.exec("DELETE FROM origin WHERE id = ?", entry)
-	if !p.stale {
-		p.stale = true
+	if !p.hasDeletions {
+		p.hasDeletions = true
 		u.exec("UPDATE part SET stale = true WHERE id = ?", p.from)
 	}
 }
@@ -109,7 +109,7 @@ func (u *update) remove(p *part, entry uint64) {
 // rewrite erases all traces of removed messages from a part. Merging produces a single segment without their terms. But
 // when SQLite moves a row to another page, a copy may remain in the old page's unused space, even with secure_delete.
 // Both tables that hold terms are therefore emptied, which zeroes their pages, and then refilled.
-func (u *update) rewrite(p *part) {
+func (u *writeTx) rewrite(p *indexPart) {
 	u.exec(p.sql(mergeSQL))
 	for _, table := range []string{p.table + "_data", p.table + "_idx"} {
 		u.exec("CREATE TEMP TABLE kept AS SELECT * FROM " + table)
@@ -121,7 +121,7 @@ func (u *update) rewrite(p *part) {
 }
 
 // drop deletes a part with all its messages.
-func (u *update) drop(p *part) {
+func (u *writeTx) drop(p *indexPart) {
 	u.exec("DROP TABLE " + p.table)
 	u.exec("DELETE FROM origin WHERE id >= ? AND id < ?", p.from, p.before)
 	u.exec("DELETE FROM part WHERE id = ?", p.from)

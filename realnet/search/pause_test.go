@@ -15,7 +15,7 @@ import (
 func TestIndexRestsWhenItHasCaughtUp(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		ctx, stop := context.WithTimeout(t.Context(), 3*followEvery)
+		ctx, stop := context.WithTimeout(t.Context(), 3*pollInterval)
 		defer stop()
 		reads := 0
 		rows := func(ranges []row.Range) (replica.Rows, error) {
@@ -24,12 +24,12 @@ func TestIndexRestsWhenItHasCaughtUp(t *testing.T) {
 				t.Error("the index has read the store 100 times within three seconds")
 				stop()
 			}
-			return replica.Rows{Index: 100 * floodRate, Sets: make([][]row.Row, len(ranges))}, nil
+			return replica.Rows{Index: 100 * burstRate, Sets: make([][]row.Row, len(ranges))}, nil
 		}
 		x := New(Config{Dir: dir, Rows: rows, Spare: func() int64 { return 1 << 40 },
 			Log: slog.New(slog.DiscardHandler)}, false)
 		x.follow(ctx)
-		if at := x.progress.Load(); at.off != nil || at.messages != 100*floodRate {
+		if at := x.progress.Load(); at.unavailable != nil || at.messages != 100*burstRate {
 			t.Errorf("the index is at %+v", at)
 		}
 		x.close()

@@ -31,7 +31,7 @@ func (d *document) traits() (traits replica.Traits) {
 	if hasLink(d.body) {
 		traits |= replica.HasLink
 	}
-	if d.keepsFiles || namesFile(d.body) {
+	if d.keepsFiles || listsAttachment(d.body) {
 		traits |= replica.HasFile
 	}
 	if d.inThread {
@@ -51,7 +51,7 @@ func hasLink(body string) bool {
 
 // listsAttachment reports whether body has an attachment line as written by chat.WithFiles. The text is checked because
 // an import can add the file itself later, without an edit. The replica verifies that the file exists.
-func namesFile(body string) bool {
+func listsAttachment(body string) bool {
 	return strings.HasPrefix(body, "[file: ") || strings.Contains(body, "\n[file: ")
 }
 
@@ -59,7 +59,7 @@ func namesFile(body string) bool {
 func editedWithFiles(rows Rows, edits []chat.Revision) (map[uint64]bool, error) {
 	var ranges []row.Range
 	for _, e := range edits {
-		if e.Body != "" && !namesFile(e.Body) {
+		if e.Body != "" && !listsAttachment(e.Body) {
 			listed := chat.FileList(chat.Summary{ID: e.Conversation, First: e.Seq})
 			listed.To = listed.From
 			ranges = append(ranges, listed)
@@ -78,7 +78,7 @@ func editedWithFiles(rows Rows, edits []chat.Revision) (map[uint64]bool, error) 
 }
 
 // rootRef identifies a thread root in the way that a reply refers to it.
-type place struct {
+type rootRef struct {
 	conversation chat.ConversationID
 	seq          uint64
 }
@@ -87,12 +87,12 @@ type place struct {
 // an earlier batch is reindexed as if it had been edited.
 func (b *batch) markRoots(rows Rows) error {
 	for i, d := range b.documents {
-		if at := (place{d.conversation, d.seq}); b.roots[at] && !d.edited {
+		if at := (rootRef{d.conversation, d.seq}); b.threadRoots[at] && !d.edited {
 			b.documents[i].inThread = true
-			delete(b.roots, at)
+			delete(b.threadRoots, at)
 		}
 	}
-	for some := range slices.Chunk(slices.Collect(maps.Keys(b.roots)), rowsAtOnce) {
+	for some := range slices.Chunk(slices.Collect(maps.Keys(b.threadRoots)), rowsPerRead) {
 		roots, err := readRoots(rows, some)
 		if err != nil {
 			return err
@@ -103,7 +103,7 @@ func (b *batch) markRoots(rows Rows) error {
 			documents[i].edited = true
 			documents[i].inThread = true
 		}
-		if err := b.addWithPresentTexts(rows, documents); err != nil {
+		if err := b.addWithCurrentTexts(rows, documents); err != nil {
 			return err
 		}
 	}
@@ -111,7 +111,7 @@ func (b *batch) markRoots(rows Rows) error {
 }
 
 // readRoots loads the given thread roots, looking up each one's log entry in its activity row. It omits erased roots.
-func readRoots(rows Rows, places []place) ([]chat.Message, error) {
+func readRoots(rows Rows, places []rootRef) ([]chat.Message, error) {
 	var ofActivities, ofMessages []row.Range
 	for _, at := range places {
 		ofActivities = append(ofActivities, chat.ActivityRanges(at.conversation, at.seq, at.seq)...)

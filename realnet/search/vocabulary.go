@@ -18,17 +18,17 @@ type vocabulary struct {
 
 	// unloadedBelow is a log index. The terms of parts that start below it haven't been loaded into the filter yet.
 	// Only the writer changes it.
-	unread atomic.Uint64
+	unloadedBelow atomic.Uint64
 }
 
 func newVocabulary() *vocabulary {
 	v := &vocabulary{seed: maphash.MakeSeed()}
-	v.unread.Store(math.MaxInt64)
+	v.unloadedBelow.Store(math.MaxInt64)
 	return v
 }
 
 // bitPositions returns the positions of a term's three bits in the filter.
-func (v *vocabulary) placesOf(term string) (places [3]uint64) {
+func (v *vocabulary) bitPositions(term string) (places [3]uint64) {
 	hash := maphash.String(v.seed, term)
 	for i := range places {
 		places[i] = (hash + uint64(i)*(hash>>32)) % uint64(64*len(v.bits))
@@ -39,20 +39,20 @@ func (v *vocabulary) placesOf(term string) (places [3]uint64) {
 // add inserts a space-separated list of terms into the filter.
 func (v *vocabulary) add(terms string) {
 	for term := range strings.SplitSeq(terms, " ") {
-		for _, at := range v.placesOf(term) {
+		for _, at := range v.bitPositions(term) {
 			v.bits[at/64].Or(1 << (at % 64))
 		}
 	}
 }
 
-func (v *vocabulary) isComplete() bool { return v.unread.Load() == 0 }
+func (v *vocabulary) isComplete() bool { return v.unloadedBelow.Load() == 0 }
 
 // mayHave reports whether any message may contain term. It never returns a false negative.
 func (v *vocabulary) mayHave(term string) bool {
 	if !v.isComplete() {
 		return true
 	}
-	for _, at := range v.placesOf(term) {
+	for _, at := range v.bitPositions(term) {
 		if v.bits[at/64].Load()&(1<<(at%64)) == 0 {
 			return false
 		}
@@ -61,7 +61,7 @@ func (v *vocabulary) mayHave(term string) bool {
 }
 
 // readVocabulary loads the terms of one more part into the Bloom filter, newest part first.
-func (f file) readVocabulary() error {
+func (f indexDB) readVocabulary() error {
 	if f.vocabulary.isComplete() {
 		return nil
 	}
@@ -75,18 +75,18 @@ func (f file) readVocabulary() error {
 		return err
 	}
 	unread := uint64(0)
-	if p := partOf(parts, f.vocabulary.unread.Load()-1); p != nil {
+	if p := partOf(parts, f.vocabulary.unloadedBelow.Load()-1); p != nil {
 		unread = p.from
 		err = p.eachTerm(tx, f.vocabulary.add)
 	}
 	if err == nil {
-		f.vocabulary.unread.Store(unread)
+		f.vocabulary.unloadedBelow.Store(unread)
 	}
 	return err
 }
 
 // eachTerm calls take for each term in the part, except the reader and author terms, which aren't words.
-func (p *part) eachTerm(tx *sql.Tx, take func(term string)) error {
+func (p *indexPart) eachTerm(tx *sql.Tx, take func(term string)) error {
 	if _, err := tx.Exec(p.sql("CREATE VIRTUAL TABLE temp.vocabulary USING fts5vocab(main, $part, row)")); err != nil {
 		return err
 	}

@@ -221,7 +221,7 @@ func (h *history) erase(i int) {
 }
 
 func (h *history) follow() {
-	for b, err := h.step(); b == nil || b.through() < b.stored; b, err = h.step() {
+	for b, err := h.step(); b == nil || b.through() < b.storeIndex; b, err = h.step() {
 		h.must(err)
 	}
 }
@@ -283,7 +283,7 @@ func TestPurgeLeavesNoByte(t *testing.T) {
 				h.follow()
 				held += len(h.left(h.erased))
 				if h.IntN(2) == 0 {
-					h.must(h.forget(t.Context(), false))
+					h.must(h.eraseAllParts(t.Context(), false))
 					h.answers()
 				}
 				h.purge()
@@ -309,7 +309,7 @@ func (h *history) act() {
 	case n < 599:
 		h.close()
 	default:
-		h.must(h.discard(errBroken))
+		h.must(h.discard(errIndexFailed))
 	}
 }
 
@@ -360,13 +360,13 @@ func TestPurgeOfLaggingIndex(t *testing.T) {
 	h := newHistory(t, 1)
 	h.send()
 	h.follow()
-	for range rowsAtOnce {
-		h.say("ada", "ada", strings.Repeat(" ", batchBytes/rowsAtOnce)+".")
+	for range rowsPerRead {
+		h.say("ada", "ada", strings.Repeat(" ", batchBytes/rowsPerRead)+".")
 	}
 	h.send()
 	h.edit(&h.live[0])
 	h.edit(&h.live[1])
-	if b, err := h.step(); err != nil || b.messages == b.stored {
+	if b, err := h.step(); err != nil || b.messages == b.storeIndex {
 		t.Fatalf("the index does not lag: %v", err)
 	}
 	h.purge()
@@ -412,7 +412,7 @@ func TestRunForgetsDeletedRoom(t *testing.T) {
 	}
 	running.Go(func() {
 		for ctx.Err() == nil {
-			if m := h.Find(ctx, q, time.Now()); ctx.Err() == nil && m.Code != chat.OK && m.Why != errSlow.Error() {
+			if m := h.Find(ctx, q, time.Now()); ctx.Err() == nil && m.Code != chat.OK && m.Why != errSearchTimeout.Error() {
 				t.Errorf("a search beside the purge: %s", m.Why)
 			}
 		}

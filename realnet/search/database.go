@@ -30,7 +30,7 @@ const (
 	fileName = "index.db"
 	// indexFormat identifies the schema and the tokenisation rules. Release 0.2 used "1". A file with any other format
 	// is rebuilt.
-	format = "4/" + words.Version
+	indexFormat = "4/" + words.Version
 )
 
 var errOtherFormat = errors.New("it is of another version")
@@ -96,19 +96,19 @@ func anyAuthor(uids []chat.UID) string {
 }
 
 // indexDB is the open SQLite database of the index.
-type file struct {
+type indexDB struct {
 	*sql.DB
-	vocabulary *vocabulary
-	patience   time.Duration // a partial search starts no further part after this long
+	vocabulary     *vocabulary
+	partialTimeout time.Duration // a partial search starts no further part after this long
 }
 
 // openFile opens or creates the database in dir, and returns the log position up to which it is complete.
-func openFile(dir, history string) (f file, at position, err error) {
+func openFile(dir, history string) (f indexDB, at logPosition, err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
-		return file{}, at, err
+		return indexDB{}, at, err
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
-		return file{}, at, err
+		return indexDB{}, at, err
 	}
 	name := url.URL{Scheme: "file", Path: filepath.Join(dir, fileName), RawQuery: pragmas}
 	if vfs := shmguard.VFS(); vfs != "" {
@@ -119,47 +119,47 @@ func openFile(dir, history string) (f file, at position, err error) {
 		_ = made.Close()
 	}
 	if f.DB, err = sql.Open("sqlite", name.String()); err != nil {
-		return file{}, at, err
+		return indexDB{}, at, err
 	}
 	f.SetMaxIdleConns(Searchers + 1)
 	f.vocabulary = newVocabulary()
-	f.patience = partialAfter
-	history = format + " " + history
+	f.partialTimeout = partialAfter
+	history = indexFormat + " " + history
 	var stored string
 	_, err = f.Exec(filePragmas+schema+gapSchema+"INSERT OR IGNORE INTO progress VALUES (1, ?, 0)", history)
 	if err == nil {
 		err = f.QueryRow("SELECT history, progress.through, edits.through FROM progress, edits").Scan(&stored,
 			&at.messages, &at.edits)
 	}
-	stored = strings.TrimPrefix(stored, hasGaps)
+	stored = strings.TrimPrefix(stored, incompletePrefix)
 	switch {
 	case err != nil:
-	case !strings.HasPrefix(stored, format+" "):
+	case !strings.HasPrefix(stored, indexFormat+" "):
 		err = errOtherFormat
 	case stored != history:
 		err = errors.New("it is of another cluster or epoch")
 	}
 	if err != nil {
-		return file{}, at, errors.Join(fmt.Errorf("open the index: %w", err), f.Close())
+		return indexDB{}, at, errors.Join(fmt.Errorf("open the index: %w", err), f.Close())
 	}
 	return f, at, nil
 }
 
 // writeTx is a write transaction on the index. It keeps its first error, after which its methods do nothing.
-type update struct {
+type writeTx struct {
 	tx       *sql.Tx
 	prepared map[string]*sql.Stmt
 	err      error
 }
 
 // update runs change in a write transaction, and commits it unless a statement has failed.
-func (f file) update(change func(*update)) error {
+func (f indexDB) update(change func(*writeTx)) error {
 	tx, err := f.Begin()
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
-	u := &update{tx: tx, prepared: map[string]*sql.Stmt{}}
+	u := &writeTx{tx: tx, prepared: map[string]*sql.Stmt{}}
 	change(u)
 	if u.err != nil {
 		return u.err
@@ -167,7 +167,7 @@ func (f file) update(change func(*update)) error {
 	return tx.Commit()
 }
 
-func (u *update) exec(query string, args ...any) {
+func (u *writeTx) exec(query string, args ...any) {
 	if u.err == nil && u.prepared[query] == nil {
 		u.prepared[query], u.err = u.tx.Prepare(query)
 	}
@@ -177,25 +177,25 @@ func (u *update) exec(query string, args ...any) {
 }
 
 // write stores a batch in one transaction. New messages start a new part if the last one has reached partBytes.
-func (f file) write(b *batch, partBytes int) error {
-	return f.update(func(u *update) {
-		var parts []part
+func (f indexDB) write(b *batch, partBytes int) error {
+	return f.update(func(u *writeTx) {
+		var parts []indexPart
 		parts, u.err = readParts(context.Background(), u.tx)
 		if b.fillsGap() {
 			u.shrinkGap(b)
 		}
-		var target *part // the part that receives the new messages
+		var target *indexPart // the part that receives the new messages
 		added := 0
 		for _, d := range b.documents {
 			if d.edited && d.inThread {
 				u.noteRootInGap(d.entry)
 			}
-			if (d.edited && !u.withdraw(parts, &d)) || d.body == "" || b.erased.cover(&d) {
+			if (d.edited && !u.removePreviousText(parts, &d)) || d.body == "" || b.erased.covers(&d) {
 				continue
 			}
 			if !d.edited {
 				if added == 0 {
-					parts = u.makeRoom(parts, b, d.entry, partBytes)
+					parts = u.ensurePart(parts, b, d.entry, partBytes)
 					target = partOf(parts, d.entry)
 				}
 				added += d.bytes()
@@ -213,20 +213,20 @@ func (f file) write(b *batch, partBytes int) error {
 				u.exec(target.sql(mergeSQL))
 			}
 		}
-		for day, s := range b.days() {
+		for day, s := range b.entriesByDay() {
 			u.exec("INSERT INTO day VALUES (?1, ?2, ?3) ON CONFLICT DO UPDATE SET first = min(first, ?2), last = max(last, ?3)",
 				day, s.from, s.before-1)
 		}
-		u.setPosition(b.position)
+		u.setPosition(b.logPosition)
 	})
 }
 
-func (u *update) setPosition(at position) {
+func (u *writeTx) setPosition(at logPosition) {
 	u.exec("UPDATE progress SET through = ?", at.messages)
 	u.exec("UPDATE edits SET through = ?", at.edits)
 }
 
-func (u *update) insert(p *part, d *document, terms string, a chat.Audience) {
+func (u *writeTx) insert(p *indexPart, d *document, terms string, a chat.Audience) {
 	readers := conversationTerm(d.conversation)
 	if a.Public {
 		readers += " " + publicTerm
@@ -242,7 +242,7 @@ func (u *update) insert(p *part, d *document, terms string, a chat.Audience) {
 // removePreviousText removes an edited message's previous text from the index, and copies its author and date into d.
 // It reports whether the message must be indexed again. That isn't the case if the message is a notice, has been
 // erased, or is a thread root that is already indexed as one.
-func (u *update) withdraw(parts []part, d *document) bool {
+func (u *writeTx) removePreviousText(parts []indexPart, d *document) bool {
 	wasInThread := false
 	if u.err == nil {
 		origin := u.tx.QueryRow("SELECT author, date, in_thread FROM origin WHERE id = ?", d.entry)
@@ -266,26 +266,28 @@ func (u *update) withdraw(parts []part, d *document) bool {
 }
 
 // searchScope restricts a query to a range of entries and dates, and excludes some rooms.
-type scope struct {
+type searchScope struct {
 	entryRange
-	anyOrigin    bool // true if since, until and excludedRooms need not be checked
-	since, until int64
+	skipOriginCheck bool // true if since, until and excludedRooms need not be checked
+	since, until    int64
 	// excludedRooms is checked against the origin table, because hundreds of NOT terms would be slow in FTS5.
-	hidden []chat.ConversationID
-	stopBy time.Time // when a partial search stops; zero for other searches
+	excludedRooms []chat.ConversationID
+	deadline      time.Time // when a partial search stops; zero for other searches
 }
 
 // partialResultError means that a partial search ran out of time. Its hits are complete from this entry onwards.
-type stoppedAt uint64
+type partialResultError uint64
 
-func (s stoppedAt) Error() string { return fmt.Sprintf("the search stopped at entry %d", uint64(s)) }
+func (s partialResultError) Error() string {
+	return fmt.Sprintf("the search stopped at entry %d", uint64(s))
+}
 
-func (f file) scopeOf(ctx context.Context, q *replica.Match) (scope, error) {
+func (f indexDB) scopeOf(ctx context.Context, q *replica.Match) (searchScope, error) {
 	anyDate := q.Filter.Since == 0 && q.Filter.Until == 0
-	s := scope{entryRange{before: q.Before}, anyDate && len(q.Hidden) == 0,
+	s := searchScope{entryRange{before: q.Before}, anyDate && len(q.Hidden) == 0,
 		cmp.Or(q.Filter.Since, math.MinInt64), cmp.Or(q.Filter.Until, math.MaxInt64), slices.Clone(q.Hidden), time.Time{}}
 	if q.Partial {
-		s.stopBy = time.Now().Add(f.patience)
+		s.deadline = time.Now().Add(f.partialTimeout)
 	}
 	if anyDate {
 		return s, nil
@@ -297,7 +299,7 @@ func (f file) scopeOf(ctx context.Context, q *replica.Match) (scope, error) {
 
 // find returns the entries of the newest messages that match query and q's filter, and that the searching user may
 // read. The empty query matches every message. The entries are also valid when the error is a partialResultError.
-func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (entries []uint64, err error) {
+func (f indexDB) find(ctx context.Context, query words.Query, q *replica.Match) (entries []uint64, err error) {
 	within, err := f.scopeOf(ctx, q)
 	if err != nil {
 		return nil, err
@@ -327,21 +329,21 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 		readers := strings.Join(slices.Sorted(maps.Keys(first)), " OR ")
 		var hits []document
 		hits, err = f.match(ctx, query.FTS5("("+readers+")"+filters), within, q.Limit)
-		if err != nil && !errors.As(err, new(stoppedAt)) {
+		if err != nil && !errors.As(err, new(partialResultError)) {
 			return nil, err
 		}
 		for _, h := range hits {
 			within.before = h.entry
 			switch term := conversationTerm(h.conversation); {
-			case slices.Contains(within.hidden, h.conversation):
+			case slices.Contains(within.excludedRooms, h.conversation):
 			case h.seq >= first[term]:
 				entries = append(entries, h.entry)
 			default:
 				// The room's remaining hits also predate the user's membership. Exclude the room explicitly, because
 				// publicTerm still matches it if an import has made it private.
 				delete(first, term)
-				within.hidden = append(within.hidden, h.conversation)
-				within.anyOrigin = false
+				within.excludedRooms = append(within.excludedRooms, h.conversation)
+				within.skipOriginCheck = false
 			}
 		}
 		if len(hits) < q.Limit {
@@ -352,19 +354,19 @@ func (f file) find(ctx context.Context, query words.Query, q *replica.Match) (en
 }
 
 // match runs an FTS5 query against each part, newest first, until it has limit hits.
-func (f file) match(ctx context.Context, expression string, s scope, limit int) (hits []document, err error) {
+func (f indexDB) match(ctx context.Context, expression string, s searchScope, limit int) (hits []document, err error) {
 	tx, err := f.BeginTx(ctx, nil) // the transaction keeps parts from being dropped meanwhile
 	if err != nil {
 		return nil, err
 	}
 	defer tx.Rollback()
 	parts, err := readParts(ctx, tx)
-	var reached stoppedAt // stays 0 until a partial search has made progress
+	var reached partialResultError // stays 0 until a partial search has made progress
 	for _, p := range slices.Backward(parts) {
 		if err != nil || len(hits) == limit || p.from >= s.before || s.from >= p.before {
 			continue
 		}
-		if reached != 0 && !time.Now().Before(s.stopBy) {
+		if reached != 0 && !time.Now().Before(s.deadline) {
 			return hits, reached
 		}
 		complete := hits
@@ -372,19 +374,19 @@ func (f file) match(ctx context.Context, expression string, s scope, limit int) 
 		if reached != 0 && ctx.Err() != nil {
 			return complete, reached
 		}
-		if !s.stopBy.IsZero() {
-			reached = stoppedAt(p.from)
+		if !s.deadline.IsZero() {
+			reached = partialResultError(p.from)
 		}
 	}
 	return hits, err
 }
 
 // match searches this part and appends its results to hits, up to a total of limit.
-func (p *part) match(
-	ctx context.Context, tx *sql.Tx, hits []document, expression string, s scope, limit int,
+func (p *indexPart) match(
+	ctx context.Context, tx *sql.Tx, hits []document, expression string, s searchScope, limit int,
 ) ([]document, error) {
-	hidden, _ := json.Marshal(append([]chat.ConversationID{}, s.hidden...)) // can't fail
-	rows, err := tx.QueryContext(ctx, p.sql(matchSQL), expression, s.from, s.before, limit-len(hits), s.anyOrigin,
+	hidden, _ := json.Marshal(append([]chat.ConversationID{}, s.excludedRooms...)) // can't fail
+	rows, err := tx.QueryContext(ctx, p.sql(matchSQL), expression, s.from, s.before, limit-len(hits), s.skipOriginCheck,
 		s.since, s.until, string(hidden))
 	if err != nil {
 		return nil, err
@@ -402,7 +404,7 @@ func (p *part) match(
 
 // isCorruption reports whether err indicates a broken index file, as opposed to a transient problem such as a lack of
 // file descriptors.
-func isDamage(err error) bool {
+func isCorruption(err error) bool {
 	var e *sqlite.Error
 	passing := []int{lib.SQLITE_BUSY, lib.SQLITE_NOMEM, lib.SQLITE_INTERRUPT, lib.SQLITE_CANTOPEN}
 	return !errors.As(err, &e) || !slices.Contains(passing, e.Code()&0xff)

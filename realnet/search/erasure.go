@@ -23,14 +23,14 @@ import (
 // erasures is an immutable summary of which messages have been erased in bulk. It is derived from the stored rows, so
 // it also covers erasures that arrive in a snapshot.
 type erasures struct {
-	last     uint64                         // log index of the latest erasure of any kind, when the rows were read
-	version  uint64                         // value of lastErasure when the maps last changed, or 0 if they are empty
-	through  map[chat.ConversationID]uint64 // highest erased sequence number, by conversation
-	accounts map[chat.UID]bool
+	lastErasure   uint64                         // log index of the latest erasure of any kind, when the rows were read
+	version       uint64                         // value of lastErasure when the maps last changed, or 0 if they are empty
+	erasedThrough map[chat.ConversationID]uint64 // highest erased sequence number, by conversation
+	accounts      map[chat.UID]bool
 }
 
-func (e *erasures) cover(d *document) bool {
-	return d.seq <= e.through[d.conversation] || e.accounts[d.owner()]
+func (e *erasures) covers(d *document) bool {
+	return d.seq <= e.erasedThrough[d.conversation] || e.accounts[d.owner()]
 }
 
 // refresh returns the store's current erasures, which is e itself if nothing has been erased since.
@@ -40,7 +40,7 @@ func (e *erasures) refresh(rows Rows) (*erasures, error) {
 		return nil, err
 	}
 	last := chat.LastErasureOf(view.Sets[0])
-	if last == e.last {
+	if last == e.lastErasure {
 		return e, nil
 	}
 	if view, err = rows(chat.ErasureRanges()); err != nil {
@@ -49,23 +49,23 @@ func (e *erasures) refresh(rows Rows) (*erasures, error) {
 	stored, err := chat.ErasuresOf(slices.Concat(view.Sets...))
 	now := &erasures{last, last, map[chat.ConversationID]uint64{}, map[chat.UID]bool{}}
 	for _, s := range stored.Conversations {
-		now.through[s.Conversation] = s.Through
+		now.erasedThrough[s.Conversation] = s.Through
 	}
 	for _, id := range stored.Rooms {
-		now.through[id] = math.MaxUint64
+		now.erasedThrough[id] = math.MaxUint64
 	}
 	for _, uid := range stored.Accounts {
 		now.accounts[uid] = true
 	}
-	if maps.Equal(now.through, e.through) && maps.Equal(now.accounts, e.accounts) {
+	if maps.Equal(now.erasedThrough, e.erasedThrough) && maps.Equal(now.accounts, e.accounts) {
 		now.version = e.version
 	}
 	return now, err
 }
 
 const (
-	forgetShare = 4           // erasure runs for 1/4 of the time, so that it doesn't slow down sends
-	purgeWait   = time.Minute // how long Purge waits for the index to read the edits
+	purgeTimeDivisor = 4           // erasure runs for 1/4 of the time, so that it doesn't slow down sends
+	purgeWaitTimeout = time.Minute // how long Purge waits for the index to read the edits
 )
 
 // followErasures removes erased messages from the search results whenever there are new erasures, until ctx is
@@ -76,7 +76,7 @@ func (x *Index) followErasures(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-x.newErasures:
-			_ = x.forget(ctx, false) // a failure is logged and discards the index
+			_ = x.eraseAllParts(ctx, false) // a failure is logged and discards the index
 		}
 	}
 }
@@ -85,14 +85,14 @@ func (x *Index) followErasures(ctx context.Context) {
 // replaced or erased up to the entry through, and the space has been returned to the file system. The store must
 // already contain that entry, and Run must be running. Searches continue meanwhile.
 func (x *Index) Purge(ctx context.Context, through raft.Index) error {
-	waiting, stop := context.WithTimeout(ctx, purgeWait)
+	waiting, stop := context.WithTimeout(ctx, purgeWaitTimeout)
 	defer stop()
-	if !x.awaitProgress(waiting, func(p *progress) bool {
-		return p.off != errStarting && (p.off != nil || p.edits >= through)
+	if !x.awaitProgress(waiting, func(p *indexState) bool {
+		return p.unavailable != errStarting && (p.unavailable != nil || p.edits >= through)
 	}) {
 		return fmt.Errorf("the search index has not reached entry %d: %w", through, waiting.Err())
 	}
-	if err := x.forget(ctx, true); err != nil {
+	if err := x.eraseAllParts(ctx, true); err != nil {
 		return fmt.Errorf("purge the search index: %w", err)
 	}
 	return nil
@@ -100,17 +100,17 @@ func (x *Index) Purge(ctx context.Context, through raft.Index) error {
 
 // eraseAllParts makes one pass over the parts and removes the erased messages from each. If bytes is true, it also
 // removes their terms from the disk.
-func (x *Index) forget(ctx context.Context, bytes bool) error {
+func (x *Index) eraseAllParts(ctx context.Context, bytes bool) error {
 	select {
-	case x.forgetting <- struct{}{}:
-		defer func() { <-x.forgetting }()
+	case x.erasureSlot <- struct{}{}:
+		defer func() { <-x.erasureSlot }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	for from := uint64(0); from != math.MaxInt64; {
 		next := uint64(math.MaxInt64)
-		took, err := x.change(func() (err error) {
-			next, err = x.forgetInPart(from, bytes)
+		took, err := x.withWriter(func() (err error) {
+			next, err = x.eraseNextPart(from, bytes)
 			return err
 		})
 		from = next
@@ -118,7 +118,7 @@ func (x *Index) forget(ctx context.Context, bytes bool) error {
 			return err
 		}
 		select {
-		case <-time.After((forgetShare - 1) * took):
+		case <-time.After((purgeTimeDivisor - 1) * took):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -126,7 +126,7 @@ func (x *Index) forget(ctx context.Context, bytes bool) error {
 	if !bytes {
 		return nil
 	}
-	_, err := x.change(x.emptyWAL)
+	_, err := x.withWriter(x.emptyWAL)
 	return err
 }
 
@@ -135,10 +135,10 @@ var errNotReady = errors.New("it is closed, or cannot read the store")
 // withWriter calls write with the writer lock held, and returns how long that took. If write fails or the index is
 // disabled, it deletes the index file instead. That is safe, because a rebuilt index never contains previously erased
 // messages.
-func (x *Index) change(write func() error) (time.Duration, error) {
+func (x *Index) withWriter(write func() error) (time.Duration, error) {
 	x.writer.Lock()
 	defer x.writer.Unlock()
-	if x.progress.Load().off != nil {
+	if x.progress.Load().unavailable != nil {
 		return 0, os.RemoveAll(x.cfg.Dir)
 	}
 	if x.file.DB == nil || x.erased == nil {
@@ -148,32 +148,32 @@ func (x *Index) change(write func() error) (time.Duration, error) {
 	err := write()
 	if err != nil && err != errWALInUse {
 		x.cfg.Log.Warn("the search index cannot forget what was erased, and is built again", "err", err)
-		err = x.discard(errBroken)
+		err = x.discard(errIndexFailed)
 	}
 	return time.Since(begin), err
 }
 
 // eraseNextPart processes the first part that starts at or after from and needs work, and returns the entry at which
 // that part ends.
-func (x *Index) forgetInPart(from uint64, bytes bool) (next uint64, err error) {
+func (x *Index) eraseNextPart(from uint64, bytes bool) (next uint64, err error) {
 	next = math.MaxInt64
-	err = x.file.update(func(u *update) {
-		var parts []part
+	err = x.file.update(func(u *writeTx) {
+		var parts []indexPart
 		parts, u.err = readParts(context.Background(), u.tx)
-		i := slices.IndexFunc(parts, func(p part) bool {
-			return p.from >= from && (x.checked[p.from] != x.erased.version || (bytes && p.stale))
+		i := slices.IndexFunc(parts, func(p indexPart) bool {
+			return p.from >= from && (x.erasureVersions[p.from] != x.erased.version || (bytes && p.hasDeletions))
 		})
 		if i < 0 {
 			return
 		}
 		p := &parts[i]
 		next = p.before
-		if x.checked[p.from] != x.erased.version && !u.removeErased(p, x.erased) {
-			delete(x.checked, p.from)
+		if x.erasureVersions[p.from] != x.erased.version && !u.removeErased(p, x.erased) {
+			delete(x.erasureVersions, p.from)
 			return
 		}
-		x.checked[p.from] = x.erased.version // safe before the commit, since a failure deletes the index
-		if bytes && p.stale {
+		x.erasureVersions[p.from] = x.erased.version // safe before the commit, since a failure deletes the index
+		if bytes && p.hasDeletions {
 			u.rewrite(p)
 		}
 	})
@@ -182,11 +182,11 @@ func (x *Index) forgetInPart(from uint64, bytes bool) (next uint64, err error) {
 
 // removeErased removes the erased messages from a part, and reports whether any messages remain. If none do, it drops
 // the part.
-func (u *update) removeErased(p *part, e *erasures) bool {
+func (u *writeTx) removeErased(p *indexPart, e *erasures) bool {
 	var erased []uint64
 	var others bool
 	if u.err == nil {
-		erased, others, u.err = p.erased(u.tx, e)
+		erased, others, u.err = p.listErased(u.tx, e)
 	}
 	if !others {
 		u.drop(p)
@@ -199,7 +199,7 @@ func (u *update) removeErased(p *part, e *erasures) bool {
 }
 
 // listErased returns the entries of the part's erased messages, and reports whether the part has any other messages.
-func (p *part) erased(tx *sql.Tx, e *erasures) (entries []uint64, others bool, err error) {
+func (p *indexPart) listErased(tx *sql.Tx, e *erasures) (entries []uint64, others bool, err error) {
 	rows, err := tx.Query("SELECT id, author, conversation, seq FROM origin WHERE id >= ? AND id < ? ORDER BY id",
 		p.from, p.before)
 	if err != nil {
@@ -211,7 +211,7 @@ func (p *part) erased(tx *sql.Tx, e *erasures) (entries []uint64, others bool, e
 		if err := rows.Scan(&entry, &author, &conversation, &seq); err != nil {
 			return nil, false, err
 		}
-		if e.cover(
+		if e.covers(
 			&document{author: chat.UID(author), conversation: chat.ConversationID(conversation), seq: uint64(seq)},
 		) {
 			entries = append(entries, uint64(entry))
