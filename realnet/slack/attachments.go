@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-var namedDots = map[string]string{"good": "🟢", "green": "🟢", "warning": "🟡", "yellow": "🟡", "orange": "🟡",
+var statusDots = map[string]string{"good": "🟢", "green": "🟢", "warning": "🟡", "yellow": "🟡", "orange": "🟡",
 	"danger": "🔴", "red": "🔴"}
 
 // statusDot returns a coloured dot emoji for the colour of an attachment's bar, if the colour is red, yellow or green.
 // It returns "" for other colours, which usually just reflect the sender's brand.
-func dotOf(colour string) string {
+func statusDot(colour string) string {
 	colour = strings.ToLower(strings.TrimSpace(colour))
 	hex := strings.TrimPrefix(colour, "#")
 	if len(hex) == 3 {
@@ -20,7 +20,7 @@ func dotOf(colour string) string {
 	}
 	rgb, err := strconv.ParseUint(hex[:min(len(hex), 6)], 16, 24)
 	if err != nil || (len(hex) != 6 && len(hex) != 8) {
-		return namedDots[colour]
+		return statusDots[colour]
 	}
 	r := float64(rgb >> 16)
 	g := float64(rgb >> 8 & 0xff)
@@ -29,24 +29,24 @@ func dotOf(colour string) string {
 	case max(r, g, b)-min(r, g, b) < 48, hue < -25, hue > 170: // grey, purple or blue
 		return ""
 	case hue < 20:
-		return namedDots["red"]
+		return statusDots["red"]
 	case hue < 70:
-		return namedDots["yellow"]
+		return statusDots["yellow"]
 	}
-	return namedDots["green"]
+	return statusDots["green"]
 }
 
 // isForwardedMessage reports whether an attachment is a forwarded message, or the quote that Slack shows below a link
 // to a message. Such a quote must be kept, because the link stops working when the workspace is gone.
-func isMessage(a node) bool {
+func isForwardedMessage(a node) bool {
 	return a.flag("is_share") || a.flag("is_msg_unfurl") || a.flag("is_reply_unfurl") ||
 		strings.Contains(a.text("from_url"), ".slack.com/archives/")
 }
 
 // isLinkPreview reports whether an attachment is a preview that Slack added for a link in text. Forwarded messages
 // don't count as previews.
-func isPreview(a node, text string) bool {
-	if isMessage(a) {
+func isLinkPreview(a node, text string) bool {
+	if isForwardedMessage(a) {
 		return false
 	}
 	title := a.text("title_link")
@@ -62,19 +62,19 @@ func (n Names) attachment(a node) string {
 	for _, field := range a.list("fields") {
 		parts = append(parts, n.field(field))
 	}
-	parts = append(parts, n.blocks(a.list("blocks"), 0), link("", unescape(a.text("image_url"))))
-	body := lines(parts...)
+	parts = append(parts, n.blocks(a.list("blocks"), 0), formatLink("", unescape(a.text("image_url"))))
+	body := joinLines(parts...)
 	pretext := n.mrkdwn(a.text("pretext"))
 	if body == "" {
 		if body = n.mrkdwn(a.text("fallback")); body == pretext {
 			body = ""
 		}
 	}
-	if isMessage(a) {
-		return lines(pretext,
-			quote(lines(bold(n.unformatted(cmp.Or(a.text("author_name"), a.text("author_subname")))), body)))
+	if isForwardedMessage(a) {
+		return joinLines(pretext,
+			quote(joinLines(bold(n.unformatted(cmp.Or(a.text("author_name"), a.text("author_subname")))), body)))
 	}
-	if dot := dotOf(a.text("color")); dot != "" && body == "" {
+	if dot := statusDot(a.text("color")); dot != "" && body == "" {
 		body = dot // the message's text is outside the attachment
 	} else if dot != "" {
 		separator := " "
@@ -83,7 +83,7 @@ func (n Names) attachment(a node) string {
 		}
 		body = dot + separator + body
 	}
-	return lines(pretext, author, body, n.actions(a.list("actions")), n.mrkdwn(a.text("footer")))
+	return joinLines(pretext, author, body, n.actions(a.list("actions")), n.mrkdwn(a.text("footer")))
 }
 
 // beginsBlock reports whether text starts with quote or list markup, which is recognised only at the start of a line.
@@ -93,7 +93,7 @@ func beginsBlock(text string) bool {
 	return strings.HasPrefix(first, ">") || beginsList
 }
 
-func (n Names) link(label, url string) string { return link(n.unformatted(label), unescape(url)) }
+func (n Names) link(label, url string) string { return formatLink(n.unformatted(label), unescape(url)) }
 
 func (n Names) title(text, url string) string {
 	label := n.unformatted(text)
@@ -103,7 +103,7 @@ func (n Names) title(text, url string) string {
 	case label == "":
 		return n.link("", url)
 	case strings.ContainsAny(label, "[]"): // as in Alertmanager's [FIRING:1]
-		return lines(bold(label), n.link("", url))
+		return joinLines(bold(label), n.link("", url))
 	}
 	return bold(n.link(text, url))
 }
@@ -115,9 +115,9 @@ func (n Names) field(f node) string {
 		title += ":"
 	}
 	if strings.Contains(value, "\n") || beginsBlock(value) {
-		return lines(bold(title), value)
+		return joinLines(bold(title), value)
 	}
-	return join(" ", bold(title), value)
+	return joinNonBlank(" ", bold(title), value)
 }
 
 // bold returns text as one bold line, unless it already contains asterisks.
@@ -125,5 +125,5 @@ func bold(text string) string {
 	if text = oneLine(text); strings.Contains(text, "*") {
 		return text
 	}
-	return styled("*", text, ' ', ' ')
+	return applyStyle("*", text, ' ', ' ')
 }

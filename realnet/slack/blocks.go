@@ -6,9 +6,9 @@ import (
 )
 
 // blocks converts a list of Block Kit blocks to text, starting each on a new line.
-func (n Names) blocks(list []node, depth int) string { return lines(n.each(list, depth)...) }
+func (n Names) blocks(list []node, depth int) string { return joinLines(n.convertEach(list, depth)...) }
 
-func (n Names) each(list []node, depth int) (texts []string) {
+func (n Names) convertEach(list []node, depth int) (texts []string) {
 	for _, b := range list {
 		texts = append(texts, n.block(b, depth+1))
 	}
@@ -24,13 +24,13 @@ func (n Names) block(b node, depth int) string {
 	switch b.text("type") {
 	case "mrkdwn":
 		if b.flag("verbatim") { // only references in angle brackets are mentions
-			return n.mrkdwn(verbatim(b.text("text")))
+			return n.mrkdwn(markVerbatim(b.text("text")))
 		}
 		return n.mrkdwn(b.text("text"))
 	case "plain_text":
-		return literal(unescape(b.text("text")))
+		return markLiteral(unescape(b.text("text")))
 	case "raw_text":
-		return literal(b.text("text"))
+		return markLiteral(b.text("text"))
 	case "markdown":
 		return n.markdown(b.text("text"))
 	case "raw_number":
@@ -38,7 +38,7 @@ func (n Names) block(b node, depth int) string {
 	case "header":
 		return bold(n.block(b.child("text"), depth+1))
 	case "section":
-		return lines(n.block(b.child("text"), depth+1), n.blocks(b.list("fields"), depth),
+		return joinLines(n.block(b.child("text"), depth+1), n.blocks(b.list("fields"), depth),
 			n.actions(b.list("accessory")))
 	case "context":
 		return n.context(b.list("elements"), depth)
@@ -47,7 +47,7 @@ func (n Names) block(b node, depth int) string {
 	case "image":
 		return n.link(captionOf(b), cmp.Or(b.text("image_url"), b.child("slack_file").text("url")))
 	case "video":
-		return lines(n.link(captionOf(b), cmp.Or(b.text("title_url"), b.text("video_url"))),
+		return joinLines(n.link(captionOf(b), cmp.Or(b.text("title_url"), b.text("video_url"))),
 			n.block(b.child("description"), depth+1))
 	case "table", "data_table":
 		return n.table(b, depth)
@@ -59,11 +59,11 @@ func (n Names) block(b node, depth int) string {
 	for _, key := range []string{"subtitle", "label", "text", "body", "elements", "blocks"} {
 		parts = append(parts, n.blocks(b.list(key), depth))
 	}
-	return lines(append(parts, n.actions(b.list("actions")))...)
+	return joinLines(append(parts, n.actions(b.list("actions")))...)
 }
 
 func captionOf(b node) string {
-	return literal(cmp.Or(b.text("title"), b.text("alt_text")))
+	return markLiteral(cmp.Or(b.text("title"), b.text("alt_text")))
 }
 
 // context converts a context block, which is one line of small print. Its images are only icons, so they are omitted.
@@ -74,7 +74,7 @@ func (n Names) context(elements []node, depth int) string {
 			parts = append(parts, n.block(e, depth+1))
 		}
 	}
-	return join(" · ", parts...)
+	return joinNonBlank(" · ", parts...)
 }
 
 // actions converts the buttons and menu items that open a URL to links, and omits the rest.
@@ -83,24 +83,24 @@ func (n Names) actions(elements []node) string {
 	for _, e := range elements {
 		for _, choice := range append(e.list("options"), e) {
 			if url := choice.text("url"); url != "" {
-				links = append(links, n.link(literal(choice.text("text")), url))
+				links = append(links, n.link(markLiteral(choice.text("text")), url))
 			}
 		}
 	}
-	return join(" · ", links...)
+	return joinNonBlank(" · ", links...)
 }
 
 // table converts a table to one line per row. A code block could align the columns, but wouldn't render links or
 // mentions.
 func (n Names) table(t node, depth int) string {
-	out := []string{bold(literal(unescape(t.text("caption"))))}
+	out := []string{bold(markLiteral(unescape(t.text("caption"))))}
 	rows, _ := t["rows"].([]any)
 	for _, row := range rows {
-		cells := n.each(nodes(row), depth)
+		cells := n.convertEach(nodes(row), depth)
 		for i, cell := range cells {
 			cells[i] = oneLine(cell)
 		}
 		out = append(out, strings.TrimSpace(strings.Join(cells, " | ")))
 	}
-	return lines(out...)
+	return joinLines(out...)
 }

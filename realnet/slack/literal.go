@@ -12,21 +12,21 @@ import (
 const literalAt = "@\x00"
 
 // markLiteral marks every @ in text as literal. It is for text in which Slack recognises no mentions.
-func literal(text string) string { return strings.ReplaceAll(text, "@", literalAt) }
+func markLiteral(text string) string { return strings.ReplaceAll(text, "@", literalAt) }
 
-func unmarked(text string) string { return strings.ReplaceAll(text, literalAt, "@") }
+func removeLiteralMarks(text string) string { return strings.ReplaceAll(text, literalAt, "@") }
 
 var markedUser = regexp.MustCompile(`<@\x00([\pL\pN][\pL\pM\pN._-]*(?:\|[^<>]*)?>)`)
 
 // markVerbatim is like markLiteral, but preserves user references in angle brackets, which are the only mentions in
 // verbatim mrkdwn.
-func verbatim(text string) string { return markedUser.ReplaceAllString(literal(text), "<@$1") }
+func markVerbatim(text string) string { return markedUser.ReplaceAllString(markLiteral(text), "<@$1") }
 
 // markMarkdown applies markVerbatim to the Markdown blocks, which have no verbatim flag of their own.
 func markMarkdown(blocks []node) {
 	for _, b := range blocks {
 		if b.text("type") == "markdown" {
-			b["text"] = verbatim(b.text("text"))
+			b["text"] = markVerbatim(b.text("text"))
 		}
 	}
 }
@@ -47,7 +47,7 @@ func markAttachment(a node) {
 func markStrings(value any) any {
 	switch v := value.(type) {
 	case string:
-		return verbatim(v)
+		return markVerbatim(v)
 	case []any:
 		for i := range v {
 			v[i] = markStrings(v[i])
@@ -61,7 +61,7 @@ func markStrings(value any) any {
 }
 
 // extractLiterals removes the NUL markers, and returns the offsets of the marked @ signs that could start a mention.
-func takeLiterals(marked string) (text string, literals []int) {
+func extractLiterals(marked string) (text string, literals []int) {
 	var out strings.Builder
 	for {
 		before, after, found := strings.Cut(marked, literalAt)

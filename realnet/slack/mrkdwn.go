@@ -29,7 +29,7 @@ func (n Names) mrkdwn(text string) string {
 	for done, at := 0, 0; ; {
 		next := strings.IndexAny(text[at:], "<`&>")
 		if next < 0 {
-			out.WriteString(prose(text[done:], &out))
+			out.WriteString(convertProse(text[done:], &out))
 			break
 		}
 		at += next
@@ -38,16 +38,16 @@ func (n Names) mrkdwn(text string) string {
 		switch {
 		case rest[0] == '`':
 			size = codeLength(rest)
-			out.WriteString(prose(text[done:at], &out) + n.code(rest[:size]))
+			out.WriteString(convertProse(text[done:at], &out) + n.code(rest[:size]))
 		case rest[0] == '<':
 			var r reference
 			if r, size = n.reference(rest); size > 0 {
-				out.WriteString(prose(text[done:at], &out))
+				out.WriteString(convertProse(text[done:at], &out))
 				r.writeTo(&out, rest[size:])
 			}
 		case quoteFrom < 0 && (at == 0 || text[at-1] == '\n'):
-			if size = len(quoteAll.FindString(rest)); size > 0 {
-				out.WriteString(prose(text[done:at], &out))
+			if size = len(blockQuotePattern.FindString(rest)); size > 0 {
+				out.WriteString(convertProse(text[done:at], &out))
 				quoteFrom = out.Len()
 			}
 		}
@@ -94,7 +94,7 @@ func (n Names) code(text string) string {
 	}
 	var addresses strings.Builder
 	text = n.replaceReferences(text, func(r reference) string {
-		addresses.WriteString(r.hiddenAddress())
+		addresses.WriteString(r.urlSuffix())
 		return cmp.Or(r.text, r.url)
 	})
 	return text + addresses.String()
@@ -102,19 +102,19 @@ func (n Names) code(text string) string {
 
 // unformatted converts text in which Parley doesn't render labelled links: a code block, or the label of a link.
 func (n Names) unformatted(text string) string {
-	return n.replaceReferences(text, func(r reference) string { return cmp.Or(r.text, r.url) + r.hiddenAddress() })
+	return n.replaceReferences(text, func(r reference) string { return cmp.Or(r.text, r.url) + r.urlSuffix() })
 }
 
 // urlSuffix returns " (URL)", or "" if the label already shows the URL. That happens when Slack links text such as
 // main.py automatically.
-func (r reference) hiddenAddress() string {
-	label := unmarked(r.text)
-	url := unmarked(r.url)
+func (r reference) urlSuffix() string {
+	label := removeLiteralMarks(r.text)
+	url := removeLiteralMarks(r.url)
 	_, rest, _ := strings.Cut(url, ":")
 	if label == "" || url == "" || label == url || strings.Trim(label, "/") == strings.Trim(rest, "/") {
 		return ""
 	}
-	return " (" + address(url) + ")"
+	return " (" + escapeLinkAddress(url) + ")"
 }
 
 func (n Names) replaceReferences(text string, replace func(reference) string) string {
@@ -150,14 +150,14 @@ func codeLength(s string) int {
 }
 
 var (
-	quoteAll     = regexp.MustCompile(`^(?:&gt;&gt;&gt;|>>>) ?\n?`)
-	nestedBullet = regexp.MustCompile(`(\n +)[◦▪]\x{fe0e}? `)
-	emojiNames   = regexp.MustCompile(`(?::[a-z\d_+-]+:)+`)
-	emojiName    = regexp.MustCompile(`:[^:]+:(?::skin-tone-[2-6](?:-[2-6])?:)?`)
+	blockQuotePattern = regexp.MustCompile(`^(?:&gt;&gt;&gt;|>>>) ?\n?`)
+	nestedBullet      = regexp.MustCompile(`(\n +)[◦▪]\x{fe0e}? `)
+	emojiNames        = regexp.MustCompile(`(?::[a-z\d_+-]+:)+`)
+	emojiName         = regexp.MustCompile(`:[^:]+:(?::skin-tone-[2-6](?:-[2-6])?:)?`)
 )
 
 // convertProse converts text that is outside code and angle brackets. out holds the output that precedes it.
-func prose(text string, out *strings.Builder) string {
+func convertProse(text string, out *strings.Builder) string {
 	text = unescape(text)
 	if strings.Contains(text, "◦") || strings.Contains(text, "▪") {
 		text = nestedBullet.ReplaceAllString(text, "$1• ")
@@ -170,7 +170,7 @@ func prose(text string, out *strings.Builder) string {
 	for _, match := range emojiNames.FindAllStringIndex(text, -1) {
 		before := cmp.Or(text[:match[0]], out.String())
 		after := text[match[1]:]
-		result.WriteString(text[done:match[0]] + emojiRun(before, text[match[0]:match[1]], after))
+		result.WriteString(text[done:match[0]] + convertEmojiRun(before, text[match[0]:match[1]], after))
 		done = match[1]
 	}
 	return result.String() + text[done:]
@@ -179,7 +179,7 @@ func prose(text string, out *strings.Builder) string {
 // convertEmojiRun converts a run of shortcodes. It keeps those such as :tada: that Parley renders as Slack does, and
 // substitutes the emoji where Parley wouldn't render it: in thanks:pray:, and with two skin tones. It leaves
 // job:warning:rate5m and std::thread::spawn unchanged.
-func emojiRun(before, names, after string) string {
+func convertEmojiRun(before, names, after string) string {
 	left := isAlphanumeric(lastRune(before))
 	right := isAlphanumeric(firstRune(after))
 	if (left && right) || lastRune(before) == ':' || firstRune(after) == ':' {
@@ -205,8 +205,8 @@ type reference struct {
 }
 
 var (
-	slackID = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]*$`)
-	someURL = regexp.MustCompile(`^(?i:[a-z][a-z\d+.-]*://\S|(?:mailto|tel|sms):\S|www\.\S)`)
+	slackID    = regexp.MustCompile(`^[\pL\pN][\pL\pM\pN._-]*$`)
+	urlPattern = regexp.MustCompile(`^(?i:[a-z][a-z\d+.-]*://\S|(?:mailto|tel|sms):\S|www\.\S)`)
 )
 
 // reference parses the angle-bracket reference at the start of s and returns its length. The length is 0 if Slack
@@ -224,12 +224,12 @@ func (n Names) reference(s string) (r reference, size int) {
 		if find != nil {
 			known = find(id)
 		}
-		return reference{text: sign + cmp.Or(known, strings.TrimPrefix(unmarked(label), sign), id), isName: true}
+		return reference{text: sign + cmp.Or(known, strings.TrimPrefix(removeLiteralMarks(label), sign), id), isName: true}
 	}
 	command, argument, _ := strings.Cut(target, "^")
 	switch {
 	case strings.HasPrefix(target, "@") && slackID.MatchString(target[1:]):
-		r = n.person(target[1:], name("@", n.User, target[1:]))
+		r = n.userReference(target[1:], name("@", n.User, target[1:]))
 	case strings.HasPrefix(target, "#") && slackID.MatchString(target[1:]):
 		r = name("#", n.Channel, target[1:])
 	case target == "!here", target == "!channel", target == "!everyone":
@@ -240,8 +240,8 @@ func (n Names) reference(s string) (r reference, size int) {
 		r = name("@", n.Group, argument)
 	case command == "!date":
 		parts := strings.SplitN(argument+"^^", "^", 4) // seconds, format, link
-		r = reference{text: cmp.Or(label, date(parts[0])), url: parts[2]}
-	case someURL.MatchString(target) && !strings.Contains(target, "\n"):
+		r = reference{text: cmp.Or(label, formatDate(parts[0])), url: parts[2]}
+	case urlPattern.MatchString(target) && !strings.Contains(target, "\n"):
 		r = reference{text: label, url: target}
 	case labelled && (target == "" || target[0] == '!'):
 		r = reference{text: label}
@@ -253,7 +253,7 @@ func (n Names) reference(s string) (r reference, size int) {
 
 // userReference prevents a reference to an unknown user from mentioning a user group with the same name, by using a
 // full-width ＠.
-func (n Names) person(id string, r reference) reference {
+func (n Names) userReference(id string, r reference) reference {
 	label := r.text[1:]
 	isKnown := n.User != nil && n.User(id) != ""
 	if !isKnown && label != id && n.IsGroup != nil &&
@@ -266,7 +266,7 @@ func (n Names) person(id string, r reference) reference {
 var leadingName = regexp.MustCompile(`^[A-Za-z0-9._-]*`)
 
 // formatDate formats a Unix timestamp in UTC, because the readers' time zones are unknown.
-func date(seconds string) string {
+func formatDate(seconds string) string {
 	n, err := strconv.ParseInt(seconds, 10, 64)
 	if err != nil {
 		return seconds
@@ -278,9 +278,9 @@ func date(seconds string) string {
 func (r reference) writeTo(out *strings.Builder, after string) {
 	text := r.text
 	if !r.isName {
-		text = link(r.text, r.url)
+		text = formatLink(r.text, r.url)
 	}
-	bare := r.url != "" && (text == address(r.url) || strings.HasPrefix(text, "www.")) && isWeb(r.url)
+	bare := r.url != "" && (text == escapeLinkAddress(r.url) || strings.HasPrefix(text, "www.")) && isWebURL(r.url)
 	if (r.isName || bare) && isAlphanumeric(lastRune(out.String())) {
 		out.WriteByte(' ')
 	}
@@ -300,49 +300,49 @@ func (r reference) writeTo(out *strings.Builder, after string) {
 	}
 }
 
-func hasPrefix(s, prefix string) bool {
+func hasPrefixFold(s, prefix string) bool {
 	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)
 }
 
-func isWeb(url string) bool {
-	return hasPrefix(url, "http://") || hasPrefix(url, "https://") || hasPrefix(url, "www.")
+func isWebURL(url string) bool {
+	return hasPrefixFold(url, "http://") || hasPrefixFold(url, "https://") || hasPrefixFold(url, "www.")
 }
 
 // formatLink formats a label and URL, either of which may be empty, as a Parley link. If Parley can't render the label
 // as a link, the label is followed by the URL in parentheses.
-func link(label, url string) string {
+func formatLink(label, url string) string {
 	if url = strings.TrimSpace(url); url == "" {
 		return label
 	}
 	label = oneLine(label)
 	scheme, rest, _ := strings.Cut(url, ":")
-	repeats := func(part string) bool { return unmarked(label) == unmarked(part) }
+	repeats := func(part string) bool { return removeLiteralMarks(label) == removeLiteralMarks(part) }
 	switch {
-	case isWeb(url) && (label == "" || repeats(url)):
-		return address(url)
+	case isWebURL(url) && (label == "" || repeats(url)):
+		return escapeLinkAddress(url)
 	case label == "" && strings.EqualFold(scheme, "mailto"):
 		return rest
 	case label == "" || repeats(url):
 		return cmp.Or(label, url)
-	case repeats(rest), hasPrefix(label, "www.") && unmarked("//"+label) == unmarked(rest):
+	case repeats(rest), hasPrefixFold(label, "www.") && removeLiteralMarks("//"+label) == removeLiteralMarks(rest):
 		// Slack linked the typed text automatically.
 		return label
-	case strings.ContainsAny(label, "[]") || (!isWeb(url) && !strings.EqualFold(scheme, "mailto")):
-		return label + " (" + address(url) + ")"
-	case hasPrefix(url, "www."):
+	case strings.ContainsAny(label, "[]") || (!isWebURL(url) && !strings.EqualFold(scheme, "mailto")):
+		return label + " (" + escapeLinkAddress(url) + ")"
+	case hasPrefixFold(url, "www."):
 		url = "https://" + url
 	}
-	return "[" + label + "](" + address(url) + ")"
+	return "[" + label + "](" + escapeLinkAddress(url) + ")"
 }
 
-var plainParentheses = regexp.MustCompile(`^(?:[^()]|\([^()]*\))*$`)
+var balancedParentheses = regexp.MustCompile(`^(?:[^()]|\([^()]*\))*$`)
 
 // escapeLinkAddress percent-encodes the characters at which Parley would end a link.
-func address(url string) string {
-	oddParentheses := strings.ContainsAny(url, "()") && !plainParentheses.MatchString(url)
+func escapeLinkAddress(url string) string {
+	oddParentheses := strings.ContainsAny(url, "()") && !balancedParentheses.MatchString(url)
 	var out strings.Builder
-	for _, r := range unmarked(url) {
-		if inAddress(r) && !(oddParentheses && (r == '(' || r == ')')) {
+	for _, r := range removeLiteralMarks(url) {
+		if isURLRune(r) && !(oddParentheses && (r == '(' || r == ')')) {
 			out.WriteRune(r)
 			continue
 		}
@@ -353,7 +353,7 @@ func address(url string) string {
 	return out.String()
 }
 
-func inAddress(r rune) bool {
+func isURLRune(r rune) bool {
 	return (r > ' ' && r < 0x7f && !strings.ContainsRune("<>\"`", r)) || isWordCharacter(r)
 }
 

@@ -23,7 +23,7 @@ func decodeList(raw json.RawMessage) []node {
 	if text, ok := value.(string); ok {
 		value = decode([]byte(text))
 	}
-	if scalar(value) != "" { // such as false, which PHP senders use for "none"
+	if scalarText(value) != "" { // such as false, which PHP senders use for "none"
 		return nil
 	}
 	return nodes(value)
@@ -40,7 +40,7 @@ func decode(data []byte) (value any) {
 
 // maxListLength limits the length of a list, because each value may allocate a map. Slack allows 100 blocks, and
 // displays far fewer text elements than this limit.
-const maxListed = 10_000
+const maxListLength = 10_000
 
 // nodes converts a JSON array to nodes. A single value is treated as an array with one element.
 func nodes(value any) (list []node) {
@@ -48,7 +48,7 @@ func nodes(value any) (list []node) {
 	if !ok && value != nil {
 		values = []any{value}
 	}
-	for _, v := range values[:min(len(values), maxListed)] {
+	for _, v := range values[:min(len(values), maxListLength)] {
 		list = append(list, nodeOf(v))
 	}
 	return list
@@ -59,13 +59,13 @@ func nodeOf(value any) node {
 	if object, ok := value.(map[string]any); ok {
 		return object
 	}
-	if text := scalar(value); text != "" {
+	if text := scalarText(value); text != "" {
 		return node{"type": "mrkdwn", "text": text}
 	}
 	return nil
 }
 
-func scalar(value any) string {
+func scalarText(value any) string {
 	switch v := value.(type) {
 	case string:
 		return v
@@ -83,9 +83,9 @@ func (n node) list(key string) []node { return nodes(n[key]) }
 // text returns a field as a string. If the field is an object, it returns that object's "text" field.
 func (n node) text(key string) string {
 	if object, ok := n[key].(map[string]any); ok {
-		return scalar(object["text"])
+		return scalarText(object["text"])
 	}
-	return scalar(n[key])
+	return scalarText(n[key])
 }
 
 func (n node) flag(key string) bool { return n.text(key) == "true" || n.text(key) == "1" }

@@ -19,7 +19,7 @@ type Post struct {
 // so the text lists the omitted elements. It also links to thumbnails and other images that Slack displays next to the
 // text.
 func (c Content) Post(names Names) (p Post) {
-	return post(names, string(c.Body), decodeList(c.Blocks), decodeList(c.Attachments))
+	return buildPost(names, string(c.Body), decodeList(c.Blocks), decodeList(c.Attachments))
 }
 
 // VerbatimPost is like Post, for a sender that has disabled link_names. In the text, attachments and Markdown blocks,
@@ -32,26 +32,26 @@ func (c Content) VerbatimPost(names Names) Post {
 	for _, a := range attachments {
 		markAttachment(a)
 	}
-	return post(names, verbatim(string(c.Body)), blocks, attachments)
+	return buildPost(names, markVerbatim(string(c.Body)), blocks, attachments)
 }
 
-func post(names Names, body string, blocks, attachments []node) (p Post) {
+func buildPost(names Names, body string, blocks, attachments []node) (p Post) {
 	complete := func(text string, source []node) string {
-		var rest remainder
+		var rest omittedContent
 		rest.collect(source, 0)
 		p.LeftOut = append(p.LeftOut, rest.leftOut...)
-		return lines(text, lines(rest.pictures...), rest.note())
+		return joinLines(text, joinLines(rest.pictures...), rest.note())
 	}
 	own := names.blocks(blocks, 0)
 	if own == "" {
 		own = names.mrkdwn(body)
 	}
-	own = strings.TrimSpace(Redact(clean(complete(own, blocks))))
+	own = strings.TrimSpace(Redact(sanitise(complete(own, blocks))))
 	parts := []string{own}
 	for _, a := range attachments {
 		parts = append(parts, complete(names.attachment(a), []node{a}))
 	}
-	p.Text, p.Literals = finish(parts)
+	p.Text, p.Literals = finishText(parts)
 	p.AttachmentsLine = 1
 	if own != "" {
 		p.AttachmentsLine += 1 + strings.Count(own, "\n")
@@ -61,19 +61,19 @@ func post(names Names, body string, blocks, attachments []node) (p Post) {
 
 // omittedContent collects the interactive elements and side images that the text conversion of blocks or attachments
 // drops.
-type remainder struct{ leftOut, pictures []string }
+type omittedContent struct{ leftOut, pictures []string }
 
-func (r *remainder) collect(list []node, depth int) {
+func (r *omittedContent) collect(list []node, depth int) {
 	for _, e := range list {
-		if kind := unshownKind(e); kind != "" {
-			r.leftOut = append(r.leftOut, join(" ", kind, quotedLabel(e)))
+		if kind := unsupportedKind(e); kind != "" {
+			r.leftOut = append(r.leftOut, joinNonBlank(" ", kind, quotedLabel(e)))
 			continue
 		}
 		for _, url := range []string{
 			e.child("accessory").text("image_url"), e.child("hero_image").text("image_url"), e.text("thumb_url"),
 		} {
 			if url != "" {
-				r.pictures = append(r.pictures, link("", unescape(url)))
+				r.pictures = append(r.pictures, formatLink("", unescape(url)))
 			}
 		}
 		for _, key := range []string{"blocks", "accessory", "element", "elements", "actions"} {
@@ -85,7 +85,7 @@ func (r *remainder) collect(list []node, depth int) {
 }
 
 // unsupportedKind returns a user-facing name for an element that Parley can't display, or "" if it can.
-func unshownKind(e node) string {
+func unsupportedKind(e node) string {
 	opensNoURL := func(choice node) bool { return choice.text("url") == "" }
 	switch kind := e.text("type"); {
 	case strings.Contains(kind, "button") && opensNoURL(e):
@@ -109,9 +109,9 @@ func quotedLabel(e node) string {
 	return ""
 }
 
-func (r *remainder) note() string {
+func (r *omittedContent) note() string {
 	if len(r.leftOut) == 0 {
 		return ""
 	}
-	return "[left out: " + literal(strings.Join(r.leftOut, ", ")) + "]"
+	return "[left out: " + markLiteral(strings.Join(r.leftOut, ", ")) + "]"
 }

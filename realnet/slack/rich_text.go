@@ -21,14 +21,14 @@ func (n Names) richText(elements []node) string {
 		case "rich_text_preformatted":
 			var code strings.Builder
 			for _, r := range runs {
-				code.WriteString(run(r))
+				code.WriteString(runToMrkdwn(r))
 			}
 			parts = append(parts, codeBlock(n.unformatted(code.String())))
 		default:
 			parts = append(parts, n.mrkdwn(styledRuns(runs, styles)))
 		}
 	}
-	return lines(parts...)
+	return joinLines(parts...)
 }
 
 func (n Names) richList(list node) string {
@@ -41,7 +41,7 @@ func (n Names) richList(list node) string {
 		items = append(items,
 			strings.Repeat("    ", list.number("indent", 8))+marker+n.mrkdwn(styledRuns(item.list("elements"), styles)))
 	}
-	return lines(items...)
+	return joinLines(items...)
 }
 
 // codeBlock wraps code in a code block. It inserts zero-width spaces into any triple backticks in the code, so that
@@ -66,9 +66,9 @@ func styledBetween(runs []node, styles []style, before, after rune) string {
 	var out strings.Builder
 	if len(styles) == 0 {
 		for _, r := range runs {
-			text := run(r)
+			text := runToMrkdwn(r)
 			if r.text("type") == "text" { // real mentions are separate runs
-				text = literal(text)
+				text = markLiteral(text)
 			}
 			out.WriteString(text)
 		}
@@ -82,11 +82,11 @@ func styledBetween(runs []node, styles []style, before, after rune) string {
 			end++
 		}
 		if end < len(runs) {
-			next = firstRune(run(runs[end]))
+			next = firstRune(runToMrkdwn(runs[end]))
 		}
 		text := styledBetween(runs[:end], styles[1:], before, next)
 		if has(runs[0]) {
-			text = styled(styles[0].mark, text, before, next)
+			text = applyStyle(styles[0].mark, text, before, next)
 		}
 		out.WriteString(text)
 		runs = runs[end:]
@@ -99,7 +99,7 @@ func styledBetween(runs []node, styles []style, before, after rune) string {
 
 // applyStyle wraps each line of text, which appears between the characters before and after, in a style marker. It
 // omits the markers where Parley would display them literally, such as inside a word.
-func styled(mark, text string, before, after rune) string {
+func applyStyle(mark, text string, before, after rune) string {
 	isEdge := func(r rune, also string) bool {
 		return (r >= 0x80 && !isWordCharacter(r)) || strings.ContainsRune("\t\n \"'*_~"+also, r)
 	}
@@ -121,7 +121,7 @@ func styled(mark, text string, before, after rune) string {
 }
 
 // runToMrkdwn converts one element of a rich text section to mrkdwn, ignoring its style.
-func run(r node) string {
+func runToMrkdwn(r node) string {
 	brackets := func(target, label string) string {
 		return "<" + escape(strings.ReplaceAll(target, "|", "%7C")) + "|" + escape(label) + ">"
 	}
@@ -144,7 +144,7 @@ func run(r node) string {
 		picture, _ := Emoji(name)
 		return escape(picture)
 	}
-	if url := r.text("url"); someURL.MatchString(url) {
+	if url := r.text("url"); urlPattern.MatchString(url) {
 		return brackets(url, r.text("text"))
 	}
 	return escape(cmp.Or(r.text("text"), r.text("url"), r.text("value")))

@@ -75,15 +75,15 @@ func (c Content) TextAndLiterals(names Names, fromProgram bool) (text string, li
 	}
 	parts := []string{text}
 	for _, a := range decodeList(c.Attachments) {
-		if fromProgram || text == "" || !isPreview(a, string(c.Body)) {
+		if fromProgram || text == "" || !isLinkPreview(a, string(c.Body)) {
 			parts = append(parts, names.attachment(a))
 		}
 	}
-	return finish(parts)
+	return finishText(parts)
 }
 
-func finish(parts []string) (text string, literals []int) {
-	return takeLiterals(strings.TrimSpace(Redact(clean(lines(parts...)))))
+func finishText(parts []string) (text string, literals []int) {
+	return extractLiterals(strings.TrimSpace(Redact(sanitise(joinLines(parts...)))))
 }
 
 // onlyRichText reports whether all blocks are rich text, as Slack's own editor produces. The editor puts the same
@@ -104,14 +104,14 @@ func onlyRichText(blocks json.RawMessage) bool {
 // withoutNUL removes all NUL characters except the markers of literal @ signs.
 var withoutNUL = strings.NewReplacer(literalAt, literalAt, "\x00", "").Replace
 
-func clean(text string) string {
+func sanitise(text string) string {
 	return strings.ReplaceAll(withoutNUL(strings.ToValidUTF8(text, "\ufffd")), "\r\n", "\n")
 }
 
 // joinLines joins the parts that aren't blank with newlines.
-func lines(parts ...string) string { return join("\n", parts...) }
+func joinLines(parts ...string) string { return joinNonBlank("\n", parts...) }
 
-func join(separator string, parts ...string) string {
+func joinNonBlank(separator string, parts ...string) string {
 	var kept []string
 	for _, part := range parts {
 		if strings.TrimSpace(part) != "" {

@@ -12,14 +12,14 @@ import (
 )
 
 var (
-	labelledLink  = lazyPattern(`^\[([^\[\]\n]+)\]\(((?i:https?://|mailto:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`)
-	addressBegins = lazyPattern(`^(?i:https?://|www\.)[\pL\pN\[]`)
-	accountName   = lazyPattern(`^@[A-Za-z0-9][A-Za-z0-9._-]*`)
-	roomName      = lazyPattern(`^#[\pL\pN][\pL\pM\pN._-]*`)
+	labelledLink       = lazyPattern(`^\[([^\[\]\n]+)\]\(((?i:https?://|mailto:)(?:[^\x00- ()]|\([^\x00- ()]*\))+)\)`)
+	urlStartPattern    = lazyPattern(`^(?i:https?://|www\.)[\pL\pN\[]`)
+	accountNamePattern = lazyPattern(`^@[A-Za-z0-9][A-Za-z0-9._-]*`)
+	roomNamePattern    = lazyPattern(`^#[\pL\pN][\pL\pM\pN._-]*`)
 	// Slack uses a single marker character for each style. These patterns capture the preceding character, the styled
 	// words and the following character.
-	doubleBold   = lazyPattern(`(^|[\s("'_~>])\*\*([^\s*](?:[^*\n]*[^\s*])?)\*\*($|[^\pL\pN*])`)
-	doubleStruck = lazyPattern(`(^|[\s("'_*>])~~([^\s~](?:[^~\n]*[^\s~])?)~~($|[^\pL\pN~])`)
+	doubleBold          = lazyPattern(`(^|[\s("'_~>])\*\*([^\s*](?:[^*\n]*[^\s*])?)\*\*($|[^\pL\pN*])`)
+	doubleStrikethrough = lazyPattern(`(^|[\s("'_*>])~~([^\s~](?:[^~\n]*[^\s~])?)~~($|[^\pL\pN~])`)
 )
 
 // Mrkdwn converts Parley's text to Slack's mrkdwn. userID and channelID receive a name as it was typed, and return its
@@ -39,32 +39,32 @@ func (ids IDs) Mrkdwn(text string) string {
 	var out strings.Builder
 	done := 0
 	for at := 0; at < len(text); {
-		converted, size := ids.piece(text[at:], lastRune(text[:at]))
+		converted, size := ids.convertToken(text[at:], lastRune(text[:at]))
 		if size == 0 {
 			at++
 			continue
 		}
-		out.WriteString(escape(singleMarks(text[done:at])) + converted)
+		out.WriteString(escape(collapseDoubleMarks(text[done:at])) + converted)
 		at += size
 		done = at
 	}
-	return out.String() + escape(singleMarks(text[done:]))
+	return out.String() + escape(collapseDoubleMarks(text[done:]))
 }
 
-func singleMarks(text string) string {
+func collapseDoubleMarks(text string) string {
 	for range 2 { // two passes, because adjacent matches share the character between them
 		if strings.Contains(text, "**") {
 			text = doubleBold().ReplaceAllString(text, "$1*$2*$3")
 		}
 		if strings.Contains(text, "~~") {
-			text = doubleStruck().ReplaceAllString(text, "$1~$2~$3")
+			text = doubleStrikethrough().ReplaceAllString(text, "$1~$2~$3")
 		}
 	}
 	return text
 }
 
 // convertToken converts the code, link or name at the start of s, and returns its length in s, or 0 if there is none.
-func (ids IDs) piece(s string, before rune) (string, int) {
+func (ids IDs) convertToken(s string, before rune) (string, int) {
 	switch {
 	case s[0] == '`':
 		code := s[:codeLength(s)]
@@ -75,7 +75,7 @@ func (ids IDs) piece(s string, before rune) (string, int) {
 		}
 	case isAlphanumeric(before):
 	case s[0] == '@':
-		name := accountName().FindString(s)
+		name := accountNamePattern().FindString(s)
 		if chat.ContinuesWord(s[len(name):]) {
 			return name, len(name)
 		}
@@ -91,16 +91,16 @@ func (ids IDs) piece(s string, before rune) (string, int) {
 		}
 		return name, len(name)
 	case s[0] == '#' && before != '&' && before != '/':
-		if id, name := findID(roomName().FindString(s), ids.Channel); id != "" {
+		if id, name := findID(roomNamePattern().FindString(s), ids.Channel); id != "" {
 			return "<#" + id + "|" + name[1:] + ">", len(name)
 		}
-	case hasPrefix(s, "http://"), hasPrefix(s, "https://"),
-		hasPrefix(s, "www.") && !strings.ContainsRune("./-", before):
+	case hasPrefixFold(s, "http://"), hasPrefixFold(s, "https://"),
+		hasPrefixFold(s, "www.") && !strings.ContainsRune("./-", before):
 		whole := s[:addressLength(s)] // contains no mentions, even after the link itself ends
-		switch url := linkIn(whole); {
+		switch url := leadingLink(whole); {
 		case url == "":
 			return escape(whole), len(whole)
-		case hasPrefix(url, "www."):
+		case hasPrefixFold(url, "www."):
 			return "<https://" + escapeURL(url) + "|" + escape(url) + ">" + escape(whole[len(url):]), len(whole)
 		default:
 			return "<" + escapeURL(url) + ">" + escape(whole[len(url):]), len(whole)
@@ -137,8 +137,8 @@ func findID(typed string, find func(string) string) (id, name string) {
 }
 
 // leadingLink returns the link at the start of s, without the punctuation of the surrounding sentence.
-func linkIn(s string) string {
-	if !addressBegins().MatchString(s) {
+func leadingLink(s string) string {
+	if !urlStartPattern().MatchString(s) {
 		return ""
 	}
 	depth := 0
@@ -148,7 +148,7 @@ func linkIn(s string) string {
 		} else if strings.ContainsRune(")]}", r) {
 			depth--
 		}
-		return depth < 0 || !inAddress(r)
+		return depth < 0 || !isURLRune(r)
 	})
 	if end >= 0 {
 		s = s[:end]
