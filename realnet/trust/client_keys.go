@@ -20,18 +20,18 @@ func (k clientKeys) Dial(ctx context.Context, address string, insecure bool) (*t
 }
 
 func (k clientKeys) LearnHello(address string, shown fingerprint.Key, h *wire.ServerHello) {
-	told := keysTold(address, h.GetCluster(), h.GetId(), h.GetMembers())
+	told := announcedKeys(address, h.GetCluster(), h.GetId(), h.GetMembers())
 	told.Epoch = h.GetEpoch()
 	told.Index = h.GetMembersIndex()
 	k.ring.learn(address, shown, told)
 }
 
 func (k clientKeys) LearnStatus(address string, shown fingerprint.Key, r *wire.StatusReply) {
-	k.ring.learn(address, shown, keysTold(address, r.GetCluster(), r.GetId(), r.GetMembers()))
+	k.ring.learn(address, shown, announcedKeys(address, r.GetCluster(), r.GetId(), r.GetMembers()))
 }
 
 func (k clientKeys) Explain(address string, err error) error { return k.ring.explain(address, err) }
 
-func (k clientKeys) WhomToAsk() []string { return k.ring.whomToAsk() }
+func (k clientKeys) WhomToAsk() []string { return k.ring.refreshCandidates() }
 
-func (k clientKeys) SpeakClearOnLoopback() { k.ring.clearHere = true }
+func (k clientKeys) SpeakClearOnLoopback() { k.ring.plaintextOnLoopback = true }

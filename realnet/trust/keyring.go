@@ -53,21 +53,21 @@ func (k ClusterKeys) Has(key Key) bool {
 type Keyring struct {
 	handle // gives clients access to the unexported methods; see clientKeys
 
-	save      func(ClusterKeys)
-	clearHere bool // always use plaintext on loopback, even if keys are known
+	save                func(ClusterKeys)
+	plaintextOnLoopback bool // always use plaintext on loopback, even if keys are known
 
 	mu    sync.Mutex
 	keys  ClusterKeys
 	saved ClusterKeys
 	// dialErrors holds the TLS error of the last dial to each address, because gRPC preserves only an error's text.
-	refused map[string]*TLSError
-	asked   time.Time // rate-limits refreshCandidates
+	dialErrors  map[string]*TLSError
+	lastRefresh time.Time // rate-limits refreshCandidates
 }
 
 // NewKeyring returns a Keyring that starts with the known keys, which may be empty. If save is not nil, it is called
 // after each change.
 func NewKeyring(known ClusterKeys, save func(ClusterKeys)) *Keyring {
-	r := &Keyring{save: save, keys: known.clone(), saved: known.clone(), refused: map[string]*TLSError{}}
+	r := &Keyring{save: save, keys: known.clone(), saved: known.clone(), dialErrors: map[string]*TLSError{}}
 	r.handle = transport.NewHandle(clientKeys{r})
 	return r
 }
@@ -92,14 +92,14 @@ func (r *Keyring) dial(ctx context.Context, address string, insecure bool) (_ *t
 	defer func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.refused[address] = wrong
+		r.dialErrors[address] = wrong
 	}()
 	known := r.Keys()
 	want := known.Servers[address]
 	// Until all servers have keys, any of them may be downgraded to a version without TLS.
 	mayClear := !known.Required && (insecure || hostport.IsLoopback(address))
 	conn, err := socket.Dial(ctx, address)
-	prefersClear := (mayClear && !fingerprint.Known(want)) || r.clearHere
+	prefersClear := (mayClear && !fingerprint.Known(want)) || r.plaintextOnLoopback
 	if err != nil || (hostport.IsLoopback(address) && prefersClear) {
 		return &transport.Conn{Conn: conn}, err
 	}
@@ -121,14 +121,14 @@ func (r *Keyring) accept(address string, certs []*x509.Certificate, insecure boo
 	defer r.mu.Unlock()
 	k := &r.keys
 	key := fingerprint.Of(certs[0])
-	wrong := wrongKey(address, certs[0], k.Servers[address], k.Cluster)
+	wrong := keyMismatchError(address, certs[0], k.Servers[address], k.Cluster)
 	first := wrong.Problem == UnknownKey && !k.Required
 	switch {
 	case k.Has(key):
 	case first && insecure:
 		k.Servers[address] = key
-	case first && certified(address, certs):
-	case wrong.Problem == OtherCluster && !k.Chosen && onLoopback(k.Servers):
+	case first && hasTrustedCertificate(address, certs):
+	case wrong.Problem == OtherCluster && !k.Chosen && allOnLoopback(k.Servers):
 		*k = ClusterKeys{Servers: map[string]Key{address: key}}
 	default:
 		return wrong
@@ -136,7 +136,7 @@ func (r *Keyring) accept(address string, certs []*x509.Certificate, insecure boo
 	return nil
 }
 
-func onLoopback(servers map[string]Key) bool {
+func allOnLoopback(servers map[string]Key) bool {
 	for address := range servers {
 		if !hostport.IsLoopback(address) {
 			return false
@@ -147,7 +147,7 @@ func onLoopback(servers map[string]Key) bool {
 
 // hasTrustedCertificate reports whether the server's certificate is signed by a CA that the system trusts, which is the
 // case when a proxy terminates TLS in front of it.
-func certified(address string, certs []*x509.Certificate) bool {
+func hasTrustedCertificate(address string, certs []*x509.Certificate) bool {
 	host, _, _ := net.SplitHostPort(address)
 	options := x509.VerifyOptions{DNSName: host, Intermediates: x509.NewCertPool()}
 	for _, c := range certs[1:] {
@@ -166,7 +166,7 @@ type keyedMember interface {
 
 // announcedKeys returns the cluster keys that the server with the given ID has announced. The server's own key is also
 // listed under the address at which it was reached.
-func keysTold[M keyedMember](address string, cluster []byte, id uint64, members []M) ClusterKeys {
+func announcedKeys[M keyedMember](address string, cluster []byte, id uint64, members []M) ClusterKeys {
 	told := ClusterKeys{Cluster: hex.EncodeToString(cluster), Servers: map[string]Key{}, Required: true}
 	for _, m := range members {
 		key := fingerprint.From(m.GetKey())
@@ -226,7 +226,7 @@ func (r *Keyring) learn(address string, shown Key, told ClusterKeys) {
 func (r *Keyring) explain(address string, err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if wrong := r.refused[address]; wrong != nil {
+	if wrong := r.dialErrors[address]; wrong != nil {
 		return wrong
 	}
 	return err
@@ -234,15 +234,15 @@ func (r *Keyring) explain(address string, err error) error {
 
 // refreshCandidates returns the trusted servers that may know about a key that was rejected. It returns them at most
 // once per second, and nil otherwise.
-func (r *Keyring) whomToAsk() (addresses []string) {
+func (r *Keyring) refreshCandidates() (addresses []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.asked) < time.Second {
+	if time.Since(r.lastRefresh) < time.Second {
 		return nil
 	}
-	r.asked = time.Now()
+	r.lastRefresh = time.Now()
 	for address, key := range r.keys.Servers {
-		if fingerprint.Known(key) && r.refused[address] == nil {
+		if fingerprint.Known(key) && r.dialErrors[address] == nil {
 			addresses = append(addresses, address)
 		}
 	}

@@ -44,7 +44,7 @@ func (e *TLSError) Reason() string {
 }
 
 // keyMismatchError returns the error for a server that presents an unaccepted key. cluster is the expected cluster ID.
-func wrongKey(server string, cert *x509.Certificate, want Key, cluster string) *TLSError {
+func keyMismatchError(server string, cert *x509.Certificate, want Key, cluster string) *TLSError {
 	e := &TLSError{Server: server, Problem: ChangedKey, Got: fingerprint.Of(cert), Want: want}
 	switch {
 	case !fingerprint.Known(want):

@@ -10,14 +10,14 @@ import (
 
 // tokenEncoding uses characters that need no quoting in a URL or a shell, and that pass the URL validation of webhook
 // senders.
-var tokenLetters = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567")
+var tokenEncoding = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567")
 
 // NewToken generates a webhook or bot token: 160 random bits, encoded as 32 letters and digits. Commands contain only
 // its hash, so the token can't be retrieved later.
 func NewToken() (token string, hash chat.InviteHash) {
 	var bits [20]byte
 	rand.Read(bits[:]) // never fails
-	token = tokenLetters.EncodeToString(bits[:])
+	token = tokenEncoding.EncodeToString(bits[:])
 	return token, TokenHash(token)
 }
 
