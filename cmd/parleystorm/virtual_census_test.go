@@ -28,7 +28,7 @@ func (m *machine) memoryHoldings() holdings {
 // uncounted lists the types and fields that may grow with use, with everything that they refer to.
 var uncounted = strings.Fields(
 	"Server.cfg Server.home Server.machine " + // configuration and replicated state
-		"conn known Store.readers checksumCache.byKey Server.zones erasures Index.checked " + // caches and pools
+		"conn known Store.readers checksumCache.byKey Server.zones erasures Index.erasureVersions " + // caches and pools
 		"witness View serverKeys lineage " + // what is known about present and former members
 		"News warnings Watch Server.rollbacks Worker.logged", // what was logged
 )
