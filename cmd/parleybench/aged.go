@@ -17,7 +17,7 @@ import (
 	"parley/cmd/parleybench/internal/aged"
 )
 
-// runAged is the subcommand aged.
+// runAged runs the "aged" subcommand.
 func runAged(ctx context.Context, args []string, out io.Writer) error {
 	cfg, err := parseAged(args, out)
 	switch {

@@ -12,14 +12,14 @@ import (
 	"parley/core/chat"
 )
 
-// The benchmark of servers in different data centres. Each server has a relay (package delay), and clients stand beside
-// the server that they ask. A server sends on the link that it has dialled, so a round trip between two servers passes
-// each of their relays once.
+// distanceBenchmark measures servers in different data centres. Each server is behind a relay (package delay), and
+// clients have no delay to the server that they use. A server sends on the connection that it dialled, so a round trip
+// between two servers passes through each of their relays once.
 
 var distanceBenchmark = tableBenchmark{"round trip | to the last server | a lone send | sends under load | reads at the leader | " +
 	"at the second server | at the last | failed | elections | pause after a kill", timeDistance}
 
-// oneWay is the delay of the relay in front of a server, by its place.
+// oneWay returns the one-way delay of the relay in front of the server with the given index.
 func (o *options) oneWay(place int) time.Duration {
 	near := time.Duration(o.distanceMs) * time.Millisecond / 2
 	if place == o.start-1 && o.farMs > 0 {
@@ -78,14 +78,15 @@ func p50AndP99(l *gauge.Latencies) string {
 	return "none answered"
 }
 
-// pageReader makes linearizable reads at one server. It is a page, because the Go client would move to the leader.
+// pageReader makes linearizable reads at one server. It simulates the web app, because the Go client would switch to
+// the leader.
 type pageReader struct {
 	load      *load
 	page      *page
 	latencies *gauge.Latencies
 }
 
-// openReaders signs up a reader for each server.
+// openReaders signs up one reader per server.
 func openReaders(ctx context.Context, own *cluster, l *load) (readers []*pageReader, err error) {
 	d := &workday{o: l.o}
 	if d.origins, err = own.origins(ctx); err != nil {
@@ -98,7 +99,7 @@ func openReaders(ctx context.Context, own *cluster, l *load) (readers []*pageRea
 	return readers, each(ctx, d.pages, (*page).signUp)
 }
 
-// read asks for the run's duration. Its pauses keep it out of step with heartbeats.
+// read issues reads for the duration of the run. Random pauses keep them from synchronising with heartbeats.
 func (r *pageReader) read(ctx context.Context) (err error) {
 	p := r.page
 	o := r.load.o

@@ -17,14 +17,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// The benchmark of erasure. One account fills a room. Each way to erase that then starts from a copy of the same
-// servers, while other people send.
+// eraseBenchmark measures erasure. One account fills a room. Each erasure method then runs on a fresh copy of the same
+// servers, while other users send messages.
 
 var eraseBenchmark = tableBenchmark{"messages go by | their number | `purge-after` | in no answer after | swept after | purged after | " +
 	"others' p99 before | while sweeping | until purged | slowest | failed | store before, after | search index before, after",
 	timeErasures}
 
-// erasures are the values of --erase.
+// erasures maps the values of --erase to erasure methods.
 var erasures = map[string]struct {
 	what    string
 	command func(*doomedRoom) chat.Command
@@ -41,14 +41,14 @@ var erasures = map[string]struct {
 const (
 	doomedName    = "#doomed"
 	authorDevices = 16
-	erasePatience = 20 * time.Minute // for each stage
+	erasePatience = 20 * time.Minute // per stage
 )
 
-// doomedRoom is the room whose messages are erased.
+// erasureTarget is the room whose messages are erased.
 type doomedRoom struct {
 	id             chat.ConversationID
 	author, reader string
-	uid            chat.UID // the author's
+	uid            chat.UID // the author's UID
 }
 
 func timeErasures(ctx context.Context, o *options) (rows []string, err error) {
@@ -76,7 +76,7 @@ func timeErasures(ctx context.Context, o *options) (rows []string, err error) {
 				return fmt.Errorf("%s: %w", kind, err)
 			}
 			rows = append(rows, row)
-			if i < len(o.erase)-1 { // the table may be many minutes away
+			if i < len(o.erase)-1 { // show progress, because the full table can take many minutes
 				fmt.Fprintf(os.Stderr, "after %.0f s: %s\n", clock().Seconds(), row)
 			}
 		}
@@ -85,7 +85,7 @@ func timeErasures(ctx context.Context, o *options) (rows []string, err error) {
 	return rows, err
 }
 
-// fillRoom writes --messages into a room with one more member, and waits until they can be searched.
+// fillRoom posts --messages messages to a room with two members, and waits until they are searchable.
 func fillRoom(ctx context.Context, l *load) (*doomedRoom, error) {
 	r := &doomedRoom{author: l.o.prefix + "-author", reader: l.o.prefix + "-reader"}
 	var devices []*conn
@@ -133,7 +133,8 @@ func fillRoom(ctx context.Context, l *load) (*doomedRoom, error) {
 	return r, awaitIndex(ctx, reader)
 }
 
-// readable says whether a history still has the text of the room's last message, which goes last.
+// readable reports whether the history still contains the text of the room's last message, which is the last to be
+// erased.
 func (r *doomedRoom) readable(ctx context.Context, reader *conn) (bool, error) {
 	reply, err := reader.client.Ask(ctx, replica.History{With: doomedName, Latest: true, Limit: 1}, false)
 	switch {
@@ -147,7 +148,7 @@ func (r *doomedRoom) readable(ctx context.Context, reader *conn) (bool, error) {
 	return false, fmt.Errorf("read %s: %s", doomedName, reply.Code)
 }
 
-// timeErasure erases the room's messages beside a usual run.
+// measureErasure erases the room's messages during a normal load run, and returns the table row.
 func (r *doomedRoom) timeErasure(ctx context.Context, own *cluster, o *options, kind string) (string, error) {
 	l := newLoad(o, own.addresses())
 	defer l.close()
@@ -189,7 +190,8 @@ func (r *doomedRoom) timeErasure(ctx context.Context, own *cluster, o *options, 
 		mbText(before.store), mbText(after.store), mbText(before.search), mbText(after.search)), nil
 }
 
-// stages are the times on the clock at which those of an erasure have ended, on all servers.
+// erasureTimes holds the clock times at which the messages became unreadable, and at which all servers finished the
+// sweep and the purge.
 type stages struct{ gone, swept, purged time.Duration }
 
 func (r *doomedRoom) erase(ctx context.Context, own *cluster, reader *conn, cmd chat.Command) (ends stages, err error) {
@@ -229,7 +231,7 @@ func (r *doomedRoom) erase(ctx context.Context, own *cluster, reader *conn, cmd 
 	return ends, err
 }
 
-// poll is until for what takes long, and must not be disturbed by the asking.
+// pollSlowly is like until, but for long operations that frequent polling would disturb.
 func poll(ctx context.Context, what string, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, erasePatience)
 	defer cancel()
@@ -242,7 +244,7 @@ func poll(ctx context.Context, what string, holds func() bool) error {
 	return nil
 }
 
-// operate gives a command as an operator, and takes a refusal for an error.
+// operate submits an operator command, and treats a rejection as an error.
 func (c *cluster) operate(ctx context.Context, cmd chat.Command) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
@@ -252,7 +254,7 @@ func (c *cluster) operate(ctx context.Context, cmd chat.Command) error {
 	return nil
 }
 
-// restart kills all servers, calls between for each, and starts them with this wait before a purge.
+// restart kills all servers, calls between for each, and starts them again with the given purge delay.
 func (c *cluster) restart(purgeAfter time.Duration, between func(*process) error) error {
 	for _, step := range []func(*process) error{(*process).kill, between, (*process).start} {
 		for _, p := range c.replicas {
@@ -265,8 +267,8 @@ func (c *cluster) restart(purgeAfter time.Duration, between func(*process) error
 	return nil
 }
 
-// copyTree copies the directories and regular files below from, and syncs them, so that writing them
-// delays nothing later.
+// copyTree copies the directories and regular files under from. It syncs the files, so that writeback doesn't disturb
+// later measurements.
 func copyTree(from, to string) error {
 	return fs.WalkDir(os.DirFS(from), ".", func(name string, e fs.DirEntry, err error) error {
 		switch {

@@ -19,11 +19,11 @@ var retentionBenchmark = tableBenchmark{
 	"time | messages sent | with retention | its peak since the row before | without", weighRetention,
 }
 
-// diskRows is how many rows the table on retention has after its first.
+// diskRows is the number of rows in the retention table after the initial one.
 const diskRows = 10
 
-// weighRetention runs two clusters side by side under the same load. One has a retention. Recipients read their feeds,
-// as people do: an event stays on the disk until it is acknowledged.
+// measureRetention runs two clusters side by side under the same load, one with a retention period and one without.
+// Recipients read their feeds like real users, because an event stays on disk until it is acknowledged.
 func weighRetention(ctx context.Context, o *options) (rows []string, err error) {
 	o.serverEnv = purgeEnv(o.purgeAfter[0])
 	o.watch = true
@@ -72,10 +72,10 @@ func weighRetention(ctx context.Context, o *options) (rows []string, err error) 
 	return rows, err
 }
 
-// diskUse is the bytes in a server's files.
+// diskUse is the size in bytes of a server's data directory and its main parts.
 type diskUse struct{ all, store, search int64 }
 
-// diskUse is that of the server that has most.
+// diskUse returns the disk usage of the largest server.
 func (c *cluster) diskUse() (most diskUse) {
 	for _, p := range c.replicas {
 		var use diskUse
@@ -84,7 +84,7 @@ func (c *cluster) diskUse() (most diskUse) {
 				return nil
 			}
 			info, err := e.Info()
-			if err != nil { // it has just been removed
+			if err != nil { // the file was just deleted
 				return nil
 			}
 			use.all += info.Size()
@@ -105,15 +105,15 @@ func (c *cluster) diskUse() (most diskUse) {
 
 func mbText(bytes int64) string { return gauge.Digits(float64(bytes) / 1e6) }
 
-// purgeAfterVariable tells a replica how long to wait before a purge.
+// purgeAfterVariable is the environment variable that sets a server's delay before a purge.
 const purgeAfterVariable = "PARLEYBENCH_PURGE_AFTER"
 
 func purgeEnv(after time.Duration) []string {
 	return []string{purgeAfterVariable + "=" + after.String()}
 }
 
-// prose makes bodies of words, of which few are frequent and many rare. One long word would cost the
-// search index nothing.
+// prose generates message bodies from words with a Zipf distribution. One long word would put no load on the search
+// index.
 type prose struct {
 	mu    sync.Mutex
 	size  int

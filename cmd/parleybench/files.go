@@ -28,7 +28,7 @@ var fileBenchmarks = map[string]tableBenchmark{
 	"start": {"files | listens | acknowledges a message | has read its folder | memory then | peak", timeStarts},
 }
 
-// withCluster starts a cluster, and signs up the accounts of a load.
+// withCluster starts a cluster, signs up the load's accounts and calls use.
 func withCluster(ctx context.Context, o *options, use func(*cluster, *load) error) (err error) {
 	own, err := startCluster(o)
 	if err != nil {
@@ -40,7 +40,7 @@ func withCluster(ctx context.Context, o *options, use func(*cluster, *load) erro
 	if err := l.connect(ctx); err != nil {
 		return err
 	}
-	for _, p := range own.replicas { // a new cluster begins at the first feature level
+	for _, p := range own.replicas { // a new cluster starts at the lowest feature level
 		if err := until(ctx, "the feature level of teams", func() bool {
 			return p.status(ctx).GetLevel() >= uint32(chat.Teams)
 		}); err != nil {
@@ -50,21 +50,21 @@ func withCluster(ctx context.Context, o *options, use func(*cluster, *load) erro
 	return use(own, l)
 }
 
-// status is nil if the server does not tell it.
+// status returns the server's status, or nil if it doesn't respond.
 func (p *process) status(ctx context.Context) *wire.StatusReply {
 	keys, _ := realnet.ReadKeys(p.dir)
 	status, _ := keys.AskStatus(ctx, p.address)
 	return status
 }
 
-// sample is a file of random bytes beside the servers' directories.
+// sampleFile is a file of random bytes, on the same disk as the servers' directories.
 type sample struct {
 	file *os.File
 	size int64
 }
 
-// newSample syncs the file, so that writing it delays nothing that is measured. It has no name, and goes
-// when it is closed.
+// newSampleFile creates an unlinked sample file, which disappears when closed. It syncs the file, so that writeback
+// doesn't disturb the measurements.
 func newSample(dir string, mib int) (sample, error) {
 	f, err := os.Create(filepath.Join(dir, "sample"))
 	if err != nil {
@@ -82,21 +82,21 @@ func (s sample) close()                    { _ = s.file.Close() }
 func (s sample) reader() *io.SectionReader { return io.NewSectionReader(s.file, 0, s.size) }
 func (s sample) String() string            { return gauge.Thousands(float64(s.size>>20)) + " MiB" }
 
-// speed is in MB a second.
+// speed returns the throughput in MB/s for transferring the file in the given time.
 func (s sample) speed(took time.Duration) float64 { return float64(s.size) / 1e6 / took.Seconds() }
 
-// upload stores the sample, as a new file.
+// upload uploads the sample as a new attachment.
 func (s sample) upload(ctx context.Context, c *conn) (chat.File, error) {
 	return c.client.Upload(ctx, client.Upload{Name: "sample", Size: s.size, Content: s.file})
 }
 
-// share sends files in a message. An account may have only a hundred that wait for one.
+// share sends a message with the attachments. An account may have only 100 uploads that aren't attached to a message.
 func (c *conn) share(ctx context.Context, files ...chat.File) error {
 	_, err := c.do(ctx, client.Attach(chat.Send{To: c.partner.name, Body: "here"}, files...))
 	return err
 }
 
-// until polls each millisecond.
+// until polls a condition every millisecond, for at most contactTimeout.
 func until(ctx context.Context, what string, holds func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()

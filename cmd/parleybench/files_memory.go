@@ -25,14 +25,14 @@ import (
 	"parley/realnet/client"
 )
 
-// route is a way for files to a cluster and back. download checks the hash.
+// transferRoute uploads and downloads attachments over one protocol. download verifies the hash.
 type route struct {
 	upload   func(sample) (chat.FileKey, error)
 	download func(chat.FileKey) error
 }
 
-// weighTransfers tells by how much one file, up and down, raises the most resident memory of each process. Each route
-// has a new cluster, so none finds a heap that the other has grown.
+// measureTransferMemory measures how much uploading and downloading one file raises each process's peak resident
+// memory. Each route gets a new cluster, so that it doesn't benefit from a heap that the other has grown.
 func weighTransfers(ctx context.Context, o *options) (rows []string, err error) {
 	for _, way := range []struct {
 		name string
@@ -106,7 +106,7 @@ func grpcRoute(ctx context.Context, _ *cluster, c *conn) (route, error) {
 	}, nil
 }
 
-// pageRoute makes the requests that a browser would, at the first server.
+// httpsRoute sends the web app's requests to the first server.
 func pageRoute(ctx context.Context, own *cluster, _ *conn) (route, error) {
 	jar, _ := cookiejar.New(nil) // never fails
 	v := visitor{Client: http.Client{Jar: jar, Transport: &http.Transport{TLSClientConfig: anyKey}}}
@@ -126,7 +126,7 @@ func pageRoute(ctx context.Context, own *cluster, _ *conn) (route, error) {
 				return chat.FileKey{}, err
 			}
 			err := json.Unmarshal([]byte(answer.String()), &file)
-			key, _ := chat.ParseFileKey(file.Key) // no server has a file with the zero key
+			key, _ := chat.ParseFileKey(file.Key) // an invalid key becomes zero, and its download fails
 			return key, err
 		},
 		download: func(key chat.FileKey) error {
@@ -140,7 +140,7 @@ func pageRoute(ctx context.Context, own *cluster, _ *conn) (route, error) {
 	}, err
 }
 
-// visitor makes HTTP requests to one server.
+// webClient makes HTTP requests to one server.
 type visitor struct {
 	http.Client
 	origin string
@@ -168,7 +168,8 @@ func (v *visitor) request(
 	return err
 }
 
-// certificateOf is where a server finds the certificate and key for its page. Without that file it serves none.
+// certificateOf returns the path of the certificate and key for a server's web app. Without that file, the server
+// doesn't serve the web app.
 func certificateOf(dir string) string { return dir + ".pem" }
 
 func writeCertificate(path string) error {

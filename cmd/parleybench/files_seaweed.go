@@ -17,12 +17,12 @@ import (
 	"parley/realnet/loopback"
 )
 
-// seaweed is a SeaweedFS of one master, and of volume servers that each get every file. All its ports are on loopback,
-// and it reports to nobody. It has no filer, no S3 gateway and no TLS, which is its fastest way.
+// seaweed is a SeaweedFS cluster with one master and volume servers that each store every file. It listens only on
+// loopback and has telemetry disabled. It runs without a filer, S3 gateway or TLS, which is its fastest configuration.
 type seaweed struct {
 	master    string
 	processes []*exec.Cmd
-	release   func() // the ports
+	release   func() // releases the reserved ports
 }
 
 func startSeaweed(program, dir string, volumes int) (w *seaweed, err error) {
@@ -52,7 +52,7 @@ func (w *seaweed) run(program, dir string, args []string) error {
 	if err != nil {
 		return err
 	}
-	defer log.Close() // the process has its own
+	defer log.Close() // the child has its own descriptor
 	cmd := exec.Command(program, args...)
 	cmd.Path, err = filepath.Abs(cmd.Path)
 	cmd.Dir = dir
@@ -70,16 +70,16 @@ func (w *seaweed) run(program, dir string, args []string) error {
 
 func (w *seaweed) close() {
 	for _, cmd := range w.processes {
-		_ = cmd.Process.Kill() // it may have ended
+		_ = cmd.Process.Kill() // it may have exited already
 		_ = cmd.Wait()
 	}
 	w.release()
 }
 
-// sync writes out what SeaweedFS has not, so that it delays nobody else.
+// sync flushes the volume files that SeaweedFS hasn't synced, so that writeback doesn't disturb other measurements.
 func (w *seaweed) sync() (err error) {
 	for _, cmd := range w.processes {
-		volumes, _ := filepath.Glob(filepath.Join(cmd.Dir, "*.dat")) // a directory with an odd name has none
+		volumes, _ := filepath.Glob(filepath.Join(cmd.Dir, "*.dat")) // a malformed pattern just matches nothing
 		for _, path := range volumes {
 			f, failed := os.OpenFile(path, os.O_WRONLY, 0)
 			if failed != nil {
@@ -91,8 +91,8 @@ func (w *seaweed) sync() (err error) {
 	return err
 }
 
-// store gives the time until all volume servers have written the sample. It asks for a sync. Getting a place from the
-// master does not count, because a new master refuses for a while.
+// store uploads the sample with fsync requested, and returns the time until all volume servers have written it. The
+// time excludes getting a volume assignment, because a new master rejects those for a while.
 func (w *seaweed) store(ctx context.Context, s sample) (time.Duration, error) {
 	var place struct{ Fid, URL string }
 	var refusal error

@@ -12,7 +12,7 @@ import (
 	"parley/realnet/client"
 )
 
-// timeStarts stops and starts the first server, after the files were uploaded as any others are. Its times count from
+// measureStartup uploads attachments normally and then repeatedly restarts the first server. Times are measured from
 // the start of the process.
 func timeStarts(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
@@ -20,7 +20,7 @@ func timeStarts(ctx context.Context, o *options) (rows []string, err error) {
 			return err
 		}
 		for _, c := range l.conns {
-			_ = c.client.Close() // so that it does not log in again meanwhile
+			_ = c.client.Close() // prevent reconnects during the measurement
 		}
 		var listens, acknowledges, scanned []time.Duration
 		var resident, peak []float64
@@ -44,7 +44,7 @@ func timeStarts(ctx context.Context, o *options) (rows []string, err error) {
 	return rows, err
 }
 
-// storeFiles uploads small files from all connections, and sends them in messages of ten.
+// storeFiles uploads small attachments from all connections, and sends them in messages with ten each.
 func (l *load) storeFiles(ctx context.Context) error {
 	var begun atomic.Int64
 	return each(ctx, l.conns, func(c *conn, ctx context.Context) error {
@@ -73,8 +73,8 @@ func (l *load) storeFiles(ctx context.Context) error {
 	})
 }
 
-// restart gives the times until the server listens, until it has acknowledged a new account's message, and until it
-// knows that it has all files.
+// restart restarts a server and returns three times: until it listens, until it acknowledges a new account's message,
+// and until it has scanned all its attachments.
 func (l *load) restart(ctx context.Context, p *process, name string) (took [3]time.Duration, err error) {
 	if err := p.stop(); err != nil {
 		return took, err
@@ -103,7 +103,7 @@ func (l *load) restart(ctx context.Context, p *process, name string) (took [3]ti
 			files.GetHeld().GetFiles() == int64(l.o.storedFiles) {
 			return true
 		}
-		wait(ctx, 10*time.Millisecond, nil) // each question costs the server a handshake
+		wait(ctx, 10*time.Millisecond, nil) // each status request costs the server a TLS handshake
 		return false
 	})
 	took[2] = clock() - begin

@@ -17,8 +17,7 @@ import (
 	"parley/realnet"
 )
 
-// timeUploads has uploads take turns with plain copies of the same file, so that both meet the same state
-// of the machine.
+// measureUploads alternates uploads with plain copies of the same file, so that both see the same machine conditions.
 func timeUploads(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		s, err := newSample(own.dir, o.fileMiB)
@@ -51,7 +50,7 @@ func timeUploads(ctx context.Context, o *options) (rows []string, err error) {
 				}
 				took = append(took, theirs)
 			}
-			for i := 0; i < len(took) && round > 0; i++ { // the first round makes the connections
+			for i := 0; i < len(took) && round > 0; i++ { // the first round only establishes the connections
 				times[i] = append(times[i], took[i])
 			}
 		}
@@ -67,7 +66,8 @@ func timeUploads(ctx context.Context, o *options) (rows []string, err error) {
 	return rows, err
 }
 
-// round gives one time for each row. The copies stay as the servers' do, because deleting is work for the disk too.
+// round runs one round and returns a time for each table row. The plain copies are kept, like the servers' copies,
+// because deleting them would also load the disk.
 func (s sample) round(ctx context.Context, own *cluster, c *conn, round int) (took []time.Duration, err error) {
 	took = make([]time.Duration, 4)
 	errs := make([]error, len(own.replicas))
@@ -98,7 +98,7 @@ func (s sample) round(ctx context.Context, own *cluster, c *conn, round int) (to
 	return took, errors.Join(err, c.share(ctx, file))
 }
 
-// copyTo is the least that a server must do with a file.
+// copyTo hashes, writes and syncs the sample, which is the minimum work that a server must do.
 func (s sample) copyTo(path string) error {
 	f, err := os.Create(path)
 	if err != nil {
@@ -108,7 +108,8 @@ func (s sample) copyTo(path string) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// awaitCopies waits until each server has a file. A copy gets its name after its bytes are verified and synced.
+// awaitCopies waits until every server has an attachment. A copy appears under its name only after it is verified and
+// synced.
 func (c *cluster) awaitCopies(ctx context.Context, file chat.File) error {
 	return until(ctx, "all servers to have the file", func() bool {
 		return !slices.ContainsFunc(c.replicas, func(p *process) bool {
@@ -118,7 +119,7 @@ func (c *cluster) awaitCopies(ctx context.Context, file chat.File) error {
 	})
 }
 
-// timeMessagesBesideUploads is a usual run, while unmeasured accounts upload one file after the other.
+// measureSendsDuringUploads measures a normal load run while other accounts upload attachments continuously.
 func timeMessagesBesideUploads(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		s, err := newSample(own.dir, o.fileMiB)
@@ -128,7 +129,7 @@ func timeMessagesBesideUploads(ctx context.Context, o *options) (rows []string, 
 		defer s.close()
 		l.begin()
 		wait(ctx, o.warmup, nil)
-		stop := l.beginUploads(ctx, s) // after the warmup, so their first burst counts
+		stop := l.beginUploads(ctx, s) // after the warm-up, so that their initial burst is measured
 		r, err := l.timed(ctx, own)
 		speed, failed := stop()
 		l.stop()
@@ -141,8 +142,8 @@ func timeMessagesBesideUploads(ctx context.Context, o *options) (rows []string, 
 	return rows, err
 }
 
-// beginUploads starts the uploaders. stop lets them finish their files, and gives the MB a second that were
-// acknowledged.
+// beginUploads starts the uploaders. stop waits for their current uploads and returns the acknowledged throughput in
+// MB/s.
 func (l *load) beginUploads(ctx context.Context, s sample) (stop func() (float64, error)) {
 	var uploading sync.WaitGroup
 	enough, end := context.WithCancel(ctx)

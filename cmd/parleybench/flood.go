@@ -16,22 +16,22 @@ import (
 	"parley/realnet"
 )
 
-// The benchmark of one account that gives one kind of command as fast as the default limits allow (flood_kinds.go). It
-// owns the largest room of a working day, whose members all have a page open and a subscription to notifications. Other
-// accounts' sends are measured.
+// floodBenchmark measures other users' sends while one account repeats one kind of command as fast as the default
+// limits allow (flood_kinds.go). That account owns the largest room of the workday model, whose members all have the
+// web app open and are subscribed to notifications.
 
 var floodBenchmark = tableBenchmark{
 	"one account repeats | applied a second | refused | servers' cores | others' p50 | p99 | slowest | failed | elections",
 	timeFloods,
 }
 
-// flooder is that account.
+// flooder is the account that sends the flood.
 type flooder struct {
 	*conn
 	room    chat.Where
 	roomID  chat.ConversationID
-	members []string // the others
-	last    uint64   // the number of its last message before a flood
+	members []string // the room's other members
+	last    uint64   // sequence number of its last message before the flood
 }
 
 func timeFloods(ctx context.Context, o *options) (rows []string, err error) {
@@ -71,7 +71,7 @@ func timeFloods(ctx context.Context, o *options) (rows []string, err error) {
 	return rows, err
 }
 
-// newFlooder signs in as the second person, and makes that an owner of the largest room.
+// newFlooder signs in as the second user and makes that user an owner of the largest room.
 func newFlooder(ctx context.Context, d *workday, own *cluster) (*flooder, error) {
 	room := d.pages[1].teams[len(roomSizes)-1]
 	c, err := d.load.newConn(d.pages[1].name)
@@ -107,7 +107,8 @@ func (f *flooder) subscribe(ctx context.Context, pages []*page, service *pushmoc
 	})
 }
 
-// measure begins with a full burst. The daily limit is lifted, because earlier kinds would have used it up.
+// measure runs one flood, starting with a full rate-limit burst. It lifts the daily quota, which earlier floods would
+// have used up.
 func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (row string, err error) {
 	l := f.load
 	limits := chat.DefaultSettings()
@@ -130,7 +131,8 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 	during := span{begin, clock()}
 	seconds := (during.to - during.from).Seconds()
 	cores := (own.cpu() - cpu) / seconds
-	waiting := slices.Clone(l.conns) // they keep sending, so on a slow machine they are never all idle at once
+	// Wait for each connection separately. They keep sending, so on a slow machine they are never all idle at once.
+	waiting := slices.Clone(l.conns)
 	if err := poll(ctx, "the others' sends", func() bool {
 		waiting = slices.DeleteFunc(waiting, func(c *conn) bool { return c.waiting.Load() == 0 })
 		return len(waiting) == 0
@@ -147,7 +149,8 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 		l.tally.failed()-failed, own.weigh(ctx).term-term), nil
 }
 
-// flood keeps a burst of requests open for the run's duration, and counts their answers by code.
+// flood keeps a full burst of requests in flight for the duration of the run, and returns the number of responses by
+// error code.
 func (f *flooder) flood(ctx context.Context, kind floodKind) map[string]int {
 	var all sync.WaitGroup
 	answers := map[string]int{}
@@ -156,7 +159,7 @@ func (f *flooder) flood(ctx context.Context, kind floodKind) map[string]int {
 		open <- struct{}{}
 		r := kind.request(f, i)
 		r.Timeout = contactTimeout
-		r.Done = func(out realnet.Outcome) { // one at a time
+		r.Done = func(out realnet.Outcome) { // callbacks never run concurrently
 			code, _ := failure(&out)
 			answers[code]++
 			<-open

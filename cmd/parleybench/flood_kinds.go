@@ -10,15 +10,15 @@ import (
 	"parley/realnet"
 )
 
-// floodKind gives the i-th request of a flood. A flood has an even number of them, so a pair leaves the
-// room as it has found it.
+// floodKind is one kind of flood. request returns its ith request. A flood always has an even number of requests, so
+// commands that alternate leave the room unchanged.
 type floodKind struct {
 	name    string
 	request func(f *flooder, i int) realnet.Request
 }
 
-// floodKinds has what a member or an owner can do to a room. Mentions come last, because their
-// notifications outlast them.
+// floodKinds covers what a member or owner can do to a room. Mentions come last, because their notifications continue
+// after the flood ends.
 var floodKinds = []floodKind{
 	repeating("send", func(f *flooder, _ int) chat.Command { return f.say("hello") }),
 	repeating("longest", func(f *flooder, _ int) chat.Command {
@@ -88,7 +88,7 @@ func inTurn(i int, commands ...chat.Command) chat.Command { return commands[i%le
 
 func (f *flooder) say(body string) chat.Command { return chat.Send{To: f.room.Name, Body: body} }
 
-// setFloods reads the value of --flood.
+// setFloods parses the value of --flood.
 func (o *options) setFloods(list string) error {
 	if list == "all" {
 		o.floods = floodKinds

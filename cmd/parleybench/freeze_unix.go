@@ -4,7 +4,7 @@ package main
 
 import "syscall"
 
-// freeze leaves the process's connections open and silent.
+// freeze suspends the process, which leaves its connections open but unresponsive.
 func (p *process) freeze() error { return p.cmd.Process.Signal(syscall.SIGSTOP) }
 
 func (p *process) thaw() error { return p.cmd.Process.Signal(syscall.SIGCONT) }

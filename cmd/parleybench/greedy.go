@@ -12,9 +12,9 @@ import (
 	"parley/realnet"
 )
 
-// greedy is an account that asks for all it can get, beside those that are measured: on each of its streams for long
-// pages of long messages and for lists, and on the first also to send. It is not counted; what matters is what others
-// notice.
+// greedy is an account that tries to monopolise a server. On each of its streams it requests large pages of long
+// messages and lists, and on the first it also sends messages. Its own latency isn't measured, only its effect on other
+// users.
 type greedy struct {
 	load    *load
 	pool    *realnet.ClientPool
@@ -24,15 +24,15 @@ type greedy struct {
 	bytes   atomic.Int64
 }
 
-// What it has in flight on each stream.
+// The greedy account's requests in flight per stream, and their sizes.
 const (
 	greedyPages = 16
-	greedyRest  = 4        // lists, and as many sends
-	greedyPage  = 500      // messages
-	greedyBody  = 16 << 10 // bytes
+	greedyRest  = 4        // list requests, plus as many sends on the first stream
+	greedyPage  = 500      // messages per history page
+	greedyBody  = 16 << 10 // per message
 )
 
-// indulge makes the greedy account, if there is to be one, with a page of messages to itself.
+// indulge creates the greedy account, if one was requested, and sends it a full page of messages.
 func (l *load) indulge(ctx context.Context) error {
 	if l.o.greedy == 0 {
 		return nil
@@ -63,7 +63,7 @@ func (g *greedy) send() chat.Send {
 	return chat.Send{To: g.name, Body: strings.Repeat("g", greedyBody)}
 }
 
-// begin asks, and again with each answer.
+// begin starts the requests. Each is repeated as soon as it completes.
 func (g *greedy) begin() {
 	for i, c := range g.clients {
 		for range greedyPages {

@@ -21,14 +21,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// The benchmark of imports. The real parleyd imports a generated export through a server that does not lead, while
-// people send. Then it imports a later export of the same workspace.
+// importBenchmark runs the real parleyd to import a generated Slack export through a follower, while users send
+// messages. It then imports a later export of the same workspace.
 
 var importBenchmark = tableBenchmark{"messages | export | imported after | a second | searchable after | importer's processor time | importer's memory | " +
 	"a server's memory | others' p99 before | meanwhile | slowest | failed | store | a later export | its processor time | its memory",
 	timeImport}
 
-// writeSlackExport is the subcommand slack.
+// writeSlackExport runs the "slack" subcommand.
 func writeSlackExport(args []string, out io.Writer) error {
 	n, err := strconv.Atoi(append(args, "0", "0")[1])
 	namesFile := len(args) > 0 && !strings.HasPrefix(args[0], "-")
@@ -94,7 +94,7 @@ func timeImport(ctx context.Context, o *options) (rows []string, err error) {
 	return rows, err
 }
 
-// awaitIndex waits until a search covers all that is applied now.
+// awaitIndex waits until the search index covers everything applied so far.
 func awaitIndex(ctx context.Context, c *conn) error {
 	now, err := c.client.Ask(ctx, replica.Whoami{}, false)
 	if err != nil {
@@ -110,13 +110,13 @@ func awaitIndex(ctx context.Context, c *conn) error {
 type importJob struct {
 	parleyd, export string
 	counts          slacktest.Counts
-	bytes           int64 // of the export
+	bytes           int64 // size of the export
 
 	cpu    time.Duration
 	peakMB float64
 }
 
-// prepare writes the export, and builds parleyd unless one was named.
+// prepare writes the export, and builds parleyd unless --parleyd was passed.
 func (j *importJob) prepare(ctx context.Context, own *cluster, messages int) (err error) {
 	if j.parleyd == "" {
 		j.parleyd = filepath.Join(own.dir, "parleyd")
@@ -137,7 +137,7 @@ func (j *importJob) prepare(ctx context.Context, own *cluster, messages int) (er
 	return err
 }
 
-// run fails unless the balance has all messages.
+// run runs the import, and fails unless its report accounts for all messages.
 func (j *importJob) run(ctx context.Context, own *cluster) error {
 	at := slices.IndexFunc(own.replicas, func(p *process) bool {
 		return p.status(ctx).GetRole() != wire.Role_ROLE_LEADER
@@ -152,7 +152,8 @@ func (j *importJob) run(ctx context.Context, own *cluster) error {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
-	for len(ended) == 0 { // the kernel's own count would include the memory of this process
+	// Sample the peak, because the value in the exit status would include this process's memory.
+	for len(ended) == 0 {
 		j.peakMB = max(j.peakMB, gauge.PeakMB(cmd.Process.Pid))
 		time.Sleep(20 * time.Millisecond)
 	}

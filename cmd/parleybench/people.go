@@ -18,51 +18,51 @@ import (
 	"parley/realnet"
 )
 
-// The benchmark of a working day. People have the page open (people_page.go), and write, react, type and scroll at
-// fixed rates (package day). After the measurement a server fails, and they go on (people_faults.go).
+// peopleBenchmark simulates a working day. Users have the web app open (people_page.go), and post, react, type and
+// scroll at fixed rates (package day). After the measurement, a server fails while they continue (people_faults.go).
 
 var peopleBenchmark = tableBenchmark{"people | messages a second | deliveries a second | p50 | p99 | missing | servers' cores | load's cores | " +
 	"server time a delivery | a server's memory | back after a kill | others cut off | others' p99", timeWorkday}
 
 var roomSizes = day.RoomSizes
 
-// habits are what people do besides writing, and how often for every 100 messages.
+// backgroundActions lists what users do besides posting, and how often per 100 messages.
 var habits = []struct {
 	percent float64
 	do      func(p *page, in *team, due time.Duration)
 }{{50, (*page).react}, {100, (*page).typeIn}, {50, (*page).scroll}}
 
 const (
-	visibleEvery = day.ActiveEvery // only people whose page is visible do anything
-	pastMessages = 50              // that each room has at the beginning: a page of history
+	visibleEvery = day.ActiveEvery // only users with a visible tab are active
+	pastMessages = 50              // messages that each room starts with: one page of history
 	afterKill    = 10 * time.Second
 )
 
-// team is the members of one room.
+// benchRoom is a room and its members.
 type team struct {
 	id      chat.ConversationID
 	name    string
 	members []*person
 }
 
-// workday is one run.
+// workday is one run of the simulated working day.
 type workday struct {
 	o       *options
-	load    *load    // accounts without a page
-	origins []string // of the servers' pages
+	load    *load    // accounts that don't use the web app
+	origins []string // each server's web origin
 	people  []*person
-	pages   []*page  // of the people; none with --terminals
-	down    *process // the server that a fault has taken; nil: none
+	pages   []*page  // the users' browser tabs; empty with --terminals
+	down    *process // the server stopped by a fault, or nil
 
-	running   sync.WaitGroup // the habits
-	connected sync.WaitGroup // the goroutines of apps
+	running   sync.WaitGroup
+	connected sync.WaitGroup
 
-	steady  atomic.Pointer[day.Phase] // nil: not yet
-	round   atomic.Pointer[round]     // the last one; nil: none has begun
-	refused atomic.Value              // the code of the last refused call, once messages are written
+	steady  atomic.Pointer[day.Phase] // nil until the measurement starts
+	round   atomic.Pointer[round]     // the latest fault round, or nil
+	refused atomic.Value              // from the last rejected call since the measurement started
 }
 
-// withWorkday calls do when everybody is online.
+// withWorkday sets up a workday and calls do once all users are online.
 func withWorkday(ctx context.Context, o *options, do func(context.Context, *workday, *cluster) error) error {
 	return withCluster(ctx, o, func(own *cluster, l *load) error {
 		d := &workday{o: o, load: l}
@@ -89,14 +89,14 @@ func timeWorkday(ctx context.Context, o *options) (rows []string, err error) {
 	return rows, err
 }
 
-// printRamp is Parley's part of compare -deliveries.
+// printRamp runs Parley's part of compare -deliveries.
 func printRamp(ctx context.Context, o *options, out io.Writer) error {
 	return withWorkday(ctx, o, func(ctx context.Context, d *workday, own *cluster) error {
 		return d.bench(own).Ramp(ctx, func(s day.Step) { _ = json.NewEncoder(out).Encode(s) })
 	})
 }
 
-// gather signs everybody up, makes the rooms, and waits until all pages are online.
+// setUp signs up all users, creates the rooms and waits until everyone is online.
 func (d *workday) gather(ctx context.Context, own *cluster) (err error) {
 	if d.origins, err = own.origins(ctx); err != nil {
 		return err
@@ -118,11 +118,11 @@ func (d *workday) gather(ctx context.Context, own *cluster) (err error) {
 	return d.spread(ctx)
 }
 
-// spread has everybody open their app again who is not online at their own server.
+// connectToHomeServers reopens the client of every user who isn't connected to their home server.
 func (d *workday) spread(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, erasePatience)
 	defer cancel()
-	opening := make(chan struct{}, 32) // more at once would be a stampede of its own
+	opening := make(chan struct{}, 32) // limit concurrency to avoid a thundering herd
 	for {
 		strays := slices.DeleteFunc(slices.Clone(d.people), (*person).isHome)
 		if len(strays) == 0 {
@@ -144,12 +144,13 @@ func (d *workday) spread(ctx context.Context) error {
 
 func (d *workday) leave() {
 	for _, p := range d.people {
-		d.connected.Go(p.app.quit) // all at once: each waits for a lock, which takes long under overload
+		// Quit concurrently, because each client waits for a lock, which is slow under overload.
+		d.connected.Go(p.app.quit)
 	}
 	d.connected.Wait()
 }
 
-// makeRooms imports them, so that they have a past which is in nobody's feed.
+// createRooms creates the rooms through an import, so that they have a history that isn't in anyone's feed.
 func (d *workday) makeRooms(ctx context.Context, own *cluster) error {
 	im, err := realnet.OpenImport(ctx, own.replicas[0].dir)
 	if err != nil {
@@ -167,7 +168,7 @@ func (d *workday) makeRooms(ctx context.Context, own *cluster) error {
 		}
 	}
 	text := newProse(d.o.size)
-	var filling sync.Mutex // one room at a time gets its past
+	var filling sync.Mutex // imports the history of one room at a time
 	return each(ctx, teams, func(t *team, ctx context.Context) error { return t.make(ctx, im, text, &filling) })
 }
 
@@ -195,19 +196,19 @@ func (t *team) make(ctx context.Context, im *realnet.Import, text *prose, fillin
 	return err
 }
 
-// rate is the messages a second. Without --rate, 5,000 people write 100.
+// rate returns the messages per second. Without --rate, it is 100 per 5,000 users.
 func (d *workday) rate() float64 {
 	return cmp.Or(float64(d.o.rate), day.Rate(len(d.people)))
 }
 
-// actor passes over the people of a server that has just failed, so that the others' latency is not that of an author
-// who is away.
+// pickActor returns the first active user from person on, skipping those whose server has just failed. Otherwise the
+// latency measured for other users would include the author's outage.
 func (d *workday) actor(person int) int {
 	r := d.round.Load()
 	return day.Author(len(d.people), person, func(person int) bool { return !r.waitsFor(person) })
 }
 
-// write is a day.Action.
+// write posts a message. It is a day.Action.
 func (d *workday) write(person, kind int, due time.Duration) {
 	p := d.people[d.actor(person)]
 	in := p.teams[kind]
@@ -218,7 +219,7 @@ func (d *workday) write(person, kind int, due time.Duration) {
 	p.app.write(in, day.Body(due, d.o.size))
 }
 
-// delivered counts a message that is new to its reader.
+// delivered records the first delivery of a message to a user.
 func (d *workday) delivered(to *person, body string) {
 	due, ok := stamped(body)
 	if !ok {
@@ -241,7 +242,7 @@ func (d *workday) bench(own *cluster) *day.Bench {
 	return b
 }
 
-// keepDoing does something at a fixed rate, until ctx ends.
+// runAtRate performs an action at a fixed rate until ctx is done.
 func (d *workday) keepDoing(ctx context.Context, seed int, perSecond float64, do day.Action) {
 	day.Habit{People: len(d.people), PerSecond: perSecond, Seed: uint64(seed), Do: do}.Pace(ctx, clock(), math.MaxInt64)
 }
@@ -286,7 +287,7 @@ func (d *workday) measure(ctx context.Context, own *cluster) (row string, err er
 		s.Missing, s.ServerCores, s.LoadCores, s.ServerCores*1e6/s.Deliveries, memory, outage), err
 }
 
-// kill kills the leader, and gives the last columns of the table.
+// kill kills the leader and returns the last three columns of the table.
 func (d *workday) kill(ctx context.Context, own *cluster) (columns string, err error) {
 	if d.o.noKill {
 		return "– | – | –", nil

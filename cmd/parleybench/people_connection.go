@@ -13,27 +13,27 @@ import (
 	"parley/internal/pagerules"
 )
 
-// connection is the shell of a page's rules: it has the socket, the requests and the timer that they ask for.
-// The page's lock guards it.
+// connection performs the I/O for a tab's reconnection state machine (package pagerules): its sockets, HTTP requests
+// and timer. It is guarded by page.mu.
 type connection struct {
-	rules   *pagerules.Page // nil: the page is not open
+	rules   *pagerules.Page // nil if the tab is closed
 	timer   *time.Timer
 	timerAt time.Duration
 
-	ws              *pageSocket // of socket; nil: it is not open
-	socket, inquiry *line       // nil: none is open or opening
+	ws              *pageSocket // socket's WebSocket; nil unless it is open
+	socket, inquiry *line       // main socket, and a second one to a standby server; nil if absent
 	calls           []openCall  // oldest first
-	commanding      bool        // one of them is a command
+	commanding      bool        // one of the pending calls is a command
 
-	browser  *http.Transport      // keeps the connections of searches
-	requests []context.CancelFunc // of the search
+	browser  *http.Transport      // pools the connections used to search for a server
+	requests []context.CancelFunc // cancels the current search's requests
 }
 
-// line is a socket from the moment at which it begins to open.
+// line is a WebSocket connection, from the moment that dialling starts.
 type line struct {
 	ctx    context.Context
 	cancel context.CancelFunc
-	ws     *pageSocket // nil: not open yet
+	ws     *pageSocket // nil until the handshake completes
 }
 
 func (l *line) close() {
@@ -84,8 +84,8 @@ func (p *page) tick() {
 	})
 }
 
-// unlessEnded takes the lock for something that has happened to a socket or a request, unless the page
-// has given that up.
+// lockedUnlessCancelled runs do under the lock to handle an event on a socket or request, unless the tab has abandoned
+// it by cancelling ctx.
 func (p *page) unlessEnded(ctx context.Context, do func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -94,7 +94,8 @@ func (p *page) unlessEnded(ctx context.Context, do func()) {
 	}
 }
 
-// run returns when a line has ended. An inquiry may become the socket meanwhile.
+// run dials a socket and reads from it until it closes. A standby socket may be promoted to the main socket in the
+// meantime.
 func (p *page) run(l *line, server int) {
 	defer p.unlessEnded(l.ctx, func() {
 		if l == p.socket {
@@ -120,7 +121,7 @@ func (p *page) run(l *line, server int) {
 	}
 }
 
-// askSession makes one request of a search.
+// askSession probes one server during the search for a usable one.
 func (p *page) askSession(ctx context.Context, browser *http.Transport, origin string) pagerules.Verdict {
 	request, err := http.NewRequestWithContext(ctx, "GET", origin+"/api/session", nil)
 	if err != nil {
@@ -141,11 +142,11 @@ func (p *page) askSession(ctx context.Context, browser *http.Transport, origin s
 	return pagerules.NotReady
 }
 
-// The rest needs the lock.
+// The remaining methods require p.mu to be held.
 
 func (p *page) isOnline() bool { return p.rules != nil && p.rules.Online() }
 
-// step steps the rules, and does what they ask.
+// step feeds an input to the state machine and carries out its output.
 func (p *page) step(in pagerules.Input) {
 	if p.rules == nil {
 		return
@@ -154,7 +155,7 @@ func (p *page) step(in pagerules.Input) {
 	now := clock()
 	p.rules.Step(now, in, &out)
 	p.carryOut(&out)
-	if at := p.rules.Deadline(); at < p.timerAt { // an early tick costs less than a new timer for each frame
+	if at := p.rules.Deadline(); at < p.timerAt { // an early tick is cheaper than resetting the timer on every frame
 		p.timerAt = at
 		p.timer.Reset(at - now)
 	}
@@ -267,7 +268,7 @@ func (p *page) receive(f frame) {
 	}
 }
 
-// takeAnswered takes those out of the open calls that a frame answers.
+// takeAnswered removes and returns the pending calls that a frame responds to.
 func (p *page) takeAnswered(f frame) (answered []openCall) {
 	p.calls = slices.DeleteFunc(p.calls, func(c openCall) bool {
 		_, ok := f.replyTo(c.id)
@@ -282,7 +283,7 @@ func (p *page) takeAnswered(f frame) (answered []openCall) {
 	return answered
 }
 
-// callThen makes one attempt. If the socket ends before the answer, then is not called.
+// callThen sends a call once, without retries. If the socket closes before the response arrives, then is not called.
 func (p *page) callThen(fields string, then func(reply)) {
 	if p.ws == nil {
 		return

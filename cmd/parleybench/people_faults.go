@@ -18,17 +18,17 @@ import (
 	"parley/realnet/wire"
 )
 
-// The benchmark of what people notice when a server fails. One cluster suffers all faults, each in a round of its own.
-// Between two rounds the server returns, and its people go back to it. people_faults_table.go prints the results.
+// This file measures what users notice when a server fails. One cluster goes through all faults, one per round. Between
+// rounds, the failed server restarts and its users reconnect to it. people_faults_table.go prints the results.
 
-// fault is a value of --fault.
+// fault is one of the failures that --fault can select.
 type fault struct {
 	name    string
-	hits    wire.Role // none: nobody is hit
+	hits    wire.Role // unset if no server is affected
 	inflict func(*process) error
-	lasts   bool // the server stays down
-	sudden  bool // its feeds end at once, whenever their readers notice that
-	second  bool // another server is down already
+	lasts   bool // the server stays down after the fault
+	sudden  bool // its feeds stop immediately, even if clients notice later
+	second  bool // injected while another server is already down
 }
 
 var faults = []fault{
@@ -41,10 +41,11 @@ var faults = []fault{
 
 const (
 	stallFor = 900 * time.Millisecond
-	// servers are more patient for some seconds after a delay, which would hide a stall
+	// timeoutResetDelay is the wait after an earlier fault. Servers lengthen their timeouts for some seconds after a
+	// delay, which would mask a stall.
 	calmAfter      = 9 * time.Second
-	returnPatience = 40 * time.Second // for everybody to be back
-	leastReturn    = 2 * time.Second  // the others' latency is of at least so long
+	returnPatience = 40 * time.Second // for all users to catch up
+	leastReturn    = 2 * time.Second  // minimum period for measuring unaffected users' latency
 )
 
 func (p *process) stall() error {
@@ -55,7 +56,7 @@ func (p *process) stall() error {
 	return p.thaw()
 }
 
-// faultNamed gives the zero value for an unknown name.
+// faultNamed returns the named fault, or the zero value if there is none.
 func faultNamed(name string) (f fault) {
 	if i := slices.IndexFunc(faults, func(f fault) bool { return f.name == name }); i >= 0 {
 		return faults[i]
@@ -63,7 +64,7 @@ func faultNamed(name string) (f fault) {
 	return f
 }
 
-// setFaults reads the value of --fault.
+// setFaults parses the value of --fault.
 func (o *options) setFaults(list string) error {
 	o.faults = nil
 	for name := range strings.SplitSeq(list, ",") {
@@ -76,16 +77,16 @@ func (o *options) setFaults(list string) error {
 	return nil
 }
 
-// faultDefaults has a long warm-up, because a server's work for a reader changes after 128 events, and a person gets
-// about two a second.
+// faultDefaults holds the default flags for --fault. The warm-up is long because a server's cost per reader changes
+// after 128 events, and each user receives about two per second.
 const faultDefaults = "--rounds 1 --warmup 70s --settle 3s --duration 10s"
 
-// useFaultDefaults reads the flags that were typed again, over faultDefaults.
+// useFaultDefaults parses faultDefaults followed by the user's flags, so that the user's flags take precedence.
 func useFaultDefaults(f *flag.FlagSet, typed []string) error {
 	return f.Parse(append(strings.Fields(faultDefaults), typed...))
 }
 
-// runRounds tells the result of each round as it ends.
+// runRounds runs every round and calls tell with each result as it finishes.
 func (d *workday) runRounds(ctx context.Context, own *cluster, tell func(faultResult)) error {
 	d.startHabits(ctx)
 	warmup := d.bench(own)
@@ -111,7 +112,7 @@ func (d *workday) runRounds(ctx context.Context, own *cluster, tell func(faultRe
 	return nil
 }
 
-// prepareFor has as many servers run as a fault needs, and says how long the day must go on before it.
+// prepareFor starts or stops a server as the fault requires, and returns how long the load must run before the fault.
 func (d *workday) prepareFor(ctx context.Context, own *cluster, f fault) (before time.Duration, err error) {
 	if !f.second {
 		if err := d.bringBack(ctx, own); err != nil {
@@ -127,7 +128,7 @@ func (d *workday) prepareFor(ctx context.Context, own *cluster, f fault) (before
 	return max(d.o.settle, d.round.Load().overAt()+calmAfter-clock()), nil
 }
 
-// bringBack starts the server that is down, and waits until it has caught up. A frozen one is killed first.
+// restartDownServer restarts the failed server and waits until it has caught up. A frozen server is killed first.
 func (d *workday) bringBack(ctx context.Context, own *cluster) error {
 	p := d.down
 	if p == nil {
@@ -152,7 +153,7 @@ func (d *workday) bringBack(ctx context.Context, own *cluster) error {
 	})
 }
 
-// find waits until a server has a role.
+// findServerWithRole waits until a running server has the given role, and returns its index and status.
 func (d *workday) find(ctx context.Context, own *cluster, role wire.Role) (place int, s *wire.StatusReply, err error) {
 	err = until(ctx, "a server with "+role.String(), func() bool {
 		place = slices.IndexFunc(own.replicas, func(p *process) bool {
@@ -167,17 +168,18 @@ func (d *workday) find(ctx context.Context, own *cluster, role wire.Role) (place
 	return place, s, err
 }
 
-// schedule says how long people write in a round.
+// roundSchedule specifies how long users keep posting in each phase of a round.
 type schedule struct {
 	before time.Duration // before the fault
-	during time.Duration // at least so long from the fault on, and until everybody is back and has all messages
-	after  time.Duration // after their return
+	during time.Duration // minimum after the fault; extended until everyone has caught up
+	after  time.Duration // after everyone has caught up
 }
 
-// round counts the deliveries around one fault.
+// faultRound tracks the deliveries around one fault.
 type round struct {
-	ledger        day.Ledger
-	hit           []bool // by person: their feed was at the server. It is written before returning opens
+	ledger day.Ledger
+	// Affected records, by user, whether their feed was on the failed server. It is written before recovery opens.
+	hit           []bool
 	returning     window
 	others, after *gauge.Latencies
 }
@@ -185,7 +187,7 @@ type round struct {
 func (r *round) beganAt() time.Duration { return time.Duration(r.returning.from.Load()) }
 func (r *round) overAt() time.Duration  { return time.Duration(r.returning.to.Load()) }
 
-// waitsFor says whether a person may still be on their way to another server. A nil round waits for nobody.
+// isReconnecting reports whether a user may still be failing over to another server. It returns false for a nil round.
 func (r *round) waitsFor(person int) bool {
 	return r != nil && r.returning.has(clock()) && r.hit[person]
 }
@@ -200,7 +202,7 @@ func (r *round) delivered(to *person, due time.Duration) {
 	}
 }
 
-// runRound inflicts one fault while people write, and measures what they notice.
+// runRound injects one fault while users post, and measures its effect on them.
 func (d *workday) runRound(ctx context.Context, own *cluster, f fault, s schedule) (faultResult, error) {
 	result := faultResult{People: len(d.people), Fault: f.name}
 	r := &round{hit: make([]bool, len(d.people)), others: gauge.NewLatencies(), after: gauge.NewLatencies()}
@@ -233,7 +235,7 @@ func (d *workday) runRound(ctx context.Context, own *cluster, f fault, s schedul
 	return result, errors.Join(err, ctx.Err())
 }
 
-// keepWriting has people write until stop has returned. Each round draws other authors and rooms.
+// keepWriting makes users post until stop is called. Each round uses a different random seed for authors and rooms.
 func (d *workday) keepWriting(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var writer sync.WaitGroup
@@ -244,7 +246,7 @@ func (d *workday) keepWriting(ctx context.Context) (stop func()) {
 	}
 }
 
-// strike notes who is hit, and inflicts the fault.
+// injectFault records which users are affected and then injects the fault.
 func (d *workday) strike(own *cluster, f fault, victim int) error {
 	r := d.round.Load()
 	now := clock()
@@ -265,7 +267,7 @@ func (d *workday) strike(own *cluster, f fault, victim int) error {
 	return f.inflict(own.replicas[victim])
 }
 
-// awaitReturn says when everybody had all messages, or when it has given up.
+// awaitCatchUp returns the time at which all users had all messages, or at which it gave up waiting.
 func (d *workday) awaitReturn(ctx context.Context) time.Duration {
 	r := d.round.Load()
 	at, ok := r.ledger.CaughtUp(ctx, len(d.people), d.write, r.beganAt()+returnPatience)
@@ -275,7 +277,7 @@ func (d *workday) awaitReturn(ctx context.Context) time.Duration {
 	return at
 }
 
-// coresDuring returns how many cores the servers and the load use while do runs.
+// coresDuring returns the average number of cores that the servers and the load generator use while do runs.
 func coresDuring(own *cluster, do func()) float64 {
 	used := func() float64 { return own.cpu() + gauge.CPU(os.Getpid()) }
 	before := used()

@@ -10,24 +10,25 @@ import (
 	"parley/cmd/parleybench/gauge"
 )
 
-// faultResult is what one round has measured. Counts are floats too, so that all columns are summed up alike.
+// faultResult holds the measurements of one round. Counts are floats too, so that all columns can be aggregated the
+// same way.
 type faultResult struct {
 	People int    `json:"people"`
 	Fault  string `json:"fault"`
 
-	Takes     float64 `json:"fault_s"`        // until the process has ended, or runs again
-	Visible   float64 `json:"visible_away_s"` // the longest time that a visible page or a terminal had no feed
+	Takes     float64 `json:"fault_s"`        // until the process exited or resumed
+	Visible   float64 `json:"visible_away_s"` // longest time without a feed, for a visible tab or terminal
 	Hidden    float64 `json:"hidden_away_s"`
 	CaughtUp  float64 `json:"caught_up_s"` // see day.Ledger.CaughtUp
-	Elections float64 `json:"elections"`   // terms, also those without a winner
+	Elections float64 `json:"elections"`   // includes terms without a winner
 
-	CutOff    float64 `json:"others_cut_off"` // people at other servers who lost their feed
-	OthersP99 float64 `json:"others_p99_ms"`  // of deliveries to people at other servers, during the return
+	CutOff    float64 `json:"others_cut_off"` // users on other servers who lost their feed
+	OthersP99 float64 `json:"others_p99_ms"`  // delivery latency for users on other servers, during recovery
 
-	AfterP99 float64 `json:"after_p99_ms"` // of all deliveries after the return, while the server is still down
+	AfterP99 float64 `json:"after_p99_ms"` // latency of all deliveries after recovery, with the server still down
 	Cores    float64 `json:"after_cores"`
-	Away     float64 `json:"still_away"` // people without a feed at the end
-	Missing  float64 `json:"missing"`    // deliveries
+	Away     float64 `json:"still_away"` // users without a feed at the end
+	Missing  float64 `json:"missing"`    // missing deliveries
 }
 
 var faultColumns = []struct {
@@ -47,7 +48,8 @@ var faultColumns = []struct {
 	{"missing", "%.0f", func(r faultResult) float64 { return r.Missing }},
 }
 
-// printFaults prints each round as it ends. Medians and worst values follow, also after an error or an interrupt.
+// printFaults prints each round's result as it finishes, followed by the medians and worst values, even after an error
+// or interrupt.
 func (s *sweep) printFaults(ctx context.Context, out io.Writer) (err error) {
 	if !s.points[0].json {
 		heading := "people | fault"
@@ -80,7 +82,7 @@ func (s *sweep) printFaults(ctx context.Context, out io.Writer) (err error) {
 	return err
 }
 
-// printFaultRow sums up each column by itself.
+// printFaultRow prints one row, aggregating each column independently with sumUp.
 func printFaultRow(out io.Writer, label string, results []faultResult, sumUp func([]float64) float64) {
 	row := fmt.Sprintf("| %s | %s%s |", gauge.Thousands(float64(results[0].People)), results[0].Fault, label)
 	for _, c := range faultColumns {

@@ -9,20 +9,21 @@ import (
 	"parley/internal/pagerules"
 )
 
-// A browser parses its frames on a machine of its own. Here that would take a sixth of the servers' two cores, so the
-// load only searches a frame for the few keys that it needs. A key cannot stand in a string, because quotes are escaped
-// there. If the frames change, deliveries are missing, and TestWorkdayDeliversEverything fails.
+// This file extracts fields from WebSocket frames without parsing their JSON. Real browsers parse frames on their own
+// machines, but here that would take a sixth of the two cores shared with the servers. Searching for keys is safe
+// because quotes inside strings are escaped. If the frame format changes, deliveries go missing and
+// TestWorkdayDeliversEverything fails.
 
-// jsonText is a part of a frame.
+// jsonText is a fragment of a frame's JSON.
 type jsonText []byte
 
-// after is what follows the first key; nil: there is none.
+// after returns the text after the first occurrence of key, or nil.
 func (t jsonText) after(key string) jsonText {
 	_, rest, _ := bytes.Cut(t, []byte(key))
 	return rest
 }
 
-// number is the value of the first key.
+// number returns the integer after the first occurrence of key, or 0.
 func (t jsonText) number(key string) (n uint64) {
 	for _, c := range t.after(key) {
 		if c < '0' || c > '9' {
@@ -33,13 +34,13 @@ func (t jsonText) number(key string) (n uint64) {
 	return n
 }
 
-// quoted is what stands before the next quote.
+// untilQuote returns the text before the next double quote.
 func (t jsonText) quoted() string {
 	text, _, _ := bytes.Cut(t, []byte(`"`))
 	return string(text)
 }
 
-// each gives what stands between one key and the next.
+// each yields the text between each occurrence of key and the next.
 func (t jsonText) each(key string) iter.Seq[jsonText] {
 	return func(yield func(jsonText) bool) {
 		for part, rest := []byte(nil), t.after(key); rest != nil; {
@@ -50,11 +51,11 @@ func (t jsonText) each(key string) iter.Seq[jsonText] {
 	}
 }
 
-// frame is the lists of a frame, without their brackets.
+// frame holds the raw contents of a frame's lists, without their brackets.
 type frame struct {
 	attached, pushes, replies jsonText
-	beat                      jsonText // nil: it has none
-	ends                      bool     // the feed is closed, or the whole socket
+	beat                      jsonText // nil if the frame has none
+	ends                      bool     // the feed or the whole socket was closed
 }
 
 func skimFrame(text jsonText) (f frame) {
@@ -71,16 +72,17 @@ func skimFrame(text jsonText) (f frame) {
 	return f
 }
 
-// namesLost says whether the frame's beat names the server at a place. The benchmark's servers have the ids 1 to 3.
+// reportsLost reports whether the frame's heartbeat lists the server with the given index as lost. The benchmark's
+// servers have the IDs 1 to 3.
 func (f frame) namesLost(place int) bool { return bytes.ContainsRune(f.lost(), rune('1'+place)) }
 
-// lost has a digit for each server that the beat names.
+// lostServers returns one digit for each server that the heartbeat lists as lost.
 func (f frame) lost() []byte {
 	list, _, _ := bytes.Cut(f.beat.after(`"lost":[`), []byte("]"))
 	return bytes.ReplaceAll(list, []byte(","), nil)
 }
 
-// reply is the replies of a frame, from the class of one of them on.
+// reply is the rest of a frame's replies, starting at the class of one reply.
 type reply struct{ jsonText }
 
 func (f frame) replyTo(call uint64) (reply, bool) {
@@ -94,13 +96,13 @@ func (f frame) replyTo(call uint64) (reply, bool) {
 func (r reply) class() string { return r.quoted() }
 func (r reply) code() string  { return r.after(`"code":"`).quoted() }
 
-// classOf is that of the reply to a call; empty: the frame has none.
+// classOf returns the class of the reply to a call, or "" if the frame has no such reply.
 func (f frame) classOf(call uint64) string {
 	r, _ := f.replyTo(call)
 	return r.class()
 }
 
-// probeVerdict is what the frame answers to a probe, which is call 0.
+// probeVerdict returns the frame's response to a probe, which has call ID 0.
 func (f frame) probeVerdict() pagerules.Verdict {
 	switch r, ok := f.replyTo(0); {
 	case !ok:
@@ -111,7 +113,7 @@ func (f frame) probeVerdict() pagerules.Verdict {
 	return pagerules.Ready
 }
 
-// refusal is the first error code of a reply, but for those to probes; empty: there is none.
+// firstErrorCode returns the first error code among the replies, ignoring probes, or "".
 func (f frame) refusal() string {
 	if f.replies.after(`"code":"E_`) == nil {
 		return ""
@@ -128,7 +130,7 @@ type message struct {
 	conversation chat.ConversationID
 	seq          uint64
 	author       chat.UID
-	body         string // up to its first quote
+	body         string // truncated at the first double quote
 }
 
 func skimMessage(event jsonText) (message, bool) {

@@ -17,44 +17,44 @@ import (
 	"parley/internal/pagerules"
 )
 
-// A page sends on its socket what realnet/web/page does, at its intervals. It draws nothing, does not read the
-// directory when it is opened, and makes no HTTP requests for a newer version of itself.
+// A page simulates one browser tab. It sends the same WebSocket frames as realnet/web/page, at the intervals below. It
+// renders nothing, doesn't load the user directory on opening, and doesn't poll for a newer version of the app.
 const (
-	ackAfter      = 7 * time.Second // or up to twice that: connection.js
+	ackAfter      = 7 * time.Second // plus up to as much jitter; see connection.js
 	ackEvents     = 32
 	markAfter     = 400 * time.Millisecond
-	refreshEvery  = 25 * time.Second // people.js: who of those in sight is online
+	refreshEvery  = 25 * time.Second // people.js: which of the displayed users are online
 	roleEvery     = 30 * time.Second // main.js
-	recountWithin = 10 * time.Second // waiting.js: after a return
+	recountWithin = 10 * time.Second // waiting.js: after reconnecting
 	exactUnread   = 50               // unread.js
 	peopleShown   = 20
 )
 
-// page is one person's open page. people_connection.go keeps its socket.
+// page is one user's browser tab. people_connection.go manages its socket.
 type page struct {
 	*person
 	cookie *http.Cookie
-	shown  int // the place among its teams of the room that it shows
+	shown  int // index in teams of the room on screen
 
 	mu sync.Mutex
 	connection
-	returning bool // it has had a feed since it was opened
+	returning bool // has had a feed since it was opened
 	seen      map[chat.ConversationID]uint64
 	lastCall  uint64
-	commands  []string // the first is open, as in outbox.js
-	dseq      uint64   // of the first
+	commands  []string // queue; only the first is in flight, as in outbox.js
+	dseq      uint64   // device sequence number of the first command
 	marking   bool
-	n, acked  uint64 // the last event, and the last one that was acknowledged
+	n, acked  uint64 // the last event received, and the last acknowledged
 }
 
 func newPage(d *workday, i int) *page {
-	// the signup has 1
+	// The sign-up uses device sequence number 1.
 	p := &page{shown: i / visibleEvery % len(roomSizes), seen: map[chat.ConversationID]uint64{}, dseq: 2}
 	p.person = newPerson(d, i, p)
 	return p
 }
 
-// signing keeps its connections, because signing up is not measured.
+// signupClient reuses connections, because signing up isn't measured.
 var signing = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 64,
 	MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}}
 
@@ -100,11 +100,11 @@ func (p *page) post(ctx context.Context, origin, body string) (*http.Response, [
 }
 
 func (p *page) dial(ctx context.Context, origin string) (*pageSocket, error) {
-	// a cookie begins with the device's id
+	// The cookie's value starts with the device ID.
 	return dialSocket(ctx, fmt.Sprintf("%s/api/socket?device=%.32s", origin, p.cookie.Value), p.header(origin))
 }
 
-// repeatCalls sends what a visible page sends by itself, until ctx ends.
+// startPeriodicCalls schedules the calls that a visible tab makes periodically, until ctx is done.
 func (p *page) repeatCalls(ctx context.Context) {
 	repeat := func(every time.Duration, do func()) {
 		var again func()
@@ -126,7 +126,7 @@ func (p *page) repeatCalls(ctx context.Context) {
 	})
 }
 
-// identify is the first call on a socket. Its answer lets the page ask for its feed.
+// identify makes the first call on a socket. After a successful response, it requests the feed.
 func (p *page) identify() {
 	p.callThen(`"whoami":{}`, func(r reply) {
 		if r.code() != "" {
@@ -146,27 +146,28 @@ func (p *page) attached(after uint64) {
 	} else {
 		p.send(`{"screen":{"conversations":[]}}`)
 	}
-	if p.returning { // opening a page is not measured
+	if p.returning { // skip the first attach, because opening a tab isn't measured
 		p.catchUp()
 	}
 	p.returning = true
 	p.sendCommand()
 }
 
-// catchUp asks what the listeners of the page's events online, listed and reconnected ask.
+// catchUp makes the calls that the web app makes on its "online", "listed" and "reconnected" events.
 func (p *page) catchUp() {
 	p.call(`"listChoices":{}`)
 	p.call(`"showNotify":{}`)
 	p.callThen(`"listConversations":{"groups":true}`, func(reply) {
 		p.call(`"listErased":{}`)
 		p.call(`"listMessages":{"kind":"LIST_KIND_FOLLOWED_THREADS","limit":100}`)
-		yield := p.rules.Yield() // afterRush in connection.js
+		yield := p.rules.Yield() // see afterRush in connection.js
 		time.AfterFunc(yield/2+rand.N(yield+1), func() { p.scroll(p.teams[p.shown], 0) })
 		time.AfterFunc(yield/2+rand.N(yield+1)+rand.N(recountWithin), func() { p.locked(func() { p.fetchUnread(0) }) })
 	})
 }
 
-// fetchUnread asks for the unread messages of one room after the other. People read only the room that is in sight.
+// fetchUnread fetches the unread messages of each room in turn, starting at index kind. Users read only the room on
+// screen.
 func (p *page) fetchUnread(kind int) {
 	if kind == len(p.teams) {
 		return
@@ -189,7 +190,7 @@ func (p *page) takePushes(pushes jsonText) {
 	settled := p.n == p.acked
 	for event := range pushes.each(`"event":{`) {
 		p.n = event.number(`"n":`)
-		// a new socket begins at the last acknowledgement that was decided
+		// Skip duplicates, because a new socket resumes from the last committed acknowledgement.
 		if m, ok := skimMessage(event); ok && m.seq > p.seen[m.conversation] {
 			p.show(m)
 		}
@@ -224,7 +225,7 @@ func (p *page) show(m message) {
 	})
 }
 
-// These four are habits.
+// The next four methods are the user's actions.
 
 func (p *page) write(in *team, body string) {
 	p.locked(func() {
@@ -256,7 +257,7 @@ func (p *page) locked(do func()) {
 	do()
 }
 
-// The rest needs the lock.
+// The remaining methods require p.mu to be held.
 
 func (p *page) command(format string, args ...any) {
 	if p.commands = append(p.commands, fmt.Sprintf(format, args...)); len(p.commands) == 1 {

@@ -9,24 +9,24 @@ import (
 	"parley/core/chat"
 )
 
-// app is what a person chats with: a page or a terminal.
+// chatClient is the client that a user chats with: a browser tab or a terminal.
 type app interface {
 	signUp(context.Context) error
-	// open begins to connect to the person's own server. The app then keeps a feed by itself, until quit.
+	// open starts connecting to the user's home server. The client then maintains a feed until quit is called.
 	open(context.Context) error
 	quit()
-	// write sends a message, and does not wait for the answer.
+	// write sends a message without waiting for the response.
 	write(in *team, body string)
 }
 
-// person is one of a working day's people.
+// person is one simulated user of a workday.
 type person struct {
 	day     *workday
 	app     app
 	number  int
 	name    string
 	uid     chat.UID
-	home    int // the place of their own server
+	home    int // index of the user's home server
 	visible bool
 	teams   [len(roomSizes)]*team
 	feed    presence
@@ -41,7 +41,7 @@ func newPerson(d *workday, i int, a app) *person {
 
 func (p *person) isHome() bool { return p.feed.at() == p.home }
 
-// reopen returns when the person is online.
+// reopen restarts the user's client and waits until it has a feed.
 func (p *person) reopen(ctx context.Context) error {
 	p.app.quit()
 	p.feed.lost(clock())
@@ -54,15 +54,15 @@ func (p *person) reopen(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// nowhere is the place of no server.
+// noServer is the server index of a user who has no feed.
 const nowhere = -1
 
-// presence says where somebody has a feed, and adds up the time without one.
+// feedTracker records which server a user's feed is on, and accumulates the time without a feed.
 type presence struct {
 	mu     sync.Mutex
 	server int
-	since  time.Duration // when server became nowhere
-	away   time.Duration // before that
+	since  time.Duration // when server became noServer
+	away   time.Duration // total of the outages that have ended
 }
 
 func (p *presence) at() int {
@@ -89,7 +89,7 @@ func (p *presence) lost(now time.Duration) {
 	}
 }
 
-// resetAbsence returns the time without a feed since the last reset.
+// takeDowntime returns the time without a feed since the previous call, and resets it.
 func (p *presence) resetAbsence(now time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

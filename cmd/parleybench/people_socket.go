@@ -14,19 +14,20 @@ import (
 	"sync"
 )
 
-// pageSocket is the least that a client of RFC 6455 must do with our server. A library would add a quarter to the
-// load's processor time, which the servers then lack. The clients of other systems in compare are as plain.
+// pageSocket is a minimal RFC 6455 WebSocket client that only needs to work with Parley's server. A library would add a
+// quarter to the load generator's CPU time, at the servers' expense. The clients for other systems in compare are
+// equally minimal.
 type pageSocket struct {
 	net.Conn
 	in *bufio.Reader
 }
 
-// dialing lets one handshake begin at a time, after the frames that have arrived. Browsers have a processor each, so
-// they would not keep each other from reading.
+// dialSemaphore starts handshakes one at a time, yielding to goroutines with frames to read. Real browsers each have
+// their own CPU, so one's handshake wouldn't delay another's reads.
 var dialing = make(chan struct{}, 1)
 
-// awaitTurnToDial lets a page that gives up leave the queue. Under overload a turn takes long, and attempts that nobody
-// waits for would pile up in front of the others.
+// awaitTurnToDial waits for dialSemaphore, or until ctx is done. Under overload the wait is long, and abandoned
+// attempts would otherwise pile up ahead of the others.
 func awaitTurnToDial(ctx context.Context) error {
 	select {
 	case dialing <- struct{}{}:
@@ -37,7 +38,7 @@ func awaitTurnToDial(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// dialSocket opens a WebSocket. It adds the fields of the handshake to header.
+// dialSocket opens a WebSocket. It adds the handshake fields to header.
 func dialSocket(ctx context.Context, url string, header http.Header) (*pageSocket, error) {
 	request, err := http.NewRequest("GET", url, nil)
 	if err != nil {
@@ -57,7 +58,7 @@ func dialSocket(ctx context.Context, url string, header http.Header) (*pageSocke
 	header.Set("Sec-WebSocket-Version", "13")
 	header.Set("Sec-WebSocket-Key", "cGFybGV5YmVuY2ggcGFnZQ==")
 	request.Header = header
-	_ = request.Write(conn) // reading fails, too
+	_ = request.Write(conn) // if this fails, so does ReadResponse
 	answer, err := http.ReadResponse(s.in, request)
 	if err == nil && answer.StatusCode != http.StatusSwitchingProtocols {
 		err = fmt.Errorf("get %s: %s", url, answer.Status)
@@ -69,7 +70,7 @@ func dialSocket(ctx context.Context, url string, header http.Header) (*pageSocke
 	return s, nil
 }
 
-// The first byte of a frame that is not split.
+// The first byte of an unfragmented frame of each type.
 const (
 	textFrame = 0x81
 	pingFrame = 0x89
@@ -78,7 +79,7 @@ const (
 
 var frameBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-// read waits for the next frame. It answers a ping, and hands a text to take.
+// read reads the next frame. It responds to a ping, and passes a text frame to take.
 func (s *pageSocket) read(take func(text []byte)) error {
 	head, err := s.in.Peek(2)
 	if err != nil {
@@ -101,7 +102,7 @@ func (s *pageSocket) read(take func(text []byte)) error {
 	for _, c := range head[2:] {
 		length = length<<8 | int64(c)
 	}
-	_, _ = s.in.Discard(2 + more) // they are there
+	_, _ = s.in.Discard(2 + more) // can't fail after Peek
 	b := frameBuffers.Get().(*bytes.Buffer)
 	defer frameBuffers.Put(b)
 	b.Grow(int(length))
@@ -119,7 +120,8 @@ func (s *pageSocket) read(take func(text []byte)) error {
 	return nil
 }
 
-// write has no error: the reader notices an end, too. Its mask is zero, which leaves the payload as it is.
+// write sends a frame. It ignores errors, because the reader also notices a closed connection. The masking key is zero,
+// which leaves the payload unchanged.
 func (s *pageSocket) write(kind byte, payload []byte) {
 	const masked = 0x80
 	b := append(make([]byte, 0, 14+len(payload)), kind)

@@ -11,13 +11,13 @@ import (
 	"parley/realnet/client"
 )
 
-// terminal is the Go client as the terminal program and package bot use it: it has connections of its own and a feed,
-// and acknowledges each event. It stores nothing on a disk, because that would be another machine's.
+// terminal is the Go client as the terminal program and package bot use it. It has its own connections and feed, and
+// acknowledges every event. It stores nothing on disk, because a real client wouldn't share the servers' disk.
 type terminal struct {
 	*person
 	cfg    client.Config
-	client *client.Client // nil: it is not open. It changes only while nobody writes
-	last   atomic.Uint64  // the number of the last event
+	client *client.Client // nil if closed; changes only while no one is posting
+	last   atomic.Uint64  // number of the last event received
 }
 
 func newTerminal(d *workday, i int) *terminal {
@@ -27,11 +27,11 @@ func newTerminal(d *workday, i int) *terminal {
 		Servers: d.load.servers, Device: session.DeviceID(random(16)), Secret: [32]byte(random(32)),
 		Agent: "parleybench", TLS: anyKey, Store: &numbering{}, Record: t.observe,
 	}
-	t.cfg.Device[0] = byte(t.home) // chooses the first server of a feed
+	t.cfg.Device[0] = byte(t.home) // determines which server the feed tries first
 	return t
 }
 
-// signUp shares connections, because it is not measured.
+// signUp uses the shared connection pool, because signing up isn't measured.
 func (t *terminal) signUp(ctx context.Context) error {
 	cfg := t.cfg
 	cfg.Pool = t.day.load.pool
@@ -60,7 +60,7 @@ func (t *terminal) open(ctx context.Context) (err error) {
 	return err
 }
 
-// read returns when the feed has ended. If that is before quit, deliveries are missing.
+// read consumes the feed until it ends. If that happens before quit, deliveries are reported as missing.
 func (t *terminal) read(feed *client.Feed) {
 	for {
 		p, err := feed.Next(context.Background())
@@ -97,8 +97,8 @@ func (t *terminal) write(in *team, body string) {
 	t.client.Start(client.Request{Command: chat.Send{To: in.name, Body: body}})
 }
 
-// numbering is a client.Store that keeps only the number of the next command. That is enough for a client that is
-// closed when all its commands are applied.
+// counterOnlyStore is a client.Store that keeps only the next command's sequence number. That is sufficient for a
+// client that is closed only after all its commands are applied.
 type numbering struct{ next uint64 }
 
 func (n *numbering) Load() (session.ClientRecovered, error) {

@@ -16,7 +16,7 @@ import (
 	"parley/core/chat"
 )
 
-// The benchmarks of Web Push. People subscribe and close their pages. Then one account writes @channel to them.
+// pushBenchmarks measures Web Push. Users subscribe and go offline, and then one account mentions @channel.
 
 var pushBenchmarks = map[string]tableBenchmark{
 	"channel": {"devices | the service answers in | handed over after | at worst | first to last | leader's CPU | " +
@@ -25,21 +25,21 @@ var pushBenchmarks = map[string]tableBenchmark{
 		"the other service has all after | elections", weighSilentService},
 }
 
-// pushDelay is the shortest that a cluster takes.
+// pushDelay is the lowest push-delay setting that a cluster accepts.
 const pushDelay = time.Second
 
-// audience is the people who are notified, and the account that writes to them.
+// audience is the set of users who are notified, and the account that mentions them.
 type audience struct {
 	load   *load
 	own    *cluster
 	author *conn
-	rooms  []string // all people are in each
-	key    string   // the cluster's, for subscriptions
+	rooms  []string // every user is in all of them
+	key    string   // the cluster's public push key
 	said   int
 }
 
-// withAudience starts a cluster in which each person has one device at each of the services. A service
-// may be named twice.
+// withAudience starts a cluster in which each user has one device at each of the push services. A service may be listed
+// twice.
 func withAudience(
 	ctx context.Context, o *options, rooms int, services []*pushmock.Service, use func(*audience) error,
 ) error {
@@ -70,8 +70,8 @@ func withAudience(
 	})
 }
 
-// trust has the servers accept the certificates of the services. It gives their file, which the caller removes, and the
-// services' hosts.
+// trustCertificates makes the servers trust the push services' certificates. It returns the certificate file, which the
+// caller must remove, and the services' hosts.
 func (o *options) trust(services ...*pushmock.Service) (file string, hosts []string, err error) {
 	roots, err := os.CreateTemp("", "parleybench-roots-")
 	if err != nil {
@@ -89,7 +89,7 @@ func (o *options) trust(services ...*pushmock.Service) (file string, hosts []str
 	return roots.Name(), hosts, nil
 }
 
-// prepare gives the cluster its settings, its key and the rooms.
+// prepare configures the cluster, creates the rooms and fetches the push key.
 func (a *audience) prepare(ctx context.Context, hosts []string, rooms int) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
@@ -113,7 +113,7 @@ func (a *audience) prepare(ctx context.Context, hosts []string, rooms int) error
 	return err
 }
 
-// admit signs a person up, who joins the rooms, subscribes on each device, and goes away.
+// addSubscriber signs up a user, who joins the rooms, subscribes on each device and disconnects.
 func (a *audience) admit(ctx context.Context, name string, services []*pushmock.Service) error {
 	for i, s := range services {
 		c, err := a.load.newConn(name)
@@ -140,7 +140,7 @@ func (a *audience) admit(ctx context.Context, name string, services []*pushmock.
 	return nil
 }
 
-// mention writes @channel into the next room, and gives the words that only this message has.
+// mention posts @channel in the next room, and returns a marker text that is unique to this message.
 func (a *audience) mention(ctx context.Context) (mark string, err error) {
 	a.said++
 	mark = fmt.Sprintf("number %d.", a.said)
@@ -150,14 +150,14 @@ func (a *audience) mention(ctx context.Context) (mark string, err error) {
 	return mark, err
 }
 
-// handover is what became of one mention. Its times are on the clock. It is taken to be due pushDelay after the author
-// began to send it.
+// mentionTiming holds the clock times of one mention and of its first and last notifications. The notifications are
+// considered due pushDelay after the author started to send.
 type handover struct {
 	sent, due, first, last time.Duration
-	verify                 func() error // costs as much as the sending did, so it waits until nothing is measured
+	verify                 func() error // as expensive as sending, so call it after the measurement
 }
 
-// notify writes one mention, and waits until the service has accepted a notification for each of its devices.
+// notify posts one mention and waits until the service has accepted a notification for each of its devices.
 func (a *audience) notify(ctx context.Context, s *pushmock.Service) (handover, error) {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
@@ -175,7 +175,7 @@ func (a *audience) notify(ctx context.Context, s *pushmock.Service) (handover, e
 	}}, nil
 }
 
-// timeChannel is a usual run, in which the author mentions everybody once in each round.
+// measureChannelMention measures a normal load run in which the author mentions all users once per round.
 func timeChannel(ctx context.Context, o *options) (rows []string, err error) {
 	s := pushmock.Start(time.Duration(o.serviceMs) * time.Millisecond)
 	defer s.Close()
@@ -200,7 +200,7 @@ func timeChannel(ctx context.Context, o *options) (rows []string, err error) {
 			h, err = a.notify(ctx, s)
 			rounds = append(rounds, h)
 			cpu = append(cpu, leader.cpu()-spent)
-			// The leader records a handover after its end, so the first half of the pause is not counted as rest.
+			// The leader records sent notifications afterwards, so the first half of the pause doesn't count as idle.
 			rest = append(rest, span{begin + o.settle/2, h.sent})
 			before = append(before, span{h.sent, h.due})
 			during = append(during, span{h.due, h.last})
@@ -228,10 +228,10 @@ func timeChannel(ctx context.Context, o *options) (rows []string, err error) {
 	return rows, err
 }
 
-// span is a time on the clock.
+// span is an interval of clock time.
 type span struct{ from, to time.Duration }
 
-// timeline keeps each answered request, from when it was due until its answer.
+// timeline records each completed request, from when it was due until its response.
 type timeline struct {
 	mu       sync.Mutex
 	requests []span
@@ -243,7 +243,7 @@ func (t *timeline) add(request span) {
 	t.requests = append(t.requests, request)
 }
 
-// within sums up the requests that were due in any of the spans.
+// within summarises the latencies of the requests that were due in any of the spans.
 func (t *timeline) within(spans []span) gauge.Summary {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -256,15 +256,15 @@ func (t *timeline) within(spans []span) gauge.Summary {
 	return latencies.Summary()
 }
 
-// The cluster keeps a limited number of waiting messages for a conversation, and for an account. So many rooms reach
-// the second limit.
+// The cluster limits pending notifications both per conversation and per account. This many rooms reach the per-account
+// limit.
 const (
 	silentRooms    = 20
-	silentMessages = 100 // in each round
+	silentMessages = 100 // per round
 )
 
-// weighSilentService gives each person one device at a service that never answers, and one at a service that does. Each
-// round is a burst of mentions. Once the second service has got those, one more mention is timed.
+// measureSilentService gives each user one device at a push service that never responds, and one at a service that
+// does. Each round sends a burst of mentions and, once the working service has received them, times one more mention.
 func weighSilentService(ctx context.Context, o *options) (rows []string, err error) {
 	silent := pushmock.Start(pushmock.Never)
 	other := pushmock.Start(time.Duration(o.serviceMs) * time.Millisecond)
@@ -303,7 +303,7 @@ func weighSilentService(ctx context.Context, o *options) (rows []string, err err
 	return rows, err
 }
 
-// weight has the largest values of all servers, because the leader may change.
+// weight holds the maximum of each statistic across all servers, because the leader may change.
 type weight struct {
 	residentMB, peakMB float64
 	waiting, term      int64
@@ -321,10 +321,12 @@ func (c *cluster) weigh(ctx context.Context) (w weight) {
 	return w
 }
 
-// burstEndsAfter is well above the second that a leader leaves between two notifications to one device.
+// burstQuietPeriod is the silence that marks the end of a burst. It is well above the one second that a leader waits
+// between notifications to the same device.
 const burstEndsAfter = 2500 * time.Millisecond
 
-// burst writes many mentions, at --rate if there is one. It waits until they are due and the service gets nothing more.
+// burst posts many mentions, at --rate if set. It waits until their notifications are due and the service has stopped
+// receiving requests.
 func (a *audience) burst(ctx context.Context, s *pushmock.Service) error {
 	for i, begin := 0, clock(); i < silentMessages; i++ {
 		if rate := a.load.o.rate; rate > 0 {

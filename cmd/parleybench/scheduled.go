@@ -15,9 +15,9 @@ import (
 	"parley/realnet"
 )
 
-// The benchmarks of scheduled messages. Writers schedule direct messages, each for the next writer.
+// This file benchmarks scheduled messages. Each client schedules direct messages to the next client.
 
-// scheduledBenchmarks are the values of --scheduled.
+// scheduledBenchmarks maps the values of --scheduled to benchmarks.
 var scheduledBenchmarks = map[string]tableBenchmark{
 	"idle": {"waiting | idle for | all servers' processor time | their syncs | a server's memory | entries", timeIdle},
 	"due": {"due at once | the first arrives after | the last | missing | doubled | early | elections | " +
@@ -26,10 +26,10 @@ var scheduledBenchmarks = map[string]tableBenchmark{
 
 const scheduleWriters = 100
 
-// planners are the writers' connections.
+// scheduleClients are the connections that schedule messages.
 type planners []*conn
 
-// connectPlanners lifts the limits on what may wait, and signs the writers up.
+// connectScheduleClients raises the limits on pending scheduled messages and signs up the clients.
 func connectPlanners(ctx context.Context, own *cluster, l *load) (p planners, err error) {
 	for _, server := range own.replicas {
 		hasLevel := func() bool { return server.status(ctx).GetLevel() >= uint32(chat.Everyday) }
@@ -55,11 +55,11 @@ func connectPlanners(ctx context.Context, own *cluster, l *load) (p planners, er
 
 func (p planners) close() {
 	for _, c := range p {
-		_ = c.client.Close() // it has no outbox file to fail on
+		_ = c.client.Close() // can't fail without an outbox file
 	}
 }
 
-// schedule makes --waiting messages. Each text is its number.
+// schedule creates --waiting scheduled messages. The text of each is its index.
 func (p planners) schedule(ctx context.Context, o *options, due func(number int64) time.Time) error {
 	var count atomic.Int64
 	return writeFrom(ctx, p, o.waiting, func(c *conn) chat.Schedule {
@@ -69,7 +69,7 @@ func (p planners) schedule(ctx context.Context, o *options, due func(number int6
 	})
 }
 
-// idleCost is what all servers have used so far.
+// idleCost holds the servers' cumulative resource usage.
 type idleCost struct {
 	cpu            float64
 	syncs, applied uint64
@@ -87,7 +87,8 @@ func (c *cluster) idleCost(ctx context.Context) (cost idleCost) {
 	return cost
 }
 
-// timeIdle lets the messages wait, from tomorrow on and a second apart, while nobody asks for anything.
+// measureIdleScheduled measures an idle cluster with pending scheduled messages, which are due one per second starting
+// tomorrow.
 func timeIdle(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		writers, err := connectPlanners(ctx, own, l)
@@ -116,16 +117,16 @@ func timeIdle(ctx context.Context, o *options) (rows []string, err error) {
 	return rows, err
 }
 
-// arrivals are the scheduled messages that their recipients' feeds have brought.
+// arrivals tracks the scheduled messages that have arrived in their recipients' feeds.
 type arrivals struct {
-	due         time.Duration // on the clock
+	due         time.Duration // clock time at which all messages are due
 	times       []atomic.Int32
 	count       atomic.Int64
 	early       atomic.Int64
-	first, last atomic.Int64 // on the clock
+	first, last atomic.Int64 // clock times of the first and last arrivals
 }
 
-// watch follows a recipient's feed, which also has the messages that it has written.
+// watch reads a recipient's feed, ignoring the messages that the recipient sent.
 func (a *arrivals) watch(ctx context.Context, c *conn) error {
 	var feed atomic.Pointer[realnet.Feed]
 	f, err := c.client.WatchFunc(ctx, realnet.WatchFrom{Cursor: true}, func(p replica.Push) {
@@ -162,7 +163,7 @@ func (a *arrivals) doubled() (n int) {
 	return n
 }
 
-// delayText says how long after their time the first or the last message came. It is a dash if that one has not come.
+// delayText formats how long after the due time a message arrived, or returns a dash if at is 0.
 func (a *arrivals) delayText(at int64) string {
 	if at == 0 {
 		return "–"
@@ -170,10 +171,11 @@ func (a *arrivals) delayText(at int64) string {
 	return msText(time.Duration(at) - a.due)
 }
 
-// schedulesASecond is fewer than any cluster takes. It tells how far ahead the messages must be due.
+// minSchedulesPerSecond is a lower bound on any cluster's scheduling rate. It determines how far in the future the
+// messages must be due.
 const schedulesASecond = 1000
 
-// timeDue has all messages come due at one moment, while others send.
+// measureDueScheduled makes all scheduled messages due at the same moment, while other users send.
 func timeDue(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		writers, err := connectPlanners(ctx, own, l)
@@ -198,7 +200,7 @@ func timeDue(ctx context.Context, o *options) (rows []string, err error) {
 		term := own.weigh(ctx).term
 		wait(ctx, time.Until(due), nil)
 		err = until(ctx, "the scheduled messages", func() bool { return got.last.Load() != 0 })
-		wait(ctx, o.settle, nil) // for second copies
+		wait(ctx, o.settle, nil) // wait for any duplicates
 		l.window.close()
 		l.stop()
 		last := cmp.Or(time.Duration(got.last.Load()), clock())

@@ -20,16 +20,16 @@ import (
 	"parley/realnet"
 )
 
-// The benchmark of company sign-in. While others send, many browsers return from the provider at the same moment. Each
-// posts its code to the page of one of the servers, over the connection on which it has asked for the provider's
-// address.
+// signInBenchmark measures SSO. While other users send messages, many browsers return from the identity provider
+// simultaneously. Each posts its authorisation code to one of the servers, over the connection on which it requested
+// the provider's URL.
 
 var signInBenchmark = tableBenchmark{
 	"sign-ins at once | the provider | all are answered after | others' sends meanwhile | p50 | p99 | slowest | p99 at rest | failed | elections",
 	timeSignIns,
 }
 
-// company is a provider, and the cluster that uses it.
+// ssoSetup is a mock identity provider and the cluster's configuration for it.
 type company struct {
 	provider *oidctest.Provider
 	config   chat.Provider
@@ -37,8 +37,8 @@ type company struct {
 	people   int
 }
 
-// timeSignIns has new people sign in for --rounds. In a last round the provider never answers, and all
-// refreshes are due too.
+// measureSignIns signs in new users in each of --rounds rounds. In one extra round, the provider never responds and all
+// session refreshes are also due.
 func timeSignIns(ctx context.Context, o *options) (rows []string, err error) {
 	c := &company{provider: oidctest.Start()}
 	defer c.provider.Close()
@@ -101,7 +101,7 @@ func (c *company) refreshEvery(ctx context.Context, own *cluster, interval time.
 	defer cancel()
 	p := c.config
 	p.RefreshSec = int64(interval / time.Second)
-	for _, server := range own.replicas { // each answers once it has applied the change
+	for _, server := range own.replicas { // each server responds once it has applied the change
 		if _, err := realnet.Operate(ctx, server.dir, chat.SetProvider{Provider: p}); err != nil {
 			return err
 		}
@@ -147,7 +147,7 @@ func (c *company) run(ctx context.Context, o *options, own *cluster) (rest, burs
 	return rest, bursts, nil
 }
 
-// employee makes the requests of a page that signs in.
+// ssoUser makes the requests of a browser tab that signs in with SSO.
 type employee struct {
 	provider   *oidctest.Provider
 	name, page string
@@ -165,7 +165,8 @@ func (e *employee) redirect(ctx context.Context) error {
 	return nil
 }
 
-// signIn gets another code, once, if a leader has spent the first and was then replaced.
+// signIn posts the authorisation code. It retries once with a new code if a leader redeemed the first and then lost
+// leadership.
 func (e *employee) signIn(ctx context.Context, want chat.Code) error {
 	defer e.browser.CloseIdleConnections()
 	for repeated := false; ; repeated = true {
