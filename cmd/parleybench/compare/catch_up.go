@@ -19,7 +19,7 @@ import (
 	"parley/cmd/parleybench/internal/day"
 )
 
-// -catch-up kills the leader during a working day, and measures how long it takes until everybody has all messages.
+// -catch-up kills the leader during a simulated working day and measures the time until all users have all messages.
 // day.Ledger.CaughtUp defines that moment for both systems.
 
 const (
@@ -39,7 +39,7 @@ func (o *options) checkCatchUp(deliveries bool) error {
 	return nil
 }
 
-// catchUps measures the systems in turn, with a fresh cluster for each kill, and gives the table.
+// catchUps measures each system in turn, with a fresh cluster for every kill, and returns the table.
 func (o *options) catchUps(ctx context.Context, dir string) (string, error) {
 	seconds := map[string][]float64{}
 	for range o.rounds {
@@ -104,21 +104,22 @@ func (o *options) catchUpNATS(ctx context.Context, dir string) (seconds float64,
 	return d.killLeader(ctx)
 }
 
-// natsDay is a working day on NATS, up to one kill.
+// natsDay is a simulated working day on NATS, which ends after one kill.
 type natsDay struct {
 	o       *options
 	cluster *cluster
 	people  []*natsPerson
-	leader  int // of the stream
+	leader  int // index of the stream's leader
 	ledger  day.Ledger
 	running sync.WaitGroup
 
-	alive    map[string]context.Context // by a node's name
-	died     []context.CancelFunc       // end those, by a node's place
-	creating chan struct{}              // has a token for each consumer that is being made
+	alive    map[string]context.Context // by node name; cancelled when the node is killed
+	died     []context.CancelFunc       // cancels the contexts in alive, by node index
+	creating chan struct{}              // semaphore that limits concurrent consumer creation
 }
 
-// killLeader lets only people at the other nodes write, as parleybench does during a return.
+// killLeader kills the stream's leader and returns the time until all users have caught up. Only users on the other
+// nodes post, as in parleybench during recovery.
 func (d *natsDay) killLeader(ctx context.Context) (seconds float64, err error) {
 	people := len(d.people)
 	write := func(person, kind int, due time.Duration) {
@@ -138,7 +139,7 @@ func (d *natsDay) killLeader(ctx context.Context) (seconds float64, err error) {
 	if err := node.Process.Kill(); err != nil {
 		return 0, err
 	}
-	_ = node.Wait() // says that it was killed
+	_ = node.Wait() // the error only reports the kill
 	d.died[d.leader]()
 	d.running.Go(func() { d.tellFirstWrite(ctx, begin) })
 	at, ok := d.ledger.CaughtUp(ctx, people, write, begin+catchUpPatience)
@@ -148,7 +149,8 @@ func (d *natsDay) killLeader(ctx context.Context) (seconds float64, err error) {
 	return (at - begin).Seconds(), nil
 }
 
-// tellFirstWrite shows how much of the time is the election's, which no client could shorten.
+// tellFirstWrite prints the time until the stream accepts writes again. That part is due to the election, and no client
+// could shorten it.
 func (d *natsDay) tellFirstWrite(ctx context.Context, killedAt time.Duration) {
 	d.people[d.leader+1].post(ctx, 0, "no stamp")
 	if ctx.Err() == nil {

@@ -13,13 +13,13 @@ import (
 
 // -degraded starts a healthy cluster, slows down its disks or links, and measures one client's sequential writes.
 
-// condition is a lasting fault.
+// condition is a persistent fault.
 type condition struct {
 	title     string
-	slowDisks int // followers first
+	slowDisks int // number of slow disks, assigned to followers first
 	sync      time.Duration
 	roundTrip time.Duration
-	kill      bool // the leader, as the delays begin
+	kill      bool // kill the leader when the delays start
 }
 
 var conditions = []condition{
@@ -84,10 +84,12 @@ func (o *options) degradedTable(ctx context.Context, dir string) (string, error)
 	return b.String(), nil
 }
 
-// degradedResult is one run.
+// degradedResult is the result of one run.
 type degradedResult struct {
-	seconds   []float64 // of each acknowledged write, including retries. The first begins with the condition
-	elections uint64    // terms, including those without a winner
+	// seconds holds the latency of each acknowledged write, including retries. The first write starts with the
+	// condition.
+	seconds   []float64
+	elections uint64 // terms, including those without a winner
 }
 
 func (r degradedResult) cells(cond condition) string {
@@ -147,7 +149,7 @@ func (c *cluster) allRespond(ctx context.Context) error {
 	return nil
 }
 
-// degrade begins a condition, which lasts until the cluster stops.
+// degrade applies a condition, which lasts until the cluster stops.
 func (c *cluster) degrade(cond condition) error {
 	for i := range cond.slowDisks {
 		node := c.nodes[(c.leader+1+i)%len(c.nodes)]
@@ -165,7 +167,7 @@ func (c *cluster) degrade(cond condition) error {
 		if err := c.nodes[c.leader].Process.Kill(); err != nil {
 			return err
 		}
-		_ = c.nodes[c.leader].Wait() // reports the kill
+		_ = c.nodes[c.leader].Wait() // the error only reports the kill
 		c.relays[c.leader].Refuse()
 	}
 	return nil
@@ -176,8 +178,8 @@ func (c *cluster) degrade(cond condition) error {
 type leaderWriter struct {
 	*cluster
 	body    []byte
-	session *session // to cluster.leader; nil: not connected
-	term    uint64   // the highest that a node has reported
+	session *session // connected to cluster.leader, or nil
+	term    uint64   // the highest term that any node has reported
 	writes  int
 }
 

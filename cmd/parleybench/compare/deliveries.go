@@ -20,19 +20,20 @@ import (
 	"parley/cmd/parleybench/internal/day"
 )
 
-// -deliveries finds how many deliveries a second each system makes at a p99 below 100 ms. Package day has the people,
-// the rooms and the steps. The others' clients speak their protocols directly, with one goroutine a person, because the
-// load shares the cores.
+// -deliveries finds how many deliveries per second each system sustains with a p99 below 100 ms. Package day defines
+// the users, rooms and rate steps. The clients for other systems implement their protocols directly, with one goroutine
+// per user, because the load generator shares the servers' cores.
 
-// chatSystem is a row of the table.
+// chatSystem is a system under test, and a row of the table.
 type chatSystem struct {
 	title   string // %s is the version
-	program string // a key of peers; empty: parleybench measures it
+	program string // key in peers; empty if parleybench measures it
 
-	// prepare makes the rooms. It returns how a person comes online.
+	// prepare creates the rooms and returns a function that connects a user.
 	prepare func(ctx context.Context, c *cluster, people int) (join func(person int) (member, error), err error)
 
-	synced, away string // what is on disk before a delivery; what becomes of a reader who was cut off
+	// synced describes what is on disk before a delivery, and away what happens to a reader who loses the connection.
+	synced, away string
 }
 
 var chatSystems = map[string]chatSystem{
@@ -45,16 +46,16 @@ var chatSystems = map[string]chatSystem{
 		"the client joins again, and asks each room's archive"},
 }
 
-// member is one person's connection to another system.
+// member is one user's connection to another system.
 type member interface {
 	io.Closer
-	// post sends a message to a room, and does not wait for the answer.
+	// post sends a message to a room without waiting for the response.
 	post(room, body string) error
-	// next waits for a message in any of the person's rooms, and says when it was due.
+	// next waits for a message in any of the user's rooms, and returns the time at which it was due to be sent.
 	next() (due time.Duration, err error)
 }
 
-// roomsOf names a person's rooms, one of each kind.
+// roomsOf returns the names of a user's rooms, one of each kind.
 func roomsOf(people, person int) (names []string) {
 	for kind := range day.RoomSizes {
 		first, _ := day.Room(people, person, kind)
@@ -64,11 +65,11 @@ func roomsOf(people, person int) (names []string) {
 }
 
 const (
-	stepPatience = 20 * time.Second // for the last deliveries of a step
-	joinPatience = 2 * time.Minute  // for one person to come online
+	stepPatience = 20 * time.Second // timeout for the last deliveries of a step
+	joinPatience = 2 * time.Minute  // timeout for one user to connect
 )
 
-// deliveries measures the systems in turn, and gives the table.
+// deliveries measures each system in turn and returns the table.
 func (o *options) deliveries(ctx context.Context, dir string) (string, error) {
 	steps := map[string][]day.Step{}
 	began := time.Now()
@@ -113,7 +114,8 @@ func (o *options) rampParley(ctx context.Context, report func(day.Step)) error {
 	return errors.Join(err, cmd.Wait())
 }
 
-// rampPeer fails if a connection ends, because all later steps would miss that person's deliveries.
+// rampPeer runs the rate ramp against another system. It fails if a connection closes, because all later steps would
+// miss that user's deliveries.
 func (o *options) rampPeer(ctx context.Context, system chatSystem, dir string, report func(day.Step)) error {
 	defer day.CollectSeldom()()
 	defer os.RemoveAll(dir)
@@ -162,7 +164,7 @@ func (o *options) rampPeer(ctx context.Context, system chatSystem, dir string, r
 	return nil
 }
 
-// receive counts a person's deliveries until the connection ends.
+// receive counts a user's deliveries until the connection closes.
 func receive(m member, phase *atomic.Pointer[day.Phase]) error {
 	for {
 		due, err := m.next()
@@ -173,7 +175,7 @@ func receive(m member, phase *atomic.Pointer[day.Phase]) error {
 	}
 }
 
-// readStamp reads the beginning of a body.
+// readStamp returns the due time at the start of a message body, without consuming it.
 func readStamp(in *bufio.Reader) (time.Duration, error) {
 	head, err := in.Peek(day.StampSize)
 	if err != nil {
@@ -186,20 +188,20 @@ func readStamp(in *bufio.Reader) (time.Duration, error) {
 	return due, nil
 }
 
-// dial connects to a node, and runs a protocol's greeting within joinPatience.
+// dial connects to a node and runs the protocol's handshake, with joinPatience as the timeout.
 func dial(address string, greet func(net.Conn) error) error {
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		return err
 	}
-	_ = conn.SetDeadline(time.Now().Add(joinPatience)) // fails only if it is closed
+	_ = conn.SetDeadline(time.Now().Add(joinPatience)) // fails only if conn is closed
 	if err := greet(conn); err != nil {
 		return errors.Join(err, conn.Close())
 	}
 	return conn.SetDeadline(time.Time{})
 }
 
-// forAll does something for each person, 32 at a time, until one fails.
+// forAll calls do for every user, 32 at a time, and stops at the first error.
 func forAll(ctx context.Context, people int, do func(person int) error) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -232,7 +234,7 @@ func verdict(s day.Step) string {
 	return "p99 " + gauge.Digits(s.Latency.P99) + " ms"
 }
 
-// deliveriesTable has a row for each system before the one that broke, if one did.
+// deliveriesTable formats the results. If broken names a system that failed, only the systems before it are included.
 func (o *options) deliveriesTable(steps map[string][]day.Step, broken string) string {
 	var figures, promises strings.Builder
 	fmt.Fprintf(&figures,
@@ -254,7 +256,7 @@ func (o *options) deliveriesTable(steps map[string][]day.Step, broken string) st
 	return figures.String() + promises.String()
 }
 
-// deliveriesRow shows the second try of a rate that had two.
+// deliveriesRow formats one system's results. If a rate was tried twice, it shows the second attempt.
 func deliveriesRow(steps []day.Step) string {
 	best, ok := day.Best(steps)
 	row := "none | – | – | – | – | – | –"

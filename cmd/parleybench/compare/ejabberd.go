@@ -16,9 +16,9 @@ import (
 	"parley/cmd/parleybench/internal/day"
 )
 
-// ejabberdConfig has no shapers, no modules but rooms and their archive, and no presence of ordinary members.
-// The archive is in SQLite: ejabberd warns against Mnesia for it. ACME and other servers are off, so
-// nothing leaves loopback.
+// ejabberdConfig disables shapers, presence broadcasts for ordinary members, and all modules except rooms and their
+// archive. The archive uses SQLite, because ejabberd advises against Mnesia for it. ACME and server-to-server
+// connections are off, so no traffic leaves loopback.
 const ejabberdConfig = `hosts: [localhost]
 loglevel: warning
 certfiles: [%q, %q]
@@ -39,11 +39,11 @@ modules:
     default_room_options: {mam: true, persistent: true, max_users: 2000, presence_broadcast: [moderator]}
 `
 
-// ejabberdWAL makes SQLite sync once for a message. With its default journal it syncs several times.
+// ejabberdWAL enables WAL mode, so that SQLite syncs once per message. With the default journal it syncs several times.
 const ejabberdWAL = `{selected, _, [[<<"wal">>]]} = ejabberd_sql:sql_query(<<"localhost">>, [<<"PRAGMA journal_mode=WAL">>]), ` +
 	`ok = file:write_file("ready", "").`
 
-// findEjabberd gives the directory of Debian's package, and its version.
+// findEjabberd returns the directory and version of Debian's ejabberd package.
 func findEjabberd() (dir, version string, err error) {
 	found, _ := filepath.Glob("/usr/lib/*/ejabberd-*/ebin") // the pattern is valid
 	if len(found) == 0 {
@@ -55,9 +55,9 @@ func findEjabberd() (dir, version string, err error) {
 	return dir, strings.Split(filepath.Base(dir), "-")[1], nil
 }
 
-// startEjabberd starts one node: a cluster would not replicate the archive, and would only add work to the same cores.
-// The node has no name, so Erlang starts neither its distribution nor epmd. A write is a message to a
-// room with one member.
+// startEjabberd starts a single node, because a cluster wouldn't replicate the archive and would only add work to the
+// same cores. The node has no name, so Erlang starts neither distribution nor epmd. A write is a message to a room with
+// one member.
 func startEjabberd(ctx context.Context, _ *options, c *cluster) error {
 	installed, _, err := findEjabberd()
 	if err != nil {
@@ -76,8 +76,8 @@ func startEjabberd(ctx context.Context, _ *options, c *cluster) error {
 	if err := c.run("env", "--chdir", c.dir, "HOME="+c.dir, "ERL_LIBS="+filepath.Dir(installed),
 		"ERL_CRASH_DUMP_BYTES=0",
 		"EJABBERD_CONFIG_PATH="+config, "EJABBERD_LOG_PATH="+filepath.Join(c.dir, "ejabberd.log"),
-		"erl", "-noinput", "+K", "true", "+P", "250000", "+Q", "32000", // as ejabberdctl has them
-		// idle schedulers must not spin on the cores that the load needs
+		"erl", "-noinput", "+K", "true", "+P", "250000", "+Q", "32000", // the values that ejabberdctl uses
+		// Idle schedulers must not busy-wait on the cores that the load generator needs.
 		"+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none",
 		"-mnesia", "dir", `"mnesia"`, "-s", "ejabberd", "-eval", ejabberdWAL); err != nil {
 		return err
@@ -104,21 +104,22 @@ func (c *cluster) connectXMPP() (*session, error) {
 	return &session{write: write, close: func() { _ = m.Close() }}, nil
 }
 
-// prepareRooms has nothing to make: the first member's arrival makes a room.
+// prepareRooms creates nothing, because a room is created when its first member joins.
 func prepareRooms(_ context.Context, c *cluster, people int) (func(int) (member, error), error) {
 	return func(person int) (member, error) { return c.joinXMPP(person, roomsOf(people, person)) }, nil
 }
 
-// xmppMember speaks as much XMPP as a member of rooms needs (RFC 6120, XEP-0045). It looks for tags, and parses no XML.
+// xmppMember implements the minimum of XMPP that a room member needs (RFC 6120, XEP-0045). It scans for tags instead of
+// parsing XML.
 type xmppMember struct {
 	*tls.Conn
 	in *bufio.Reader
 }
 
-// joinXMPP returns when the person is in all the rooms.
+// joinXMPP connects a user and returns once the user has joined all the rooms.
 func (c *cluster) joinXMPP(person int, rooms []string) (member, error) {
 	const open = `<stream:stream to='localhost' version='1.0' xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams'>`
-	script := [][2]string{ // what is sent, and the tag that ends the answer
+	script := [][2]string{ // each request, and the tag that ends its response
 		{open, "</stream:features>"},
 		{`<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='ANONYMOUS'/>`, "<success"},
 		{open, "</stream:features>"},
@@ -148,7 +149,7 @@ func (c *cluster) joinXMPP(person int, rooms []string) (member, error) {
 	})
 }
 
-// skipPast reads to the end of the next tag that begins with tag.
+// skipPast reads up to the end of the next tag that starts with tag.
 func (m *xmppMember) skipPast(tag string) error {
 	for {
 		text, err := m.in.ReadSlice('>')
@@ -172,7 +173,7 @@ func (m *xmppMember) post(room, body string) error {
 	return err
 }
 
-// next takes only messages that the room has archived: they have an element archived before their body.
+// next accepts only messages that the room has archived, which have an "archived" element before their body.
 func (m *xmppMember) next() (time.Duration, error) {
 	for _, tag := range []string{"<archived", "<body>"} {
 		if err := m.skipPast(tag); err != nil {

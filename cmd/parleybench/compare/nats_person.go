@@ -14,31 +14,33 @@ import (
 	"parley/cmd/parleybench/internal/day"
 )
 
-// A natsPerson does what nats.go's ordered consumer does, with short pauses. A consumer has one replica, and may live
-// on another node than the person's connection. So the person makes a new one after a gap, or when that node has died.
+// A natsPerson behaves like nats.go's ordered consumer, but with shorter delays. A consumer has one replica, which may
+// be on a different node from the user's connection. The user therefore creates a new consumer after a sequence gap, or
+// when that node dies.
 //
-// Two things favour NATS. People learn of the death at once, where real ones would wait for heartbeats. And they take
-// turns to make consumers, because with short timeouts their attempts would overload the nodes.
+// Two things favour NATS. Users learn of the failure immediately, whereas real clients would wait for missed
+// heartbeats. They also limit concurrent consumer creation, because with short timeouts their attempts would overload
+// the nodes.
 const (
 	reconnectPause = 50 * time.Millisecond
 	retryPause     = 250 * time.Millisecond
-	createWithin   = 2 * time.Second // a node without a leader may not answer at all
+	createWithin   = 2 * time.Second // a node without a leader may never respond
 	createAtOnce   = 64
 )
 
-// natsPerson gets each message of their rooms once, whichever node fails.
+// natsPerson is a user who receives each message in their rooms exactly once, whichever node fails.
 type natsPerson struct {
 	day      *natsDay
-	home     int      // the node of the first connection
-	subjects []string // of their rooms
+	home     int      // index of the node to connect to first
+	subjects []string // one per room
 	conn     *nats.Conn
 	js       jetstream.JetStream
 
-	node   string // the name of the node that has the consumer
-	stored uint64 // the stream's number of the last message
+	node   string // name of the node that hosts the consumer
+	stored uint64 // stream sequence number of the last message received
 }
 
-// gather returns when everybody has a consumer. They stay online until ctx ends.
+// gather connects all users and returns once each has a consumer. They stay online until ctx is done.
 func (d *natsDay) gather(ctx context.Context) error {
 	d.creating = make(chan struct{}, createAtOnce)
 	d.alive = map[string]context.Context{}
@@ -63,14 +65,15 @@ func (d *natsDay) join(ctx context.Context, person int) (err error) {
 	nodes := d.cluster.addresses
 	p := &natsPerson{day: d, home: person % len(nodes), subjects: prefixed("post.", roomsOf(len(d.people), person))}
 	order := slices.Concat(nodes[p.home:], nodes[:p.home])
-	if person%2 == 1 { // a node's people spread over both others
+	if person%2 == 1 { // spread a node's users across both other nodes on failover
 		slices.Reverse(order[1:])
 	}
 	p.conn, err = nats.Connect(strings.Join(order, ","), nats.DontRandomize(), nats.Secure(d.cluster.tls),
 		nats.MaxReconnects(-1), nats.ReconnectWait(reconnectPause),
 		nats.ReconnectJitter(reconnectPause, reconnectPause),
 		nats.Timeout(stepPatience), nats.SyncQueueLen(1024),
-		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})) // the default prints each lost connection
+		// The default handler prints every lost connection.
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
 	if err != nil {
 		return err
 	}
@@ -86,7 +89,8 @@ func (d *natsDay) join(ctx context.Context, person int) (err error) {
 	return err
 }
 
-// consume makes a consumer that begins after the last message. The node removes it when nobody subscribes any more.
+// consume creates a consumer that starts after the last message received. The node deletes it once it has no
+// subscribers.
 func (p *natsPerson) consume(ctx context.Context, within time.Duration) (*nats.Subscription, error) {
 	p.day.creating <- struct{}{}
 	defer func() { <-p.day.creating }()
@@ -112,8 +116,8 @@ func (p *natsPerson) consume(ctx context.Context, within time.Duration) (*nats.S
 	return sub, nil
 }
 
-// follow reads one consumer after the other, until ctx ends. Each attempt to make one waits longer than the last, so
-// that busy nodes do not make consumers in vain.
+// follow reads from the consumer and recreates it whenever it fails, until ctx is done. Each attempt to create one has
+// a longer timeout, so that busy nodes don't keep creating consumers that have been abandoned.
 func (p *natsPerson) follow(ctx context.Context, sub *nats.Subscription) {
 	for ctx.Err() == nil {
 		p.read(cmp.Or(p.day.alive[p.node], ctx), sub)
@@ -127,7 +131,7 @@ func (p *natsPerson) follow(ctx context.Context, sub *nats.Subscription) {
 	}
 }
 
-// read returns when the consumer's node has died, or a message did not arrive.
+// read consumes messages until the consumer's node dies or there is a sequence gap.
 func (p *natsPerson) read(alive context.Context, sub *nats.Subscription) {
 	for received := uint64(0); ; {
 		m, err := sub.NextMsgWithContext(alive)
@@ -146,7 +150,7 @@ func (p *natsPerson) read(alive context.Context, sub *nats.Subscription) {
 	}
 }
 
-// post repeats a message until the stream has it. Its id keeps the stream from storing it twice.
+// post retries a message until the stream has stored it. The message ID makes the retries idempotent.
 func (p *natsPerson) post(ctx context.Context, kind int, body string) {
 	id := jetstream.WithMsgID(nats.NewInbox())
 	repeat(ctx, func() error {
@@ -157,7 +161,7 @@ func (p *natsPerson) post(ctx context.Context, kind int, body string) {
 	})
 }
 
-// repeat begins an attempt every retryPause at most, until one succeeds or ctx ends.
+// repeat calls attempt at most once per retryPause, until it succeeds or ctx is done.
 func repeat(ctx context.Context, attempt func() error) {
 	for ctx.Err() == nil {
 		next := time.Now().Add(retryPause)

@@ -14,11 +14,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A room is a subject of one stream with three replicas. Both ways to read it deliver a message only after a majority
-// has synced it.
+// Each room is a subject of one stream with three replicas. Both ways of reading it deliver a message only after a
+// majority has synced it.
 
-// prepareRepublished has the stream republish what it has stored to plain subscribers.
-// NATS's manual advises that where consumers cost too much. It delivers at most once.
+// prepareRepublished makes the stream republish stored messages to plain subscribers. The NATS manual recommends this
+// where consumers are too expensive. Delivery is at most once.
 func prepareRepublished(ctx context.Context, c *cluster, people int) (func(int) (member, error), error) {
 	err := c.withRoomStream(ctx, &jetstream.RePublish{Source: "post.>", Destination: "room.>"},
 		func(jetstream.Stream) error { return nil })
@@ -27,8 +27,8 @@ func prepareRepublished(ctx context.Context, c *cluster, people int) (func(int) 
 	}, err
 }
 
-// prepareConsumers gives each person the cheapest consumer, of the kind that an ordered consumer is:
-// one replica, in memory, without acknowledgements. It pushes, so the person sends no requests.
+// prepareConsumers gives each user the cheapest kind of consumer, configured like an ordered consumer: one replica, in
+// memory, without acknowledgements. It is a push consumer, so the user sends no requests.
 func prepareConsumers(ctx context.Context, c *cluster, people int) (func(int) (member, error), error) {
 	err := c.withRoomStream(ctx, nil, func(stream jetstream.Stream) error {
 		return forAll(ctx, people, func(person int) error {
@@ -77,18 +77,20 @@ func prefixed(prefix string, names []string) (all []string) {
 	return all
 }
 
-// natsMember speaks NATS's client protocol. nats.go would hand each message from one goroutine to another.
+// natsMember implements the NATS client protocol directly, because nats.go would pass each message between goroutines.
 type natsMember struct {
 	*tls.Conn
 	in    *bufio.Reader
-	inbox string // gets the stream's acknowledgements
+	inbox string // subject for the stream's acknowledgements
 }
 
-// joinNATS spreads people over the nodes. It returns when the node has the subscriptions.
+// joinNATS connects a user, distributing users across the nodes. It returns once the node has registered the
+// subscriptions.
 func (c *cluster) joinNATS(person int, subjects []string) (member, error) {
 	m := &natsMember{inbox: fmt.Sprint("ack.", person)}
 	return m, dial(c.addresses[person%len(c.addresses)], func(conn net.Conn) error {
-		if _, err := bufio.NewReader(conn).ReadString('\n'); err != nil { // INFO comes before TLS
+		// The server sends INFO before the TLS handshake.
+		if _, err := bufio.NewReader(conn).ReadString('\n'); err != nil {
 			return err
 		}
 		m.Conn = tls.Client(conn, c.tls)
@@ -110,7 +112,7 @@ func (m *natsMember) post(room, body string) error {
 	return err
 }
 
-// line reads a line of the protocol, and answers it if it is a ping.
+// line reads one protocol line, and responds if it is a PING.
 func (m *natsMember) line() ([]byte, error) {
 	line, err := m.in.ReadSlice('\n')
 	switch line = bytes.TrimSpace(line); {
@@ -122,8 +124,8 @@ func (m *natsMember) line() ([]byte, error) {
 	return line, err
 }
 
-// next reads "MSG subject … size" and "HMSG subject … headerSize size". A post that the stream refuses
-// shows as missing deliveries.
+// next parses "MSG subject … size" and "HMSG subject … headerSize size". A message that the stream rejects shows up as
+// missing deliveries.
 func (m *natsMember) next() (due time.Duration, err error) {
 	for {
 		line, err := m.line()
@@ -152,9 +154,9 @@ func (m *natsMember) next() (due time.Duration, err error) {
 	}
 }
 
-// cutNumber takes the last word off a line.
+// cutNumber removes the last word of a line and parses it as a number.
 func cutNumber(line []byte) (rest []byte, n int) {
 	i := bytes.LastIndexByte(line, ' ')
-	n, _ = strconv.Atoi(string(line[i+1:])) // after a wrong size, no stamp is found
+	n, _ = strconv.Atoi(string(line[i+1:])) // a wrong size makes readStamp fail later
 	return line[:max(i, 0)], n
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/coder/websocket"
 )
 
-// startPage starts three parleyd. A write is a message that a page sends through its WebSocket at the leader.
+// startPage starts three parleyd servers. A write is a message sent over the web app's WebSocket to the leader.
 func startPage(ctx context.Context, o *options, c *cluster) error {
 	at, err := c.choosePorts(o)
 	if err != nil {
@@ -48,7 +48,9 @@ func startPage(ctx context.Context, o *options, c *cluster) error {
 	var p *page
 	c.connect = func() (_ *session, err error) {
 		site := "https://" + pages[c.leader]
-		if p == nil || !o.degraded { // its only client reconnects, and signing up again would be an extra write
+		// With -degraded, the only client reconnects with its account, because signing up again would be an extra
+		// write.
+		if p == nil || !o.degraded {
 			accounts++
 			if p, err = c.signUp(ctx, site, accounts-1); err != nil {
 				return nil, err
@@ -71,7 +73,7 @@ func startPage(ctx context.Context, o *options, c *cluster) error {
 	})
 }
 
-// signUp creates an account that writes to the account before it, or to itself.
+// signUp creates an account that sends to the previous account. The first account sends to itself.
 func (c *cluster) signUp(ctx context.Context, site string, account int) (*page, error) {
 	signup, err := http.NewRequestWithContext(ctx, "POST", site+"/api/session",
 		strings.NewReader(fmt.Sprintf(`{"signup":{"name":"u%d"}}`, account)))
@@ -91,7 +93,7 @@ func (c *cluster) signUp(ctx context.Context, site string, account int) (*page, 
 	return &page{cookie: answer.Cookies()[0], to: fmt.Sprint("u", max(account-1, 0)), dseq: 2}, nil
 }
 
-// open connects the page's WebSocket.
+// open connects the tab's WebSocket.
 func (p *page) open(ctx context.Context, client *http.Client, site string) (*session, error) {
 	header := http.Header{"Origin": {site}, "Cookie": {p.cookie.Name + "=" + p.cookie.Value}}
 	url := fmt.Sprintf("%s/api/socket?device=%.32s", site, p.cookie.Value)
@@ -104,18 +106,19 @@ func (p *page) open(ctx context.Context, client *http.Client, site string) (*ses
 	return &session{write: p.send, close: func() { _ = ws.CloseNow() }}, nil
 }
 
-// page is one open page. Only one goroutine may use it.
+// page simulates one browser tab. It is not safe for concurrent use.
 type page struct {
 	ws     *websocket.Conn
 	cookie *http.Cookie // its value begins with the device ID
 	to     string
-	dseq   int64 // of the next command; the signup had 1
+	dseq   int64 // sequence number of the next command; the sign-up used 1
 
-	out []byte // the buffers are kept from one send to the next
+	out []byte // out and in are reused across sends
 	in  bytes.Buffer
 }
 
-// send does less than a browser, because the load shares the servers' cores: it keeps no outbox, and parses no answer.
+// send sends a message and waits for the response. It does less than a browser, because the load generator shares the
+// servers' cores: it keeps no outbox and doesn't parse the response.
 func (p *page) send(_ context.Context, _ string, body []byte) error {
 	p.out = strconv.AppendInt(append(p.out[:0], `{"calls":[{"id":`...), p.dseq, 10)
 	p.out = strconv.AppendInt(append(p.out, `,"dseq":`...), p.dseq, 10)
@@ -137,7 +140,7 @@ func (p *page) send(_ context.Context, _ string, body []byte) error {
 	return err
 }
 
-// read gives the next frame, which is valid until the next call.
+// read returns the next frame, which is valid until the next call.
 func (p *page) read() ([]byte, error) {
 	_, r, err := p.ws.Reader(context.Background())
 	if err != nil {

@@ -18,15 +18,15 @@ import (
 	"parley/cmd/parleybench/internal/pushmock"
 )
 
-// The baseline of parleybench --push channel: a program that only sends the same notifications with
-// webpush-go, to the same mock.
+// This file is the baseline for parleybench --push channel. It only sends the same notifications to the same mock
+// service, using webpush-go.
 
 const (
-	pushesAtOnce = 128 // as Parley has for one service
-	pushOverhead = 103 // bytes of RFC 8291 around a payload
+	pushesAtOnce = 128 // matches Parley's limit per service
+	pushOverhead = 103 // bytes that RFC 8291 adds to a payload
 )
 
-// pushes gives a table with a row for each latency of the service.
+// pushes returns a table with one row per push service latency.
 func (o *options) pushes(ctx context.Context) (string, error) {
 	text := "| devices | the service answers in | handed over after | at worst |\n| ---: | ---: | ---: | ---: |\n"
 	for _, latency := range []time.Duration{0, 100 * time.Millisecond} {
@@ -67,7 +67,7 @@ func (o *options) pushRounds(ctx context.Context, latency time.Duration) (took [
 			HTTPClient: s.Client(), Subscriber: "https://chat.example.com", VAPIDPublicKey: public,
 			VAPIDPrivateKey: private,
 			Topic:           "c12", TTL: 86400, Urgency: webpush.UrgencyHigh,
-			RecordSize: uint32(len(payload) + pushOverhead), // without padding, which is its fastest
+			RecordSize: uint32(len(payload) + pushOverhead), // no padding, which is the library's fastest setting
 		})
 		if err == nil {
 			err = round.Wait(ctx)
@@ -99,7 +99,7 @@ func pushAll(ctx context.Context, payload string, all []webpush.Subscription, op
 }
 
 func pushOne(ctx context.Context, payload string, to *webpush.Subscription, options *webpush.Options) error {
-	// a copy: the library appends to it
+	// Pass a copy of the payload, because the library appends to it.
 	r, err := webpush.SendNotificationWithContext(ctx, []byte(payload), to, options)
 	if err != nil {
 		return err

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// ratioRow compares a figure of two cells, for each number of connections.
+// ratioRow compares one metric between two cells, for each number of connections.
 type ratioRow struct {
 	name string
-	a, b cell // without connections
+	a, b cell // connections is filled in per column
 	of   func(result) float64
 }
 
@@ -30,7 +30,7 @@ var ratioRows = []ratioRow{
 		cell{system: "etcd", what: read}, perSecond},
 }
 
-// ratios leaves out the rows that were not measured.
+// ratios writes the table of ratios, omitting rows that weren't measured.
 func (t *table) ratios(b *strings.Builder) {
 	head := "\nParley's ratios, by connections: the median of the rounds (lowest to highest).\n\n| |"
 	if t.o.rounds == 1 {
@@ -54,8 +54,8 @@ func (t *table) ratios(b *strings.Builder) {
 	}
 }
 
-// ratio pairs the rounds: two cells that were measured one after the other are comparable,
-// even if the machine was slower in one round than in the next. It is empty if one of them was not measured.
+// ratio formats the per-round ratios of two cells. Cells measured in the same round are comparable, even if the
+// machine's speed varied between rounds. It returns "" if either cell wasn't measured.
 func (t *table) ratio(a, b cell, of func(result) float64) string {
 	var all []float64
 	for i := range min(len(t.results[a]), len(t.results[b])) {

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// newKey makes a key of the kind that Parley has. ejabberd cannot load that kind. Handshakes are not measured.
+// newKey creates an Ed25519 key, as Parley uses, except for ejabberd, which can't load one. The key type affects only
+// handshakes, which aren't measured.
 func newKey(system string) crypto.Signer {
 	if system == "ejabberd" {
 		key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
@@ -25,7 +26,7 @@ func newKey(system string) crypto.Signer {
 	return key
 }
 
-// makeCertificate gives a cluster one certificate for all its nodes.
+// makeCertificate creates one certificate that all of the cluster's nodes share.
 func (c *cluster) makeCertificate(private crypto.Signer) error {
 	template := &x509.Certificate{
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
@@ -36,7 +37,7 @@ func (c *cluster) makeCertificate(private crypto.Signer) error {
 	if err != nil {
 		return err
 	}
-	key, _ := x509.MarshalPKCS8PrivateKey(private) // knows the type
+	key, _ := x509.MarshalPKCS8PrivateKey(private) // both key types are supported
 	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 	c.cert = filepath.Join(c.dir, "cert.pem")
 	c.key = filepath.Join(c.dir, "key.pem")
