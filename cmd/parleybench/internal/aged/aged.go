@@ -21,8 +21,8 @@ import (
 // Config selects what to measure. The table has one column for each combination of size and build.
 type Config struct {
 	Messages []int
-	Builds   []string // directories containing parleyd and parley; none: build them from the working directory
-	Data     string   // keeps the filled servers for later runs; empty: a temporary directory
+	Builds   []string // directories with parleyd and parley; if empty, build from source
+	Data     string   // keeps the imported data for later runs; temporary if empty
 	Parts    []string // a subset of Parts
 	Log      io.Writer
 }
@@ -68,7 +68,7 @@ func Run(ctx context.Context, cfg Config, out io.Writer) (err error) {
 	return nil
 }
 
-// run measures one build at one size.
+// run measures one build at one history size.
 type run struct {
 	*site
 	*table
@@ -84,7 +84,7 @@ func (r *run) measure(ctx context.Context, filled string, parts []string) error 
 			return err
 		}
 	}
-	r.hasSearch = false // for further servers, because building their indexes would dominate the results
+	r.hasSearch = false // skip indexing on later servers, where it would dominate the results
 	if slices.Contains(parts, "join") {
 		if err := r.joinIdle(ctx, s); err != nil {
 			return err

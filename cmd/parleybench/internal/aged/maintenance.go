@@ -23,11 +23,12 @@ func (r *run) startCopy(ctx context.Context, filled string) (*server, error) {
 		return nil, fmt.Errorf("copy %s: %w\n%s", filled, err, output)
 	}
 	r.recordMB("Disk: database", diskMB(filepath.Join(s.dir, "store")))
-	if err := s.start(ctx, "serve", "--purge-after", "3s"); err != nil { // before the measurements, not during them
+	// Purge before the measurements, not during them.
+	if err := s.start(ctx, "serve", "--purge-after", "3s"); err != nil {
 		return nil, err
 	}
 	r.recordCost("Restart", s.cpu(), s.peakMB())
-	if _, err := s.operate(ctx, "upgrade"); err != nil { // an older build may have filled it
+	if _, err := s.operate(ctx, "upgrade"); err != nil { // an older build may have imported the data
 		return nil, err
 	}
 	return s, s.await(ctx, "background work after the upgrade", func() bool {
@@ -42,7 +43,7 @@ func (r *run) recordCost(row string, cpu, peakMB float64) {
 	r.record(row, "%.1f s, %.0f MB", cpu, peakMB)
 }
 
-// joinIdle measures a snapshot transfer and installation without the cost of replicating a load.
+// joinIdle measures a snapshot transfer to a new server, with no concurrent load.
 func (r *run) joinIdle(ctx context.Context, s *server) error {
 	invite, err := s.operate(ctx, "invite", "server")
 	if err != nil {
@@ -88,7 +89,7 @@ func (r *run) backUp(ctx context.Context, s *server) error {
 	return nil
 }
 
-// restore measures restoring the first of three founders, and returns the token for the other two.
+// restore measures restoring the first of three initial servers, and returns the token for the other two.
 func (r *run) restore(ctx context.Context) (founders []*server, token string, err error) {
 	var peers []string
 	for i := range 3 {

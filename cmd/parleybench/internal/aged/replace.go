@@ -128,7 +128,7 @@ func startLoad(c *client.Client) (stop func() (gauge.Summary, error)) {
 	}
 }
 
-// checkHistory reads back the load's messages, which follow the message numbered after.
+// checkHistory reads back and verifies the load's messages, which follow sequence number after.
 func checkHistory(ctx context.Context, c *client.Client, after uint64, sent int) error {
 	var bodies []string
 	for {

@@ -29,10 +29,10 @@ const (
 	longestWait    = 2 * time.Hour
 )
 
-// site is a directory in which one build's programs run.
+// workspace is a directory in which one build's programs run.
 type site struct {
 	build, dir string
-	hasSearch  bool // for the servers that start from now on
+	hasSearch  bool // applies to servers started from now on
 	cleanups   []func() error
 }
 
@@ -43,7 +43,8 @@ func (s *site) close() (err error) {
 	return err
 }
 
-// command omits the user's PARLEY variables, which could point it at a real cluster.
+// command returns a command for one of the build's programs. It omits the user's PARLEY variables, which could point it
+// at a real cluster.
 func (s *site) command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(s.build, program), args...)
 	for _, variable := range os.Environ() {
@@ -143,7 +144,7 @@ func (s *server) start(ctx context.Context, args ...string) error {
 
 func (s *server) stop() error { return s.signal(os.Interrupt) }
 
-// signal waits for the server to exit.
+// signal sends a signal to the server and waits for it to exit.
 func (s *server) signal(signal os.Signal) error {
 	if s.cmd == nil {
 		return nil
@@ -177,7 +178,7 @@ func (s *server) await(ctx context.Context, what string, isDone func() bool) err
 // awaitIdle waits until the server uses less than 3% of a core.
 func (s *server) awaitIdle(ctx context.Context) error { return s.awaitIdleFor(ctx, 1) }
 
-// awaitIdleFor waits for that many consecutive idle seconds.
+// awaitIdleFor waits until the server has been idle for the given number of consecutive seconds.
 func (s *server) awaitIdleFor(ctx context.Context, seconds int) error {
 	return s.await(ctx, "the server to become idle", func() bool {
 		for range seconds {
@@ -191,7 +192,7 @@ func (s *server) awaitIdleFor(ctx context.Context, seconds int) error {
 	})
 }
 
-// status is nil if the server does not respond.
+// status returns the server's status, or nil if it doesn't respond.
 func (s *server) status(ctx context.Context) *wire.StatusReply {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -227,7 +228,7 @@ func (s *server) signIn(ctx context.Context, name string) (*client.Client, error
 	return c, err
 }
 
-// granted turns a rejection into an error.
+// requireOK converts a rejected request into an error.
 func granted(r replica.Reply, err error) (replica.Reply, error) {
 	if err == nil && r.Code != "" {
 		err = fmt.Errorf("%s %s", r.Code, r.Why)

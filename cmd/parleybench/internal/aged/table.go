@@ -13,7 +13,7 @@ type table struct {
 	log      io.Writer
 	headings []string
 	rows     []string
-	columns  []map[string]string // by row
+	columns  []map[string]string // each column's cells, by row name
 }
 
 func (t *table) addColumn(heading string) {
