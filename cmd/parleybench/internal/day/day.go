@@ -15,35 +15,37 @@ import (
 	"parley/cmd/parleybench/gauge"
 )
 
-// RoomSizes are the kinds of rooms. Everybody is in one room of each kind. Percent says how much happens in rooms of
-// that kind: a message reaches 100 people on average.
+// RoomSizes lists the kinds of rooms. Every user is in one room of each kind, and Percent is that kind's share of the
+// activity. A message reaches 100 users on average.
 var RoomSizes = [...]struct{ Members, Percent int }{{5, 40}, {20, 31}, {100, 22}, {1000, 7}}
 
-// ActiveEvery says who does anything: people 0, 5, 10 and so on. The others only receive.
+// ActiveEvery is the spacing of active users: only users 0, 5, 10 and so on act. The others only receive.
 const ActiveEvery = 5
 
-// Rate is the messages that so many people write a second.
+// Rate returns the number of messages per second that the given number of users send.
 func Rate(people int) float64 { return float64(people) / 50 }
 
-// Room gives a person's room of a kind: its members are the people from first to first+members-1.
+// Room returns a user's room of the given kind. Its members are the users from first to first+members-1.
 func Room(people, person, kind int) (first, members int) {
 	size := RoomSizes[kind].Members
 	first = person / size * size
 	return first, min(size, people-first)
 }
 
-// An Action is something that a person does in their room of a kind. It must not wait for an answer.
+// An Action is something that a user does in their room of the given kind. It must not wait for a response.
 type Action func(person, kind int, due time.Duration)
 
-// A Habit is an action that is due at fixed times, whatever became of the earlier ones.
+// A Habit is an open-loop load: an action that is due at a fixed rate, regardless of whether earlier ones have
+// completed.
 type Habit struct {
 	People    int
 	PerSecond float64
-	Seed      uint64 // the same seed draws the same people and rooms
+	Seed      uint64 // the same seed picks the same users and rooms
 	Do        Action
 }
 
-// Pace does all that is due between two times on the clock, however late it is. It stops early when ctx ends.
+// Pace performs every action that is due between two clock times, even if it falls behind. It stops early when ctx is
+// done.
 func (h Habit) Pace(ctx context.Context, from, to time.Duration) {
 	random := rand.New(rand.NewPCG(h.Seed, 42))
 	for due := from; due < to; due += time.Duration(float64(time.Second) / h.PerSecond) {
@@ -59,19 +61,19 @@ func (h Habit) Pace(ctx context.Context, from, to time.Duration) {
 	}
 }
 
-// A Phase counts the messages that are due from From until just before To, and their deliveries.
+// A Phase counts the messages that are due in the interval [From, To), and their deliveries.
 type Phase struct {
 	From, To           time.Duration
-	Messages, Expected atomic.Int64     // Expected is the sum of the messages' readers
-	Latencies          *gauge.Latencies // from when a message was due until a reader had it
+	Messages, Expected atomic.Int64     // Expected is the total number of deliveries due
+	Latencies          *gauge.Latencies // from a message's due time to each delivery
 }
 
-// NewPhase makes a phase that begins at a time on the clock.
+// NewPhase returns a phase that starts at the given clock time.
 func NewPhase(from, length time.Duration) *Phase {
 	return &Phase{From: from, To: from + length, Latencies: gauge.NewLatencies()}
 }
 
-// Has says whether a message belongs to the phase. A nil phase has none.
+// Has reports whether a message with this due time belongs to the phase. It returns false for a nil phase.
 func (p *Phase) Has(due time.Duration) bool { return p != nil && p.From <= due && due < p.To }
 
 // Sent counts a message that is about to be sent, if it belongs to the phase.
@@ -82,17 +84,18 @@ func (p *Phase) Sent(due time.Duration, readers int) {
 	}
 }
 
-// Delivered counts that a reader has a message, if it belongs to the phase.
+// Delivered records one delivery of a message, if it belongs to the phase.
 func (p *Phase) Delivered(due time.Duration) {
 	if p.Has(due) {
 		p.Latencies.Add(Clock() - due)
 	}
 }
 
-// missing is negative if something was delivered twice.
+// missing returns the number of outstanding deliveries, which is negative if there were duplicates.
 func (p *Phase) missing() int64 { return p.Expected.Load() - p.Latencies.Count() }
 
-// Await gives the deliveries some time to arrive, and says how many have not. The number is negative if too many have.
+// Await waits up to patience for outstanding deliveries and returns how many are still missing. The result is negative
+// if there were duplicates.
 func (p *Phase) Await(ctx context.Context, patience time.Duration) (missing int64) {
 	for end := Clock() + patience; p.missing() > 0 && Clock() < end; {
 		if !sleepUntil(ctx, Clock()+50*time.Millisecond) {
@@ -102,22 +105,22 @@ func (p *Phase) Await(ctx context.Context, patience time.Duration) (missing int6
 	return p.missing()
 }
 
-// CollectSeldom lets the load's heap grow fivefold, until restore is called. A collection stops thousands of its
-// clients at once, which no real client would notice.
+// CollectSeldom lets the load generator's heap grow fivefold between garbage collections, until restore is called. A
+// collection pauses thousands of simulated clients at once, which wouldn't happen to real ones.
 func CollectSeldom() (restore func()) {
 	before := debug.SetGCPercent(400)
 	return func() { debug.SetGCPercent(before) }
 }
 
-// Clock is the time since the program began. It never jumps.
+// Clock returns the monotonic time since the program started.
 func Clock() time.Duration { return time.Since(began) }
 
-// At gives a moment as a time on the clock.
+// At converts t to a clock time.
 func At(t time.Time) time.Duration { return t.Sub(began) }
 
 var began = time.Now()
 
-// sleepUntil returns false if ctx has ended.
+// sleepUntil sleeps until clock time t, and returns false if ctx is done.
 func sleepUntil(ctx context.Context, t time.Duration) bool {
 	if early := t - Clock(); early > 0 {
 		select {
@@ -128,16 +131,16 @@ func sleepUntil(ctx context.Context, t time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// StampSize is the length of a stamp. A body begins with one, so that a reader knows when the message was due.
+// StampSize is the length of the timestamp that starts each body, which tells a reader when the message was due.
 const StampSize = 12
 
-// Stamp writes a time on the clock.
+// Stamp encodes a clock time as a timestamp.
 func Stamp(due time.Duration) string {
 	s := strconv.FormatInt(int64(due), 36)
 	return strings.Repeat("0", StampSize-1-len(s)) + s + " "
 }
 
-// Stamped reads the stamp of a body.
+// Stamped decodes the timestamp at the start of a body.
 func Stamped(body string) (due time.Duration, ok bool) {
 	if len(body) < StampSize {
 		return 0, false
@@ -146,7 +149,7 @@ func Stamped(body string) (due time.Duration, ok bool) {
 	return time.Duration(n), err == nil
 }
 
-// Body is the text of a message, of size bytes.
+// Body returns a timestamped message body of size bytes.
 func Body(due time.Duration, size int) string {
 	return (Stamp(due) + strings.Repeat("word ", size/5))[:size]
 }

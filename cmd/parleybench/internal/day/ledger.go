@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// A Ledger follows each message around a fault, until its last reader has it. A message is named by when it was due.
-// The zero value is empty, and may be used from many goroutines.
+// A Ledger tracks each message sent around a fault until all its readers have it. Messages are identified by their due
+// time. The zero value is ready to use, and it is safe for concurrent use.
 type Ledger struct {
 	mu       sync.Mutex
 	messages map[time.Duration]*entry
 }
 
 type entry struct {
-	lacking int           // readers; negative: it was delivered too often
-	last    time.Duration // when it was delivered last
+	lacking int // readers still waiting; negative if there were duplicates
+	last    time.Duration
 }
 
 // Sent counts a message that is about to be sent.
@@ -31,7 +31,7 @@ func (l *Ledger) Sent(due time.Duration, readers int) {
 	l.messages[due].lacking += readers
 }
 
-// Delivered counts that a reader has got a message now. It ignores messages from before the ledger began.
+// Delivered records one delivery of a message. It ignores messages that the ledger hasn't seen.
 func (l *Ledger) Delivered(due, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -41,8 +41,8 @@ func (l *Ledger) Delivered(due, now time.Duration) {
 	}
 }
 
-// Through sums up the messages that were due up to a time: when the last delivery was, and how many are missing.
-// One too many counts as missing, so that it cannot make up for another.
+// Through returns the time of the last delivery, and the number of missing deliveries, for the messages due up to
+// until. A duplicate counts as missing, so that it can't mask a lost delivery.
 func (l *Ledger) Through(until time.Duration) (last time.Duration, missing int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -55,7 +55,7 @@ func (l *Ledger) Through(until time.Duration) (last time.Duration, missing int) 
 	return last, missing
 }
 
-// Await is Through, after it has waited for missing deliveries. It gives up at a time on the clock.
+// Await is like Through, but first waits for missing deliveries, until the clock time giveUp.
 func (l *Ledger) Await(ctx context.Context, until, giveUp time.Duration) (last time.Duration, missing int) {
 	for {
 		last, missing = l.Through(until)
@@ -65,9 +65,9 @@ func (l *Ledger) Await(ctx context.Context, until, giveUp time.Duration) (last t
 	}
 }
 
-// CaughtUp is called right after a fault, and says when everybody had all messages again. People go on writing, so that
-// takes two steps. It writes to all the largest rooms, and waits until everybody has got that message. Then it waits
-// for all that became due meanwhile. write must count its messages in l.
+// CaughtUp is called right after a fault, and returns the time at which all users had all messages again. Users keep
+// posting, so this takes two steps. It posts to each of the largest rooms and waits until everyone has received that
+// message. It then waits for all messages that became due in the meantime. write must record its messages in l.
 func (l *Ledger) CaughtUp(ctx context.Context, people int, write Action, giveUp time.Duration) (time.Duration, bool) {
 	const largest = len(RoomSizes) - 1
 	at := Clock()
@@ -81,7 +81,7 @@ func (l *Ledger) CaughtUp(ctx context.Context, people int, write Action, giveUp 
 	return at, missing == 0
 }
 
-// Author gives the first active person from person on who is present.
+// Author returns the first active user, starting at person, for whom present is true.
 func Author(people, person int, present func(person int) bool) int {
 	for tries := 0; tries < people && !present(person); tries += ActiveEvery {
 		person += ActiveEvery

@@ -11,50 +11,50 @@ import (
 )
 
 const (
-	// LimitMs is the p99 that a step must stay below.
+	// LimitMs is the p99 latency, in milliseconds, that a step must stay below.
 	LimitMs = 100
-	// FirstRate is the messages a second of a ramp's first step.
+	// FirstRate is the number of messages per second in a ramp's first step.
 	FirstRate = 100
 
 	lowestRate  = 10
 	highestRate = 200_000
-	bisections  = 3 // leave 9 % between the best rate and one that failed
+	bisections  = 3 // narrows the gap between a passing and a failing rate to 9%
 )
 
-// A Bench measures a chat system whose people are online.
+// A Bench measures a chat system whose users are already online.
 type Bench struct {
 	People  int
-	Servers []int // process ids
+	Servers []int // the servers' process IDs
 
-	// Count names the phase in which the system counts its messages and deliveries from now on.
+	// Count tells the system which phase to record its messages and deliveries in from now on.
 	Count func(*Phase)
 	// Write sends a message.
 	Write Action
 
-	Warmup, Duration time.Duration // of each step
-	Patience         time.Duration // for deliveries after the end of a step
+	Warmup, Duration time.Duration // per step
+	Patience         time.Duration // how long to wait for deliveries after a step ends
 }
 
-// A Step is what was measured at one rate.
+// A Step holds the measurements at one rate.
 type Step struct {
-	Rate       float64       `json:"rate"` // messages that were due a second
+	Rate       float64       `json:"rate"` // target messages per second
 	Messages   float64       `json:"messages_per_second"`
 	Deliveries float64       `json:"deliveries_per_second"`
 	Latency    gauge.Summary `json:"latency"`
-	Missing    int64         `json:"missing"`    // negative: too many were delivered
-	Overloaded bool          `json:"overloaded"` // it was ended early
+	Missing    int64         `json:"missing"`    // negative if there were duplicates
+	Overloaded bool          `json:"overloaded"` // the step was aborted early
 
 	ServerCores float64 `json:"server_cores"`
 	LoadCores   float64 `json:"load_cores"`
-	ServerMB    float64 `json:"server_mb"` // of all servers together, at its end
+	ServerMB    float64 `json:"server_mb"` // total resident memory at the end of the step
 }
 
-// Passed says whether every reader got every message, and soon enough.
+// Passed reports whether every reader received every message, with a p99 below LimitMs.
 func (s Step) Passed() bool {
 	return !s.Overloaded && s.Missing == 0 && s.Latency.Count > 0 && s.Latency.P99 < LimitMs
 }
 
-// Best is the step with the highest rate that passed.
+// Best returns the passing step with the highest rate.
 func Best(steps []Step) (best Step, ok bool) {
 	for _, s := range steps {
 		if s.Passed() && s.Rate > best.Rate {
@@ -65,9 +65,9 @@ func Best(steps []Step) (best Step, ok bool) {
 	return best, ok
 }
 
-// Ramp looks for the highest rate that passes, and reports each step.
+// Ramp searches for the highest passing rate, and reports each step.
 func (b *Bench) Ramp(ctx context.Context, report func(Step)) error {
-	b.measure(ctx, FirstRate, true) // does not count: the system may still be busy with everybody's arrival
+	b.measure(ctx, FirstRate, true) // warm-up: the system may still be busy with the new connections
 	search(func(rate float64) Step {
 		s := b.measure(ctx, rate, true)
 		if ctx.Err() == nil {
@@ -78,8 +78,8 @@ func (b *Bench) Ramp(ctx context.Context, report func(Step)) error {
 	return ctx.Err()
 }
 
-// search doubles or halves the rate until one has passed and one has failed, and then bisects.
-// A step that was only late gets a second try, because one pause of the machine can spoil a p99.
+// searchMaxRate doubles or halves the rate until one rate has passed and one has failed, and then bisects. A step that
+// failed only on latency is retried once, because a single pause of the machine can spoil a p99.
 func search(measure func(rate float64) Step) {
 	var passed, failed float64
 	try := func(rate float64) {
@@ -105,11 +105,11 @@ func search(measure func(rate float64) Step) {
 	}
 }
 
-// Measure makes one step of full length.
+// Measure runs one full-length step.
 func (b *Bench) Measure(ctx context.Context, rate float64) Step { return b.measure(ctx, rate, false) }
 
-// measure may give up when the system is a second behind. The step has failed by then, and a longer queue
-// would spoil the next.
+// measure runs one step. If mayGiveUp is set, it aborts once the system is a second behind, because the step has failed
+// by then and a longer backlog would disturb the next one.
 func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step {
 	s := Step{Rate: rate}
 	p := NewPhase(Clock()+b.Warmup, b.Duration)
@@ -124,7 +124,7 @@ func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step 
 	load := gauge.CPU(os.Getpid())
 	begin := Clock()
 	length := time.Duration(0)
-	dueBefore := int64(0) // deliveries that were expected a second ago
+	dueBefore := int64(0) // deliveries expected as of one second ago
 	for length < b.Duration && !s.Overloaded && ctx.Err() == nil {
 		length = min(length+time.Second, b.Duration)
 		sleepUntil(ctx, p.From+length)
