@@ -11,19 +11,19 @@ import (
 	"time"
 )
 
-// Relay stands in front of a server. It delays connections with TLS, which servers speak among themselves, in both
-// directions. Clients that speak clear text pass at once, as if they stood beside the server. It loses nothing, and
-// limits no bandwidth.
+// Relay is a TCP proxy in front of a server. It delays TLS connections, which servers use with each other, in both
+// directions. Plaintext connections from clients aren't delayed, as if the clients were next to the server. It neither
+// drops data nor limits bandwidth.
 type Relay struct {
 	listener net.Listener
 	running  sync.WaitGroup
 	oneWay   atomic.Int64 // a time.Duration
 }
 
-// tlsHandshake is the first byte of a connection with TLS.
+// tlsHandshake is the first byte of a TLS connection.
 const tlsHandshake = 22
 
-// Start passes the connections that come to one address on to another.
+// Start listens on address and forwards connections to server.
 func Start(address, server string, oneWay time.Duration) (*Relay, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
@@ -43,7 +43,7 @@ func Start(address, server string, oneWay time.Duration) (*Relay, error) {
 	return r, nil
 }
 
-// SetDelay changes the delay in each direction, also for open connections.
+// SetDelay changes the delay in each direction, including for open connections.
 func (r *Relay) SetDelay(oneWay time.Duration) { r.oneWay.Store(int64(oneWay)) }
 
 // Refuse rejects new connections, as the machine of a dead server does.
@@ -70,7 +70,7 @@ func (r *Relay) connect(caller net.Conn, address string) {
 	r.pass(caller, server, oneWay)
 }
 
-// pass copies one direction. Its end is delayed too.
+// copyDelayed copies one direction of a connection with the given delay, which also applies to closing it.
 func (r *Relay) pass(to net.Conn, from io.Reader, oneWay *atomic.Int64) {
 	type packet struct {
 		due   time.Time
