@@ -11,7 +11,7 @@ import (
 	"errors"
 )
 
-// Device is a browser's subscription.
+// Device is a browser's push subscription.
 type Device struct {
 	Endpoint        string
 	PublicKey, Auth []byte
@@ -24,7 +24,7 @@ func newDevice() *Device {
 	return &Device{PublicKey: private.PublicKey().Bytes(), Auth: []byte(rand.Text()[:16]), private: private}
 }
 
-// decrypt opens a message of one record: RFC 8291, section 3.4.
+// decrypt decrypts a single-record message, as specified in RFC 8291, section 3.4.
 func (d *Device) decrypt(body []byte) ([]byte, error) {
 	const (
 		saltEnd   = 16

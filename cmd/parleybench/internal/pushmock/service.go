@@ -17,62 +17,62 @@ import (
 	"time"
 )
 
-// Never is the latency of a service that reads requests, and answers none.
+// Never is the latency of a service that reads requests but never responds.
 const Never = time.Duration(1<<63 - 1)
 
-// Service is a push service with the devices that have subscribed to it.
+// Service is a mock push service and its subscribed devices.
 type Service struct {
 	server  *httptest.Server
 	latency time.Duration
 
-	mu      sync.Mutex // of what follows
+	mu      sync.Mutex // guards the fields below
 	devices []*Device
 	round   *Round
 	counts  Counts
 }
 
-// Counts are the requests of a service so far.
+// Counts summarises the requests that a service has received.
 type Counts struct {
 	Requests int
-	Open     int // not answered, and not given up by the sender
+	Open     int // neither answered nor abandoned by the sender
 	Latest   time.Time
 }
 
-// Start listens. The service answers each request with 201, after the latency.
+// Start starts a service that responds to each request with 201 after the given latency.
 func Start(latency time.Duration) *Service {
 	s := &Service{latency: latency}
 	s.server = httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
 	s.server.EnableHTTP2 = true
-	s.server.Config.ErrorLog = log.New(io.Discard, "", 0) // senders drop connections that they did not need
+	s.server.Config.ErrorLog = log.New(io.Discard, "", 0) // silence errors from senders dropping unused connections
 	s.server.StartTLS()
 	return s
 }
 
-// Close ends the service, and its open requests.
+// Close stops the service and aborts its open requests.
 func (s *Service) Close() {
 	s.server.CloseClientConnections()
 	s.server.Close()
 }
 
-// Host is the service's address and port.
+// Host returns the service's host and port.
 func (s *Service) Host() string { return s.server.Listener.Addr().String() }
 
-// Root is the certificate that a sender must trust, as PEM.
+// Root returns the PEM certificate that a sender must trust.
 func (s *Service) Root() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.server.Certificate().Raw})
 }
 
-// Client trusts the service, and speaks HTTP/2.
+// Client returns an HTTP/2 client that trusts the service.
 func (s *Service) Client() *http.Client { return s.server.Client() }
 
-// Counts says what has come so far.
+// Counts returns the current request counts.
 func (s *Service) Counts() Counts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.counts
 }
 
-// Subscribe makes a device with new keys.
+// Subscribe creates a device with new keys.
 func (s *Service) Subscribe() *Device {
 	d := newDevice()
 	s.mu.Lock()
@@ -111,9 +111,9 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Round waits for one notification to each device.
+// Round collects one notification for each device.
 type Round struct {
-	First, Last time.Time // when the service accepted them; valid after Wait
+	First, Last time.Time // when the first and last were accepted; valid after Wait
 
 	devices []*Device
 	bodies  [][]byte
@@ -121,7 +121,7 @@ type Round struct {
 	done    chan struct{}
 }
 
-// Expect begins a round for the devices that have subscribed.
+// Expect starts a round for the currently subscribed devices.
 func (s *Service) Expect() *Round {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,7 +130,7 @@ func (s *Service) Expect() *Round {
 	return s.round
 }
 
-// take needs the service's lock.
+// record stores a device's first notification of the round. The service's lock must be held.
 func (r *Round) take(device int, body []byte) {
 	if r == nil || device < 0 || device >= len(r.bodies) || r.bodies[device] != nil {
 		return
@@ -145,7 +145,7 @@ func (r *Round) take(device int, body []byte) {
 	}
 }
 
-// Wait returns when the service has accepted a request for each device.
+// Wait blocks until the service has accepted a request for each device.
 func (r *Round) Wait(ctx context.Context) error {
 	select {
 	case <-r.done:
@@ -155,7 +155,7 @@ func (r *Round) Wait(ctx context.Context) error {
 	}
 }
 
-// Verify follows Wait. It fails unless each device can decrypt its notification, and finds the text in it.
+// Verify checks that each device can decrypt its notification and that it contains text. It must be called after Wait.
 func (r *Round) Verify(text string) error {
 	for i, d := range r.devices {
 		payload, err := d.decrypt(r.bodies[i])
