@@ -21,16 +21,18 @@ import (
 	"parley/realnet/wire"
 )
 
-// Founders call each other on the port that their servers will have. A connection carries one JSON value each way.
+// Founders are the servers that bootstrap a new cluster. They call each other on the port that they will later serve
+// on. Each connection carries one JSON request and one JSON response, within these limits.
 
 const (
 	callWithin     = 5 * time.Second
-	slowCallWithin = 20 * time.Second // after a slow round
-	mostBytes      = 64 << 10         // of a message
-	mostCalls      = 64               // that are answered at once
+	slowCallWithin = 20 * time.Second // upper bound after a slow round
+	mostBytes      = 64 << 10
+	mostCalls      = 64
 )
 
-// message is a request or its answer. Founders with different lists do not take each other's word.
+// message is a request or a response. It includes the sender's list of founders, and a message with a different list is
+// rejected.
 type message struct {
 	Founders []string
 	Request  founding.Request `json:",omitzero"`
@@ -41,20 +43,21 @@ func readMessage(from io.Reader) (m message, err error) {
 	if err := json.NewDecoder(io.LimitReader(from, mostBytes)).Decode(&m); err != nil {
 		return message{}, err
 	}
-	if m.Request.Round != 0 && m.Request.From == 0 { // it would match a founder that has promised nothing
+	// A zero sender would match a founder that hasn't made a promise.
+	if m.Request.Round != 0 && m.Request.From == 0 {
 		return message{}, errors.New("the request names no sender")
 	}
 	return m, nil
 }
 
-// ---- The founder that asks.
+// ---- Client side.
 
-// reply is what a call has found at an address.
+// reply is the outcome of a call to one address.
 type reply struct {
 	founding.Answer
 	address string
-	status  *wire.StatusReply // of a server
-	err     error             // the reason for silence
+	status  *wire.StatusReply // set if a server, not a founder, is running there
+	err     error             // why there was no response
 }
 
 func answersOf(replies []reply) (answers founding.Answers) {
@@ -108,7 +111,8 @@ func (c *Config) ask(ctx context.Context, address string, r founding.Request,
 	return m.Answer, nil
 }
 
-// withoutPorts keeps an error's text the same from call to call, so that the log has it once.
+// withoutPorts strips addresses and ephemeral ports from a network error, so that repeated failures have the same text
+// and aren't logged every time.
 func withoutPorts(err error) error {
 	if _, is := errors.AsType[*net.DNSError](err); is {
 		return errors.New("its name does not resolve")
@@ -119,7 +123,7 @@ func withoutPorts(err error) error {
 	return err
 }
 
-// serverAt returns the status of the server that advertises an address, or nil.
+// serverStatusAt returns the status of the server that advertises address, or nil.
 func serverAt(ctx context.Context, address string, within time.Duration) *wire.StatusReply {
 	ctx, stop := context.WithTimeout(ctx, within)
 	defer stop()
@@ -130,13 +134,15 @@ func serverAt(ctx context.Context, address string, within time.Duration) *wire.S
 	return status
 }
 
-// isAt reports whether a member advertises an address. A status names it as clients reach it.
+// hasAddress reports whether a member advertises address. A status contains the member's public address, which may
+// differ.
 func isAt(m *wire.MemberStatus, address string) bool {
-	public, _ := cli.PublicAddresses() // a server refuses to start with bad ones
+	public, _ := cli.PublicAddresses() // a server wouldn't start with invalid addresses
 	return m.GetAddress() == address || m.GetAddress() == public[address]
 }
 
-// howToJoin is for an empty directory at an address, whose founder has met a server. Only a majority can create a token.
+// joinAdvice tells the operator how to join an empty directory to a cluster that turned out to exist already. Creating
+// a server token requires a majority.
 func howToJoin(address string, replies []reply) string {
 	var reports health.Reports
 	for _, r := range replies {
@@ -158,12 +164,12 @@ func howToJoin(address string, replies []reply) string {
 		"and pass the token to  parleyd found join  here", invite)
 }
 
-// ---- The founder that is asked.
+// ---- Server side.
 
-// call takes a request to the goroutine that owns the machine.
+// incomingCall passes a request to the goroutine that owns the state machine.
 type call struct {
 	request founding.Request
-	answer  chan founding.Answer // cap 1
+	answer  chan founding.Answer // capacity 1
 }
 
 func (s *shell) accept(ctx context.Context, l net.Listener) {
@@ -172,7 +178,7 @@ func (s *shell) accept(ctx context.Context, l net.Listener) {
 		conn, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
-		} else if err != nil { // such as a lack of descriptors
+		} else if err != nil { // for example, out of file descriptors
 			time.Sleep(100 * time.Millisecond)
 			continue
 		}
@@ -202,5 +208,5 @@ func (s *shell) answer(ctx context.Context, raw net.Conn) {
 		case <-ctx.Done():
 		}
 	}
-	_ = json.NewEncoder(conn).Encode(answer) // the caller asks again
+	_ = json.NewEncoder(conn).Encode(answer) // on failure, the caller retries
 }

@@ -14,10 +14,10 @@ import (
 	"parley/realnet"
 )
 
-// prepare makes a founder's directory, or checks that it is empty.
+// prepareDirectory creates a founder's data directory, or checks that it is empty.
 func prepare(cfg Config) error {
 	if cli.Exists(cfg.Dir, recoveryName) {
-		_, err := realnet.LoadHome(cfg.Dir) // it says how to finish the recovery
+		_, err := realnet.LoadHome(cfg.Dir) // its error explains how to finish the recovery
 		return cmp.Or(err, realnet.ErrExists)
 	}
 	if _, err := os.Lstat(filepath.Join(cfg.Dir, "store")); err == nil {
@@ -32,8 +32,8 @@ func prepare(cfg Config) error {
 	return durable.SyncDir(filepath.Dir(filepath.Clean(cfg.Dir)))
 }
 
-// checkCanCreate begins to make a server and gives up, which leaves nothing behind. A founder must not confirm that
-// it is empty, and then fail when the others have already become servers.
+// checkCanCreate starts to create a server and aborts, leaving nothing behind. A founder must not confirm that it is
+// empty and then fail after the others have become servers.
 func checkCanCreate(cfg Config) error {
 	giveUp := errors.New("only a trial")
 	home := realnet.Home{Birth: cfg.Birth, ID: 1}
@@ -48,30 +48,31 @@ func checkCanCreate(cfg Config) error {
 	return err
 }
 
-// recoveryName is the folder in which parleyd recover works.
+// recoveryDirName is the working directory of parleyd recover.
 const recoveryName = ".recover"
 
-// HoldsServer reports whether dir has a server, a founder, or what is left of one.
+// HoldsServer reports whether dir contains a server, a founder or the remains of either.
 func HoldsServer(dir string) bool {
 	exists := func(name string) bool { return cli.Exists(dir, name) }
 	return slices.ContainsFunc([]string{"node.json", "store", recordName, recoveryName}, exists)
 }
 
-// MakePrivate closes a directory and its entries to others, and with that all that is below them.
-// Kubernetes opens a volume's files to the pod's group when it mounts it.
+// MakePrivate removes group and other permissions from a directory and its direct entries, which also protects
+// everything below them. Kubernetes makes a volume's files accessible to the pod's group when it mounts the volume.
 func MakePrivate(dir string) error {
 	entries, unread := os.ReadDir(dir)
 	for _, e := range entries {
 		info, gone := e.Info()
 		if gone == nil && e.Type() != fs.ModeSymlink && info.Mode().Perm()&0o077 != 0 {
-			_ = os.Chmod(filepath.Join(dir, e.Name()), info.Mode().Perm()&0o700) // lost+found is root's
+			// Fails for lost+found, which root owns.
+			_ = os.Chmod(filepath.Join(dir, e.Name()), info.Mode().Perm()&0o700)
 		}
 	}
-	// they are refused if they are open
+	// These nested files are rejected on load if others can access them.
 	for _, pattern := range []string{recoveryName + "/*/node.json", "before-recover-*/node.json"} {
-		names, _ := fs.Glob(os.DirFS(dir), pattern) // a good pattern
+		names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
 		for _, name := range names {
-			_ = os.Chmod(filepath.Join(dir, name), 0o600) // who reads it reports that
+			_ = os.Chmod(filepath.Join(dir, name), 0o600) // loading the file reports a failure
 		}
 	}
 	if err := cmp.Or(unread, os.Chmod(dir, 0o700)); err != nil {

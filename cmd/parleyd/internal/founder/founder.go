@@ -17,17 +17,18 @@ import (
 	"parley/realnet"
 )
 
-// Config describes one founder.
+// Config configures a founder, which is one of the initial servers of a new cluster before that cluster exists.
 type Config struct {
 	Dir               string
 	Advertise, Listen string
-	Founders          []string      // the addresses of all, in the same order everywhere; Advertise is one of them
-	SecretFile        string        // without a secret, no cluster is founded
-	Birth             realnet.Birth // the cluster to found, if this is the first founder
+	Founders          []string      // all founders' addresses, including Advertise; same order everywhere
+	SecretFile        string        // shared secret; without it, no cluster is created
+	Birth             realnet.Birth // the cluster to create; used only by the first founder
 	Log               *slog.Logger
 }
 
-// shell belongs to the goroutine of Wait. Others use only its Config and its channels.
+// shell performs the state machine's I/O. It is owned by the goroutine running Wait, and other goroutines use only its
+// Config and channels.
 type shell struct {
 	Config
 	record  record
@@ -35,17 +36,18 @@ type shell struct {
 	started time.Time
 
 	calls   chan call
-	rounds  chan []reply // cap 1: there is one round at a time
+	rounds  chan []reply // capacity 1, because only one round runs at a time
 	workers sync.WaitGroup
 
-	askedAt   time.Time     // when the latest round began
-	lastRound time.Duration // how long the previous round took, which sets the timeout of the next
+	askedAt   time.Time
+	lastRound time.Duration // determines the timeout of the next round
 
-	told   string // what the log has last said of the wait
+	told   string // the reason for waiting that was last logged
 	toldAt time.Time
 }
 
-// Wait returns when ctx ends, or when the directory holds a server: a founder, or one that another command has made.
+// Wait runs the bootstrap protocol until ctx is done or the directory contains a server, whether created by this
+// founder or by another command.
 func Wait(ctx context.Context, cfg Config) error {
 	record, err := openRecord(cfg)
 	if err != nil {
@@ -90,7 +92,7 @@ func (s *shell) run(ctx context.Context) (err error) {
 }
 
 func (s *shell) tick(ctx context.Context) error {
-	// A single founder shows its secret to nobody, but needs it all the same.
+	// A single founder never presents its secret to a peer, but must still have one.
 	if len(s.Founders) == 1 {
 		if _, err := readKey(s.SecretFile); err != nil {
 			s.tell(err.Error())
@@ -134,13 +136,14 @@ func (s *shell) create(token string) error {
 	return realnet.MakeKey(s.Dir)
 }
 
-// isComplete reports whether dir holds a server with its key, which is the last thing that a command makes there.
+// isComplete reports whether dir contains a server and its key. The key is the last thing that any command creates
+// there.
 func isComplete(dir string) bool {
 	keys, err := realnet.ReadKeys(dir)
 	return err == nil && len(keys.Invitation(nil).Keys) > 0
 }
 
-// tell logs what the founder waits for: when that changes, and else once a minute.
+// logWaitReason logs why the founder is waiting, whenever the reason changes and otherwise once a minute.
 func (s *shell) tell(why string) {
 	if why != "" && (why != s.told || time.Since(s.toldAt) > time.Minute) {
 		s.Log.Warn("this directory holds no server yet", "why", why)
@@ -149,7 +152,7 @@ func (s *shell) tell(why string) {
 	}
 }
 
-// obstacle puts into words why a round has not led to a cluster, if it shows a reason.
+// waitReason explains why a round didn't create a cluster, or returns "" if the replies show no reason.
 func (s *shell) obstacle(replies []reply) (why string) {
 	first := s.record.Volume
 	if s.place() != 0 {

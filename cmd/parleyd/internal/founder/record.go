@@ -15,10 +15,11 @@ import (
 	"parley/internal/founding"
 )
 
-// recordName is a file that realnet.CreateHome tolerates in an empty directory.
+// recordFileName is the founder's state file. realnet.CreateHome treats a directory with only this file as empty.
 const recordName = "founding.json"
 
-// record is what a founder keeps until it is a server. The first founder's may hold the cluster's secret.
+// founderRecord is the state that a founder persists until it becomes a server. The first founder's record may contain
+// the cluster's secret.
 type record struct {
 	founding.State
 	Founders          []string
@@ -38,11 +39,11 @@ func readRecord(dir string) (r record, err error) {
 }
 
 func (r *record) write(dir string) error {
-	text, _ := json.Marshal(r) // plain data
+	text, _ := json.Marshal(r) // plain data can't fail to marshal
 	return durable.Replace(filepath.Join(dir, recordName), durable.Bytes(text))
 }
 
-// openRecord reads the directory's record, or makes the directory and its first one.
+// openRecord loads the directory's record, or creates the directory and a new record.
 func openRecord(cfg Config) (record, error) {
 	r, err := readRecord(cfg.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -65,13 +66,14 @@ func openRecord(cfg Config) (record, error) {
 	return r, r.write(cfg.Dir)
 }
 
-// Addresses returns those of the founder that waits in dir.
+// Addresses returns the addresses of the founder that is waiting in dir.
 func Addresses(dir string) (advertise, listen string, err error) {
 	r, err := readRecord(dir)
 	return r.Advertise, r.Listen, err
 }
 
-// Forget removes the record before the server in dir first runs, so that it cannot make that server again.
+// Forget deletes the founder's record. It must be called before the server first runs, so that the record can't be used
+// to create the same server again.
 func Forget(dir string) error {
 	err := os.Remove(filepath.Join(dir, recordName))
 	if errors.Is(err, fs.ErrNotExist) {

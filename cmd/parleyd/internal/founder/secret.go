@@ -15,18 +15,19 @@ import (
 	"slices"
 )
 
-// Founders derive one key from their secret, and both ends of a call show it in TLS. Nothing of the cluster is derived
-// from that secret, and no server knows it. It is read for each call, so it can come and go while a founder waits.
+// Founders authenticate each other with mutual TLS, using one key derived from their shared secret. No cluster key is
+// derived from this secret, and running servers don't know it. It is read for each call, so it can be added or removed
+// while a founder waits.
 
 const (
-	minSecret = 32 // bytes. Whoever reaches a founder can test guesses offline
+	minSecret = 32 // anyone who can reach a founder can test guesses offline
 	maxSecret = 4096
-	protocol  = "parley-founding/1" // for ALPN
+	protocol  = "parley-founding/1"
 )
 
 var errNoSecret = errors.New("there is no founding secret here, so no cluster is founded")
 
-// CheckSecret refuses a file that is there, and holds no good secret.
+// CheckSecret returns an error if the file exists but doesn't contain a valid secret.
 func CheckSecret(file string) error {
 	if _, err := readKey(file); !errors.Is(err, errNoSecret) {
 		return err
@@ -54,7 +55,7 @@ func readKey(file string) (ed25519.PrivateKey, error) {
 	return ed25519.NewKeyFromSeed(seed[:]), nil
 }
 
-// tlsConfig is for both ends of a call.
+// tlsConfig returns the TLS configuration for both the client and server sides of a call.
 func tlsConfig(secretFile string) (*tls.Config, error) {
 	key, err := readKey(secretFile)
 	if err != nil {
@@ -67,7 +68,7 @@ func tlsConfig(secretFile string) (*tls.Config, error) {
 		MinVersion: tls.VersionTLS13, NextProtos: []string{protocol}, SessionTicketsDisabled: true,
 		Certificates:       []tls.Certificate{{Certificate: [][]byte{cert}, PrivateKey: key}},
 		ClientAuth:         tls.RequireAnyClientCert,
-		InsecureSkipVerify: true, // VerifyConnection does it instead
+		InsecureSkipVerify: true, // VerifyConnection checks the peer instead
 		VerifyConnection: func(s tls.ConnectionState) error {
 			if !public.Equal(s.PeerCertificates[0].PublicKey) {
 				return errors.New("it has another founding secret")
@@ -77,8 +78,8 @@ func tlsConfig(secretFile string) (*tls.Config, error) {
 	}, err
 }
 
-// acceptTLS hangs up on servers and clients before they see a key. To them the server here is down, and
-// not an impostor.
+// acceptTLS accepts only founders. It disconnects servers and clients before presenting a key, so that they consider
+// this server down rather than an impostor.
 func acceptTLS(conn net.Conn, secretFile string) net.Conn {
 	return tls.Server(conn, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if !slices.Contains(hello.SupportedProtos, protocol) {

@@ -9,8 +9,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// VotersOutside names the voters that have none of the addresses in keep. It asks the servers there and at others, and
-// believes the one with the newest list of members.
+// VotersOutside returns the names of the voters whose addresses aren't in keep. It queries the servers at keep and
+// others, and trusts the one with the newest membership. answered is false if none responded.
 func VotersOutside(ctx context.Context, keep, others []string) (names []string, answered bool) {
 	all := slices.Concat(keep, others)
 	statuses := make([]*wire.StatusReply, len(all))
