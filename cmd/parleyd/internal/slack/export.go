@@ -23,14 +23,14 @@ import (
 	"parley/realnet/progress"
 )
 
-// export is one run of parleyd export. docs/reference/import.md describes it.
+// exportCommand is one run of parleyd export. docs/reference/import.md describes the output.
 type export struct {
 	file, data, scratch string
 	private, asJSON     bool
 	emails              bool
 
 	result  exportResult
-	leftOut int // private conversations
+	leftOut int // number of private conversations omitted
 }
 
 // exportResult is what --json prints.
@@ -81,11 +81,11 @@ func (e *export) run(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return err
 	}
-	// it fails at once where a snapshot would wait: no server, or no majority
+	// Reading the settings fails immediately if there is no server or no majority, whereas a snapshot would wait.
 	if _, err := cli.ReadSettings(ctx, e.data); err != nil {
 		return err
 	}
-	cli.OutliveBrokenPipes() // an end here would leave a copy of all data behind
+	cli.OutliveBrokenPipes() // dying from SIGPIPE would leave a copy of all data behind
 	err = storage.InScratch(ctx, "choose another place for the export", []string{beside}, func(own string) error {
 		draft := filepath.Join(own, "export.zip")
 		err := storage.InScratch(ctx, storage.ScratchRemedy, []string{cmp.Or(e.scratch, own)},
@@ -101,7 +101,7 @@ func (e *export) run(ctx context.Context, io cli.Stdio) error {
 	return e.report(io)
 }
 
-// checkTarget refuses before any work what could not be written, and gives the directory for the draft.
+// checkTarget fails early if the output can't be written, and returns the directory for the temporary zip.
 func (e *export) checkTarget(io cli.Stdio) (string, error) {
 	if e.file != "-" {
 		if _, err := os.Lstat(e.file); err == nil {
@@ -123,7 +123,7 @@ func (e *export) exists() error {
 	return cli.Misconfigured(fmt.Errorf("%s exists", e.file), "exports are never written over; choose another name")
 }
 
-// write takes a snapshot, records the export, and writes it to draft.
+// write takes a snapshot, records the export in the audit log and writes the zip to draft.
 func (e *export) write(ctx context.Context, draft, scratch string) error {
 	rows, err := takeExportRows(ctx, e.data, scratch)
 	if err != nil {
@@ -160,15 +160,15 @@ func (e *export) write(ctx context.Context, draft, scratch string) error {
 	})
 }
 
-// fetch gets a file through the server, which asks the others or the bucket if it has no good copy. Nothing keeps a
-// file from being erased meanwhile: then it is missing.
+// fetch downloads an attachment through the server, which falls back to its peers or the bucket. An attachment that is
+// erased during the export is reported as missing.
 func (e *export) fetch(ctx context.Context, f chat.File, to io.Writer) (missing string, _ error) {
 	r, err := realnet.DownloadFile(ctx, e.data, f)
 	if err == nil {
 		defer r.Close()
 		buffer := bufio.NewWriterSize(to, 64<<10)
 		_, err = io.Copy(buffer, r)
-		if unwritten := buffer.Flush(); unwritten != nil { // it keeps the first error of a write
+		if unwritten := buffer.Flush(); unwritten != nil { // Flush returns the first write error
 			return "", unwritten
 		}
 	}
@@ -178,7 +178,8 @@ func (e *export) fetch(ctx context.Context, f chat.File, to io.Writer) (missing 
 	if refused, is := errors.AsType[*realnet.RefusedError](err); is && slackexport.Gone(refused.Code) != "" {
 		return slackexport.Gone(refused.Code), nil
 	}
-	if _, gone := cli.ReadSettings(ctx, e.data); gone != nil { // all other files would be missing too
+	// The server is unavailable, so every download would fail.
+	if _, gone := cli.ReadSettings(ctx, e.data); gone != nil {
 		return "", gone
 	}
 	return cli.OneLine(err.Error()), nil
@@ -217,7 +218,7 @@ func (e *export) publish(ctx context.Context, io cli.Stdio, draft string) error 
 	return nil
 }
 
-// report prints the summary. It fails if the export lacks a file that somebody may expect in it.
+// report prints the summary. It returns an error if attachments are missing that aren't known to be lost.
 func (e *export) report(io cli.Stdio) error {
 	switch {
 	case e.asJSON:

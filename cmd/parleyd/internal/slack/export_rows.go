@@ -23,8 +23,8 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// exportRows is a private copy of a cluster's rows at one position. An export may take hours, and a read of the
-// server's own store for so long would hold up its checkpoints and purges.
+// exportRows is a private copy of a cluster's rows at one log position. An export can take hours, and such a long read
+// of the server's own store would block its checkpoints and purges.
 type exportRows struct {
 	home     *realnet.Home
 	cluster  string
@@ -34,7 +34,7 @@ type exportRows struct {
 	store    *sqlite.Store
 }
 
-// takeExportRows has the server in data send a snapshot, and makes a store of it in scratch.
+// takeExportRows requests a snapshot from the running server and builds a store from it in scratch.
 func takeExportRows(ctx context.Context, data, scratch string) (*exportRows, error) {
 	home, err := realnet.LoadHome(data)
 	if err != nil {
@@ -44,7 +44,7 @@ func takeExportRows(ctx context.Context, data, scratch string) (*exportRows, err
 	if err != nil {
 		return nil, err
 	}
-	defer os.Remove(f.Name()) // only to make room: the caller removes scratch
+	defer os.Remove(f.Name()) // frees space early; the caller removes scratch anyway
 	defer f.Close()
 	snapshot, err := receiveSnapshot(ctx, data, f)
 	if err != nil {
@@ -57,7 +57,7 @@ func takeExportRows(ctx context.Context, data, scratch string) (*exportRows, err
 	})
 }
 
-// loadRows makes a store of a snapshot in dir.
+// loadRows builds a store in dir from a snapshot, and loads its chat state.
 func loadRows(
 	ctx context.Context, dir string, home *realnet.Home, snapshot replica.Snapshot, from replica.Pieces,
 ) (*exportRows, error) {
@@ -87,7 +87,7 @@ func loadRows(
 	return rows, nil
 }
 
-// receiveSnapshot copies the snapshot as fast as it comes, so that the server can let go of it.
+// receiveSnapshot copies a snapshot from the server without processing it, so that the server can release it quickly.
 func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot replica.Snapshot, _ error) {
 	defer storage.ShowSnapshotProgress(ctx, data, filepath.Join(data, "store"))()
 	ctx, cancel := context.WithTimeout(ctx, status.BackupLimit)
@@ -103,14 +103,15 @@ func receiveSnapshot(ctx context.Context, data string, to io.Writer) (snapshot r
 	return snapshot, cli.ExplainCallError(ctx, data, err)
 }
 
-func (r *exportRows) close() { _ = r.store.Close() } // it was only read
+func (r *exportRows) close() { _ = r.store.Close() } // nothing was written
 
 var exportedKinds = map[chat.ImportRole]slackexport.Kind{
 	chat.AsMember: slackexport.Member, chat.AsGuest: slackexport.Guest, chat.AsBot: slackexport.Bot,
 	chat.AsDeleted: slackexport.Deleted, chat.AsLabel: slackexport.Label,
 }
 
-// source describes all but the bytes of files. It also counts the messages, and the conversations that it leaves out.
+// source returns the export's Source, without Fetch. It also returns the number of messages, and the number of private
+// conversations omitted.
 func (r *exportRows) source(ctx context.Context, private bool) (from slackexport.Source, messages int64, leftOut int) {
 	all := r.state.Exportable()
 	accounts := map[chat.UID]slackexport.Account{}
@@ -146,8 +147,8 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 	return from, messages, leftOut
 }
 
-// withoutOutsiders gives the people in an archived group's name, but for those who live and are no members of it. An
-// importer would let them read the group.
+// archivedGroupMembers returns the users in an archived group DM's name, except existing accounts that aren't members.
+// An importer would give those access to the group.
 func (r *exportRows) withoutOutsiders(group *chat.ExportedConversation) []chat.UID {
 	return slices.DeleteFunc(group.Members, func(uid chat.UID) bool {
 		_, deleted := r.state.Name(uid)
@@ -169,7 +170,7 @@ func exportedType(c *chat.ExportedConversation) slackexport.Type {
 	return slackexport.PrivateRoom
 }
 
-// exportPage is how many messages are in memory at once.
+// exportPageSize is the number of messages held in memory at a time.
 const exportPage = 256
 
 func (r *exportRows) messages(

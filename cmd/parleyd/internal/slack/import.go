@@ -104,13 +104,13 @@ any step that needs confirmation requires --yes. See docs/admin/import.md.`,
 	return from
 }
 
-// importResult is the JSON of the command.
+// importResult is the output of --json.
 type importResult struct {
 	V      int  `json:"v"`
 	DryRun bool `json:"dry_run"`
 	*slackimport.Report
 	Invites []personalInvite `json:"invites"`
-	// Claimable has the sorted names of the accounts whose addresses this run stores.
+	// Claimable lists, in sorted order, the accounts whose email addresses this run stored.
 	Claimable []string `json:"claimable,omitempty"`
 	// With --email-invites, Emailed names the accounts whose invites this run queues, and AlreadyInvited those it skips.
 	Emailed        []string `json:"emailed,omitempty"`
@@ -127,8 +127,8 @@ type personalInvite struct {
 }
 
 func (f *importFlags) run(ctx context.Context, path string) error {
-	// Most of the heap is an index without pointers, which costs the collector little. By default the heap would grow
-	// to twice that.
+	// Most of the heap is a pointer-free index, which is cheap to collect. With the default setting, the heap would
+	// grow to twice its size.
 	defer debug.SetGCPercent(debug.SetGCPercent(50))
 	options, err := f.options(ctx, path)
 	if err != nil {
@@ -197,7 +197,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	return err
 }
 
-// confirm shows a warning, and wants a yes.
+// confirm prints a warning and, unless yes is set, requires the operator to type "yes".
 func confirm(ctx context.Context, io cli.Stdio, warning string, yes bool) error {
 	fmt.Fprintln(io.Err, warning+".")
 	if yes {
@@ -237,8 +237,8 @@ func (f *importFlags) options(ctx context.Context, export string) (o slackimport
 	return o, nil
 }
 
-// allErased says that no deleted account of that name is left to erase. The cluster does not tell more of an account
-// that is gone.
+// allErased reports whether no deleted account with this name remains to be erased. The cluster exposes nothing more
+// specific about deleted accounts.
 func (f *importFlags) allErased(ctx context.Context, name string) (bool, error) {
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
@@ -250,7 +250,7 @@ func (f *importFlags) allErased(ctx context.Context, name string) (bool, error) 
 	return false, err
 }
 
-// logProgress is for a log or a pipe, which has no line that could show progress.
+// logProgress returns a callback that prints progress every ten seconds, for output that isn't a terminal.
 func (f *importFlags) logProgress() func(done, total int) {
 	last := time.Now()
 	return func(done, total int) {
@@ -261,8 +261,8 @@ func (f *importFlags) logProgress() func(done, total int) {
 	}
 }
 
-// connect finds out at once whether the cluster can take an import. A dry run needs no cluster, and then
-// plans for a new one.
+// connect opens the cluster and checks immediately that it can accept an import. A dry run without --data returns a nil
+// cluster and the site of a new one.
 func (f *importFlags) connect(ctx context.Context) (cluster *realnet.Import, site chat.ImportSite, err error) {
 	if f.data == "" {
 		fmt.Fprintln(f.io.Err,
@@ -275,7 +275,7 @@ func (f *importFlags) connect(ctx context.Context) (cluster *realnet.Import, sit
 		return nil, site, cli.ExplainCallError(ctx, f.data, err)
 	}
 	if site, err = cluster.Site(asking); err != nil {
-		_ = cluster.Close() // the first error says more
+		_ = cluster.Close() // the first error is more useful
 		return nil, site, cli.ExplainCallError(ctx, f.data, err)
 	}
 	return cluster, site, nil
@@ -318,7 +318,7 @@ func (f *importFlags) explain(ctx context.Context, err error) error {
 	return cli.Fail(cli.ExitNo, err, "parleyd status shows all servers; "+importGoesOn)
 }
 
-// invite gives each account that waits for its person a new link, which ends the one before.
+// createInvites creates an invite link for each unclaimed account, which revokes its previous one.
 func (f *importFlags) invite(
 	ctx context.Context, cluster *realnet.Import, accounts []slackimport.Account,
 ) ([]personalInvite, error) {
@@ -343,13 +343,13 @@ func (f *importFlags) invite(
 		stop()
 		switch {
 		case did.Code == chat.BadReset || did.Code == chat.NoSuchUser || did.Code == chat.Suspended:
-			// claimed, deleted or suspended just now
+			// The account was claimed, deleted or suspended in the meantime.
 		case err != nil:
 			return nil, fmt.Errorf("make the invite for %s: %w", a.Name, err)
 		default:
 			link := trust.ResetLink{Invitation: cli.Invitation(keys, code), Name: a.Name}.Text(page)
 			if strings.HasPrefix(link, "https://") {
-				link += "/welcome" // the page then greets the person, who has no password to reset
+				link += "/welcome" // makes the web app show a welcome instead of a password reset
 			}
 			invites = append(invites, personalInvite{a.Name, a.Email, link, life.Milliseconds()})
 		}

@@ -15,7 +15,7 @@ import (
 	"parley/realnet/progress"
 )
 
-// checkClaims refuses --claim-by-email before anything is imported.
+// checkClaims rejects --claim-by-email before anything is imported, if the cluster doesn't support it.
 func (f *importFlags) checkClaims(site chat.ImportSite) error {
 	switch {
 	case !f.claimByEmail || f.data == "":
@@ -28,8 +28,8 @@ func (f *importFlags) checkClaims(site chat.ImportSite) error {
 	return nil
 }
 
-// welcome gives each account that waits for its person a way to be claimed: its address if the operator wants that, or
-// else an invite.
+// setUpClaims gives the user of each unclaimed account a way to claim it: by email address with --claim-by-email, or
+// otherwise with an invite.
 func (f *importFlags) welcome(ctx context.Context, cluster *realnet.Import, r *importResult) (err error) {
 	if f.claimByEmail {
 		r.Claimable, err = storeAddresses(ctx, cluster, r.Accounts)
@@ -44,8 +44,8 @@ func (f *importFlags) welcome(ctx context.Context, cluster *realnet.Import, r *i
 	return err
 }
 
-// needInvites lists the accounts that no address can claim, and all unclaimed guests, who seldom have an account at the
-// company's provider.
+// needInvites returns the unclaimed accounts that can't be claimed by email address, plus all unclaimed guests, who
+// rarely have an account at the identity provider.
 func (r *importResult) needInvites() []slackimport.Account {
 	return slices.DeleteFunc(slices.Clone(r.Accounts), func(a slackimport.Account) bool {
 		_, claimable := slices.BinarySearch(r.Claimable, a.Name)
@@ -53,13 +53,13 @@ func (r *importResult) needInvites() []slackimport.Account {
 	})
 }
 
-// ownAddresses gives the address of each unclaimed account, by its name. It leaves out one that two
-// people of the export have.
+// uniqueAddresses returns the email address of each unclaimed account, by account name. It omits addresses shared by
+// several users in the export.
 func ownAddresses(accounts []slackimport.Account) map[string]string {
 	bearers := map[string]int{}
 	own := map[string]string{}
 	for _, a := range accounts {
-		if a.Role != "deleted" { // often the same person's earlier account
+		if a.Role != "deleted" { // a deleted account is often the same user's earlier one
 			bearers[chat.Key(strings.TrimSpace(a.Email))]++
 		}
 	}
@@ -71,7 +71,8 @@ func ownAddresses(accounts []slackimport.Account) map[string]string {
 	return own
 }
 
-// storeAddresses replaces those of an earlier run. It returns the sorted names of the accounts that have one now.
+// storeAddresses stores the claim addresses, replacing those of an earlier run. It returns the sorted names of the
+// accounts that now have one.
 func storeAddresses(
 	ctx context.Context, cluster *realnet.Import, accounts []slackimport.Account,
 ) (names []string, err error) {
@@ -103,7 +104,7 @@ func storeAddresses(
 	return names, nil
 }
 
-// storeAddress takes a malformed address for none.
+// storeAddress sets an account's claim address. A malformed address clears it.
 func storeAddress(ctx context.Context, cluster *realnet.Import, uid chat.UID, address string) (stored bool, err error) {
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()

@@ -62,7 +62,7 @@ func (r *importResult) queueInvites(ctx context.Context, cluster *realnet.Import
 		stop()
 		switch code := cmp.Or(did.Code, cli.RefusalOf(err)); {
 		case code == chat.NotAllowed || code == chat.NoSuchUser || code == chat.Suspended:
-			// claimed, deleted or suspended in the meantime
+			// The account was claimed, deleted or suspended in the meantime.
 		case err != nil:
 			return nil, fmt.Errorf("email the invite for %s: %w", a.Name, err)
 		case did.Sent:

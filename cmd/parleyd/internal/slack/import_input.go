@@ -13,15 +13,16 @@ import (
 	"parley/cmd/parleyd/internal/storage"
 )
 
-// The export and the matches of an import may each be a file or a stream. On one stream, the matches come first.
+// The export and the --match list can each be a file or a stream. If both are on standard input, the match list comes
+// first and ends at the zip's magic number.
 
 const (
 	zipStart       = "PK\x03\x04"
 	bothInputsHint = "send the matches first, and then the zip:  cat people.txt export.zip | parleyd import slack - --match -"
 )
 
-// openMatches returns the text of --match. If the export follows it on standard input, f.io.In is left at
-// the export's start.
+// openMatches opens the --match list. If the export follows it on standard input, f.io.In is left at the start of the
+// export.
 func (f *importFlags) openMatches(ctx context.Context, export string) (io.ReadCloser, error) {
 	if !cli.IsStandardInput(f.match) {
 		return os.Open(f.match)
@@ -57,7 +58,7 @@ func (f *importFlags) openExport(
 	}
 	spool := storage.Spool{Places: []string{storage.TempDir(f.scratch)}, Data: f.data}
 	if f.data != "" {
-		if _, err := cli.ReadSettings(ctx, f.data); err != nil { // before gigabytes are sent
+		if _, err := cli.ReadSettings(ctx, f.data); err != nil { // check the server before gigabytes are transferred
 			return nil, nil, err
 		}
 		if f.scratch == "" {
@@ -79,11 +80,14 @@ func (f *importFlags) openExport(
 	return archive, file.Close, nil
 }
 
-// refuseStream blames the transfer for a stream that is empty, or that begins like a zip and lacks a zip's end.
+// streamReadError explains why a piped export can't be read. It blames the transfer if the stream is empty, or starts
+// like a zip but has no end record.
 func refuseStream(ctx context.Context, path string, stream io.ReaderAt, size int64, err error) error {
 	const zipEnd = "PK\x05\x06"
-	const endWithin = 65 << 10                                                   // a comment may follow it
-	start, _ := io.ReadAll(io.NewSectionReader(stream, 0, int64(len(zipStart)))) // without them, err stands
+	// A zip comment may follow the end record.
+	const endWithin = 65 << 10
+	// On failure, err is reported unchanged.
+	start, _ := io.ReadAll(io.NewSectionReader(stream, 0, int64(len(zipStart))))
 	end, _ := io.ReadAll(io.NewSectionReader(stream, max(0, size-endWithin), endWithin))
 	what := "it is empty"
 	switch {

@@ -13,7 +13,7 @@ import (
 	"parley/cmd/internal/slackimport"
 )
 
-// print writes the report of an import for people. What matters most comes last: the balance, and the invites.
+// print writes the human-readable import report. The most important parts, the totals and the invites, come last.
 func (r importResult) print(to io.Writer, openAuth bool) error {
 	w := bufio.NewWriter(to)
 	if r.DryRun {
@@ -93,7 +93,7 @@ type counted struct {
 	words string
 }
 
-// listCounts gives "2 members, 1 guest", without those that are 0.
+// listCounts formats counts as in "2 members, 1 guest", omitting zeros.
 func listCounts(counts ...counted) string {
 	var parts []string
 	for _, c := range counts {

@@ -22,21 +22,22 @@ import (
 	"parley/realnet/wire"
 )
 
-// roomRestore is one run of parleyd room restore. It reads the room as an export does, and writes it as an import does.
+// roomRestore is one run of parleyd room restore. It reads the room with the export code and writes it with the import
+// commands.
 type roomRestore struct {
 	io                        cli.Stdio
 	data, from, name, scratch string
 	owners, without, places   []string
 	yes, withMembers          bool
 
-	then, now *exportRows // the backup's, and the cluster's
+	then, now *exportRows
 	room      chat.ExportedConversation
 	readers   readers
 	files     backupfiles.Sources
 	cluster   *realnet.Import
 }
 
-// RestoreRoomCommand returns parleyd room restore. Its parent has --data.
+// RestoreRoomCommand returns parleyd room restore. Its parent command must define --data.
 func RestoreRoomCommand(io cli.Stdio) *cobra.Command {
 	r := &roomRestore{io: io}
 	cmd := &cobra.Command{
@@ -112,7 +113,7 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 		}
 		owners = append(owners, site.Living[i].UID)
 	}
-	cli.OutliveBrokenPipes() // an end here would leave a copy of all data behind
+	cli.OutliveBrokenPipes() // dying from SIGPIPE would leave a copy of all data behind
 	return storage.WithBackup(ctx, r.from, r.scratch, r.places, func(
 		b *backup.Backup, files backupfiles.Sources,
 	) error {
@@ -142,7 +143,8 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 	})
 }
 
-// isOurs says that the backup's accounts are the cluster's. A restore of the whole cluster has given it another id.
+// isSameCluster reports whether the backup's accounts are this cluster's. Comparing cluster IDs isn't enough, because a
+// full restore assigns a new ID.
 func (r *roomRestore) isOurs(head *backup.Head) bool {
 	return head.Cluster == r.now.cluster ||
 		(head.Epoch < r.now.home.Epoch &&
@@ -154,8 +156,8 @@ func (r *roomRestore) isOurs(head *backup.Head) bool {
 
 func withHash(name string) string { return "#" + strings.TrimPrefix(name, "#") }
 
-// find takes the name that the room had in the backup, or at its deletion. Only a deleted room returns: this is no way
-// into the others.
+// findDeletedRoom sets r.room to the room that had this name in the backup or when it was deleted. Only deleted rooms
+// can be restored, so that the command can't be used to read existing ones.
 func (r *roomRestore) find(name string) error {
 	wanted := chat.ParseWhere(withHash(name))
 	left := r.now.state.Exportable().Conversations
@@ -185,7 +187,7 @@ func (r *roomRestore) find(name string) error {
 		"name one of "+strings.Join(found, ", "))
 }
 
-// backupSource begins the source of a restored room that no export continues.
+// backupSourcePrefix starts the import source key of a restored room that later Slack imports don't extend.
 const backupSource = "backup "
 
 func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []chat.UID) (err error) {
@@ -231,7 +233,7 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	return c.report(begin.Name)
 }
 
-// findEarlier returns what an earlier run has made of the room from this backup, if anything.
+// findEarlier returns the conversation that an earlier run created for this room from this backup, or the zero value.
 func (c *roomCopy) findEarlier(site *chat.ImportSite, source string) chat.ImportedConversation {
 	copies := c.now.state.RestoredAs(c.room.ID)
 	for _, to := range site.Conversations {
@@ -263,8 +265,8 @@ func (c *roomCopy) refuse(site *chat.ImportSite, begin chat.BeginImport) error {
 	return nil
 }
 
-// planContinuation sets c.continues. It returns a line for the operator if the room was imported, and
-// will not be continued.
+// planContinuation decides whether later Slack imports will extend the restored room, and sets c.continuesImport. It
+// returns a line for the operator if the room was imported but won't be extended.
 func (c *roomCopy) planContinuation(site *chat.ImportSite) string {
 	source := c.then.state.ImportOrigin(c.room.ID, 0).Source
 	switch i := slices.IndexFunc(site.Conversations, func(other chat.ImportedConversation) bool {
@@ -301,14 +303,14 @@ func (c *roomCopy) report(name string) error {
 		"if they are elsewhere, delete the room, and restore it again with --files SOURCE")
 }
 
-// ownRetentionSec is the room's setting in the backup, as in chat.SetRetention. The cluster has forgotten
-// it with the room.
+// ownRetentionSec returns the room's retention setting in the backup, encoded as in chat.SetRetention. The cluster
+// dropped that setting when the room was deleted.
 func (r *roomRestore) ownRetentionSec() int64 {
 	rooms, _ := r.then.state.AllRooms(r.room.ID-1, 1)
 	return rooms[0].RetentionSec
 }
 
-// describeRetention says which retention holds for the restored room.
+// describeRetention describes the retention period that applies to the restored room.
 func (r *roomRestore) describeRetention(name string) string {
 	own := r.ownRetentionSec()
 	cluster := overview.Retention(r.now.state.RetentionSec())
@@ -319,5 +321,5 @@ func (r *roomRestore) describeRetention(name string) string {
 		name, overview.Retention(own), cluster)
 }
 
-// restoreCallTime is how long a call may wait for elections.
+// restoreCallTimeout limits each call to the cluster, and is long enough to wait for elections.
 const restoreCallTime = 2 * time.Minute

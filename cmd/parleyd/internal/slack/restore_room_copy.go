@@ -17,18 +17,20 @@ import (
 	"parley/realnet/progress"
 )
 
-// roomCopy writes a room of a backup into a hidden one. Each message keeps its cluster time, so retention goes on as if
-// the room had stayed.
+// roomCopy copies a room from a backup into a new, hidden room. Each message keeps its cluster time, so retention
+// applies as if the room had never been deleted.
 type roomCopy struct {
 	*roomRestore
-	to      chat.ImportedConversation // as an earlier run has left it. A mark is the message's number in the backup
-	skipped uint64                    // the first messages, which retention has erased or would
-	replies map[uint64]uint64         // that are still to come, by root
-	missing []string                  // names of files
+	// Dest is the new room, as left by any earlier run. Its Mark is the backup's sequence number of the last message
+	// copied.
+	to      chat.ImportedConversation
+	skipped uint64            // number of oldest messages that retention has erased or would erase
+	replies map[uint64]uint64 // replies not yet copied, by thread root
+	missing []string          // names of attachments that weren't found
 
-	backup    uint64            // the backup's index in the log
-	continues bool              // later exports are to continue the copy
-	notes     map[uint64]string // if it continues: the import's notes for the present page, by message number
+	backup    uint64            // the backup's log index
+	continues bool              // later Slack imports will extend the copy
+	notes     map[uint64]string // import notes for the current page, by sequence number
 
 	batch []chat.ImportMessage
 	bytes int
@@ -64,7 +66,7 @@ func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record str
 	return nil
 }
 
-// lastCommands make the room appear.
+// finishCommands returns the commands that make the room visible.
 func (c *roomCopy) lastCommands(name string) (list []chat.Command) {
 	then := c.then.state
 	id := c.room.ID
@@ -85,7 +87,8 @@ func (c *roomCopy) lastCommands(name string) (list []chat.Command) {
 	return append(list, cmd)
 }
 
-// readPage reads some messages of the backup, and the notes of the imported ones.
+// readPage reads a range of messages from the backup. If continuesImport is set, it also loads their import notes into
+// c.notes.
 func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
 	then := c.then.state
 	id := c.room.ID
@@ -140,7 +143,7 @@ func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
 		Note:     c.notes[m.Seq],
 	})
 	switch {
-	case m.ReplyTo <= c.skipped: // a reply whose root has expired joins the room itself
+	case m.ReplyTo <= c.skipped: // not a reply, or its root has expired: post at the top level
 	case m.Placement == chat.InConversation || c.replies[m.ReplyTo] == 0:
 		msg.Quote = m.ReplyTo - c.skipped
 	default:

@@ -11,22 +11,22 @@ import (
 	"parley/core/chat"
 )
 
-// readers says who may read a restored room.
+// restoredAccess specifies who can read a restored room.
 type readers struct {
 	public    bool
-	fromJoins bool // it is private, and does not share its history
+	fromJoins bool // private room whose members read only from when they joined
 	members   []returning
-	leftOut   []string // with the reasons
+	leftOut   []string // names of omitted members, with the reasons
 }
 
-// returning is a member of the restored room.
+// restoredMember is a member of the restored room.
 type returning struct {
 	chat.Account
 	owner, isNew bool
-	first        uint64 // with fromJoins: the first message that it may read, by the backup's numbers
+	first        uint64 // numbered as in the backup; used with historyFromJoin
 }
 
-// chooseReaders returns the named owners, and with --with-members all who may return.
+// chooseAccess selects the named owners and, with --with-members, every former member who is still eligible.
 func (r *roomRestore) chooseReaders(living []chat.Account, owners []chat.UID) (readers, error) {
 	var who readers
 	then := r.then.state.RoomAccess(r.room.ID)
@@ -83,7 +83,7 @@ func (who *readers) refuse(unmatched []string) error {
 
 func (who *readers) kind() string { return cli.Either(who.public, "public", "private") }
 
-// describe lists them for the operator's confirmation.
+// describe lists the members for the operator to confirm.
 func (who *readers) describe(room *chat.ExportedConversation) string {
 	lines := []string{
 		fmt.Sprintf("It returns as a %s room with %s:", who.kind(), overview.Count(len(who.members), "member")),
@@ -107,7 +107,7 @@ func (who *readers) describe(room *chat.ExportedConversation) string {
 		"Whoever has left or was removed since the backup returns too, unless you add --without NAME"), "\n")
 }
 
-// admitTo fills in the members of a copy that lacks its first messages.
+// addMembersTo adds the members to cmd. skipped is the number of oldest messages that the copy omits.
 func (who *readers) admitTo(cmd *chat.FinishRestore, skipped uint64) {
 	for _, m := range who.members {
 		cmd.Finish.Members = append(cmd.Finish.Members, m.UID)
