@@ -103,7 +103,7 @@ func catUnchanged(ctx context.Context, out io.Writer, found listedBackup) error 
 
 func (c *creation) catWithFiles(ctx context.Context, std cli.Stdio, found listedBackup, encrypted bool) error {
 	if encrypted && c.recipients == nil {
-		remembered, _ := setup.Recall(c.data) // without it, the operator names the keys
+		remembered, _ := setup.Recall(c.data) // on error, the operator must pass --recipient
 		c.recipients, _ = parseRecipients(remembered[clusterRecipient])
 		if c.recipients == nil {
 			return cli.Fail(cli.ExitUsage,

@@ -92,8 +92,8 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 	return err
 }
 
-// refuseInDrill fails if the cluster was made from another one that may still run. Only a running server knows of a
-// confirmation.
+// checkRestoreConfirmed fails if this cluster was restored from another one and may be a test restore, because the
+// original could still need its backups. Only a running server knows whether the restore was confirmed.
 func (d *deleteFlags) refuseInDrill(ctx context.Context) error {
 	if home, _, err := planOf(d.data, "backup delete"); err != nil || len(home.Ancestors) == 0 {
 		return err
@@ -102,7 +102,7 @@ func (d *deleteFlags) refuseInDrill(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("nothing was deleted: ask whether the restore is confirmed: %w", err)
 	}
-	if o.KeysInherited || o.DomainInherited || o.PushInherited { // a server of 0.3 does not report the first
+	if o.KeysInherited || o.DomainInherited || o.PushInherited { // a 0.3 server doesn't report KeysInherited
 		return cli.Fail(cli.ExitNo,
 			errors.New("nothing was deleted: this cluster was made from another one, which may still need its backups"),
 			"never delete them in a drill. If this cluster replaces the other one: parleyd confirm-restore")
@@ -110,8 +110,8 @@ func (d *deleteFlags) refuseInDrill(ctx context.Context) error {
 	return nil
 }
 
-// stays reports whether the command leaves l alone. It says why if the operator may expect l to go. named: the flags
-// name some kinds.
+// shouldKeep reports whether the command skips l, with a reason if the operator might expect l to be deleted. named is
+// true if the flags select at least one kind of leftover.
 func (d *deleteFlags) stays(ctx context.Context, f *backupFolder, l leftover, named bool) (stays bool, why string) {
 	switch {
 	case named && !*d.kinds[l.kind]:
@@ -122,10 +122,10 @@ func (d *deleteFlags) stays(ctx context.Context, f *backupFolder, l leftover, na
 	return false, ""
 }
 
-// isOfThisCluster reports whether a file's head or manifest names this cluster. Other clusters and other programs may
-// share the folder, and their files can end in .backup too.
+// isOfThisCluster reports whether a file's header or manifest identifies this cluster. Other clusters and programs may
+// share the folder, and their files can also end in .backup.
 func (f *backupFolder) isOfThisCluster(ctx context.Context, name string) bool {
-	entries, _ := f.entries(ctx) // without them, the file stays
+	entries, _ := f.entries(ctx) // on error, the file is kept
 	i := slices.IndexFunc(entries, func(e fs.FileInfo) bool { return e.Name() == name })
 	if i < 0 {
 		return false
@@ -135,7 +135,7 @@ func (f *backupFolder) isOfThisCluster(ctx context.Context, name string) bool {
 	return b.head.Cluster == f.own[f.prefix]
 }
 
-// find returns the server's folders with their leftovers.
+// findFolders returns the server's current and former backup folders, with their leftovers.
 func (d *deleteFlags) find(ctx context.Context, io cli.Stdio) ([]*backupFolder, error) {
 	home, plan, err := planOf(d.data, "backup delete")
 	if err != nil {
@@ -155,7 +155,8 @@ func (d *deleteFlags) find(ctx context.Context, io cli.Stdio) ([]*backupFolder, 
 	}
 	f.findLeftovers(ctx, plan.recipient != "")
 	b := f.newestGood(time.Now())
-	folders = slices.DeleteFunc(folders, func(former *backupFolder) bool { // it may be f by another name
+	// Drop a former folder that is really f under another path.
+	folders = slices.DeleteFunc(folders, func(former *backupFolder) bool {
 		return b != nil && former.find(b.name) != nil && !former.differsFrom(ctx, f, b.name)
 	})
 	if d.yes && (b == nil || (*d.kinds[unencrypted] && f.plain[b.name])) {
@@ -165,7 +166,7 @@ func (d *deleteFlags) find(ctx context.Context, io cli.Stdio) ([]*backupFolder, 
 	return append(folders, f), nil
 }
 
-// deleteLeftovers deletes f.leftovers, and the files that only they need.
+// deleteLeftovers deletes f.leftovers and the attachments that no other backup needs.
 func (f *backupFolder) deleteLeftovers(ctx context.Context, io cli.Stdio) error {
 	if len(f.leftovers) == 0 {
 		return nil
@@ -180,7 +181,8 @@ func (f *backupFolder) deleteLeftovers(ctx context.Context, io cli.Stdio) error 
 		fmt.Fprintln(io.Out, "deleted", cli.OneLine(f.path(l.name)))
 	}
 	owner := f.prefix
-	if !f.former { // the server may be making a backup there, so the command acts as another server
+	// The server may be writing a backup here, so use a different owner to avoid clearing its claim.
+	if !f.former {
 		owner = "delete-" + owner
 	}
 	if err := f.sweep(ctx, owner); err != nil {

@@ -17,11 +17,11 @@ import (
 	"parley/realnet/backup"
 )
 
-// An encrypted backup is an ordinary one inside a file of age. A server cannot read it back, so it verifies the rows
-// and hashes each file before it encrypts them, and afterwards compares checksums. Nothing unencrypted is written to
-// the backup's place.
+// An encrypted backup is an ordinary backup wrapped in an age file. The server can't decrypt it, so it verifies the
+// rows and hashes each attachment before encryption, and compares ciphertext checksums afterwards. No plaintext is
+// written to the backup destination.
 
-// parseRecipients reads the value of the setting. It returns nil if backups are not encrypted.
+// parseRecipients parses the backup-recipient setting. It returns nil if backups are not encrypted.
 func parseRecipients(value string) (*backupcrypt.Recipients, error) {
 	if value == "" || value == setup.Off {
 		return nil, nil
@@ -33,8 +33,9 @@ func parseRecipients(value string) (*backupcrypt.Recipients, error) {
 	return r, nil
 }
 
-// mustFollowSetting keeps a server that has just joined or returned from writing an unencrypted backup. It plans by the
-// setting as far as it has applied the log; this asks a majority.
+// mustFollowSetting fails if c.recipients differs from the backup-recipient setting as read from a majority. The
+// scheduler uses the locally applied setting, so a server that has just joined or restarted could otherwise write an
+// unencrypted backup.
 func (c *creation) mustFollowSetting(ctx context.Context) error {
 	list, err := cli.ReadSettings(ctx, c.data)
 	i := slices.IndexFunc(list, func(s chat.Setting) bool { return s.Name == backupcrypt.Setting })
@@ -49,7 +50,8 @@ func (c *creation) mustFollowSetting(ctx context.Context) error {
 	return err
 }
 
-// encrypt has write fill w, through age if the backup is to be encrypted.
+// encrypt calls write with w, wrapped in age encryption if the backup has recipients. The ciphertext's checksum is
+// accumulated in c.written.
 func (c *creation) encrypt(w io.Writer, write func(io.Writer) error) error {
 	if c.recipients == nil {
 		return write(w)
@@ -57,7 +59,7 @@ func (c *creation) encrypt(w io.Writer, write func(io.Writer) error) error {
 	return c.recipients.Encrypt(io.MultiWriter(w, &c.written), write)
 }
 
-// readBackEncrypted checks that a file has what encrypt wrote.
+// readBackEncrypted verifies a file against the checksum of the ciphertext that encrypt wrote.
 func (c *creation) readBackEncrypted(ctx context.Context, file string) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -70,11 +72,11 @@ func (c *creation) readBackEncrypted(ctx context.Context, file string) error {
 	return err
 }
 
-// inServerDirectory has do work in a new folder in the server's directory. That has the same name each time, so what
-// kill -9 has left goes.
+// inServerDirectory calls do with an empty work directory inside the data directory. Its name is fixed, so that each
+// run cleans up what a killed process left behind.
 func (c *creation) inServerDirectory(do func(work string) error) error {
 	work := filepath.Join(c.data, ".backup-work")
-	_ = os.RemoveAll(work) // if that fails, the next step tells why
+	_ = os.RemoveAll(work) // if this fails, Mkdir reports an error
 	if err := os.Mkdir(work, 0o700); err != nil {
 		return err
 	}
@@ -82,7 +84,7 @@ func (c *creation) inServerDirectory(do func(work string) error) error {
 	return do(work)
 }
 
-// reportEncryption says what somebody who has made a backup by hand must know.
+// reportEncryption prints the encryption warnings for a manual backup.
 func (c *creation) reportEncryption(w io.Writer, b *backup.Backup) {
 	switch {
 	case c.scheduled:
@@ -94,5 +96,5 @@ func (c *creation) reportEncryption(w io.Writer, b *backup.Backup) {
 	}
 }
 
-// encryptsBackups reports whether a cluster with these rows encrypts its scheduled backups.
+// encryptsBackups reports whether the backed-up cluster encrypts its scheduled backups.
 func encryptsBackups(b *backup.Backup) bool { return hasRows(b, "backup_recipient") }

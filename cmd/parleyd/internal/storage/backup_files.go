@@ -25,14 +25,15 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// A backup is first made of rows alone, and verified. If they name files, it is written once more: with their bytes, or
-// for a schedule with only their list. The command reads the server's disk itself, so it makes no difference whether
-// the server runs.
+// This file adds attachments to backups and restores them. A backup is first written with rows only, as a draft, and
+// verified. If the rows refer to attachments, it is then rewritten with their contents or, for a scheduled backup, with
+// only their list. Attachments are read directly from the server's disk, so this works whether or not the server is
+// running.
 
-// holdFiles keeps the server from deleting files that the snapshot will name. If that fails, such a file
-// is listed as missing.
+// holdFiles prevents the server from deleting attachments that the snapshot will refer to. If the hold fails, any
+// attachment that is deleted meanwhile is reported as missing.
 func (c *creation) holdFiles() (release func()) {
-	if cli.Exists(c.data, "files") { // a hold would make the folder
+	if cli.Exists(c.data, "files") { // taking a hold would create the folder
 		if release, err := realnet.HoldFiles(c.data); err == nil {
 			return release
 		}
@@ -40,7 +41,7 @@ func (c *creation) holdFiles() (release func()) {
 	return func() {}
 }
 
-// sourcesOf gives the places that have the files of a backup of this server.
+// attachmentSources returns the sources for a backup of this server: its own disk, its peers and the buckets.
 func (c *creation) sourcesOf(b *backup.Backup) *fileSources {
 	s := new(fileSources)
 	s.addServer(c.data)
@@ -49,7 +50,7 @@ func (c *creation) sourcesOf(b *backup.Backup) *fileSources {
 	return s
 }
 
-// writeWhole writes the backup of rows in draft again with its files, and gives b the sum of that.
+// writeWhole rewrites the rows-only backup in draft to w with its attachments, and updates b.Sum.
 func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup, draft string) error {
 	if len(b.Files) == 0 {
 		return c.writeBuffered(w, func(w io.Writer) error { return writeRows(ctx, w, b, draft) })
@@ -59,7 +60,7 @@ func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup
 	return c.writeFrom(ctx, w, b, from, filepath.Dir(draft))
 }
 
-// writeFrom writes a backup again with the files that from has, and gives b the sum of that.
+// writeFrom rewrites b to w with the attachments found in from, and updates b.Sum.
 func (c *creation) writeFrom(
 	ctx context.Context, w io.Writer, b *backup.Backup, from *fileSources, scratch string,
 ) error {
@@ -69,7 +70,7 @@ func (c *creation) writeFrom(
 			end := showRowCopy(ctx, b)
 			defer end()
 			b.Sum, err = b.WriteWithFiles(w, func(f chat.File) (io.ReadCloser, error) {
-				end() // the files follow the rows
+				end() // the rows are done once the first attachment is opened
 				return open(f)
 			})
 			return err
@@ -81,11 +82,11 @@ func (c *creation) writeFrom(
 
 func (c *creation) writeBuffered(w io.Writer, write func(io.Writer) error) error {
 	buffered := bufio.NewWriterSize(w, 1<<20)
-	err := c.encrypt(struct{ io.Writer }{buffered}, write) // ReadFrom would pass the buffer by
+	err := c.encrypt(struct{ io.Writer }{buffered}, write) // hide ReadFrom, which would bypass the buffer
 	return cmp.Or(err, buffered.Flush())
 }
 
-// writeRows writes the backup of rows in draft again, with the list of its files if it has any.
+// writeRows rewrites the rows-only backup in draft to w, adding the list of attachments if there are any.
 func writeRows(ctx context.Context, w io.Writer, b *backup.Backup, draft string) error {
 	defer showRowCopy(ctx, b)()
 	if len(b.Files) > 0 {
@@ -104,13 +105,14 @@ func writeRows(ctx context.Context, w io.Writer, b *backup.Backup, draft string)
 var errReadBack = cli.Fail(cli.ExitDisk, errors.New("the backup does not read back as it was written"),
 	"check that disk (see dmesg)")
 
-// withFiles makes a file in own that has the rows of b and its files, and reads all of it back.
+// withFiles writes the rows of b and its attachments to a new file in the directory own, verifies the file by reading
+// it back, and returns its path.
 func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own string) (whole string, err error) {
 	whole = filepath.Join(own, "whole")
 	needed := int64(b.Head.Size) + backupfiles.Bytes(b.Files)
 	if onServersDisk(own, c.data) {
 		needed += serverRoom
-		if adminsocket.IsOpen(ctx, c.data) && len(b.Files) > 0 { // leave room for an upload
+		if adminsocket.IsOpen(ctx, c.data) && len(b.Files) > 0 { // leave space for an upload
 			needed += serverRoom + roomForUploads(own, b.Head.Settings.LargestFile())
 		}
 	}
@@ -147,7 +149,7 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own s
 	return whole, err
 }
 
-// WriteSynced creates a file that only its owner may read, has write fill it, and syncs it.
+// WriteSynced creates a new file with mode 0600, calls write to fill it and syncs it.
 func WriteSynced(file string, write func(io.Writer) error) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -159,7 +161,7 @@ func WriteSynced(file string, write func(io.Writer) error) error {
 	return errors.Join(err, f.Close())
 }
 
-// stream has write fill standard output, until ctx ends.
+// stream pipes the output of write to out. It returns when ctx is done, even if out is blocked.
 func stream(ctx context.Context, out io.Writer, write func(io.Writer) error) error {
 	r, w := io.Pipe()
 	copied := make(chan error, 1)
@@ -173,9 +175,9 @@ func stream(ctx context.Context, out io.Writer, write func(io.Writer) error) err
 	return cmp.Or(<-copied, err)
 }
 
-// share makes a scheduled backup of the verified draft, whose files go into a shared folder. It finishes the backup in
-// the directory out, and publish gives that file its name.
-// Only missing attachments are copied, once per set of keys. Corrupt copies are replaced.
+// share turns a verified draft into a scheduled backup whose attachments are stored in a shared folder. It writes the
+// final file in the directory out and calls publish to give it its name. Only missing attachments are copied, once per
+// set of keys, and corrupt copies are replaced.
 func (c *creation) share(
 	ctx context.Context, b *backup.Backup, draft, out string, folder backupfiles.Folder, name string,
 	publish func(file string) error,
@@ -195,17 +197,17 @@ func (c *creation) share(
 		Index: b.Head.Index, Checksum: c.written}
 	from := c.sourcesOf(b)
 	defer from.close()
-	// the scheduler finds out what is missing
+	// Ignore the list of missing attachments, because the scheduler detects them itself.
 	_, err = folder.Add(ctx, name, b.Files, from.list, func() error { return publish(listed) })
 	return err
 }
 
-// recheckDays is after how many days the copy of a file in a folder of backups is hashed again. It is prime, so that
-// any schedule comes to each day in the end.
+// recheckDays is the interval at which each attachment copy in a backup directory is hashed again. It is prime, so that
+// any schedule eventually covers every day of the cycle.
 const recheckDays = 31
 
-// sharedDirectory is the folder of files in dir. They leave room for the next backup's rows, and for a
-// server on the same disk.
+// sharedDirectory returns the shared attachment folder in dir. Copies leave enough free space for the next backup's
+// rows, and for a server on the same disk.
 func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Backup) backupfiles.Folder {
 	reserved := reservedRoom(dir, c.data, b.Head.Settings)
 	day := uint64(time.Now().Unix() / (24 * 60 * 60))
@@ -221,22 +223,23 @@ func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Bac
 	}
 }
 
-// reservedRoom is how many bytes the copies of files leave free on the disk of dir.
+// reservedSpace returns the number of bytes that attachment copies must leave free on the disk of dir.
 func reservedRoom(dir, data string, settings chat.Settings) int64 {
 	room := 5 * DirSize(filepath.Join(data, "store"))
-	if onServersDisk(dir, data) { // a server takes no files below 2*serverRoom, and its cache may take half of the rest
+	// A server rejects uploads with less than 2*minServerFreeBytes free, and its cache may use half of the remainder.
+	if onServersDisk(dir, data) {
 		room += 2*serverRoom + roomForUploads(dir, max(4*settings.LargestFile(), 1<<30))
 	}
 	return room
 }
 
-// roomForUploads limits the wanted bytes to a quarter of the disk of dir, so that a small disk still gets backups.
+// spaceForUploads caps wanted at a quarter of the size of dir's disk, so that backups still fit on a small disk.
 func roomForUploads(dir string, wanted int64) int64 {
-	_, total, _ := sqlite.DiskSpace(dir) // without it, nobody knows what is free either
+	_, total, _ := sqlite.DiskSpace(dir) // if this fails, the free space is unknown too
 	return min(wanted, total/4)
 }
 
-// onServersDisk reports whether dir shares a disk with the database or the files of the server in data.
+// onServersDisk reports whether dir is on the same disk as the database or attachments in the data directory.
 func onServersDisk(dir, data string) bool {
 	disk, err := os.Stat(mountPoint(dir))
 	return err == nil && slices.ContainsFunc([]string{"store", "files"}, func(name string) bool {
@@ -245,7 +248,8 @@ func onServersDisk(dir, data string) bool {
 	})
 }
 
-// sampleOf chooses the copies to read in a bucket, where downloads cost money: at most 256, of about 64 MiB together.
+// sampleForRecheck picks random copies to verify in a bucket, where downloads cost money: at most 256, totalling about
+// 64 MiB.
 func sampleOf(copies []chat.File) []chat.File {
 	rand.Shuffle(len(copies), func(i, j int) { copies[i], copies[j] = copies[j], copies[i] })
 	n := 0
@@ -255,7 +259,8 @@ func sampleOf(copies []chat.File) []chat.File {
 	return copies[:n]
 }
 
-// reportFiles lists the files that a finished backup lacks. It fails if somebody may expect them in it.
+// reportFiles prints the attachments missing from a finished backup. It returns an error if any aren't known to be
+// lost, unless --alone or --damaged was passed.
 func (c *creation) reportFiles(std cli.Stdio) error {
 	fmt.Fprint(std.Err, c.files.list())
 	n := c.files.unexpected()
@@ -266,7 +271,8 @@ func (c *creation) reportFiles(std cli.Stdio) error {
 		"keep it: it has all else. Start the servers that are down, and make another. parleyd files shows who has each file")
 }
 
-// backupSources gives the places that have the files of a backup that was opened from file.
+// backupSources returns the attachment sources for a backup opened from file, followed by the sources that the operator
+// named.
 func backupSources(ctx context.Context, file string, b *backup.Backup, named []string) (*fileSources, error) {
 	s := &fileSources{data: accessOf(ctx).data}
 	if err := s.addBackup(ctx, file, b); err != nil {
@@ -277,7 +283,7 @@ func backupSources(ctx context.Context, file string, b *backup.Backup, named []s
 
 var errCutShort = errors.New("its end is missing or damaged, but its rows are sound")
 
-// verifyFiles hashes each file of a backup.
+// verifyFiles checks the SHA-256 of each attachment of a backup.
 func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backup, named []string) error {
 	from, err := backupSources(ctx, file, b, named)
 	defer from.close()
@@ -314,7 +320,7 @@ func describeFiles(w io.Writer, t fileTally) {
 	}
 }
 
-// restoreWithFiles makes a server's directory of a backup, with each file that from has.
+// restoreWithFiles creates a data directory from a backup, including every attachment found in from.
 func restoreWithFiles(
 	ctx context.Context, b *backup.Backup, dir string, h realnet.Home, from *fileSources,
 ) (t fileTally, err error) {
@@ -334,7 +340,7 @@ func restoreWithFiles(
 	return t, err
 }
 
-// mustHaveRoomForFiles fails before hours of copying, which a full disk would undo.
+// checkSpaceForFiles fails early if the attachments won't fit, because a full disk would waste hours of copying.
 func mustHaveRoomForFiles(b *backup.Backup, dir string) error {
 	stored := slices.DeleteFunc(slices.Clone(b.Files), func(f chat.File) bool { return f.State == chat.FileLost })
 	folder := filepath.Join(dir, "files")
@@ -359,14 +365,14 @@ func noRoomRemedy(dir string) string {
 		" a link to an empty folder on a larger disk"
 }
 
-// restoreWithoutFiles makes a server's directory of only the rows of a backup.
+// restoreWithoutFiles creates a data directory from a backup's rows only.
 func restoreWithoutFiles(ctx context.Context, b *backup.Backup, dir string, h realnet.Home) error {
 	return showRestore(ctx, "restoring", b, func() error {
 		return b.RestoreWith(dir, h, func(realnet.FileFolder) error { return nil })
 	})
 }
 
-// reportLeftOut says what becomes of the files that a restore has left out.
+// reportSkippedFiles explains what happens to the attachments that --without-files skipped.
 func reportLeftOut(w io.Writer, dir string, b *backup.Backup) {
 	if len(b.Files) == 0 {
 		return
@@ -377,7 +383,7 @@ func reportLeftOut(w io.Writer, dir string, b *backup.Backup) {
 		cli.DirOf(dir).Command("parleyd files import SOURCE"))
 }
 
-// reportRestored says which files a restored server has.
+// reportRestored prints which attachments were restored and which are missing.
 func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 	if len(t.wanted) > 0 {
 		fmt.Fprintf(w, "restored %v\n%s", t, t.list())
@@ -393,8 +399,8 @@ func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 	fmt.Fprint(w, confirmAdvice(dir, b))
 }
 
-// confirmAdvice is a line for a cluster made of a backup that has a bucket, a domain, Web Push or company
-// sign-in, and else empty.
+// confirmRestoreAdvice returns a line that lists the features, such as the bucket, Web Push and SSO, that stay
+// restricted until the restore is confirmed. It returns "" if the backup uses none of them.
 func confirmAdvice(dir string, b *backup.Backup) string {
 	var waits []string
 	if b.HasBucket() {
@@ -422,16 +428,17 @@ func confirmAdvice(dir string, b *backup.Backup) string {
 		cli.DirOf(dir).Command("parleyd confirm-restore") + "\n"
 }
 
-// sharedFiles is what a scheduler knows of the files of its backups.
+// attachmentCheck is the result of the scheduler's last check of the shared attachment folder.
 type sharedFiles struct {
-	name    string    // of the backup that was looked at
-	readAt  time.Time // its readAt then
+	name    string    // the latest backup at the time of the check
+	readAt  time.Time // that backup's readAt at the time
 	problem string
 
-	retryAt time.Time // when to look again at the latest
+	retryAt time.Time // when the result expires
 }
 
-// lookAtFiles finds out whether the folder has the files of the backups, each time the latest one was read.
+// checkAttachments checks that the shared folder has the attachments of the backups. It runs whenever the latest backup
+// has been reread or the previous result has expired.
 func (s *scheduler) lookAtFiles(ctx context.Context) {
 	last := s.folder.find(s.plan.last)
 	if !last.intact(s.now()) {
@@ -460,7 +467,8 @@ func (s *scheduler) lookAtFiles(ctx context.Context) {
 	s.files = known
 }
 
-// whyLacking says why the folder may lack files of so many bytes, and what to do.
+// explainMissingFiles returns the likely reason why attachments totalling the given size are missing from the folder,
+// and the remedy.
 func (s *scheduler) whyLacking(bytes int64) string {
 	const elsewhere = "Make room, or start the server once with --backups DIR on another disk, or with --backups URL of a bucket"
 	free, known := s.free(s.plan.Dir)
@@ -475,7 +483,7 @@ func (s *scheduler) whyLacking(bytes int64) string {
 	return s.plan.Dir + " has no room for them. " + elsewhere
 }
 
-// sweepFiles deletes the files that went with the backups that were just deleted.
+// sweepFiles deletes the attachments that only the pruned backups needed.
 func (s *scheduler) sweepFiles(ctx context.Context) {
 	var bytes int64
 	for _, b := range s.folder.files {

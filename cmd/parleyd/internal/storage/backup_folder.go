@@ -25,48 +25,51 @@ import (
 	"parley/realnet/backup"
 )
 
-// backupFolder is what one server knows of the folder that has its scheduled backups. Other servers and clusters may
-// share it: each file is named after its cluster, server and time.
+// backupFolder is one server's view of the directory or bucket that holds its scheduled backups. Other servers and
+// clusters may share the folder, so each backup is named after its cluster, server and time.
 type backupFolder struct {
 	backupStorage
-	data   string // the server's directory
-	former bool   // the server no longer makes backups here
+	data   string // the server's data directory
+	former bool   // the server no longer writes backups here
 	home   *realnet.Home
-	prefix string            // of the names that this server gives
-	own    map[string]string // cluster ids by prefix: this server's, and those that its directory had before a recover
+	prefix string // name prefix of this server's backups
+	// clusterByPrefix maps backup name prefixes to cluster IDs. It has this server's prefix, and those that its data
+	// directory had before a recover.
+	own map[string]string
 
-	files []*backupFile // those with a prefix in own, newest first
-	// the names of other backups of the clusters that this one was made from, and of a lost future
+	files []*backupFile // backups with a prefix in clusterByPrefix, newest first
+	// inherited lists other backups of the clusters that this one was restored from, and backups from before a
+	// rollback.
 	inherited []string
-	names     []string         // of all backups
-	manifests map[string]int64 // their sizes, by the names of their backups
+	names     []string         // all backups in the folder
+	manifests map[string]int64 // by backup name
 
 	leftovers []leftover      // see findLeftovers
-	plain     map[string]bool // whether a backup is unencrypted, for those that findLeftovers has opened
+	plain     map[string]bool // cached by findLeftovers, by backup name
 }
 
-// backupStorage holds a folder of backups: a directory, or a bucket.
+// backupStorage abstracts the directory or bucket that contains a backupFolder.
 type backupStorage interface {
-	path(name string) string                            // as people and backup create name the file
-	entries(ctx context.Context) ([]fs.FileInfo, error) // at least the backups and their manifests
+	path(name string) string                            // the path or URL to show users and pass to backup create
+	entries(ctx context.Context) ([]fs.FileInfo, error) // includes all backups and manifests
 	readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error)
 	rename(ctx context.Context, info fs.FileInfo, to string) error
 	Place() place.Place
 }
 
-// backupFile is a file that is named like a backup of this server.
+// backupFile is a file whose name identifies it as one of this server's backups.
 type backupFile struct {
 	name, prefix string
-	at           time.Time   // as its name says
-	info         fs.FileInfo // of the file itself, if it is a link
+	at           time.Time   // the time in the file's name
+	info         fs.FileInfo // of the target, if the file is a symbolic link
 
-	readAt  time.Time // zero: not read since it last changed
+	readAt  time.Time // zero if not verified since it last changed
 	head    backup.Head
-	bad     error // what reading found
-	foreign bool  // it is another server's, or may be: it is never pruned
+	bad     error // why verification failed
+	foreign bool  // may belong to another server, so it is never pruned
 
-	recipients string                // their fingerprint; empty: it is not encrypted
-	lacking    backupfiles.Shortfall // see checkFiles
+	recipients string                // fingerprint of the recipients; empty if unencrypted
+	lacking    backupfiles.Shortfall // set by checkFiles
 }
 
 const backupTime = "20060102T150405Z"
@@ -77,23 +80,25 @@ func clusterPrefix(h *realnet.Home) string { return fmt.Sprintf("parley-%.4x-", 
 
 func backupPrefix(h *realnet.Home) string { return clusterPrefix(h) + realnet.NodeName(h.ID) + "-" }
 
-// spareEarlier is remembered by a server that must not delete backups from before a recover.
+// keepEarlierBackupsKey is the remembered setting that stops a server from deleting backups made before a recover.
 const spareEarlier = "spare-earlier-backups"
 
 func newBackupFolder(dir, data string, home *realnet.Home) *backupFolder {
-	if whole, err := setup.Absolute(data); err == nil { // hints name it
+	if whole, err := setup.Absolute(data); err == nil { // the path appears in hints
 		data = whole
 	}
 	f := &backupFolder{backupStorage: backupDirectory(dir), data: data, home: home, prefix: backupPrefix(home)}
 	f.own = map[string]string{f.prefix: hex.EncodeToString(home.Cluster[:])}
-	if at, err := bucket.Parse(dir); err == nil { // there the backups of earlier clusters always stay
+	// In a bucket, the backups of earlier clusters are never pruned.
+	if at, err := bucket.Parse(dir); err == nil {
 		f.backupStorage = backupBucket{bucket.Open(at, bucket.CredentialsOf(data))}
 		return f
 	}
 	if r, err := setup.Recall(data); err != nil || r[spareEarlier] != "" {
 		return f
 	}
-	entries, _ := os.ReadDir(data) // without them, earlier backups are only named and never deleted
+	// On error, earlier backups are only reported and never deleted.
+	entries, _ := os.ReadDir(data)
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), "before-recover-") {
 			if old, err := realnet.LoadHome(filepath.Join(data, e.Name())); err == nil {
@@ -117,7 +122,7 @@ func (f *backupFolder) shared() backupfiles.Folder {
 	return backupfiles.Folder{Place: f.Place(), Owner: f.prefix}
 }
 
-// find returns nil if there is no such file.
+// find returns the backup with the given name, or nil.
 func (f *backupFolder) find(name string) *backupFile {
 	for _, b := range f.files {
 		if b.name == name {
@@ -127,10 +132,10 @@ func (f *backupFolder) find(name string) *backupFile {
 	return nil
 }
 
-// list finds the files that are there. What is known of a file stays, unless it has changed.
+// list refreshes the folder's listing. It keeps the verification results of unchanged files.
 func (f *backupFolder) list(ctx context.Context) error {
 	entries, err := f.entries(ctx)
-	if err != nil && f.inBucket() { // a bucket that cannot be reached has lost nothing
+	if err != nil && f.inBucket() { // keep the old listing: an unreachable bucket has lost nothing
 		return err
 	}
 	known := map[string]*backupFile{}
@@ -141,7 +146,7 @@ func (f *backupFolder) list(ctx context.Context) error {
 		}
 	}
 	for _, b := range f.files {
-		if manifests[b.name] == f.manifests[b.name] { // with another manifest it must be read again
+		if manifests[b.name] == f.manifests[b.name] { // a changed manifest requires verifying again
 			known[b.name] = b
 		}
 	}
@@ -159,7 +164,8 @@ func (f *backupFolder) list(ctx context.Context) error {
 	return err
 }
 
-// classify adds an entry to files or to inherited, if its name belongs there. known is from the last listing, or nil.
+// classify adds an entry to f.files or f.inherited, depending on its name. known is the same file in the previous
+// listing, or nil.
 func (f *backupFolder) classify(e fs.FileInfo, known *backupFile) {
 	parts := backupName.FindStringSubmatch(strings.Replace(e.Name(), lostFuture, ".backup", 1))
 	if parts == nil {
@@ -176,7 +182,7 @@ func (f *backupFolder) classify(e fs.FileInfo, known *backupFile) {
 		return
 	}
 	at, err := time.Parse(backupTime, date)
-	if err != nil { // no server gives such a name
+	if err != nil { // not a name that a server generates
 		return
 	}
 	if known == nil || !looksUnchanged(known.info, e) {
@@ -189,7 +195,7 @@ func looksUnchanged(was, is fs.FileInfo) bool {
 	return was.Size() == is.Size() && was.Mode() == is.Mode() && was.ModTime().Equal(is.ModTime())
 }
 
-// ancestor finds a cluster that this one was made from, by the beginning of its id.
+// ancestor finds a cluster that this one was restored or recovered from, by a prefix of its ID.
 func (f *backupFolder) ancestor(id string) (realnet.Ancestor, bool) {
 	for _, a := range f.home.Ancestors {
 		if strings.HasPrefix(a.Cluster, id) {
@@ -199,7 +205,8 @@ func (f *backupFolder) ancestor(id string) (realnet.Ancestor, bool) {
 	return realnet.Ancestor{}, false
 }
 
-// read checks that a file is whole, and is the backup that its name says. It was restored once, when it was made.
+// verify checks that a file is intact and is the backup that its name claims, and stores the result in b. It doesn't
+// repeat the test restore that ran when the backup was created.
 func (f *backupFolder) read(ctx context.Context, b *backupFile, now time.Time) {
 	b.readAt = now
 	b.foreign = false
@@ -223,7 +230,7 @@ func (f *backupFolder) read(ctx context.Context, b *backupFile, now time.Time) {
 	}
 }
 
-// readEncrypted checks a file by its manifest, if it is encrypted.
+// verifyEncrypted checks a file against its manifest, if it is encrypted.
 func (f *backupFolder) readEncrypted(ctx context.Context, b *backupFile) {
 	m, err := f.shared().CheckEncrypted(ctx, b.name)
 	switch {
@@ -231,7 +238,7 @@ func (f *backupFolder) readEncrypted(ctx context.Context, b *backupFile) {
 		b.bad = err
 	case err != nil && f.inBucket() && !errors.Is(err, backupfiles.ErrNoManifest):
 		b.bad = unreadError{err}
-	case err != nil: // with the key it may be good
+	case err != nil: // it may still be restorable with the key
 		b.bad = err
 		b.foreign = true
 	case m != nil:
@@ -241,7 +248,7 @@ func (f *backupFolder) readEncrypted(ctx context.Context, b *backupFile) {
 	}
 }
 
-// checkFiles finds out which files the intact backups lack. It reads the copies that recheck chooses.
+// checkFiles records which attachments are missing for each intact backup. It reads the copies that recheck selects.
 func (f *backupFolder) checkFiles(ctx context.Context, recheck func([]chat.File) []chat.File, now time.Time) error {
 	var names []string
 	for _, b := range f.files {
@@ -261,8 +268,8 @@ func (f *backupFolder) checkFiles(ctx context.Context, recheck func([]chat.File)
 	return nil
 }
 
-// readAll lists and reads the server's backups for a command. With files it reads those too: all in a directory, and a
-// sample in a bucket.
+// readAll lists and verifies the server's backups, for a command. If files is set, it also verifies attachments: all of
+// them in a directory, and a sample in a bucket.
 func (f *backupFolder) readAll(ctx context.Context, files bool) error {
 	if err := f.list(ctx); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -279,8 +286,8 @@ func (f *backupFolder) readAll(ctx context.Context, files bool) error {
 	return f.checkFiles(ctx, slices.Clone, time.Now())
 }
 
-// fault decides what a good backup is, for status and for all commands. It says why b is none, and is empty if nothing
-// is known against it.
+// problem returns the reason why b is not a good backup, or "" if no problem is known. It defines "good" for the status
+// report and all commands.
 func (b *backupFile) fault(now time.Time) string {
 	if why := b.damage(now); why != "" || b.lacking.Files == 0 {
 		return why
@@ -288,7 +295,7 @@ func (b *backupFile) fault(now time.Time) string {
 	return fmt.Sprintf("it lacks %s: %s", cli.AmountOfFiles(b.lacking.Files, b.lacking.Bytes), b.lacking.Example)
 }
 
-// damage is the part of fault that concerns the backup's own file.
+// fileProblem is like problem, but ignores attachments.
 func (b *backupFile) damage(now time.Time) string {
 	switch {
 	case b == nil:
@@ -303,11 +310,12 @@ func (b *backupFile) damage(now time.Time) string {
 
 func (b *backupFile) good(now time.Time) bool { return b.fault(now) == "" && !b.readAt.IsZero() }
 
-// intact reports whether a backup is good but for its files. The schedule goes by these: all backups share their files,
-// so a folder without room for them would otherwise get backup after backup, and lose none.
+// isIntact reports whether a backup is good, ignoring its attachments. The schedule is based on intact backups. All
+// backups share their attachments, so a folder without space for them would otherwise keep receiving new backups and
+// never be pruned.
 func (b *backupFile) intact(now time.Time) bool { return b.damage(now) == "" && !b.readAt.IsZero() }
 
-// newestGood returns nil if this cluster has no good backup here.
+// newestGood returns this server's newest good backup of the current cluster, or nil.
 func (f *backupFolder) newestGood(now time.Time) *backupFile {
 	for _, b := range f.files {
 		if b.prefix == f.prefix && b.good(now) {
@@ -317,8 +325,9 @@ func (f *backupFolder) newestGood(now time.Time) *backupFile {
 	return nil
 }
 
-// spared gives the prefixes from before a recover whose backups must stay. One of them holds something that this
-// cluster lacks, or came after the recover: then this directory was a copy, and the original still makes backups.
+// protectedPrefixes returns the pre-recover prefixes whose backups must not be pruned. A prefix is protected if one of
+// its backups may contain data that this cluster doesn't have, or was made after the recover. The latter means that
+// this directory was a copy, and the original server is still making backups.
 func (f *backupFolder) spared() map[string]bool {
 	spared := map[string]bool{}
 	for _, b := range f.files {
@@ -331,10 +340,11 @@ func (f *backupFolder) spared() map[string]bool {
 	return spared
 }
 
-// lostFuture ends the name of a backup that holds what the cluster has lost by going back in time. It is never deleted.
+// preRollbackSuffix marks a backup that contains data which the cluster lost in a rollback. Such a backup is never
+// pruned.
 const lostFuture = ".before-rollback.backup"
 
-// move renames a backup, which has a manifest at every moment if it has one now.
+// move renames a backup. It copies any manifest first, so that the backup is never without one.
 func (f *backupFolder) move(ctx context.Context, b *backupFile, to string) error {
 	if size, has := f.manifests[b.name]; has {
 		if err := copyWithin(
@@ -366,7 +376,7 @@ func (f *backupFolder) delete(ctx context.Context, name string) error {
 	return f.forget(ctx, name)
 }
 
-// forget removes what is left of a backup that is gone.
+// removeManifest drops a deleted backup from f.names and deletes its manifest.
 func (f *backupFolder) forget(ctx context.Context, name string) error {
 	f.names = slices.DeleteFunc(f.names, func(n string) bool { return n == name })
 	if _, has := f.manifests[name]; !has {
@@ -376,7 +386,8 @@ func (f *backupFolder) forget(ctx context.Context, name string) error {
 	return f.Place().Remove(ctx, name+backupfiles.ManifestSuffix)
 }
 
-// dropStrayManifests removes this server's manifests that have no backup, unless one may belong to a renamed backup.
+// removeOrphanedManifests deletes this server's manifests that have no backup. It does nothing if one of them might
+// belong to a renamed backup.
 func (f *backupFolder) dropStrayManifests(ctx context.Context) {
 	if slices.ContainsFunc(f.names, func(name string) bool {
 		return !backupName.MatchString(name) && f.manifests[name] == 0
@@ -385,17 +396,17 @@ func (f *backupFolder) dropStrayManifests(ctx context.Context) {
 	}
 	for name := range f.manifests {
 		if strings.HasPrefix(name, f.prefix) && !slices.Contains(f.names, name) {
-			_ = f.forget(ctx, name) // it does no harm
+			_ = f.forget(ctx, name) // a leftover manifest is harmless
 		}
 	}
 }
 
-// sweep deletes the files that no backup needs, and the unfinished work of removed servers. owner is as in
-// backupfiles.Folder.
+// sweep deletes unreferenced attachments and the unfinished work of removed servers. owner is used as
+// backupfiles.Folder.Owner.
 func (f *backupFolder) sweep(ctx context.Context, owner string) error {
 	shared := backupfiles.Folder{Place: f.Place(), Owner: owner, Removed: f.removedServers()}
 	if !f.inBucket() {
-		entries, _ := os.ReadDir(f.path("")) // Sweep reports that
+		entries, _ := os.ReadDir(f.path("")) // Sweep reports the error
 		for _, e := range entries {
 			if name, hidden := strings.CutPrefix(e.Name(), "."); hidden && strings.HasSuffix(name, "-work") &&
 				(shared.Removed(name) || name == owner+"work") {
@@ -408,7 +419,8 @@ func (f *backupFolder) sweep(ctx context.Context, owner string) error {
 	return shared.Sweep(ctx)
 }
 
-// prune deletes the files that are older than the newest keep intact backups. The plan's last one has just been made.
+// prune deletes the backups older than the newest plan.keep intact ones. plan.last must be the backup that was just
+// created.
 func (f *backupFolder) prune(ctx context.Context, plan BackupPlan, now time.Time) (err error) {
 	if err := f.setAsideLostFuture(ctx, plan); err != nil {
 		return err
@@ -433,7 +445,7 @@ func (f *backupFolder) prune(ctx context.Context, plan BackupPlan, now time.Time
 	return err
 }
 
-// notes names the files that somebody might take for good backups, or expect to be deleted.
+// statusNotes describes the backups that an operator might wrongly assume to be good or to have been deleted.
 func (f *backupFolder) notes(now time.Time) (notes []string) {
 	var bad []string
 	for _, b := range f.files {
@@ -450,7 +462,8 @@ func (f *backupFolder) notes(now time.Time) (notes []string) {
 	return append(notes, f.leftoverNotes()...)
 }
 
-// newestFirst orders backups. Within one second, the present cluster's is newer than one from before a recover.
+// newestFirst orders backups by descending time. Within the same second, the current cluster's backup counts as newer
+// than one from before a recover.
 func (f *backupFolder) newestFirst(a, b *backupFile) int {
 	byCluster := cmp.Compare(a.name, b.name)
 	switch f.prefix {
@@ -464,7 +477,7 @@ func (f *backupFolder) newestFirst(a, b *backupFile) int {
 
 func andMore(n int) string { return cli.Either(n == 0, "", fmt.Sprintf(" (and %d more)", n)) }
 
-// backupDirectory is the backupStorage of a path.
+// backupDirectory is a backupStorage in a local directory.
 type backupDirectory string
 
 func (d backupDirectory) path(name string) string { return filepath.Join(string(d), name) }
@@ -484,7 +497,7 @@ func (d backupDirectory) entries(context.Context) (list []fs.FileInfo, err error
 }
 
 func (d backupDirectory) readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error) {
-	if !info.Mode().IsRegular() { // to open a pipe would wait for ever
+	if !info.Mode().IsRegular() { // opening a FIFO would block forever
 		return backup.Head{}, errors.New("it is not a regular file")
 	}
 	file, err := os.Open(d.path(info.Name()))
@@ -501,8 +514,8 @@ func (d backupDirectory) rename(_ context.Context, info fs.FileInfo, to string) 
 
 func (d backupDirectory) Place() place.Place { return place.Dir(d) }
 
-// mountPoint gives the root of the file system that has path, or that would get it. It is empty if that
-// cannot be found out.
+// mountPoint returns the root of the file system that contains path, or would contain it once created. It returns "" if
+// that can't be determined.
 func mountPoint(path string) string {
 	if bucket.IsURL(path) {
 		return ""

@@ -17,16 +17,17 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 )
 
-// backupAccess is what a command was given to read backups with. It is in the command's context, because any source of
-// files may turn out to be a backup.
+// backupAccess holds the keys, credentials and options with which a command reads backups. It is stored in the
+// command's context, because any attachment source may turn out to be a backup.
 type backupAccess struct {
 	identities backupcrypt.Identities
-	data       string // the directory with the key for a bucket; empty: that is in the environment
-	// where the start of an encrypted backup that is cut short may be decrypted; empty: such a backup is refused
+	data       string // directory with the bucket credentials; empty for the environment
+	// salvageDir is where the intact prefix of a truncated encrypted backup is decrypted. If it is empty, such a backup
+	// is rejected.
 	salvageIn string
 
-	stdin           io.Reader // standard input, after the keys if it began with them
-	server, scratch string    // --data and --scratch, for a backup that is a stream
+	stdin           io.Reader // standard input, positioned after any keys
+	server, scratch string    // --data and --scratch, for spooling a piped backup
 }
 
 type backupAccessKey struct{}
@@ -36,8 +37,8 @@ func accessOf(ctx context.Context) backupAccess {
 	return a
 }
 
-// IdentityFlag gives --identity to a command that reads backups. Its RunE must be set, and runs only if
-// the keys can be read.
+// IdentityFlag adds --identity to a command that reads backups. It wraps cmd.RunE, which must already be set and runs
+// only if the keys can be read.
 func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
 	files := cmd.Flags().StringArray("identity", nil,
 		"decrypt backups with the secret key in `FILE` (repeatable); pass - for standard input (before "+
@@ -50,7 +51,7 @@ func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
 			}
 			return ""
 		}
-		sources, _ := cmd.Flags().GetStringArray("files") // not all commands have it
+		sources, _ := cmd.Flags().GetStringArray("files") // not every command has --files
 		backups := countStandardInput(slices.Concat(args, sources, []string{flag("since"), flag("from")}))
 		hasKeys := countStandardInput(*files) > 0
 		if hasKeys && flag("cluster") == "-" {
@@ -98,7 +99,8 @@ var errTwoInputs = cli.Fail(cli.ExitUsage,
 	errors.New("only one thing can come from standard input: give --identity a file"),
 	"only a key and its backup can come together, the key first:  cat KEY_FILE BACKUP | COMMAND")
 
-// splitKeys reads the secret keys that come before a backup on standard input. So they need not be on any disk here.
+// splitKeys separates the secret keys from the backup that follows them on standard input. Piping both means that the
+// keys never have to be on this machine's disk.
 func splitKeys(ctx context.Context, std cli.Stdio) (keys, backup io.Reader, err error) {
 	if _, typed := cli.TerminalOf(std); typed {
 		return nil, nil, errTwoInputs
@@ -140,22 +142,22 @@ func readIdentities(file string, std cli.Stdio) (backupcrypt.Identities, error) 
 	return keys, nil
 }
 
-// keyError is for a backup, or a folder of them, whose key was not given.
+// keyError returns the error for a backup or backup folder whose key was not supplied.
 func keyError(name string, err error) error {
 	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err),
 		cli.Either(errors.Is(err, backupcrypt.ErrNoKey), identityRemedy,
 			"nothing was changed. A backup needs the key that was in use when it was made; --identity may be given once for each key that you have"))
 }
 
-// openDecrypted returns the bytes of a backup, which people know by name, and the file to close afterwards. An
-// encrypted one is decrypted as it is read.
+// openDecrypted returns a reader of a backup's plaintext, and the file to close afterwards. An encrypted backup is
+// decrypted as it is read. name is used in error messages.
 func openDecrypted(ctx context.Context, f *os.File, name string) (*io.SectionReader, *os.File, error) {
 	info, err := f.Stat()
 	if err != nil {
 		return nil, nil, errors.Join(err, f.Close())
 	}
 	start := make([]byte, len(backupcrypt.Magic))
-	if n, _ := f.ReadAt(start, 0); !backupcrypt.IsEncrypted(start[:n]) { // backup.Read reports an error
+	if n, _ := f.ReadAt(start, 0); !backupcrypt.IsEncrypted(start[:n]) { // backup.Read reports any read error
 		return io.NewSectionReader(f, 0, info.Size()), f, nil
 	}
 	a := accessOf(ctx)
@@ -177,7 +179,7 @@ func openDecrypted(ctx context.Context, f *os.File, name string) (*io.SectionRea
 	return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err), remedy)
 }
 
-// keepIntactStart copies a stream up to its damage into a temporary file without a name.
+// spoolIntactPrefix copies a stream, up to the point where it is corrupt, to an unlinked temporary file.
 func keepIntactStart(
 	ctx context.Context, stream io.Reader, dir string, size int64,
 ) (*io.SectionReader, *os.File, error) {
@@ -185,11 +187,11 @@ func keepIntactStart(
 	if err != nil {
 		return nil, nil, cli.Misconfigured(err, ScratchRemedy)
 	}
-	_ = os.Remove(f.Name()) // it is open
+	_ = os.Remove(f.Name()) // the open file stays readable
 	err = CopyUntil(ctx, f, stream)
 	if at, is := errors.AsType[*fs.PathError](err); (is && at.Path == f.Name()) || ctx.Err() != nil {
 		return nil, nil, errors.Join(scratchError(err, dir, size), ctx.Err(), f.Close())
 	}
-	intact, _ := f.Seek(0, io.SeekCurrent) // with 0, the backup is refused
+	intact, _ := f.Seek(0, io.SeekCurrent) // on error the size is 0, and the backup is rejected
 	return io.NewSectionReader(f, 0, intact), f, nil
 }

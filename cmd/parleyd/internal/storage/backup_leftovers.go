@@ -20,12 +20,13 @@ import (
 	"parley/realnet"
 )
 
-// A leftover is a backup that an operator may believe to be gone. It still has what was erased since. Status names it,
-// and parleyd backup delete removes it. No server does that by itself, because it may be the only copy of something.
+// A leftoverBackup is a backup that an operator may assume to be gone, but that still contains data erased since.
+// parleyd status reports it, and parleyd backup delete removes it. Servers never delete one automatically, because it
+// may hold the only copy of some data.
 type leftover struct {
 	kind  *leftoverKind
 	name  string
-	plain bool // it is not encrypted, although new backups are
+	plain bool // unencrypted, although new backups are encrypted
 }
 
 type leftoverKind struct{ flag, what string }
@@ -41,9 +42,10 @@ var (
 	leftoverKinds = []*leftoverKind{ofRemovedServer, inFormerFolder, ofOtherHistory, renamed, unchecked, unencrypted}
 )
 
-// removedServers returns a test for names that begin with the prefix of a server which has left the cluster.
+// removedServers returns a predicate for names that start with the prefix of a server that was removed from the
+// cluster.
 func (f *backupFolder) removedServers() func(name string) bool {
-	home, unknown := realnet.LoadHome(f.data) // f.home has the members of the server's start
+	home, unknown := realnet.LoadHome(f.data) // reload, because f.home has the membership at startup
 	return func(name string) bool {
 		rest, ours := strings.CutPrefix(name, clusterPrefix(f.home))
 		node, _, _ := strings.Cut(rest, "-")
@@ -53,7 +55,8 @@ func (f *backupFolder) removedServers() func(name string) bool {
 	}
 }
 
-// findLeftovers sorts the backups that list has found. encrypts says that new backups are encrypted.
+// findLeftovers classifies the backups found by list and sets f.leftovers. encrypts is true if new backups are
+// encrypted.
 func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
 	f.leftovers = nil
 	spared := f.spared()
@@ -77,7 +80,7 @@ func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
 			kind = ofRemovedServer
 		case !backupName.MatchString(strings.Replace(name, lostFuture, ".backup", 1)):
 			kind = renamed
-		case b == nil: // another server prunes it
+		case b == nil: // pruned by the server that wrote it
 		case f.former:
 			kind = inFormerFolder
 		case errors.Is(b.bad, backupfiles.ErrNoManifest):
@@ -94,7 +97,7 @@ func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
 	}
 }
 
-// leftoverNotes has a sentence for each kind that the folder has.
+// leftoverNotes returns one status note for each kind of leftover in the folder.
 func (f *backupFolder) leftoverNotes() (notes []string) {
 	for _, kind := range leftoverKinds {
 		list := slices.DeleteFunc(slices.Clone(f.leftovers), func(l leftover) bool { return l.kind != kind })
@@ -114,18 +117,18 @@ func (f *backupFolder) leftoverNotes() (notes []string) {
 	return notes
 }
 
-// formerFoldersFile is in a server's directory. It has a line for each folder or bucket in which the server has stopped
-// making backups.
+// formerFoldersFile is a file in the data directory that lists, one per line, the directories and buckets that the
+// server used to write backups to.
 const formerFoldersFile = "former-backup-folders"
 
 func recallFormerFolders(data string) []string {
-	text, _ := os.ReadFile(filepath.Join(data, formerFoldersFile)) // most servers have none
+	text, _ := os.ReadFile(filepath.Join(data, formerFoldersFile)) // most servers have no such file
 	return strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' || r == '\ufeff' })
 }
 
 func rememberFormerFolder(data, dir string) error {
 	dirs := recallFormerFolders(data)
-	// that one is always looked at, and moves with the server
+	// Don't record the default folder, which is always checked and moves with the data directory.
 	if slices.Contains(dirs, dir) || dir == defaultBackupFolder(data) {
 		return nil
 	}
@@ -133,12 +136,13 @@ func rememberFormerFolder(data, dir string) error {
 	return place.Dir(data).Put(context.Background(), formerFoldersFile, int64(len(text)), strings.NewReader(text))
 }
 
-// formerFolders finds the leftovers in the folders that the plan does not use. unlisted describes those
-// that cannot be read.
+// formerFolders returns the backup folders that the plan no longer uses, with their leftovers. unlisted has a warning
+// for each folder that can't be read.
 func formerFolders(
 	ctx context.Context, data string, home *realnet.Home, plan BackupPlan,
 ) (folders []*backupFolder, unlisted []string) {
-	if plan.Dir != "" && plan.last == "" { // they are all that the server has
+	// Until the new folder has a backup, the old backups are the only ones and don't count as leftovers.
+	if plan.Dir != "" && plan.last == "" {
 		return nil, nil
 	}
 	for i, dir := range append([]string{defaultBackupFolder(data)}, recallFormerFolders(data)...) {
@@ -158,7 +162,7 @@ func formerFolders(
 			return (b.name == plan.last || (b.prefix == f.prefix && b.name > plan.last)) &&
 				!f.differsFrom(ctx, newBackupFolder(plan.Dir, data, home), b.name)
 		}
-		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) { // it is the plan's folder by another name
+		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) { // the plan's folder under another path
 			continue
 		}
 		f.former = true
@@ -168,9 +172,9 @@ func formerFolders(
 	return folders, unlisted
 }
 
-// differsFrom reports whether two folders certainly have different backups under a name, as when both were made in one
-// second. Paths and inodes cannot tell that, because one folder may be mounted twice. But each backup begins with a
-// random key.
+// differsFrom reports whether two folders certainly hold different backups under the same name, which happens if both
+// were made in the same second. Paths and inodes are unreliable, because one folder may be mounted twice. It compares
+// the files' first bytes instead, since each backup starts with a random key.
 func (f *backupFolder) differsFrom(ctx context.Context, other *backupFolder, name string) bool {
 	var starts [2][]byte
 	for i, folder := range []*backupFolder{f, other} {
@@ -186,8 +190,8 @@ func (f *backupFolder) differsFrom(ctx context.Context, other *backupFolder, nam
 	return !bytes.Equal(starts[0], starts[1])
 }
 
-// watchFormerFolders keeps LeftoverBackups up to date. It runs beside the scheduler, so an old disk that
-// hangs delays no backup.
+// watchFormerFolders keeps LeftoverBackups up to date. It runs separately from the scheduler, so that a hung old disk
+// doesn't delay backups.
 func (s *Schedule) watchFormerFolders(ctx context.Context, data string) {
 	var lookedWith BackupPlan
 	var lookAt time.Time
@@ -216,7 +220,7 @@ func (s *Schedule) watchFormerFolders(ctx context.Context, data string) {
 	}
 }
 
-// LeftoverBackups is ServerConfig.LeftoverBackups.
+// LeftoverBackups returns the status notes about backups in former folders. It implements ServerConfig.LeftoverBackups.
 func (s *Schedule) LeftoverBackups() []string {
 	if notes := s.leftovers.Load(); notes != nil {
 		return *notes

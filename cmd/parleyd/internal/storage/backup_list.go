@@ -22,11 +22,11 @@ import (
 	"parley/realnet"
 )
 
-// backup list and backup cat must work when a server is damaged. So they need no running server, no store
-// and no node.json.
+// backup list and backup cat must work when a server's data is corrupt, so they don't require a running server, a store
+// or node.json.
 
-// scheduledBackups lists the backups in all folders that the server in data uses or has used, newest first. A folder
-// may be shared, so those of other clusters are left out, if the directory still tells its own.
+// scheduledBackups lists the backups in every folder that the server uses or has used, newest first. Folders may be
+// shared, so backups of other clusters are omitted if the data directory still identifies its own cluster.
 func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]listedBackup, error) {
 	if data == "" {
 		return nil, cli.ErrNoData
@@ -65,8 +65,8 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]l
 	return found, nil
 }
 
-// history has the ids of a server's cluster, of those that it was made from, and of those that recover has set aside in
-// its directory.
+// history lists the cluster IDs associated with a data directory: its current cluster, those that it was restored from,
+// and those whose data recover has set aside there.
 type history []string
 
 func historyOf(data string, home *realnet.Home) history {
@@ -74,7 +74,7 @@ func historyOf(data string, home *realnet.Home) history {
 	for _, a := range home.Ancestors {
 		ids = append(ids, a.Cluster)
 	}
-	kept, _ := fs.Glob(os.DirFS(data), "before-recover-*") // a good pattern
+	kept, _ := fs.Glob(os.DirFS(data), "before-recover-*") // the pattern is valid
 	for _, name := range kept {
 		if old, err := realnet.LoadHome(filepath.Join(data, name)); err == nil {
 			ids = append(ids, fmt.Sprintf("%x", old.Cluster))
@@ -83,12 +83,12 @@ func historyOf(data string, home *realnet.Home) history {
 	return ids
 }
 
-// has takes an id, or its beginning.
+// has reports whether h contains an ID that starts with id.
 func (h history) has(id string) bool {
 	return slices.ContainsFunc(h, func(whole string) bool { return strings.HasPrefix(whole, id) })
 }
 
-// findScheduled returns the backup with that name or path, or without one the newest.
+// findScheduled returns the scheduled backup with the given name or path, or the newest one if name is empty.
 func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (listedBackup, error) {
 	list, err := scheduledBackups(ctx, warnings, data)
 	if err != nil {
@@ -113,7 +113,7 @@ type backupView struct {
 	Path  string    `json:"path"`
 	Taken time.Time `json:"taken"`
 	Index uint64    `json:"index,omitempty"`
-	Size  int64     `json:"size"` // without its files
+	Size  int64     `json:"size"` // excluding attachments
 }
 
 func newBackupList(std cli.Stdio) *cobra.Command {
@@ -143,7 +143,7 @@ The backups are not checked. To check them, run parleyd backup schedule.`,
 func printBackups(std cli.Stdio, list []listedBackup, asJSON bool) error {
 	views := []backupView{}
 	for _, b := range list {
-		taken, _ := time.Parse(backupTime, b.date) // no server gives a name without a date
+		taken, _ := time.Parse(backupTime, b.date) // generated names always have a valid date
 		views = append(views, backupView{b.name, b.path(), taken, b.index, b.size})
 	}
 	if asJSON {

@@ -34,7 +34,7 @@ func locateBackup(ctx context.Context, name string) (context.Context, string) {
 	return ctx, name
 }
 
-// explainUnopened adds a hint to the error for a scheduled backup that locateBackup did not find.
+// addNotFoundHint adds a hint to the error for a scheduled backup that locateBackup did not find.
 func explainUnopened(file string, err error) error {
 	if !errors.Is(err, fs.ErrNotExist) || !backupName.MatchString(file) {
 		return err

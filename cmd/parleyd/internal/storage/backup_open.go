@@ -13,10 +13,10 @@ import (
 	"parley/realnet/progress"
 )
 
-// openBackup opens a backup, which people know by name, and checks it. What is returned with it closes the file.
+// openBackup opens and validates a backup file, and returns a function that closes it. name is used in error messages.
 func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(), error) {
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
-		hint, _ := newestBackups(ctx, backupDirectory(file)) // the error is clear without them
+		hint, _ := newestBackups(ctx, backupDirectory(file)) // the hint is optional
 		return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s is a directory, and not a backup: nothing was changed",
 			name), cmp.Or(hint, "name the backup's file"))
 	}
@@ -27,7 +27,7 @@ func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(),
 	return readBackup(ctx, f, name)
 }
 
-// openAnyBackup is openBackup for what a person has named, which may be a stream. That is kept in scratch meanwhile.
+// openAnyBackup is like openBackup, but also accepts standard input or a pipe, which it spools to scratch.
 func openAnyBackup(ctx context.Context, file, scratch string) (*backup.Backup, func(), error) {
 	if !cli.IsStandardInput(file) && !cli.IsPipe(file) {
 		return openBackup(ctx, file, file)
@@ -40,13 +40,13 @@ func openAnyBackup(ctx context.Context, file, scratch string) (*backup.Backup, f
 	return readBackup(ctx, f, StreamName(file))
 }
 
-// readBackup is openBackup for a file that is open. It closes that if it fails.
+// readBackup is like openBackup, but for an open file. It closes the file on failure.
 func readBackup(ctx context.Context, f *os.File, name string) (*backup.Backup, func(), error) {
 	plain, f, err := openDecrypted(ctx, f, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	// their sum, then each row
+	// The rows are read twice: once for the checksum and once to decode them.
 	defer progress.From(ctx).Start("checking the backup", 2*backup.RowsSize(plain, plain.Size()), progress.Share)()
 	b, err := backup.Read(interruptible{ctx, plain}, plain.Size())
 	if err != nil {
@@ -56,8 +56,8 @@ func readBackup(ctx context.Context, f *os.File, name string) (*backup.Backup, f
 	return b, func() { _ = f.Close() }, nil
 }
 
-// withBackup has do work with a backup that was found good. What comes from standard input is kept in
-// scratch meanwhile.
+// withBackup opens and validates a backup from a file, stream or URL, and calls do with it. Streams and downloads are
+// spooled to scratch.
 func withBackup(ctx context.Context, file, scratch string, do func(*backup.Backup) error) error {
 	if bucket.IsURL(file) {
 		return withBucketBackup(ctx, file, scratch, do)

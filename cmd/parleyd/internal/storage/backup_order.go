@@ -14,18 +14,18 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 )
 
-// A backup's name has the date of a clock that may have been wrong. So the backups of one cluster are ordered by their
-// place in the log. A later date with an earlier place means a rollback, unless the server has seen its clock go back:
-// see BackupPlan.ahead.
+// The time in a backup's name comes from a clock that may have been wrong, so the backups of one cluster are ordered by
+// log index instead. A later time with a lower index indicates a rollback, unless the server saw its clock go
+// backwards: see BackupPlan.futureDated.
 
-// isInLog reports whether b is a whole backup of the present cluster, whatever its date is.
+// hasComparableIndex reports whether b is a verified backup of the current cluster, regardless of its date.
 func (f *backupFolder) isInLog(b *backupFile) bool {
 	return b.prefix == f.prefix && b.bad == nil && !b.readAt.IsZero()
 }
 
 func (p BackupPlan) isAhead(b *backupFile) bool { return strings.Contains(p.ahead, b.name) }
 
-// datedAhead returns the new value of plan.ahead, once the plan's last backup is made.
+// futureDatedNames returns the new value of plan.futureDated, after plan.last has been created.
 func (f *backupFolder) datedAhead(plan BackupPlan) string {
 	var names []string
 	for _, b := range f.files {
@@ -36,8 +36,8 @@ func (f *backupFolder) datedAhead(plan BackupPlan) string {
 	return strings.Join(names, " ")
 }
 
-// setAsideLostFuture renames the backups that are further in the log than one that was made later. The log will pass
-// them again, so only their names can keep them.
+// renamePreRollback adds preRollbackSuffix to each backup whose log index is higher than that of a later backup. The
+// log will eventually pass that index again, after which only the name protects the backup from pruning.
 func (f *backupFolder) setAsideLostFuture(ctx context.Context, plan BackupPlan) (err error) {
 	lowest := f.find(plan.last).head.Index
 	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
@@ -54,14 +54,15 @@ func (f *backupFolder) setAsideLostFuture(ctx context.Context, plan BackupPlan) 
 	return err
 }
 
-// orderByLog puts the backup that holds most first. Of two that hold the same, one with a trusted date comes first.
+// sortByLogIndex sorts the backups by descending log index. For equal indexes, a backup with a trusted date comes
+// first.
 func (f *backupFolder) orderByLog(plan BackupPlan) {
 	sortAmong(f.files, f.isInLog, func(a, b *backupFile) int {
 		return cmp.Or(cmp.Compare(b.head.Index, a.head.Index), falseFirst(plan.isAhead(a), plan.isAhead(b)))
 	})
 }
 
-// sortAmong sorts the chosen elements of a list stably, and leaves the others in their places.
+// sortSubset stably sorts the elements for which chosen is true, and leaves the others in place.
 func sortAmong[T any](list []T, chosen func(T) bool, compare func(a, b T) int) {
 	sorted := slices.DeleteFunc(slices.Clone(list), func(e T) bool { return !chosen(e) })
 	slices.SortStableFunc(sorted, compare)
@@ -83,11 +84,11 @@ func falseFirst(a, b bool) int {
 	return 1
 }
 
-// listedBackup is a scheduled backup of any server, which nobody has checked.
+// listedBackup is an unverified scheduled backup of any server.
 type listedBackup struct {
 	folder              backupStorage
 	name, cluster, date string
-	index               uint64 // 0: not known
+	index               uint64 // log index; 0 if unknown
 	size                int64
 }
 
@@ -96,7 +97,7 @@ func (b listedBackup) path() string { return b.folder.path(b.name) }
 func (b listedBackup) dir() string { return b.folder.path("") }
 
 func (b listedBackup) isInFuture() bool {
-	return b.date > time.Now().Add(time.Minute).UTC().Format(backupTime) // clocks differ a little
+	return b.date > time.Now().Add(time.Minute).UTC().Format(backupTime) // allow for clock skew
 }
 
 func listBackups(ctx context.Context, folder backupStorage) (found []listedBackup, err error) {
@@ -107,8 +108,9 @@ func listBackups(ctx context.Context, folder backupStorage) (found []listedBacku
 			continue
 		}
 		b := listedBackup{folder: folder, name: e.Name(), cluster: parts[2], date: parts[3], size: e.Size()}
-		if e.Mode().IsRegular() { // opening a pipe would hang
-			b.index, _ = backupfiles.Folder{Place: folder.Place()}.IndexOf(ctx, b.name) // without it, the date counts
+		if e.Mode().IsRegular() { // opening a FIFO would block
+			// On error, the backup is ordered by date.
+			b.index, _ = backupfiles.Folder{Place: folder.Place()}.IndexOf(ctx, b.name)
 		}
 		found = append(found, b)
 	}
@@ -129,8 +131,8 @@ func sortNewestFirst(found []listedBackup) {
 	}
 }
 
-// newestBackups is a hint for somebody who has named a folder in place of a backup. It is empty if there is no
-// scheduled one.
+// newestBackups returns a hint that lists a folder's newest backups, for a user who passed the folder instead of a
+// backup. It returns "" if there are no scheduled backups.
 func newestBackups(ctx context.Context, folder backupStorage) (string, error) {
 	found, err := listBackups(ctx, folder)
 	if err != nil || len(found) == 0 {

@@ -7,7 +7,8 @@ import (
 	"parley/realnet/backup"
 )
 
-// WithBackup opens and checks a backup, wherever it is, and finds its files: in it, beside it, and in the named places.
+// WithBackup opens and validates a backup from any location, and calls do with it and its attachment sources: the
+// backup itself or the folder next to it, and the named sources.
 func WithBackup(
 	ctx context.Context, file, scratch string, named []string, do func(*backup.Backup, backupfiles.Sources) error,
 ) error {

@@ -20,11 +20,11 @@ import (
 	"parley/realnet/backup"
 )
 
-// restoration is how a founder is made of a backup.
+// restoreFlags holds the flags of parleyd backup restore.
 type restoration struct {
 	setup.Founder
 	scratch      string
-	sources      []string // of files, beyond the backup's own
+	sources      []string // additional attachment sources
 	damaged      bool
 	withoutFiles bool
 }
@@ -140,7 +140,8 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 	})
 }
 
-// reportNextBackups says where the restored cluster's backups differ from what its operator may expect.
+// reportNextBackups warns about the location and encryption of the restored cluster's future backups, where they might
+// surprise the operator.
 func reportNextBackups(ctx context.Context, w io.Writer, file string, b *backup.Backup) {
 	if at, err := bucket.Parse(file); err == nil {
 		folder, _ := at.Split()
@@ -156,8 +157,8 @@ func reportNextBackups(ctx context.Context, w io.Writer, file string, b *backup.
 	}
 }
 
-// reportErasedSince says what a restore undoes. The backup cannot know whether anything was erased later,
-// so it says that always.
+// warnErasuresUndone warns that a restore brings back erased data. The warning is unconditional, because a backup can't
+// know what was erased after it.
 func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
 	fmt.Fprintf(w,
 		"warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
@@ -169,7 +170,7 @@ func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
 	}
 }
 
-// reportAccessSince says who can sign in to a restored cluster, and what company sign-in lacks there.
+// warnAccessRestored warns that a restore brings back revoked access, and lists the secrets that must be entered again.
 func reportAccessSince(w io.Writer, dir string, b *backup.Backup) {
 	fmt.Fprintf(w, "warning: whoever was shut out since then is back, with the roles, passwords, devices and tokens of that time. Repeat each\n"+
 		"offboarding, suspension, sign-out and revocation as soon as the server runs. This shows the accounts: %s\n",
@@ -184,7 +185,7 @@ func reportAccessSince(w io.Writer, dir string, b *backup.Backup) {
 	}
 }
 
-// hasDomain says that a cluster which begins with the backup serves a domain.
+// hasDomain reports whether the backed-up cluster has a domain configured.
 func hasDomain(b *backup.Backup) bool { return hasRows(b, "domain") }
 
 func hasRows(b *backup.Backup, table string) bool {

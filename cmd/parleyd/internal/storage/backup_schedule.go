@@ -24,32 +24,33 @@ import (
 	"parley/realnet"
 )
 
-// BackupPlan says where and how often a server makes backups. It comes from the server's own flags and from the
-// cluster's settings, and the flags win. The server remembers both.
+// BackupPlan specifies where and how often a server makes backups. It combines the cluster's settings with the server's
+// flags, which take precedence. The server persists both.
 type BackupPlan struct {
-	Dir   string // absolute, or the URL of a bucket; empty: it makes none
+	Dir   string // absolute path or bucket URL; empty if backups are off
 	every realnet.Lifetime
 	keep  int
 
-	recipient string // the cluster's setting backup-recipient; empty: backups are not encrypted
+	recipient string // the backup-recipient setting; empty for no encryption
 
 	own, cluster backupChoice
-	formerDir    string // own.dir before this start; it stays remembered while the new folder fails
+	formerDir    string // fromFlags.dir before this start; kept while the new folder fails
 
-	// These two show that the folder has lost something, also after a restart.
-	last  string // the name of the latest backup
-	mount string // the mount point of the disk that has it
+	// last and lastMountPoint are persisted, so that a lost backup or unmounted disk is detected even after a restart.
+	last  string // name of the latest backup
+	mount string // mount point of the disk that holds it
 
-	ahead string // the names of backups that are dated after one that was made later, with spaces between them
+	ahead string // space-separated backups dated later than one created after them
 }
 
-// backupChoice is what a server or its cluster asks for, as a command line has it. Empty: nothing.
+// scheduleSettings is the schedule requested by a server or its cluster, in command-line syntax. An empty field is
+// unset.
 type backupChoice struct{ dir, every, keep string }
 
 var defaultPlan = BackupPlan{every: realnet.Lifetime(24 * time.Hour), keep: chat.DefaultBackupKeep}
 
-// defaultBackupFolder is for a server that was given none. Only the data directory is sure to be writable, and to
-// outlast a container. The service has a folder of its own.
+// defaultBackupFolder returns the backup folder for a server without --backups. It is inside the data directory, which
+// is the only place certain to be writable and to outlive a container. The system service has its own folder instead.
 func defaultBackupFolder(data string) string {
 	if whole, err := setup.Absolute(data); err == nil {
 		data = whole
@@ -59,7 +60,7 @@ func defaultBackupFolder(data string) string {
 
 const clusterRecipient = "cluster-backup-recipient"
 
-// clusterBackups is the cluster's schedule, as changes for recallPlan.
+// clusterScheduleSettings converts the cluster's backup settings into changes for loadPlan.
 func clusterBackups(s chat.Settings) setup.Remembered {
 	return setup.Remembered{
 		"cluster-backup-every": cli.Either(s.BackupEverySec == 0, "", fmt.Sprint(s.BackupEverySec, "s")),
@@ -67,7 +68,7 @@ func clusterBackups(s chat.Settings) setup.Remembered {
 	}
 }
 
-// recallPlan gives the plan of the server in data, after some changes.
+// loadPlan returns the server's plan, computed from its remembered settings with changes applied.
 func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 	old, err := setup.Recall(data)
 	r := old.With(changes)
@@ -118,7 +119,7 @@ func (p BackupPlan) save(data string) error {
 	})
 }
 
-// origin says who has asked for the plan, and how to end it.
+// origin explains where the plan comes from and how to change it.
 func (p BackupPlan) origin() string {
 	switch {
 	case p.own.dir == setup.Off:
@@ -131,15 +132,15 @@ func (p BackupPlan) origin() string {
 	return "this server remembers its flags; --backups off ends them, and --backups default follows the cluster"
 }
 
-// Schedule is the part of serve that makes backups.
+// Schedule runs the scheduled backups of parleyd serve.
 type Schedule struct {
-	given BackupPlan       // what the flags are parsed into
-	flags setup.Remembered // those that were given
+	given BackupPlan       // destination for flag parsing
+	flags setup.Remembered // the flags that were passed
 	backupState
 	leftovers atomic.Pointer[[]string] // see watchFormerFolders
 }
 
-// AddFlags declares the flags of serve for backups.
+// AddFlags adds the backup flags to the serve command.
 func (s *Schedule) AddFlags(cmd *cobra.Command) {
 	s.given = defaultPlan
 	cmd.Flags().StringVar(&s.given.Dir, "backups", "",
@@ -149,7 +150,7 @@ func (s *Schedule) AddFlags(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&s.given.keep, "backup-keep", s.given.keep, "keep the newest `N` scheduled backups (remembered)")
 }
 
-// Check takes the flags that were given. Each changes its own part of the plan.
+// Check validates and records the flags that were passed. Each flag overrides only its own part of the plan.
 func (s *Schedule) Check(flags *pflag.FlagSet) error {
 	s.flags = setup.Remembered{}
 	switch dir := s.given.Dir; {
@@ -183,22 +184,23 @@ func (s *Schedule) Check(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// CheckFolder refuses flags that would change a schedule which the server in data does not have. Those that it
-// remembers pass: the cluster may have ended its schedule, and a service gives the same flags at each start.
+// CheckFolder rejects --backup-every and --backup-keep if the server has no backup folder. Values that the server
+// already remembers are accepted, because the cluster may have disabled its schedule while a service passes the same
+// flags at every start.
 func (s *Schedule) CheckFolder(data string) error {
 	old, _ := setup.Recall(data)
 	isNew := func(name string) bool { return s.flags[name] != "" && s.flags[name] != old[name] }
 	if !isNew("backup-every") && !isNew("backup-keep") {
 		return nil
 	}
-	if plan, _ := LastKnownPlan(data, s.flags); plan.Dir == "" { // --backups also mends a damaged one
+	if plan, _ := LastKnownPlan(data, s.flags); plan.Dir == "" { // passing --backups also repairs a corrupt plan
 		return cli.Usage("say where backups go: --backups DIR")
 	}
 	return nil
 }
 
-// LastKnownPlan is recallPlan for a server that may not have run yet. That one knows the settings which
-// the cluster began with.
+// LastKnownPlan is like loadPlan, but also works for a server that has never run, in which case it uses the cluster's
+// initial settings.
 func LastKnownPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 	if home, err := realnet.LoadHome(data); err == nil && !cli.Exists(data, "lives") {
 		changes = changes.With(clusterBackups(home.Settings))
@@ -206,7 +208,7 @@ func LastKnownPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 	return recallPlan(data, changes)
 }
 
-// Remember keeps the flags for the first start of the server in data.
+// Remember persists the flags for the server's first start.
 func (s *Schedule) Remember(data string) error {
 	if err := s.CheckFolder(data); err != nil || len(s.flags) == 0 {
 		return err
@@ -218,8 +220,8 @@ func (s *Schedule) Remember(data string) error {
 	return cli.ExplainDataError(data, plan.save(data))
 }
 
-// Run makes backups of the server in data until ctx ends, and begins anew when the cluster's schedule changes. That
-// server is open, so a start that is refused changes no plan.
+// Run makes scheduled backups until ctx is done, and restarts the scheduler whenever the cluster's backup settings
+// change. It takes an open server, so that a failed start never changes the remembered plan.
 func (s *Schedule) Run(ctx context.Context, data string, server *realnet.Server, log *slog.Logger) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -237,7 +239,7 @@ func (s *Schedule) Run(ctx context.Context, data string, server *realnet.Server,
 			}
 		}
 		catchUp := func() {
-			_, _ = cli.ReadSettings(planned, data) // the backup reports a missing majority
+			_, _ = cli.ReadSettings(planned, data) // the backup itself reports a missing majority
 			endIfChanged()
 		}
 		following.Go(func() { s.follow(planned, data, s.flags.With(cluster), server.Settings, catchUp, log) })
@@ -252,7 +254,7 @@ func (s *Schedule) Run(ctx context.Context, data string, server *realnet.Server,
 	}
 }
 
-// follow carries out one plan.
+// runPlan runs the scheduler for one plan until ctx is done.
 func (s *Schedule) follow(
 	ctx context.Context, data string, changes setup.Remembered, settings func() chat.Settings,
 	catchUp func(), log *slog.Logger,
@@ -287,7 +289,7 @@ func (s *Schedule) follow(
 			plan.every.String(), "keep", plan.keep)
 		scheduler := newScheduler(data, home, plan, &s.backupState, log)
 		scheduler.settings = settings
-		// a server that joins begins with the settings that the cluster was founded with
+		// A joining server starts with the cluster's initial settings, so catch up before the first backup.
 		if plan.own.dir == "" && plan.last == "" {
 			scheduler.report()
 			catchUp()
@@ -320,7 +322,7 @@ their checksums, so no key is needed.`,
 	return cmd
 }
 
-// planOf returns the plan of the server in data, for a command.
+// planOf loads the server's configuration and backup plan. command is used in the usage error.
 func planOf(data, command string) (home *realnet.Home, plan BackupPlan, err error) {
 	if data == "" {
 		return nil, plan, cli.Usage("%s needs --data DIR", command)

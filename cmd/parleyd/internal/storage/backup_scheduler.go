@@ -22,8 +22,8 @@ import (
 	"parley/realnet"
 )
 
-// scheduler carries out a plan. Each second it looks at the folder, makes a backup if one is due, and reports to
-// status. It trusts no backup that it has not read.
+// scheduler executes a BackupPlan. Every second it scans the folder, creates a backup if one is due and publishes its
+// status. A backup counts only after the scheduler has read and verified it.
 type scheduler struct {
 	data   string
 	plan   BackupPlan
@@ -35,43 +35,43 @@ type scheduler struct {
 	free   func(path string) (bytes int64, known bool)
 
 	settings   func() chat.Settings
-	recipients *backupcrypt.Recipients // of the plan; nil: backups are not encrypted
+	recipients *backupcrypt.Recipients // parsed from the plan; nil for no encryption
 	sameDisk   bool                    // the folder is on the server's own disk
 
-	saved   BackupPlan // what the server's directory has
-	unsaved error      // why that is not the plan
-	failed  error      // the last attempt, or the pruning after it
-	blocked error      // why no attempt can be made
+	saved   BackupPlan // the plan as last persisted
+	unsaved error      // why the current plan couldn't be persisted
+	failed  error      // from the last attempt, or the pruning after it
+	blocked error      // why no attempt is possible; nil if one is
 
-	lost backupLoss // is reported until a backup is made that replaces none
+	lost backupLoss // reported until the next backup that isn't a replacement
 
 	files sharedFiles
 
-	pause   time.Duration // between attempts. It doubles while they fail, or while their files vanish
+	pause   time.Duration // doubles while attempts fail or their backups disappear
 	retryAt time.Time
-	lookAt  time.Time // a bucket is not listed again before, because each request costs money
+	lookAt  time.Time // earliest next listing of a bucket, where requests cost money
 }
 
-// backupLoss is the latest backup, after it went bad.
+// backupLoss records that the latest backup went missing or became corrupt.
 type backupLoss struct {
 	name, why string
-	folder    bool // the whole folder was gone, or is on another disk
+	folder    bool // the whole folder was missing, or is on a different disk
 }
 
 const (
-	retryBackup   = 10 * time.Minute // the longest pause
-	retryMajority = 30 * time.Second // the same while the server has no majority: such attempts write nothing
+	retryBackup   = 10 * time.Minute // upper bound for retryDelay
+	retryMajority = 30 * time.Second // lower cap without a majority, since those attempts write nothing
 
-	listBucket  = 10 * time.Minute // between two looks at a bucket
-	retryBucket = 30 * time.Second // the same after one that has failed
-	listCopies  = 6 * time.Hour    // between two listings of its files, which take up to 257 requests
+	listBucket  = 10 * time.Minute // time between bucket listings
+	retryBucket = 30 * time.Second // time until the next listing after a failure
+	listCopies  = 6 * time.Hour    // each check takes up to 257 bucket requests
 
-	serverRoom = 64 << 20 // bytes that a server wants free on its disk
+	serverRoom = 64 << 20 // free space that a server needs on its disk
 
-	slowestDisk = 256 << 10        // bytes a second; a disk that does less is said to hang
-	diskAnswers = 10 * time.Second // and so is one that takes longer to begin
-	rereadRate  = 64 << 10         // bytes a second that are spent on finding decay
-	readPerLook = 64 << 20         // bytes after which a look begins no further file
+	slowestDisk = 256 << 10        // bytes per second; a slower disk is reported as hung
+	diskAnswers = 10 * time.Second // time allowed for any disk operation, regardless of size
+	rereadRate  = 64 << 10         // bytes per second reread to detect bit rot
+	readPerLook = 64 << 20         // a scan starts no further backup after reading this much
 )
 
 func newScheduler(data string, home *realnet.Home, plan BackupPlan, state *backupState, log *slog.Logger) *scheduler {
@@ -79,12 +79,12 @@ func newScheduler(data string, home *realnet.Home, plan BackupPlan, state *backu
 		now: time.Now, free: realnet.FreeSpace}
 	s.create = s.runCreate
 	s.settings = chat.DefaultSettings
-	s.recipients, _ = parseRecipients(plan.recipient) // follow has checked it
+	s.recipients, _ = parseRecipients(plan.recipient) // validated by runPlan
 	return s
 }
 
 func (s *scheduler) run(ctx context.Context) {
-	s.report() // before the folder is touched: it may hang
+	s.report() // report first, because accessing the folder may hang
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for ctx.Err() == nil {
@@ -118,9 +118,10 @@ func (s *scheduler) step(ctx context.Context) {
 	}
 }
 
-// lookAtBucket is look, if it is time for that.
+// scanBucketIfDue calls scanFolder, at most once per bucketScanInterval or backup interval unless the last scan failed.
 func (s *scheduler) lookAtBucket(ctx context.Context) {
-	if wait := s.lookAt.Sub(s.now()); wait > 0 && wait <= listBucket { // else the clock was set back
+	// A longer wait means that the clock was set back.
+	if wait := s.lookAt.Sub(s.now()); wait > 0 && wait <= listBucket {
 		return
 	}
 	s.look(ctx)
@@ -131,7 +132,7 @@ func (s *scheduler) lookAtBucket(ctx context.Context) {
 	s.lookAt = s.now().Add(min(pause, time.Duration(s.plan.every)))
 }
 
-// look finds out what the folder holds, and what has become of the latest backup.
+// scanFolder lists and verifies the folder's backups, and detects whether the latest one has been lost.
 func (s *scheduler) look(ctx context.Context) {
 	before := slices.DeleteFunc(slices.Clone(s.folder.files), func(b *backupFile) bool { return !b.intact(s.now()) })
 	done := s.expect(0, s.plan.Dir+" does not answer")
@@ -154,10 +155,10 @@ func (s *scheduler) look(ctx context.Context) {
 			s.log.Warn("an earlier backup is lost", "file", s.folder.path(b.name), "why", why)
 		}
 	}
-	if slices.Contains(s.folder.inherited, s.plan.last) { // it is there, but of the cluster before a recover
+	if slices.Contains(s.folder.inherited, s.plan.last) { // it still exists, but predates a recover
 		s.plan.last = ""
 	}
-	// of an older version, or from before --backups off
+	// Adopt a backup made by an older version, or before --backups off.
 	if b := s.folder.newestGood(now); b != nil && s.plan.last == "" {
 		s.plan.last = b.name
 	}
@@ -165,7 +166,7 @@ func (s *scheduler) look(ctx context.Context) {
 	var blocked error
 	if why := s.folder.find(s.plan.last).damage(now); why == "" {
 		s.plan.mount = mount
-		if s.lost.name == s.plan.last { // it is back
+		if s.lost.name == s.plan.last { // the lost backup has reappeared
 			s.lost = backupLoss{}
 			s.failed = nil
 		}
@@ -179,7 +180,7 @@ func (s *scheduler) look(ctx context.Context) {
 	s.block(blocked)
 }
 
-// block says why no attempt can be made; nil: one can.
+// setBlocked records and logs the reason why no backup can be attempted. nil clears it.
 func (s *scheduler) block(why error) {
 	if why != nil && fmt.Sprint(why) != fmt.Sprint(s.blocked) {
 		s.log.Error("the backup has failed", "err", why)
@@ -187,8 +188,8 @@ func (s *scheduler) block(why error) {
 	s.blocked = why
 }
 
-// readFiles reads files that are new or have changed. It reads the others again from time to time, because decay
-// changes no date. A bucket looks for decay itself.
+// verifyDueBackups verifies new and changed backups. It also rereads the others periodically, because bit rot doesn't
+// change a file's modification time. That is skipped for buckets, which do their own scrubbing.
 func (s *scheduler) readFiles(ctx context.Context) {
 	var total, read int64
 	for _, b := range s.folder.files {
@@ -207,9 +208,9 @@ func (s *scheduler) readFiles(ctx context.Context) {
 	}
 }
 
-// obstacle says why no backup may go into a folder that lacks the latest one. listed is the result of reading the
-// folder, and mount is where its disk is mounted. Backups below an empty mount point would fill the wrong disk, and
-// vanish at the next mount.
+// checkFolderUsable returns the reason why no backup may be written to a folder that lacks the latest one, or nil.
+// listed is the error from listing the folder, and mount is its current mount point. Backups written under the mount
+// point of an unmounted disk would fill the wrong disk and be hidden by the next mount.
 func (s *scheduler) obstacle(listed error, mount string) error {
 	const otherwise = "or start the server with another --backups DIR"
 	dir := s.plan.Dir
@@ -239,7 +240,8 @@ func (s *scheduler) obstacle(listed error, mount string) error {
 	return nil
 }
 
-// attempt makes a backup, and deletes the oldest once it has read the new one in its place.
+// attemptBackup creates a backup, verifies it under its final name and only then prunes old backups. replaces is true
+// if it replaces a lost backup.
 func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
 	done := s.expect(3*DirSize(filepath.Join(s.data, "store"))+DirSize(filepath.Join(s.data, "files")),
 		"the backup into "+s.plan.Dir+" does not end")
@@ -275,7 +277,7 @@ func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
 	s.plan.mount = mountPoint(s.plan.Dir)
 	s.failed = nil
 	s.plan.ahead = s.folder.datedAhead(s.plan)
-	s.save() // before the one that it names is deleted
+	s.save() // persist the new name before pruning the previous backup
 	if err := s.folder.prune(ctx, s.plan, s.now()); err != nil {
 		s.failed = fmt.Errorf("old backups pile up: %w", err)
 		s.log.Error("an old backup cannot be deleted", "err", err)
@@ -288,8 +290,8 @@ func (s *scheduler) attempt(ctx context.Context, name string, replaces bool) {
 	s.log.Info("backup made and verified", "file", s.folder.path(name))
 }
 
-// leavesRoom keeps a backup from filling the server's own disk: the server would refuse files, and then messages.
-// A backup that is encrypted, or goes to a bucket, is verified on that disk too.
+// checkFreeSpace fails if a backup would fill the server's own disk, which would make the server reject uploads and
+// then messages. Encrypted and bucket backups are also staged and verified on that disk.
 func (s *scheduler) leavesRoom() error {
 	free, known := s.free(s.data)
 	needed := 4*DirSize(filepath.Join(s.data, "store")) + serverRoom
@@ -307,7 +309,7 @@ func (s *scheduler) leavesRoom() error {
 		cli.Size(needed).Rounded())
 }
 
-// confirm reads a new backup under its name.
+// verifyNewBackup reads a new backup back under its final name.
 func (s *scheduler) confirm(ctx context.Context, name string) error {
 	if err := s.folder.list(ctx); err != nil {
 		return err
@@ -322,8 +324,8 @@ func (s *scheduler) confirm(ctx context.Context, name string) error {
 	return nil
 }
 
-// runCreate runs backup create as a process of its own. So its memory is not the server's, and a write that hangs
-// cannot keep the server from ending.
+// runCreate runs backup create in a child process, so that its memory is separate from the server's and a hung write
+// can't prevent the server from exiting.
 func (s *scheduler) runCreate(ctx context.Context, file string) error {
 	args := []string{"backup", "create", "--data=" + s.data, "--scheduled"}
 	if s.recipients != nil {
@@ -341,14 +343,15 @@ func (s *scheduler) runCreate(ctx context.Context, file string) error {
 	return &cli.Error{Code: code, Err: errors.New(why)}
 }
 
-// runSelf is the operating system's host.Host.RunSelf. If the child fails without output, the output is the error.
+// runSelf is the default implementation of host.Host.RunSelf. If the child fails without output, the error's text is
+// returned as the output.
 func runSelf(ctx context.Context, args []string) (output []byte, code int) {
 	self, err := os.Executable()
 	if err != nil {
 		return []byte(err.Error()), -1
 	}
 	cmd := exec.CommandContext(ctx, self, args...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it removes its files
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // let the child remove its temporary files
 	cmd.WaitDelay = time.Second
 	output, err = cmd.CombinedOutput()
 	if err == nil {
@@ -357,9 +360,10 @@ func runSelf(ctx context.Context, args []string) (output []byte, code int) {
 	return []byte(cmp.Or(string(output), err.Error())), cmp.Or(cmd.ProcessState.ExitCode(), -1)
 }
 
-// expect warns if work on so many bytes takes too long. Call done when it has ended.
+// warnIfSlow starts a watchdog for a disk operation on the given number of bytes. If done isn't called in time, the
+// warning is logged and shown in the status.
 func (s *scheduler) expect(bytes int64, what string) (done func()) {
-	if s.folder.inBucket() { // its calls end by themselves
+	if s.folder.inBucket() { // bucket requests have their own timeouts
 		return func() {}
 	}
 	limit := diskAnswers + time.Duration(bytes/slowestDisk)*time.Second
@@ -373,7 +377,8 @@ func (s *scheduler) expect(bytes int64, what string) (done func()) {
 	}
 }
 
-// newFolderFails says that the folder was given at this start, and cannot take a backup. It may be a typo.
+// newFolderFails reports whether the folder was first specified at this start and can't accept a backup, which suggests
+// a typo.
 func (s *scheduler) newFolderFails() bool {
 	exit, _ := errors.AsType[*cli.Error](s.failed)
 	noMajority := exit != nil && exit.Code == cli.ExitNobody
@@ -398,7 +403,8 @@ func (s *scheduler) save() {
 	s.unsaved = err
 }
 
-// report saves the plan, and tells status what is known.
+// report persists the plan and publishes the backup status.
+//
 // A lost or overmounted folder is a problem until the next regular backup or a restart. A bad latest backup (deleted,
 // corrupt, replaced or future-dated) is a problem until it is replaced. A bad earlier backup is only a note.
 func (s *scheduler) report() {
@@ -430,10 +436,11 @@ func (s *scheduler) report() {
 			"the earlier backups in "+s.plan.Dir+
 				" are gone, and a new one was made. Check that this is the right disk. "+
 				"This warning ends with the next backup or restart")
-	case s.folder.find(s.lost.name) == nil: // else the folder's notes cover it
+	case s.folder.find(s.lost.name) == nil: // otherwise statusNotes already covers it
 		r.notes = append(r.notes, lost+". A new one was made")
 	}
-	if s.sameDisk { // also after a replacement or a restore, which forget --backups
+	// This also happens after a server is replaced or restored, because both forget --backups.
+	if s.sameDisk {
 		r.notes = append(r.notes,
 			"they are on the server's own disk, and are lost with it. --backups takes another disk, or a bucket")
 	} else if s.folder.inBucket() && s.recipients == nil {

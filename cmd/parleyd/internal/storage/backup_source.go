@@ -20,14 +20,16 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// A backup comes from the running server, which asks a majority how far it must reach, or from that server's files.
+// This file obtains the snapshot for a backup. It comes either from the running server, which asks a majority for the
+// index that the snapshot must reach, or directly from the server's data directory.
 
-// majorityLimit is how long a server may take to hear from a majority. An election takes less.
+// majorityTimeout is how long a server may take to hear from a majority. It is longer than an election.
 const majorityLimit = 5 * time.Second
 
 const aloneCaveat = "no majority was asked, so another server may have more: back up each one that is left\n"
 
-// fetch gives take the server's rows. If they come from its files, end says where those end.
+// fetch passes a snapshot of the server's rows to take. If the snapshot was read from the data directory, end describes
+// where its log ends.
 func (c *creation) fetch(
 	ctx context.Context, home *realnet.Home, scratch string, take realnet.TakeSnapshot,
 ) (end string, err error) {
@@ -40,13 +42,16 @@ func (c *creation) fetch(
 	}
 	if c.alone && adminsocket.IsOpen(ctx, c.data) {
 		err = realnet.ReadWholeRunning(ctx, c.data, scratch, fromFiles(cli.Either(home.Alone(), "", aloneCaveat)))
-		if !errors.Is(err, sqlite.ErrChanging) { // a server that keeps writing has a majority, and can be asked
+		// A server that keeps writing has a majority, so request the snapshot from it instead.
+		if !errors.Is(err, sqlite.ErrChanging) {
 			return end, c.refuse(err)
 		}
 	}
 	err = c.ask(ctx, home, take)
 	if cli.NoRoomForSnapshot(err) {
-		if home.Alone() { // its files have all that was acknowledged, and people want a backup before they erase
+		// A single server's files contain every acknowledged write, and operators want a backup before they erase data
+		// to free space.
+		if home.Alone() {
 			err = realnet.ReadWholeRunning(ctx, c.data, scratch, fromFiles(""))
 			if !errors.Is(err, sqlite.ErrChanging) {
 				return end, c.refuse(err)
@@ -56,14 +61,15 @@ func (c *creation) fetch(
 			fmt.Errorf("no backup was made: the disk of %s has no room for a copy of the server's rows", c.data),
 			"make room there, or stop the server and give this command again: then it needs no room on that disk")
 	}
-	// the schedule must not lock the store of a server that restarts
+	// A scheduled backup must not lock the store, because the server may be restarting.
 	if errors.Is(err, realnet.ErrNotRunning) && !c.scheduled {
 		err = c.refuse(realnet.ReadWhole(ctx, c.data, scratch, fromFiles(whoHasMore(home))))
 	}
 	return end, err
 }
 
-// refuse leaves a full disk to the caller, who knows which one it is.
+// explainReadError adds advice to an error from reading the data directory. A disk-full error is left to the caller,
+// which knows which disk is full.
 func (c *creation) refuse(err error) error {
 	if realnet.DiskFull(err) {
 		return err
@@ -71,7 +77,8 @@ func (c *creation) refuse(err error) error {
 	return cli.ExplainDataError(c.data, err)
 }
 
-// ask has the running server give its rows to take, and gives up as soon as it is clear that they will not come.
+// requestSnapshot asks the running server for a snapshot and passes it to take. It gives up as soon as it is clear that
+// the server can't provide one.
 func (c *creation) ask(ctx context.Context, home *realnet.Home, take realnet.TakeSnapshot) error {
 	defer ShowSnapshotProgress(ctx, c.data, filepath.Join(c.data, "store"))()
 	var watcher sync.WaitGroup
@@ -93,14 +100,15 @@ func (c *creation) ask(ctx context.Context, home *realnet.Home, take realnet.Tak
 	return err
 }
 
-// watch returns when the server cannot give a backup, or when ctx ends. A large snapshot takes minutes to begin, so
-// silence tells nothing. Instead watch reads the settings, which needs a majority as a backup does.
+// watchServer returns an error once the server can't provide a backup, or nil when ctx is done. A large snapshot can
+// take minutes to start, so silence proves nothing. Instead it probes by reading the settings, which needs a majority
+// just as a backup does.
 func (c *creation) watch(ctx context.Context, home *realnet.Home, arriving *atomic.Bool) error {
 	for told := false; ; {
 		begin := time.Now()
 		probe, cancel := context.WithTimeout(ctx, majorityLimit)
 		_, err := realnet.ReadSettings(probe, c.data)
-		// version 0.1 does not know the question, and says so at once
+		// Only a slow failure counts, because version 0.1 rejects this request immediately.
 		late := err != nil && time.Since(begin) > majorityLimit/2
 		<-probe.Done()
 		cancel()
@@ -110,7 +118,7 @@ func (c *creation) watch(ctx context.Context, home *realnet.Home, arriving *atom
 		if !late {
 			continue
 		}
-		keys, _ := realnet.ReadKeys(c.data) // without them any key is taken
+		keys, _ := realnet.ReadKeys(c.data) // on error, any server key is accepted
 		switch v := status.AskOne(ctx, home.Address(home.ID), keys); {
 		case v.Health == "down":
 			return c.noAnswer(home, "runs, but does not answer: is its process stopped, or does its disk hang?")

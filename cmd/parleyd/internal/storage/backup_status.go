@@ -10,26 +10,26 @@ import (
 	"parley/realnet/wire"
 )
 
-// backupState is how the scheduler tells status and metrics about backups. Reading it never waits for a disk.
+// backupState publishes the scheduler's state for parleyd status and metrics. Reading it never blocks on a disk.
 type backupState struct {
-	report  atomic.Pointer[backupReport] // nil: there is no schedule
-	waiting atomic.Pointer[diskWait]     // nil: the scheduler does not wait for the folder
+	report  atomic.Pointer[backupReport] // nil if there is no schedule
+	waiting atomic.Pointer[diskWait]     // nil unless the scheduler is waiting for the disk
 }
 
 type backupReport struct {
 	every    realnet.Lifetime
-	newest   time.Time // of the newest good backup; zero: there is none
-	problems []string  // they make status exit with 1, and set parley_backup_failed
-	notes    []string  // status only prints them
+	newest   time.Time // time of the newest good backup; zero if there is none
+	problems []string  // make status exit with 1, and set parley_backup_failed
+	notes    []string  // informational only
 }
 
-// diskWait is work that becomes a problem unless it ends in time.
+// diskWait is a disk operation in progress, which is reported as a problem if it doesn't finish in time.
 type diskWait struct {
 	until   time.Time
 	warning string
 }
 
-// Status is nil without a schedule.
+// Status returns the backup status, or nil if there is no schedule.
 func (s *backupState) Status() *wire.BackupStatus { return s.statusAt(time.Now()) }
 
 func (s *backupState) statusAt(now time.Time) *wire.BackupStatus {

@@ -41,7 +41,8 @@ FILE can be a path, a name from parleyd backup list, an S3 URL, or - for standar
 func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sources []string) error {
 	ctx, file = locateBackup(ctx, file)
 	places := []string{TempDir(scratch)}
-	if scratch == "" && accessOf(ctx).identities == nil { // nothing unencrypted goes beside an encrypted backup
+	// Use the backup's directory only without --identity, so that no plaintext is written next to an encrypted backup.
+	if scratch == "" && accessOf(ctx).identities == nil {
 		places = []string{filepath.Dir(file), os.TempDir()}
 	}
 	return withBackup(ctx, file, scratch, func(b *backup.Backup) error {

@@ -70,7 +70,8 @@ func readOutside(ctx context.Context, data string) (home *realnet.Home, o realne
 	return home, o, err
 }
 
-// tryBucket fails unless the server in data can use a bucket. The server's environment may differ from the command's.
+// testBucket fails unless the running server can use a bucket. The server runs the test itself, because its environment
+// may differ from the command's.
 func tryBucket(ctx context.Context, data, url string, write bool) error {
 	ctx, stop := context.WithTimeout(ctx, 2*time.Minute)
 	defer stop()
@@ -97,7 +98,8 @@ func chooseBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool)
 	}
 	next := chat.Bucket{URL: url, Folder: cmp.Or(o.Bucket.Folder, "parley-"+strings.ToLower(rand.Text()[:12])),
 		Epoch: home.Epoch}
-	if o.BucketInherited { // also for another URL: that may be another name of the same bucket
+	// Ask even for a different URL, which could be an alias of the same bucket.
+	if o.BucketInherited {
 		if err := tryBucket(ctx, data, next.Place(), false); err != nil {
 			return err
 		}
@@ -137,7 +139,7 @@ func leaveBucket(ctx context.Context, io cli.Stdio, data string) error {
 	if err != nil {
 		return err
 	}
-	if o.Bucket.URL != "" { // the epoch stays: this confirms no restore
+	if o.Bucket.URL != "" { // keep the epoch, so that this doesn't confirm a restore
 		if err := cli.Operate(ctx, data, chat.SetBucket{Folder: o.Bucket.Folder, Epoch: o.Bucket.Epoch}); err != nil {
 			return err
 		}
@@ -168,7 +170,7 @@ func showBucket(ctx context.Context, io cli.Stdio, data string) error {
 			"this cluster was restored, so it only reads there, and keeps its files on its disks. If it replaces the old one: %s\n",
 			cli.DirOf(data).Command("parleyd confirm-restore"))
 	}
-	keys, _ := realnet.ReadKeys(data) // without them the servers tell no details
+	keys, _ := realnet.ReadKeys(data) // without keys, the servers omit the details
 	if v := status.AskWithKeys(ctx, status.AddressesOf(home), keys); !v.PrintBucket(io.Out) {
 		needsKey := slices.ContainsFunc(v.Members, func(m status.MemberView) bool {
 			return m.Files != nil && bucket.AboutCredentials(m.Files.BucketError)

@@ -21,8 +21,8 @@ import (
 	"parley/realnet/progress"
 )
 
-// toBucket makes a scheduled backup in a bucket. Its rows are written and verified in the server's directory first.
-// Files go straight to the bucket, so they need no room here.
+// toBucket creates a scheduled backup in a bucket. The rows are first written and verified in the data directory.
+// Attachments are uploaded directly, so they need no local space.
 func (c *creation) toBucket(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
 	at, err := bucket.Parse(c.file)
 	if err != nil {
@@ -47,11 +47,12 @@ func (c *creation) toBucket(ctx context.Context, io cli.Stdio, home *realnet.Hom
 const keptBackupsWarning = "the bucket keeps deleted objects as old versions, so pruned backups stay there. " +
 	status.KeptVersionsRemedy
 
-// probeDeletion lets a bucket show whether it keeps what is deleted, long before the first backup is pruned.
+// probeDeletion writes and deletes a small object to find out whether the bucket keeps deleted versions, long before
+// the first backup is pruned.
 func (f *backupFolder) probeDeletion(ctx context.Context) {
 	if name := "parley-probe-" + f.prefix + "delete"; f.inBucket() &&
 		f.Place().Put(ctx, name, 1, strings.NewReader("x")) == nil {
-		_ = f.Place().Remove(ctx, name) // pruning reports a key that may not delete
+		_ = f.Place().Remove(ctx, name) // pruning will report a missing delete permission
 	}
 }
 
@@ -80,7 +81,7 @@ func uploadBackup(ctx context.Context, to *bucket.Bucket, name, draft string) er
 	return to.Put(ctx, name, info.Size(), f)
 }
 
-// withBucketBackup is withBackup for a URL. The backup is kept in scratch meanwhile.
+// withBucketBackup implements withBackup for a URL, by downloading the backup to scratch.
 func withBucketBackup(ctx context.Context, url, scratch string, do func(*backup.Backup) error) error {
 	at, err := bucket.Parse(url)
 	if err != nil {
@@ -126,7 +127,8 @@ func downloadBackup(ctx context.Context, from *bucket.Bucket, name, file string)
 	return scratchError(err, filepath.Dir(file), sizes[name]+roomToRestore(sizes[name]))
 }
 
-// nameABackup fails, and lists the newest backups of a folder. It chooses none: all founders must begin with the same.
+// chooseBackupError returns an error that lists a folder's newest backups. It doesn't pick one automatically, because
+// all servers of the new cluster must restore the same backup.
 func nameABackup(ctx context.Context, folder bucket.Location, why error) error {
 	hint, err := newestBackups(ctx, backupBucket{bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).data))})
 	if err != nil {
@@ -139,7 +141,7 @@ func nameABackup(ctx context.Context, folder bucket.Location, why error) error {
 	return cli.Fail(cli.ExitUsage, why, hint)
 }
 
-// backupBucket is the backupStorage of a folder in a bucket.
+// backupBucket is a backupStorage in a bucket.
 type backupBucket struct{ *bucket.Bucket }
 
 func (b backupBucket) path(name string) string { return b.Location().Join(name).String() }
@@ -154,7 +156,7 @@ func (b backupBucket) entries(ctx context.Context) (list []fs.FileInfo, err erro
 	return list, err
 }
 
-// unreadError says that the bucket has failed to give a backup. Nothing is known against the backup itself.
+// bucketReadError means that a backup could not be downloaded. It doesn't imply that the backup is corrupt.
 type unreadError struct{ error }
 
 func (b backupBucket) readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error) {
@@ -170,7 +172,7 @@ func (b backupBucket) rename(ctx context.Context, info fs.FileInfo, to string) e
 	return b.Remove(ctx, info.Name())
 }
 
-// objectInfo shows an object as a regular file.
+// objectInfo adapts a bucket object to fs.FileInfo, as a regular file.
 type objectInfo struct{ entry place.Entry }
 
 func (o objectInfo) Name() string     { return o.entry.Name }
@@ -180,12 +182,12 @@ func (objectInfo) ModTime() time.Time { return time.Time{} }
 func (objectInfo) IsDir() bool        { return false }
 func (objectInfo) Sys() any           { return nil }
 
-// objectReader is an io.ReaderAt for one goroutine that reads mostly forwards. To go back, it begins the
-// download again.
+// objectReader is an io.ReaderAt over a download, for a single goroutine that mostly reads forwards. Reading backwards
+// restarts the download.
 type objectReader struct {
 	open   func() (io.ReadCloser, error)
-	body   io.ReadCloser // nil: not open
-	offset int64         // of the next byte of body
+	body   io.ReadCloser // nil if no download is open
+	offset int64         // offset of the next byte of body
 }
 
 func (r *objectReader) ReadAt(p []byte, offset int64) (n int, err error) {
@@ -203,7 +205,7 @@ func (r *objectReader) ReadAt(p []byte, offset int64) (n int, err error) {
 		return n, nil
 	}
 	r.close()
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // a cut connection gives neither
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // a dropped connection returns neither error
 		return n, io.EOF
 	}
 	return n, unreadError{err}
@@ -211,7 +213,7 @@ func (r *objectReader) ReadAt(p []byte, offset int64) (n int, err error) {
 
 func (r *objectReader) close() {
 	if r.body != nil {
-		_ = r.body.Close() // it was only read
+		_ = r.body.Close() // opened read-only
 	}
 	r.body = nil
 	r.offset = 0

@@ -7,8 +7,8 @@ import (
 	"parley/realnet"
 )
 
-// openBucket opens a folder in a bucket, with the credentials of the server in data. Without data they are the
-// environment's.
+// openBucket opens a bucket URL with the credentials in the data directory, or those in the environment if data is
+// empty.
 func openBucket(data, url string) (*bucket.Bucket, error) {
 	at, err := bucket.Parse(url)
 	if err != nil {
@@ -17,7 +17,8 @@ func openBucket(data, url string) (*bucket.Bucket, error) {
 	return bucket.Open(at, bucket.CredentialsOf(data)), nil
 }
 
-// BucketOpener is ServerConfig.OpenBucket. It keeps the latest bucket, so that the server's jobs share connections.
+// BucketOpener returns an implementation of ServerConfig.OpenBucket. It caches the most recent bucket, so that the
+// server's jobs share connections.
 func BucketOpener(data string) func(url string) (realnet.Bucket, error) {
 	var mu sync.Mutex
 	var latestURL string

@@ -50,7 +50,7 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 			fmt.Fprintln(io.Out, "nothing waits for a confirmation")
 			return nil
 		}
-		if !yes { // the cluster works fully, so a script must not fail here
+		if !yes { // the cluster is fully functional, so don't fail a script
 			fmt.Fprintf(io.Out,
 				"nothing waits for a confirmation, except %sparleyd backup delete --before-restore. If the old cluster has stopped for good and this is no drill, add --yes\n",
 				cli.Either(o.Domain != "", "parleyd domain off --revoke and ", ""))
@@ -60,7 +60,8 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 	if err := askWhetherReplaces(ctx, io, o, yes, "--yes"); err != nil {
 		return err
 	}
-	if o.BucketInherited { // uploads go to the disks now, and would fail afterwards
+	// Test the bucket first. Uploads currently go to local disks, and would start to fail after the confirmation.
+	if o.BucketInherited {
 		if err := tryBucket(ctx, data, o.Bucket.Place(), true); err != nil {
 			return err
 		}
@@ -72,7 +73,8 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 	return nil
 }
 
-// askWhetherReplaces says what a confirmation does, and fails unless it gets one: from a person, or by the named flag.
+// promptForReplacement lists the effects of confirming a restore, and fails unless the operator confirms. given is true
+// if the named flag was passed, which skips the prompt.
 func askWhetherReplaces(ctx context.Context, io cli.Stdio, o realnet.Outside, given bool, flag string) error {
 	fmt.Fprintln(io.Err, "This cluster was made from another one. Once you confirm that it replaces that one, it")
 	if o.BucketInherited {

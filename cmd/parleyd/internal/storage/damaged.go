@@ -11,11 +11,12 @@ import (
 	"parley/realnet/progress"
 )
 
-// checkAfterLoss follows a list of what is missing. Nothing refers to these rows, so their loss cannot be noticed.
+// undetectedLossWarning is printed after the list of missing data. Nothing refers to the rows that it mentions, so
+// their loss can't be detected.
 const checkAfterLoss = "A guest's role, a second factor, company sign-in or backup-recipient can be lost without being listed.\n" +
 	"In the new cluster, check them with parleyd user list, parleyd sso and parleyd set.\n"
 
-// missingFile lists what is not in a backup of a damaged server.
+// missingListPath returns the path of the file that lists what is missing from a backup of a corrupt server.
 func missingFile(file string) string { return file + ".missing.txt" }
 
 func (c *creation) mustNotExist(file string) error {
@@ -25,7 +26,7 @@ func (c *creation) mustNotExist(file string) error {
 	return mustNotExist(missingFile(file))
 }
 
-// salvage gives take what is sound in a damaged server that does not run, and keeps the list of what is not.
+// salvage passes the intact data of a stopped, corrupt server to take, and stores the list of lost data in c.missing.
 func (c *creation) salvage(ctx context.Context, scratch string, take realnet.TakeSnapshot) error {
 	defer progress.From(ctx).Start("reading what is sound", 0, progress.Share)()
 	return realnet.ReadDamaged(ctx, c.data, scratch, func(w *realnet.Whole, missing []string) error {
@@ -34,8 +35,8 @@ func (c *creation) salvage(ctx context.Context, scratch string, take realnet.Tak
 	})
 }
 
-// report tells what is missing from a backup of a damaged server: on standard error, and beside the file,
-// if there is one.
+// report prints what is missing from a backup of a corrupt server to standard error. Unless the backup went to standard
+// output, it also writes the list next to the backup.
 func (c *creation) report(std cli.Stdio, file string) error {
 	if !c.damaged {
 		return nil

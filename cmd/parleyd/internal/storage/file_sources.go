@@ -22,9 +22,9 @@ import (
 	"parley/realnet/backup"
 )
 
-// fileSources are the places where a command looks for copies of files, in the order in which they were added.
+// fileSources is the list of locations in which a command looks for attachments, in the order they were added.
 type fileSources struct {
-	data    string // the server whose credentials open a bucket of backups; empty: they are the environment's
+	data    string // data directory with bucket credentials; empty for the environment
 	list    backupfiles.Sources
 	closers []func()
 }
@@ -35,15 +35,15 @@ func (s *fileSources) close() {
 	}
 }
 
-// addServer adds the disk of the server in data.
+// addServer adds the attachment folder of a data directory.
 func (s *fileSources) addServer(data string) {
 	s.list = append(s.list, backupfiles.Source{Name: data, Get: realnet.FilesIn(data).Get})
 }
 
-// addPeers adds the other members of that server's cluster.
+// addPeers adds the other members of the data directory's cluster.
 func (s *fileSources) addPeers(data string) {
 	peers, err := realnet.DialFilePeers(data)
-	if err != nil { // it matters only if a file is not found elsewhere
+	if err != nil { // reported only if an attachment isn't found elsewhere
 		s.addFailed("the other servers", err)
 	}
 	for _, p := range peers {
@@ -52,8 +52,8 @@ func (s *fileSources) addPeers(data string) {
 	}
 }
 
-// addBuckets adds the buckets that the rows name, with the credentials of the server in data. There are
-// two while files move.
+// addBuckets adds the buckets that the rows refer to, using the credentials in the data directory. There are two while
+// attachments are being migrated.
 func (s *fileSources) addBuckets(data string, rows *backup.FileRows) {
 	added := map[string]bool{"": true}
 	for _, f := range rows.Files {
@@ -81,12 +81,14 @@ func (s *fileSources) addBuckets(data string, rows *backup.FileRows) {
 }
 
 func (s *fileSources) addFailed(name string, err error) {
-	why := errors.New(err.Error()) // a missing key is not a missing file
+	// Drop the error chain, so that a missing key file isn't mistaken for a missing attachment.
+	why := errors.New(err.Error())
 	s.list = append(s.list, backupfiles.Source{Name: name,
 		Get: func(context.Context, chat.File) (io.ReadCloser, error) { return nil, why }})
 }
 
-// addBackup adds what a backup holds, or the folder beside it. file is what it was opened from.
+// addBackup adds the attachments inside a backup, or the shared folder next to it. file is the path or URL that the
+// backup was opened from.
 func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Backup) error {
 	switch {
 	case b.Contents != backup.Beside:
@@ -108,8 +110,8 @@ func (s *fileSources) addFolder(ctx context.Context, dir string) {
 		backupfiles.EncryptedInFolder(dir, place.Dir(dir), "", accessOf(ctx).identities))
 }
 
-// addBackupBucket adds the files of scheduled backups. The URL names their folder, one of them, or the folder of files
-// beside them. The server in data has the credentials.
+// addBackupBucket adds the attachments of scheduled backups in a bucket. url may name the backup folder, one backup or
+// the attachment folder. The credentials come from the data directory.
 func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) error {
 	at, err := bucket.Parse(url)
 	if err != nil {
@@ -124,14 +126,14 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) err
 		backupfiles.Remote(at.String(), backupfiles.InFolder(at.String(), p, backupfiles.FolderName).Get),
 		backupfiles.EncryptedInFolder(at.String(), p, backupfiles.FolderName, keys),
 	}
-	if keys != nil { // each miss costs two requests
+	if keys != nil { // try encrypted copies first, because each miss costs two requests
 		slices.Reverse(both)
 	}
 	s.list = append(s.list, both...)
 	return mustHaveKey(ctx, at.String(), p)
 }
 
-// mustHaveKey fails before any work if all backups in a place need a key that was not given.
+// checkHasKey fails early if every backup in p needs a key that was not supplied.
 func mustHaveKey(ctx context.Context, name string, p place.Place) error {
 	if err := (backupfiles.Folder{Place: p}).CheckKeys(ctx, accessOf(ctx).identities); err != nil {
 		return keyError(name, err)
@@ -139,13 +141,13 @@ func mustHaveKey(ctx context.Context, name string, p place.Place) error {
 	return nil
 }
 
-// sourcesFlag lets people name more places.
+// sourcesFlag adds --files, which specifies additional attachment sources.
 func sourcesFlag(cmd *cobra.Command, to *[]string) {
 	cmd.Flags().StringArrayVar(to, "files", nil,
 		"also look for attachments in `SOURCE`: a backup, a directory of scheduled backups, or a data directory (repeatable)")
 }
 
-// addNamed adds places that a person has named.
+// addNamed adds the sources that the operator specified.
 func (s *fileSources) addNamed(ctx context.Context, names []string) error {
 	for _, name := range names {
 		if err := s.addOneNamed(ctx, name); err != nil {
@@ -190,13 +192,13 @@ func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
 	return s.addBackup(ctx, name, b)
 }
 
-// fileTally is what has become of the files that a command wanted.
+// fileTally records which attachments a command wanted and which of them it couldn't find.
 type fileTally struct {
 	wanted  []chat.File
 	missing []backupfiles.Missing
 }
 
-// String is like "7 files, 2.5 MiB", of those that were found.
+// String summarises the attachments that were found, as in "7 files, 2.5 MiB".
 func (t fileTally) String() string {
 	bytes := backupfiles.Bytes(t.wanted)
 	for _, m := range t.missing {
@@ -205,7 +207,7 @@ func (t fileTally) String() string {
 	return cli.AmountOfFiles(int64(len(t.wanted)-len(t.missing)), bytes)
 }
 
-// unexpected counts the missing files that the cluster has not given up as lost.
+// unexpected counts the missing attachments that the cluster hasn't marked as lost.
 func (t fileTally) unexpected() (n int64) {
 	for _, m := range t.missing {
 		if m.State != chat.FileLost {
@@ -215,7 +217,7 @@ func (t fileTally) unexpected() (n int64) {
 	return n
 }
 
-// list has a line for each missing file.
+// list returns one line for each missing attachment.
 func (t fileTally) list() string {
 	var text strings.Builder
 	for _, m := range t.missing {

@@ -44,10 +44,10 @@ listed. For storage usage, see parleyd status.`,
 
 const filesShown = 50
 
-// survey is the files that are lost or lacking, as the server that runs in a directory knows them.
+// fileSurvey lists the attachments that are lost or missing from some server, as reported by the running server.
 type survey struct {
 	home *realnet.Home
-	list []replica.SurveyedFile // by id
+	list []replica.SurveyedFile // sorted by ID
 }
 
 func askSurvey(ctx context.Context, data string) (s survey, err error) {
@@ -131,7 +131,7 @@ func listFiles(ctx context.Context, io cli.Stdio, data string, all, asJSON bool)
 		_, err := fmt.Fprintln(io.Out, "no file is lost, and no server lacks one")
 		return err
 	}
-	// While a server is down all files are listed, so those with the fewest copies come first.
+	// While a server is down, every attachment is listed, so show those with the fewest copies first.
 	slices.SortStableFunc(views, func(a, b fileView) int { return len(a.HeldBy) - len(b.HeldBy) })
 	shown := views
 	if !all {
@@ -217,7 +217,7 @@ func loseFiles(ctx context.Context, io cli.Stdio, data string, args []string, ye
 	}
 	for some := range slices.Chunk(ids, chat.MaxItems) {
 		err := cli.Operate(ctx, data, chat.LoseFiles{Files: chat.FileIDsOf(some...), GiveUp: true})
-		// one was deleted just now
+		// NoSuchFile means that an attachment was just deleted.
 		if refused, is := errors.AsType[*realnet.RefusedError](err); err != nil &&
 			!(is && refused.Code == chat.NoSuchFile) {
 			return err
@@ -301,7 +301,8 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	return nil
 }
 
-// lackingIn gives the files that the server in data should have, or that are lost, and of which it has no good copy.
+// findMissingFiles returns the attachments, including lost ones, of which the server should have a valid copy but
+// doesn't. runs is true if the server is running.
 func lackingIn(ctx context.Context, data, scratch string, runs bool) (files []chat.File, err error) {
 	if runs {
 		s, err := askSurvey(ctx, data)

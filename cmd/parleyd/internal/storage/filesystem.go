@@ -11,7 +11,8 @@ import (
 	"parley/internal/durable"
 )
 
-// Publish gives the draft its name. Unlike a rename, a link replaces nothing; some file systems have none.
+// Publish makes draft available as file, and fails if file exists. It uses a hard link, because a rename would
+// overwrite. On file systems without links, it creates file exclusively and then renames draft over it.
 func Publish(draft, file string) error {
 	err := os.Link(draft, file)
 	if err != nil && !errors.Is(err, fs.ErrExist) {
@@ -25,10 +26,12 @@ func Publish(draft, file string) error {
 	return errors.Join(err, durable.SyncDir(filepath.Dir(file)))
 }
 
-// CopyUntil copies until ctx ends, and syncs a regular file: some disks say only then that they are full.
+// CopyUntil is like io.Copy, but returns when ctx is done. It syncs a regular file, because some disks report being
+// full only then.
 func CopyUntil(ctx context.Context, to io.Writer, from io.Reader) error {
 	copied := make(chan error, 1)
-	go func() { // nothing ends a wait for a terminal or a pipe but its other side, or the end of the process
+	// I/O on a terminal or pipe can't be interrupted, so this goroutine may run until the process exits.
+	go func() {
 		_, err := io.Copy(to, from)
 		if f, is := to.(*os.File); is && err == nil {
 			if info, unknown := f.Stat(); unknown == nil && info.Mode().IsRegular() {
@@ -45,9 +48,9 @@ func CopyUntil(ctx context.Context, to io.Writer, from io.Reader) error {
 	}
 }
 
-// DirSize returns the bytes of all regular files below a directory.
+// DirSize returns the total size of the regular files under a directory.
 func DirSize(data string) (n int64) {
-	// what cannot be seen does not count
+	// Unreadable entries are ignored.
 	_ = filepath.WalkDir(data+"/", func(_ string, e fs.DirEntry, err error) error {
 		if err == nil && e.Type().IsRegular() {
 			if info, err := e.Info(); err == nil {

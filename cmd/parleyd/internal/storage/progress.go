@@ -9,8 +9,8 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// ShowSnapshotProgress shows how the snapshot of the server in data grows, somewhere under dir.
-// Its final size is not known yet; that of the database, which also holds the log, is too high an estimate.
+// ShowSnapshotProgress shows the progress of a snapshot by polling the growth of dir. The final size is unknown, so it
+// uses the database size, which is an overestimate because it includes the log.
 func ShowSnapshotProgress(ctx context.Context, data, dir string) (end func()) {
 	before := DirSize(dir)
 	total := sqlite.DatabaseSize(filepath.Join(data, "store"))
@@ -19,7 +19,7 @@ func ShowSnapshotProgress(ctx context.Context, data, dir string) (end func()) {
 	})
 }
 
-// showRestore shows work that reads a backup of openBackup once.
+// showRestore shows progress for work, which must read a backup from openBackup exactly once.
 func showRestore(ctx context.Context, what string, b *backup.Backup, work func() error) error {
 	defer progress.From(ctx).Start(what, int64(b.Head.Size), progress.Bytes)()
 	return work()
@@ -30,7 +30,7 @@ func showRowCopy(ctx context.Context, b *backup.Backup) (end func()) {
 	return progress.From(ctx).Start("copying the rows", int64(b.Head.Size), progress.Bytes)
 }
 
-// trialRestore verifies a backup.
+// trialRestore verifies a backup by restoring it into scratch.
 func trialRestore(ctx context.Context, b *backup.Backup, scratch string) error {
 	return showRestore(ctx, "trying a restore", b, func() error { return b.VerifyWithProgress(ctx, scratch) })
 }

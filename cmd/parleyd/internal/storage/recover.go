@@ -28,15 +28,15 @@ import (
 	"parley/realnet/web"
 )
 
-// reportName is the file in a recovered directory that says what was kept and what is missing.
+// recoveryReportFile is the file in a recovered data directory that lists what was kept and what is missing.
 const reportName = "recovered.txt"
 
-// recovery makes a new cluster of one out of a stopped server.
+// recovery is one run of parleyd recover, which turns a stopped server into a new single-server cluster.
 type recovery struct {
 	data, advertise, listen string
-	from                    string // a backup; empty: the server's own store
+	from                    string // backup to restore; empty to use the server's own store
 	force, damaged, trial   bool
-	sources                 []string // of files
+	sources                 []string // additional attachment sources
 	report                  strings.Builder
 }
 
@@ -115,7 +115,7 @@ func (r *recovery) advice() string {
 		"nothing is ever erased from their directories or from the old files here: delete them once the new cluster has all that you need\n"
 }
 
-// create makes the new server's directory: it exports the old server as a backup, and restores that.
+// create builds the new data directory in next, by exporting the old server as a backup and restoring that.
 func (r *recovery) create(ctx context.Context, next, scratch string, hold func() error) error {
 	old, err := realnet.LoadHome(r.data)
 	if err != nil {
@@ -157,7 +157,7 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	return r.build(ctx, b, &from, next, old, &home)
 }
 
-// build makes the directory next of a backup's rows. The files stay in the server's own directory.
+// build restores a backup's rows into the directory next. The attachments stay in the server's existing directory.
 func (r *recovery) build(
 	ctx context.Context, b *backup.Backup, from *fileSources, next string, old, home *realnet.Home,
 ) error {
@@ -179,7 +179,7 @@ func (r *recovery) build(
 	return r.finishReport(next, b, home, address)
 }
 
-// checkServer refuses a server that must not go on at this address.
+// checkServer fails if this server must not be recovered at the given address.
 func (r *recovery) checkServer(old *realnet.Home, address string) error {
 	insists := r.force && r.advertise != ""
 	if old.Configuration().Removed(old.ID) && !insists {
@@ -203,13 +203,15 @@ func exportBackup(w *realnet.Whole, old *realnet.Home, file string) error {
 	})
 }
 
-// newHome configures the only server of the new cluster. claim is for the servers of the old one.
+// newHome returns the configuration of the new cluster's only server. claim is presented to the old cluster's servers
+// to make them stop.
 func (r *recovery) newHome(b *backup.Backup, old *realnet.Home, address, claim string) (realnet.Home, error) {
 	birth, err := b.BirthAt(old.Name, []realnet.Member{{ID: old.ID, Address: address}}, time.Now())
 	if err != nil {
 		return realnet.Home{}, err
 	}
-	if !r.trial { // servers of all earlier clusters may return
+	// Keep the claims against all earlier clusters, because their servers could also come back.
+	if !r.trial {
 		copy(birth.Ancestors, old.Ancestors)
 	}
 	birth.Ancestors[len(old.Ancestors)].Claim = claim
@@ -231,15 +233,17 @@ func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Hom
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// protectBackups keeps the new cluster from deleting backups that it cannot replace. Those of a damaged store may hold
-// more than it does. Those of a copy belong to the original, and so does the folder unless the copy takes its address.
+// protectBackups stops the new cluster from pruning backups that it can't replace. If the store was corrupt, its
+// backups may contain more than it does. If this directory is a copy, the backups belong to the original server, and so
+// does the backup folder unless the copy takes over the original's address.
 func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 	isCopy := r.trial || !old.InPlace(address)
 	if !isCopy && !r.damaged && r.from == "" {
 		return nil
 	}
 	changes := setup.Remembered{spareEarlier: "yes"}
-	if r.trial { // its status must not offer to delete the original's backups
+	// A test recovery's status must not offer to delete the original's backups.
+	if r.trial {
 		_ = os.Remove(filepath.Join(r.data, formerFoldersFile))
 	}
 	if plan, _ := recallPlan(r.data, nil); isCopy && plan.Dir != "" && plan.own.dir != "" &&
@@ -251,9 +255,10 @@ func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 	return setup.Remember(r.data, changes)
 }
 
-// forgetAddresses keeps a copy at another address from taking the ports of the original. It also lets --listen count.
+// forgetAddresses clears the remembered listen addresses of a copy at a different address, so that it doesn't take the
+// original's ports. It also clears a remembered --listen that would override the one passed to recover.
 func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
-	known, _ := setup.Recall(r.data) // the next start reports a damaged file
+	known, _ := setup.Recall(r.data) // the next start reports a corrupt file
 	isCopy := (r.trial || !old.InPlace(address)) && !replica.SameAddress(address, old.Address(old.ID))
 	changes := setup.Remembered{}
 	for _, name := range setup.AddressFlags {
@@ -269,8 +274,9 @@ func (r *recovery) forgetAddresses(old *realnet.Home, address string) error {
 	return setup.Remember(r.data, changes)
 }
 
-// protectDomain keeps a drill away from the cluster's domain. It has valid certificates, so people could not tell it
-// from the original if it took port 443 while that restarts. Its orders would also use up the original's validations.
+// protectDomain stops a test recovery from serving the cluster's domain. The copy has valid certificates, so users
+// couldn't tell it from the original if it took port 443 during a restart. Its certificate orders would also use up the
+// original's validations.
 func (r *recovery) protectDomain(b *backup.Backup) error {
 	if !r.trial || (!hasDomain(b) && web.RequestedDomain(r.data) == "") {
 		return nil
@@ -280,7 +286,8 @@ func (r *recovery) protectDomain(b *backup.Backup) error {
 	return setup.Remember(r.data, setup.Remembered{"web": setup.Off})
 }
 
-// claim is what stops the old servers.
+// recoveryClaim returns the claim that makes the old servers stop when they contact the new cluster, and notes its
+// limits in the report. A test recovery has no claim.
 func (r *recovery) claim(w *realnet.Whole, address string, answering []raft.ID) string {
 	if r.trial {
 		return ""
@@ -296,7 +303,7 @@ func (r *recovery) claim(w *realnet.Whole, address string, answering []raft.ID) 
 	return claim
 }
 
-// read gives take all that the server holds, or what is sound of it.
+// readOldData passes all of the server's data to take or, if the store is corrupt, the intact part.
 func (r *recovery) read(ctx context.Context, scratch string, take func(*realnet.Whole) error) error {
 	if !r.damaged {
 		err := realnet.ReadWhole(ctx, r.data, scratch, take)
@@ -317,7 +324,7 @@ func (r *recovery) read(ctx context.Context, scratch string, take func(*realnet.
 	})
 }
 
-// describe says where the log ends, and names the entries that were not known to be committed.
+// describeLogEnd adds to the report where the log ends, and lists the entries that weren't known to be committed.
 func (r *recovery) describe(w *realnet.Whole) {
 	end := realnet.LogEnd(w.Found)
 	r.report.WriteString(describeEnd(w.Home, end, w.Committed, "kept"))
@@ -328,10 +335,11 @@ func (r *recovery) describe(w *realnet.Whole) {
 	}
 }
 
-// askOthers says which members answer. Without --force it refuses to recover if a server that answers shows a better
-// way. end is the last entry that the new cluster would have.
+// checkOtherServers returns the members that respond. Unless --force is set, it fails if any server is still running or
+// was already recovered, because recovery is then probably the wrong remedy. end is the last log index that the new
+// cluster would have.
 func (r *recovery) askOthers(ctx context.Context, home *realnet.Home, end raft.Index) (answering []raft.ID, err error) {
-	if r.trial { // the cluster may well run
+	if r.trial { // the real cluster is expected to be running
 		return nil, nil
 	}
 	keys, err := realnet.ReadKeys(r.data)

@@ -15,10 +15,10 @@ import (
 	"parley/realnet/backup"
 )
 
-// recover --from is a restore in place. It needs no second directory, which a pod does not have, and the
-// old store stays.
+// recover --from restores a backup in place. It keeps the old store and needs no second directory, which a Kubernetes
+// pod wouldn't have.
 
-// restore makes the new server's directory of a backup. It does not read the old store.
+// restore builds the new data directory from a backup, without reading the old store.
 func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string, hold func() error) error {
 	old, err := realnet.LoadHome(r.data)
 	if err != nil {
@@ -28,7 +28,7 @@ func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string,
 	if err := r.checkServer(old, address); err != nil {
 		return err
 	}
-	if cli.Exists(r.data, "store") { // without one, no server starts
+	if cli.Exists(r.data, "store") { // without a store, no server can start, so no lock is needed
 		if err := hold(); err != nil {
 			return err
 		}
@@ -54,10 +54,10 @@ func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string,
 		if err != nil {
 			return err
 		}
-		// the backup may be of an earlier cluster, and devices never go back
+		// The backup may be from an earlier cluster, and clients never accept a lower epoch.
 		birth.Epoch = max(birth.Epoch, old.Epoch+1)
 		if r.trial {
-			birth.Ancestors[len(birth.Ancestors)-1].Claim = "" // a drill never stops the old servers
+			birth.Ancestors[len(birth.Ancestors)-1].Claim = "" // a test recovery never stops the old servers
 		}
 		home := realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
 		fmt.Fprintf(&r.report, "restored index %d of %s\n", b.Head.Index, StreamName(file))
@@ -67,7 +67,7 @@ func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string,
 	})
 }
 
-// checkBackup refuses a backup that must not take the place of the server's data.
+// checkBackup fails if a backup must not replace the server's data.
 func (r *recovery) checkBackup(ctx context.Context, old *realnet.Home, b *backup.Backup) error {
 	if !historyOf(r.data, old).has(b.Head.Cluster) {
 		return cli.Fail(cli.ExitNo, errors.New("nothing was changed: the backup is of another cluster"),

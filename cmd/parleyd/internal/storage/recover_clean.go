@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 )
 
-// keptName matches the folders in which recover keeps the old store, and the files that no row names.
+// preRecoverDirPattern matches the directories in which recover keeps the old store and the unreferenced attachments.
 var keptName = regexp.MustCompile(`^(files-)?before-recover-\d+$`)
 
 func newRecoverClean(std cli.Stdio) *cobra.Command {
@@ -58,7 +58,7 @@ func cleanAfterRecover(ctx context.Context, std cli.Stdio, data string, yes bool
 		fmt.Fprintln(std.Err, "nothing was deleted; add --yes to delete them for good")
 		return nil
 	}
-	if _, err := cli.ReadSettings(ctx, data); err != nil { // the new data must be known to work
+	if _, err := cli.ReadSettings(ctx, data); err != nil { // first make sure that the new cluster works
 		return fmt.Errorf("nothing was deleted: %w", err)
 	}
 	for _, e := range entries {

@@ -13,11 +13,11 @@ import (
 	"parley/realnet/backup"
 )
 
-// The files of a recovered server stay where they are. But it was one of a majority, so others may have
-// had files that it lacks.
+// A recovered server's attachments stay in place. Each attachment only had to be on a majority of servers, though, so
+// the lost servers may have had some that this one doesn't.
 
-// mustOwnFiles keeps a copy of a directory away from the original's files. Each cluster would delete those that only
-// the other names.
+// checkOwnsFiles fails if a copied data directory shares the original's attachment folder. Each cluster would delete
+// the attachments that only the other refers to.
 func (r *recovery) mustOwnFiles(old *realnet.Home, address string) error {
 	link := filepath.Join(r.data, "files")
 	if to, err := os.Readlink(link); err == nil && (r.trial || !old.InPlace(address)) {
@@ -30,7 +30,7 @@ func (r *recovery) mustOwnFiles(old *realnet.Home, address string) error {
 	return realnet.MayUseFiles(r.data)
 }
 
-// gatherFiles checks the server's files, fetches what it can of the others, and reports the rest.
+// gatherFiles verifies the server's attachments, fetches missing ones where possible and reports the rest.
 func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *fileSources) error {
 	t, inBucket, err := checkDisk(ctx, r.data, &b.FileRows)
 	if err != nil {
@@ -67,8 +67,8 @@ func missingFiles(missing []backupfiles.Missing) (files []chat.File) {
 	return files
 }
 
-// spareUnnamed keeps the copies that the recovered rows do not name, because the server would delete them. Their rows
-// may be among the damaged ones, or only on the servers that are gone.
+// keepUnreferencedFiles sets aside the attachments that the recovered rows don't refer to, which the server would
+// otherwise delete. Their rows may have been corrupt, or stored only on the lost servers.
 func (r *recovery) spareUnnamed(ctx context.Context, b *backup.Backup, next string, epoch uint64) error {
 	name := fmt.Sprint("files-before-recover-", epoch)
 	n, err := realnet.FilesIn(r.data).SpareOthers(ctx, b.Files, filepath.Join(next, name))

@@ -18,21 +18,22 @@ import (
 	"parley/realnet/progress"
 )
 
-// Some commands need room for data that is of no use once they end: another store, say. It lies in a directory of its
-// own, which is removed on every way out: SIGTERM and Ctrl+C end the context, and with it the work.
+// Some commands need temporary space, for example for a second store. Each uses its own scratch directory, which is
+// removed on every exit path. That includes SIGTERM and Ctrl+C, which cancel the context.
 
-// ScratchFlag declares --scratch, which chooses the place for temporary data.
+// ScratchFlag adds --scratch, which selects the directory for temporary data. usual describes the default.
 func ScratchFlag(cmd *cobra.Command, to *string, usual string) {
 	cmd.Flags().StringVar(to, "scratch", "",
 		"temporary `DIR`, with space for about twice the server's data (default: "+usual+")")
 }
 
-// ScratchRemedy is the hint for temporary data that cannot go to its usual place.
+// ScratchRemedy is the hint shown when the default location for temporary data is unusable.
 const ScratchRemedy = "--scratch DIR takes another place"
 
 const scratchPrefix = ".parley-scratch-"
 
-// InScratch has do work in a new directory, in the first of places that takes one. If none does, hint says what helps.
+// InScratch creates a temporary directory in the first usable one of places, calls do with it and removes it. If none
+// is usable, the error includes hint.
 func InScratch(ctx context.Context, hint string, places []string, do func(dir string) error) (err error) {
 	var dir string
 	for _, place := range places {
@@ -55,25 +56,26 @@ func InScratch(ctx context.Context, hint string, places []string, do func(dir st
 	return err
 }
 
-// emptyStoreRoom is what a store takes while it is made, however few rows it has: pages for each table, and their WAL.
+// emptyStoreBytes is the space that creating even an empty store takes: pages for each table, plus their WAL.
 const emptyStoreRoom = 1 << 20
 
-// roomToRestore is the room for a store that is made from a snapshot of so many bytes.
+// roomToRestore returns the disk space needed to build a store from a snapshot of the given size.
 func roomToRestore(snapshot int64) int64 { return emptyStoreRoom + 4*snapshot }
 
-// RoomForCopies is the room for n copies of the store of the server in data.
+// RoomForCopies returns the disk space needed for n copies of the data directory's store.
 func RoomForCopies(data string, n int64) int64 {
 	return emptyStoreRoom + n*DirSize(filepath.Join(data, "store"))
 }
 
-// scratchError names the directory that has no room for temporary data. need is all that the command
-// takes there; 0: not known.
+// scratchError converts a disk-full error into one that names dir and the space required. need is the total that the
+// command uses there, or 0 if unknown. Other errors are returned unchanged.
 func scratchError(err error, dir string, need int64) error {
 	if errors.As(err, new(*cli.Error)) || !realnet.DiskFull(err) {
 		return err
 	}
 	free, _ := realnet.FreeSpace(dir)
-	if strings.HasPrefix(filepath.Base(dir), scratchPrefix) { // it is gone when people read this
+	// It will have been removed by the time the error is shown.
+	if strings.HasPrefix(filepath.Base(dir), scratchPrefix) {
 		free += DirSize(dir)
 		dir = filepath.Dir(dir)
 	}
@@ -86,7 +88,7 @@ func scratchError(err error, dir string, need int64) error {
 		"make room there, or choose another place: --scratch DIR")
 }
 
-// FolderFor gives the directory of a file that is to be made there.
+// FolderFor returns the parent directory of a file that is about to be created, and checks that it exists.
 func FolderFor(file string) (string, error) {
 	dir := filepath.Dir(file)
 	switch info, err := os.Stat(dir); {
@@ -102,7 +104,7 @@ func FolderFor(file string) (string, error) {
 	return dir, nil
 }
 
-// Interruptible returns a reader that fails once ctx has ended, and counts what is read as the progress of ctx.
+// Interruptible returns a reader that fails once ctx is done, and adds the bytes read to the progress line in ctx.
 func Interruptible(ctx context.Context, r io.ReaderAt) io.ReaderAt { return interruptible{ctx, r} }
 
 type interruptible struct {
@@ -118,5 +120,5 @@ func (r interruptible) ReadAt(b []byte, at int64) (int, error) {
 	return r.ReaderAt.ReadAt(b, at)
 }
 
-// TempDir is where temporary data goes if nobody says anything else.
+// TempDir returns chosen, or the system's temporary directory if chosen is empty.
 func TempDir(chosen string) string { return cmp.Or(chosen, os.TempDir()) }

@@ -15,17 +15,17 @@ import (
 	"parley/realnet/progress"
 )
 
-// Spool keeps a stream in a file, for readers that must seek. The file has no name, so it is gone however
-// the process ends.
+// Spool saves a stream to a temporary file, for readers that need to seek. The file is unlinked, so it disappears
+// however the process exits.
 type Spool struct {
-	Places []string // the directories that may take it; the one with most room does
-	Data   string   // if a server runs there, it keeps the room that it needs
+	Places []string // candidate directories; the one with the most space is used
+	Data   string   // data directory; space is reserved for a server running there
 }
 
-// StreamRemedy is for a stream that is empty or cut off.
+// StreamRemedy is the hint for an empty or truncated stream.
 const StreamRemedy = "send all of it again. kubectl exec and docker exec need -i for that, and no -t"
 
-// Keep reads the pipe with that name to its end, or else in. The caller closes the file.
+// Keep spools the named pipe, or in if name refers to standard input, and returns the file. The caller must close it.
 func (s Spool) Keep(ctx context.Context, name string, in io.Reader) (*os.File, error) {
 	if cli.IsStandardInput(name) {
 		if _, typed := cli.TerminalOf(cli.Stdio{In: in}); typed {
@@ -47,7 +47,7 @@ func (s Spool) Keep(ctx context.Context, name string, in io.Reader) (*os.File, e
 	line := progress.From(ctx)
 	defer line.Start("reading "+StreamName(name), 0, progress.Bytes)()
 	if err := CopyUntil(ctx, w, line.Reader(in)); err != nil {
-		_ = w.file.Close() // this frees the room, which the error states
+		_ = w.file.Close() // release the space first, because the error reports free space
 		if ctx.Err() != nil {
 			return nil, errors.New("interrupted: nothing was written, and temporary data is removed")
 		}
@@ -59,14 +59,14 @@ func (s Spool) Keep(ctx context.Context, name string, in io.Reader) (*os.File, e
 	return w.file, nil
 }
 
-// StreamName is what messages call an input.
+// StreamName returns the name of an input for use in messages.
 func StreamName(name string) string { return cli.Either(name == "-", "standard input", name) }
 
-// openPipe waits for the pipe's writer, or until ctx ends.
+// openPipe opens a named pipe, waiting until it has a writer or ctx is done.
 func openPipe(ctx context.Context, name string) (*os.File, error) {
 	var pipe *os.File
 	opened := make(chan error, 1)
-	go func() { // ends with the process at the latest
+	go func() { // may block until the process exits
 		var err error
 		pipe, err = os.Open(name)
 		opened <- err
@@ -89,25 +89,26 @@ func (s Spool) create(ctx context.Context) (w *spoolWriter, err error) {
 	slices.SortStableFunc(choices, func(a, b *spoolWriter) int { return cmp.Compare(b.room(), a.room()) })
 	for _, w := range choices {
 		if w.file, err = os.CreateTemp(w.dir, scratchPrefix); err == nil {
-			_ = os.Remove(w.file.Name()) // it is open
+			_ = os.Remove(w.file.Name()) // the open file stays usable
 			return w, nil
 		}
 	}
 	return nil, err
 }
 
-// spoolWriter fills a file, but never the disk of a running server.
+// spoolWriter writes the spool file, and fails rather than fill a running server's disk.
 type spoolWriter struct {
 	dir    string
-	shared bool // dir is on that disk
+	shared bool // dir is on a running server's disk
 	free   func(dir string) (bytes int64, known bool)
 	file   *os.File
 }
 
-// spoolReserve stays free on a server's disk. With less, the server takes no files.
+// spoolReserve is the space kept free on a server's disk. With less, the server rejects uploads.
 const spoolReserve = 2 * serverRoom
 
-// room is how large a stream fits. On the server's disk it counts twice, because the server then stores what is in it.
+// capacity returns the size of the largest stream that fits. On the server's disk a stream counts twice, because the
+// server will also store its contents.
 func (w *spoolWriter) room() int64 {
 	free, _ := w.free(w.dir)
 	if w.shared {

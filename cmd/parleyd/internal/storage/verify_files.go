@@ -17,8 +17,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// fileRowsOf gives the files of the stopped server in data, whose store holds rec. After a crash the newest are only in
-// its log, which is then applied to a copy.
+// fileRowsOf returns the attachment rows of a stopped server, whose store was recovered as rec. After a crash, the
+// newest rows are only in the log, which is then applied to a temporary copy of the store.
 func fileRowsOf(ctx context.Context, data, scratch string, rec replica.Recovered) (files backup.FileRows, err error) {
 	if realnet.LogEnd(rec).Index == rec.Raft.Applied || !cli.Exists(data, "files") {
 		for _, r := range rec.Hot {
@@ -38,8 +38,8 @@ func fileRowsOf(ctx context.Context, data, scratch string, rec replica.Recovered
 	return files, err
 }
 
-// checkDisk hashes the copies that the server in data has. It needs none of a file that is in the bucket in force;
-// those are only counted.
+// verifyLocalFiles hashes the attachments in a data directory. Attachments stored in the current bucket need no local
+// copy, and are only counted.
 func checkDisk(ctx context.Context, data string, rows *backup.FileRows) (t fileTally, onlyInBucket int64, err error) {
 	if err := realnet.FilesIn(data).Mounted(); err != nil {
 		return t, 0, cli.Misconfigured(err, "")
@@ -58,7 +58,7 @@ func checkDisk(ctx context.Context, data string, rows *backup.FileRows) (t fileT
 	return t, onlyInBucket, err
 }
 
-// checkFiles hashes the files of a stopped server.
+// checkFiles hashes the attachments of a stopped server.
 func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
 	t, inBucket, err := checkDisk(ctx, v.data, &v.files)
 	if err != nil {
@@ -80,7 +80,8 @@ func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realn
 
 const importRemedy = "parleyd files import SOURCE takes them from a backup"
 
-// ownFiles asks the server that runs in data about its files. It gives nil if none runs, or it does not tell.
+// ownFiles returns the attachment status of the server running in data, or nil if it isn't running or doesn't report
+// one.
 func ownFiles(ctx context.Context, data string) *wire.FileStatus {
 	home, err := realnet.LoadHome(data)
 	keys, unknown := realnet.ReadKeys(data)
@@ -97,7 +98,7 @@ func ownFiles(ctx context.Context, data string) *wire.FileStatus {
 	return nil
 }
 
-// verifyRunning has a server hash its files. Nobody else can read its rows while it runs.
+// verifyRunning asks a running server to hash its attachments, because no other process can read its rows.
 func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.FileStatus) error {
 	var good, bytes, bad int64
 	line := progress.From(ctx)
