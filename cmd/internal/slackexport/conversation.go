@@ -36,8 +36,9 @@ type spooled struct {
 }
 
 func (w *writer) writeConversation(c *Conversation) error {
-	o := &conversationIndex{Conversation: c, id: w.names.conversation(c), folder: w.names.folders[c.ID], replies: map[int][]int{},
-		quoted: map[int]string{}}
+	o := &conversationIndex{Conversation: c, id: w.names.conversation(c), folder: w.names.folders[c.ID],
+		replies: map[int][]int{},
+		quoted:  map[int]string{}}
 	if err := w.spoolMessages(o); err != nil {
 		return err
 	}
