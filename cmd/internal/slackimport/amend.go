@@ -159,7 +159,8 @@ func (a *amendment) compareText() (newText bool) {
 // user.
 func (a *amendment) differsWithoutEdit() bool {
 	text := a.want.parts[0].text
-	mustBeEqual := a.entry.editedAt == a.firstPart.note.editedAt && len(a.storedParts) == 1 && a.entry.textSum == checksum(text)
+	mustBeEqual := a.entry.editedAt == a.firstPart.note.editedAt && len(a.storedParts) == 1 &&
+		a.entry.textSum == checksum(text)
 	return mustBeEqual && !sameText(stripFileLines(a.firstPart.Body), stripFileLines(text))
 }
 

@@ -133,7 +133,8 @@ func (b *batchBuilder) compare(t *target) error {
 func (c *comparison) resetUnsettled() (ordinals []uint64) {
 	t := c.target
 	t.stats = targetStats{}
-	anew := t.lastComparison == nil || t.lastComparison.expired != t.current.Expired // retention may have erased settled messages
+	// Start over if retention has run, because it may have erased settled messages.
+	anew := t.lastComparison == nil || t.lastComparison.expired != t.current.Expired
 	if anew {
 		t.lastComparison = &compareProgress{through: t.current.Expired, expired: t.current.Expired,
 			expiredMs: max(c.last/1e6, t.current.Newest)}

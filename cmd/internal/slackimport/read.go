@@ -225,7 +225,8 @@ func (x *Export) readLists() error {
 
 // addListed adds the conversation for a list record, unless it is already in known. Records with the same ID but
 // different names are treated as separate conversations.
-func (x *Export) addListed(r *slackarchive.Conversation, listed conversationKind, known map[string]*slackarchive.Conversation) {
+func (x *Export) addListed(r *slackarchive.Conversation, listed conversationKind,
+	known map[string]*slackarchive.Conversation) {
 	id := string(cmp.Or(r.ID, r.Name))
 	first := known[id]
 	sharesID := first != nil && first.Name != r.Name && r.Name != "" && first.Name != ""

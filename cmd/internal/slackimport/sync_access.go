@@ -256,7 +256,8 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 		known[r.currentUID(uid)] = true
 	}
 	for _, who := range t.members {
-		joinsOnCreation := t.name == chat.General && !who.alreadyImported && who.role == chat.AsMember && !who.matchedExisting
+		joinsOnCreation := t.name == chat.General && !who.alreadyImported && who.role == chat.AsMember &&
+			!who.matchedExisting
 		switch _, is := r.memberOf(t, who.uid); {
 		case is || !who.role.Lives() || who.isDeactivated() || joinsOnCreation:
 		case known[who.uid]:
@@ -281,7 +282,8 @@ func (r *importRun) syncMembers(t *target, now *roomNote) {
 		case !t.addedInParley(m) && (known[uid] || closed):
 			r.adjustRoom(t, chat.AdjustRemoveMember, uid, "", name+" is removed, as in Slack")
 		case closed:
-			r.report.addAdaptation("access", "%s: %s is no member in Slack, but was added in Parley, and stays", t.name, name)
+			r.report.addAdaptation("access", "%s: %s is no member in Slack, but was added in Parley, and stays",
+				t.name, name)
 		}
 	}
 	for _, uid := range t.note.Members {
