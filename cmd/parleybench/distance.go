@@ -17,7 +17,7 @@ import (
 // between two servers passes through each of their relays once.
 
 var distanceBenchmark = tableBenchmark{"round trip | to the last server | a lone send | sends under load | reads at the leader | " +
-	"at the second server | at the last | failed | elections | pause after a kill", timeDistance}
+	"at the second server | at the last | failed | elections | pause after a kill", measureDistance}
 
 // oneWay returns the one-way delay of the relay in front of the server with the given index.
 func (o *options) oneWay(place int) time.Duration {
@@ -28,18 +28,18 @@ func (o *options) oneWay(place int) time.Duration {
 	return near
 }
 
-const loneSends = 20
+const unloadedSends = 20
 
-func timeDistance(ctx context.Context, o *options) (rows []string, err error) {
+func measureDistance(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		readers, err := openReaders(ctx, own, l)
 		if err != nil {
 			return err
 		}
 		wait(ctx, o.warmup, nil)
-		term := own.weigh(ctx).term
+		term := own.maxStats(ctx).term
 		lone := gauge.NewLatencies()
-		for range loneSends {
+		for range unloadedSends {
 			begin := clock()
 			if _, err := l.conns[0].do(ctx, chat.Send{To: l.conns[0].name, Body: l.body}); err != nil {
 				return err
@@ -58,7 +58,7 @@ func timeDistance(ctx context.Context, o *options) (rows []string, err error) {
 		row := fmt.Sprintf("%d ms | %d ms | %s ms | %s | %s | %s | %s | %d | %d",
 			o.distanceMs, cmp.Or(o.farMs, o.distanceMs), gauge.Digits(lone.Summary().P50),
 			p50AndP99(l.tally.latencies[send]), p50AndP99(readers[leader].latencies), p50AndP99(followers[0].latencies),
-			p50AndP99(followers[len(followers)-1].latencies), l.tally.failed(), own.weigh(ctx).term-term)
+			p50AndP99(followers[len(followers)-1].latencies), l.tally.failed(), own.maxStats(ctx).term-term)
 		kills, err := l.outages(ctx, own)
 		pause := "–"
 		if len(kills) > 0 {

@@ -22,36 +22,36 @@ import (
 
 var eraseBenchmark = tableBenchmark{"messages go by | their number | `purge-after` | in no answer after | swept after | purged after | " +
 	"others' p99 before | while sweeping | until purged | slowest | failed | store before, after | search index before, after",
-	timeErasures}
+	measureErasures}
 
 // erasures maps the values of --erase to erasure methods.
 var erasures = map[string]struct {
 	what    string
-	command func(*doomedRoom) chat.Command
+	command func(*erasureTarget) chat.Command
 }{
-	"room": {"deleting the room", func(r *doomedRoom) chat.Command {
-		return chat.DeleteRoom{Room: r.id, Name: doomedName}
+	"room": {"deleting the room", func(r *erasureTarget) chat.Command {
+		return chat.DeleteRoom{Room: r.id, Name: erasureRoomName}
 	}},
-	"retention": {"retention", func(r *doomedRoom) chat.Command { return chat.SetRetention{Room: r.id, Seconds: 1} }},
-	"account": {"erasing the author", func(r *doomedRoom) chat.Command {
+	"retention": {"retention", func(r *erasureTarget) chat.Command { return chat.SetRetention{Room: r.id, Seconds: 1} }},
+	"account": {"erasing the author", func(r *erasureTarget) chat.Command {
 		return chat.EraseUser{Name: r.author, UID: r.uid}
 	}},
 }
 
 const (
-	doomedName    = "#doomed"
-	authorDevices = 16
-	erasePatience = 20 * time.Minute // per stage
+	erasureRoomName  = "#doomed"
+	authorDevices    = 16
+	slowStageTimeout = 20 * time.Minute // per stage
 )
 
 // erasureTarget is the room whose messages are erased.
-type doomedRoom struct {
+type erasureTarget struct {
 	id             chat.ConversationID
 	author, reader string
 	uid            chat.UID // the author's UID
 }
 
-func timeErasures(ctx context.Context, o *options) (rows []string, err error) {
+func measureErasures(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		room, err := fillRoom(ctx, l)
 		if err != nil {
@@ -71,7 +71,7 @@ func timeErasures(ctx context.Context, o *options) (rows []string, err error) {
 			}); err != nil {
 				return err
 			}
-			row, err := room.timeErasure(ctx, own, &each, kind)
+			row, err := room.measureErasure(ctx, own, &each, kind)
 			if err != nil {
 				return fmt.Errorf("%s: %w", kind, err)
 			}
@@ -86,12 +86,12 @@ func timeErasures(ctx context.Context, o *options) (rows []string, err error) {
 }
 
 // fillRoom posts --messages messages to a room with two members, and waits until they are searchable.
-func fillRoom(ctx context.Context, l *load) (*doomedRoom, error) {
-	r := &doomedRoom{author: l.o.prefix + "-author", reader: l.o.prefix + "-reader"}
+func fillRoom(ctx context.Context, l *load) (*erasureTarget, error) {
+	r := &erasureTarget{author: l.o.prefix + "-author", reader: l.o.prefix + "-reader"}
 	var devices []*conn
 	for i := range authorDevices + 1 {
 		name := r.author
-		in := chat.Where{Name: doomedName}
+		in := chat.Where{Name: erasureRoomName}
 		commands := []chat.Command{chat.Login{Name: name, Label: "bench"}}
 		switch i {
 		case 0:
@@ -121,13 +121,13 @@ func fillRoom(ctx context.Context, l *load) (*doomedRoom, error) {
 	reader := devices[authorDevices]
 	text := newProse(l.o.size)
 	if err := writeFrom(ctx, devices[:authorDevices], l.o.messages, func(*conn) chat.Send {
-		return chat.Send{To: doomedName, Body: text.next()}
+		return chat.Send{To: erasureRoomName, Body: text.next()}
 	}); err != nil {
 		return nil, err
 	}
-	last, err := reader.client.Ask(ctx, replica.History{With: doomedName, Latest: true, Limit: 1}, false)
+	last, err := reader.client.Ask(ctx, replica.History{With: erasureRoomName, Latest: true, Limit: 1}, false)
 	if err != nil || last.Thread == nil {
-		return nil, fmt.Errorf("read %s: %s: %w", doomedName, last.Code, err)
+		return nil, fmt.Errorf("read %s: %s: %w", erasureRoomName, last.Code, err)
 	}
 	r.id = last.Thread.Conversation
 	return r, awaitIndex(ctx, reader)
@@ -135,8 +135,8 @@ func fillRoom(ctx context.Context, l *load) (*doomedRoom, error) {
 
 // readable reports whether the history still contains the text of the room's last message, which is the last to be
 // erased.
-func (r *doomedRoom) readable(ctx context.Context, reader *conn) (bool, error) {
-	reply, err := reader.client.Ask(ctx, replica.History{With: doomedName, Latest: true, Limit: 1}, false)
+func (r *erasureTarget) readable(ctx context.Context, reader *conn) (bool, error) {
+	reply, err := reader.client.Ask(ctx, replica.History{With: erasureRoomName, Latest: true, Limit: 1}, false)
 	switch {
 	case err != nil:
 		return false, err
@@ -145,11 +145,11 @@ func (r *doomedRoom) readable(ctx context.Context, reader *conn) (bool, error) {
 	case reply.Code == string(chat.NoSuchRoom):
 		return false, nil
 	}
-	return false, fmt.Errorf("read %s: %s", doomedName, reply.Code)
+	return false, fmt.Errorf("read %s: %s", erasureRoomName, reply.Code)
 }
 
 // measureErasure erases the room's messages during a normal load run, and returns the table row.
-func (r *doomedRoom) timeErasure(ctx context.Context, own *cluster, o *options, kind string) (string, error) {
+func (r *erasureTarget) measureErasure(ctx context.Context, own *cluster, o *options, kind string) (string, error) {
 	l := newLoad(o, own.addresses())
 	defer l.close()
 	reader, err := l.newConn(r.reader)
@@ -192,9 +192,10 @@ func (r *doomedRoom) timeErasure(ctx context.Context, own *cluster, o *options, 
 
 // erasureTimes holds the clock times at which the messages became unreadable, and at which all servers finished the
 // sweep and the purge.
-type stages struct{ gone, swept, purged time.Duration }
+type erasureTimes struct{ gone, swept, purged time.Duration }
 
-func (r *doomedRoom) erase(ctx context.Context, own *cluster, reader *conn, cmd chat.Command) (ends stages, err error) {
+func (r *erasureTarget) erase(ctx context.Context, own *cluster, reader *conn,
+	cmd chat.Command) (ends erasureTimes, err error) {
 	if err := own.operate(ctx, cmd); err != nil {
 		return ends, err
 	}
@@ -218,13 +219,13 @@ func (r *doomedRoom) erase(ctx context.Context, own *cluster, reader *conn, cmd 
 			return true
 		}
 	}
-	if err := poll(
+	if err := pollSlowly(
 		ctx, "the sweep", all(func(s *wire.ErasureStatus) bool { return s.GetToDelete() == 0 && !s.GetBlanking() }),
 	); err != nil {
 		return ends, err
 	}
 	ends.swept = clock()
-	err = poll(ctx, "the purge", all(func(s *wire.ErasureStatus) bool {
+	err = pollSlowly(ctx, "the purge", all(func(s *wire.ErasureStatus) bool {
 		return s.GetLast() > 0 && s.GetPurged() >= s.GetLast()
 	}))
 	ends.purged = clock()
@@ -232,8 +233,8 @@ func (r *doomedRoom) erase(ctx context.Context, own *cluster, reader *conn, cmd 
 }
 
 // pollSlowly is like until, but for long operations that frequent polling would disturb.
-func poll(ctx context.Context, what string, holds func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, erasePatience)
+func pollSlowly(ctx context.Context, what string, holds func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, slowStageTimeout)
 	defer cancel()
 	for !holds() {
 		wait(ctx, 500*time.Millisecond, nil)

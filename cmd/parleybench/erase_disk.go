@@ -16,7 +16,7 @@ import (
 )
 
 var retentionBenchmark = tableBenchmark{
-	"time | messages sent | with retention | its peak since the row before | without", weighRetention,
+	"time | messages sent | with retention | its peak since the row before | without", measureRetention,
 }
 
 // diskRows is the number of rows in the retention table after the initial one.
@@ -24,7 +24,7 @@ const diskRows = 10
 
 // measureRetention runs two clusters side by side under the same load, one with a retention period and one without.
 // Recipients read their feeds like real users, because an event stays on disk until it is acknowledged.
-func weighRetention(ctx context.Context, o *options) (rows []string, err error) {
+func measureRetention(ctx context.Context, o *options) (rows []string, err error) {
 	o.serverEnv = purgeEnv(o.purgeAfter[0])
 	o.watch = true
 	other := *o

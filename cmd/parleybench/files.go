@@ -20,12 +20,12 @@ import (
 
 var fileBenchmarks = map[string]tableBenchmark{
 	"upload": {"file | what | median | fastest, slowest | MB/s | speed against the first row | against the second",
-		timeUploads},
+		measureUploads},
 	"latency": {"uploads at once | their MB/s | messages | p50 | p99 | p99.9 | slowest | failed",
-		timeMessagesBesideUploads},
+		measureSendsDuringUploads},
 	"memory": {"file | through | servers before | added to each | added to the client | MB/s up, down",
-		weighTransfers},
-	"start": {"files | listens | acknowledges a message | has read its folder | memory then | peak", timeStarts},
+		measureTransferMemory},
+	"start": {"files | listens | acknowledges a message | has read its folder | memory then | peak", measureStartup},
 }
 
 // withCluster starts a cluster, signs up the load's accounts and calls use.
@@ -58,35 +58,35 @@ func (p *process) status(ctx context.Context) *wire.StatusReply {
 }
 
 // sampleFile is a file of random bytes, on the same disk as the servers' directories.
-type sample struct {
+type sampleFile struct {
 	file *os.File
 	size int64
 }
 
 // newSampleFile creates an unlinked sample file, which disappears when closed. It syncs the file, so that writeback
 // doesn't disturb the measurements.
-func newSample(dir string, mib int) (sample, error) {
+func newSampleFile(dir string, mib int) (sampleFile, error) {
 	f, err := os.Create(filepath.Join(dir, "sample"))
 	if err != nil {
-		return sample{}, err
+		return sampleFile{}, err
 	}
-	s := sample{f, int64(mib) << 20}
+	s := sampleFile{f, int64(mib) << 20}
 	_, err = io.CopyN(f, rand.NewChaCha8([32]byte{}), s.size)
 	if err = errors.Join(err, f.Sync(), os.Remove(f.Name())); err != nil {
-		return sample{}, errors.Join(err, f.Close())
+		return sampleFile{}, errors.Join(err, f.Close())
 	}
 	return s, nil
 }
 
-func (s sample) close()                    { _ = s.file.Close() }
-func (s sample) reader() *io.SectionReader { return io.NewSectionReader(s.file, 0, s.size) }
-func (s sample) String() string            { return gauge.Thousands(float64(s.size>>20)) + " MiB" }
+func (s sampleFile) close()                    { _ = s.file.Close() }
+func (s sampleFile) reader() *io.SectionReader { return io.NewSectionReader(s.file, 0, s.size) }
+func (s sampleFile) String() string            { return gauge.Thousands(float64(s.size>>20)) + " MiB" }
 
 // speed returns the throughput in MB/s for transferring the file in the given time.
-func (s sample) speed(took time.Duration) float64 { return float64(s.size) / 1e6 / took.Seconds() }
+func (s sampleFile) speed(took time.Duration) float64 { return float64(s.size) / 1e6 / took.Seconds() }
 
 // upload uploads the sample as a new attachment.
-func (s sample) upload(ctx context.Context, c *conn) (chat.File, error) {
+func (s sampleFile) upload(ctx context.Context, c *conn) (chat.File, error) {
 	return c.client.Upload(ctx, client.Upload{Name: "sample", Size: s.size, Content: s.file})
 }
 

@@ -26,29 +26,29 @@ import (
 )
 
 // transferRoute uploads and downloads attachments over one protocol. download verifies the hash.
-type route struct {
-	upload   func(sample) (chat.FileKey, error)
+type transferRoute struct {
+	upload   func(sampleFile) (chat.FileKey, error)
 	download func(chat.FileKey) error
 }
 
 // measureTransferMemory measures how much uploading and downloading one file raises each process's peak resident
 // memory. Each route gets a new cluster, so that it doesn't benefit from a heap that the other has grown.
-func weighTransfers(ctx context.Context, o *options) (rows []string, err error) {
+func measureTransferMemory(ctx context.Context, o *options) (rows []string, err error) {
 	for _, way := range []struct {
 		name string
-		open func(context.Context, *cluster, *conn) (route, error)
-	}{{"gRPC", grpcRoute}, {"HTTPS", pageRoute}} {
+		open func(context.Context, *cluster, *conn) (transferRoute, error)
+	}{{"gRPC", grpcRoute}, {"HTTPS", httpsRoute}} {
 		err := withCluster(ctx, o, func(own *cluster, l *load) error {
 			r, err := way.open(ctx, own, l.conns[0])
 			if err != nil {
 				return err
 			}
-			s, err := newSample(own.dir, o.fileMiB)
+			s, err := newSampleFile(own.dir, o.fileMiB)
 			if err != nil {
 				return err
 			}
 			defer s.close()
-			figures, err := r.weigh(ctx, own, s)
+			figures, err := r.measureMemory(ctx, own, s)
 			rows = append(rows, fmt.Sprintf("%v | %s | %s", s, way.name, figures))
 			return err
 		})
@@ -59,7 +59,7 @@ func weighTransfers(ctx context.Context, o *options) (rows []string, err error) 
 	return rows, nil
 }
 
-func (r route) weigh(ctx context.Context, own *cluster, s sample) (figures string, err error) {
+func (r transferRoute) measureMemory(ctx context.Context, own *cluster, s sampleFile) (figures string, err error) {
 	debug.FreeOSMemory()
 	pids := []int{os.Getpid()}
 	for _, p := range own.replicas {
@@ -93,9 +93,9 @@ func (r route) weigh(ctx context.Context, own *cluster, s sample) (figures strin
 		strings.Join(was[1:], ", "), strings.Join(added[1:], ", "), added[0], s.speed(up), s.speed(down)), err
 }
 
-func grpcRoute(ctx context.Context, _ *cluster, c *conn) (route, error) {
-	return route{
-		upload: func(s sample) (chat.FileKey, error) {
+func grpcRoute(ctx context.Context, _ *cluster, c *conn) (transferRoute, error) {
+	return transferRoute{
+		upload: func(s sampleFile) (chat.FileKey, error) {
 			file, err := s.upload(ctx, c)
 			return file.Key(), err
 		},
@@ -107,9 +107,9 @@ func grpcRoute(ctx context.Context, _ *cluster, c *conn) (route, error) {
 }
 
 // httpsRoute sends the web app's requests to the first server.
-func pageRoute(ctx context.Context, own *cluster, _ *conn) (route, error) {
+func httpsRoute(ctx context.Context, own *cluster, _ *conn) (transferRoute, error) {
 	jar, _ := cookiejar.New(nil) // never fails
-	v := visitor{Client: http.Client{Jar: jar, Transport: &http.Transport{TLSClientConfig: anyKey}}}
+	v := webClient{Client: http.Client{Jar: jar, Transport: &http.Transport{TLSClientConfig: anyKey}}}
 	err := until(ctx, "the page to listen", func() bool {
 		v.origin = own.replicas[0].status(ctx).GetPage()
 		return strings.HasPrefix(v.origin, "https://")
@@ -118,8 +118,8 @@ func pageRoute(ctx context.Context, own *cluster, _ *conn) (route, error) {
 		const signup = `{"signup":{"name":"visitor"}}`
 		err = v.request(ctx, "POST", "/api/session", strings.NewReader(signup), int64(len(signup)), io.Discard)
 	}
-	return route{
-		upload: func(s sample) (chat.FileKey, error) {
+	return transferRoute{
+		upload: func(s sampleFile) (chat.FileKey, error) {
 			var answer strings.Builder
 			var file struct{ Key string }
 			if err := v.request(ctx, "POST", "/api/files?name=sample&key=1", s.reader(), s.size, &answer); err != nil {
@@ -141,12 +141,12 @@ func pageRoute(ctx context.Context, own *cluster, _ *conn) (route, error) {
 }
 
 // webClient makes HTTP requests to one server.
-type visitor struct {
+type webClient struct {
 	http.Client
 	origin string
 }
 
-func (v *visitor) request(
+func (v *webClient) request(
 	ctx context.Context, method, path string, body io.Reader, size int64, answer io.Writer,
 ) error {
 	request, err := http.NewRequestWithContext(ctx, method, v.origin+path, body)

@@ -93,12 +93,12 @@ func (w *seaweed) sync() (err error) {
 
 // store uploads the sample with fsync requested, and returns the time until all volume servers have written it. The
 // time excludes getting a volume assignment, because a new master rejects those for a while.
-func (w *seaweed) store(ctx context.Context, s sample) (time.Duration, error) {
+func (w *seaweed) store(ctx context.Context, s sampleFile) (time.Duration, error) {
 	var place struct{ Fid, URL string }
 	var refusal error
 	err := until(ctx, "SeaweedFS to have a place for a file", func() bool {
 		var answer bytes.Buffer
-		if refusal = (&visitor{origin: w.master}).request(ctx, "GET", "/dir/assign", nil, 0, &answer); refusal == nil {
+		if refusal = (&webClient{origin: w.master}).request(ctx, "GET", "/dir/assign", nil, 0, &answer); refusal == nil {
 			refusal = json.Unmarshal(answer.Bytes(), &place)
 		} else {
 			wait(ctx, 100*time.Millisecond, nil)
@@ -109,7 +109,7 @@ func (w *seaweed) store(ctx context.Context, s sample) (time.Duration, error) {
 		return 0, errors.Join(err, refusal)
 	}
 	begin := clock()
-	err = (&visitor{origin: "http://" + place.URL}).request(ctx, "PUT", "/"+place.Fid+"?fsync=true",
+	err = (&webClient{origin: "http://" + place.URL}).request(ctx, "PUT", "/"+place.Fid+"?fsync=true",
 		s.reader(), s.size, io.Discard)
 	took := clock() - begin
 	return took, errors.Join(err, w.sync())

@@ -14,7 +14,7 @@ import (
 
 // measureStartup uploads attachments normally and then repeatedly restarts the first server. Times are measured from
 // the start of the process.
-func timeStarts(ctx context.Context, o *options) (rows []string, err error) {
+func measureStartup(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		if err := l.storeFiles(ctx); err != nil {
 			return err

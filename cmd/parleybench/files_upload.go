@@ -18,9 +18,9 @@ import (
 )
 
 // measureUploads alternates uploads with plain copies of the same file, so that both see the same machine conditions.
-func timeUploads(ctx context.Context, o *options) (rows []string, err error) {
+func measureUploads(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
-		s, err := newSample(own.dir, o.fileMiB)
+		s, err := newSampleFile(own.dir, o.fileMiB)
 		if err != nil {
 			return err
 		}
@@ -68,7 +68,7 @@ func timeUploads(ctx context.Context, o *options) (rows []string, err error) {
 
 // round runs one round and returns a time for each table row. The plain copies are kept, like the servers' copies,
 // because deleting them would also load the disk.
-func (s sample) round(ctx context.Context, own *cluster, c *conn, round int) (took []time.Duration, err error) {
+func (s sampleFile) round(ctx context.Context, own *cluster, c *conn, round int) (took []time.Duration, err error) {
 	took = make([]time.Duration, 4)
 	errs := make([]error, len(own.replicas))
 	path := func(how string, i int) string { return filepath.Join(own.dir, fmt.Sprint("copy-", how, round, "-", i)) }
@@ -99,7 +99,7 @@ func (s sample) round(ctx context.Context, own *cluster, c *conn, round int) (to
 }
 
 // copyTo hashes, writes and syncs the sample, which is the minimum work that a server must do.
-func (s sample) copyTo(path string) error {
+func (s sampleFile) copyTo(path string) error {
 	f, err := os.Create(path)
 	if err != nil {
 		return err
@@ -120,9 +120,9 @@ func (c *cluster) awaitCopies(ctx context.Context, file chat.File) error {
 }
 
 // measureSendsDuringUploads measures a normal load run while other accounts upload attachments continuously.
-func timeMessagesBesideUploads(ctx context.Context, o *options) (rows []string, err error) {
+func measureSendsDuringUploads(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
-		s, err := newSample(own.dir, o.fileMiB)
+		s, err := newSampleFile(own.dir, o.fileMiB)
 		if err != nil {
 			return err
 		}
@@ -144,7 +144,7 @@ func timeMessagesBesideUploads(ctx context.Context, o *options) (rows []string, 
 
 // beginUploads starts the uploaders. stop waits for their current uploads and returns the acknowledged throughput in
 // MB/s.
-func (l *load) beginUploads(ctx context.Context, s sample) (stop func() (float64, error)) {
+func (l *load) beginUploads(ctx context.Context, s sampleFile) (stop func() (float64, error)) {
 	var uploading sync.WaitGroup
 	enough, end := context.WithCancel(ctx)
 	errs := make([]error, l.o.uploads)
@@ -163,7 +163,7 @@ func (l *load) beginUploads(ctx context.Context, s sample) (stop func() (float64
 	}
 }
 
-func (l *load) keepUploading(ctx, enough context.Context, name string, s sample) (count int, err error) {
+func (l *load) keepUploading(ctx, enough context.Context, name string, s sampleFile) (count int, err error) {
 	c, err := l.newConn(name)
 	if err != nil {
 		return 0, err

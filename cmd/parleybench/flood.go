@@ -22,7 +22,7 @@ import (
 
 var floodBenchmark = tableBenchmark{
 	"one account repeats | applied a second | refused | servers' cores | others' p50 | p99 | slowest | failed | elections",
-	timeFloods,
+	measureFloods,
 }
 
 // flooder is the account that sends the flood.
@@ -31,13 +31,13 @@ type flooder struct {
 	room    chat.Where
 	roomID  chat.ConversationID
 	members []string // the room's other members
-	last    uint64   // sequence number of its last message before the flood
+	lastSeq uint64   // sequence number of its last message before the flood
 }
 
-func timeFloods(ctx context.Context, o *options) (rows []string, err error) {
+func measureFloods(ctx context.Context, o *options) (rows []string, err error) {
 	service := pushmock.Start(0)
 	defer service.Close()
-	roots, hosts, err := o.trust(service)
+	roots, hosts, err := o.trustCertificates(service)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func (f *flooder) subscribe(ctx context.Context, pages []*page, service *pushmoc
 			p.command(`"subscribe":{"endpoint":%q,"publicKey":%q,"auth":%q,"serverKey":%q,"page":"https://chat.example.com"}`,
 				d.Endpoint, text(d.PublicKey), text(d.Auth), key.Label)
 		})
-		return poll(ctx, p.name+" to subscribe", func() (done bool) {
+		return pollSlowly(ctx, p.name+" to subscribe", func() (done bool) {
 			p.locked(func() { done = len(p.commands) == 0 })
 			return done
 		})
@@ -121,9 +121,9 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 	if err != nil {
 		return "", err
 	}
-	f.last = sent.Seq
+	f.lastSeq = sent.Seq
 	wait(ctx, l.o.warmup, nil)
-	term := own.weigh(ctx).term
+	term := own.maxStats(ctx).term
 	cpu := own.cpu()
 	failed := l.tally.failed()
 	begin := clock()
@@ -133,7 +133,7 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 	cores := (own.cpu() - cpu) / seconds
 	// Wait for each connection separately. They keep sending, so on a slow machine they are never all idle at once.
 	waiting := slices.Clone(l.conns)
-	if err := poll(ctx, "the others' sends", func() bool {
+	if err := pollSlowly(ctx, "the others' sends", func() bool {
 		waiting = slices.DeleteFunc(waiting, func(c *conn) bool { return c.waiting.Load() == 0 })
 		return len(waiting) == 0
 	}); err != nil {
@@ -146,7 +146,7 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 		kind.name, gauge.Thousands(float64(applied)/seconds),
 		strings.Join(slices.Sorted(maps.Keys(answers)), " "), cores, gauge.Digits(sends.P50), gauge.Digits(sends.P99),
 		gauge.Digits(sends.Max),
-		l.tally.failed()-failed, own.weigh(ctx).term-term), nil
+		l.tally.failed()-failed, own.maxStats(ctx).term-term), nil
 }
 
 // flood keeps a full burst of requests in flight for the duration of the run, and returns the number of responses by

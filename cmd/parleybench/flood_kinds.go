@@ -20,71 +20,71 @@ type floodKind struct {
 // floodKinds covers what a member or owner can do to a room. Mentions come last, because their notifications continue
 // after the flood ends.
 var floodKinds = []floodKind{
-	repeating("send", func(f *flooder, _ int) chat.Command { return f.say("hello") }),
-	repeating("longest", func(f *flooder, _ int) chat.Command {
+	commandFlood("send", func(f *flooder, _ int) chat.Command { return f.say("hello") }),
+	commandFlood("longest", func(f *flooder, _ int) chat.Command {
 		return f.say(strings.Repeat("m", chat.DefaultSettings().MaxBody))
 	}),
-	repeating("reply", func(f *flooder, _ int) chat.Command {
-		return chat.Send{To: f.room.Name, Body: "hello", ReplyTo: f.last, Placement: chat.InThread}
+	commandFlood("reply", func(f *flooder, _ int) chat.Command {
+		return chat.Send{To: f.room.Name, Body: "hello", ReplyTo: f.lastSeq, Placement: chat.InThread}
 	}),
-	repeating("react", func(f *flooder, i int) chat.Command {
-		return chat.React{In: f.room, Seq: f.last, Emoji: "👍", Remove: i%2 == 1}
+	commandFlood("react", func(f *flooder, i int) chat.Command {
+		return chat.React{In: f.room, Seq: f.lastSeq, Emoji: "👍", Remove: i%2 == 1}
 	}),
-	repeating("pin", func(f *flooder, i int) chat.Command {
-		return chat.Pin{In: f.room, Seq: f.last, Remove: i%2 == 1}
+	commandFlood("pin", func(f *flooder, i int) chat.Command {
+		return chat.Pin{In: f.room, Seq: f.lastSeq, Remove: i%2 == 1}
 	}),
-	repeating("follow", func(f *flooder, i int) chat.Command {
-		return chat.Follow{In: f.room, Seq: f.last, Stop: i%2 == 1}
+	commandFlood("follow", func(f *flooder, i int) chat.Command {
+		return chat.Follow{In: f.room, Seq: f.lastSeq, Stop: i%2 == 1}
 	}),
-	repeating("mark", func(f *flooder, i int) chat.Command {
-		return inTurn(i, chat.MarkRead{In: f.room, Back: true}, chat.MarkRead{In: f.room, Seq: f.last})
+	commandFlood("mark", func(f *flooder, i int) chat.Command {
+		return roundRobin(i, chat.MarkRead{In: f.room, Back: true}, chat.MarkRead{In: f.room, Seq: f.lastSeq})
 	}),
-	repeating("topic", func(f *flooder, i int) chat.Command {
+	commandFlood("topic", func(f *flooder, i int) chat.Command {
 		return chat.ChangeRoom{Op: chat.SetTopic, Room: f.room, Topic: fmt.Sprint(i)}
 	}),
-	repeating("rename", func(f *flooder, i int) chat.Command {
+	commandFlood("rename", func(f *flooder, i int) chat.Command {
 		return chat.ConfigureRoom{Op: chat.RenameRoom, Room: f.room, Name: [...]string{"#renamed", f.room.Name}[i%2]}
 	}),
-	repeating("archive", func(f *flooder, i int) chat.Command {
-		return inTurn(i, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: f.room},
+	commandFlood("archive", func(f *flooder, i int) chat.Command {
+		return roundRobin(i, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: f.room},
 			chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: chat.Where{ID: f.roomID}})
 	}),
-	repeating("invite", func(f *flooder, i int) chat.Command {
+	commandFlood("invite", func(f *flooder, i int) chat.Command {
 		return chat.ChangeRoom{Op: [...]chat.RoomOp{chat.RemoveMember, chat.InviteMember}[i%2],
 			Room: f.room, User: f.members[0]}
 	}),
-	repeating("profile", func(_ *flooder, i int) chat.Command {
+	commandFlood("profile", func(_ *flooder, i int) chat.Command {
 		return chat.SetProfile{Parts: chat.ProfileStatus, Status: fmt.Sprint(i)}
 	}),
-	repeating("block", func(f *flooder, i int) chat.Command {
-		return inTurn(i, chat.Block{Name: f.members[0]}, chat.Unblock{Name: f.members[0]})
+	commandFlood("block", func(f *flooder, i int) chat.Command {
+		return roundRobin(i, chat.Block{Name: f.members[0]}, chat.Unblock{Name: f.members[0]})
 	}),
-	repeating("settings", func(f *flooder, i int) chat.Command {
-		return inTurn(i, chat.SetChoice{Key: "bench", Value: fmt.Sprint(i)},
+	commandFlood("settings", func(f *flooder, i int) chat.Command {
+		return roundRobin(i, chat.SetChoice{Key: "bench", Value: fmt.Sprint(i)},
 			chat.SetNotifyLevel{In: f.room, Level: chat.NotifyLevel(i / 4 % 2)},
-			chat.SetNotify{Parts: chat.NotifyText}, chat.MarkThread{In: f.room, Root: f.last})
+			chat.SetNotify{Parts: chat.NotifyText}, chat.MarkThread{In: f.room, Root: f.lastSeq})
 	}),
-	repeating("no-effect", func(_ *flooder, i int) chat.Command {
-		return inTurn(i, chat.Unsubscribe{}, chat.RevokeHook{ID: 1}, chat.EndDevices{Device: chat.DeviceID{1}},
+	commandFlood("no-effect", func(_ *flooder, i int) chat.Command {
+		return roundRobin(i, chat.Unsubscribe{}, chat.RevokeHook{ID: 1}, chat.EndDevices{Device: chat.DeviceID{1}},
 			chat.Suspend{Name: "p0"})
 	}),
 	{"typing", func(f *flooder, _ int) realnet.Request { return realnet.Request{Query: replica.Typing{In: f.room}} }},
-	repeating("edit", func(f *flooder, i int) chat.Command {
-		return chat.Edit{In: f.room, Seq: f.last, Body: [...]string{"@channel hello", "hello"}[i%2]}
+	commandFlood("edit", func(f *flooder, i int) chat.Command {
+		return chat.Edit{In: f.room, Seq: f.lastSeq, Body: [...]string{"@channel hello", "hello"}[i%2]}
 	}),
-	repeating("take-back", func(f *flooder, i int) chat.Command {
-		return inTurn(i, f.say("@channel hello"), chat.Unsend{In: f.room, Seq: f.last + 1 + uint64(i/2)})
+	commandFlood("take-back", func(f *flooder, i int) chat.Command {
+		return roundRobin(i, f.say("@channel hello"), chat.Unsend{In: f.room, Seq: f.lastSeq + 1 + uint64(i/2)})
 	}),
-	repeating("channel", func(f *flooder, _ int) chat.Command { return f.say("@channel hello") }),
-	repeating("here", func(f *flooder, _ int) chat.Command { return f.say("@here hello") }),
-	repeating("names", func(f *flooder, _ int) chat.Command { return f.say("@" + strings.Join(f.members, " @")) }),
+	commandFlood("channel", func(f *flooder, _ int) chat.Command { return f.say("@channel hello") }),
+	commandFlood("here", func(f *flooder, _ int) chat.Command { return f.say("@here hello") }),
+	commandFlood("names", func(f *flooder, _ int) chat.Command { return f.say("@" + strings.Join(f.members, " @")) }),
 }
 
-func repeating(name string, command func(f *flooder, i int) chat.Command) floodKind {
+func commandFlood(name string, command func(f *flooder, i int) chat.Command) floodKind {
 	return floodKind{name, func(f *flooder, i int) realnet.Request { return realnet.Request{Command: command(f, i)} }}
 }
 
-func inTurn(i int, commands ...chat.Command) chat.Command { return commands[i%len(commands)] }
+func roundRobin(i int, commands ...chat.Command) chat.Command { return commands[i%len(commands)] }
 
 func (f *flooder) say(body string) chat.Command { return chat.Send{To: f.room.Name, Body: body} }
 

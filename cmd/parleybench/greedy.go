@@ -26,10 +26,10 @@ type greedy struct {
 
 // The greedy account's requests in flight per stream, and their sizes.
 const (
-	greedyPages = 16
-	greedyRest  = 4        // list requests, plus as many sends on the first stream
-	greedyPage  = 500      // messages per history page
-	greedyBody  = 16 << 10 // per message
+	greedyHistoryReads  = 16
+	greedyOtherRequests = 4        // list requests, plus as many sends on the first stream
+	greedyPageSize      = 500      // messages per history page
+	greedyBodyBytes     = 16 << 10 // per message
 )
 
 // indulge creates the greedy account, if one was requested, and sends it a full page of messages.
@@ -51,7 +51,7 @@ func (l *load) indulge(ctx context.Context) error {
 	if _, err := l.contact(ctx, g.clients[0], chat.Signup{Name: g.name, Label: "bench"}); err != nil {
 		return err
 	}
-	for range greedyPage {
+	for range greedyPageSize {
 		if _, err := g.clients[0].Do(ctx, g.send()); err != nil {
 			return err
 		}
@@ -60,16 +60,16 @@ func (l *load) indulge(ctx context.Context) error {
 }
 
 func (g *greedy) send() chat.Send {
-	return chat.Send{To: g.name, Body: strings.Repeat("g", greedyBody)}
+	return chat.Send{To: g.name, Body: strings.Repeat("g", greedyBodyBytes)}
 }
 
 // begin starts the requests. Each is repeated as soon as it completes.
 func (g *greedy) begin() {
 	for i, c := range g.clients {
-		for range greedyPages {
-			g.ask(c, realnet.Request{Query: replica.History{With: g.name, Latest: true, Limit: greedyPage}})
+		for range greedyHistoryReads {
+			g.ask(c, realnet.Request{Query: replica.History{With: g.name, Latest: true, Limit: greedyPageSize}})
 		}
-		for range greedyRest {
+		for range greedyOtherRequests {
 			g.ask(c, realnet.Request{Query: replica.List{Limit: 1000}})
 			if i == 0 {
 				g.ask(c, realnet.Request{Command: g.send()})
@@ -87,7 +87,7 @@ func (g *greedy) ask(c *realnet.Client, r realnet.Request) {
 		if out.Err == nil && g.load.window.has(clock()) {
 			g.answers.Add(1)
 			if t := out.Reply.Thread; t != nil {
-				g.bytes.Add(int64(len(t.Messages) * greedyBody))
+				g.bytes.Add(int64(len(t.Messages) * greedyBodyBytes))
 			}
 		}
 		g.ask(c, r)

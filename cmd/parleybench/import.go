@@ -26,7 +26,7 @@ import (
 
 var importBenchmark = tableBenchmark{"messages | export | imported after | a second | searchable after | importer's processor time | importer's memory | " +
 	"a server's memory | others' p99 before | meanwhile | slowest | failed | store | a later export | its processor time | its memory",
-	timeImport}
+	measureImport}
 
 // writeSlackExport runs the "slack" subcommand.
 func writeSlackExport(args []string, out io.Writer) error {
@@ -42,7 +42,7 @@ func writeSlackExport(args []string, out io.Writer) error {
 	return err
 }
 
-func timeImport(ctx context.Context, o *options) (rows []string, err error) {
+func measureImport(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		job := importJob{parleyd: o.parleyd, export: filepath.Join(own.dir, "slack.zip")}
 		if err := job.prepare(ctx, own, o.imports); err != nil {
@@ -100,7 +100,7 @@ func awaitIndex(ctx context.Context, c *conn) error {
 	if err != nil {
 		return err
 	}
-	return poll(ctx, "the search index", func() bool {
+	return pollSlowly(ctx, "the search index", func() bool {
 		found, err := c.client.Ask(ctx, replica.Search{Words: "absent", Limit: 1}, false)
 		return err == nil && found.Found != nil && found.Found.Indexed >= now.Pos.Index
 	})

@@ -22,24 +22,24 @@ import (
 // scroll at fixed rates (package day). After the measurement, a server fails while they continue (people_faults.go).
 
 var peopleBenchmark = tableBenchmark{"people | messages a second | deliveries a second | p50 | p99 | missing | servers' cores | load's cores | " +
-	"server time a delivery | a server's memory | back after a kill | others cut off | others' p99", timeWorkday}
+	"server time a delivery | a server's memory | back after a kill | others cut off | others' p99", measureWorkday}
 
 var roomSizes = day.RoomSizes
 
 // backgroundActions lists what users do besides posting, and how often per 100 messages.
-var habits = []struct {
+var backgroundActions = []struct {
 	percent float64
-	do      func(p *page, in *team, due time.Duration)
+	do      func(p *page, in *benchRoom, due time.Duration)
 }{{50, (*page).react}, {100, (*page).typeIn}, {50, (*page).scroll}}
 
 const (
-	visibleEvery = day.ActiveEvery // only users with a visible tab are active
-	pastMessages = 50              // messages that each room starts with: one page of history
-	afterKill    = 10 * time.Second
+	visibleEvery     = day.ActiveEvery // only users with a visible tab are active
+	initialHistory   = 50              // messages that each room starts with: one page of history
+	measureAfterKill = 10 * time.Second
 )
 
 // benchRoom is a room and its members.
-type team struct {
+type benchRoom struct {
 	id      chat.ConversationID
 	name    string
 	members []*person
@@ -47,19 +47,19 @@ type team struct {
 
 // workday is one run of the simulated working day.
 type workday struct {
-	o       *options
-	load    *load    // accounts that don't use the web app
-	origins []string // each server's web origin
-	people  []*person
-	pages   []*page  // the users' browser tabs; empty with --terminals
-	down    *process // the server stopped by a fault, or nil
+	o          *options
+	load       *load    // accounts that don't use the web app
+	origins    []string // each server's web origin
+	people     []*person
+	pages      []*page  // the users' browser tabs; empty with --terminals
+	downServer *process // the server stopped by a fault, or nil
 
-	running   sync.WaitGroup
-	connected sync.WaitGroup
+	actionGoroutines sync.WaitGroup
+	clientGoroutines sync.WaitGroup
 
-	steady  atomic.Pointer[day.Phase] // nil until the measurement starts
-	round   atomic.Pointer[round]     // the latest fault round, or nil
-	refused atomic.Value              // from the last rejected call since the measurement started
+	phase         atomic.Pointer[day.Phase]  // nil until the measurement starts
+	round         atomic.Pointer[faultRound] // the latest fault round, or nil
+	lastErrorCode atomic.Value               // from the last rejected call since the measurement started
 }
 
 // withWorkday sets up a workday and calls do once all users are online.
@@ -68,17 +68,17 @@ func withWorkday(ctx context.Context, o *options, do func(context.Context, *work
 		d := &workday{o: o, load: l}
 		defer day.CollectSeldom()()
 		ctx, cancel := context.WithCancel(ctx)
-		defer d.leave()
-		defer d.running.Wait()
+		defer d.disconnectAll()
+		defer d.actionGoroutines.Wait()
 		defer cancel()
-		if err := d.gather(ctx, own); err != nil {
+		if err := d.setUp(ctx, own); err != nil {
 			return err
 		}
 		return do(ctx, d, own)
 	})
 }
 
-func timeWorkday(ctx context.Context, o *options) (rows []string, err error) {
+func measureWorkday(ctx context.Context, o *options) (rows []string, err error) {
 	err = withWorkday(ctx, o, func(ctx context.Context, d *workday, own *cluster) error {
 		row, err := d.measure(ctx, own)
 		if err == nil {
@@ -97,7 +97,7 @@ func printRamp(ctx context.Context, o *options, out io.Writer) error {
 }
 
 // setUp signs up all users, creates the rooms and waits until everyone is online.
-func (d *workday) gather(ctx context.Context, own *cluster) (err error) {
+func (d *workday) setUp(ctx context.Context, own *cluster) (err error) {
 	if d.origins, err = own.origins(ctx); err != nil {
 		return err
 	}
@@ -112,19 +112,19 @@ func (d *workday) gather(ctx context.Context, own *cluster) (err error) {
 	if err := each(ctx, d.people, func(p *person, ctx context.Context) error { return p.app.signUp(ctx) }); err != nil {
 		return err
 	}
-	if err := d.makeRooms(ctx, own); err != nil {
+	if err := d.createRooms(ctx, own); err != nil {
 		return fmt.Errorf("make the rooms: %w", err)
 	}
-	return d.spread(ctx)
+	return d.connectToHomeServers(ctx)
 }
 
 // connectToHomeServers reopens the client of every user who isn't connected to their home server.
-func (d *workday) spread(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, erasePatience)
+func (d *workday) connectToHomeServers(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, slowStageTimeout)
 	defer cancel()
 	opening := make(chan struct{}, 32) // limit concurrency to avoid a thundering herd
 	for {
-		strays := slices.DeleteFunc(slices.Clone(d.people), (*person).isHome)
+		strays := slices.DeleteFunc(slices.Clone(d.people), (*person).isOnHomeServer)
 		if len(strays) == 0 {
 			return nil
 		}
@@ -142,25 +142,25 @@ func (d *workday) spread(ctx context.Context) error {
 	}
 }
 
-func (d *workday) leave() {
+func (d *workday) disconnectAll() {
 	for _, p := range d.people {
 		// Quit concurrently, because each client waits for a lock, which is slow under overload.
-		d.connected.Go(p.app.quit)
+		d.clientGoroutines.Go(p.app.quit)
 	}
-	d.connected.Wait()
+	d.clientGoroutines.Wait()
 }
 
 // createRooms creates the rooms through an import, so that they have a history that isn't in anyone's feed.
-func (d *workday) makeRooms(ctx context.Context, own *cluster) error {
+func (d *workday) createRooms(ctx context.Context, own *cluster) error {
 	im, err := realnet.OpenImport(ctx, own.replicas[0].dir)
 	if err != nil {
 		return err
 	}
 	defer im.Close()
-	var teams []*team
+	var teams []*benchRoom
 	for kind, size := range roomSizes {
 		for members := range slices.Chunk(d.people, size.Members) {
-			t := &team{name: fmt.Sprintf("#%s-%d", members[0].name, size.Members), members: members}
+			t := &benchRoom{name: fmt.Sprintf("#%s-%d", members[0].name, size.Members), members: members}
 			teams = append(teams, t)
 			for _, p := range members {
 				p.teams[kind] = t
@@ -169,10 +169,10 @@ func (d *workday) makeRooms(ctx context.Context, own *cluster) error {
 	}
 	text := newProse(d.o.size)
 	var filling sync.Mutex // imports the history of one room at a time
-	return each(ctx, teams, func(t *team, ctx context.Context) error { return t.make(ctx, im, text, &filling) })
+	return each(ctx, teams, func(t *benchRoom, ctx context.Context) error { return t.make(ctx, im, text, &filling) })
 }
 
-func (t *team) make(ctx context.Context, im *realnet.Import, text *prose, filling *sync.Mutex) error {
+func (t *benchRoom) make(ctx context.Context, im *realnet.Import, text *prose, filling *sync.Mutex) error {
 	begun, err := im.Operate(ctx, chat.BeginImport{Source: t.name, Name: t.name})
 	if err != nil {
 		return err
@@ -183,7 +183,7 @@ func (t *team) make(ctx context.Context, im *realnet.Import, text *prose, fillin
 		finish.Members = append(finish.Members, p.uid)
 	}
 	filling.Lock()
-	past := make([]chat.ImportMessage, pastMessages)
+	past := make([]chat.ImportMessage, initialHistory)
 	for i := range past {
 		past[i] = chat.ImportMessage{Conversation: t.id, Seq: uint64(i + 1), Author: finish.Members[i%len(t.members)],
 			Body: text.next()}
@@ -203,16 +203,16 @@ func (d *workday) rate() float64 {
 
 // pickActor returns the first active user from person on, skipping those whose server has just failed. Otherwise the
 // latency measured for other users would include the author's outage.
-func (d *workday) actor(person int) int {
+func (d *workday) pickActor(person int) int {
 	r := d.round.Load()
-	return day.Author(len(d.people), person, func(person int) bool { return !r.waitsFor(person) })
+	return day.Author(len(d.people), person, func(person int) bool { return !r.isReconnecting(person) })
 }
 
 // write posts a message. It is a day.Action.
 func (d *workday) write(person, kind int, due time.Duration) {
-	p := d.people[d.actor(person)]
+	p := d.people[d.pickActor(person)]
 	in := p.teams[kind]
-	d.steady.Load().Sent(due, len(in.members))
+	d.phase.Load().Sent(due, len(in.members))
 	if r := d.round.Load(); r != nil {
 		r.ledger.Sent(due, len(in.members))
 	}
@@ -225,7 +225,7 @@ func (d *workday) delivered(to *person, body string) {
 	if !ok {
 		return
 	}
-	d.steady.Load().Delivered(due)
+	d.phase.Load().Delivered(due)
 	if r := d.round.Load(); r != nil {
 		r.delivered(to, due)
 	}
@@ -233,7 +233,7 @@ func (d *workday) delivered(to *person, body string) {
 
 func (d *workday) bench(own *cluster) *day.Bench {
 	b := &day.Bench{
-		People: len(d.people), Write: d.write, Count: d.steady.Store,
+		People: len(d.people), Write: d.write, Count: d.phase.Store,
 		Warmup: d.o.warmup, Duration: d.o.duration, Patience: d.o.timeout,
 	}
 	for _, p := range own.replicas {
@@ -243,37 +243,37 @@ func (d *workday) bench(own *cluster) *day.Bench {
 }
 
 // runAtRate performs an action at a fixed rate until ctx is done.
-func (d *workday) keepDoing(ctx context.Context, seed int, perSecond float64, do day.Action) {
+func (d *workday) runAtRate(ctx context.Context, seed int, perSecond float64, do day.Action) {
 	day.Habit{People: len(d.people), PerSecond: perSecond, Seed: uint64(seed), Do: do}.Pace(ctx, clock(), math.MaxInt64)
 }
 
-func (d *workday) startHabits(ctx context.Context) {
+func (d *workday) startBackgroundActions(ctx context.Context) {
 	if d.o.messagesOnly {
 		return
 	}
-	for i, h := range habits {
+	for i, h := range backgroundActions {
 		act := func(person, kind int, due time.Duration) {
-			p := d.pages[d.actor(person)]
+			p := d.pages[d.pickActor(person)]
 			h.do(p, p.teams[kind], due)
 		}
-		d.running.Go(func() { d.keepDoing(ctx, i+1, d.rate()*h.percent/100, act) })
+		d.actionGoroutines.Go(func() { d.runAtRate(ctx, i+1, d.rate()*h.percent/100, act) })
 	}
 }
 
-func (d *workday) checkRefusals() error {
-	if code := d.refused.Load(); code != nil {
+func (d *workday) checkNoErrors() error {
+	if code := d.lastErrorCode.Load(); code != nil {
 		return fmt.Errorf("a call was refused with %s, so the servers have done less than a day's work", code)
 	}
 	return nil
 }
 
 func (d *workday) measure(ctx context.Context, own *cluster) (row string, err error) {
-	d.startHabits(ctx)
+	d.startBackgroundActions(ctx)
 	s := d.bench(own).Measure(ctx, d.rate())
 	if s.Latency.Count == 0 {
-		return "", fmt.Errorf("none of %d messages was delivered", d.steady.Load().Messages.Load())
+		return "", fmt.Errorf("none of %d messages was delivered", d.phase.Load().Messages.Load())
 	}
-	if err := d.checkRefusals(); err != nil {
+	if err := d.checkNoErrors(); err != nil {
 		return "", err
 	}
 	outage, err := d.kill(ctx, own)
@@ -292,7 +292,7 @@ func (d *workday) kill(ctx context.Context, own *cluster) (columns string, err e
 	if d.o.noKill {
 		return "– | – | –", nil
 	}
-	r, err := d.runRound(ctx, own, faultNamed("kill"), schedule{during: min(afterKill, d.o.duration)})
+	r, err := d.runRound(ctx, own, faultNamed("kill"), roundSchedule{during: min(measureAfterKill, d.o.duration)})
 	back := fmt.Sprintf("%.1f s", max(r.Visible, r.Hidden))
 	p99 := gauge.Digits(r.OthersP99) + " ms"
 	if r.Away > 0 {

@@ -20,13 +20,13 @@ type connection struct {
 	timer   *time.Timer
 	timerAt time.Duration
 
-	ws              *pageSocket // socket's WebSocket; nil unless it is open
-	socket, inquiry *line       // main socket, and a second one to a standby server; nil if absent
-	calls           []openCall  // oldest first
-	commanding      bool        // one of the pending calls is a command
+	ws                    *pageSocket   // socket's WebSocket; nil unless it is open
+	socket, standbySocket *line         // main socket, and a second one to a standby server; nil if absent
+	calls                 []pendingCall // oldest first
+	commandInFlight       bool          // one of the pending calls is a command
 
-	browser  *http.Transport      // pools the connections used to search for a server
-	requests []context.CancelFunc // cancels the current search's requests
+	browser       *http.Transport      // pools the connections used to search for a server
+	searchCancels []context.CancelFunc // cancels the current search's requests
 }
 
 // line is a WebSocket connection, from the moment that dialling starts.
@@ -42,7 +42,7 @@ func (l *line) close() {
 	}
 }
 
-type openCall struct {
+type pendingCall struct {
 	id    uint64
 	since time.Duration
 	then  func(reply) // may be nil
@@ -53,7 +53,7 @@ func (p *page) open(context.Context) error {
 	defer p.mu.Unlock()
 	cfg := pagerules.Config{Servers: len(p.day.origins), Home: p.home, Visible: p.visible, Seed: rand.Uint64()}
 	cfg.Old = p.day.o.oldPages
-	p.returning = false
+	p.hadFeed = false
 	p.connection = connection{
 		rules: pagerules.New(cfg), timer: time.AfterFunc(time.Hour, p.tick), timerAt: pagerules.Never,
 		browser: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 6, TLSHandshakeTimeout: 30 * time.Second},
@@ -70,7 +70,7 @@ func (p *page) quit() {
 	}
 	p.acknowledge()
 	p.endSearch()
-	p.inquiry.close()
+	p.standbySocket.close()
 	p.dropSocket()
 	p.timer.Stop()
 	p.browser.CloseIdleConnections()
@@ -86,7 +86,7 @@ func (p *page) tick() {
 
 // lockedUnlessCancelled runs do under the lock to handle an event on a socket or request, unless the tab has abandoned
 // it by cancelling ctx.
-func (p *page) unlessEnded(ctx context.Context, do func()) {
+func (p *page) lockedUnlessCancelled(ctx context.Context, do func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if ctx.Err() == nil {
@@ -97,7 +97,7 @@ func (p *page) unlessEnded(ctx context.Context, do func()) {
 // run dials a socket and reads from it until it closes. A standby socket may be promoted to the main socket in the
 // meantime.
 func (p *page) run(l *line, server int) {
-	defer p.unlessEnded(l.ctx, func() {
+	defer p.lockedUnlessCancelled(l.ctx, func() {
 		if l == p.socket {
 			p.step(pagerules.Closed{})
 		}
@@ -107,12 +107,12 @@ func (p *page) run(l *line, server int) {
 		return
 	}
 	context.AfterFunc(l.ctx, func() { _ = ws.Close() }) // cheaper than a context for each call
-	p.unlessEnded(l.ctx, func() { p.opened(l, ws) })
+	p.lockedUnlessCancelled(l.ctx, func() { p.opened(l, ws) })
 	take := func(text []byte) {
-		p.unlessEnded(l.ctx, func() {
+		p.lockedUnlessCancelled(l.ctx, func() {
 			if f := skimFrame(text); l == p.socket {
 				p.receive(f)
-			} else if f.namesLost(p.rules.Server()) {
+			} else if f.reportsLost(p.rules.Server()) {
 				p.step(pagerules.Lost{})
 			}
 		})
@@ -154,37 +154,37 @@ func (p *page) step(in pagerules.Input) {
 	var out pagerules.Output
 	now := clock()
 	p.rules.Step(now, in, &out)
-	p.carryOut(&out)
+	p.applyOutput(&out)
 	if at := p.rules.Deadline(); at < p.timerAt { // an early tick is cheaper than resetting the timer on every frame
 		p.timerAt = at
 		p.timer.Reset(at - now)
 	}
 }
 
-const askForBeats = `{"beats":{"everyMs":%d}}`
+const heartbeatRequestFormat = `{"beats":{"everyMs":%d}}`
 
-func (p *page) carryOut(out *pagerules.Output) {
+func (p *page) applyOutput(out *pagerules.Output) {
 	if out.EndSearch {
 		p.endSearch()
 	}
 	if out.EndInquiry {
-		p.inquiry.close()
+		p.standbySocket.close()
 	}
 	if out.Close {
 		p.dropSocket()
 	}
 	switch {
 	case out.Dial:
-		p.socket = p.startLine(p.rules.Server())
+		p.socket = p.startSocket(p.rules.Server())
 	case out.Inquire:
-		p.inquiry = p.startLine(p.rules.Standby())
+		p.standbySocket = p.startSocket(p.rules.Standby())
 	case out.Adopt:
-		p.socket = p.inquiry
-		p.inquiry = nil
+		p.socket = p.standbySocket
+		p.standbySocket = nil
 		p.useSocket()
 	}
 	if out.Beats > 0 {
-		p.send(askForBeats, out.Beats.Milliseconds())
+		p.send(heartbeatRequestFormat, out.Beats.Milliseconds())
 	}
 	if out.Probe {
 		p.send(`{"calls":[{"whoami":{},"id":0}]}`)
@@ -194,17 +194,17 @@ func (p *page) carryOut(out *pagerules.Output) {
 	}
 }
 
-func (p *page) startLine(server int) *line {
+func (p *page) startSocket(server int) *line {
 	l := &line{}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
-	p.day.connected.Go(func() { p.run(l, server) })
+	p.day.clientGoroutines.Go(func() { p.run(l, server) })
 	return l
 }
 
 func (p *page) opened(l *line, ws *pageSocket) {
 	l.ws = ws
-	if l == p.inquiry {
-		ws.write(textFrame, fmt.Appendf(nil, askForBeats, pagerules.VisibleBeat.Milliseconds()))
+	if l == p.standbySocket {
+		ws.write(textFrame, fmt.Appendf(nil, heartbeatRequestFormat, pagerules.VisibleBeat.Milliseconds()))
 		return
 	}
 	p.step(pagerules.Opened{})
@@ -215,25 +215,25 @@ func (p *page) useSocket() {
 	p.ws = p.socket.ws
 	p.identify()
 	if p.visible {
-		p.repeatCalls(p.socket.ctx)
+		p.startPeriodicCalls(p.socket.ctx)
 	}
 }
 
 func (p *page) startRequest(r pagerules.Request) {
 	ctx, cancel := context.WithCancel(context.Background())
 	browser := p.browser
-	p.requests = append(p.requests, cancel)
-	p.day.connected.Go(func() {
+	p.searchCancels = append(p.searchCancels, cancel)
+	p.day.clientGoroutines.Go(func() {
 		verdict := p.askSession(ctx, browser, p.day.origins[r.Server])
-		p.unlessEnded(ctx, func() { p.step(pagerules.Answered{Request: r, Verdict: verdict}) })
+		p.lockedUnlessCancelled(ctx, func() { p.step(pagerules.Answered{Request: r, Verdict: verdict}) })
 	})
 }
 
 func (p *page) endSearch() {
-	for _, cancel := range p.requests {
+	for _, cancel := range p.searchCancels {
 		cancel()
 	}
-	p.requests = nil
+	p.searchCancels = nil
 }
 
 func (p *page) dropSocket() {
@@ -241,25 +241,26 @@ func (p *page) dropSocket() {
 	p.ws = nil
 	p.socket = nil
 	p.calls = nil
-	p.commanding = false
+	p.commandInFlight = false
 	p.feed.lost(clock())
 }
 
 func (p *page) receive(f frame) {
-	if code := f.refusal(); code != "" && p.day.steady.Load() != nil {
-		p.day.refused.Store(code)
+	if code := f.firstErrorCode(); code != "" && p.day.phase.Load() != nil {
+		p.day.lastErrorCode.Store(code)
 	}
-	if f.beat != nil {
-		spread := time.Duration(f.beat.number(`"returnMs":`)) * time.Millisecond
-		p.step(pagerules.Beat{Current: f.beat.after(`"current":true`) != nil, Return: spread, Lost: len(f.lost())})
+	if f.heartbeat != nil {
+		spread := time.Duration(f.heartbeat.number(`"returnMs":`)) * time.Millisecond
+		p.step(pagerules.Beat{Current: f.heartbeat.after(`"current":true`) != nil, Return: spread,
+			Lost: len(f.lostServers())})
 	}
 	answered := p.takeAnswered(f)
 	p.step(pagerules.Frame{Attached: len(f.attached) > 0, Ended: f.ends, Probe: f.probeVerdict()})
 	if len(f.attached) > 0 && p.isOnline() {
-		p.feed.granted(p.rules.Server(), clock())
+		p.feed.attached(p.rules.Server(), clock())
 		p.attached(f.attached.number(`"after":`))
 	}
-	p.takePushes(f.pushes)
+	p.handlePushes(f.pushes)
 	for _, c := range answered {
 		if c.then != nil && p.ws != nil {
 			r, _ := f.replyTo(c.id)
@@ -269,8 +270,8 @@ func (p *page) receive(f frame) {
 }
 
 // takeAnswered removes and returns the pending calls that a frame responds to.
-func (p *page) takeAnswered(f frame) (answered []openCall) {
-	p.calls = slices.DeleteFunc(p.calls, func(c openCall) bool {
+func (p *page) takeAnswered(f frame) (answered []pendingCall) {
+	p.calls = slices.DeleteFunc(p.calls, func(c pendingCall) bool {
 		_, ok := f.replyTo(c.id)
 		if ok {
 			answered = append(answered, c)
@@ -278,7 +279,7 @@ func (p *page) takeAnswered(f frame) (answered []openCall) {
 		return ok
 	})
 	if len(answered) > 0 {
-		p.tellBusy()
+		p.reportBusy()
 	}
 	return answered
 }
@@ -289,12 +290,12 @@ func (p *page) callThen(fields string, then func(reply)) {
 		return
 	}
 	p.lastCall++
-	p.calls = append(p.calls, openCall{p.lastCall, clock(), then})
+	p.calls = append(p.calls, pendingCall{p.lastCall, clock(), then})
 	p.send(`{"calls":[{"id":%d,%s}]}`, p.lastCall, fields)
-	p.tellBusy()
+	p.reportBusy()
 }
 
-func (p *page) tellBusy() {
+func (p *page) reportBusy() {
 	busy := pagerules.Busy{Since: pagerules.Never}
 	if len(p.calls) > 0 {
 		busy.Since = p.calls[0].since

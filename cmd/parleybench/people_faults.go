@@ -23,36 +23,36 @@ import (
 
 // fault is one of the failures that --fault can select.
 type fault struct {
-	name    string
-	hits    wire.Role // unset if no server is affected
-	inflict func(*process) error
-	lasts   bool // the server stays down after the fault
-	sudden  bool // its feeds stop immediately, even if clients notice later
-	second  bool // injected while another server is already down
+	name            string
+	targetRole      wire.Role // unset if no server is affected
+	inject          func(*process) error
+	staysDown       bool // the server stays down after the fault
+	dropsFeeds      bool // its feeds stop immediately, even if clients notice later
+	needsServerDown bool // injected while another server is already down
 }
 
 var faults = []fault{
-	{name: "kill", hits: wire.Role_ROLE_LEADER, inflict: (*process).kill, lasts: true, sudden: true},
-	{name: "stop", hits: wire.Role_ROLE_LEADER, inflict: (*process).stop, lasts: true},
-	{name: "freeze", hits: wire.Role_ROLE_LEADER, inflict: (*process).freeze, lasts: true, sudden: true},
-	{name: "stall", hits: wire.Role_ROLE_FOLLOWER, inflict: (*process).stall, second: true},
+	{name: "kill", targetRole: wire.Role_ROLE_LEADER, inject: (*process).kill, staysDown: true, dropsFeeds: true},
+	{name: "stop", targetRole: wire.Role_ROLE_LEADER, inject: (*process).stop, staysDown: true},
+	{name: "freeze", targetRole: wire.Role_ROLE_LEADER, inject: (*process).freeze, staysDown: true, dropsFeeds: true},
+	{name: "stall", targetRole: wire.Role_ROLE_FOLLOWER, inject: (*process).stall, needsServerDown: true},
 	{name: "none"},
 }
 
 const (
-	stallFor = 900 * time.Millisecond
+	stallDuration = 900 * time.Millisecond
 	// timeoutResetDelay is the wait after an earlier fault. Servers lengthen their timeouts for some seconds after a
 	// delay, which would mask a stall.
-	calmAfter      = 9 * time.Second
-	returnPatience = 40 * time.Second // for all users to catch up
-	leastReturn    = 2 * time.Second  // minimum period for measuring unaffected users' latency
+	timeoutResetDelay = 9 * time.Second
+	recoveryTimeout   = 40 * time.Second // for all users to catch up
+	minRecoveryWindow = 2 * time.Second  // minimum period for measuring unaffected users' latency
 )
 
 func (p *process) stall() error {
 	if err := p.freeze(); err != nil {
 		return err
 	}
-	time.Sleep(stallFor)
+	time.Sleep(stallDuration)
 	return p.thaw()
 }
 
@@ -88,12 +88,12 @@ func useFaultDefaults(f *flag.FlagSet, typed []string) error {
 
 // runRounds runs every round and calls tell with each result as it finishes.
 func (d *workday) runRounds(ctx context.Context, own *cluster, tell func(faultResult)) error {
-	d.startHabits(ctx)
+	d.startBackgroundActions(ctx)
 	warmup := d.bench(own)
 	warmup.Warmup = 0
 	warmup.Duration = d.o.warmup
 	warmup.Measure(ctx, d.rate())
-	if err := d.checkRefusals(); err != nil {
+	if err := d.checkNoErrors(); err != nil {
 		return err
 	}
 	for range d.o.rounds {
@@ -102,7 +102,7 @@ func (d *workday) runRounds(ctx context.Context, own *cluster, tell func(faultRe
 			if err != nil {
 				return fmt.Errorf("prepare for %s: %w", f.name, err)
 			}
-			result, err := d.runRound(ctx, own, f, schedule{before, leastReturn, d.o.duration})
+			result, err := d.runRound(ctx, own, f, roundSchedule{before, minRecoveryWindow, d.o.duration})
 			if err != nil {
 				return fmt.Errorf("%s: %w", f.name, err)
 			}
@@ -114,23 +114,23 @@ func (d *workday) runRounds(ctx context.Context, own *cluster, tell func(faultRe
 
 // prepareFor starts or stops a server as the fault requires, and returns how long the load must run before the fault.
 func (d *workday) prepareFor(ctx context.Context, own *cluster, f fault) (before time.Duration, err error) {
-	if !f.second {
-		if err := d.bringBack(ctx, own); err != nil {
+	if !f.needsServerDown {
+		if err := d.restartDownServer(ctx, own); err != nil {
 			return 0, err
 		}
-		return d.o.settle, d.spread(ctx)
+		return d.o.settle, d.connectToHomeServers(ctx)
 	}
-	if d.down == nil {
-		if _, err := d.runRound(ctx, own, faultNamed("kill"), schedule{}); err != nil {
+	if d.downServer == nil {
+		if _, err := d.runRound(ctx, own, faultNamed("kill"), roundSchedule{}); err != nil {
 			return 0, err
 		}
 	}
-	return max(d.o.settle, d.round.Load().overAt()+calmAfter-clock()), nil
+	return max(d.o.settle, d.round.Load().endedAt()+timeoutResetDelay-clock()), nil
 }
 
 // restartDownServer restarts the failed server and waits until it has caught up. A frozen server is killed first.
-func (d *workday) bringBack(ctx context.Context, own *cluster) error {
-	p := d.down
+func (d *workday) restartDownServer(ctx context.Context, own *cluster) error {
+	p := d.downServer
 	if p == nil {
 		return nil
 	}
@@ -142,22 +142,23 @@ func (d *workday) bringBack(ctx context.Context, own *cluster) error {
 	if err := p.start(); err != nil {
 		return err
 	}
-	_, leader, err := d.find(ctx, own, wire.Role_ROLE_LEADER)
+	_, leader, err := d.findServerWithRole(ctx, own, wire.Role_ROLE_LEADER)
 	if err != nil {
 		return err
 	}
-	d.down = nil
-	return poll(ctx, "the server to catch up", func() bool {
+	d.downServer = nil
+	return pollSlowly(ctx, "the server to catch up", func() bool {
 		s := p.status(ctx)
 		return s.GetApplied() >= leader.GetApplied() && s.GetPage() != ""
 	})
 }
 
 // findServerWithRole waits until a running server has the given role, and returns its index and status.
-func (d *workday) find(ctx context.Context, own *cluster, role wire.Role) (place int, s *wire.StatusReply, err error) {
+func (d *workday) findServerWithRole(ctx context.Context, own *cluster,
+	role wire.Role) (place int, s *wire.StatusReply, err error) {
 	err = until(ctx, "a server with "+role.String(), func() bool {
 		place = slices.IndexFunc(own.replicas, func(p *process) bool {
-			if p == d.down {
+			if p == d.downServer {
 				return false
 			}
 			s = p.status(ctx)
@@ -169,59 +170,59 @@ func (d *workday) find(ctx context.Context, own *cluster, role wire.Role) (place
 }
 
 // roundSchedule specifies how long users keep posting in each phase of a round.
-type schedule struct {
+type roundSchedule struct {
 	before time.Duration // before the fault
 	during time.Duration // minimum after the fault; extended until everyone has caught up
 	after  time.Duration // after everyone has caught up
 }
 
 // faultRound tracks the deliveries around one fault.
-type round struct {
+type faultRound struct {
 	ledger day.Ledger
 	// Affected records, by user, whether their feed was on the failed server. It is written before recovery opens.
-	hit           []bool
-	returning     window
+	affected      []bool
+	recovery      window
 	others, after *gauge.Latencies
 }
 
-func (r *round) beganAt() time.Duration { return time.Duration(r.returning.from.Load()) }
-func (r *round) overAt() time.Duration  { return time.Duration(r.returning.to.Load()) }
+func (r *faultRound) beganAt() time.Duration { return time.Duration(r.recovery.from.Load()) }
+func (r *faultRound) endedAt() time.Duration { return time.Duration(r.recovery.to.Load()) }
 
 // isReconnecting reports whether a user may still be failing over to another server. It returns false for a nil round.
-func (r *round) waitsFor(person int) bool {
-	return r != nil && r.returning.has(clock()) && r.hit[person]
+func (r *faultRound) isReconnecting(person int) bool {
+	return r != nil && r.recovery.has(clock()) && r.affected[person]
 }
 
-func (r *round) delivered(to *person, due time.Duration) {
+func (r *faultRound) delivered(to *person, due time.Duration) {
 	now := clock()
 	r.ledger.Delivered(due, now)
-	if r.returning.has(due) && !r.hit[to.number] {
+	if r.recovery.has(due) && !r.affected[to.number] {
 		r.others.Add(now - due)
-	} else if over := r.overAt(); over != 0 && due >= over {
+	} else if over := r.endedAt(); over != 0 && due >= over {
 		r.after.Add(now - due)
 	}
 }
 
 // runRound injects one fault while users post, and measures its effect on them.
-func (d *workday) runRound(ctx context.Context, own *cluster, f fault, s schedule) (faultResult, error) {
+func (d *workday) runRound(ctx context.Context, own *cluster, f fault, s roundSchedule) (faultResult, error) {
 	result := faultResult{People: len(d.people), Fault: f.name}
-	r := &round{hit: make([]bool, len(d.people)), others: gauge.NewLatencies(), after: gauge.NewLatencies()}
+	r := &faultRound{affected: make([]bool, len(d.people)), others: gauge.NewLatencies(), after: gauge.NewLatencies()}
 	d.round.Store(r)
 	stopWriting := d.keepWriting(ctx)
 	defer stopWriting()
 	wait(ctx, s.before, nil)
 
-	victim, before, err := d.find(ctx, own, cmp.Or(f.hits, wire.Role_ROLE_LEADER))
+	victim, before, err := d.findServerWithRole(ctx, own, cmp.Or(f.targetRole, wire.Role_ROLE_LEADER))
 	if err != nil {
 		return result, err
 	}
-	if err := d.strike(own, f, victim); err != nil {
+	if err := d.injectFault(own, f, victim); err != nil {
 		return result, err
 	}
 	result.Takes = (clock() - r.beganAt()).Seconds()
-	result.CaughtUp = (d.awaitReturn(ctx) - r.beganAt()).Seconds()
+	result.CaughtUp = (d.awaitCatchUp(ctx) - r.beganAt()).Seconds()
 	wait(ctx, r.beganAt()+s.during-clock(), nil)
-	r.returning.close()
+	r.recovery.close()
 
 	result.Cores = coresDuring(own, func() { wait(ctx, s.after, nil) })
 	stopWriting()
@@ -229,8 +230,8 @@ func (d *workday) runRound(ctx context.Context, own *cluster, f fault, s schedul
 	result.Missing = float64(missing)
 	result.OthersP99 = r.others.Summary().P99
 	result.AfterP99 = r.after.Summary().P99
-	d.countAbsences(&result)
-	_, after, err := d.find(ctx, own, wire.Role_ROLE_LEADER)
+	d.summarizeOutages(&result)
+	_, after, err := d.findServerWithRole(ctx, own, wire.Role_ROLE_LEADER)
 	result.Elections = float64(after.GetTerm() - before.GetTerm())
 	return result, errors.Join(err, ctx.Err())
 }
@@ -239,7 +240,7 @@ func (d *workday) runRound(ctx context.Context, own *cluster, f fault, s schedul
 func (d *workday) keepWriting(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var writer sync.WaitGroup
-	writer.Go(func() { d.keepDoing(ctx, int(clock()), d.rate(), d.write) })
+	writer.Go(func() { d.runAtRate(ctx, int(clock()), d.rate(), d.write) })
 	return func() {
 		cancel()
 		writer.Wait()
@@ -247,30 +248,30 @@ func (d *workday) keepWriting(ctx context.Context) (stop func()) {
 }
 
 // injectFault records which users are affected and then injects the fault.
-func (d *workday) strike(own *cluster, f fault, victim int) error {
+func (d *workday) injectFault(own *cluster, f fault, victim int) error {
 	r := d.round.Load()
 	now := clock()
 	for i, p := range d.people {
-		p.feed.resetAbsence(now)
-		r.hit[i] = f.inflict != nil && p.feed.at() == victim
-		if r.hit[i] && f.sudden {
+		p.feed.takeDowntime(now)
+		r.affected[i] = f.inject != nil && p.feed.at() == victim
+		if r.affected[i] && f.dropsFeeds {
 			p.feed.lost(now)
 		}
 	}
-	r.returning.open()
-	if f.inflict == nil {
+	r.recovery.open()
+	if f.inject == nil {
 		return nil
 	}
-	if f.lasts {
-		d.down = own.replicas[victim]
+	if f.staysDown {
+		d.downServer = own.replicas[victim]
 	}
-	return f.inflict(own.replicas[victim])
+	return f.inject(own.replicas[victim])
 }
 
 // awaitCatchUp returns the time at which all users had all messages, or at which it gave up waiting.
-func (d *workday) awaitReturn(ctx context.Context) time.Duration {
+func (d *workday) awaitCatchUp(ctx context.Context) time.Duration {
 	r := d.round.Load()
-	at, ok := r.ledger.CaughtUp(ctx, len(d.people), d.write, r.beganAt()+returnPatience)
+	at, ok := r.ledger.CaughtUp(ctx, len(d.people), d.write, r.beganAt()+recoveryTimeout)
 	if !ok {
 		return clock()
 	}
@@ -286,20 +287,20 @@ func coresDuring(own *cluster, do func()) float64 {
 	return (used() - before) / (clock() - begin).Seconds()
 }
 
-func (d *workday) countAbsences(result *faultResult) {
+func (d *workday) summarizeOutages(result *faultResult) {
 	r := d.round.Load()
 	now := clock()
 	for i, p := range d.people {
-		away := p.feed.resetAbsence(now).Seconds()
+		away := p.feed.takeDowntime(now).Seconds()
 		if p.visible {
 			result.Visible = max(result.Visible, away)
 		} else {
 			result.Hidden = max(result.Hidden, away)
 		}
-		if away > 0 && !r.hit[i] {
+		if away > 0 && !r.affected[i] {
 			result.CutOff++
 		}
-		if p.feed.at() == nowhere {
+		if p.feed.at() == noServer {
 			result.Away++
 		}
 	}

@@ -35,7 +35,7 @@ func (t jsonText) number(key string) (n uint64) {
 }
 
 // untilQuote returns the text before the next double quote.
-func (t jsonText) quoted() string {
+func (t jsonText) untilQuote() string {
 	text, _, _ := bytes.Cut(t, []byte(`"`))
 	return string(text)
 }
@@ -54,7 +54,7 @@ func (t jsonText) each(key string) iter.Seq[jsonText] {
 // frame holds the raw contents of a frame's lists, without their brackets.
 type frame struct {
 	attached, pushes, replies jsonText
-	beat                      jsonText // nil if the frame has none
+	heartbeat                 jsonText // nil if the frame has none
 	ends                      bool     // the feed or the whole socket was closed
 }
 
@@ -66,7 +66,7 @@ func skimFrame(text jsonText) (f frame) {
 	if i := bytes.LastIndex(f.replies, []byte(`],"closings":[`)); i >= 0 {
 		rest = f.replies[i:].after(`[`)
 		f.replies = f.replies[:i]
-		f.beat = rest.after(`"beat":{`)
+		f.heartbeat = rest.after(`"beat":{`)
 		f.ends = !bytes.HasPrefix(rest, []byte("]"))
 	}
 	return f
@@ -74,11 +74,13 @@ func skimFrame(text jsonText) (f frame) {
 
 // reportsLost reports whether the frame's heartbeat lists the server with the given index as lost. The benchmark's
 // servers have the IDs 1 to 3.
-func (f frame) namesLost(place int) bool { return bytes.ContainsRune(f.lost(), rune('1'+place)) }
+func (f frame) reportsLost(place int) bool {
+	return bytes.ContainsRune(f.lostServers(), rune('1'+place))
+}
 
 // lostServers returns one digit for each server that the heartbeat lists as lost.
-func (f frame) lost() []byte {
-	list, _, _ := bytes.Cut(f.beat.after(`"lost":[`), []byte("]"))
+func (f frame) lostServers() []byte {
+	list, _, _ := bytes.Cut(f.heartbeat.after(`"lost":[`), []byte("]"))
 	return bytes.ReplaceAll(list, []byte(","), nil)
 }
 
@@ -93,8 +95,8 @@ func (f frame) replyTo(call uint64) (reply, bool) {
 	return reply{rest}, rest != nil
 }
 
-func (r reply) class() string { return r.quoted() }
-func (r reply) code() string  { return r.after(`"code":"`).quoted() }
+func (r reply) class() string { return r.untilQuote() }
+func (r reply) code() string  { return r.after(`"code":"`).untilQuote() }
 
 // classOf returns the class of the reply to a call, or "" if the frame has no such reply.
 func (f frame) classOf(call uint64) string {
@@ -114,12 +116,12 @@ func (f frame) probeVerdict() pagerules.Verdict {
 }
 
 // firstErrorCode returns the first error code among the replies, ignoring probes, or "".
-func (f frame) refusal() string {
+func (f frame) firstErrorCode() string {
 	if f.replies.after(`"code":"E_`) == nil {
 		return ""
 	}
 	for reply := range f.replies.each(`{"id":`) {
-		if code := reply.after(`"code":"`).quoted(); code != "" && reply[0] != '0' {
+		if code := reply.after(`"code":"`).untilQuote(); code != "" && reply[0] != '0' {
 			return code
 		}
 	}
@@ -136,5 +138,5 @@ type message struct {
 func skimMessage(event jsonText) (message, bool) {
 	m := event.after(`"message":{`)
 	return message{chat.ConversationID(m.number(`"conversation":`)), m.number(`"seq":`),
-		chat.UID(m.number(`"author":`)), m.after(`"body":"`).quoted()}, m != nil
+		chat.UID(m.number(`"author":`)), m.after(`"body":"`).untilQuote()}, m != nil
 }

@@ -20,42 +20,42 @@ import (
 // A page simulates one browser tab. It sends the same WebSocket frames as realnet/web/page, at the intervals below. It
 // renders nothing, doesn't load the user directory on opening, and doesn't poll for a newer version of the app.
 const (
-	ackAfter      = 7 * time.Second // plus up to as much jitter; see connection.js
-	ackEvents     = 32
-	markAfter     = 400 * time.Millisecond
-	refreshEvery  = 25 * time.Second // people.js: which of the displayed users are online
-	roleEvery     = 30 * time.Second // main.js
-	recountWithin = 10 * time.Second // waiting.js: after reconnecting
-	exactUnread   = 50               // unread.js
-	peopleShown   = 20
+	ackAfter                = 7 * time.Second // plus up to as much jitter; see connection.js
+	ackEvents               = 32
+	markReadDelay           = 400 * time.Millisecond
+	presenceRefreshInterval = 25 * time.Second // people.js: which of the displayed users are online
+	whoamiInterval          = 30 * time.Second // main.js
+	unreadRecountWindow     = 10 * time.Second // waiting.js: after reconnecting
+	maxExactUnread          = 50               // unread.js
+	peopleShown             = 20
 )
 
 // page is one user's browser tab. people_connection.go manages its socket.
 type page struct {
 	*person
-	cookie *http.Cookie
-	shown  int // index in teams of the room on screen
+	cookie    *http.Cookie
+	shownRoom int // index in teams of the room on screen
 
 	mu sync.Mutex
 	connection
-	returning bool // has had a feed since it was opened
-	seen      map[chat.ConversationID]uint64
-	lastCall  uint64
-	commands  []string // queue; only the first is in flight, as in outbox.js
-	dseq      uint64   // device sequence number of the first command
-	marking   bool
-	n, acked  uint64 // the last event received, and the last acknowledged
+	hadFeed          bool // has had a feed since it was opened
+	seen             map[chat.ConversationID]uint64
+	lastCall         uint64
+	commands         []string // queue; only the first is in flight, as in outbox.js
+	dseq             uint64   // device sequence number of the first command
+	markReadPending  bool
+	lastEvent, acked uint64 // the last event received, and the last acknowledged
 }
 
 func newPage(d *workday, i int) *page {
 	// The sign-up uses device sequence number 1.
-	p := &page{shown: i / visibleEvery % len(roomSizes), seen: map[chat.ConversationID]uint64{}, dseq: 2}
+	p := &page{shownRoom: i / visibleEvery % len(roomSizes), seen: map[chat.ConversationID]uint64{}, dseq: 2}
 	p.person = newPerson(d, i, p)
 	return p
 }
 
 // signupClient reuses connections, because signing up isn't measured.
-var signing = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 64,
+var signupClient = &http.Client{Transport: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 64,
 	MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}}
 
 func (p *page) signUp(ctx context.Context) error {
@@ -90,7 +90,7 @@ func (p *page) post(ctx context.Context, origin, body string) (*http.Response, [
 		return nil, nil, err
 	}
 	request.Header = p.header(origin)
-	answer, err := signing.Do(request)
+	answer, err := signupClient.Do(request)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -105,7 +105,7 @@ func (p *page) dial(ctx context.Context, origin string) (*pageSocket, error) {
 }
 
 // startPeriodicCalls schedules the calls that a visible tab makes periodically, until ctx is done.
-func (p *page) repeatCalls(ctx context.Context) {
+func (p *page) startPeriodicCalls(ctx context.Context) {
 	repeat := func(every time.Duration, do func()) {
 		var again func()
 		again = func() {
@@ -116,10 +116,10 @@ func (p *page) repeatCalls(ctx context.Context) {
 		}
 		time.AfterFunc(rand.N(every), again)
 	}
-	repeat(roleEvery, func() { p.call(`"whoami":{}`) })
-	repeat(refreshEvery, func() {
+	repeat(whoamiInterval, func() { p.call(`"whoami":{}`) })
+	repeat(presenceRefreshInterval, func() {
 		var names []string
-		for _, other := range p.teams[p.shown].members[:min(len(p.teams[p.shown].members), peopleShown)] {
+		for _, other := range p.teams[p.shownRoom].members[:min(len(p.teams[p.shownRoom].members), peopleShown)] {
 			names = append(names, other.name)
 		}
 		p.call(`"listPeople":{"only":%q}`, strings.Join(names, ","))
@@ -139,17 +139,17 @@ func (p *page) identify() {
 }
 
 func (p *page) attached(after uint64) {
-	p.n = after
+	p.lastEvent = after
 	p.acked = after
 	if p.visible {
-		p.send(`{"screen":{"conversations":[%d]}}`, p.teams[p.shown].id)
+		p.send(`{"screen":{"conversations":[%d]}}`, p.teams[p.shownRoom].id)
 	} else {
 		p.send(`{"screen":{"conversations":[]}}`)
 	}
-	if p.returning { // skip the first attach, because opening a tab isn't measured
+	if p.hadFeed { // skip the first attach, because opening a tab isn't measured
 		p.catchUp()
 	}
-	p.returning = true
+	p.hadFeed = true
 	p.sendCommand()
 }
 
@@ -161,8 +161,8 @@ func (p *page) catchUp() {
 		p.call(`"listErased":{}`)
 		p.call(`"listMessages":{"kind":"LIST_KIND_FOLLOWED_THREADS","limit":100}`)
 		yield := p.rules.Yield() // see afterRush in connection.js
-		time.AfterFunc(yield/2+rand.N(yield+1), func() { p.scroll(p.teams[p.shown], 0) })
-		time.AfterFunc(yield/2+rand.N(yield+1)+rand.N(recountWithin), func() { p.locked(func() { p.fetchUnread(0) }) })
+		time.AfterFunc(yield/2+rand.N(yield+1), func() { p.scroll(p.teams[p.shownRoom], 0) })
+		time.AfterFunc(yield/2+rand.N(yield+1)+rand.N(unreadRecountWindow), func() { p.locked(func() { p.fetchUnread(0) }) })
 	})
 }
 
@@ -173,53 +173,53 @@ func (p *page) fetchUnread(kind int) {
 		return
 	}
 	id := p.teams[kind].id
-	limit := exactUnread
-	if p.seen[id] == 0 || (p.visible && kind == p.shown) {
+	limit := maxExactUnread
+	if p.seen[id] == 0 || (p.visible && kind == p.shownRoom) {
 		p.fetchUnread(kind + 1)
 		return
 	}
-	if p.seen[id] > pastMessages+exactUnread {
+	if p.seen[id] > initialHistory+maxExactUnread {
 		limit = 1
 	}
 	query := fmt.Sprintf(`"history":{"conversation":%d,"after":%d,"limit":%d,"withoutReplies":true}`,
-		id, pastMessages, limit)
+		id, initialHistory, limit)
 	p.callThen(query, func(reply) { p.fetchUnread(kind + 1) })
 }
 
-func (p *page) takePushes(pushes jsonText) {
-	settled := p.n == p.acked
+func (p *page) handlePushes(pushes jsonText) {
+	settled := p.lastEvent == p.acked
 	for event := range pushes.each(`"event":{`) {
-		p.n = event.number(`"n":`)
+		p.lastEvent = event.number(`"n":`)
 		// Skip duplicates, because a new socket resumes from the last committed acknowledgement.
 		if m, ok := skimMessage(event); ok && m.seq > p.seen[m.conversation] {
 			p.show(m)
 		}
 	}
-	if p.n-p.acked >= ackEvents {
+	if p.lastEvent-p.acked >= ackEvents {
 		p.acknowledge()
-	} else if settled && p.n > p.acked {
+	} else if settled && p.lastEvent > p.acked {
 		time.AfterFunc(ackAfter+rand.N(ackAfter), func() { p.locked(p.acknowledge) })
 	}
 }
 
 func (p *page) acknowledge() {
-	if p.isOnline() && p.n > p.acked {
-		p.acked = p.n
-		p.send(`{"acks":[{"sub":1,"n":%d,"marks":[]}]}`, p.n)
+	if p.isOnline() && p.lastEvent > p.acked {
+		p.acked = p.lastEvent
+		p.send(`{"acks":[{"sub":1,"n":%d,"marks":[]}]}`, p.lastEvent)
 	}
 }
 
 func (p *page) show(m message) {
 	p.seen[m.conversation] = m.seq
 	p.day.delivered(p.person, m.body)
-	mayMarkRead := p.visible && !p.day.o.messagesOnly && !p.marking
-	if !mayMarkRead || m.conversation != p.teams[p.shown].id || m.author == p.uid {
+	mayMarkRead := p.visible && !p.day.o.messagesOnly && !p.markReadPending
+	if !mayMarkRead || m.conversation != p.teams[p.shownRoom].id || m.author == p.uid {
 		return
 	}
-	p.marking = true
-	time.AfterFunc(markAfter, func() {
+	p.markReadPending = true
+	time.AfterFunc(markReadDelay, func() {
 		p.locked(func() {
-			p.marking = false
+			p.markReadPending = false
 			p.command(`"markRead":{"in":{"id":%d},"seq":%d}`, m.conversation, p.seen[m.conversation])
 		})
 	})
@@ -227,28 +227,30 @@ func (p *page) show(m message) {
 
 // The next four methods are the user's actions.
 
-func (p *page) write(in *team, body string) {
+func (p *page) write(in *benchRoom, body string) {
 	p.locked(func() {
 		p.command(`"send":{"to":%q,"toUid":%d,"body":%q}`,
 			in.name, in.id, base64.StdEncoding.EncodeToString([]byte(body)))
 	})
 }
 
-func (p *page) react(in *team, _ time.Duration) {
+func (p *page) react(in *benchRoom, _ time.Duration) {
 	p.locked(func() {
-		p.command(`"react":{"in":{"id":%d},"seq":%d,"emoji":"👍"}`, in.id, max(p.seen[in.id], pastMessages))
+		p.command(`"react":{"in":{"id":%d},"seq":%d,"emoji":"👍"}`, in.id, max(p.seen[in.id], initialHistory))
 	})
 }
 
-func (p *page) typeIn(in *team, _ time.Duration) {
+func (p *page) typeIn(in *benchRoom, _ time.Duration) {
 	p.locked(func() { p.call(`"typing":{"in":{"id":%d}}`, in.id) })
 }
 
-func (p *page) scroll(in *team, _ time.Duration) { p.locked(func() { p.call("%s", historyOf(in)) }) }
+func (p *page) scroll(in *benchRoom, _ time.Duration) {
+	p.locked(func() { p.call("%s", historyQuery(in)) })
+}
 
-func historyOf(t *team) string {
+func historyQuery(t *benchRoom) string {
 	return fmt.Sprintf(`"history":{"conversation":%d,"latest":true,"limit":%d,"withoutReplies":true}`,
-		t.id, pastMessages)
+		t.id, initialHistory)
 }
 
 func (p *page) locked(do func()) {
@@ -266,12 +268,12 @@ func (p *page) command(format string, args ...any) {
 }
 
 func (p *page) sendCommand() {
-	if len(p.commands) == 0 || p.commanding || !p.isOnline() {
+	if len(p.commands) == 0 || p.commandInFlight || !p.isOnline() {
 		return
 	}
-	p.commanding = true
+	p.commandInFlight = true
 	p.callThen(fmt.Sprintf(`"dseq":%d,"through":%d,%s`, p.dseq, p.dseq-1, p.commands[0]), func(r reply) {
-		p.commanding = false
+		p.commandInFlight = false
 		if class := r.class(); class != "CLASS_APPLIED" && class != "CLASS_REJECTED" {
 			time.AfterFunc(100*time.Millisecond, func() { p.locked(p.sendCommand) })
 			return

@@ -10,36 +10,36 @@ import (
 )
 
 // chatClient is the client that a user chats with: a browser tab or a terminal.
-type app interface {
+type chatClient interface {
 	signUp(context.Context) error
 	// open starts connecting to the user's home server. The client then maintains a feed until quit is called.
 	open(context.Context) error
 	quit()
 	// write sends a message without waiting for the response.
-	write(in *team, body string)
+	write(in *benchRoom, body string)
 }
 
 // person is one simulated user of a workday.
 type person struct {
 	day     *workday
-	app     app
+	app     chatClient
 	number  int
 	name    string
 	uid     chat.UID
 	home    int // index of the user's home server
 	visible bool
-	teams   [len(roomSizes)]*team
-	feed    presence
+	teams   [len(roomSizes)]*benchRoom
+	feed    feedTracker
 }
 
-func newPerson(d *workday, i int, a app) *person {
+func newPerson(d *workday, i int, a chatClient) *person {
 	return &person{
 		day: d, app: a, number: i, name: fmt.Sprint("p", i), home: i % len(d.origins),
-		visible: d.o.terminals || i%visibleEvery == 0, feed: presence{server: nowhere},
+		visible: d.o.terminals || i%visibleEvery == 0, feed: feedTracker{server: noServer},
 	}
 }
 
-func (p *person) isHome() bool { return p.feed.at() == p.home }
+func (p *person) isOnHomeServer() bool { return p.feed.at() == p.home }
 
 // reopen restarts the user's client and waits until it has a feed.
 func (p *person) reopen(ctx context.Context) error {
@@ -48,56 +48,56 @@ func (p *person) reopen(ctx context.Context) error {
 	if err := p.app.open(ctx); err != nil {
 		return err
 	}
-	for p.feed.at() == nowhere && ctx.Err() == nil {
+	for p.feed.at() == noServer && ctx.Err() == nil {
 		wait(ctx, 5*time.Millisecond, nil)
 	}
 	return ctx.Err()
 }
 
 // noServer is the server index of a user who has no feed.
-const nowhere = -1
+const noServer = -1
 
 // feedTracker records which server a user's feed is on, and accumulates the time without a feed.
-type presence struct {
-	mu     sync.Mutex
-	server int
-	since  time.Duration // when server became noServer
-	away   time.Duration // total of the outages that have ended
+type feedTracker struct {
+	mu       sync.Mutex
+	server   int
+	lostAt   time.Duration // when server became noServer
+	downtime time.Duration // total of the outages that have ended
 }
 
-func (p *presence) at() int {
+func (p *feedTracker) at() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.server
 }
 
-func (p *presence) granted(server int, now time.Duration) {
+func (p *feedTracker) attached(server int, now time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.server == nowhere {
-		p.away += now - p.since
+	if p.server == noServer {
+		p.downtime += now - p.lostAt
 	}
 	p.server = server
 }
 
-func (p *presence) lost(now time.Duration) {
+func (p *feedTracker) lost(now time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.server != nowhere {
-		p.server = nowhere
-		p.since = now
+	if p.server != noServer {
+		p.server = noServer
+		p.lostAt = now
 	}
 }
 
 // takeDowntime returns the time without a feed since the previous call, and resets it.
-func (p *presence) resetAbsence(now time.Duration) time.Duration {
+func (p *feedTracker) takeDowntime(now time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	away := p.away
-	if p.server == nowhere {
-		away += now - p.since
+	away := p.downtime
+	if p.server == noServer {
+		away += now - p.lostAt
 	}
-	p.away = 0
-	p.since = now
+	p.downtime = 0
+	p.lostAt = now
 	return away
 }

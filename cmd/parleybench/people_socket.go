@@ -24,15 +24,15 @@ type pageSocket struct {
 
 // dialSemaphore starts handshakes one at a time, yielding to goroutines with frames to read. Real browsers each have
 // their own CPU, so one's handshake wouldn't delay another's reads.
-var dialing = make(chan struct{}, 1)
+var dialSemaphore = make(chan struct{}, 1)
 
 // awaitTurnToDial waits for dialSemaphore, or until ctx is done. Under overload the wait is long, and abandoned
 // attempts would otherwise pile up ahead of the others.
 func awaitTurnToDial(ctx context.Context) error {
 	select {
-	case dialing <- struct{}{}:
+	case dialSemaphore <- struct{}{}:
 		runtime.Gosched()
-		<-dialing
+		<-dialSemaphore
 	case <-ctx.Done():
 	}
 	return ctx.Err()

@@ -25,7 +25,7 @@ func newTerminal(d *workday, i int) *terminal {
 	t.person = newPerson(d, i, t)
 	t.cfg = client.Config{
 		Servers: d.load.servers, Device: session.DeviceID(random(16)), Secret: [32]byte(random(32)),
-		Agent: "parleybench", TLS: anyKey, Store: &numbering{}, Record: t.observe,
+		Agent: "parleybench", TLS: anyKey, Store: &counterOnlyStore{}, Record: t.observe,
 	}
 	t.cfg.Device[0] = byte(t.home) // determines which server the feed tries first
 	return t
@@ -55,7 +55,7 @@ func (t *terminal) open(ctx context.Context) (err error) {
 	feed, err := t.client.Watch(ctx,
 		client.WatchFrom{Cursor: last == 0, After: last, Level: chat.NewestLevel, Live: true})
 	if err == nil {
-		t.day.connected.Go(func() { t.read(feed) })
+		t.day.clientGoroutines.Go(func() { t.read(feed) })
 	}
 	return err
 }
@@ -80,7 +80,7 @@ func (t *terminal) read(feed *client.Feed) {
 func (t *terminal) observe(o client.Observation) {
 	switch o.Kind {
 	case client.FeedOpened:
-		t.feed.granted(slices.Index(t.cfg.Servers, o.Server), clock())
+		t.feed.attached(slices.Index(t.cfg.Servers, o.Server), clock())
 	case client.FeedClosed:
 		t.feed.lost(clock())
 	}
@@ -93,21 +93,21 @@ func (t *terminal) quit() {
 	}
 }
 
-func (t *terminal) write(in *team, body string) {
+func (t *terminal) write(in *benchRoom, body string) {
 	t.client.Start(client.Request{Command: chat.Send{To: in.name, Body: body}})
 }
 
 // counterOnlyStore is a client.Store that keeps only the next command's sequence number. That is sufficient for a
 // client that is closed only after all its commands are applied.
-type numbering struct{ next uint64 }
+type counterOnlyStore struct{ next uint64 }
 
-func (n *numbering) Load() (session.ClientRecovered, error) {
+func (n *counterOnlyStore) Load() (session.ClientRecovered, error) {
 	return session.ClientRecovered{NextDSeq: n.next, Through: max(n.next, 1) - 1}, nil
 }
 
-func (n *numbering) Save(s *session.Save, _ map[uint64][]byte) error {
+func (n *counterOnlyStore) Save(s *session.Save, _ map[uint64][]byte) error {
 	n.next = s.Next
 	return nil
 }
 
-func (*numbering) Answer(uint64) ([]byte, bool, error) { return nil, false, nil }
+func (*counterOnlyStore) Answer(uint64) ([]byte, bool, error) { return nil, false, nil }

@@ -86,8 +86,8 @@ func lastRow(t *testing.T, args string) (cells []string) {
 
 // A page that has given up does not wait for its turn to dial.
 func TestAbandonedDialLeavesTheQueue(t *testing.T) {
-	dialing <- struct{}{}
-	defer func() { <-dialing }()
+	dialSemaphore <- struct{}{}
+	defer func() { <-dialSemaphore }()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if awaitTurnToDial(ctx) == nil {

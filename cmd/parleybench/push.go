@@ -20,9 +20,9 @@ import (
 
 var pushBenchmarks = map[string]tableBenchmark{
 	"channel": {"devices | the service answers in | handed over after | at worst | first to last | leader's CPU | " +
-		"others' sends meanwhile | p50 | p99 | slowest | p99 before it is due | p99 at rest | failed", timeChannel},
+		"others' sends meanwhile | p50 | p99 | slowest | p99 before it is due | p99 at rest | failed", measureChannelMention},
 	"silent": {"time | messages | waiting | requests to the silent service | open there | largest server | its peak | " +
-		"the other service has all after | elections", weighSilentService},
+		"the other service has all after | elections", measureSilentService},
 }
 
 // pushDelay is the lowest push-delay setting that a cluster accepts.
@@ -30,12 +30,12 @@ const pushDelay = time.Second
 
 // audience is the set of users who are notified, and the account that mentions them.
 type audience struct {
-	load   *load
-	own    *cluster
-	author *conn
-	rooms  []string // every user is in all of them
-	key    string   // the cluster's public push key
-	said   int
+	load         *load
+	own          *cluster
+	author       *conn
+	rooms        []string // every user is in all of them
+	key          string   // the cluster's public push key
+	mentionCount int
 }
 
 // withAudience starts a cluster in which each user has one device at each of the push services. A service may be listed
@@ -43,7 +43,7 @@ type audience struct {
 func withAudience(
 	ctx context.Context, o *options, rooms int, services []*pushmock.Service, use func(*audience) error,
 ) error {
-	roots, hosts, err := o.trust(services...)
+	roots, hosts, err := o.trustCertificates(services...)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func withAudience(
 			names[i] = fmt.Sprintf("%s.%d", o.prefix, i)
 		}
 		if err := each(ctx, names, func(name string, ctx context.Context) error {
-			return a.admit(ctx, name, services)
+			return a.addSubscriber(ctx, name, services)
 		}); err != nil {
 			return err
 		}
@@ -72,7 +72,7 @@ func withAudience(
 
 // trustCertificates makes the servers trust the push services' certificates. It returns the certificate file, which the
 // caller must remove, and the services' hosts.
-func (o *options) trust(services ...*pushmock.Service) (file string, hosts []string, err error) {
+func (o *options) trustCertificates(services ...*pushmock.Service) (file string, hosts []string, err error) {
 	roots, err := os.CreateTemp("", "parleybench-roots-")
 	if err != nil {
 		return "", nil, err
@@ -114,7 +114,7 @@ func (a *audience) prepare(ctx context.Context, hosts []string, rooms int) error
 }
 
 // addSubscriber signs up a user, who joins the rooms, subscribes on each device and disconnects.
-func (a *audience) admit(ctx context.Context, name string, services []*pushmock.Service) error {
+func (a *audience) addSubscriber(ctx context.Context, name string, services []*pushmock.Service) error {
 	for i, s := range services {
 		c, err := a.load.newConn(name)
 		if err != nil {
@@ -142,23 +142,23 @@ func (a *audience) admit(ctx context.Context, name string, services []*pushmock.
 
 // mention posts @channel in the next room, and returns a marker text that is unique to this message.
 func (a *audience) mention(ctx context.Context) (mark string, err error) {
-	a.said++
-	mark = fmt.Sprintf("number %d.", a.said)
+	a.mentionCount++
+	mark = fmt.Sprintf("number %d.", a.mentionCount)
 	body := "@channel " + mark + " "
 	_, err = a.author.do(ctx,
-		chat.Send{To: a.rooms[a.said%len(a.rooms)], Body: body + a.load.body[min(len(body), len(a.load.body)):]})
+		chat.Send{To: a.rooms[a.mentionCount%len(a.rooms)], Body: body + a.load.body[min(len(body), len(a.load.body)):]})
 	return mark, err
 }
 
 // mentionTiming holds the clock times of one mention and of its first and last notifications. The notifications are
 // considered due pushDelay after the author started to send.
-type handover struct {
+type mentionTiming struct {
 	sent, due, first, last time.Duration
 	verify                 func() error // as expensive as sending, so call it after the measurement
 }
 
 // notify posts one mention and waits until the service has accepted a notification for each of its devices.
-func (a *audience) notify(ctx context.Context, s *pushmock.Service) (handover, error) {
+func (a *audience) notify(ctx context.Context, s *pushmock.Service) (mentionTiming, error) {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
 	round := s.Expect()
@@ -168,15 +168,15 @@ func (a *audience) notify(ctx context.Context, s *pushmock.Service) (handover, e
 		err = round.Wait(ctx)
 	}
 	if err != nil {
-		return handover{}, err
+		return mentionTiming{}, err
 	}
-	return handover{sent, sent + pushDelay, day.At(round.First), day.At(round.Last), func() error {
+	return mentionTiming{sent, sent + pushDelay, day.At(round.First), day.At(round.Last), func() error {
 		return round.Verify(mark)
 	}}, nil
 }
 
 // measureChannelMention measures a normal load run in which the author mentions all users once per round.
-func timeChannel(ctx context.Context, o *options) (rows []string, err error) {
+func measureChannelMention(ctx context.Context, o *options) (rows []string, err error) {
 	s := pushmock.Start(time.Duration(o.serviceMs) * time.Millisecond)
 	defer s.Close()
 	err = withAudience(ctx, o, 1, []*pushmock.Service{s, s}, func(a *audience) (err error) {
@@ -189,14 +189,14 @@ func timeChannel(ctx context.Context, o *options) (rows []string, err error) {
 		l.begin()
 		wait(ctx, o.warmup, nil)
 		l.window.open()
-		var rounds []handover
+		var rounds []mentionTiming
 		var cpu []float64
 		var rest, before, during []span
 		for len(rounds) < o.rounds && err == nil {
 			begin := clock()
 			wait(ctx, o.settle, nil)
 			spent := leader.cpu()
-			var h handover
+			var h mentionTiming
 			h, err = a.notify(ctx, s)
 			rounds = append(rounds, h)
 			cpu = append(cpu, leader.cpu()-spent)
@@ -265,19 +265,19 @@ const (
 
 // measureSilentService gives each user one device at a push service that never responds, and one at a service that
 // does. Each round sends a burst of mentions and, once the working service has received them, times one more mention.
-func weighSilentService(ctx context.Context, o *options) (rows []string, err error) {
+func measureSilentService(ctx context.Context, o *options) (rows []string, err error) {
 	silent := pushmock.Start(pushmock.Never)
 	other := pushmock.Start(time.Duration(o.serviceMs) * time.Millisecond)
 	defer silent.Close()
 	defer other.Close()
 	err = withAudience(ctx, o, silentRooms, []*pushmock.Service{silent, other}, func(a *audience) error {
-		first := a.own.weigh(ctx)
+		first := a.own.maxStats(ctx)
 		begin := clock()
 		row := func(took string) {
 			counts := silent.Counts()
-			now := a.own.weigh(ctx)
+			now := a.own.maxStats(ctx)
 			rows = append(rows, fmt.Sprintf("%.0f s | %s | %s | %s | %d | %.0f MB | %.0f MB | %s | %d",
-				(clock()-begin).Seconds(), gauge.Thousands(float64(a.said)),
+				(clock()-begin).Seconds(), gauge.Thousands(float64(a.mentionCount)),
 				gauge.Thousands(float64(now.waiting)), gauge.Thousands(float64(counts.Requests)), counts.Open,
 				now.residentMB, now.peakMB, took, now.term-first.term))
 		}
@@ -309,7 +309,7 @@ type weight struct {
 	waiting, term      int64
 }
 
-func (c *cluster) weigh(ctx context.Context) (w weight) {
+func (c *cluster) maxStats(ctx context.Context) (w weight) {
 	for _, p := range c.replicas {
 		pid := p.cmd.Process.Pid
 		status := p.status(ctx)
@@ -323,7 +323,7 @@ func (c *cluster) weigh(ctx context.Context) (w weight) {
 
 // burstQuietPeriod is the silence that marks the end of a burst. It is well above the one second that a leader waits
 // between notifications to the same device.
-const burstEndsAfter = 2500 * time.Millisecond
+const burstQuietPeriod = 2500 * time.Millisecond
 
 // burst posts many mentions, at --rate if set. It waits until their notifications are due and the service has stopped
 // receiving requests.
@@ -336,9 +336,9 @@ func (a *audience) burst(ctx context.Context, s *pushmock.Service) error {
 			return err
 		}
 	}
-	wait(ctx, pushDelay+burstEndsAfter, nil)
+	wait(ctx, pushDelay+burstQuietPeriod, nil)
 	return until(ctx, "the notifications of a burst", func() bool {
 		counts := s.Counts()
-		return counts.Requests > 0 && counts.Open == 0 && time.Since(counts.Latest) > burstEndsAfter
+		return counts.Requests > 0 && counts.Open == 0 && time.Since(counts.Latest) > burstQuietPeriod
 	})
 }

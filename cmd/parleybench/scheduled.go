@@ -19,18 +19,18 @@ import (
 
 // scheduledBenchmarks maps the values of --scheduled to benchmarks.
 var scheduledBenchmarks = map[string]tableBenchmark{
-	"idle": {"waiting | idle for | all servers' processor time | their syncs | a server's memory | entries", timeIdle},
+	"idle": {"waiting | idle for | all servers' processor time | their syncs | a server's memory | entries", measureIdleScheduled},
 	"due": {"due at once | the first arrives after | the last | missing | doubled | early | elections | " +
-		"others' p99 before | meanwhile | slowest | failed", timeDue},
+		"others' p99 before | meanwhile | slowest | failed", measureDueScheduled},
 }
 
 const scheduleWriters = 100
 
 // scheduleClients are the connections that schedule messages.
-type planners []*conn
+type scheduleClients []*conn
 
 // connectScheduleClients raises the limits on pending scheduled messages and signs up the clients.
-func connectPlanners(ctx context.Context, own *cluster, l *load) (p planners, err error) {
+func connectScheduleClients(ctx context.Context, own *cluster, l *load) (p scheduleClients, err error) {
 	for _, server := range own.replicas {
 		hasLevel := func() bool { return server.status(ctx).GetLevel() >= uint32(chat.Everyday) }
 		if err := until(ctx, "the feature level of scheduled messages", hasLevel); err != nil {
@@ -53,14 +53,14 @@ func connectPlanners(ctx context.Context, own *cluster, l *load) (p planners, er
 	return p, each(ctx, p, (*conn).signup)
 }
 
-func (p planners) close() {
+func (p scheduleClients) close() {
 	for _, c := range p {
 		_ = c.client.Close() // can't fail without an outbox file
 	}
 }
 
 // schedule creates --waiting scheduled messages. The text of each is its index.
-func (p planners) schedule(ctx context.Context, o *options, due func(number int64) time.Time) error {
+func (p scheduleClients) schedule(ctx context.Context, o *options, due func(number int64) time.Time) error {
 	var count atomic.Int64
 	return writeFrom(ctx, p, o.waiting, func(c *conn) chat.Schedule {
 		number := count.Add(1) - 1
@@ -89,9 +89,9 @@ func (c *cluster) idleCost(ctx context.Context) (cost idleCost) {
 
 // measureIdleScheduled measures an idle cluster with pending scheduled messages, which are due one per second starting
 // tomorrow.
-func timeIdle(ctx context.Context, o *options) (rows []string, err error) {
+func measureIdleScheduled(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
-		writers, err := connectPlanners(ctx, own, l)
+		writers, err := connectScheduleClients(ctx, own, l)
 		tomorrow := time.Now().Add(24 * time.Hour)
 		if err == nil {
 			err = writers.schedule(ctx, o, func(number int64) time.Time {
@@ -111,7 +111,7 @@ func timeIdle(ctx context.Context, o *options) (rows []string, err error) {
 		}
 		rows = append(rows, fmt.Sprintf("%s | %v | %.2f s | %d | %.0f MB | %d",
 			gauge.Thousands(float64(o.waiting)), o.duration,
-			after.cpu-before.cpu, after.syncs-before.syncs, own.weigh(ctx).residentMB, after.applied-before.applied))
+			after.cpu-before.cpu, after.syncs-before.syncs, own.maxStats(ctx).residentMB, after.applied-before.applied))
 		return nil
 	})
 	return rows, err
@@ -119,11 +119,11 @@ func timeIdle(ctx context.Context, o *options) (rows []string, err error) {
 
 // arrivals tracks the scheduled messages that have arrived in their recipients' feeds.
 type arrivals struct {
-	due         time.Duration // clock time at which all messages are due
-	times       []atomic.Int32
-	count       atomic.Int64
-	early       atomic.Int64
-	first, last atomic.Int64 // clock times of the first and last arrivals
+	due            time.Duration // clock time at which all messages are due
+	deliveryCounts []atomic.Int32
+	count          atomic.Int64
+	early          atomic.Int64
+	first, last    atomic.Int64 // clock times of the first and last arrivals
 }
 
 // watch reads a recipient's feed, ignoring the messages that the recipient sent.
@@ -134,16 +134,16 @@ func (a *arrivals) watch(ctx context.Context, c *conn) error {
 			f.Ack(p.Event.N)
 		}
 		if m := p.Message; m != nil && m.Author != c.uid && m.Author != 0 {
-			a.note(m.Body)
+			a.recordArrival(m.Body)
 		}
 	})
 	feed.Store(f)
 	return err
 }
 
-func (a *arrivals) note(text string) {
+func (a *arrivals) recordArrival(text string) {
 	number, err := strconv.Atoi(text)
-	if err != nil || number >= len(a.times) {
+	if err != nil || number >= len(a.deliveryCounts) {
 		return
 	}
 	now := clock()
@@ -151,14 +151,14 @@ func (a *arrivals) note(text string) {
 		a.early.Add(1)
 	}
 	a.first.CompareAndSwap(0, int64(now))
-	if a.times[number].Add(1) == 1 && a.count.Add(1) == int64(len(a.times)) {
+	if a.deliveryCounts[number].Add(1) == 1 && a.count.Add(1) == int64(len(a.deliveryCounts)) {
 		a.last.Store(int64(now))
 	}
 }
 
-func (a *arrivals) doubled() (n int) {
-	for i := range a.times {
-		n += max(0, int(a.times[i].Load())-1)
+func (a *arrivals) duplicates() (n int) {
+	for i := range a.deliveryCounts {
+		n += max(0, int(a.deliveryCounts[i].Load())-1)
 	}
 	return n
 }
@@ -173,19 +173,19 @@ func (a *arrivals) delayText(at int64) string {
 
 // minSchedulesPerSecond is a lower bound on any cluster's scheduling rate. It determines how far in the future the
 // messages must be due.
-const schedulesASecond = 1000
+const minSchedulesPerSecond = 1000
 
 // measureDueScheduled makes all scheduled messages due at the same moment, while other users send.
-func timeDue(ctx context.Context, o *options) (rows []string, err error) {
+func measureDueScheduled(ctx context.Context, o *options) (rows []string, err error) {
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
-		writers, err := connectPlanners(ctx, own, l)
+		writers, err := connectScheduleClients(ctx, own, l)
 		defer writers.close()
 		if err != nil {
 			return err
 		}
-		due := time.Now().Add(time.Duration(o.waiting)*time.Second/schedulesASecond + o.warmup + o.duration).
+		due := time.Now().Add(time.Duration(o.waiting)*time.Second/minSchedulesPerSecond + o.warmup + o.duration).
 			Truncate(time.Millisecond)
-		got := &arrivals{due: clock() + time.Until(due), times: make([]atomic.Int32, o.waiting)}
+		got := &arrivals{due: clock() + time.Until(due), deliveryCounts: make([]atomic.Int32, o.waiting)}
 		if err := each(
 			ctx, writers, func(c *conn, ctx context.Context) error { return got.watch(ctx, c) },
 		); err != nil {
@@ -197,7 +197,7 @@ func timeDue(ctx context.Context, o *options) (rows []string, err error) {
 		l.timeline = &timeline{}
 		l.begin()
 		l.window.open()
-		term := own.weigh(ctx).term
+		term := own.maxStats(ctx).term
 		wait(ctx, time.Until(due), nil)
 		err = until(ctx, "the scheduled messages", func() bool { return got.last.Load() != 0 })
 		wait(ctx, o.settle, nil) // wait for any duplicates
@@ -208,11 +208,11 @@ func timeDue(ctx context.Context, o *options) (rows []string, err error) {
 		rows = append(rows, fmt.Sprintf("%s | %s | %s | %d | %d | %d | %d | %s ms | %s ms | %s ms | %d",
 			gauge.Thousands(float64(o.waiting)),
 			got.delayText(got.first.Load()), got.delayText(got.last.Load()),
-			int64(o.waiting)-got.count.Load(), got.doubled(),
-			got.early.Load(), own.weigh(ctx).term-term,
+			int64(o.waiting)-got.count.Load(), got.duplicates(),
+			got.early.Load(), own.maxStats(ctx).term-term,
 			gauge.Digits(l.timeline.within([]span{{got.due - o.duration, got.due}}).P99),
 			gauge.Digits(meanwhile.P99), gauge.Digits(meanwhile.Max), l.tally.failed()))
-		if err == nil && got.doubled()+int(got.early.Load()) > 0 {
+		if err == nil && got.duplicates()+int(got.early.Load()) > 0 {
 			err = errors.New("messages came twice, or early")
 		}
 		return err

@@ -26,11 +26,11 @@ import (
 
 var signInBenchmark = tableBenchmark{
 	"sign-ins at once | the provider | all are answered after | others' sends meanwhile | p50 | p99 | slowest | p99 at rest | failed | elections",
-	timeSignIns,
+	measureSignIns,
 }
 
 // ssoSetup is a mock identity provider and the cluster's configuration for it.
-type company struct {
+type ssoSetup struct {
 	provider *oidctest.Provider
 	config   chat.Provider
 	pages    []string
@@ -39,8 +39,8 @@ type company struct {
 
 // measureSignIns signs in new users in each of --rounds rounds. In one extra round, the provider never responds and all
 // session refreshes are also due.
-func timeSignIns(ctx context.Context, o *options) (rows []string, err error) {
-	c := &company{provider: oidctest.Start()}
+func measureSignIns(ctx context.Context, o *options) (rows []string, err error) {
+	c := &ssoSetup{provider: oidctest.Start()}
 	defer c.provider.Close()
 	err = withCluster(ctx, o, func(own *cluster, l *load) error {
 		if err := c.connect(ctx, own); err != nil {
@@ -50,7 +50,7 @@ func timeSignIns(ctx context.Context, o *options) (rows []string, err error) {
 		l.begin()
 		wait(ctx, o.warmup, nil)
 		l.window.open()
-		term := own.weigh(ctx).term
+		term := own.maxStats(ctx).term
 		rest, bursts, err := c.run(ctx, o, own)
 		l.window.close()
 		l.stop()
@@ -66,7 +66,7 @@ func timeSignIns(ctx context.Context, o *options) (rows []string, err error) {
 			return fmt.Sprintf("%d | %s | %s | %s | %s ms | %s ms | %s ms | %s ms | %d | %d",
 				o.signIns, provider, msText(median(took)), gauge.Thousands(float64(sends.Count)),
 				gauge.Digits(sends.P50), gauge.Digits(sends.P99), gauge.Digits(sends.Max),
-				gauge.Digits(l.timeline.within(rest).P99), l.tally.failed(), own.weigh(ctx).term-term)
+				gauge.Digits(l.timeline.within(rest).P99), l.tally.failed(), own.maxStats(ctx).term-term)
 		}
 		rows = []string{row("answers", bursts[:o.rounds]), row("never answers", bursts[o.rounds:])}
 		return nil
@@ -74,7 +74,7 @@ func timeSignIns(ctx context.Context, o *options) (rows []string, err error) {
 	return rows, err
 }
 
-func (c *company) connect(ctx context.Context, own *cluster) error {
+func (c *ssoSetup) connect(ctx context.Context, own *cluster) error {
 	for _, p := range own.replicas {
 		err := until(ctx, "a page and the newest feature level", func() bool {
 			status := p.status(ctx)
@@ -96,7 +96,7 @@ func (c *company) connect(ctx context.Context, own *cluster) error {
 	return c.refreshEvery(ctx, own, time.Hour)
 }
 
-func (c *company) refreshEvery(ctx context.Context, own *cluster, interval time.Duration) error {
+func (c *ssoSetup) refreshEvery(ctx context.Context, own *cluster, interval time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
 	p := c.config
@@ -109,7 +109,7 @@ func (c *company) refreshEvery(ctx context.Context, own *cluster, interval time.
 	return nil
 }
 
-func (c *company) run(ctx context.Context, o *options, own *cluster) (rest, bursts []span, err error) {
+func (c *ssoSetup) run(ctx context.Context, o *options, own *cluster) (rest, bursts []span, err error) {
 	for round, want := 0, chat.OK; round <= o.rounds; round++ {
 		if round == o.rounds {
 			want = chat.ProviderAway
@@ -120,10 +120,10 @@ func (c *company) run(ctx context.Context, o *options, own *cluster) (rest, burs
 				return nil, nil, err
 			}
 		}
-		people := make([]*employee, o.signIns)
+		people := make([]*ssoUser, o.signIns)
 		for i := range people {
 			c.people++
-			people[i] = &employee{provider: c.provider, name: fmt.Sprint("person", c.people),
+			people[i] = &ssoUser{provider: c.provider, name: fmt.Sprint("person", c.people),
 				page: c.pages[i%len(c.pages)], browser: &http.Transport{TLSClientConfig: anyKey}}
 			c.provider.Add(people[i].name, nil)
 			if err := people[i].redirect(ctx); err != nil {
@@ -148,14 +148,14 @@ func (c *company) run(ctx context.Context, o *options, own *cluster) (rest, burs
 }
 
 // ssoUser makes the requests of a browser tab that signs in with SSO.
-type employee struct {
+type ssoUser struct {
 	provider   *oidctest.Provider
 	name, page string
 	browser    *http.Transport
 	proof      openid.Proof
 }
 
-func (e *employee) redirect(ctx context.Context) error {
+func (e *ssoUser) redirect(ctx context.Context) error {
 	e.proof = openid.NewProof()
 	answer, err := e.post(ctx, "/api/provider", fmt.Sprintf(`{"state": %q, "challenge": %[1]q}`, e.proof.Challenge()))
 	if answer.Address == "" {
@@ -167,7 +167,7 @@ func (e *employee) redirect(ctx context.Context) error {
 
 // signIn posts the authorisation code. It retries once with a new code if a leader redeemed the first and then lost
 // leadership.
-func (e *employee) signIn(ctx context.Context, want chat.Code) error {
+func (e *ssoUser) signIn(ctx context.Context, want chat.Code) error {
 	defer e.browser.CloseIdleConnections()
 	for repeated := false; ; repeated = true {
 		answer, err := e.post(ctx, "/api/session",
@@ -184,12 +184,12 @@ func (e *employee) signIn(ctx context.Context, want chat.Code) error {
 	}
 }
 
-type signInAnswer struct {
+type signInResponse struct {
 	Code    chat.Code
 	Address string
 }
 
-func (e *employee) post(ctx context.Context, path, body string) (answer signInAnswer, err error) {
+func (e *ssoUser) post(ctx context.Context, path, body string) (answer signInResponse, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, e.page+path, strings.NewReader(body))
 	if err != nil {
 		return answer, err
