@@ -53,13 +53,14 @@ func Run(ctx context.Context, cfg Config, out io.Writer) (err error) {
 	hasSearch := slices.Contains(cfg.Parts, "search")
 	for _, messages := range cfg.Messages {
 		filled := filepath.Join(cfg.Data, fmt.Sprint(messages))
-		source := &site{build: cfg.Builds[0], dir: filled, hasSearch: hasSearch}
+		source := &workspace{build: cfg.Builds[0], dir: filled, hasSearch: hasSearch}
 		if err := source.fill(ctx, messages, cfg.Log); err != nil {
 			return fmt.Errorf("fill %s: %w", filled, err)
 		}
 		for _, build := range cfg.Builds {
 			results.addColumn(gauge.Thousands(float64(messages)) + ", " + filepath.Base(build))
-			r := &run{site: &site{build: build, dir: filepath.Join(scratch, "run"), hasSearch: hasSearch}, table: results}
+			r := &run{workspace: &workspace{build: build, dir: filepath.Join(scratch, "run"), hasSearch: hasSearch},
+				table: results}
 			if err := errors.Join(r.measure(ctx, filled, cfg.Parts), r.close(), os.RemoveAll(r.dir)); err != nil {
 				return err
 			}
@@ -70,7 +71,7 @@ func Run(ctx context.Context, cfg Config, out io.Writer) (err error) {
 
 // run measures one build at one history size.
 type run struct {
-	*site
+	*workspace
 	*table
 }
 

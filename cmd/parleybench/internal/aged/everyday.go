@@ -99,13 +99,13 @@ func sendMentions(ctx context.Context, s *server) error {
 	mention := chat.Send{To: room, Body: "@" + reader + " " + mentionWord}
 	var last replica.Reply
 	for range 10 {
-		if last, err = granted(c.Do(ctx, mention)); err != nil {
+		if last, err = requireOK(c.Do(ctx, mention)); err != nil {
 			return err
 		}
 	}
 	mention.ReplyTo = last.Result.Seq
 	mention.Placement = chat.InThread
-	_, err = granted(c.Do(ctx, mention))
+	_, err = requireOK(c.Do(ctx, mention))
 	return err
 }
 
@@ -116,7 +116,7 @@ func openWebApp(ctx context.Context, c *client.Client) error {
 		replica.ListMessages{Kind: replica.FollowedThreads, Limit: 100},
 		replica.History{With: room, Latest: true, Limit: 50, WithoutReplies: true},
 	} {
-		if _, err := granted(c.Ask(ctx, q, false)); err != nil {
+		if _, err := requireOK(c.Ask(ctx, q, false)); err != nil {
 			return err
 		}
 	}
@@ -126,7 +126,7 @@ func openWebApp(ctx context.Context, c *client.Client) error {
 // jumpToDate sends the probes with which the web app (parts/find/date.js) finds a day a third of the way into a room.
 func jumpToDate(ctx context.Context, c *client.Client) error {
 	const probes = 8
-	latest, err := granted(c.Ask(ctx, replica.History{With: room, Latest: true, Limit: 1}, false))
+	latest, err := requireOK(c.Ask(ctx, replica.History{With: room, Latest: true, Limit: 1}, false))
 	if err != nil {
 		return err
 	}
@@ -135,12 +135,12 @@ func jumpToDate(ctx context.Context, c *client.Client) error {
 		low := target - target%(step*probes)
 		for i := range uint64(probes) {
 			probe := replica.History{With: room, After: low + i*step, Limit: 1, WithoutReplies: true}
-			if _, err := granted(c.Ask(ctx, probe, false)); err != nil {
+			if _, err := requireOK(c.Ask(ctx, probe, false)); err != nil {
 				return err
 			}
 		}
 	}
-	_, err = granted(c.Ask(ctx, replica.History{With: room, After: target, Limit: 50, WithoutReplies: true}, false))
+	_, err = requireOK(c.Ask(ctx, replica.History{With: room, After: target, Limit: 50, WithoutReplies: true}, false))
 	return err
 }
 

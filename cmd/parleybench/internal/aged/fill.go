@@ -15,7 +15,7 @@ import (
 
 // fill imports a generated Slack export into a single server in dir/n1, unless an earlier run did. It resumes an
 // interrupted import.
-func (s *site) fill(ctx context.Context, messages int, log io.Writer) error {
+func (s *workspace) fill(ctx context.Context, messages int, log io.Writer) error {
 	marker := filepath.Join(s.dir, "filled")
 	if _, err := os.Stat(marker); err == nil {
 		return nil
@@ -27,7 +27,7 @@ func (s *site) fill(ctx context.Context, messages int, log io.Writer) error {
 	return os.WriteFile(marker, nil, 0o600)
 }
 
-func (s *site) importHistory(ctx context.Context, messages int) error {
+func (s *workspace) importHistory(ctx context.Context, messages int) error {
 	n1, err := s.newServer("n1")
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (s *server) awaitIndex(ctx context.Context, c *client.Client) error {
 	}
 	applied := s.status(ctx).GetApplied()
 	err := s.await(ctx, "the search index", func() bool {
-		r, err := granted(c.Ask(ctx, replica.Search{Words: commonWord, Limit: 1}, false))
+		r, err := requireOK(c.Ask(ctx, replica.Search{Words: commonWord, Limit: 1}, false))
 		return err == nil && uint64(r.Found.Indexed) >= applied
 	})
 	return errors.Join(err, s.awaitIdle(ctx))

@@ -39,7 +39,7 @@ func (r *run) replace(ctx context.Context, founders []*server, token string) err
 	if err != nil {
 		return err
 	}
-	before, err := granted(c.Do(ctx, chat.Send{To: room, Body: "replacing n3"}))
+	before, err := requireOK(c.Do(ctx, chat.Send{To: room, Body: "replacing n3"}))
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func startLoad(c *client.Client) (stop func() (gauge.Summary, error)) {
 			pending.Go(func() {
 				o := <-outcome
 				latencies.Add(time.Since(due))
-				if _, err := granted(o.Reply, o.Err); err != nil {
+				if _, err := requireOK(o.Reply, o.Err); err != nil {
 					fail(fmt.Errorf("send message %d: %w", n, err))
 				}
 			})
@@ -132,7 +132,7 @@ func startLoad(c *client.Client) (stop func() (gauge.Summary, error)) {
 func checkHistory(ctx context.Context, c *client.Client, after uint64, sent int) error {
 	var bodies []string
 	for {
-		page, err := granted(c.Ask(ctx, replica.History{With: room, After: after, Limit: 500}, false))
+		page, err := requireOK(c.Ask(ctx, replica.History{With: room, After: after, Limit: 500}, false))
 		if err != nil {
 			return err
 		}

@@ -26,17 +26,17 @@ import (
 const (
 	password       = "an-aged-benchmark"
 	requestTimeout = 2 * time.Minute
-	longestWait    = 2 * time.Hour
+	awaitTimeout   = 2 * time.Hour
 )
 
 // workspace is a directory in which one build's programs run.
-type site struct {
+type workspace struct {
 	build, dir string
 	hasSearch  bool // applies to servers started from now on
 	cleanups   []func() error
 }
 
-func (s *site) close() (err error) {
+func (s *workspace) close() (err error) {
 	for _, cleanup := range s.cleanups {
 		err = errors.Join(err, cleanup())
 	}
@@ -45,7 +45,7 @@ func (s *site) close() (err error) {
 
 // command returns a command for one of the build's programs. It omits the user's PARLEY variables, which could point it
 // at a real cluster.
-func (s *site) command(ctx context.Context, program string, args ...string) *exec.Cmd {
+func (s *workspace) command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(s.build, program), args...)
 	for _, variable := range os.Environ() {
 		if !strings.HasPrefix(variable, "PARLEY") {
@@ -72,7 +72,7 @@ func (r result) token(scheme string) string {
 	return strings.TrimSpace(r.output)
 }
 
-func (s *site) execute(ctx context.Context, program string, args ...string) (r result, err error) {
+func (s *workspace) execute(ctx context.Context, program string, args ...string) (r result, err error) {
 	var stdout, stderr bytes.Buffer
 	cmd := s.command(ctx, program, args...)
 	cmd.Stdout = &stdout
@@ -96,13 +96,13 @@ func (s *site) execute(ctx context.Context, program string, args ...string) (r r
 
 // server is a parleyd process and its data directory.
 type server struct {
-	site         *site
+	site         *workspace
 	dir, address string
 	cmd          *exec.Cmd  // nil unless it is running
 	exited       chan error // receives the result of cmd
 }
 
-func (s *site) newServer(name string) (*server, error) {
+func (s *workspace) newServer(name string) (*server, error) {
 	addresses, release, err := loopback.Reserve(1)
 	if err != nil {
 		return nil, err
@@ -160,7 +160,7 @@ func (s *server) signal(signal os.Signal) error {
 
 // await polls a condition, and fails if the server exits.
 func (s *server) await(ctx context.Context, what string, isDone func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, longestWait)
+	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
 	defer cancel()
 	for !isDone() {
 		if len(s.exited) > 0 {
@@ -224,12 +224,12 @@ func (s *server) signIn(ctx context.Context, name string) (*client.Client, error
 		return nil, err
 	}
 	s.site.cleanups = append(s.site.cleanups, c.Close)
-	_, err = granted(c.Do(ctx, chat.Login{Name: name, Token: sha256.Sum256(cfg.Secret[:])}, password))
+	_, err = requireOK(c.Do(ctx, chat.Login{Name: name, Token: sha256.Sum256(cfg.Secret[:])}, password))
 	return c, err
 }
 
 // requireOK converts a rejected request into an error.
-func granted(r replica.Reply, err error) (replica.Reply, error) {
+func requireOK(r replica.Reply, err error) (replica.Reply, error) {
 	if err == nil && r.Code != "" {
 		err = fmt.Errorf("%s %s", r.Code, r.Why)
 	}
