@@ -10,12 +10,12 @@ import (
 // time. The zero value is ready to use, and it is safe for concurrent use.
 type Ledger struct {
 	mu       sync.Mutex
-	messages map[time.Duration]*entry
+	messages map[time.Duration]*messageDeliveries
 }
 
-type entry struct {
-	lacking int // readers still waiting; negative if there were duplicates
-	last    time.Duration
+type messageDeliveries struct {
+	outstanding  int // readers still waiting; negative if there were duplicates
+	lastDelivery time.Duration
 }
 
 // Sent counts a message that is about to be sent.
@@ -23,12 +23,12 @@ func (l *Ledger) Sent(due time.Duration, readers int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.messages == nil {
-		l.messages = map[time.Duration]*entry{}
+		l.messages = map[time.Duration]*messageDeliveries{}
 	}
 	if l.messages[due] == nil {
-		l.messages[due] = &entry{}
+		l.messages[due] = &messageDeliveries{}
 	}
-	l.messages[due].lacking += readers
+	l.messages[due].outstanding += readers
 }
 
 // Delivered records one delivery of a message. It ignores messages that the ledger hasn't seen.
@@ -36,8 +36,8 @@ func (l *Ledger) Delivered(due, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if e := l.messages[due]; e != nil {
-		e.lacking--
-		e.last = max(e.last, now)
+		e.outstanding--
+		e.lastDelivery = max(e.lastDelivery, now)
 	}
 }
 
@@ -48,8 +48,8 @@ func (l *Ledger) Through(until time.Duration) (last time.Duration, missing int) 
 	defer l.mu.Unlock()
 	for due, e := range l.messages {
 		if due <= until {
-			last = max(last, e.last)
-			missing += max(e.lacking, -e.lacking)
+			last = max(last, e.lastDelivery)
+			missing += max(e.outstanding, -e.outstanding)
 		}
 	}
 	return last, missing

@@ -68,7 +68,7 @@ func Best(steps []Step) (best Step, ok bool) {
 // Ramp searches for the highest passing rate, and reports each step.
 func (b *Bench) Ramp(ctx context.Context, report func(Step)) error {
 	b.measure(ctx, FirstRate, true) // warm-up: the system may still be busy with the new connections
-	search(func(rate float64) Step {
+	searchMaxRate(func(rate float64) Step {
 		s := b.measure(ctx, rate, true)
 		if ctx.Err() == nil {
 			report(s)
@@ -80,7 +80,7 @@ func (b *Bench) Ramp(ctx context.Context, report func(Step)) error {
 
 // searchMaxRate doubles or halves the rate until one rate has passed and one has failed, and then bisects. A step that
 // failed only on latency is retried once, because a single pause of the machine can spoil a p99.
-func search(measure func(rate float64) Step) {
+func searchMaxRate(measure func(rate float64) Step) {
 	var passed, failed float64
 	try := func(rate float64) {
 		s := measure(rate)

@@ -113,12 +113,12 @@ func CollectSeldom() (restore func()) {
 }
 
 // Clock returns the monotonic time since the program started.
-func Clock() time.Duration { return time.Since(began) }
+func Clock() time.Duration { return time.Since(startTime) }
 
 // At converts t to a clock time.
-func At(t time.Time) time.Duration { return t.Sub(began) }
+func At(t time.Time) time.Duration { return t.Sub(startTime) }
 
-var began = time.Now()
+var startTime = time.Now()
 
 // sleepUntil sleeps until clock time t, and returns false if ctx is done.
 func sleepUntil(ctx context.Context, t time.Duration) bool {

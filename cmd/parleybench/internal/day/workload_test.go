@@ -12,9 +12,9 @@ import (
 // fake is a system with 1,000 people. copies says how often a delivery is made and how late; they are numbered from 1
 // in each step.
 func fake(t *testing.T, copies func(n int) (int, time.Duration)) *Bench {
-	before := began
-	began = time.Now() // of the bubble
-	t.Cleanup(func() { began = before })
+	before := startTime
+	startTime = time.Now() // of the bubble
+	t.Cleanup(func() { startTime = before })
 	var phase *Phase
 	var n int
 	return &Bench{
@@ -93,7 +93,7 @@ func TestStepNoticesASenderThatIsHeldUp(t *testing.T) {
 func TestSearchFindsTheHighestRate(t *testing.T) {
 	for _, most := range []float64{5, 30, 100, 777, 5000} {
 		var steps []Step
-		search(func(rate float64) Step {
+		searchMaxRate(func(rate float64) Step {
 			s := Step{Rate: rate}
 			s.Latency.Count = 1
 			if rate > most || len(steps)%2 == 0 {
