@@ -66,12 +66,12 @@ func (r *Relay) connect(caller net.Conn, address string) {
 		_ = caller.Close()
 		return
 	}
-	r.running.Go(func() { r.pass(server, in, oneWay) })
-	r.pass(caller, server, oneWay)
+	r.running.Go(func() { r.copyDelayed(server, in, oneWay) })
+	r.copyDelayed(caller, server, oneWay)
 }
 
 // copyDelayed copies one direction of a connection with the given delay, which also applies to closing it.
-func (r *Relay) pass(to net.Conn, from io.Reader, oneWay *atomic.Int64) {
+func (r *Relay) copyDelayed(to net.Conn, from io.Reader, oneWay *atomic.Int64) {
 	type packet struct {
 		due   time.Time
 		bytes []byte
