@@ -106,7 +106,7 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 	defer s.mu.Unlock()
 	s.counts.Open--
 	if r.Context().Err() == nil {
-		round.take(device, body)
+		round.record(device, body)
 		w.WriteHeader(http.StatusCreated)
 	}
 }
@@ -115,23 +115,23 @@ func (s *Service) serve(w http.ResponseWriter, r *http.Request) {
 type Round struct {
 	First, Last time.Time // when the first and last were accepted; valid after Wait
 
-	devices []*Device
-	bodies  [][]byte
-	left    int
-	done    chan struct{}
+	devices   []*Device
+	bodies    [][]byte
+	remaining int
+	done      chan struct{}
 }
 
 // Expect starts a round for the currently subscribed devices.
 func (s *Service) Expect() *Round {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.round = &Round{devices: s.devices, bodies: make([][]byte, len(s.devices)), left: len(s.devices),
+	s.round = &Round{devices: s.devices, bodies: make([][]byte, len(s.devices)), remaining: len(s.devices),
 		done: make(chan struct{})}
 	return s.round
 }
 
 // record stores a device's first notification of the round. The service's lock must be held.
-func (r *Round) take(device int, body []byte) {
+func (r *Round) record(device int, body []byte) {
 	if r == nil || device < 0 || device >= len(r.bodies) || r.bodies[device] != nil {
 		return
 	}
@@ -140,7 +140,7 @@ func (r *Round) take(device int, body []byte) {
 	if r.First.IsZero() {
 		r.First = r.Last
 	}
-	if r.left--; r.left == 0 {
+	if r.remaining--; r.remaining == 0 {
 		close(r.done)
 	}
 }
