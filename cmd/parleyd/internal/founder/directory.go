@@ -15,8 +15,8 @@ import (
 )
 
 // prepareDirectory creates a founder's data directory, or checks that it is empty.
-func prepare(cfg Config) error {
-	if cli.Exists(cfg.Dir, recoveryName) {
+func prepareDirectory(cfg Config) error {
+	if cli.Exists(cfg.Dir, recoveryDirName) {
 		_, err := realnet.LoadHome(cfg.Dir) // its error explains how to finish the recovery
 		return cmp.Or(err, realnet.ErrExists)
 	}
@@ -49,12 +49,12 @@ func checkCanCreate(cfg Config) error {
 }
 
 // recoveryDirName is the working directory of parleyd recover.
-const recoveryName = ".recover"
+const recoveryDirName = ".recover"
 
 // HoldsServer reports whether dir contains a server, a founder or the remains of either.
 func HoldsServer(dir string) bool {
 	exists := func(name string) bool { return cli.Exists(dir, name) }
-	return slices.ContainsFunc([]string{"node.json", "store", recordName, recoveryName}, exists)
+	return slices.ContainsFunc([]string{"node.json", "store", recordFileName, recoveryDirName}, exists)
 }
 
 // MakePrivate removes group and other permissions from a directory and its direct entries, which also protects
@@ -69,7 +69,7 @@ func MakePrivate(dir string) error {
 		}
 	}
 	// These nested files are rejected on load if others can access them.
-	for _, pattern := range []string{recoveryName + "/*/node.json", "before-recover-*/node.json"} {
+	for _, pattern := range []string{recoveryDirName + "/*/node.json", "before-recover-*/node.json"} {
 		names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
 		for _, name := range names {
 			_ = os.Chmod(filepath.Join(dir, name), 0o600) // loading the file reports a failure

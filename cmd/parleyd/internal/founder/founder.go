@@ -31,19 +31,19 @@ type Config struct {
 // Config and channels.
 type shell struct {
 	Config
-	record  record
+	record  founderRecord
 	machine founding.Machine
 	started time.Time
 
-	calls   chan call
+	calls   chan incomingCall
 	rounds  chan []reply // capacity 1, because only one round runs at a time
 	workers sync.WaitGroup
 
-	askedAt   time.Time
-	lastRound time.Duration // determines the timeout of the next round
+	roundStartedAt    time.Time
+	lastRoundDuration time.Duration // determines the timeout of the next round
 
-	told   string // the reason for waiting that was last logged
-	toldAt time.Time
+	loggedReason string // the reason for waiting that was last logged
+	loggedAt     time.Time
 }
 
 // Wait runs the bootstrap protocol until ctx is done or the directory contains a server, whether created by this
@@ -57,9 +57,10 @@ func Wait(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	s := &shell{Config: cfg, record: record, started: time.Now(), calls: make(chan call), rounds: make(chan []reply, 1)}
+	s := &shell{Config: cfg, record: record, started: time.Now(), calls: make(chan incomingCall),
+		rounds: make(chan []reply, 1)}
 	s.machine = founding.New(
-		founding.Config{Place: s.place(), Founders: len(cfg.Founders), Cluster: cfg.Birth.Token()}, record.State)
+		founding.Config{Place: s.founderIndex(), Founders: len(cfg.Founders), Cluster: cfg.Birth.Token()}, record.State)
 	defer s.workers.Wait()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -68,7 +69,7 @@ func Wait(ctx context.Context, cfg Config) error {
 	return s.run(ctx)
 }
 
-func (c *Config) place() int { return slices.Index(c.Founders, c.Advertise) }
+func (c *Config) founderIndex() int { return slices.Index(c.Founders, c.Advertise) }
 
 func (s *shell) run(ctx context.Context) (err error) {
 	ticker := time.NewTicker(250 * time.Millisecond)
@@ -78,8 +79,8 @@ func (s *shell) run(ctx context.Context) (err error) {
 		case <-ticker.C:
 			err = s.tick(ctx)
 		case replies := <-s.rounds:
-			s.lastRound = time.Since(s.askedAt)
-			s.tell(s.obstacle(replies))
+			s.lastRoundDuration = time.Since(s.roundStartedAt)
+			s.logWaitReason(s.waitReason(replies))
 			_, err = s.step(ctx, answersOf(replies))
 		case c := <-s.calls:
 			var answer founding.Answer
@@ -95,7 +96,7 @@ func (s *shell) tick(ctx context.Context) error {
 	// A single founder never presents its secret to a peer, but must still have one.
 	if len(s.Founders) == 1 {
 		if _, err := readKey(s.SecretFile); err != nil {
-			s.tell(err.Error())
+			s.logWaitReason(err.Error())
 			return nil
 		}
 	}
@@ -116,9 +117,9 @@ func (s *shell) step(ctx context.Context, in founding.Input) (founding.Answer, e
 	case out.Create != "":
 		return founding.Answer{}, s.create(out.Create)
 	case len(out.Requests) > 0:
-		s.askedAt = time.Now()
-		within := min(max(callWithin, 4*s.lastRound), slowCallWithin)
-		s.workers.Go(func() { s.rounds <- s.askAll(ctx, out.Requests, within) })
+		s.roundStartedAt = time.Now()
+		within := min(max(callTimeout, 4*s.lastRoundDuration), maxCallTimeout)
+		s.workers.Go(func() { s.rounds <- s.callAll(ctx, out.Requests, within) })
 	}
 	return out.Answer, nil
 }
@@ -128,7 +129,7 @@ func (s *shell) create(token string) error {
 	if err != nil {
 		return fmt.Errorf("read the first founder's cluster: %w", err)
 	}
-	home := realnet.Home{Birth: birth, ID: raft.ID(s.place() + 1), Listen: s.Listen}
+	home := realnet.Home{Birth: birth, ID: raft.ID(s.founderIndex() + 1), Listen: s.Listen}
 	if err := realnet.CreateHome(s.Dir, home, nil); err != nil {
 		return err
 	}
@@ -144,24 +145,24 @@ func isComplete(dir string) bool {
 }
 
 // logWaitReason logs why the founder is waiting, whenever the reason changes and otherwise once a minute.
-func (s *shell) tell(why string) {
-	if why != "" && (why != s.told || time.Since(s.toldAt) > time.Minute) {
+func (s *shell) logWaitReason(why string) {
+	if why != "" && (why != s.loggedReason || time.Since(s.loggedAt) > time.Minute) {
 		s.Log.Warn("this directory holds no server yet", "why", why)
-		s.told = why
-		s.toldAt = time.Now()
+		s.loggedReason = why
+		s.loggedAt = time.Now()
 	}
 }
 
 // waitReason explains why a round didn't create a cluster, or returns "" if the replies show no reason.
-func (s *shell) obstacle(replies []reply) (why string) {
+func (s *shell) waitReason(replies []reply) (why string) {
 	first := s.record.Volume
-	if s.place() != 0 {
+	if s.founderIndex() != 0 {
 		first = replies[0].Volume
 	}
 	for _, r := range slices.Backward(replies) {
 		switch {
 		case r.Server && !s.record.hasBegun():
-			return howToJoin(s.Advertise, replies)
+			return joinAdvice(s.Advertise, replies)
 		case first != 0 && cmp.Or(r.Promised, s.record.Promised, first) != first:
 			return "the first founder lost its directory while the cluster was founded. " +
 				"If a majority runs, replace the others. If not, empty the directories of all, and start them again"

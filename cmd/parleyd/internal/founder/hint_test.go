@@ -17,7 +17,7 @@ func TestHintForEmptyFounderNeedsNoLostMajority(t *testing.T) {
 		"--instead-of n1": {{}, {status: &wire.StatusReply{Id: 2, Leader: 3, Members: members}},
 			{status: &wire.StatusReply{Id: 3, Leader: 3, Role: wire.Role_ROLE_LEADER, Members: members}}},
 	} {
-		got := howToJoin("a:1", replies)
+		got := joinAdvice("a:1", replies)
 		if !strings.Contains(got, want) || strings.Contains(got, "invite") == strings.Contains(got, "recover") {
 			t.Errorf("got %q, want %q", got, want)
 		}

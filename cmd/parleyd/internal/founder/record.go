@@ -16,21 +16,21 @@ import (
 )
 
 // recordFileName is the founder's state file. realnet.CreateHome treats a directory with only this file as empty.
-const recordName = "founding.json"
+const recordFileName = "founding.json"
 
 // founderRecord is the state that a founder persists until it becomes a server. The first founder's record may contain
 // the cluster's secret.
-type record struct {
+type founderRecord struct {
 	founding.State
 	Founders          []string
 	Advertise, Listen string
 }
 
 // hasBegun reports whether this founder has promised or decided anything.
-func (r *record) hasBegun() bool { return r.Promised != 0 || r.Cluster != "" }
+func (r *founderRecord) hasBegun() bool { return r.Promised != 0 || r.Cluster != "" }
 
-func readRecord(dir string) (r record, err error) {
-	path := filepath.Join(dir, recordName)
+func readRecord(dir string) (r founderRecord, err error) {
+	path := filepath.Join(dir, recordFileName)
 	text, err := os.ReadFile(path)
 	if err == nil && (json.Unmarshal(text, &r) != nil || r.Volume == 0) {
 		err = fmt.Errorf("%s is damaged: delete it", path)
@@ -38,17 +38,17 @@ func readRecord(dir string) (r record, err error) {
 	return r, err
 }
 
-func (r *record) write(dir string) error {
+func (r *founderRecord) write(dir string) error {
 	text, _ := json.Marshal(r) // plain data can't fail to marshal
-	return durable.Replace(filepath.Join(dir, recordName), durable.Bytes(text))
+	return durable.Replace(filepath.Join(dir, recordFileName), durable.Bytes(text))
 }
 
 // openRecord loads the directory's record, or creates the directory and a new record.
-func openRecord(cfg Config) (record, error) {
+func openRecord(cfg Config) (founderRecord, error) {
 	r, err := readRecord(cfg.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		r.Volume = founding.Volume(rand.Uint64() | 1)
-		err = prepare(cfg)
+		err = prepareDirectory(cfg)
 	}
 	if err == nil {
 		err = MakePrivate(cfg.Dir)
@@ -75,7 +75,7 @@ func Addresses(dir string) (advertise, listen string, err error) {
 // Forget deletes the founder's record. It must be called before the server first runs, so that the record can't be used
 // to create the same server again.
 func Forget(dir string) error {
-	err := os.Remove(filepath.Join(dir, recordName))
+	err := os.Remove(filepath.Join(dir, recordFileName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

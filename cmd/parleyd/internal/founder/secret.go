@@ -20,9 +20,9 @@ import (
 // while a founder waits.
 
 const (
-	minSecret = 32 // anyone who can reach a founder can test guesses offline
-	maxSecret = 4096
-	protocol  = "parley-founding/1"
+	minSecretBytes = 32 // anyone who can reach a founder can test guesses offline
+	maxSecretBytes = 4096
+	alpnProtocol   = "parley-founding/1"
 )
 
 var errNoSecret = errors.New("there is no founding secret here, so no cluster is founded")
@@ -41,17 +41,17 @@ func readKey(file string) (ed25519.PrivateKey, error) {
 		return nil, errNoSecret
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("%w: %s is missing", errNoSecret, file)
-	case err == nil && (!info.Mode().IsRegular() || info.Size() > maxSecret):
-		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", file, maxSecret)
+	case err == nil && (!info.Mode().IsRegular() || info.Size() > maxSecretBytes):
+		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes", file, maxSecretBytes)
 	}
 	secret, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("read the founding secret: %w", err)
 	}
-	if secret = bytes.TrimSpace(secret); len(secret) < minSecret {
-		return nil, fmt.Errorf("the founding secret in %s has %d bytes, want at least %d", file, len(secret), minSecret)
+	if secret = bytes.TrimSpace(secret); len(secret) < minSecretBytes {
+		return nil, fmt.Errorf("the founding secret in %s has %d bytes, want at least %d", file, len(secret), minSecretBytes)
 	}
-	seed := sha256.Sum256(append([]byte(protocol), secret...))
+	seed := sha256.Sum256(append([]byte(alpnProtocol), secret...))
 	return ed25519.NewKeyFromSeed(seed[:]), nil
 }
 
@@ -65,7 +65,7 @@ func tlsConfig(secretFile string) (*tls.Config, error) {
 	blank := &x509.Certificate{}
 	cert, err := x509.CreateCertificate(rand.Reader, blank, blank, public, key)
 	return &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: []string{protocol}, SessionTicketsDisabled: true,
+		MinVersion: tls.VersionTLS13, NextProtos: []string{alpnProtocol}, SessionTicketsDisabled: true,
 		Certificates:       []tls.Certificate{{Certificate: [][]byte{cert}, PrivateKey: key}},
 		ClientAuth:         tls.RequireAnyClientCert,
 		InsecureSkipVerify: true, // VerifyConnection checks the peer instead
@@ -82,7 +82,7 @@ func tlsConfig(secretFile string) (*tls.Config, error) {
 // this server down rather than an impostor.
 func acceptTLS(conn net.Conn, secretFile string) net.Conn {
 	return tls.Server(conn, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if !slices.Contains(hello.SupportedProtos, protocol) {
+		if !slices.Contains(hello.SupportedProtos, alpnProtocol) {
 			return nil, errors.Join(errors.New("the caller is no founder"), conn.Close())
 		}
 		return tlsConfig(secretFile)

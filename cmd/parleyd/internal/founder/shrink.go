@@ -16,7 +16,7 @@ func VotersOutside(ctx context.Context, keep, others []string) (names []string, 
 	statuses := make([]*wire.StatusReply, len(all))
 	var calls sync.WaitGroup
 	for i, address := range all {
-		calls.Go(func() { statuses[i] = serverAt(ctx, address, callWithin) })
+		calls.Go(func() { statuses[i] = serverStatusAt(ctx, address, callTimeout) })
 	}
 	calls.Wait()
 	var newest *wire.StatusReply
@@ -28,7 +28,7 @@ func VotersOutside(ctx context.Context, keep, others []string) (names []string, 
 	for _, m := range newest.GetMembers() {
 		stays := false
 		for i, address := range keep {
-			stays = stays || isAt(m, address) || statuses[i].GetId() == m.GetId()
+			stays = stays || hasAddress(m, address) || statuses[i].GetId() == m.GetId()
 		}
 		if !stays && !m.GetLearner() {
 			names = append(names, fmt.Sprint("n", m.GetId()))

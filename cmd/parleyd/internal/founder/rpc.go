@@ -25,10 +25,10 @@ import (
 // on. Each connection carries one JSON request and one JSON response, within these limits.
 
 const (
-	callWithin     = 5 * time.Second
-	slowCallWithin = 20 * time.Second // upper bound after a slow round
-	mostBytes      = 64 << 10
-	mostCalls      = 64
+	callTimeout        = 5 * time.Second
+	maxCallTimeout     = 20 * time.Second // upper bound after a slow round
+	maxMessageBytes    = 64 << 10
+	maxConcurrentCalls = 64
 )
 
 // message is a request or a response. It includes the sender's list of founders, and a message with a different list is
@@ -40,7 +40,7 @@ type message struct {
 }
 
 func readMessage(from io.Reader) (m message, err error) {
-	if err := json.NewDecoder(io.LimitReader(from, mostBytes)).Decode(&m); err != nil {
+	if err := json.NewDecoder(io.LimitReader(from, maxMessageBytes)).Decode(&m); err != nil {
 		return message{}, err
 	}
 	// A zero sender would match a founder that hasn't made a promise.
@@ -67,15 +67,15 @@ func answersOf(replies []reply) (answers founding.Answers) {
 	return answers
 }
 
-func (c *Config) askAll(ctx context.Context, requests []founding.Request, within time.Duration) []reply {
+func (c *Config) callAll(ctx context.Context, requests []founding.Request, within time.Duration) []reply {
 	replies := make([]reply, len(requests))
 	var calls sync.WaitGroup
 	for i, request := range requests {
 		calls.Go(func() {
 			r := &replies[i]
 			r.address = c.Founders[request.Place]
-			if r.Answer, r.err = c.ask(ctx, r.address, request, within); r.err != nil {
-				r.status = serverAt(ctx, r.address, within)
+			if r.Answer, r.err = c.callPeer(ctx, r.address, request, within); r.err != nil {
+				r.status = serverStatusAt(ctx, r.address, within)
 			}
 			if r.status != nil {
 				r.Server = true
@@ -87,7 +87,7 @@ func (c *Config) askAll(ctx context.Context, requests []founding.Request, within
 	return replies
 }
 
-func (c *Config) ask(ctx context.Context, address string, r founding.Request,
+func (c *Config) callPeer(ctx context.Context, address string, r founding.Request,
 	within time.Duration) (silence founding.Answer, err error) {
 	config, err := tlsConfig(c.SecretFile)
 	if err != nil {
@@ -124,7 +124,7 @@ func withoutPorts(err error) error {
 }
 
 // serverStatusAt returns the status of the server that advertises address, or nil.
-func serverAt(ctx context.Context, address string, within time.Duration) *wire.StatusReply {
+func serverStatusAt(ctx context.Context, address string, within time.Duration) *wire.StatusReply {
 	ctx, stop := context.WithTimeout(ctx, within)
 	defer stop()
 	status, err := realnet.AskStatus(ctx, address)
@@ -136,14 +136,14 @@ func serverAt(ctx context.Context, address string, within time.Duration) *wire.S
 
 // hasAddress reports whether a member advertises address. A status contains the member's public address, which may
 // differ.
-func isAt(m *wire.MemberStatus, address string) bool {
+func hasAddress(m *wire.MemberStatus, address string) bool {
 	public, _ := cli.PublicAddresses() // a server wouldn't start with invalid addresses
 	return m.GetAddress() == address || m.GetAddress() == public[address]
 }
 
 // joinAdvice tells the operator how to join an empty directory to a cluster that turned out to exist already. Creating
 // a server token requires a majority.
-func howToJoin(address string, replies []reply) string {
+func joinAdvice(address string, replies []reply) string {
 	var reports health.Reports
 	for _, r := range replies {
 		if r.status != nil {
@@ -152,7 +152,7 @@ func howToJoin(address string, replies []reply) string {
 	}
 	invite := "parleyd invite server"
 	for _, m := range reports.Members() {
-		if isAt(m, address) {
+		if hasAddress(m, address) {
 			invite = fmt.Sprintf("parleyd invite server --instead-of n%d", m.GetId())
 		}
 	}
@@ -167,13 +167,13 @@ func howToJoin(address string, replies []reply) string {
 // ---- Server side.
 
 // incomingCall passes a request to the goroutine that owns the state machine.
-type call struct {
+type incomingCall struct {
 	request founding.Request
 	answer  chan founding.Answer // capacity 1
 }
 
 func (s *shell) accept(ctx context.Context, l net.Listener) {
-	busy := make(chan struct{}, mostCalls)
+	busy := make(chan struct{}, maxConcurrentCalls)
 	for {
 		conn, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -184,14 +184,14 @@ func (s *shell) accept(ctx context.Context, l net.Listener) {
 		}
 		busy <- struct{}{}
 		s.workers.Go(func() {
-			s.answer(ctx, conn)
+			s.serveConn(ctx, conn)
 			<-busy
 		})
 	}
 }
 
-func (s *shell) answer(ctx context.Context, raw net.Conn) {
-	ctx, stop := context.WithTimeout(ctx, callWithin)
+func (s *shell) serveConn(ctx context.Context, raw net.Conn) {
+	ctx, stop := context.WithTimeout(ctx, callTimeout)
 	defer stop()
 	context.AfterFunc(ctx, func() { _ = raw.Close() })
 	conn := acceptTLS(raw, s.SecretFile)
@@ -201,7 +201,7 @@ func (s *shell) answer(ctx context.Context, raw net.Conn) {
 	}
 	answer := message{Founders: s.Founders}
 	if slices.Equal(m.Founders, s.Founders) {
-		c := call{m.Request, make(chan founding.Answer, 1)}
+		c := incomingCall{m.Request, make(chan founding.Answer, 1)}
 		select {
 		case s.calls <- c:
 			answer.Answer = <-c.answer

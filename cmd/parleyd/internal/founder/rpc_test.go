@@ -32,7 +32,7 @@ func FuzzFounderMessage(f *testing.F) {
 		}
 		text, _ := json.Marshal(m)
 		again, err := readMessage(bytes.NewReader(text))
-		if len(text) <= mostBytes && (err != nil || !reflect.DeepEqual(again, m)) {
+		if len(text) <= maxMessageBytes && (err != nil || !reflect.DeepEqual(again, m)) {
 			t.Fatalf("%+v comes back as %+v, %v", m, again, err)
 		}
 		for _, promised := range []founding.Volume{0, 3} {
