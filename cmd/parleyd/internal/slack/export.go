@@ -24,13 +24,13 @@ import (
 )
 
 // exportCommand is one run of parleyd export. docs/reference/import.md describes the output.
-type export struct {
+type exportCommand struct {
 	file, data, scratch string
 	private, asJSON     bool
 	emails              bool
 
-	result  exportResult
-	leftOut int // number of private conversations omitted
+	result         exportResult
+	skippedPrivate int // number of private conversations omitted
 }
 
 // exportResult is what --json prints.
@@ -43,7 +43,7 @@ type exportResult struct {
 
 // ExportCommand returns parleyd export.
 func ExportCommand(io cli.Stdio) *cobra.Command {
-	var e export
+	var e exportCommand
 	cmd := &cobra.Command{
 		Use:   "export FILE",
 		Short: "Export users, rooms, messages and files in Slack's format",
@@ -73,7 +73,7 @@ reports it and exits with 1.`,
 	return cmd
 }
 
-func (e *export) run(ctx context.Context, io cli.Stdio) error {
+func (e *exportCommand) run(ctx context.Context, io cli.Stdio) error {
 	if e.data == "" {
 		return cli.Usage("export needs --data DIR")
 	}
@@ -91,7 +91,7 @@ func (e *export) run(ctx context.Context, io cli.Stdio) error {
 		err := storage.InScratch(ctx, storage.ScratchRemedy, []string{cmp.Or(e.scratch, own)},
 			func(scratch string) error { return e.write(ctx, draft, scratch) })
 		if err != nil {
-			return e.explain(err, beside)
+			return e.explainError(err, beside)
 		}
 		return e.publish(ctx, io, draft)
 	})
@@ -102,10 +102,10 @@ func (e *export) run(ctx context.Context, io cli.Stdio) error {
 }
 
 // checkTarget fails early if the output can't be written, and returns the directory for the temporary zip.
-func (e *export) checkTarget(io cli.Stdio) (string, error) {
+func (e *exportCommand) checkTarget(io cli.Stdio) (string, error) {
 	if e.file != "-" {
 		if _, err := os.Lstat(e.file); err == nil {
-			return "", e.exists()
+			return "", e.existsError()
 		}
 		return storage.FolderFor(e.file)
 	}
@@ -119,12 +119,12 @@ func (e *export) checkTarget(io cli.Stdio) (string, error) {
 	return storage.TempDir(e.scratch), nil
 }
 
-func (e *export) exists() error {
+func (e *exportCommand) existsError() error {
 	return cli.Misconfigured(fmt.Errorf("%s exists", e.file), "exports are never written over; choose another name")
 }
 
 // write takes a snapshot, records the export in the audit log and writes the zip to draft.
-func (e *export) write(ctx context.Context, draft, scratch string) error {
+func (e *exportCommand) write(ctx context.Context, draft, scratch string) error {
 	rows, err := takeExportRows(ctx, e.data, scratch)
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (e *export) write(ctx context.Context, draft, scratch string) error {
 		return err
 	}
 	e.result = exportResult{V: 1, File: e.file, Position: rows.position}
-	e.leftOut = leftOut
+	e.skippedPrivate = leftOut
 	defer progress.From(ctx).Start("writing the export", messages, progress.Share)()
 	return storage.WriteSynced(draft, func(w io.Writer) (err error) {
 		e.result.Summary, err = slackexport.Write(ctx, w, scratch, from)
@@ -162,7 +162,7 @@ func (e *export) write(ctx context.Context, draft, scratch string) error {
 
 // fetch downloads an attachment through the server, which falls back to its peers or the bucket. An attachment that is
 // erased during the export is reported as missing.
-func (e *export) fetch(ctx context.Context, f chat.File, to io.Writer) (missing string, _ error) {
+func (e *exportCommand) fetch(ctx context.Context, f chat.File, to io.Writer) (missing string, _ error) {
 	r, err := realnet.DownloadFile(ctx, e.data, f)
 	if err == nil {
 		defer r.Close()
@@ -185,7 +185,7 @@ func (e *export) fetch(ctx context.Context, f chat.File, to io.Writer) (missing 
 	return cli.OneLine(err.Error()), nil
 }
 
-func (e *export) explain(err error, beside string) error {
+func (e *exportCommand) explainError(err error, beside string) error {
 	if errors.As(err, new(*cli.Error)) {
 		return err
 	}
@@ -198,11 +198,11 @@ func (e *export) explain(err error, beside string) error {
 	return fmt.Errorf("no export was written: %w", err)
 }
 
-func (e *export) publish(ctx context.Context, io cli.Stdio, draft string) error {
+func (e *exportCommand) publish(ctx context.Context, io cli.Stdio, draft string) error {
 	if e.file != "-" {
 		err := storage.Publish(draft, e.file)
 		if errors.Is(err, fs.ErrExist) {
-			return e.exists()
+			return e.existsError()
 		}
 		return err
 	}
@@ -219,7 +219,7 @@ func (e *export) publish(ctx context.Context, io cli.Stdio, draft string) error 
 }
 
 // report prints the summary. It returns an error if attachments are missing that aren't known to be lost.
-func (e *export) report(io cli.Stdio) error {
+func (e *exportCommand) report(io cli.Stdio) error {
 	switch {
 	case e.asJSON:
 		if err := json.NewEncoder(io.Out).Encode(e.result); err != nil {
@@ -230,9 +230,9 @@ func (e *export) report(io cli.Stdio) error {
 	default:
 		fmt.Fprintf(io.Out, "exported position %d to %s: %v\n", e.result.Position, shell.Path(e.file), e.result.Summary)
 	}
-	if e.leftOut > 0 {
+	if e.skippedPrivate > 0 {
 		fmt.Fprintf(io.Err, "left out %d private %s; --private adds private rooms, groups and direct conversations\n",
-			e.leftOut, cli.Either(e.leftOut == 1, "conversation", "conversations"))
+			e.skippedPrivate, cli.Either(e.skippedPrivate == 1, "conversation", "conversations"))
 	}
 	for _, f := range e.result.Missing {
 		fmt.Fprintln(io.Err, f)

@@ -129,7 +129,7 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 			continue
 		}
 		if c.Group && c.Archived {
-			c.Members = r.withoutOutsiders(&c)
+			c.Members = r.archivedGroupMembers(&c)
 		}
 		from.Conversations = append(from.Conversations, slackexport.Conversation{
 			ID: c.ID, Type: exportedType(&c), Name: c.Name, Topic: c.Topic, Archived: c.Archived,
@@ -149,7 +149,7 @@ func (r *exportRows) source(ctx context.Context, private bool) (from slackexport
 
 // archivedGroupMembers returns the users in an archived group DM's name, except existing accounts that aren't members.
 // An importer would give those access to the group.
-func (r *exportRows) withoutOutsiders(group *chat.ExportedConversation) []chat.UID {
+func (r *exportRows) archivedGroupMembers(group *chat.ExportedConversation) []chat.UID {
 	return slices.DeleteFunc(group.Members, func(uid chat.UID) bool {
 		_, deleted := r.state.Name(uid)
 		return !deleted && !slices.ContainsFunc(r.state.PrivateRooms(uid), func(s chat.Span) bool {
@@ -171,14 +171,14 @@ func exportedType(c *chat.ExportedConversation) slackexport.Type {
 }
 
 // exportPageSize is the number of messages held in memory at a time.
-const exportPage = 256
+const exportPageSize = 256
 
 func (r *exportRows) messages(
 	ctx context.Context, id chat.ConversationID, first, last uint64,
 ) iter.Seq2[slackexport.Message, error] {
 	return func(yield func(slackexport.Message, error) bool) {
-		for from := first; from <= last; from += exportPage {
-			page, err := r.state.ReadMessages(id, from, min(from+exportPage-1, last), r.fetch)
+		for from := first; from <= last; from += exportPageSize {
+			page, err := r.state.ReadMessages(id, from, min(from+exportPageSize-1, last), r.fetch)
 			if err != nil {
 				yield(slackexport.Message{}, err)
 				return

@@ -165,13 +165,13 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	}
 	export, err := slackimport.Read(ctx, archive)
 	if err != nil {
-		return refuseExport(ctx, path, err)
+		return exportReadError(ctx, path, err)
 	}
 	defer admin.TellImportedAge(ctx, f.io, f.data)
 	result := importResult{V: 1, DryRun: f.dryRun, Invites: []personalInvite{}}
 	if f.dryRun {
 		if result.Report, err = export.DryRun(ctx, to, options); err == nil && f.claimByEmail {
-			result.Claimable = slices.Sorted(maps.Keys(ownAddresses(result.Accounts)))
+			result.Claimable = slices.Sorted(maps.Keys(uniqueAddresses(result.Accounts)))
 		}
 		if err == nil && f.emailInvites {
 			result.planEmails()
@@ -180,11 +180,11 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 		result.onlyVerified = true
 		result.Report, err = export.Verify(ctx, to, options)
 	} else if result.Report, err = export.Import(ctx, cluster, options); err == nil {
-		err = f.welcome(ctx, cluster, &result)
+		err = f.setUpClaims(ctx, cluster, &result)
 	}
 	switch {
 	case err != nil:
-		return f.explain(ctx, err)
+		return f.explainError(ctx, err)
 	case f.json:
 		err = json.NewEncoder(f.io.Out).Encode(result)
 	default:
@@ -281,7 +281,7 @@ func (f *importFlags) connect(ctx context.Context) (cluster *realnet.Import, sit
 	return cluster, site, nil
 }
 
-func refuseExport(ctx context.Context, path string, err error) error {
+func exportReadError(ctx context.Context, path string, err error) error {
 	if ctx.Err() != nil {
 		return errors.New("interrupted: nothing was imported")
 	}
@@ -298,13 +298,13 @@ func importHint(err error) string {
 	return ""
 }
 
-const importGoesOn = "the same command goes on from here, and doubles nothing"
+const importResumeHint = "the same command goes on from here, and doubles nothing"
 
-func (f *importFlags) explain(ctx context.Context, err error) error {
+func (f *importFlags) explainError(ctx context.Context, err error) error {
 	refused, isRefusal := errors.AsType[*realnet.RefusedError](err)
 	switch {
 	case ctx.Err() != nil:
-		return cli.Fail(cli.ExitNo, errors.New("interrupted"), importGoesOn)
+		return cli.Fail(cli.ExitNo, errors.New("interrupted"), importResumeHint)
 	case errors.As(err, new(*cli.Error)):
 		return err
 	case importHint(err) != "":
@@ -313,13 +313,13 @@ func (f *importFlags) explain(ctx context.Context, err error) error {
 		return cli.ExplainCallError(ctx, f.data, err)
 	case refused.Code == chat.Quota || refused.Code == chat.RoomFull || refused.Code == chat.TooManyRooms ||
 		refused.Code == chat.TooLarge:
-		return cli.Fail(cli.ExitNo, err, "parleyd set shows and raises the limits. Then "+importGoesOn)
+		return cli.Fail(cli.ExitNo, err, "parleyd set shows and raises the limits. Then "+importResumeHint)
 	}
-	return cli.Fail(cli.ExitNo, err, "parleyd status shows all servers; "+importGoesOn)
+	return cli.Fail(cli.ExitNo, err, "parleyd status shows all servers; "+importResumeHint)
 }
 
 // createInvites creates an invite link for each unclaimed account, which revokes its previous one.
-func (f *importFlags) invite(
+func (f *importFlags) createInvites(
 	ctx context.Context, cluster *realnet.Import, accounts []slackimport.Account,
 ) ([]personalInvite, error) {
 	keys, err := realnet.ReadKeys(f.data)

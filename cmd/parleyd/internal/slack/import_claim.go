@@ -30,7 +30,7 @@ func (f *importFlags) checkClaims(site chat.ImportSite) error {
 
 // setUpClaims gives the user of each unclaimed account a way to claim it: by email address with --claim-by-email, or
 // otherwise with an invite.
-func (f *importFlags) welcome(ctx context.Context, cluster *realnet.Import, r *importResult) (err error) {
+func (f *importFlags) setUpClaims(ctx context.Context, cluster *realnet.Import, r *importResult) (err error) {
 	if f.claimByEmail {
 		r.Claimable, err = storeAddresses(ctx, cluster, r.Accounts)
 	}
@@ -39,7 +39,7 @@ func (f *importFlags) welcome(ctx context.Context, cluster *realnet.Import, r *i
 		waiting, err = r.queueInvites(ctx, cluster)
 	}
 	if err == nil && !f.noInvites {
-		r.Invites, err = f.invite(ctx, cluster, waiting)
+		r.Invites, err = f.createInvites(ctx, cluster, waiting)
 	}
 	return err
 }
@@ -55,7 +55,7 @@ func (r *importResult) needInvites() []slackimport.Account {
 
 // uniqueAddresses returns the email address of each unclaimed account, by account name. It omits addresses shared by
 // several users in the export.
-func ownAddresses(accounts []slackimport.Account) map[string]string {
+func uniqueAddresses(accounts []slackimport.Account) map[string]string {
 	bearers := map[string]int{}
 	own := map[string]string{}
 	for _, a := range accounts {
@@ -83,7 +83,7 @@ func storeAddresses(
 		return nil, err
 	}
 	uids := map[string]chat.UID{}
-	addresses := ownAddresses(accounts)
+	addresses := uniqueAddresses(accounts)
 	line := progress.From(ctx)
 	for _, a := range site.Living {
 		uids[a.Name] = a.UID

@@ -29,7 +29,7 @@ func (f *importFlags) checkEmailInvites(ctx context.Context, site chat.ImportSit
 
 // splitByAddress divides the accounts that need an invite into those with a valid address of their own and the rest.
 func (r *importResult) splitByAddress() (reachable, rest []slackimport.Account) {
-	addresses := ownAddresses(r.Accounts)
+	addresses := uniqueAddresses(r.Accounts)
 	for _, a := range r.needInvites() {
 		if chat.CheckEmail(addresses[a.Name]) == nil {
 			reachable = append(reachable, a)

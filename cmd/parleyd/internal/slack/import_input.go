@@ -17,7 +17,7 @@ import (
 // first and ends at the zip's magic number.
 
 const (
-	zipStart       = "PK\x03\x04"
+	zipMagic       = "PK\x03\x04"
 	bothInputsHint = "send the matches first, and then the zip:  cat people.txt export.zip | parleyd import slack - --match -"
 )
 
@@ -30,7 +30,7 @@ func (f *importFlags) openMatches(ctx context.Context, export string) (io.ReadCl
 	if _, typed := cli.TerminalOf(f.io); typed {
 		return nil, errors.New("standard input is a terminal: add  < FILE")
 	}
-	text, rest, err := cli.SplitInput(ctx, f.io.In, zipStart)
+	text, rest, err := cli.SplitInput(ctx, f.io.In, zipMagic)
 	switch both := cli.IsStandardInput(export); {
 	case err != nil:
 		return nil, err
@@ -52,7 +52,7 @@ func (f *importFlags) openExport(
 ) (archive *slackarchive.Archive, done func() error, err error) {
 	if !cli.IsStandardInput(path) && !cli.IsPipe(path) {
 		if archive, err = slackarchive.Open(path); err != nil {
-			return nil, nil, refuseExport(ctx, path, err)
+			return nil, nil, exportReadError(ctx, path, err)
 		}
 		return archive, archive.Close, nil
 	}
@@ -75,27 +75,27 @@ func (f *importFlags) openExport(
 	}
 	if archive, err = slackarchive.FromZip(file, info.Size()); err != nil {
 		defer file.Close()
-		return nil, nil, refuseStream(ctx, path, file, info.Size(), err)
+		return nil, nil, streamReadError(ctx, path, file, info.Size(), err)
 	}
 	return archive, file.Close, nil
 }
 
 // streamReadError explains why a piped export can't be read. It blames the transfer if the stream is empty, or starts
 // like a zip but has no end record.
-func refuseStream(ctx context.Context, path string, stream io.ReaderAt, size int64, err error) error {
+func streamReadError(ctx context.Context, path string, stream io.ReaderAt, size int64, err error) error {
 	const zipEnd = "PK\x05\x06"
 	// A zip comment may follow the end record.
 	const endWithin = 65 << 10
 	// On failure, err is reported unchanged.
-	start, _ := io.ReadAll(io.NewSectionReader(stream, 0, int64(len(zipStart))))
+	start, _ := io.ReadAll(io.NewSectionReader(stream, 0, int64(len(zipMagic))))
 	end, _ := io.ReadAll(io.NewSectionReader(stream, max(0, size-endWithin), endWithin))
 	what := "it is empty"
 	switch {
 	case size == 0:
-	case string(start) == zipStart && !bytes.Contains(end, []byte(zipEnd)):
+	case string(start) == zipMagic && !bytes.Contains(end, []byte(zipEnd)):
 		what = fmt.Sprintf("the zip is cut off after %d bytes", size)
 	default:
-		return refuseExport(ctx, path, err)
+		return exportReadError(ctx, path, err)
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("read the export from %s: %s. Nothing was imported",
 		storage.StreamName(path), what),

@@ -88,13 +88,13 @@ func (r importResult) printVerdict(w io.Writer) {
 	}
 }
 
-type counted struct {
+type labelledCount struct {
 	n     int
 	words string
 }
 
 // listCounts formats counts as in "2 members, 1 guest", omitting zeros.
-func listCounts(counts ...counted) string {
+func listCounts(counts ...labelledCount) string {
 	var parts []string
 	for _, c := range counts {
 		if c.n > 0 {
@@ -118,14 +118,14 @@ func (r importResult) printAccounts(w io.Writer) {
 			}
 		}
 	}
-	noun := func(role string) counted {
+	noun := func(role string) labelledCount {
 		_, words, _ := strings.Cut(overview.Count(roles[role], role), " ")
-		return counted{roles[role], words}
+		return labelledCount{roles[role], words}
 	}
 	programs := noun("program")
 	programs.words += " without an account"
-	fmt.Fprintln(w, "Accounts:", listCounts(noun("member"), noun("guest"), noun("bot"), counted{existing, "matched"},
-		counted{roles["deleted"], "deleted"}, programs))
+	fmt.Fprintln(w, "Accounts:", listCounts(noun("member"), noun("guest"), noun("bot"), labelledCount{existing, "matched"},
+		labelledCount{roles["deleted"], "deleted"}, programs))
 	if len(admins) > 0 {
 		fmt.Fprintf(w,
 			"  Administrators of the export become members: %s. To change that: parleyd user role NAME admin\n",
@@ -135,10 +135,10 @@ func (r importResult) printAccounts(w io.Writer) {
 
 func (r importResult) printFiles(w io.Writer) {
 	f := r.Files
-	fmt.Fprintln(w, "Files:", listCounts(counted{f.Imported, "imported"}, counted{f.AtSlack, "left at Slack"},
-		counted{f.External, "kept as links to other services"},
-		counted{f.Unavailable, "not available"}, counted{f.Earlier, "in messages of an earlier run"},
-		counted{f.Missing, "not in the cluster"}))
+	fmt.Fprintln(w, "Files:", listCounts(labelledCount{f.Imported, "imported"}, labelledCount{f.AtSlack, "left at Slack"},
+		labelledCount{f.External, "kept as links to other services"},
+		labelledCount{f.Unavailable, "not available"}, labelledCount{f.Earlier, "in messages of an earlier run"},
+		labelledCount{f.Missing, "not in the cluster"}))
 	switch {
 	case f.AtSlack > 0:
 		fmt.Fprintln(w,

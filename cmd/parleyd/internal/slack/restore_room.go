@@ -25,16 +25,16 @@ import (
 // roomRestore is one run of parleyd room restore. It reads the room with the export code and writes it with the import
 // commands.
 type roomRestore struct {
-	io                        cli.Stdio
-	data, from, name, scratch string
-	owners, without, places   []string
-	yes, withMembers          bool
+	io                           cli.Stdio
+	data, from, name, scratch    string
+	owners, without, fileSources []string
+	yes, withMembers             bool
 
-	then, now *exportRows
-	room      chat.ExportedConversation
-	readers   readers
-	files     backupfiles.Sources
-	cluster   *realnet.Import
+	backupRows, liveRows *exportRows
+	room                 chat.ExportedConversation
+	access               restoredAccess
+	files                backupfiles.Sources
+	cluster              *realnet.Import
 }
 
 // RestoreRoomCommand returns parleyd room restore. Its parent command must define --data.
@@ -78,7 +78,7 @@ requires feature level 8.`,
 	flags.BoolVar(&r.withMembers, "with-members", false, "also restore the room's members, owners and visibility")
 	flags.StringSliceVar(&r.without, "without", nil, "with --with-members: skip the member `NAME` (repeatable)")
 	flags.StringVar(&r.name, "as", "", "restore the room under a different `NAME`")
-	flags.StringArrayVar(&r.places, "files", nil,
+	flags.StringArrayVar(&r.fileSources, "files", nil,
 		"also look for attachments in `SOURCE`: a backup or a directory of scheduled backups (repeatable)")
 	flags.BoolVar(&r.yes, "yes", false, "skip the confirmation prompt")
 	storage.ScratchFlag(cmd, &r.scratch, "the system's temporary directory")
@@ -114,28 +114,28 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 		owners = append(owners, site.Living[i].UID)
 	}
 	cli.OutliveBrokenPipes() // dying from SIGPIPE would leave a copy of all data behind
-	return storage.WithBackup(ctx, r.from, r.scratch, r.places, func(
+	return storage.WithBackup(ctx, r.from, r.scratch, r.fileSources, func(
 		b *backup.Backup, files backupfiles.Sources,
 	) error {
 		return storage.InScratch(ctx, storage.ScratchRemedy, []string{storage.TempDir(r.scratch)},
 			func(scratch string) (err error) {
-				if r.now, err = takeExportRows(ctx, r.data, scratch); err != nil {
+				if r.liveRows, err = takeExportRows(ctx, r.data, scratch); err != nil {
 					return err
 				}
-				defer r.now.close()
-				if r.then, err = loadRows(
-					ctx, filepath.Join(scratch, "backup"), r.now.home, b.Snapshot, b.Load,
+				defer r.liveRows.close()
+				if r.backupRows, err = loadRows(
+					ctx, filepath.Join(scratch, "backup"), r.liveRows.home, b.Snapshot, b.Load,
 				); err != nil {
 					return err
 				}
-				defer r.then.close()
+				defer r.backupRows.close()
 				r.files = files
-				if !r.isOurs(&b.Head) {
+				if !r.isSameCluster(&b.Head) {
 					return cli.Fail(cli.ExitNo,
 						errors.New("the backup is of another cluster, or of a history that a restore has ended"),
 						"give a backup of this cluster")
 				}
-				if err := r.find(room); err != nil {
+				if err := r.findDeletedRoom(room); err != nil {
 					return err
 				}
 				return r.restore(ctx, &b.Head, owners)
@@ -145,11 +145,11 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 
 // isSameCluster reports whether the backup's accounts are this cluster's. Comparing cluster IDs isn't enough, because a
 // full restore assigns a new ID.
-func (r *roomRestore) isOurs(head *backup.Head) bool {
-	return head.Cluster == r.now.cluster ||
-		(head.Epoch < r.now.home.Epoch &&
-			!slices.ContainsFunc(r.then.state.Exportable().Accounts, func(a chat.ExportedAccount) bool {
-				name, _ := r.now.state.Name(a.UID)
+func (r *roomRestore) isSameCluster(head *backup.Head) bool {
+	return head.Cluster == r.liveRows.cluster ||
+		(head.Epoch < r.liveRows.home.Epoch &&
+			!slices.ContainsFunc(r.backupRows.state.Exportable().Accounts, func(a chat.ExportedAccount) bool {
+				name, _ := r.liveRows.state.Name(a.UID)
 				return name != a.Name
 			}))
 }
@@ -158,15 +158,15 @@ func withHash(name string) string { return "#" + strings.TrimPrefix(name, "#") }
 
 // findDeletedRoom sets r.room to the room that had this name in the backup or when it was deleted. Only deleted rooms
 // can be restored, so that the command can't be used to read existing ones.
-func (r *roomRestore) find(name string) error {
+func (r *roomRestore) findDeletedRoom(name string) error {
 	wanted := chat.ParseWhere(withHash(name))
-	left := r.now.state.Exportable().Conversations
+	left := r.liveRows.state.Exportable().Conversations
 	key := chat.Key(wire.NormalRoomName(wanted.Name))
 	var found []string
 	problem := cli.Fail(cli.ExitNo, fmt.Errorf("the backup has no room %q", wanted.Name),
 		"give a backup from before the room was deleted")
-	for _, c := range r.then.state.Exportable().Conversations {
-		switch last := r.now.state.RoomName(c.ID); {
+	for _, c := range r.backupRows.state.Exportable().Conversations {
+		switch last := r.liveRows.state.RoomName(c.ID); {
 		case !chat.IsRoom(c.Name), last == "", chat.Key(c.Name) != key && chat.Key(last) != key,
 			wanted.ID != 0 && wanted.ID != c.ID:
 		case slices.ContainsFunc(left, func(other chat.ExportedConversation) bool { return other.ID == c.ID }):
@@ -188,36 +188,36 @@ func (r *roomRestore) find(name string) error {
 }
 
 // backupSourcePrefix starts the import source key of a restored room that later Slack imports don't extend.
-const backupSource = "backup "
+const backupSourcePrefix = "backup "
 
 func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []chat.UID) (err error) {
-	site := r.now.state.ImportSite()
+	site := r.liveRows.state.ImportSite()
 	taken := head.Taken.UTC().Format("2006-01-02 15:04 UTC")
-	c := roomCopy{roomRestore: r, backup: uint64(head.Index), replies: map[uint64]uint64{}}
+	c := roomCopy{roomRestore: r, backupIndex: uint64(head.Index), pendingReplies: map[uint64]uint64{}}
 	begin := chat.BeginImport{
-		Source: fmt.Sprintf("%s%d %d", backupSource, head.Index, r.room.ID),
+		Source: fmt.Sprintf("%s%d %d", backupSourcePrefix, head.Index, r.room.ID),
 		Name:   wire.NormalRoomName(withHash(cmp.Or(r.name, r.room.Name))),
 	}
-	if c.to = c.findEarlier(&site, begin.Source); c.to.Done {
-		fmt.Fprintf(r.io.Out, "%s is restored from this backup already\n", c.to.Name)
+	if c.dest = c.findEarlier(&site, begin.Source); c.dest.Done {
+		fmt.Fprintf(r.io.Out, "%s is restored from this backup already\n", c.dest.Name)
 		if r.withMembers {
 			fmt.Fprintln(r.io.Out,
 				"its members and visibility stay as they are. For those of the backup, delete it and restore it again")
 		}
 		return nil
 	}
-	if r.readers, err = r.chooseReaders(site.Living, owners); err != nil {
+	if r.access, err = r.chooseAccess(site.Living, owners); err != nil {
 		return err
 	}
-	begin.Private = !r.readers.public
-	if err := c.refuse(&site, begin); err != nil {
+	begin.Private = !r.access.public
+	if err := c.checkRestorable(&site, begin); err != nil {
 		return err
 	}
 	whoReads := strings.Join(r.owners, " and ") + " will read all of it"
 	forWhom := strings.Join(r.owners, ", ")
 	if r.withMembers {
-		whoReads = r.readers.describe(&r.room)
-		forWhom = strings.Join(append([]string{"its members, as a " + r.readers.kind() + " room"}, r.owners...),
+		whoReads = r.access.describe(&r.room)
+		forWhom = strings.Join(append([]string{"its members, as a " + r.access.kind() + " room"}, r.owners...),
 			", and ")
 	}
 	warning := fmt.Sprintf("%s returns as it was on %s. "+
@@ -235,28 +235,28 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 
 // findEarlier returns the conversation that an earlier run created for this room from this backup, or the zero value.
 func (c *roomCopy) findEarlier(site *chat.ImportSite, source string) chat.ImportedConversation {
-	copies := c.now.state.RestoredAs(c.room.ID)
+	copies := c.liveRows.state.RestoredAs(c.room.ID)
 	for _, to := range site.Conversations {
 		if to.Source == source ||
-			slices.Contains(copies, chat.RestoredRoom{ID: to.ID, Former: c.room.ID, Backup: c.backup}) {
+			slices.Contains(copies, chat.RestoredRoom{ID: to.ID, Former: c.room.ID, Backup: c.backupIndex}) {
 			return to
 		}
 	}
 	return chat.ImportedConversation{}
 }
 
-func (c *roomCopy) refuse(site *chat.ImportSite, begin chat.BeginImport) error {
+func (c *roomCopy) checkRestorable(site *chat.ImportSite, begin chat.BeginImport) error {
 	isWanted := func(name string) bool { return chat.Key(name) == chat.Key(begin.Name) }
-	switch members := int64(len(c.readers.members)); {
+	switch members := int64(len(c.access.members)); {
 	case !chat.ValidRoomName(begin.Name), slices.ContainsFunc(append(site.RoomNames, chat.General), isWanted):
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the name %q is taken, or not allowed", begin.Name),
 			"choose another with --as NAME")
-	case c.to.ID != 0 && c.to.Public == begin.Private:
+	case c.dest.ID != 0 && c.dest.Public == begin.Private:
 		return cli.Fail(cli.ExitNo,
 			fmt.Errorf("an interrupted run has begun the room %s --with-members",
-				cli.Either(c.to.Public, "with", "without")),
+				cli.Either(c.dest.Public, "with", "without")),
 			fmt.Sprintf("give the same flags again, or first give that run up: parleyd room delete %s:%d",
-				c.to.Name[1:], c.to.ID))
+				c.dest.Name[1:], c.dest.ID))
 	case site.MaxMembers > 0 && members > site.MaxMembers:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the room would have %d members, and max-members is %d",
 			members, site.MaxMembers),
@@ -268,17 +268,17 @@ func (c *roomCopy) refuse(site *chat.ImportSite, begin chat.BeginImport) error {
 // planContinuation decides whether later Slack imports will extend the restored room, and sets c.continuesImport. It
 // returns a line for the operator if the room was imported but won't be extended.
 func (c *roomCopy) planContinuation(site *chat.ImportSite) string {
-	source := c.then.state.ImportOrigin(c.room.ID, 0).Source
+	source := c.backupRows.state.ImportOrigin(c.room.ID, 0).Source
 	switch i := slices.IndexFunc(site.Conversations, func(other chat.ImportedConversation) bool {
 		return other.Source == source
 	}); {
-	case source == "" || strings.HasPrefix(source, backupSource):
+	case source == "" || strings.HasPrefix(source, backupSourcePrefix):
 	case i >= 0:
 		return fmt.Sprintf("Later exports of Slack continue %s, and not this copy.\n", site.Conversations[i].Name)
 	case site.Level < chat.Continuity:
 		return "Later exports of Slack will not continue it, unless you first run parleyd upgrade.\n"
 	default:
-		c.continues = true
+		c.continuesImport = true
 	}
 	return ""
 }
@@ -287,33 +287,33 @@ func (c *roomCopy) report(name string) error {
 	r := c.roomRestore
 	whose := strings.Join(c.owners, " and ") + ", who can invite the others"
 	if r.withMembers {
-		whose = overview.Count(len(r.readers.members), "member")
+		whose = overview.Count(len(r.access.members), "member")
 	}
 	fmt.Fprintf(r.io.Out, "restored %s with %s, as a %s room of %s\n",
-		name, overview.Count(r.room.Last-c.skipped, "message"), r.readers.kind(), whose)
+		name, overview.Count(r.room.Last-c.skipped, "message"), r.access.kind(), whose)
 	fmt.Fprintln(r.io.Out, r.describeRetention(name))
 	if n := c.skipped + 1 - r.room.First; n > 0 {
 		fmt.Fprintf(r.io.Out, "left out %s older than the retention\n", overview.Count(n, "message"))
 	}
-	if len(c.missing) == 0 {
+	if len(c.missingFiles) == 0 {
 		return nil
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("the room is back, but has only the names of %s: %q",
-		cli.CountOfFiles(int64(len(c.missing))), c.missing),
+		cli.CountOfFiles(int64(len(c.missingFiles))), c.missingFiles),
 		"if they are elsewhere, delete the room, and restore it again with --files SOURCE")
 }
 
 // ownRetentionSec returns the room's retention setting in the backup, encoded as in chat.SetRetention. The cluster
 // dropped that setting when the room was deleted.
 func (r *roomRestore) ownRetentionSec() int64 {
-	rooms, _ := r.then.state.AllRooms(r.room.ID-1, 1)
+	rooms, _ := r.backupRows.state.AllRooms(r.room.ID-1, 1)
 	return rooms[0].RetentionSec
 }
 
 // describeRetention describes the retention period that applies to the restored room.
 func (r *roomRestore) describeRetention(name string) string {
 	own := r.ownRetentionSec()
-	cluster := overview.Retention(r.now.state.RetentionSec())
+	cluster := overview.Retention(r.liveRows.state.RetentionSec())
 	if own == 0 {
 		return fmt.Sprintf("%s follows the cluster's present retention (%s)", name, cluster)
 	}
@@ -322,4 +322,4 @@ func (r *roomRestore) describeRetention(name string) string {
 }
 
 // restoreCallTimeout limits each call to the cluster, and is long enough to wait for elections.
-const restoreCallTime = 2 * time.Minute
+const restoreCallTimeout = 2 * time.Minute

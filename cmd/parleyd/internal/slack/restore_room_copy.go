@@ -23,17 +23,17 @@ type roomCopy struct {
 	*roomRestore
 	// Dest is the new room, as left by any earlier run. Its Mark is the backup's sequence number of the last message
 	// copied.
-	to      chat.ImportedConversation
-	skipped uint64            // number of oldest messages that retention has erased or would erase
-	replies map[uint64]uint64 // replies not yet copied, by thread root
-	missing []string          // names of attachments that weren't found
+	dest           chat.ImportedConversation
+	skipped        uint64            // number of oldest messages that retention has erased or would erase
+	pendingReplies map[uint64]uint64 // replies not yet copied, by thread root
+	missingFiles   []string          // names of attachments that weren't found
 
-	backup    uint64            // the backup's log index
-	continues bool              // later Slack imports will extend the copy
-	notes     map[uint64]string // import notes for the current page, by sequence number
+	backupIndex     uint64            // the backup's log index
+	continuesImport bool              // later Slack imports will extend the copy
+	notes           map[uint64]string // import notes for the current page, by sequence number
 
-	batch []chat.ImportMessage
-	bytes int
+	batch      []chat.ImportMessage
+	batchBytes int
 }
 
 func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record string) error {
@@ -41,19 +41,19 @@ func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record str
 	var err error
 	operate := func(cmd chat.Command) {
 		if err == nil {
-			ctx, stop := context.WithTimeout(ctx, restoreCallTime)
+			ctx, stop := context.WithTimeout(ctx, restoreCallTimeout)
 			defer stop()
 			did, err = c.cluster.Operate(ctx, cmd)
 		}
 	}
 	operate(begin)
-	c.to.ID = did.Conversation
-	operate(chat.AdjustImport{Op: chat.AdjustRecordRestore, Room: c.to.ID, Text: record})
-	operate(chat.SetRetention{Room: c.to.ID, Seconds: c.ownRetentionSec()})
+	c.dest.ID = did.Conversation
+	operate(chat.AdjustImport{Op: chat.AdjustRecordRestore, Room: c.dest.ID, Text: record})
+	operate(chat.SetRetention{Room: c.dest.ID, Seconds: c.ownRetentionSec()})
 	if err == nil {
-		err = c.copyMessages(ctx, cmp.Or(c.ownRetentionSec(), c.now.state.RetentionSec()))
+		err = c.copyMessages(ctx, cmp.Or(c.ownRetentionSec(), c.liveRows.state.RetentionSec()))
 	}
-	for _, cmd := range c.lastCommands(begin.Name) {
+	for _, cmd := range c.finishCommands(begin.Name) {
 		operate(cmd)
 	}
 	switch {
@@ -61,25 +61,25 @@ func (c *roomCopy) write(ctx context.Context, begin chat.BeginImport, record str
 		return cli.Fail(cli.ExitNo, errors.New("a member was suspended meanwhile"),
 			"give the command again: it goes on from here")
 	case err != nil:
-		return (&importFlags{data: c.data}).explain(ctx, err)
+		return (&importFlags{data: c.data}).explainError(ctx, err)
 	}
 	return nil
 }
 
 // finishCommands returns the commands that make the room visible.
-func (c *roomCopy) lastCommands(name string) (list []chat.Command) {
-	then := c.then.state
+func (c *roomCopy) finishCommands(name string) (list []chat.Command) {
+	then := c.backupRows.state
 	id := c.room.ID
-	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: c.to.ID, Name: name, Topic: c.room.Topic},
-		Former: id, Backup: c.backup}
-	c.readers.admitTo(&cmd, c.skipped)
-	if c.now.state.Level() < chat.Continuity {
+	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: c.dest.ID, Name: name, Topic: c.room.Topic},
+		Former: id, Backup: c.backupIndex}
+	c.access.addMembersTo(&cmd, c.skipped)
+	if c.liveRows.state.Level() < chat.Continuity {
 		return []chat.Command{cmd.Finish}
 	}
-	if c.continues {
+	if c.continuesImport {
 		cmd.Origin = then.ImportOrigin(id, c.skipped)
 		for _, note := range slackimport.NotesOfCopy(
-			then.ImportSite(), id, c.to.ID, cmd.Finish.Members, then.ImportedThrough(id, c.skipped),
+			then.ImportSite(), id, c.dest.ID, cmd.Finish.Members, then.ImportedThrough(id, c.skipped),
 		) {
 			list = append(list, note)
 		}
@@ -90,14 +90,14 @@ func (c *roomCopy) lastCommands(name string) (list []chat.Command) {
 // readPage reads a range of messages from the backup. If continuesImport is set, it also loads their import notes into
 // c.notes.
 func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
-	then := c.then.state
+	then := c.backupRows.state
 	id := c.room.ID
 	var ordinals []uint64
-	for n, last := then.ImportedThrough(id, from-1), then.ImportedThrough(id, to); c.continues && n < last; n++ {
+	for n, last := then.ImportedThrough(id, from-1), then.ImportedThrough(id, to); c.continuesImport && n < last; n++ {
 		ordinals = append(ordinals, n+1)
 	}
 	look := func(see func(*chat.State)) error { see(then); return nil }
-	imported, err := chat.ReadImported(id, ordinals, look, c.then.fetchSets)
+	imported, err := chat.ReadImported(id, ordinals, look, c.backupRows.fetchSets)
 	if err != nil {
 		return nil, err
 	}
@@ -105,22 +105,22 @@ func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
 	for i := range imported {
 		c.notes[imported[i].Basis.Message.Seq] = slackimport.NoteOfCopy(&imported[i])
 	}
-	return then.ReadMessages(id, from, to, c.then.fetch)
+	return then.ReadMessages(id, from, to, c.backupRows.fetch)
 }
 
 func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
 	c.skipped = c.room.First - 1
-	if last, err := strconv.ParseUint(c.to.Mark, 10, 64); err == nil {
-		c.skipped = last - c.to.Messages
+	if last, err := strconv.ParseUint(c.dest.Mark, 10, 64); err == nil {
+		c.skipped = last - c.dest.Messages
 		retentionSec = 0
 	}
 	line := progress.From(ctx)
 	defer line.Start("restoring messages", int64(c.room.Last-c.skipped), progress.Items)()
-	for from := c.skipped + 1; from <= c.room.Last; from += exportPage {
-		page, err := c.readPage(from, min(from+exportPage-1, c.room.Last))
+	for from := c.skipped + 1; from <= c.room.Last; from += exportPageSize {
+		page, err := c.readPage(from, min(from+exportPageSize-1, c.room.Last))
 		for i := 0; i < len(page) && err == nil; i++ {
 			if m := &page[i]; m.Seq == c.skipped+1 && retentionSec > 0 &&
-				m.Time <= c.now.time-retentionSec*int64(time.Second) {
+				m.Time <= c.liveRows.time-retentionSec*int64(time.Second) {
 				c.skipped++
 			} else {
 				err = c.add(ctx, m)
@@ -135,8 +135,8 @@ func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
 }
 
 func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
-	msg := c.now.state.WithoutErased(chat.ImportMessage{
-		Conversation: c.to.ID, Seq: m.Seq - c.skipped, Mark: fmt.Sprint(m.Seq), Author: m.Author, Date: m.Date,
+	msg := c.liveRows.state.WithoutErased(chat.ImportMessage{
+		Conversation: c.dest.ID, Seq: m.Seq - c.skipped, Mark: fmt.Sprint(m.Seq), Author: m.Author, Date: m.Date,
 		Time: max(m.Time, 1),
 		Body: m.Body, Notice: m.Notice, Edited: m.Edited != 0, OpensThread: m.Replies > 0, Reactions: m.Reactions,
 		PinnedBy: m.PinnedBy,
@@ -144,18 +144,18 @@ func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
 	})
 	switch {
 	case m.ReplyTo <= c.skipped: // not a reply, or its root has expired: post at the top level
-	case m.Placement == chat.InConversation || c.replies[m.ReplyTo] == 0:
+	case m.Placement == chat.InConversation || c.pendingReplies[m.ReplyTo] == 0:
 		msg.Quote = m.ReplyTo - c.skipped
 	default:
-		c.replies[m.ReplyTo]--
+		c.pendingReplies[m.ReplyTo]--
 		msg.Root = m.ReplyTo - c.skipped
 		msg.Placement = m.Placement
-		msg.EndsThread = c.replies[m.ReplyTo] == 0
+		msg.EndsThread = c.pendingReplies[m.ReplyTo] == 0
 	}
 	if msg.OpensThread {
-		c.replies[m.Seq] = m.Replies
+		c.pendingReplies[m.Seq] = m.Replies
 	}
-	if msg.Seq <= c.to.Messages {
+	if msg.Seq <= c.dest.Messages {
 		return nil
 	}
 	if m.Files != nil && msg.Body != "" {
@@ -164,8 +164,8 @@ func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
 		}
 	}
 	c.batch = append(c.batch, msg)
-	c.bytes += msg.Size()
-	if msg.Files == "" && len(c.batch) < replica.MaxImportMessages && c.bytes < replica.MaxImportBytes/2 {
+	c.batchBytes += msg.Size()
+	if msg.Files == "" && len(c.batch) < replica.MaxImportMessages && c.batchBytes < replica.MaxImportBytes/2 {
 		return nil
 	}
 	return c.flush(ctx)
@@ -192,18 +192,18 @@ func (c *roomCopy) upload(ctx context.Context, m *chat.ExportedMessage, msg *cha
 			missing = append(missing, f.Name)
 		}
 	}
-	c.missing = append(c.missing, missing...)
+	c.missingFiles = append(c.missingFiles, missing...)
 	msg.Body = chat.WithFiles(m.Text(), append(missing, stored...)...)
 	msg.Files = chat.FileIDsOf(ids...)
 	return nil
 }
 
 func (c *roomCopy) flush(ctx context.Context) error {
-	ctx, stop := context.WithTimeout(ctx, restoreCallTime)
+	ctx, stop := context.WithTimeout(ctx, restoreCallTimeout)
 	defer stop()
 	did, err := c.cluster.Messages(ctx, c.batch)
 	c.batch = nil
-	c.bytes = 0
+	c.batchBytes = 0
 	if err != nil {
 		return fmt.Errorf("restore message %d: %w", did.Seq+c.skipped, err)
 	}
