@@ -104,7 +104,7 @@ func catUnchanged(ctx context.Context, out io.Writer, found listedBackup) error 
 func (c *creation) catWithFiles(ctx context.Context, std cli.Stdio, found listedBackup, encrypted bool) error {
 	if encrypted && c.recipients == nil {
 		remembered, _ := setup.Recall(c.data) // on error, the operator must pass --recipient
-		c.recipients, _ = parseRecipients(remembered[clusterRecipient])
+		c.recipients, _ = parseRecipients(remembered[clusterRecipientKey])
 		if c.recipients == nil {
 			return cli.Fail(cli.ExitUsage,
 				fmt.Errorf("%s is encrypted, but the server has no key to encrypt it again", found.path()),

@@ -38,7 +38,7 @@ remain.`,
 	}
 	cli.DataFlag(cmd.Flags(), &d.data, cli.ThisServer)
 	for _, kind := range leftoverKinds {
-		d.kinds[kind] = cmd.Flags().Bool(kind.flag, false, "select "+kind.what)
+		d.kinds[kind] = cmd.Flags().Bool(kind.flag, false, "select "+kind.description)
 	}
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "delete the selected backups instead of only listing them")
 	return cmd
@@ -49,20 +49,20 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 	if d.yes && !named {
 		return cli.Usage("say which backups to delete, such as --removed-servers. Without --yes, all kinds are listed")
 	}
-	if d.yes && *d.kinds[ofOtherHistory] {
-		if err := d.refuseInDrill(ctx); err != nil {
+	if d.yes && *d.kinds[leftoverBeforeRestore] {
+		if err := d.checkRestoreConfirmed(ctx); err != nil {
 			return err
 		}
 	}
-	folders, err := d.find(ctx, io)
+	folders, err := d.findFolders(ctx, io)
 	if err != nil {
 		return err
 	}
 	found := 0
 	otherHistory := false
 	for _, f := range folders {
-		f.leftovers = slices.DeleteFunc(f.leftovers, func(l leftover) bool {
-			stays, why := d.stays(ctx, f, l, named)
+		f.leftovers = slices.DeleteFunc(f.leftovers, func(l leftoverBackup) bool {
+			stays, why := d.shouldKeep(ctx, f, l, named)
 			if why != "" {
 				fmt.Fprintln(io.Err, "warning:", cli.OneLine(f.path(l.name)+" stays: "+why))
 			}
@@ -74,9 +74,9 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 			continue
 		}
 		for _, l := range f.leftovers {
-			otherHistory = otherHistory || l.kind == ofOtherHistory
+			otherHistory = otherHistory || l.kind == leftoverBeforeRestore
 			fmt.Fprintf(io.Out, "%-17s  %s%s\n", "--"+l.kind.flag, cli.OneLine(f.path(l.name)),
-				cli.Either(l.plain, "  unencrypted", ""))
+				cli.Either(l.isUnencrypted, "  unencrypted", ""))
 		}
 	}
 	if found == 0 {
@@ -94,11 +94,11 @@ func (d *deleteFlags) run(ctx context.Context, io cli.Stdio) error {
 
 // checkRestoreConfirmed fails if this cluster was restored from another one and may be a test restore, because the
 // original could still need its backups. Only a running server knows whether the restore was confirmed.
-func (d *deleteFlags) refuseInDrill(ctx context.Context) error {
+func (d *deleteFlags) checkRestoreConfirmed(ctx context.Context) error {
 	if home, _, err := planOf(d.data, "backup delete"); err != nil || len(home.Ancestors) == 0 {
 		return err
 	}
-	_, o, err := readOutside(ctx, d.data)
+	_, o, err := readExternalConfig(ctx, d.data)
 	if err != nil {
 		return fmt.Errorf("nothing was deleted: ask whether the restore is confirmed: %w", err)
 	}
@@ -112,11 +112,13 @@ func (d *deleteFlags) refuseInDrill(ctx context.Context) error {
 
 // shouldKeep reports whether the command skips l, with a reason if the operator might expect l to be deleted. named is
 // true if the flags select at least one kind of leftover.
-func (d *deleteFlags) stays(ctx context.Context, f *backupFolder, l leftover, named bool) (stays bool, why string) {
+func (d *deleteFlags) shouldKeep(ctx context.Context, f *backupFolder, l leftoverBackup,
+	named bool) (stays bool, why string) {
 	switch {
 	case named && !*d.kinds[l.kind]:
-		return true, cli.Either(l.plain && *d.kinds[unencrypted], "it is unencrypted too, but needs --"+l.kind.flag, "")
-	case l.kind == renamed && !f.isOfThisCluster(ctx, l.name):
+		return true, cli.Either(l.isUnencrypted && *d.kinds[leftoverUnencrypted],
+			"it is unencrypted too, but needs --"+l.kind.flag, "")
+	case l.kind == leftoverRenamed && !f.isOfThisCluster(ctx, l.name):
 		return true, "nothing shows that it is a backup of this cluster. If nobody needs it, delete it yourself"
 	}
 	return false, ""
@@ -131,12 +133,12 @@ func (f *backupFolder) isOfThisCluster(ctx context.Context, name string) bool {
 		return false
 	}
 	b := &backupFile{name: name, info: entries[i]}
-	f.read(ctx, b, time.Now())
-	return b.head.Cluster == f.own[f.prefix]
+	f.verify(ctx, b, time.Now())
+	return b.head.Cluster == f.clusterByPrefix[f.prefix]
 }
 
 // findFolders returns the server's current and former backup folders, with their leftovers.
-func (d *deleteFlags) find(ctx context.Context, io cli.Stdio) ([]*backupFolder, error) {
+func (d *deleteFlags) findFolders(ctx context.Context, io cli.Stdio) ([]*backupFolder, error) {
 	home, plan, err := planOf(d.data, "backup delete")
 	if err != nil {
 		return nil, err
@@ -159,7 +161,7 @@ func (d *deleteFlags) find(ctx context.Context, io cli.Stdio) ([]*backupFolder, 
 	folders = slices.DeleteFunc(folders, func(former *backupFolder) bool {
 		return b != nil && former.find(b.name) != nil && !former.differsFrom(ctx, f, b.name)
 	})
-	if d.yes && (b == nil || (*d.kinds[unencrypted] && f.plain[b.name])) {
+	if d.yes && (b == nil || (*d.kinds[leftoverUnencrypted] && f.isUnencrypted[b.name])) {
 		return nil, cli.Fail(cli.ExitNo, errors.New("nothing was deleted: no good backup of this server would stay"),
 			"parleyd status says why. Try again after the next backup")
 	}
@@ -182,7 +184,7 @@ func (f *backupFolder) deleteLeftovers(ctx context.Context, io cli.Stdio) error 
 	}
 	owner := f.prefix
 	// The server may be writing a backup here, so use a different owner to avoid clearing its claim.
-	if !f.former {
+	if !f.isFormer {
 		owner = "delete-" + owner
 	}
 	if err := f.sweep(ctx, owner); err != nil {

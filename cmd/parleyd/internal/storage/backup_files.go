@@ -42,7 +42,7 @@ func (c *creation) holdFiles() (release func()) {
 }
 
 // attachmentSources returns the sources for a backup of this server: its own disk, its peers and the buckets.
-func (c *creation) sourcesOf(b *backup.Backup) *fileSources {
+func (c *creation) attachmentSources(b *backup.Backup) *fileSources {
 	s := new(fileSources)
 	s.addServer(c.data)
 	s.addPeers(c.data)
@@ -55,7 +55,7 @@ func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup
 	if len(b.Files) == 0 {
 		return c.writeBuffered(w, func(w io.Writer) error { return writeRows(ctx, w, b, draft) })
 	}
-	from := c.sourcesOf(b)
+	from := c.attachmentSources(b)
 	defer from.close()
 	return c.writeFrom(ctx, w, b, from, filepath.Dir(draft))
 }
@@ -98,7 +98,7 @@ func writeRows(ctx context.Context, w io.Writer, b *backup.Backup, draft string)
 		return err
 	}
 	defer f.Close()
-	_, err = io.Copy(w, io.NewSectionReader(interruptible{ctx, f}, 0, math.MaxInt64))
+	_, err = io.Copy(w, io.NewSectionReader(interruptibleReader{ctx, f}, 0, math.MaxInt64))
 	return err
 }
 
@@ -111,9 +111,9 @@ func (c *creation) withFiles(ctx context.Context, b *backup.Backup, draft, own s
 	whole = filepath.Join(own, "whole")
 	needed := int64(b.Head.Size) + backupfiles.Bytes(b.Files)
 	if onServersDisk(own, c.data) {
-		needed += serverRoom
+		needed += minServerFreeBytes
 		if adminsocket.IsOpen(ctx, c.data) && len(b.Files) > 0 { // leave space for an upload
-			needed += serverRoom + roomForUploads(own, b.Head.Settings.LargestFile())
+			needed += minServerFreeBytes + spaceForUploads(own, b.Head.Settings.LargestFile())
 		}
 	}
 	noRoom := func(free int64) error {
@@ -195,7 +195,7 @@ func (c *creation) share(
 	folder.Recipients = c.recipients
 	folder.Manifest = backupfiles.Manifest{Cluster: b.Head.Cluster, Node: b.Head.Node, Taken: b.Head.Taken,
 		Index: b.Head.Index, Checksum: c.written}
-	from := c.sourcesOf(b)
+	from := c.attachmentSources(b)
 	defer from.close()
 	// Ignore the list of missing attachments, because the scheduler detects them itself.
 	_, err = folder.Add(ctx, name, b.Files, from.list, func() error { return publish(listed) })
@@ -209,7 +209,7 @@ const recheckDays = 31
 // sharedDirectory returns the shared attachment folder in dir. Copies leave enough free space for the next backup's
 // rows, and for a server on the same disk.
 func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Backup) backupfiles.Folder {
-	reserved := reservedRoom(dir, c.data, b.Head.Settings)
+	reserved := reservedSpace(dir, c.data, b.Head.Settings)
 	day := uint64(time.Now().Unix() / (24 * 60 * 60))
 	return backupfiles.Folder{
 		Place: place.Dir(dir), Owner: backupPrefix(home),
@@ -224,17 +224,17 @@ func (c *creation) sharedDirectory(dir string, home *realnet.Home, b *backup.Bac
 }
 
 // reservedSpace returns the number of bytes that attachment copies must leave free on the disk of dir.
-func reservedRoom(dir, data string, settings chat.Settings) int64 {
+func reservedSpace(dir, data string, settings chat.Settings) int64 {
 	room := 5 * DirSize(filepath.Join(data, "store"))
 	// A server rejects uploads with less than 2*minServerFreeBytes free, and its cache may use half of the remainder.
 	if onServersDisk(dir, data) {
-		room += 2*serverRoom + roomForUploads(dir, max(4*settings.LargestFile(), 1<<30))
+		room += 2*minServerFreeBytes + spaceForUploads(dir, max(4*settings.LargestFile(), 1<<30))
 	}
 	return room
 }
 
 // spaceForUploads caps wanted at a quarter of the size of dir's disk, so that backups still fit on a small disk.
-func roomForUploads(dir string, wanted int64) int64 {
+func spaceForUploads(dir string, wanted int64) int64 {
 	_, total, _ := sqlite.DiskSpace(dir) // if this fails, the free space is unknown too
 	return min(wanted, total/4)
 }
@@ -250,7 +250,7 @@ func onServersDisk(dir, data string) bool {
 
 // sampleForRecheck picks random copies to verify in a bucket, where downloads cost money: at most 256, totalling about
 // 64 MiB.
-func sampleOf(copies []chat.File) []chat.File {
+func sampleForRecheck(copies []chat.File) []chat.File {
 	rand.Shuffle(len(copies), func(i, j int) { copies[i], copies[j] = copies[j], copies[i] })
 	n := 0
 	for left := int64(64 << 20); n < min(len(copies), 256) && left > 0; n++ {
@@ -274,14 +274,14 @@ func (c *creation) reportFiles(std cli.Stdio) error {
 // backupSources returns the attachment sources for a backup opened from file, followed by the sources that the operator
 // named.
 func backupSources(ctx context.Context, file string, b *backup.Backup, named []string) (*fileSources, error) {
-	s := &fileSources{data: accessOf(ctx).data}
+	s := &fileSources{credentialsDir: accessOf(ctx).credentialsDir}
 	if err := s.addBackup(ctx, file, b); err != nil {
 		return s, err
 	}
 	return s, s.addNamed(ctx, named)
 }
 
-var errCutShort = errors.New("its end is missing or damaged, but its rows are sound")
+var errTruncatedBackup = errors.New("its end is missing or damaged, but its rows are sound")
 
 // verifyFiles checks the SHA-256 of each attachment of a backup.
 func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backup, named []string) error {
@@ -301,7 +301,7 @@ func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backu
 	lacks := fmt.Errorf("%s lacks a good copy of %s", file, cli.CountOfFiles(t.unexpected()))
 	switch {
 	case b.Contents == backup.CutShort:
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errCutShort),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errTruncatedBackup),
 			"copy it again. If there is no better one, restore it with --damaged")
 	case t.unexpected() == 0:
 		return nil
@@ -325,14 +325,14 @@ func restoreWithFiles(
 	ctx context.Context, b *backup.Backup, dir string, h realnet.Home, from *fileSources,
 ) (t fileTally, err error) {
 	t.wanted = b.Files
-	if err := mustHaveRoomForFiles(b, dir); err != nil {
+	if err := checkSpaceForFiles(b, dir); err != nil {
 		return t, err
 	}
 	err = showRestore(ctx, "restoring", b, func() error {
 		return b.RestoreWith(dir, h, func(to realnet.FileFolder) (err error) {
 			t.missing, err = backupfiles.Copy(ctx, "restoring the files", b.Files, from.list, to.Put)
 			if realnet.DiskFull(err) {
-				return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the files: %w", err), noRoomRemedy(dir))
+				return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for the files: %w", err), noSpaceHint(dir))
 			}
 			return err
 		})
@@ -341,10 +341,10 @@ func restoreWithFiles(
 }
 
 // checkSpaceForFiles fails early if the attachments won't fit, because a full disk would waste hours of copying.
-func mustHaveRoomForFiles(b *backup.Backup, dir string) error {
+func checkSpaceForFiles(b *backup.Backup, dir string) error {
 	stored := slices.DeleteFunc(slices.Clone(b.Files), func(f chat.File) bool { return f.State == chat.FileLost })
 	folder := filepath.Join(dir, "files")
-	needed := backupfiles.Bytes(stored) + 2*serverRoom
+	needed := backupfiles.Bytes(stored) + 2*minServerFreeBytes
 	nearest := folder
 	if mountPoint(folder) == mountPoint(dir) {
 		needed += 2 * int64(b.Head.Size)
@@ -355,12 +355,12 @@ func mustHaveRoomForFiles(b *backup.Backup, dir string) error {
 	if free, known := realnet.FreeSpace(nearest); len(stored) > 0 && known && free < needed {
 		return cli.Fail(cli.ExitDisk, fmt.Errorf("no room for %s in %s: the restore needs about %s, and %s are free",
 			cli.CountOfFiles(int64(len(stored))), folder, cli.Size(needed).Rounded(), cli.Size(free).Rounded()),
-			noRoomRemedy(dir))
+			noSpaceHint(dir))
 	}
 	return nil
 }
 
-func noRoomRemedy(dir string) string {
+func noSpaceHint(dir string) string {
 	return "nothing was changed. Add --without-files to restore all else, or make " + filepath.Join(dir, "files") +
 		" a link to an empty folder on a larger disk"
 }
@@ -373,7 +373,7 @@ func restoreWithoutFiles(ctx context.Context, b *backup.Backup, dir string, h re
 }
 
 // reportSkippedFiles explains what happens to the attachments that --without-files skipped.
-func reportLeftOut(w io.Writer, dir string, b *backup.Backup) {
+func reportSkippedFiles(w io.Writer, dir string, b *backup.Backup) {
 	if len(b.Files) == 0 {
 		return
 	}
@@ -396,12 +396,12 @@ func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 				backupfiles.FolderName)
 		}
 	}
-	fmt.Fprint(w, confirmAdvice(dir, b))
+	fmt.Fprint(w, confirmRestoreAdvice(dir, b))
 }
 
 // confirmRestoreAdvice returns a line that lists the features, such as the bucket, Web Push and SSO, that stay
 // restricted until the restore is confirmed. It returns "" if the backup uses none of them.
-func confirmAdvice(dir string, b *backup.Backup) string {
+func confirmRestoreAdvice(dir string, b *backup.Backup) string {
 	var waits []string
 	if b.HasBucket() {
 		waits = append(waits, "only reads the bucket")
@@ -429,37 +429,37 @@ func confirmAdvice(dir string, b *backup.Backup) string {
 }
 
 // attachmentCheck is the result of the scheduler's last check of the shared attachment folder.
-type sharedFiles struct {
-	name    string    // the latest backup at the time of the check
-	readAt  time.Time // that backup's readAt at the time
-	problem string
+type attachmentCheck struct {
+	backupName string    // the latest backup at the time of the check
+	readAt     time.Time // that backup's readAt at the time
+	problem    string
 
 	retryAt time.Time // when the result expires
 }
 
 // checkAttachments checks that the shared folder has the attachments of the backups. It runs whenever the latest backup
 // has been reread or the previous result has expired.
-func (s *scheduler) lookAtFiles(ctx context.Context) {
+func (s *scheduler) checkAttachments(ctx context.Context) {
 	last := s.folder.find(s.plan.last)
-	if !last.intact(s.now()) {
-		s.files = sharedFiles{}
+	if !last.isIntact(s.now()) {
+		s.files = attachmentCheck{}
 		return
 	}
-	if last.name == s.files.name && last.readAt.Equal(s.files.readAt) && s.now().Before(s.files.retryAt) {
+	if last.name == s.files.backupName && last.readAt.Equal(s.files.readAt) && s.now().Before(s.files.retryAt) {
 		return
 	}
-	defer s.expect(last.info.Size(), s.plan.Dir+" does not answer")()
+	defer s.warnIfSlow(last.info.Size(), s.plan.Dir+" does not answer")()
 	err := s.folder.checkFiles(ctx, nil, s.now())
 	if ctx.Err() != nil {
 		return
 	}
-	known := sharedFiles{name: last.name, readAt: last.readAt, retryAt: s.now().Add(listCopies)}
+	known := attachmentCheck{backupName: last.name, readAt: last.readAt, retryAt: s.now().Add(attachmentCheckInterval)}
 	if err != nil {
 		known.problem = "the files of the latest backup cannot be listed: " + err.Error()
-		known.retryAt = s.now().Add(retryBucket)
-	} else if l := last.lacking; l.Files > 0 {
+		known.retryAt = s.now().Add(bucketRetryInterval)
+	} else if l := last.missingFiles; l.Files > 0 {
 		known.problem = fmt.Sprintf("the latest backup lacks %s: %s",
-			cli.AmountOfFiles(l.Files, l.Bytes), s.whyLacking(l.Bytes))
+			cli.AmountOfFiles(l.Files, l.Bytes), s.explainMissingFiles(l.Bytes))
 	}
 	if known.problem != "" && known.problem != s.files.problem {
 		s.log.Warn(known.problem)
@@ -469,10 +469,10 @@ func (s *scheduler) lookAtFiles(ctx context.Context) {
 
 // explainMissingFiles returns the likely reason why attachments totalling the given size are missing from the folder,
 // and the remedy.
-func (s *scheduler) whyLacking(bytes int64) string {
+func (s *scheduler) explainMissingFiles(bytes int64) string {
 	const elsewhere = "Make room, or start the server once with --backups DIR on another disk, or with --backups URL of a bucket"
-	free, known := s.free(s.plan.Dir)
-	reserved := reservedRoom(s.plan.Dir, s.data, s.settings())
+	free, known := s.freeSpace(s.plan.Dir)
+	reserved := reservedSpace(s.plan.Dir, s.data, s.settings())
 	switch {
 	case s.folder.inBucket() || !known || bytes <= free-reserved:
 		return s.plan.Dir +
@@ -489,9 +489,9 @@ func (s *scheduler) sweepFiles(ctx context.Context) {
 	for _, b := range s.folder.files {
 		bytes += b.info.Size()
 	}
-	defer s.expect(bytes, s.plan.Dir+" does not answer")()
+	defer s.warnIfSlow(bytes, s.plan.Dir+" does not answer")()
 	if err := s.folder.sweep(ctx, s.folder.prefix); err != nil && ctx.Err() == nil {
-		s.failed = fmt.Errorf("the files of old backups pile up: %w", err)
+		s.lastErr = fmt.Errorf("the files of old backups pile up: %w", err)
 		s.log.Error("the files of old backups cannot be deleted", "err", err)
 	}
 }

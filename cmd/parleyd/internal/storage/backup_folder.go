@@ -29,23 +29,23 @@ import (
 // clusters may share the folder, so each backup is named after its cluster, server and time.
 type backupFolder struct {
 	backupStorage
-	data   string // the server's data directory
-	former bool   // the server no longer writes backups here
-	home   *realnet.Home
-	prefix string // name prefix of this server's backups
+	dataDir  string // the server's data directory
+	isFormer bool   // the server no longer writes backups here
+	home     *realnet.Home
+	prefix   string // name prefix of this server's backups
 	// clusterByPrefix maps backup name prefixes to cluster IDs. It has this server's prefix, and those that its data
 	// directory had before a recover.
-	own map[string]string
+	clusterByPrefix map[string]string
 
 	files []*backupFile // backups with a prefix in clusterByPrefix, newest first
 	// inherited lists other backups of the clusters that this one was restored from, and backups from before a
 	// rollback.
-	inherited []string
-	names     []string         // all backups in the folder
-	manifests map[string]int64 // by backup name
+	inherited     []string
+	names         []string         // all backups in the folder
+	manifestSizes map[string]int64 // by backup name
 
-	leftovers []leftover      // see findLeftovers
-	plain     map[string]bool // cached by findLeftovers, by backup name
+	leftovers     []leftoverBackup // see findLeftovers
+	isUnencrypted map[string]bool  // cached by findLeftovers, by backup name
 }
 
 // backupStorage abstracts the directory or bucket that contains a backupFolder.
@@ -60,19 +60,19 @@ type backupStorage interface {
 // backupFile is a file whose name identifies it as one of this server's backups.
 type backupFile struct {
 	name, prefix string
-	at           time.Time   // the time in the file's name
+	nameTime     time.Time   // the time in the file's name
 	info         fs.FileInfo // of the target, if the file is a symbolic link
 
 	readAt  time.Time // zero if not verified since it last changed
 	head    backup.Head
-	bad     error // why verification failed
+	readErr error // why verification failed
 	foreign bool  // may belong to another server, so it is never pruned
 
-	recipients string                // fingerprint of the recipients; empty if unencrypted
-	lacking    backupfiles.Shortfall // set by checkFiles
+	recipients   string                // fingerprint of the recipients; empty if unencrypted
+	missingFiles backupfiles.Shortfall // set by checkFiles
 }
 
-const backupTime = "20060102T150405Z"
+const backupTimeLayout = "20060102T150405Z"
 
 var backupName = regexp.MustCompile(`^(parley-([0-9a-f]{8})-n\d+-)(\d{8}T\d{6}Z)\.backup$`)
 
@@ -81,20 +81,20 @@ func clusterPrefix(h *realnet.Home) string { return fmt.Sprintf("parley-%.4x-", 
 func backupPrefix(h *realnet.Home) string { return clusterPrefix(h) + realnet.NodeName(h.ID) + "-" }
 
 // keepEarlierBackupsKey is the remembered setting that stops a server from deleting backups made before a recover.
-const spareEarlier = "spare-earlier-backups"
+const keepEarlierBackupsKey = "spare-earlier-backups"
 
 func newBackupFolder(dir, data string, home *realnet.Home) *backupFolder {
 	if whole, err := setup.Absolute(data); err == nil { // the path appears in hints
 		data = whole
 	}
-	f := &backupFolder{backupStorage: backupDirectory(dir), data: data, home: home, prefix: backupPrefix(home)}
-	f.own = map[string]string{f.prefix: hex.EncodeToString(home.Cluster[:])}
+	f := &backupFolder{backupStorage: backupDirectory(dir), dataDir: data, home: home, prefix: backupPrefix(home)}
+	f.clusterByPrefix = map[string]string{f.prefix: hex.EncodeToString(home.Cluster[:])}
 	// In a bucket, the backups of earlier clusters are never pruned.
 	if at, err := bucket.Parse(dir); err == nil {
 		f.backupStorage = backupBucket{bucket.Open(at, bucket.CredentialsOf(data))}
 		return f
 	}
-	if r, err := setup.Recall(data); err != nil || r[spareEarlier] != "" {
+	if r, err := setup.Recall(data); err != nil || r[keepEarlierBackupsKey] != "" {
 		return f
 	}
 	// On error, earlier backups are only reported and never deleted.
@@ -102,7 +102,7 @@ func newBackupFolder(dir, data string, home *realnet.Home) *backupFolder {
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), "before-recover-") {
 			if old, err := realnet.LoadHome(filepath.Join(data, e.Name())); err == nil {
-				f.own[backupPrefix(old)] = hex.EncodeToString(old.Cluster[:])
+				f.clusterByPrefix[backupPrefix(old)] = hex.EncodeToString(old.Cluster[:])
 			}
 		}
 	}
@@ -110,7 +110,7 @@ func newBackupFolder(dir, data string, home *realnet.Home) *backupFolder {
 }
 
 func (f *backupFolder) nameAt(at time.Time) string {
-	return f.prefix + at.UTC().Format(backupTime) + ".backup"
+	return f.prefix + at.UTC().Format(backupTimeLayout) + ".backup"
 }
 
 func (f *backupFolder) inBucket() bool {
@@ -118,7 +118,7 @@ func (f *backupFolder) inBucket() bool {
 	return is
 }
 
-func (f *backupFolder) shared() backupfiles.Folder {
+func (f *backupFolder) attachmentFolder() backupfiles.Folder {
 	return backupfiles.Folder{Place: f.Place(), Owner: f.prefix}
 }
 
@@ -146,14 +146,14 @@ func (f *backupFolder) list(ctx context.Context) error {
 		}
 	}
 	for _, b := range f.files {
-		if manifests[b.name] == f.manifests[b.name] { // a changed manifest requires verifying again
+		if manifests[b.name] == f.manifestSizes[b.name] { // a changed manifest requires verifying again
 			known[b.name] = b
 		}
 	}
 	f.files = nil
 	f.inherited = nil
 	f.names = nil
-	f.manifests = manifests
+	f.manifestSizes = manifests
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), ".backup") {
 			f.names = append(f.names, e.Name())
@@ -167,26 +167,26 @@ func (f *backupFolder) list(ctx context.Context) error {
 // classify adds an entry to f.files or f.inherited, depending on its name. known is the same file in the previous
 // listing, or nil.
 func (f *backupFolder) classify(e fs.FileInfo, known *backupFile) {
-	parts := backupName.FindStringSubmatch(strings.Replace(e.Name(), lostFuture, ".backup", 1))
+	parts := backupName.FindStringSubmatch(strings.Replace(e.Name(), preRollbackSuffix, ".backup", 1))
 	if parts == nil {
 		return
 	}
 	prefix := parts[1]
 	cluster := parts[2]
 	date := parts[3]
-	isOwn := f.own[prefix] != "" && !strings.HasSuffix(e.Name(), lostFuture)
+	isOwn := f.clusterByPrefix[prefix] != "" && !strings.HasSuffix(e.Name(), preRollbackSuffix)
 	if !isOwn {
 		if _, ofAncestor := f.ancestor(cluster); ofAncestor || prefix == f.prefix {
 			f.inherited = append(f.inherited, e.Name())
 		}
 		return
 	}
-	at, err := time.Parse(backupTime, date)
+	at, err := time.Parse(backupTimeLayout, date)
 	if err != nil { // not a name that a server generates
 		return
 	}
 	if known == nil || !looksUnchanged(known.info, e) {
-		known = &backupFile{name: e.Name(), prefix: prefix, at: at, info: e}
+		known = &backupFile{name: e.Name(), prefix: prefix, nameTime: at, info: e}
 	}
 	f.files = append(f.files, known)
 }
@@ -207,44 +207,44 @@ func (f *backupFolder) ancestor(id string) (realnet.Ancestor, bool) {
 
 // verify checks that a file is intact and is the backup that its name claims, and stores the result in b. It doesn't
 // repeat the test restore that ran when the backup was created.
-func (f *backupFolder) read(ctx context.Context, b *backupFile, now time.Time) {
+func (f *backupFolder) verify(ctx context.Context, b *backupFile, now time.Time) {
 	b.readAt = now
 	b.foreign = false
 	b.recipients = ""
-	if b.head, b.bad = f.readHead(ctx, b.info); b.bad != nil && b.info.Mode().IsRegular() &&
-		!errors.As(b.bad, new(unreadError)) {
-		f.readEncrypted(ctx, b)
+	if b.head, b.readErr = f.readHead(ctx, b.info); b.readErr != nil && b.info.Mode().IsRegular() &&
+		!errors.As(b.readErr, new(bucketReadError)) {
+		f.verifyEncrypted(ctx, b)
 	}
-	if b.bad != nil {
-		if errors.As(b.bad, new(unreadError)) {
+	if b.readErr != nil {
+		if errors.As(b.readErr, new(bucketReadError)) {
 			b.readAt = time.Time{}
 		}
 		return
 	}
 	switch h := &b.head; {
-	case h.Cluster != f.own[b.prefix] || !strings.HasSuffix(b.prefix, "-"+h.Node+"-"):
+	case h.Cluster != f.clusterByPrefix[b.prefix] || !strings.HasSuffix(b.prefix, "-"+h.Node+"-"):
 		b.foreign = true
-		b.bad = fmt.Errorf("it holds a backup of server %q of cluster %.8q", h.Node, h.Cluster)
-	case h.Taken.Before(b.at):
-		b.bad = fmt.Errorf("it holds an older backup, of %s", h.Taken.Format(time.RFC3339))
+		b.readErr = fmt.Errorf("it holds a backup of server %q of cluster %.8q", h.Node, h.Cluster)
+	case h.Taken.Before(b.nameTime):
+		b.readErr = fmt.Errorf("it holds an older backup, of %s", h.Taken.Format(time.RFC3339))
 	}
 }
 
 // verifyEncrypted checks a file against its manifest, if it is encrypted.
-func (f *backupFolder) readEncrypted(ctx context.Context, b *backupFile) {
-	m, err := f.shared().CheckEncrypted(ctx, b.name)
+func (f *backupFolder) verifyEncrypted(ctx context.Context, b *backupFile) {
+	m, err := f.attachmentFolder().CheckEncrypted(ctx, b.name)
 	switch {
 	case errors.Is(err, backupfiles.ErrDamaged):
-		b.bad = err
+		b.readErr = err
 	case err != nil && f.inBucket() && !errors.Is(err, backupfiles.ErrNoManifest):
-		b.bad = unreadError{err}
+		b.readErr = bucketReadError{err}
 	case err != nil: // it may still be restorable with the key
-		b.bad = err
+		b.readErr = err
 		b.foreign = true
 	case m != nil:
 		b.head = backup.Head{Cluster: m.Cluster, Node: m.Node, Taken: m.Taken, Index: m.Index}
 		b.recipients = m.Recipients
-		b.bad = nil
+		b.readErr = nil
 	}
 }
 
@@ -252,18 +252,18 @@ func (f *backupFolder) readEncrypted(ctx context.Context, b *backupFile) {
 func (f *backupFolder) checkFiles(ctx context.Context, recheck func([]chat.File) []chat.File, now time.Time) error {
 	var names []string
 	for _, b := range f.files {
-		if b.intact(now) {
+		if b.isIntact(now) {
 			names = append(names, b.name)
 		}
 	}
-	shared := f.shared()
+	shared := f.attachmentFolder()
 	shared.Recheck = recheck
 	lacking, err := shared.Lacking(ctx, names...)
 	if err != nil {
 		return err
 	}
 	for _, b := range f.files {
-		b.lacking = lacking[b.name]
+		b.missingFiles = lacking[b.name]
 	}
 	return nil
 }
@@ -275,50 +275,53 @@ func (f *backupFolder) readAll(ctx context.Context, files bool) error {
 		return err
 	}
 	for _, b := range f.files {
-		f.read(ctx, b, time.Now())
+		f.verify(ctx, b, time.Now())
 	}
 	switch {
 	case !files:
 		return ctx.Err()
 	case f.inBucket():
-		return f.checkFiles(ctx, sampleOf, time.Now())
+		return f.checkFiles(ctx, sampleForRecheck, time.Now())
 	}
 	return f.checkFiles(ctx, slices.Clone, time.Now())
 }
 
 // problem returns the reason why b is not a good backup, or "" if no problem is known. It defines "good" for the status
 // report and all commands.
-func (b *backupFile) fault(now time.Time) string {
-	if why := b.damage(now); why != "" || b.lacking.Files == 0 {
+func (b *backupFile) problem(now time.Time) string {
+	if why := b.fileProblem(now); why != "" || b.missingFiles.Files == 0 {
 		return why
 	}
-	return fmt.Sprintf("it lacks %s: %s", cli.AmountOfFiles(b.lacking.Files, b.lacking.Bytes), b.lacking.Example)
+	return fmt.Sprintf("it lacks %s: %s", cli.AmountOfFiles(b.missingFiles.Files, b.missingFiles.Bytes),
+		b.missingFiles.Example)
 }
 
 // fileProblem is like problem, but ignores attachments.
-func (b *backupFile) damage(now time.Time) string {
+func (b *backupFile) fileProblem(now time.Time) string {
 	switch {
 	case b == nil:
 		return "it is gone"
-	case b.bad != nil:
-		return b.bad.Error()
-	case b.at.After(now):
+	case b.readErr != nil:
+		return b.readErr.Error()
+	case b.nameTime.After(now):
 		return "it is dated in the future: check the clock"
 	}
 	return ""
 }
 
-func (b *backupFile) good(now time.Time) bool { return b.fault(now) == "" && !b.readAt.IsZero() }
+func (b *backupFile) isGood(now time.Time) bool { return b.problem(now) == "" && !b.readAt.IsZero() }
 
 // isIntact reports whether a backup is good, ignoring its attachments. The schedule is based on intact backups. All
 // backups share their attachments, so a folder without space for them would otherwise keep receiving new backups and
 // never be pruned.
-func (b *backupFile) intact(now time.Time) bool { return b.damage(now) == "" && !b.readAt.IsZero() }
+func (b *backupFile) isIntact(now time.Time) bool {
+	return b.fileProblem(now) == "" && !b.readAt.IsZero()
+}
 
 // newestGood returns this server's newest good backup of the current cluster, or nil.
 func (f *backupFolder) newestGood(now time.Time) *backupFile {
 	for _, b := range f.files {
-		if b.prefix == f.prefix && b.good(now) {
+		if b.prefix == f.prefix && b.isGood(now) {
 			return b
 		}
 	}
@@ -328,12 +331,12 @@ func (f *backupFolder) newestGood(now time.Time) *backupFile {
 // protectedPrefixes returns the pre-recover prefixes whose backups must not be pruned. A prefix is protected if one of
 // its backups may contain data that this cluster doesn't have, or was made after the recover. The latter means that
 // this directory was a copy, and the original server is still making backups.
-func (f *backupFolder) spared() map[string]bool {
+func (f *backupFolder) protectedPrefixes() map[string]bool {
 	spared := map[string]bool{}
 	for _, b := range f.files {
-		fork, _ := f.ancestor(f.own[b.prefix])
+		fork, _ := f.ancestor(f.clusterByPrefix[b.prefix])
 		if b.prefix != f.prefix &&
-			(b.readAt.IsZero() || b.head.Index > fork.Index || b.at.After(time.UnixMilli(int64(f.home.Epoch)))) {
+			(b.readAt.IsZero() || b.head.Index > fork.Index || b.nameTime.After(time.UnixMilli(int64(f.home.Epoch)))) {
 			spared[b.prefix] = true
 		}
 	}
@@ -342,11 +345,11 @@ func (f *backupFolder) spared() map[string]bool {
 
 // preRollbackSuffix marks a backup that contains data which the cluster lost in a rollback. Such a backup is never
 // pruned.
-const lostFuture = ".before-rollback.backup"
+const preRollbackSuffix = ".before-rollback.backup"
 
 // move renames a backup. It copies any manifest first, so that the backup is never without one.
 func (f *backupFolder) move(ctx context.Context, b *backupFile, to string) error {
-	if size, has := f.manifests[b.name]; has {
+	if size, has := f.manifestSizes[b.name]; has {
 		if err := copyWithin(
 			ctx, f.Place(), b.name+backupfiles.ManifestSuffix, to+backupfiles.ManifestSuffix, size,
 		); err != nil {
@@ -356,7 +359,7 @@ func (f *backupFolder) move(ctx context.Context, b *backupFile, to string) error
 	if err := f.rename(ctx, b.info, to); err != nil {
 		return err
 	}
-	return f.forget(ctx, b.name)
+	return f.removeManifest(ctx, b.name)
 }
 
 func copyWithin(ctx context.Context, p place.Place, from, to string, size int64) error {
@@ -373,30 +376,30 @@ func (f *backupFolder) delete(ctx context.Context, name string) error {
 	if err := f.Place().Remove(ctx, name); err != nil {
 		return err
 	}
-	return f.forget(ctx, name)
+	return f.removeManifest(ctx, name)
 }
 
 // removeManifest drops a deleted backup from f.names and deletes its manifest.
-func (f *backupFolder) forget(ctx context.Context, name string) error {
+func (f *backupFolder) removeManifest(ctx context.Context, name string) error {
 	f.names = slices.DeleteFunc(f.names, func(n string) bool { return n == name })
-	if _, has := f.manifests[name]; !has {
+	if _, has := f.manifestSizes[name]; !has {
 		return nil
 	}
-	delete(f.manifests, name)
+	delete(f.manifestSizes, name)
 	return f.Place().Remove(ctx, name+backupfiles.ManifestSuffix)
 }
 
 // removeOrphanedManifests deletes this server's manifests that have no backup. It does nothing if one of them might
 // belong to a renamed backup.
-func (f *backupFolder) dropStrayManifests(ctx context.Context) {
+func (f *backupFolder) removeOrphanedManifests(ctx context.Context) {
 	if slices.ContainsFunc(f.names, func(name string) bool {
-		return !backupName.MatchString(name) && f.manifests[name] == 0
+		return !backupName.MatchString(name) && f.manifestSizes[name] == 0
 	}) {
 		return
 	}
-	for name := range f.manifests {
+	for name := range f.manifestSizes {
 		if strings.HasPrefix(name, f.prefix) && !slices.Contains(f.names, name) {
-			_ = f.forget(ctx, name) // a leftover manifest is harmless
+			_ = f.removeManifest(ctx, name) // a leftover manifest is harmless
 		}
 	}
 }
@@ -422,14 +425,14 @@ func (f *backupFolder) sweep(ctx context.Context, owner string) error {
 // prune deletes the backups older than the newest plan.keep intact ones. plan.last must be the backup that was just
 // created.
 func (f *backupFolder) prune(ctx context.Context, plan BackupPlan, now time.Time) (err error) {
-	if err := f.setAsideLostFuture(ctx, plan); err != nil {
+	if err := f.renamePreRollback(ctx, plan); err != nil {
 		return err
 	}
-	f.orderByLog(plan)
+	f.sortByLogIndex(plan)
 	defer func() { slices.SortFunc(f.files, f.newestFirst) }()
 	keep := plan.keep - 1
-	f.dropStrayManifests(ctx)
-	spared := f.spared()
+	f.removeOrphanedManifests(ctx)
+	spared := f.protectedPrefixes()
 	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
 		switch {
 		case b.name == plan.last || spared[b.prefix] || b.foreign || b.readAt.IsZero():
@@ -437,7 +440,7 @@ func (f *backupFolder) prune(ctx context.Context, plan BackupPlan, now time.Time
 			failed := f.delete(ctx, b.name)
 			err = cmp.Or(err, failed)
 			return failed == nil
-		case b.intact(now) || f.isInLog(b):
+		case b.isIntact(now) || f.hasComparableIndex(b):
 			keep--
 		}
 		return false
@@ -446,10 +449,10 @@ func (f *backupFolder) prune(ctx context.Context, plan BackupPlan, now time.Time
 }
 
 // statusNotes describes the backups that an operator might wrongly assume to be good or to have been deleted.
-func (f *backupFolder) notes(now time.Time) (notes []string) {
+func (f *backupFolder) statusNotes(now time.Time) (notes []string) {
 	var bad []string
 	for _, b := range f.files {
-		if why := b.fault(now); why != "" {
+		if why := b.problem(now); why != "" {
 			bad = append(bad, fmt.Sprintf("%s does not count: %s", f.path(b.name), why))
 		}
 	}
@@ -472,7 +475,7 @@ func (f *backupFolder) newestFirst(a, b *backupFile) int {
 	case b.prefix:
 		byCluster = 1
 	}
-	return cmp.Or(b.at.Compare(a.at), byCluster)
+	return cmp.Or(b.nameTime.Compare(a.nameTime), byCluster)
 }
 
 func andMore(n int) string { return cli.Either(n == 0, "", fmt.Sprintf(" (and %d more)", n)) }
@@ -505,7 +508,7 @@ func (d backupDirectory) readHead(ctx context.Context, info fs.FileInfo) (backup
 		return backup.Head{}, err
 	}
 	defer file.Close()
-	return backup.ReadHead(interruptible{ctx, file}, info.Size())
+	return backup.ReadHead(interruptibleReader{ctx, file}, info.Size())
 }
 
 func (d backupDirectory) rename(_ context.Context, info fs.FileInfo, to string) error {

@@ -20,14 +20,14 @@ import (
 // backupAccess holds the keys, credentials and options with which a command reads backups. It is stored in the
 // command's context, because any attachment source may turn out to be a backup.
 type backupAccess struct {
-	identities backupcrypt.Identities
-	data       string // directory with the bucket credentials; empty for the environment
+	identities     backupcrypt.Identities
+	credentialsDir string // directory with the bucket credentials; empty for the environment
 	// salvageDir is where the intact prefix of a truncated encrypted backup is decrypted. If it is empty, such a backup
 	// is rejected.
-	salvageIn string
+	salvageDir string
 
-	stdin           io.Reader // standard input, positioned after any keys
-	server, scratch string    // --data and --scratch, for spooling a piped backup
+	stdin            io.Reader // standard input, positioned after any keys
+	dataDir, scratch string    // --data and --scratch, for spooling a piped backup
 }
 
 type backupAccessKey struct{}
@@ -60,7 +60,7 @@ func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
 		if backups > 1 {
 			return cli.Usage("only one backup can come from standard input")
 		}
-		a := backupAccess{stdin: std.In, server: flag("data"), scratch: flag("scratch")}
+		a := backupAccess{stdin: std.In, dataDir: flag("data"), scratch: flag("scratch")}
 		keysFrom := std
 		if hasKeys && backups > 0 {
 			var err error
@@ -69,10 +69,10 @@ func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
 			}
 		}
 		if !bucket.InEnvironment() {
-			a.data = flag("data")
+			a.credentialsDir = flag("data")
 		}
 		if flag("damaged") == "true" || flag("without-files") == "true" {
-			a.salvageIn = TempDir(flag("scratch"))
+			a.salvageDir = TempDir(flag("scratch"))
 		}
 		for _, file := range *files {
 			keys, err := readIdentities(file, keysFrom)
@@ -171,8 +171,8 @@ func openDecrypted(ctx context.Context, f *os.File, name string) (*io.SectionRea
 	}
 	remedy := "nothing was changed. Copy it again"
 	if stream, unreadable := a.identities.Decrypt(f); unreadable == nil {
-		if a.salvageIn != "" {
-			return keepIntactStart(ctx, stream, a.salvageIn, info.Size())
+		if a.salvageDir != "" {
+			return spoolIntactPrefix(ctx, stream, a.salvageDir, info.Size())
 		}
 		remedy += "; if there is no better one, restore it with --damaged"
 	}
@@ -180,7 +180,7 @@ func openDecrypted(ctx context.Context, f *os.File, name string) (*io.SectionRea
 }
 
 // spoolIntactPrefix copies a stream, up to the point where it is corrupt, to an unlinked temporary file.
-func keepIntactStart(
+func spoolIntactPrefix(
 	ctx context.Context, stream io.Reader, dir string, size int64,
 ) (*io.SectionReader, *os.File, error) {
 	f, err := os.CreateTemp(dir, ".parley-scratch-")

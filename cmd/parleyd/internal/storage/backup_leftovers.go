@@ -23,29 +23,30 @@ import (
 // A leftoverBackup is a backup that an operator may assume to be gone, but that still contains data erased since.
 // parleyd status reports it, and parleyd backup delete removes it. Servers never delete one automatically, because it
 // may hold the only copy of some data.
-type leftover struct {
-	kind  *leftoverKind
-	name  string
-	plain bool // unencrypted, although new backups are encrypted
+type leftoverBackup struct {
+	kind          *leftoverKind
+	name          string
+	isUnencrypted bool // unencrypted, although new backups are encrypted
 }
 
-type leftoverKind struct{ flag, what string }
+type leftoverKind struct{ flag, description string }
 
 var (
-	ofRemovedServer = &leftoverKind{"removed-servers", "backups of servers that were removed or replaced"}
-	inFormerFolder  = &leftoverKind{"former-folders", "backups in a folder that this server no longer uses"}
-	ofOtherHistory  = &leftoverKind{"before-restore", "backups from before a restore, recover or rollback"}
-	renamed         = &leftoverKind{"renamed", "backups that were renamed or made by hand"}
-	unchecked       = &leftoverKind{"unchecked", "encrypted backups without a valid manifest"}
-	unencrypted     = &leftoverKind{"unencrypted", "backups from before backup-recipient was set"}
+	leftoverRemovedServer = &leftoverKind{"removed-servers", "backups of servers that were removed or replaced"}
+	leftoverFormerFolder  = &leftoverKind{"former-folders", "backups in a folder that this server no longer uses"}
+	leftoverBeforeRestore = &leftoverKind{"before-restore", "backups from before a restore, recover or rollback"}
+	leftoverRenamed       = &leftoverKind{"renamed", "backups that were renamed or made by hand"}
+	leftoverUnchecked     = &leftoverKind{"unchecked", "encrypted backups without a valid manifest"}
+	leftoverUnencrypted   = &leftoverKind{"unencrypted", "backups from before backup-recipient was set"}
 
-	leftoverKinds = []*leftoverKind{ofRemovedServer, inFormerFolder, ofOtherHistory, renamed, unchecked, unencrypted}
+	leftoverKinds = []*leftoverKind{leftoverRemovedServer, leftoverFormerFolder, leftoverBeforeRestore,
+		leftoverRenamed, leftoverUnchecked, leftoverUnencrypted}
 )
 
 // removedServers returns a predicate for names that start with the prefix of a server that was removed from the
 // cluster.
 func (f *backupFolder) removedServers() func(name string) bool {
-	home, unknown := realnet.LoadHome(f.data) // reload, because f.home has the membership at startup
+	home, unknown := realnet.LoadHome(f.dataDir) // reload, because f.home has the membership at startup
 	return func(name string) bool {
 		rest, ours := strings.CutPrefix(name, clusterPrefix(f.home))
 		node, _, _ := strings.Cut(rest, "-")
@@ -59,60 +60,60 @@ func (f *backupFolder) removedServers() func(name string) bool {
 // encrypted.
 func (f *backupFolder) findLeftovers(ctx context.Context, encrypts bool) {
 	f.leftovers = nil
-	spared := f.spared()
+	spared := f.protectedPrefixes()
 	removed := f.removedServers()
-	known := f.plain
-	f.plain = map[string]bool{}
+	known := f.isUnencrypted
+	f.isUnencrypted = map[string]bool{}
 	isPlain := func(name string) bool {
 		if plain, asked := known[name]; asked {
-			f.plain[name] = plain
-		} else if is, err := f.shared().IsEncrypted(ctx, name); err == nil {
-			f.plain[name] = !is
+			f.isUnencrypted[name] = plain
+		} else if is, err := f.attachmentFolder().IsEncrypted(ctx, name); err == nil {
+			f.isUnencrypted[name] = !is
 		}
-		return f.plain[name]
+		return f.isUnencrypted[name]
 	}
 	for _, name := range f.names {
 		var kind *leftoverKind
 		switch b := f.find(name); {
 		case slices.Contains(f.inherited, name) || (b != nil && spared[b.prefix]):
-			kind = ofOtherHistory
+			kind = leftoverBeforeRestore
 		case removed(name):
-			kind = ofRemovedServer
-		case !backupName.MatchString(strings.Replace(name, lostFuture, ".backup", 1)):
-			kind = renamed
+			kind = leftoverRemovedServer
+		case !backupName.MatchString(strings.Replace(name, preRollbackSuffix, ".backup", 1)):
+			kind = leftoverRenamed
 		case b == nil: // pruned by the server that wrote it
-		case f.former:
-			kind = inFormerFolder
-		case errors.Is(b.bad, backupfiles.ErrNoManifest):
-			kind = unchecked
+		case f.isFormer:
+			kind = leftoverFormerFolder
+		case errors.Is(b.readErr, backupfiles.ErrNoManifest):
+			kind = leftoverUnchecked
 		case encrypts && !b.foreign && isPlain(name):
-			kind = unencrypted
+			kind = leftoverUnencrypted
 		}
 		if kind != nil {
-			f.leftovers = append(f.leftovers, leftover{kind, name, encrypts && isPlain(name)})
+			f.leftovers = append(f.leftovers, leftoverBackup{kind, name, encrypts && isPlain(name)})
 		}
 	}
-	if f.former && len(f.names) == 0 && f.shared().HasFiles(ctx) {
-		f.leftovers = append(f.leftovers, leftover{kind: inFormerFolder, name: backupfiles.FolderName})
+	if f.isFormer && len(f.names) == 0 && f.attachmentFolder().HasFiles(ctx) {
+		f.leftovers = append(f.leftovers, leftoverBackup{kind: leftoverFormerFolder, name: backupfiles.FolderName})
 	}
 }
 
 // leftoverNotes returns one status note for each kind of leftover in the folder.
 func (f *backupFolder) leftoverNotes() (notes []string) {
 	for _, kind := range leftoverKinds {
-		list := slices.DeleteFunc(slices.Clone(f.leftovers), func(l leftover) bool { return l.kind != kind })
+		list := slices.DeleteFunc(slices.Clone(f.leftovers), func(l leftoverBackup) bool { return l.kind != kind })
 		if len(list) == 0 {
 			continue
 		}
 		names := f.path(list[0].name) + andMore(len(list)-1)
-		text := fmt.Sprintf("no schedule prunes the %s, so they keep what is erased: %s", kind.what, names)
-		if kind == unencrypted {
+		text := fmt.Sprintf("no schedule prunes the %s, so they keep what is erased: %s", kind.description, names)
+		if kind == leftoverUnencrypted {
 			text = "unencrypted backups remain until they are pruned: " + names
-		} else if plain := slices.DeleteFunc(list, func(l leftover) bool { return !l.plain }); len(plain) > 0 {
+		} else if plain := slices.DeleteFunc(list, func(l leftoverBackup) bool { return !l.isUnencrypted }); len(plain) > 0 {
 			text += fmt.Sprintf(", %d of them unencrypted", len(plain))
 		}
 		notes = append(notes,
-			text+". To list and delete them:  "+cli.DirOf(f.data).Command("parleyd backup delete")+" --"+kind.flag)
+			text+". To list and delete them:  "+cli.DirOf(f.dataDir).Command("parleyd backup delete")+" --"+kind.flag)
 	}
 	return notes
 }
@@ -121,13 +122,13 @@ func (f *backupFolder) leftoverNotes() (notes []string) {
 // server used to write backups to.
 const formerFoldersFile = "former-backup-folders"
 
-func recallFormerFolders(data string) []string {
+func loadFormerFolders(data string) []string {
 	text, _ := os.ReadFile(filepath.Join(data, formerFoldersFile)) // most servers have no such file
 	return strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' || r == '\ufeff' })
 }
 
-func rememberFormerFolder(data, dir string) error {
-	dirs := recallFormerFolders(data)
+func saveFormerFolder(data, dir string) error {
+	dirs := loadFormerFolders(data)
 	// Don't record the default folder, which is always checked and moves with the data directory.
 	if slices.Contains(dirs, dir) || dir == defaultBackupFolder(data) {
 		return nil
@@ -145,7 +146,7 @@ func formerFolders(
 	if plan.Dir != "" && plan.last == "" {
 		return nil, nil
 	}
-	for i, dir := range append([]string{defaultBackupFolder(data)}, recallFormerFolders(data)...) {
+	for i, dir := range append([]string{defaultBackupFolder(data)}, loadFormerFolders(data)...) {
 		if dir == plan.Dir {
 			continue
 		}
@@ -154,7 +155,7 @@ func formerFolders(
 			if i > 0 && !errors.Is(err, fs.ErrNotExist) {
 				unlisted = append(unlisted,
 					fmt.Sprintf("%s may still hold old backups: %v. If they are gone, delete its line in %s",
-						dir, err, filepath.Join(f.data, formerFoldersFile)))
+						dir, err, filepath.Join(f.dataDir, formerFoldersFile)))
 			}
 			continue
 		}
@@ -165,7 +166,7 @@ func formerFolders(
 		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) { // the plan's folder under another path
 			continue
 		}
-		f.former = true
+		f.isFormer = true
 		f.findLeftovers(ctx, plan.recipient != "")
 		folders = append(folders, f)
 	}
@@ -201,7 +202,7 @@ func (s *Schedule) watchFormerFolders(ctx context.Context, data string) {
 		case <-ctx.Done():
 			return
 		}
-		plan, damaged := recallPlan(data, nil)
+		plan, damaged := loadPlan(data, nil)
 		if damaged != nil || (plan == lookedWith && time.Now().Before(lookAt)) {
 			continue
 		}
@@ -214,8 +215,8 @@ func (s *Schedule) watchFormerFolders(ctx context.Context, data string) {
 		}
 		s.leftovers.Store(&notes)
 		lookedWith = plan
-		if slices.ContainsFunc(recallFormerFolders(data), bucket.IsURL) {
-			lookAt = time.Now().Add(listBucket)
+		if slices.ContainsFunc(loadFormerFolders(data), bucket.IsURL) {
+			lookAt = time.Now().Add(bucketScanInterval)
 		}
 	}
 }

@@ -27,7 +27,7 @@ const someKey = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 
 // encrypt starts the server again with a recipient. Its backups name files, of which nobody has a copy.
 func (n *nights) encrypt(index uint64, files ...chat.File) {
-	n.start(n.data, setup.Remembered{clusterRecipient: someKey})
+	n.start(n.data, setup.Remembered{clusterRecipientKey: someKey})
 	n.create = func(ctx context.Context, _ string) error {
 		n.tries++
 		c := creation{data: n.data, recipients: n.recipients}
@@ -36,11 +36,12 @@ func (n *nights) encrypt(index uint64, files ...chat.File) {
 			Head: backup.Head{Cluster: hex.EncodeToString(n.home.Cluster[:]), Node: "n1", Taken: n.clock, Index: index},
 		}
 		b.Files = files
-		return c.share(ctx, b, setup.RememberedFile(n.data), n.t.TempDir(), n.folder.shared(), name, func(file string) error {
-			text, err := os.ReadFile(file)
-			n.must(err)
-			return n.folder.Place().Put(ctx, name, int64(len(text)), bytes.NewReader(text))
-		})
+		return c.share(ctx, b, setup.RememberedFile(n.data), n.t.TempDir(), n.folder.attachmentFolder(), name,
+			func(file string) error {
+				text, err := os.ReadFile(file)
+				n.must(err)
+				return n.folder.Place().Put(ctx, name, int64(len(text)), bytes.NewReader(text))
+			})
 	}
 	n.pass(time.Second)
 }
@@ -78,8 +79,8 @@ func TestEncryptedBackupsArePrunedWithoutTheKey(t *testing.T) {
 		n.must(p.Remove(t.Context(), n.plan.last+backupfiles.ManifestSuffix))
 		n.pass(time.Hour, day, day, day, day)
 		n.leftoversAre("before-restore unchecked")
-		if len(n.folder.names) != n.plan.keep+2 || len(n.folder.manifests) != n.plan.keep+1 {
-			t.Errorf("left are %q, and the manifests %v", n.folder.names, n.folder.manifests)
+		if len(n.folder.names) != n.plan.keep+2 || len(n.folder.manifestSizes) != n.plan.keep+1 {
+			t.Errorf("left are %q, and the manifests %v", n.folder.names, n.folder.manifestSizes)
 		}
 	}
 }
@@ -89,7 +90,7 @@ func TestBackupWithoutItsFilesIsNotGood(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
 	n.encrypt(10, chat.File{ID: 1, Size: 1, State: chat.FileStored})
-	n.free = func(string) (int64, bool) { return 2*serverRoom + 1000, true }
+	n.freeSpace = func(string) (int64, bool) { return 2*minServerFreeBytes + 1000, true }
 	n.pass(day, day, day, time.Hour, time.Hour)
 	n.shows(-1, "the chat needs the room that is left there. Make room, or start the server once with --backups",
 		"it lacks 1 file")
@@ -134,7 +135,7 @@ func TestFormerFolderIsNotThePresentOne(t *testing.T) {
 	n := newNights(t)
 	link := filepath.Join(t.TempDir(), "link")
 	n.must(os.Symlink(n.dir, link))
-	n.must(rememberFormerFolder(n.data, n.dir))
+	n.must(saveFormerFolder(n.data, n.dir))
 	for dir, want := range map[string]int{link: 0, t.TempDir(): 1} {
 		n.start(n.data, setup.Remembered{"backups": dir})
 		n.pass(day)
@@ -150,7 +151,7 @@ func TestFormerFolderWithABackupOfTheSameSecond(t *testing.T) {
 	t.Parallel()
 	for _, n := range []*nights{newNights(t), newBucketNights(t).nights} {
 		former := t.TempDir()
-		n.must(rememberFormerFolder(n.data, former))
+		n.must(saveFormerFolder(n.data, former))
 		n.write(filepath.Join(former, n.plan.last), n.home, n.clock, 4711)
 		if folders, _ := formerFolders(t.Context(), n.data, n.home, n.plan); len(folders) != 1 ||
 			len(folders[0].leftovers) != 1 {
@@ -169,8 +170,8 @@ func TestDeleteSparesFilesOfOthers(t *testing.T) {
 	n.must(err)
 	home := realnet.Home{Birth: birth, ID: 1}
 	n.must(realnet.CreateHome(data, home, func(string, *realnet.Home) error { return nil }))
-	n.must(setup.Remember(data, setup.Remembered{"backups": setup.Off, clusterRecipient: someKey}))
-	n.must(rememberFormerFolder(data, n.dir))
+	n.must(setup.Remember(data, setup.Remembered{"backups": setup.Off, clusterRecipientKey: someKey}))
+	n.must(saveFormerFolder(data, n.dir))
 	n.write(filepath.Join(n.dir, "ours.backup"), &home, n.clock, 1)
 	n.write(filepath.Join(n.dir, "theirs.backup"), homeOf(2, 1), n.clock, 1)
 	n.must(os.WriteFile(filepath.Join(n.dir, "postgres.backup"), []byte("PGDMP and a database"), 0o600))

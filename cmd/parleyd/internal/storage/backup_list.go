@@ -36,7 +36,7 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]l
 	}
 	remembered, unread := setup.Recall(data)
 	dirs := []string{remembered["backups"], remembered["last-backup-folder"], defaultBackupFolder(data)}
-	dirs = append(dirs, recallFormerFolders(data)...)
+	dirs = append(dirs, loadFormerFolders(data)...)
 	var found []listedBackup
 	for i, dir := range dirs {
 		if dir == "" || dir == setup.Off || slices.Contains(dirs[:i], dir) {
@@ -143,7 +143,7 @@ The backups are not checked. To check them, run parleyd backup schedule.`,
 func printBackups(std cli.Stdio, list []listedBackup, asJSON bool) error {
 	views := []backupView{}
 	for _, b := range list {
-		taken, _ := time.Parse(backupTime, b.date) // generated names always have a valid date
+		taken, _ := time.Parse(backupTimeLayout, b.date) // generated names always have a valid date
 		views = append(views, backupView{b.name, b.path(), taken, b.index, b.size})
 	}
 	if asJSON {

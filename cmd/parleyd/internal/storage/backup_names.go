@@ -21,13 +21,13 @@ func locateBackup(ctx context.Context, name string) (context.Context, string) {
 	}
 	access := accessOf(ctx)
 	usual, _ := cli.ServerDirs() // if nothing is found, the hint leads to backup list, which explains why
-	for _, data := range append([]string{access.server}, usual...) {
+	for _, data := range append([]string{access.dataDir}, usual...) {
 		found, err := findScheduled(ctx, io.Discard, data, name)
 		if err != nil {
 			continue
 		}
 		if bucket.IsURL(found.path()) {
-			access.data = data
+			access.credentialsDir = data
 		}
 		return context.WithValue(ctx, backupAccessKey{}, access), found.path()
 	}
@@ -35,7 +35,7 @@ func locateBackup(ctx context.Context, name string) (context.Context, string) {
 }
 
 // addNotFoundHint adds a hint to the error for a scheduled backup that locateBackup did not find.
-func explainUnopened(file string, err error) error {
+func addNotFoundHint(file string, err error) error {
 	if !errors.Is(err, fs.ErrNotExist) || !backupName.MatchString(file) {
 		return err
 	}

@@ -22,7 +22,7 @@ func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(),
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, nil, explainUnopened(file, err)
+		return nil, nil, addNotFoundHint(file, err)
 	}
 	return readBackup(ctx, f, name)
 }
@@ -33,7 +33,7 @@ func openAnyBackup(ctx context.Context, file, scratch string) (*backup.Backup, f
 		return openBackup(ctx, file, file)
 	}
 	a := accessOf(ctx)
-	f, err := Spool{Places: []string{TempDir(scratch)}, Data: a.server}.Keep(ctx, file, a.stdin)
+	f, err := Spool{Places: []string{TempDir(scratch)}, Data: a.dataDir}.Keep(ctx, file, a.stdin)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -48,7 +48,7 @@ func readBackup(ctx context.Context, f *os.File, name string) (*backup.Backup, f
 	}
 	// The rows are read twice: once for the checksum and once to decode them.
 	defer progress.From(ctx).Start("checking the backup", 2*backup.RowsSize(plain, plain.Size()), progress.Share)()
-	b, err := backup.Read(interruptible{ctx, plain}, plain.Size())
+	b, err := backup.Read(interruptibleReader{ctx, plain}, plain.Size())
 	if err != nil {
 		return nil, nil,
 			errors.Join(cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err), "nothing was changed"), f.Close())

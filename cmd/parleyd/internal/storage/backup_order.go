@@ -19,17 +19,17 @@ import (
 // backwards: see BackupPlan.futureDated.
 
 // hasComparableIndex reports whether b is a verified backup of the current cluster, regardless of its date.
-func (f *backupFolder) isInLog(b *backupFile) bool {
-	return b.prefix == f.prefix && b.bad == nil && !b.readAt.IsZero()
+func (f *backupFolder) hasComparableIndex(b *backupFile) bool {
+	return b.prefix == f.prefix && b.readErr == nil && !b.readAt.IsZero()
 }
 
-func (p BackupPlan) isAhead(b *backupFile) bool { return strings.Contains(p.ahead, b.name) }
+func (p BackupPlan) isFutureDated(b *backupFile) bool { return strings.Contains(p.futureDated, b.name) }
 
 // futureDatedNames returns the new value of plan.futureDated, after plan.last has been created.
-func (f *backupFolder) datedAhead(plan BackupPlan) string {
+func (f *backupFolder) futureDatedNames(plan BackupPlan) string {
 	var names []string
 	for _, b := range f.files {
-		if b.prefix == f.prefix && (b.name > plan.last || plan.isAhead(b)) {
+		if b.prefix == f.prefix && (b.name > plan.last || plan.isFutureDated(b)) {
 			names = append(names, b.name)
 		}
 	}
@@ -38,15 +38,15 @@ func (f *backupFolder) datedAhead(plan BackupPlan) string {
 
 // renamePreRollback adds preRollbackSuffix to each backup whose log index is higher than that of a later backup. The
 // log will eventually pass that index again, after which only the name protects the backup from pruning.
-func (f *backupFolder) setAsideLostFuture(ctx context.Context, plan BackupPlan) (err error) {
+func (f *backupFolder) renamePreRollback(ctx context.Context, plan BackupPlan) (err error) {
 	lowest := f.find(plan.last).head.Index
 	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
 		switch {
-		case !f.isInLog(b):
+		case !f.hasComparableIndex(b):
 		case b.head.Index > lowest:
-			err = errors.Join(err, f.move(ctx, b, strings.TrimSuffix(b.name, ".backup")+lostFuture))
+			err = errors.Join(err, f.move(ctx, b, strings.TrimSuffix(b.name, ".backup")+preRollbackSuffix))
 			return true
-		case !plan.isAhead(b):
+		case !plan.isFutureDated(b):
 			lowest = b.head.Index
 		}
 		return false
@@ -56,14 +56,14 @@ func (f *backupFolder) setAsideLostFuture(ctx context.Context, plan BackupPlan) 
 
 // sortByLogIndex sorts the backups by descending log index. For equal indexes, a backup with a trusted date comes
 // first.
-func (f *backupFolder) orderByLog(plan BackupPlan) {
-	sortAmong(f.files, f.isInLog, func(a, b *backupFile) int {
-		return cmp.Or(cmp.Compare(b.head.Index, a.head.Index), falseFirst(plan.isAhead(a), plan.isAhead(b)))
+func (f *backupFolder) sortByLogIndex(plan BackupPlan) {
+	sortSubset(f.files, f.hasComparableIndex, func(a, b *backupFile) int {
+		return cmp.Or(cmp.Compare(b.head.Index, a.head.Index), falseFirst(plan.isFutureDated(a), plan.isFutureDated(b)))
 	})
 }
 
 // sortSubset stably sorts the elements for which chosen is true, and leaves the others in place.
-func sortAmong[T any](list []T, chosen func(T) bool, compare func(a, b T) int) {
+func sortSubset[T any](list []T, chosen func(T) bool, compare func(a, b T) int) {
 	sorted := slices.DeleteFunc(slices.Clone(list), func(e T) bool { return !chosen(e) })
 	slices.SortStableFunc(sorted, compare)
 	for i, e := range list {
@@ -97,7 +97,7 @@ func (b listedBackup) path() string { return b.folder.path(b.name) }
 func (b listedBackup) dir() string { return b.folder.path("") }
 
 func (b listedBackup) isInFuture() bool {
-	return b.date > time.Now().Add(time.Minute).UTC().Format(backupTime) // allow for clock skew
+	return b.date > time.Now().Add(time.Minute).UTC().Format(backupTimeLayout) // allow for clock skew
 }
 
 func listBackups(ctx context.Context, folder backupStorage) (found []listedBackup, err error) {
@@ -127,7 +127,7 @@ func sortNewestFirst(found []listedBackup) {
 	}
 	for cluster := range clusters {
 		inLog := func(b listedBackup) bool { return b.cluster == cluster && b.index != 0 }
-		sortAmong(found, inLog, func(a, b listedBackup) int { return cmp.Compare(b.index, a.index) })
+		sortSubset(found, inLog, func(a, b listedBackup) int { return cmp.Compare(b.index, a.index) })
 	}
 }
 

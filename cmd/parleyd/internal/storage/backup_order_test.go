@@ -55,7 +55,7 @@ func TestRollbackWithItsClockKeepsTheBackup(t *testing.T) {
 	for i := range raft.Index(4) {
 		n.backUpAfter(day, 400+i)
 	}
-	n.has(strings.TrimSuffix(only, ".backup") + lostFuture)
+	n.has(strings.TrimSuffix(only, ".backup") + preRollbackSuffix)
 }
 
 // Whoever names a folder sees the backup that holds most first, whatever the dates are.

@@ -21,7 +21,7 @@ import (
 )
 
 // restoreFlags holds the flags of parleyd backup restore.
-type restoration struct {
+type restoreFlags struct {
 	setup.Founder
 	scratch      string
 	sources      []string // additional attachment sources
@@ -30,7 +30,7 @@ type restoration struct {
 }
 
 func newBackupRestore(io cli.Stdio) *cobra.Command {
-	var f restoration
+	var f restoreFlags
 	cmd := &cobra.Command{
 		Use:   "restore FILE --name n1 --peers n1=HOST:PORT",
 		Short: "Restore a backup into a new cluster",
@@ -67,7 +67,7 @@ corrupt attachments are listed, and everything else is restored.`,
 	return cmd
 }
 
-func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string) error {
+func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoreFlags, file string) error {
 	if file == "-" && f.Token == "-" {
 		return cli.Usage("the backup and the token cannot both come from standard input")
 	}
@@ -78,7 +78,7 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 	cmd.SetContext(ctx)
 	return withBackup(cmd.Context(), file, f.scratch, func(b *backup.Backup) error {
 		if b.Contents == backup.CutShort && !f.damaged && !f.withoutFiles {
-			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errCutShort),
+			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errTruncatedBackup),
 				"nothing was changed. Copy it again; if there is no better one, add --damaged")
 		}
 		from, err := backupSources(cmd.Context(), file, b, f.sources)
@@ -108,10 +108,10 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoration, file string
 						"restore never touches existing data, and nothing was changed; choose another --data, or move the data away yourself")
 				}
 				fmt.Fprintf(io.Err, "restored index %d of %s\n", b.Head.Index, file)
-				reportErasedSince(io.Err, dir, b)
-				reportAccessSince(io.Err, dir, b)
+				warnErasuresUndone(io.Err, dir, b)
+				warnAccessRestored(io.Err, dir, b)
 				if f.withoutFiles {
-					reportLeftOut(io.Err, dir, b)
+					reportSkippedFiles(io.Err, dir, b)
 				}
 				reportRestored(io.Err, dir, b, files)
 				if h.Settings.BackupEverySec == 0 {
@@ -159,7 +159,7 @@ func reportNextBackups(ctx context.Context, w io.Writer, file string, b *backup.
 
 // warnErasuresUndone warns that a restore brings back erased data. The warning is unconditional, because a backup can't
 // know what was erased after it.
-func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
+func warnErasuresUndone(w io.Writer, dir string, b *backup.Backup) {
 	fmt.Fprintf(w,
 		"warning: this brings back all that was erased after %s: messages that were taken back, edited or removed,\n"+
 			"deleted rooms, and erased accounts. Erase them again; see docs/operating/erasure.md\n",
@@ -171,7 +171,7 @@ func reportErasedSince(w io.Writer, dir string, b *backup.Backup) {
 }
 
 // warnAccessRestored warns that a restore brings back revoked access, and lists the secrets that must be entered again.
-func reportAccessSince(w io.Writer, dir string, b *backup.Backup) {
+func warnAccessRestored(w io.Writer, dir string, b *backup.Backup) {
 	fmt.Fprintf(w, "warning: whoever was shut out since then is back, with the roles, passwords, devices and tokens of that time. Repeat each\n"+
 		"offboarding, suspension, sign-out and revocation as soon as the server runs. This shows the accounts: %s\n",
 		cli.DirOf(dir).Command("parleyd user list"))

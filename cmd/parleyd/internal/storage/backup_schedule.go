@@ -33,19 +33,19 @@ type BackupPlan struct {
 
 	recipient string // the backup-recipient setting; empty for no encryption
 
-	own, cluster backupChoice
-	formerDir    string // fromFlags.dir before this start; kept while the new folder fails
+	fromFlags, fromCluster scheduleSettings
+	formerDir              string // fromFlags.dir before this start; kept while the new folder fails
 
 	// last and lastMountPoint are persisted, so that a lost backup or unmounted disk is detected even after a restart.
-	last  string // name of the latest backup
-	mount string // mount point of the disk that holds it
+	last           string // name of the latest backup
+	lastMountPoint string // mount point of the disk that holds it
 
-	ahead string // space-separated backups dated later than one created after them
+	futureDated string // space-separated backups dated later than one created after them
 }
 
 // scheduleSettings is the schedule requested by a server or its cluster, in command-line syntax. An empty field is
 // unset.
-type backupChoice struct{ dir, every, keep string }
+type scheduleSettings struct{ dir, every, keep string }
 
 var defaultPlan = BackupPlan{every: realnet.Lifetime(24 * time.Hour), keep: chat.DefaultBackupKeep}
 
@@ -58,10 +58,10 @@ func defaultBackupFolder(data string) string {
 	return cli.Either(cli.DirOf(data).Service, cli.ServiceBackups, filepath.Join(data, "backups"))
 }
 
-const clusterRecipient = "cluster-backup-recipient"
+const clusterRecipientKey = "cluster-backup-recipient"
 
 // clusterScheduleSettings converts the cluster's backup settings into changes for loadPlan.
-func clusterBackups(s chat.Settings) setup.Remembered {
+func clusterScheduleSettings(s chat.Settings) setup.Remembered {
 	return setup.Remembered{
 		"cluster-backup-every": cli.Either(s.BackupEverySec == 0, "", fmt.Sprint(s.BackupEverySec, "s")),
 		"cluster-backup-keep":  cli.Either(s.BackupKeep == 0, "", fmt.Sprint(s.BackupKeep)),
@@ -69,36 +69,36 @@ func clusterBackups(s chat.Settings) setup.Remembered {
 }
 
 // loadPlan returns the server's plan, computed from its remembered settings with changes applied.
-func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
+func loadPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 	old, err := setup.Recall(data)
 	r := old.With(changes)
 	p := defaultPlan
-	p.own = backupChoice{r["backups"], r["backup-every"], r["backup-keep"]}
+	p.fromFlags = scheduleSettings{r["backups"], r["backup-every"], r["backup-keep"]}
 	p.formerDir = old["backups"]
-	p.cluster = backupChoice{every: r["cluster-backup-every"], keep: r["cluster-backup-keep"]}
-	p.recipient = r[clusterRecipient]
+	p.fromCluster = scheduleSettings{every: r["cluster-backup-every"], keep: r["cluster-backup-keep"]}
+	p.recipient = r[clusterRecipientKey]
 	switch {
-	case p.own.dir == setup.Off:
-	case p.own.dir != "":
-		p.Dir = p.own.dir
-	case p.cluster.every != "":
+	case p.fromFlags.dir == setup.Off:
+	case p.fromFlags.dir != "":
+		p.Dir = p.fromFlags.dir
+	case p.fromCluster.every != "":
 		p.Dir = defaultBackupFolder(data)
 	}
 	if p.Dir == cmp.Or(old["last-backup-folder"], old["backups"]) {
 		p.last = old["last-backup"]
-		p.mount = old["backup-mount"]
-		p.ahead = old["backups-ahead"]
+		p.lastMountPoint = old["backup-mount"]
+		p.futureDated = old["backups-ahead"]
 	}
-	if text := cmp.Or(p.own.every, p.cluster.every); text != "" &&
+	if text := cmp.Or(p.fromFlags.every, p.fromCluster.every); text != "" &&
 		(p.every.Set(text) != nil || time.Duration(p.every) < time.Second) {
 		p.every = defaultPlan.every
-		p.own.every = ""
+		p.fromFlags.every = ""
 		err = fmt.Errorf("%s is damaged: backup-every is %q", setup.RememberedFile(data), text)
 	}
-	if text := cmp.Or(p.own.keep, p.cluster.keep); text != "" {
+	if text := cmp.Or(p.fromFlags.keep, p.fromCluster.keep); text != "" {
 		if p.keep, _ = strconv.Atoi(text); p.keep < 1 {
 			p.keep = defaultPlan.keep
-			p.own.keep = ""
+			p.fromFlags.keep = ""
 			err = fmt.Errorf("%s is damaged: backup-keep is %q", setup.RememberedFile(data), text)
 		}
 	}
@@ -112,21 +112,22 @@ func recallPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 
 func (p BackupPlan) save(data string) error {
 	return setup.Remember(data, setup.Remembered{
-		"backups": p.own.dir, "backup-every": p.own.every, "backup-keep": p.own.keep,
-		"cluster-backup-every": p.cluster.every, "cluster-backup-keep": p.cluster.keep, clusterRecipient: p.recipient,
-		"last-backup": p.last, "last-backup-folder": cli.Either(p.last == "", "", p.Dir), "backup-mount": p.mount,
-		"backups-ahead": p.ahead,
+		"backups": p.fromFlags.dir, "backup-every": p.fromFlags.every, "backup-keep": p.fromFlags.keep,
+		"cluster-backup-every": p.fromCluster.every, "cluster-backup-keep": p.fromCluster.keep,
+		clusterRecipientKey: p.recipient,
+		"last-backup":       p.last, "last-backup-folder": cli.Either(p.last == "", "", p.Dir), "backup-mount": p.lastMountPoint,
+		"backups-ahead": p.futureDated,
 	})
 }
 
 // origin explains where the plan comes from and how to change it.
 func (p BackupPlan) origin() string {
 	switch {
-	case p.own.dir == setup.Off:
+	case p.fromFlags.dir == setup.Off:
 		return "--backups off is remembered; --backups DIR schedules them, and --backups default follows the cluster"
 	case p.Dir == "":
 		return "--backups DIR schedules them, and parleyd set backup-every 1d does for all servers"
-	case p.own == backupChoice{}:
+	case p.fromFlags == scheduleSettings{}:
 		return "the cluster's settings say so; --backups off ends them here, and parleyd set backup-every off everywhere"
 	}
 	return "this server remembers its flags; --backups off ends them, and --backups default follows the cluster"
@@ -134,52 +135,53 @@ func (p BackupPlan) origin() string {
 
 // Schedule runs the scheduled backups of parleyd serve.
 type Schedule struct {
-	given BackupPlan       // destination for flag parsing
-	flags setup.Remembered // the flags that were passed
+	flagValues   BackupPlan       // destination for flag parsing
+	changedFlags setup.Remembered // the flags that were passed
 	backupState
 	leftovers atomic.Pointer[[]string] // see watchFormerFolders
 }
 
 // AddFlags adds the backup flags to the serve command.
 func (s *Schedule) AddFlags(cmd *cobra.Command) {
-	s.given = defaultPlan
-	cmd.Flags().StringVar(&s.given.Dir, "backups", "",
+	s.flagValues = defaultPlan
+	cmd.Flags().StringVar(&s.flagValues.Dir, "backups", "",
 		"write verified backups to `DIR` (ideally on another disk) or an S3 URL; pass off to disable "+
 			"them, or default to use the cluster settings (remembered)")
-	cmd.Flags().Var(&s.given.every, "backup-every", "time between this server's backups, such as 6h (remembered)")
-	cmd.Flags().IntVar(&s.given.keep, "backup-keep", s.given.keep, "keep the newest `N` scheduled backups (remembered)")
+	cmd.Flags().Var(&s.flagValues.every, "backup-every", "time between this server's backups, such as 6h (remembered)")
+	cmd.Flags().IntVar(&s.flagValues.keep, "backup-keep", s.flagValues.keep,
+		"keep the newest `N` scheduled backups (remembered)")
 }
 
 // Check validates and records the flags that were passed. Each flag overrides only its own part of the plan.
 func (s *Schedule) Check(flags *pflag.FlagSet) error {
-	s.flags = setup.Remembered{}
-	switch dir := s.given.Dir; {
+	s.changedFlags = setup.Remembered{}
+	switch dir := s.flagValues.Dir; {
 	case !flags.Changed("backups"):
 	case dir == setup.Off || dir == "":
-		s.flags["backups"] = setup.Off
+		s.changedFlags["backups"] = setup.Off
 	case dir == setup.Default:
-		s.flags = setup.Remembered{"backups": "", "backup-every": "", "backup-keep": ""}
+		s.changedFlags = setup.Remembered{"backups": "", "backup-every": "", "backup-keep": ""}
 	case bucket.IsURL(dir):
 		at, err := bucket.Parse(dir)
 		if err != nil {
 			return cli.Usage("--backups: %v", err)
 		}
-		s.flags["backups"] = at.String()
+		s.changedFlags["backups"] = at.String()
 	default:
 		whole, err := setup.Absolute(dir)
 		if err != nil {
 			return cli.Usage("--backups: %v", err)
 		}
-		s.flags["backups"] = whole
+		s.changedFlags["backups"] = whole
 	}
 	for _, name := range []string{"backup-every", "backup-keep"} {
 		if flag := flags.Lookup(name); flag.Changed {
-			s.flags[name] = flag.Value.String()
+			s.changedFlags[name] = flag.Value.String()
 		}
 	}
-	if s.given.keep < 1 || time.Duration(s.given.every) < time.Second {
+	if s.flagValues.keep < 1 || time.Duration(s.flagValues.every) < time.Second {
 		return cli.Usage("--backup-keep is %d and --backup-every %v: want at least 1 and 1s",
-			s.given.keep, s.given.every)
+			s.flagValues.keep, s.flagValues.every)
 	}
 	return nil
 }
@@ -189,11 +191,11 @@ func (s *Schedule) Check(flags *pflag.FlagSet) error {
 // flags at every start.
 func (s *Schedule) CheckFolder(data string) error {
 	old, _ := setup.Recall(data)
-	isNew := func(name string) bool { return s.flags[name] != "" && s.flags[name] != old[name] }
+	isNew := func(name string) bool { return s.changedFlags[name] != "" && s.changedFlags[name] != old[name] }
 	if !isNew("backup-every") && !isNew("backup-keep") {
 		return nil
 	}
-	if plan, _ := LastKnownPlan(data, s.flags); plan.Dir == "" { // passing --backups also repairs a corrupt plan
+	if plan, _ := LastKnownPlan(data, s.changedFlags); plan.Dir == "" { // passing --backups also repairs a corrupt plan
 		return cli.Usage("say where backups go: --backups DIR")
 	}
 	return nil
@@ -203,17 +205,17 @@ func (s *Schedule) CheckFolder(data string) error {
 // initial settings.
 func LastKnownPlan(data string, changes setup.Remembered) (BackupPlan, error) {
 	if home, err := realnet.LoadHome(data); err == nil && !cli.Exists(data, "lives") {
-		changes = changes.With(clusterBackups(home.Settings))
+		changes = changes.With(clusterScheduleSettings(home.Settings))
 	}
-	return recallPlan(data, changes)
+	return loadPlan(data, changes)
 }
 
 // Remember persists the flags for the server's first start.
 func (s *Schedule) Remember(data string) error {
-	if err := s.CheckFolder(data); err != nil || len(s.flags) == 0 {
+	if err := s.CheckFolder(data); err != nil || len(s.changedFlags) == 0 {
 		return err
 	}
-	plan, err := LastKnownPlan(data, s.flags)
+	plan, err := LastKnownPlan(data, s.changedFlags)
 	if err != nil {
 		return err
 	}
@@ -227,7 +229,8 @@ func (s *Schedule) Run(ctx context.Context, data string, server *realnet.Server,
 	defer watching.Wait()
 	watching.Go(func() { s.watchFormerFolders(ctx, data) })
 	wanted := func() setup.Remembered {
-		return clusterBackups(server.Settings()).With(setup.Remembered{clusterRecipient: server.BackupRecipient()})
+		return clusterScheduleSettings(server.Settings()).With(
+			setup.Remembered{clusterRecipientKey: server.BackupRecipient()})
 	}
 	for ctx.Err() == nil {
 		cluster := wanted()
@@ -242,7 +245,7 @@ func (s *Schedule) Run(ctx context.Context, data string, server *realnet.Server,
 			_, _ = cli.ReadSettings(planned, data) // the backup itself reports a missing majority
 			endIfChanged()
 		}
-		following.Go(func() { s.follow(planned, data, s.flags.With(cluster), server.Settings, catchUp, log) })
+		following.Go(func() { s.runPlan(planned, data, s.changedFlags.With(cluster), server.Settings, catchUp, log) })
 		for ; planned.Err() == nil; endIfChanged() {
 			select {
 			case <-time.After(time.Second):
@@ -255,17 +258,17 @@ func (s *Schedule) Run(ctx context.Context, data string, server *realnet.Server,
 }
 
 // runPlan runs the scheduler for one plan until ctx is done.
-func (s *Schedule) follow(
+func (s *Schedule) runPlan(
 	ctx context.Context, data string, changes setup.Remembered, settings func() chat.Settings,
 	catchUp func(), log *slog.Logger,
 ) {
-	before, _ := recallPlan(data, nil)
-	plan, err := recallPlan(data, changes)
+	before, _ := loadPlan(data, nil)
+	plan, err := loadPlan(data, changes)
 	home, unknown := realnet.LoadHome(data)
 	_, badKey := parseRecipients(plan.recipient)
 	err = errors.Join(err, unknown, badKey)
 	if before.last != "" && before.Dir != "" && before.Dir != plan.Dir {
-		if err := rememberFormerFolder(data, before.Dir); err != nil {
+		if err := saveFormerFolder(data, before.Dir); err != nil {
 			log.Error("status will not name the backups that stay in this folder", "folder", before.Dir, "err", err)
 		}
 	}
@@ -290,7 +293,7 @@ func (s *Schedule) follow(
 		scheduler := newScheduler(data, home, plan, &s.backupState, log)
 		scheduler.settings = settings
 		// A joining server starts with the cluster's initial settings, so catch up before the first backup.
-		if plan.own.dir == "" && plan.last == "" {
+		if plan.fromFlags.dir == "" && plan.last == "" {
 			scheduler.report()
 			catchUp()
 			if ctx.Err() != nil {
@@ -343,7 +346,7 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 	}
 	if plan.Dir == "" {
 		fmt.Fprintf(io.Out, "%s makes no backups; %s\n",
-			realnet.NodeName(home.ID), cli.DirOf(data).Complete(cli.Either(plan.own.dir == setup.Off,
+			realnet.NodeName(home.ID), cli.DirOf(data).Complete(cli.Either(plan.fromFlags.dir == setup.Off,
 				"it remembers --backups off: start it once with --backups DIR or --backups default",
 				"start it once with --backups DIR, or have all servers make them: parleyd set backup-every 1d")))
 		return nil
@@ -368,10 +371,10 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 		if b.recipients != recipients.Fingerprint() {
 			good += cli.Either(b.recipients == "", ", but unencrypted", ", but encrypted for earlier keys")
 		}
-		if b.lacking.Files > 0 {
+		if b.missingFiles.Files > 0 {
 			remedy = "delete the damaged copies, if any. The next backup copies missing files again; parleyd status says if it has no room for them"
 		}
-		fmt.Fprintf(t, "%s\t%s\n", b.name, cmp.Or(b.fault(now), good))
+		fmt.Fprintf(t, "%s\t%s\n", b.name, cmp.Or(b.problem(now), good))
 	}
 	if err := errors.Join(ctx.Err(), t.Flush()); err != nil {
 		return err

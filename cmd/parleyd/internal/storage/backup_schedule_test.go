@@ -39,7 +39,7 @@ func TestBackupFlagsAreRemembered(t *testing.T) {
 		s.AddFlags(cmd)
 		cmd.SetArgs(append([]string{}, flags...))
 		err := cmd.Execute()
-		plan, damaged := recallPlan(data, nil)
+		plan, damaged := loadPlan(data, nil)
 		if got := fmt.Sprint(
 			cmp.Or(err, damaged), " [", plan.Dir, "] ", plan.every, " ", plan.keep,
 		); !strings.Contains(got, want) {

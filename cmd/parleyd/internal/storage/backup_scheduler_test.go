@@ -53,7 +53,7 @@ func homeOf(cluster byte, id raft.ID) *realnet.Home {
 }
 
 func (n *nights) start(data string, flags setup.Remembered) {
-	plan, err := recallPlan(data, flags)
+	plan, err := loadPlan(data, flags)
 	n.must(err)
 	n.scheduler = newScheduler(data, n.home, plan, &backupState{}, slog.New(slog.NewTextHandler(&n.said, nil)))
 	n.now = func() time.Time { return n.clock }
@@ -317,7 +317,7 @@ func TestBackupOfALostFutureStays(t *testing.T) {
 	n := newNights(t)
 	ahead := n.put(n.home, n.clock.Add(time.Hour), 300)
 	n.pass(day, day, day, day, day, 0)
-	kept := strings.TrimSuffix(ahead, ".backup") + lostFuture
+	kept := strings.TrimSuffix(ahead, ".backup") + preRollbackSuffix
 	n.has(kept)
 	n.shows(0, "", kept)
 }
@@ -329,7 +329,7 @@ func TestFailingFolderIsNotRemembered(t *testing.T) {
 	other := filepath.Join(t.TempDir(), "other")
 	remembers := func(want string) {
 		t.Helper()
-		if plan, err := recallPlan(n.data, nil); plan.Dir != want {
+		if plan, err := loadPlan(n.data, nil); plan.Dir != want {
 			t.Errorf("it remembers %q (%v), want %q", plan.Dir, err, want)
 		}
 	}
@@ -351,9 +351,9 @@ func TestFailingFolderIsNotRemembered(t *testing.T) {
 func TestDefaultFolderLeavesRoomForTheServer(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
-	free := int64(2*serverRoom - 1)
-	n.start(t.TempDir(), clusterBackups(chat.Settings{BackupEverySec: 3600}))
-	n.free = func(string) (int64, bool) { return free, true }
+	free := int64(2*minServerFreeBytes - 1)
+	n.start(t.TempDir(), clusterScheduleSettings(chat.Settings{BackupEverySec: 3600}))
+	n.freeSpace = func(string) (int64, bool) { return free, true }
 	n.pass(time.Second)
 	n.shows(-1, "is on the server's own disk", "")
 	free++

@@ -24,7 +24,7 @@ import (
 // index that the snapshot must reach, or directly from the server's data directory.
 
 // majorityTimeout is how long a server may take to hear from a majority. It is longer than an election.
-const majorityLimit = 5 * time.Second
+const majorityTimeout = 5 * time.Second
 
 const aloneCaveat = "no majority was asked, so another server may have more: back up each one that is left\n"
 
@@ -44,17 +44,17 @@ func (c *creation) fetch(
 		err = realnet.ReadWholeRunning(ctx, c.data, scratch, fromFiles(cli.Either(home.Alone(), "", aloneCaveat)))
 		// A server that keeps writing has a majority, so request the snapshot from it instead.
 		if !errors.Is(err, sqlite.ErrChanging) {
-			return end, c.refuse(err)
+			return end, c.explainReadError(err)
 		}
 	}
-	err = c.ask(ctx, home, take)
+	err = c.requestSnapshot(ctx, home, take)
 	if cli.NoRoomForSnapshot(err) {
 		// A single server's files contain every acknowledged write, and operators want a backup before they erase data
 		// to free space.
 		if home.Alone() {
 			err = realnet.ReadWholeRunning(ctx, c.data, scratch, fromFiles(""))
 			if !errors.Is(err, sqlite.ErrChanging) {
-				return end, c.refuse(err)
+				return end, c.explainReadError(err)
 			}
 		}
 		return "", cli.Fail(cli.ExitNo,
@@ -63,14 +63,14 @@ func (c *creation) fetch(
 	}
 	// A scheduled backup must not lock the store, because the server may be restarting.
 	if errors.Is(err, realnet.ErrNotRunning) && !c.scheduled {
-		err = c.refuse(realnet.ReadWhole(ctx, c.data, scratch, fromFiles(whoHasMore(home))))
+		err = c.explainReadError(realnet.ReadWhole(ctx, c.data, scratch, fromFiles(whoHasMore(home))))
 	}
 	return end, err
 }
 
 // explainReadError adds advice to an error from reading the data directory. A disk-full error is left to the caller,
 // which knows which disk is full.
-func (c *creation) refuse(err error) error {
+func (c *creation) explainReadError(err error) error {
 	if realnet.DiskFull(err) {
 		return err
 	}
@@ -79,17 +79,17 @@ func (c *creation) refuse(err error) error {
 
 // requestSnapshot asks the running server for a snapshot and passes it to take. It gives up as soon as it is clear that
 // the server can't provide one.
-func (c *creation) ask(ctx context.Context, home *realnet.Home, take realnet.TakeSnapshot) error {
+func (c *creation) requestSnapshot(ctx context.Context, home *realnet.Home, take realnet.TakeSnapshot) error {
 	defer ShowSnapshotProgress(ctx, c.data, filepath.Join(c.data, "store"))()
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	ctx, cancel := context.WithTimeoutCause(ctx, status.BackupLimit,
-		c.noAnswer(home, fmt.Sprintf("has not sent the backup within %v", status.BackupLimit)))
+		c.unavailableError(home, fmt.Sprintf("has not sent the backup within %v", status.BackupLimit)))
 	defer cancel()
 	var arriving atomic.Bool
-	watcher.Go(func() { giveUp(c.watch(ctx, home, &arriving)) })
+	watcher.Go(func() { giveUp(c.watchServer(ctx, home, &arriving)) })
 	err := realnet.TakeBackup(ctx, c.data, func(s replica.Snapshot, from io.Reader) error {
 		arriving.Store(true)
 		return take(s, from)
@@ -103,13 +103,13 @@ func (c *creation) ask(ctx context.Context, home *realnet.Home, take realnet.Tak
 // watchServer returns an error once the server can't provide a backup, or nil when ctx is done. A large snapshot can
 // take minutes to start, so silence proves nothing. Instead it probes by reading the settings, which needs a majority
 // just as a backup does.
-func (c *creation) watch(ctx context.Context, home *realnet.Home, arriving *atomic.Bool) error {
+func (c *creation) watchServer(ctx context.Context, home *realnet.Home, arriving *atomic.Bool) error {
 	for told := false; ; {
 		begin := time.Now()
-		probe, cancel := context.WithTimeout(ctx, majorityLimit)
+		probe, cancel := context.WithTimeout(ctx, majorityTimeout)
 		_, err := realnet.ReadSettings(probe, c.data)
 		// Only a slow failure counts, because version 0.1 rejects this request immediately.
-		late := err != nil && time.Since(begin) > majorityLimit/2
+		late := err != nil && time.Since(begin) > majorityTimeout/2
 		<-probe.Done()
 		cancel()
 		if ctx.Err() != nil {
@@ -121,10 +121,10 @@ func (c *creation) watch(ctx context.Context, home *realnet.Home, arriving *atom
 		keys, _ := realnet.ReadKeys(c.data) // on error, any server key is accepted
 		switch v := status.AskOne(ctx, home.Address(home.ID), keys); {
 		case v.Health == "down":
-			return c.noAnswer(home, "runs, but does not answer: is its process stopped, or does its disk hang?")
+			return c.unavailableError(home, "runs, but does not answer: is its process stopped, or does its disk hang?")
 		case arriving.Load():
 		case v.Leader == "":
-			return c.noAnswer(home, "reaches no majority, so it cannot know all that was acknowledged")
+			return c.unavailableError(home, "reaches no majority, so it cannot know all that was acknowledged")
 		case !told && !c.scheduled:
 			told = true
 			fmt.Fprintf(progress.From(ctx).Above(c.err),
@@ -133,7 +133,7 @@ func (c *creation) watch(ctx context.Context, home *realnet.Home, arriving *atom
 	}
 }
 
-func (c *creation) noAnswer(home *realnet.Home, why string) error {
+func (c *creation) unavailableError(home *realnet.Home, why string) error {
 	alone := cli.DirOf(c.data).Command("parleyd backup create " + shell.Path(c.file))
 	if c.scratch != "" {
 		alone += " --scratch " + shell.Path(c.scratch)

@@ -34,7 +34,7 @@ func (c *creation) toBucket(ctx context.Context, io cli.Stdio, home *realnet.Hom
 	}
 	folder, name := at.Split()
 	to := bucket.Open(folder, bucket.CredentialsOf(c.data))
-	shared := backupfiles.Folder{Place: to.Place(), Owner: backupPrefix(home), Recheck: sampleOf}
+	shared := backupfiles.Folder{Place: to.Place(), Owner: backupPrefix(home), Recheck: sampleForRecheck}
 	return c.inServerDirectory(func(work string) error {
 		return c.create(ctx, io, home, work, func(draft string, b *backup.Backup) error {
 			return c.share(ctx, b, draft, work, shared, name, func(file string) error {
@@ -89,13 +89,14 @@ func withBucketBackup(ctx context.Context, url, scratch string, do func(*backup.
 	}
 	folder, name := at.Split()
 	if !strings.HasSuffix(name, ".backup") {
-		return nameABackup(ctx, at, errors.New("the URL names no backup"))
+		return chooseBackupError(ctx, at, errors.New("the URL names no backup"))
 	}
 	return InScratch(ctx, ScratchRemedy, []string{TempDir(scratch)}, func(own string) error {
 		kept := filepath.Join(own, "backup")
-		switch err := downloadBackup(ctx, bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).data)), name, kept); {
+		switch err := downloadBackup(ctx, bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).credentialsDir)),
+			name, kept); {
 		case errors.Is(err, fs.ErrNotExist):
-			return nameABackup(ctx, folder, fmt.Errorf("there is no backup %s", at))
+			return chooseBackupError(ctx, folder, fmt.Errorf("there is no backup %s", at))
 		case err != nil:
 			return err
 		}
@@ -129,8 +130,8 @@ func downloadBackup(ctx context.Context, from *bucket.Bucket, name, file string)
 
 // chooseBackupError returns an error that lists a folder's newest backups. It doesn't pick one automatically, because
 // all servers of the new cluster must restore the same backup.
-func nameABackup(ctx context.Context, folder bucket.Location, why error) error {
-	hint, err := newestBackups(ctx, backupBucket{bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).data))})
+func chooseBackupError(ctx context.Context, folder bucket.Location, why error) error {
+	hint, err := newestBackups(ctx, backupBucket{bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).credentialsDir))})
 	if err != nil {
 		return err
 	}
@@ -157,7 +158,7 @@ func (b backupBucket) entries(ctx context.Context) (list []fs.FileInfo, err erro
 }
 
 // bucketReadError means that a backup could not be downloaded. It doesn't imply that the backup is corrupt.
-type unreadError struct{ error }
+type bucketReadError struct{ error }
 
 func (b backupBucket) readHead(ctx context.Context, info fs.FileInfo) (backup.Head, error) {
 	r := &objectReader{open: func() (io.ReadCloser, error) { return b.Get(ctx, info.Name()) }}
@@ -194,7 +195,7 @@ func (r *objectReader) ReadAt(p []byte, offset int64) (n int, err error) {
 	if r.body == nil || offset < r.offset {
 		r.close()
 		if r.body, err = r.open(); err != nil {
-			return 0, unreadError{err}
+			return 0, bucketReadError{err}
 		}
 	}
 	if _, err = io.CopyN(io.Discard, r.body, offset-r.offset); err == nil {
@@ -208,7 +209,7 @@ func (r *objectReader) ReadAt(p []byte, offset int64) (n int, err error) {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // a dropped connection returns neither error
 		return n, io.EOF
 	}
-	return n, unreadError{err}
+	return n, bucketReadError{err}
 }
 
 func (r *objectReader) close() {

@@ -41,7 +41,7 @@ func newBucketNights(t *testing.T) *bucketNights {
 func (n *bucketNights) startIn(data string) {
 	servertest.GiveCredentials(n.t, data, servertest.BucketSecret)
 	n.start(data, setup.Remembered{"backups": n.s3.URL + "/backups?region=test", "backup-keep": "2"})
-	n.free = func(string) (int64, bool) { return 0, false }
+	n.freeSpace = func(string) (int64, bool) { return 0, false }
 	n.create = func(ctx context.Context, url string) error {
 		at, err := bucket.Parse(url)
 		n.must(err)
@@ -147,7 +147,7 @@ func TestFilesAreFoundByTheURLOfABackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"", "/monday.backup", "/parley-files"} {
-		from := fileSources{data: data}
+		from := fileSources{credentialsDir: data}
 		if err := from.addNamed(t.Context(), []string{s3.URL + "/backups" + name + "?region=test"}); err != nil {
 			t.Fatal(err)
 		}

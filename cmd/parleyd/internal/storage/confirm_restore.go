@@ -39,7 +39,7 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 	if data == "" {
 		return cli.Usage("confirm-restore needs --data DIR")
 	}
-	home, o, err := readOutside(ctx, data)
+	home, o, err := readExternalConfig(ctx, data)
 	if err != nil {
 		return err
 	}
@@ -57,12 +57,12 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 			return nil
 		}
 	}
-	if err := askWhetherReplaces(ctx, io, o, yes, "--yes"); err != nil {
+	if err := promptForReplacement(ctx, io, o, yes, "--yes"); err != nil {
 		return err
 	}
 	// Test the bucket first. Uploads currently go to local disks, and would start to fail after the confirmation.
 	if o.BucketInherited {
-		if err := tryBucket(ctx, data, o.Bucket.Place(), true); err != nil {
+		if err := testBucket(ctx, data, o.Bucket.Place(), true); err != nil {
 			return err
 		}
 	}
@@ -75,7 +75,7 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 
 // promptForReplacement lists the effects of confirming a restore, and fails unless the operator confirms. given is true
 // if the named flag was passed, which skips the prompt.
-func askWhetherReplaces(ctx context.Context, io cli.Stdio, o realnet.Outside, given bool, flag string) error {
+func promptForReplacement(ctx context.Context, io cli.Stdio, o realnet.Outside, given bool, flag string) error {
 	fmt.Fprintln(io.Err, "This cluster was made from another one. Once you confirm that it replaces that one, it")
 	if o.BucketInherited {
 		fmt.Fprintf(io.Err,

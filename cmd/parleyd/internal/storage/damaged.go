@@ -13,17 +13,17 @@ import (
 
 // undetectedLossWarning is printed after the list of missing data. Nothing refers to the rows that it mentions, so
 // their loss can't be detected.
-const checkAfterLoss = "A guest's role, a second factor, company sign-in or backup-recipient can be lost without being listed.\n" +
+const undetectedLossWarning = "A guest's role, a second factor, company sign-in or backup-recipient can be lost without being listed.\n" +
 	"In the new cluster, check them with parleyd user list, parleyd sso and parleyd set.\n"
 
 // missingListPath returns the path of the file that lists what is missing from a backup of a corrupt server.
-func missingFile(file string) string { return file + ".missing.txt" }
+func missingListPath(file string) string { return file + ".missing.txt" }
 
 func (c *creation) mustNotExist(file string) error {
 	if !c.damaged {
 		return nil
 	}
-	return mustNotExist(missingFile(file))
+	return mustNotExist(missingListPath(file))
 }
 
 // salvage passes the intact data of a stopped, corrupt server to take, and stores the list of lost data in c.missing.
@@ -46,10 +46,10 @@ func (c *creation) report(std cli.Stdio, file string) error {
 		return nil
 	}
 	text := "Missing from this backup, or not certain:\n\n- " + strings.Join(c.missing, "\n- ") +
-		"\n\n" + checkAfterLoss
+		"\n\n" + undetectedLossWarning
 	fmt.Fprint(std.Err, text)
 	if file == "-" {
 		return nil
 	}
-	return os.WriteFile(missingFile(file), []byte(text), 0o600)
+	return os.WriteFile(missingListPath(file), []byte(text), 0o600)
 }

@@ -24,9 +24,9 @@ import (
 
 // fileSources is the list of locations in which a command looks for attachments, in the order they were added.
 type fileSources struct {
-	data    string // data directory with bucket credentials; empty for the environment
-	list    backupfiles.Sources
-	closers []func()
+	credentialsDir string // data directory with bucket credentials; empty for the environment
+	list           backupfiles.Sources
+	closers        []func()
 }
 
 func (s *fileSources) close() {
@@ -94,7 +94,7 @@ func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Back
 	case b.Contents != backup.Beside:
 		s.list = append(s.list, backupfiles.InBackup("the backup", b))
 	case bucket.IsURL(file):
-		return s.addBackupBucket(ctx, file, s.data)
+		return s.addBackupBucket(ctx, file, s.credentialsDir)
 	case file != "-":
 		if real, err := filepath.EvalSymlinks(file); err == nil &&
 			!cli.Exists(filepath.Dir(file), backupfiles.FolderName) {
@@ -130,11 +130,11 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) err
 		slices.Reverse(both)
 	}
 	s.list = append(s.list, both...)
-	return mustHaveKey(ctx, at.String(), p)
+	return checkHasKey(ctx, at.String(), p)
 }
 
 // checkHasKey fails early if every backup in p needs a key that was not supplied.
-func mustHaveKey(ctx context.Context, name string, p place.Place) error {
+func checkHasKey(ctx context.Context, name string, p place.Place) error {
 	if err := (backupfiles.Folder{Place: p}).CheckKeys(ctx, accessOf(ctx).identities); err != nil {
 		return keyError(name, err)
 	}
@@ -158,9 +158,9 @@ func (s *fileSources) addNamed(ctx context.Context, names []string) error {
 }
 
 func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
-	data := s.data
+	data := s.credentialsDir
 	if located, path := locateBackup(ctx, name); path != name {
-		data = accessOf(located).data
+		data = accessOf(located).credentialsDir
 		name = path
 	}
 	if bucket.IsURL(name) {
@@ -182,7 +182,7 @@ func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
 		if !cli.Exists(name, backupfiles.FolderName) {
 			return nil
 		}
-		return mustHaveKey(ctx, name, place.Dir(name))
+		return checkHasKey(ctx, name, place.Dir(name))
 	}
 	b, done, err := openAnyBackup(ctx, name, accessOf(ctx).scratch)
 	if err != nil {

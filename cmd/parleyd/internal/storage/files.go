@@ -36,21 +36,21 @@ listed. For storage usage, see parleyd status.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return listFiles(cmd.Context(), io, data, all, asJSON) },
 	}
 	cli.DataFlag(cmd.PersistentFlags(), &data, cli.AnyServer)
-	cmd.Flags().BoolVar(&all, "all", false, fmt.Sprintf("list all attachments instead of the first %d", filesShown))
+	cmd.Flags().BoolVar(&all, "all", false, fmt.Sprintf("list all attachments instead of the first %d", maxFilesShown))
 	cli.JSONFlag(cmd.Flags(), &asJSON).Usage = "print the full list as a JSON object"
 	cmd.AddCommand(newFilesLost(io, &data), newFilesImport(io, &data), newFilesBucket(io, &data))
 	return cmd
 }
 
-const filesShown = 50
+const maxFilesShown = 50
 
 // fileSurvey lists the attachments that are lost or missing from some server, as reported by the running server.
-type survey struct {
+type fileSurvey struct {
 	home *realnet.Home
 	list []replica.SurveyedFile // sorted by ID
 }
 
-func askSurvey(ctx context.Context, data string) (s survey, err error) {
+func fetchFileSurvey(ctx context.Context, data string) (s fileSurvey, err error) {
 	if data == "" {
 		return s, cli.ErrNoData
 	}
@@ -86,7 +86,7 @@ type fileView struct {
 	NotHeard []string    `json:"not_heard"`
 }
 
-func (s survey) views(list []replica.SurveyedFile) []fileView {
+func (s fileSurvey) views(list []replica.SurveyedFile) []fileView {
 	views := []fileView{}
 	members := s.home.Configuration().IDs()
 	for _, f := range list {
@@ -119,7 +119,7 @@ func printFileViews(io cli.Stdio, views []fileView) error {
 }
 
 func listFiles(ctx context.Context, io cli.Stdio, data string, all, asJSON bool) error {
-	s, err := askSurvey(ctx, data)
+	s, err := fetchFileSurvey(ctx, data)
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func listFiles(ctx context.Context, io cli.Stdio, data string, all, asJSON bool)
 	slices.SortStableFunc(views, func(a, b fileView) int { return len(a.HeldBy) - len(b.HeldBy) })
 	shown := views
 	if !all {
-		shown = views[:min(len(views), filesShown)]
+		shown = views[:min(len(views), maxFilesShown)]
 	}
 	if err := printFileViews(io, shown); err != nil {
 		return err
@@ -163,7 +163,7 @@ Users then see these attachments as lost, but nothing is deleted. An attachment 
 again once a majority of servers have it, for example after parleyd files import SOURCE.`,
 		Example: "  parleyd files lost 17 42",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return loseFiles(cmd.Context(), io, *data, args, yes)
+			return markFilesLost(cmd.Context(), io, *data, args, yes)
 		},
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
@@ -185,12 +185,12 @@ func parseFileIDs(args []string) (ids []chat.FileID, err error) {
 	return slices.Compact(ids), nil
 }
 
-func loseFiles(ctx context.Context, io cli.Stdio, data string, args []string, yes bool) error {
+func markFilesLost(ctx context.Context, io cli.Stdio, data string, args []string, yes bool) error {
 	ids, err := parseFileIDs(args)
 	if err != nil {
 		return err
 	}
-	s, err := askSurvey(ctx, data)
+	s, err := fetchFileSurvey(ctx, data)
 	if err != nil {
 		return err
 	}
@@ -232,7 +232,7 @@ func loseFiles(ctx context.Context, io cli.Stdio, data string, args []string, ye
 func confirmLoss(ctx context.Context, io cli.Stdio, n int) error {
 	const effect = "people see these files as lost, no alert reports them, and the cluster may give up the servers that have their last copies"
 	if _, typed := cli.TerminalOf(io); !typed {
-		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: "+effect), "add --yes to do it; "+importRemedy)
+		return cli.Fail(cli.ExitUsage, errors.New("nothing was changed: "+effect), "add --yes to do it; "+filesImportHint)
 	}
 	answer, err := cli.PromptLine(ctx, io, fmt.Sprintf("Warning: %s.\nType lost to give up %s: ",
 		effect, cli.CountOfFiles(int64(n))), false)
@@ -271,13 +271,13 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	if data == "" {
 		return cli.ErrNoData
 	}
-	from := fileSources{data: data}
+	from := fileSources{credentialsDir: data}
 	defer from.close()
 	if err := from.addNamed(ctx, sources); err != nil {
 		return err
 	}
 	runs := adminsocket.IsOpen(ctx, data)
-	wanted, err := lackingIn(ctx, data, scratch, runs)
+	wanted, err := findMissingFiles(ctx, data, scratch, runs)
 	if err != nil {
 		return err
 	}
@@ -303,9 +303,9 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 
 // findMissingFiles returns the attachments, including lost ones, of which the server should have a valid copy but
 // doesn't. runs is true if the server is running.
-func lackingIn(ctx context.Context, data, scratch string, runs bool) (files []chat.File, err error) {
+func findMissingFiles(ctx context.Context, data, scratch string, runs bool) (files []chat.File, err error) {
 	if runs {
-		s, err := askSurvey(ctx, data)
+		s, err := fetchFileSurvey(ctx, data)
 		if err != nil {
 			return nil, err
 		}
@@ -324,6 +324,6 @@ func lackingIn(ctx context.Context, data, scratch string, runs bool) (files []ch
 	if err != nil {
 		return nil, cli.ExplainDataError(data, err)
 	}
-	t, _, err := checkDisk(ctx, data, &rows)
+	t, _, err := verifyLocalFiles(ctx, data, &rows)
 	return missingFiles(t.missing), err
 }

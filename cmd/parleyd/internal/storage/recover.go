@@ -29,7 +29,7 @@ import (
 )
 
 // recoveryReportFile is the file in a recovered data directory that lists what was kept and what is missing.
-const reportName = "recovered.txt"
+const recoveryReportFile = "recovered.txt"
 
 // recovery is one run of parleyd recover, which turns a stopped server into a new single-server cluster.
 type recovery struct {
@@ -98,7 +98,7 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	if err != nil {
 		return cli.ExplainDataError(r.data, err)
 	}
-	report, err := os.ReadFile(filepath.Join(r.data, reportName))
+	report, err := os.ReadFile(filepath.Join(r.data, recoveryReportFile))
 	fmt.Fprintf(std.Out, "%sthe old files are kept in %s\n", cli.ForPod(string(report)), kept)
 	dir := cli.DirOf(r.data)
 	fmt.Fprintf(std.Err, "run it with:  %s\nthen add servers with:  %s\n%s",
@@ -125,20 +125,20 @@ func (r *recovery) create(ctx context.Context, next, scratch string, hold func()
 	if err := r.checkServer(old, address); err != nil {
 		return err
 	}
-	from := fileSources{data: r.data}
+	from := fileSources{credentialsDir: r.data}
 	defer from.close()
 	if err := from.addNamed(ctx, r.sources); err != nil {
 		return err
 	}
 	file := filepath.Join(scratch, "backup")
 	var claim string
-	err = r.read(ctx, scratch, func(w *realnet.Whole) error {
-		answering, err := r.askOthers(ctx, w.Home, realnet.LogEnd(w.Found).Index)
+	err = r.readOldData(ctx, scratch, func(w *realnet.Whole) error {
+		answering, err := r.checkOtherServers(ctx, w.Home, realnet.LogEnd(w.Found).Index)
 		if err := errors.Join(hold(), err); err != nil {
 			return err
 		}
-		r.describe(w)
-		claim = r.claim(w, address, answering)
+		r.describeLogEnd(w)
+		claim = r.recoveryClaim(w, address, answering)
 		defer ShowSnapshotProgress(ctx, r.data, scratch)()
 		return exportBackup(w, old, file)
 	})
@@ -168,7 +168,7 @@ func (r *recovery) build(
 	if err := r.gatherFiles(ctx, b, from); err != nil {
 		return err
 	}
-	if err := r.spareUnnamed(ctx, b, next, home.Epoch); err != nil {
+	if err := r.keepUnreferencedFiles(ctx, b, next, home.Epoch); err != nil {
 		return err
 	}
 	if err := errors.Join(
@@ -190,7 +190,7 @@ func (r *recovery) checkServer(old *realnet.Home, address string) error {
 	if r.trial && slices.ContainsFunc(old.Servers(), hasAddress) {
 		return cli.Usage("--trial needs an address that no member has: add --advertise HOST:PORT")
 	}
-	return r.mustOwnFiles(old, address)
+	return r.checkOwnsFiles(old, address)
 }
 
 func exportBackup(w *realnet.Whole, old *realnet.Home, file string) error {
@@ -221,11 +221,11 @@ func (r *recovery) newHome(b *backup.Backup, old *realnet.Home, address, claim s
 // finishReport adds the last lines to the report, and stores it in the new directory.
 func (r *recovery) finishReport(next string, b *backup.Backup, home *realnet.Home, address string) error {
 	if !r.trial {
-		r.report.WriteString(confirmAdvice(r.data, b))
+		r.report.WriteString(confirmRestoreAdvice(r.data, b))
 	}
 	fmt.Fprintf(&r.report, "recovered: %s at %s is the only server of cluster %s, epoch %d\n",
 		realnet.NodeName(home.ID), address, home.Name, home.Epoch)
-	f, err := os.OpenFile(filepath.Join(next, reportName), os.O_CREATE|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(filepath.Join(next, recoveryReportFile), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
@@ -241,12 +241,12 @@ func (r *recovery) protectBackups(old *realnet.Home, address string) error {
 	if !isCopy && !r.damaged && r.from == "" {
 		return nil
 	}
-	changes := setup.Remembered{spareEarlier: "yes"}
+	changes := setup.Remembered{keepEarlierBackupsKey: "yes"}
 	// A test recovery's status must not offer to delete the original's backups.
 	if r.trial {
 		_ = os.Remove(filepath.Join(r.data, formerFoldersFile))
 	}
-	if plan, _ := recallPlan(r.data, nil); isCopy && plan.Dir != "" && plan.own.dir != "" &&
+	if plan, _ := loadPlan(r.data, nil); isCopy && plan.Dir != "" && plan.fromFlags.dir != "" &&
 		!replica.SameAddress(address, old.Address(old.ID)) {
 		changes["backups"] = ""
 		fmt.Fprintf(&r.report,
@@ -288,7 +288,7 @@ func (r *recovery) protectDomain(b *backup.Backup) error {
 
 // recoveryClaim returns the claim that makes the old servers stop when they contact the new cluster, and notes its
 // limits in the report. A test recovery has no claim.
-func (r *recovery) claim(w *realnet.Whole, address string, answering []raft.ID) string {
+func (r *recovery) recoveryClaim(w *realnet.Whole, address string, answering []raft.ID) string {
 	if r.trial {
 		return ""
 	}
@@ -304,7 +304,7 @@ func (r *recovery) claim(w *realnet.Whole, address string, answering []raft.ID) 
 }
 
 // readOldData passes all of the server's data to take or, if the store is corrupt, the intact part.
-func (r *recovery) read(ctx context.Context, scratch string, take func(*realnet.Whole) error) error {
+func (r *recovery) readOldData(ctx context.Context, scratch string, take func(*realnet.Whole) error) error {
 	if !r.damaged {
 		err := realnet.ReadWhole(ctx, r.data, scratch, take)
 		if refused := new(sqlite.Refused); !errors.As(err, &refused) || refused.Reason != sqlite.Damaged {
@@ -318,14 +318,14 @@ func (r *recovery) read(ctx context.Context, scratch string, take func(*realnet.
 			fmt.Fprintf(&r.report, "missing, or not certain: %s\n", what)
 		}
 		if len(missing) > 0 {
-			r.report.WriteString(checkAfterLoss)
+			r.report.WriteString(undetectedLossWarning)
 		}
 		return take(w)
 	})
 }
 
 // describeLogEnd adds to the report where the log ends, and lists the entries that weren't known to be committed.
-func (r *recovery) describe(w *realnet.Whole) {
+func (r *recovery) describeLogEnd(w *realnet.Whole) {
 	end := realnet.LogEnd(w.Found)
 	r.report.WriteString(describeEnd(w.Home, end, w.Committed, "kept"))
 	if w.Committed < end.Index {
@@ -338,7 +338,8 @@ func (r *recovery) describe(w *realnet.Whole) {
 // checkOtherServers returns the members that respond. Unless --force is set, it fails if any server is still running or
 // was already recovered, because recovery is then probably the wrong remedy. end is the last log index that the new
 // cluster would have.
-func (r *recovery) askOthers(ctx context.Context, home *realnet.Home, end raft.Index) (answering []raft.ID, err error) {
+func (r *recovery) checkOtherServers(ctx context.Context, home *realnet.Home,
+	end raft.Index) (answering []raft.ID, err error) {
 	if r.trial { // the real cluster is expected to be running
 		return nil, nil
 	}

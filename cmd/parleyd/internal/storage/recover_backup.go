@@ -61,8 +61,8 @@ func (r *recovery) restore(ctx context.Context, warnings io.Writer, next string,
 		}
 		home := realnet.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
 		fmt.Fprintf(&r.report, "restored index %d of %s\n", b.Head.Index, StreamName(file))
-		reportErasedSince(&r.report, r.data, b)
-		reportAccessSince(&r.report, r.data, b)
+		warnErasuresUndone(&r.report, r.data, b)
+		warnAccessRestored(&r.report, r.data, b)
 		return r.build(ctx, b, from, next, old, &home)
 	})
 }
@@ -74,9 +74,9 @@ func (r *recovery) checkBackup(ctx context.Context, old *realnet.Home, b *backup
 			"parleyd backup list shows this server's. Any other needs an empty directory: parleyd backup restore --help")
 	}
 	if b.Contents == backup.CutShort && !r.damaged {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", StreamName(r.from), errCutShort),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", StreamName(r.from), errTruncatedBackup),
 			"nothing was changed. Copy it again; if there is no better one, add --damaged")
 	}
-	_, err := r.askOthers(ctx, old, raft.Index(b.Head.Index))
+	_, err := r.checkOtherServers(ctx, old, raft.Index(b.Head.Index))
 	return err
 }

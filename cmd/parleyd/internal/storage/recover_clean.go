@@ -14,7 +14,7 @@ import (
 )
 
 // preRecoverDirPattern matches the directories in which recover keeps the old store and the unreferenced attachments.
-var keptName = regexp.MustCompile(`^(files-)?before-recover-\d+$`)
+var preRecoverDirPattern = regexp.MustCompile(`^(files-)?before-recover-\d+$`)
 
 func newRecoverClean(std cli.Stdio) *cobra.Command {
 	var data string
@@ -44,7 +44,7 @@ func cleanAfterRecover(ctx context.Context, std cli.Stdio, data string, yes bool
 		return cli.ExplainDataError(data, err)
 	}
 	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
-		return !e.IsDir() || !keptName.MatchString(e.Name())
+		return !e.IsDir() || !preRecoverDirPattern.MatchString(e.Name())
 	})
 	if len(entries) == 0 {
 		fmt.Fprintln(std.Out, "no old data is kept here")

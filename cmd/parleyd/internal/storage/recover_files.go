@@ -18,7 +18,7 @@ import (
 
 // checkOwnsFiles fails if a copied data directory shares the original's attachment folder. Each cluster would delete
 // the attachments that only the other refers to.
-func (r *recovery) mustOwnFiles(old *realnet.Home, address string) error {
+func (r *recovery) checkOwnsFiles(old *realnet.Home, address string) error {
 	link := filepath.Join(r.data, "files")
 	if to, err := os.Readlink(link); err == nil && (r.trial || !old.InPlace(address)) {
 		return cli.Misconfigured(
@@ -32,7 +32,7 @@ func (r *recovery) mustOwnFiles(old *realnet.Home, address string) error {
 
 // gatherFiles verifies the server's attachments, fetches missing ones where possible and reports the rest.
 func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *fileSources) error {
-	t, inBucket, err := checkDisk(ctx, r.data, &b.FileRows)
+	t, inBucket, err := verifyLocalFiles(ctx, r.data, &b.FileRows)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func missingFiles(missing []backupfiles.Missing) (files []chat.File) {
 
 // keepUnreferencedFiles sets aside the attachments that the recovered rows don't refer to, which the server would
 // otherwise delete. Their rows may have been corrupt, or stored only on the lost servers.
-func (r *recovery) spareUnnamed(ctx context.Context, b *backup.Backup, next string, epoch uint64) error {
+func (r *recovery) keepUnreferencedFiles(ctx context.Context, b *backup.Backup, next string, epoch uint64) error {
 	name := fmt.Sprint("files-before-recover-", epoch)
 	n, err := realnet.FilesIn(r.data).SpareOthers(ctx, b.Files, filepath.Join(next, name))
 	if err != nil {

@@ -57,14 +57,14 @@ func InScratch(ctx context.Context, hint string, places []string, do func(dir st
 }
 
 // emptyStoreBytes is the space that creating even an empty store takes: pages for each table, plus their WAL.
-const emptyStoreRoom = 1 << 20
+const emptyStoreBytes = 1 << 20
 
 // roomToRestore returns the disk space needed to build a store from a snapshot of the given size.
-func roomToRestore(snapshot int64) int64 { return emptyStoreRoom + 4*snapshot }
+func roomToRestore(snapshot int64) int64 { return emptyStoreBytes + 4*snapshot }
 
 // RoomForCopies returns the disk space needed for n copies of the data directory's store.
 func RoomForCopies(data string, n int64) int64 {
-	return emptyStoreRoom + n*DirSize(filepath.Join(data, "store"))
+	return emptyStoreBytes + n*DirSize(filepath.Join(data, "store"))
 }
 
 // scratchError converts a disk-full error into one that names dir and the space required. need is the total that the
@@ -105,14 +105,16 @@ func FolderFor(file string) (string, error) {
 }
 
 // Interruptible returns a reader that fails once ctx is done, and adds the bytes read to the progress line in ctx.
-func Interruptible(ctx context.Context, r io.ReaderAt) io.ReaderAt { return interruptible{ctx, r} }
+func Interruptible(ctx context.Context, r io.ReaderAt) io.ReaderAt {
+	return interruptibleReader{ctx, r}
+}
 
-type interruptible struct {
+type interruptibleReader struct {
 	ctx context.Context
 	io.ReaderAt
 }
 
-func (r interruptible) ReadAt(b []byte, at int64) (int, error) {
+func (r interruptibleReader) ReadAt(b []byte, at int64) (int, error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}

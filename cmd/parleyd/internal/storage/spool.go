@@ -84,9 +84,9 @@ func (s Spool) create(ctx context.Context) (w *spoolWriter, err error) {
 	var choices []*spoolWriter
 	for _, dir := range s.Places {
 		choices = append(choices,
-			&spoolWriter{dir: dir, shared: serves && onServersDisk(dir, s.Data), free: realnet.FreeSpace})
+			&spoolWriter{dir: dir, onServerDisk: serves && onServersDisk(dir, s.Data), free: realnet.FreeSpace})
 	}
-	slices.SortStableFunc(choices, func(a, b *spoolWriter) int { return cmp.Compare(b.room(), a.room()) })
+	slices.SortStableFunc(choices, func(a, b *spoolWriter) int { return cmp.Compare(b.capacity(), a.capacity()) })
 	for _, w := range choices {
 		if w.file, err = os.CreateTemp(w.dir, scratchPrefix); err == nil {
 			_ = os.Remove(w.file.Name()) // the open file stays usable
@@ -98,27 +98,27 @@ func (s Spool) create(ctx context.Context) (w *spoolWriter, err error) {
 
 // spoolWriter writes the spool file, and fails rather than fill a running server's disk.
 type spoolWriter struct {
-	dir    string
-	shared bool // dir is on a running server's disk
-	free   func(dir string) (bytes int64, known bool)
-	file   *os.File
+	dir          string
+	onServerDisk bool // dir is on a running server's disk
+	free         func(dir string) (bytes int64, known bool)
+	file         *os.File
 }
 
 // spoolReserve is the space kept free on a server's disk. With less, the server rejects uploads.
-const spoolReserve = 2 * serverRoom
+const spoolReserve = 2 * minServerFreeBytes
 
 // capacity returns the size of the largest stream that fits. On the server's disk a stream counts twice, because the
 // server will also store its contents.
-func (w *spoolWriter) room() int64 {
+func (w *spoolWriter) capacity() int64 {
 	free, _ := w.free(w.dir)
-	if w.shared {
+	if w.onServerDisk {
 		return (free - spoolReserve) / 2
 	}
 	return free
 }
 
 func (w *spoolWriter) Write(p []byte) (int, error) {
-	if free, known := w.free(w.dir); w.shared && known && free-int64(len(p)) < spoolReserve {
+	if free, known := w.free(w.dir); w.onServerDisk && known && free-int64(len(p)) < spoolReserve {
 		full := fmt.Errorf("no room for temporary data in %s: the server needs the last %s of that disk",
 			w.dir, cli.Size(spoolReserve).Rounded())
 		return 0, cli.Fail(cli.ExitDisk, full, "make room there, or choose another place: --scratch DIR")

@@ -16,14 +16,14 @@ func TestSpoolLeavesRoomForTheServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	w := spoolWriter{shared: true, file: file, free: func(string) (int64, bool) { return spoolReserve + 10, true }}
-	if _, err := w.Write(make([]byte, 10)); err != nil || w.room() != 5 {
-		t.Errorf("with room for %d bytes: %v", w.room(), err)
+	w := spoolWriter{onServerDisk: true, file: file, free: func(string) (int64, bool) { return spoolReserve + 10, true }}
+	if _, err := w.Write(make([]byte, 10)); err != nil || w.capacity() != 5 {
+		t.Errorf("with room for %d bytes: %v", w.capacity(), err)
 	}
 	if _, err := w.Write(make([]byte, 11)); err == nil || !strings.Contains(err.Error(), "the server needs") {
 		t.Errorf("beyond the room: %v", err)
 	}
-	w.shared = false
+	w.onServerDisk = false
 	if _, err := w.Write(make([]byte, 11)); err != nil {
 		t.Errorf("on another disk: %v", err)
 	}

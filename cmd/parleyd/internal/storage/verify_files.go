@@ -40,7 +40,7 @@ func fileRowsOf(ctx context.Context, data, scratch string, rec replica.Recovered
 
 // verifyLocalFiles hashes the attachments in a data directory. Attachments stored in the current bucket need no local
 // copy, and are only counted.
-func checkDisk(ctx context.Context, data string, rows *backup.FileRows) (t fileTally, onlyInBucket int64, err error) {
+func verifyLocalFiles(ctx context.Context, data string, rows *backup.FileRows) (t fileTally, onlyInBucket int64, err error) {
 	if err := realnet.FilesIn(data).Mounted(); err != nil {
 		return t, 0, cli.Misconfigured(err, "")
 	}
@@ -60,7 +60,7 @@ func checkDisk(ctx context.Context, data string, rows *backup.FileRows) (t fileT
 
 // checkFiles hashes the attachments of a stopped server.
 func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realnet.Home) error {
-	t, inBucket, err := checkDisk(ctx, v.data, &v.files)
+	t, inBucket, err := verifyLocalFiles(ctx, v.data, &v.files)
 	if err != nil {
 		return err
 	}
@@ -74,11 +74,11 @@ func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *realn
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("its rows are sound, but it lacks a good copy of %s",
 		cli.CountOfFiles(t.unexpected())),
-		cli.Either(home.Alone(), importRemedy,
+		cli.Either(home.Alone(), filesImportHint,
 			"start it, and run parleyd verify again: then it fetches them from the other servers"))
 }
 
-const importRemedy = "parleyd files import SOURCE takes them from a backup"
+const filesImportHint = "parleyd files import SOURCE takes them from a backup"
 
 // ownFiles returns the attachment status of the server running in data, or nil if it isn't running or doesn't report
 // one.
@@ -124,5 +124,5 @@ func verifyRunning(ctx context.Context, io cli.Stdio, data string, before *wire.
 		return nil
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("it had no good copy of %s", cli.CountOfFiles(bad)),
-		"it fetches them from the other servers. parleyd files shows those that it still lacks, and "+importRemedy)
+		"it fetches them from the other servers. parleyd files shows those that it still lacks, and "+filesImportHint)
 }

@@ -45,13 +45,13 @@ parleyd confirm-restore. Setting a URL prompts you for the same confirmation.`,
 			case len(args) == 0:
 				return showBucket(cmd.Context(), io, *data)
 			case args[0] == setup.Off:
-				return leaveBucket(cmd.Context(), io, *data)
+				return disableBucket(cmd.Context(), io, *data)
 			}
 			at, err := bucket.Parse(args[0])
 			if err != nil {
 				return cli.Usage("%v", err)
 			}
-			return chooseBucket(cmd.Context(), io, *data, at.String(), yes)
+			return setBucket(cmd.Context(), io, *data, at.String(), yes)
 		},
 	}
 	cmd.Flags().BoolVar(&yes, "replaces-old-cluster", false,
@@ -59,7 +59,7 @@ parleyd confirm-restore. Setting a URL prompts you for the same confirmation.`,
 	return cmd
 }
 
-func readOutside(ctx context.Context, data string) (home *realnet.Home, o realnet.Outside, err error) {
+func readExternalConfig(ctx context.Context, data string) (home *realnet.Home, o realnet.Outside, err error) {
 	if home, err = realnet.LoadHome(data); err != nil {
 		return nil, o, cli.ExplainDataError(data, err)
 	}
@@ -72,7 +72,7 @@ func readOutside(ctx context.Context, data string) (home *realnet.Home, o realne
 
 // testBucket fails unless the running server can use a bucket. The server runs the test itself, because its environment
 // may differ from the command's.
-func tryBucket(ctx context.Context, data, url string, write bool) error {
+func testBucket(ctx context.Context, data, url string, write bool) error {
 	ctx, stop := context.WithTimeout(ctx, 2*time.Minute)
 	defer stop()
 	problem, err := realnet.TryBucket(ctx, data, url, write)
@@ -91,8 +91,8 @@ func credentialsAdvice(data string) string {
 		"  AWS_ACCESS_KEY_ID=...\n  AWS_SECRET_ACCESS_KEY=..."
 }
 
-func chooseBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) error {
-	home, o, err := readOutside(ctx, data)
+func setBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool) error {
+	home, o, err := readExternalConfig(ctx, data)
 	if err != nil {
 		return err
 	}
@@ -100,16 +100,16 @@ func chooseBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool)
 		Epoch: home.Epoch}
 	// Ask even for a different URL, which could be an alias of the same bucket.
 	if o.BucketInherited {
-		if err := tryBucket(ctx, data, next.Place(), false); err != nil {
+		if err := testBucket(ctx, data, next.Place(), false); err != nil {
 			return err
 		}
 		confirmed := o
 		confirmed.Bucket.URL = url
-		if err := askWhetherReplaces(ctx, io, confirmed, yes, "--replaces-old-cluster"); err != nil {
+		if err := promptForReplacement(ctx, io, confirmed, yes, "--replaces-old-cluster"); err != nil {
 			return err
 		}
 	}
-	if err := tryBucket(ctx, data, next.Place(), true); err != nil {
+	if err := testBucket(ctx, data, next.Place(), true); err != nil {
 		return err
 	}
 	err = cli.Operate(ctx, data, chat.SetBucket{URL: next.URL, Folder: next.Folder, Epoch: next.Epoch})
@@ -134,8 +134,8 @@ func chooseBucket(ctx context.Context, io cli.Stdio, data, url string, yes bool)
 	return nil
 }
 
-func leaveBucket(ctx context.Context, io cli.Stdio, data string) error {
-	_, o, err := readOutside(ctx, data)
+func disableBucket(ctx context.Context, io cli.Stdio, data string) error {
+	_, o, err := readExternalConfig(ctx, data)
 	if err != nil {
 		return err
 	}
@@ -148,20 +148,20 @@ func leaveBucket(ctx context.Context, io cli.Stdio, data string) error {
 				"no server lacks a file:  %s\nThe objects there are not deleted\n", o.Bucket.Place(),
 			cli.DirOf(data).Command("parleyd status"))
 	}
-	fmt.Fprintln(io.Out, filesOnDisks)
+	fmt.Fprintln(io.Out, filesOnDisksMessage)
 	return nil
 }
 
-const filesOnDisks = "files are kept on the servers' disks"
+const filesOnDisksMessage = "files are kept on the servers' disks"
 
 func showBucket(ctx context.Context, io cli.Stdio, data string) error {
-	home, o, err := readOutside(ctx, data)
+	home, o, err := readExternalConfig(ctx, data)
 	if err != nil {
 		return err
 	}
 	if o.Bucket.URL == "" {
 		fmt.Fprintf(io.Out, "%s; this moves them to a bucket: %s\n",
-			filesOnDisks, cli.DirOf(data).Command("parleyd files bucket URL"))
+			filesOnDisksMessage, cli.DirOf(data).Command("parleyd files bucket URL"))
 		return nil
 	}
 	fmt.Fprintf(io.Out, "files are kept in the bucket %s, in the folder %s\n", o.Bucket.URL, o.Bucket.Folder)
