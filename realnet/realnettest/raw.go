@@ -13,8 +13,7 @@ import (
 
 // Raw is a connection that writes HTTP/2 frames directly, to do things that no gRPC client does. It can stop in the
 // middle of a message, and it never extends the flow-control window, so it accepts only the first 64 KiB of responses.
-// Write errors are ignored:
-// use Ended to detect a closed connection.
+// Write errors are ignored, so use Ended to detect a closed connection.
 type Raw struct {
 	net.Conn
 	Ended  <-chan struct{} // closed when the connection closes
