@@ -1,29 +1,35 @@
 // Package timezone answers the replica's queries about the wall clock and time zones.
+//
+// Quiet hours and recurring reminders depend on each user's time zone, but the replica is deterministic and can't read
+// the clock or the zone database. It sends a replica.ClockQuery instead, and receives the date and the zones' UTC
+// offsets as an input.
 package timezone
 
 import (
 	"sync"
 	"time"
-	_ "time/tzdata" // a container may have no zones of its own
+	_ "time/tzdata" // a container image may have no zone database
 
 	"parley/core/replica"
 )
 
-// Cache tells the replica about the zones of people's quiet hours and repeating reminders. The zero value is ready.
+// Cache loads time zones by name. It is safe for concurrent use, and the zero value is ready to use.
 type Cache struct {
 	mu     sync.Mutex
-	byName map[string]*time.Location // nil: there is no such zone
+	byName map[string]*time.Location // a nil value marks an unknown name
 }
 
-// mostZones is more than there are. People choose the names, so the cache begins anew when it has so many.
-const mostZones = 1024
+// maxCachedZones exceeds the number of real time zones. Users can send arbitrary names, so the cache is cleared when it
+// reaches this size.
+const maxCachedZones = 1024
 
-// Read answers a query of the replica.
-func (z *Cache) Read(q replica.ClockQuery, date func() int64) replica.ClockRead {
+// Read returns the current date and the offsets of the requested zones, omitting unknown ones. It may read the disk, so
+// it calls date only after loading the zones.
+func (c *Cache) Read(q replica.ClockQuery, date func() int64) replica.ClockRead {
 	names := q.Zones
 	zones := make([]*time.Location, len(names))
 	for i, name := range names {
-		zones[i] = z.load(name)
+		zones[i] = c.load(name)
 	}
 	clock := replica.ClockRead{Date: date()}
 	for i, zone := range zones {
@@ -39,7 +45,8 @@ func (z *Cache) Read(q replica.ClockQuery, date func() int64) replica.ClockRead 
 	return clock
 }
 
-// spansAround lists the offsets that a zone has around a date.
+// spansAround returns a zone's UTC offsets from replica.ZonesBeforeMs before a date until replica.ZonesAfterMs after
+// it. Dates are in Unix milliseconds.
 func spansAround(date int64, zone *time.Location) (spans []replica.ZoneSpan) {
 	for from := date - replica.ZonesBeforeMs; from <= date+replica.ZonesAfterMs; {
 		local := time.UnixMilli(from).In(zone)
@@ -49,7 +56,8 @@ func spansAround(date int64, zone *time.Location) (spans []replica.ZoneSpan) {
 		if end.IsZero() {
 			break
 		}
-		if !end.After(local) { // ZoneBounds takes every year to have 365 days
+		// ZoneBounds assumes that every year has 365 days, so it may fail to advance at the end of a leap year.
+		if !end.After(local) {
 			end = local.Add(time.Hour)
 		}
 		from = end.UnixMilli()
@@ -57,22 +65,24 @@ func spansAround(date int64, zone *time.Location) (spans []replica.ZoneSpan) {
 	return spans
 }
 
-// IsUnknown says that a name is given, and is that of no zone.
-func (z *Cache) IsUnknown(name string) bool { return name != "" && z.load(name) == nil }
+// IsUnknown reports whether name is neither empty nor the name of a time zone.
+func (c *Cache) IsUnknown(name string) bool { return name != "" && c.load(name) == nil }
 
-func (z *Cache) load(name string) *time.Location {
-	if name == "" || name == "Local" || name == "localtime" { // these would be UTC, and the server's own zone
+// load returns the zone with the given name, or nil if there is none.
+func (c *Cache) load(name string) *time.Location {
+	// These names would resolve to UTC or to the server's own zone.
+	if name == "" || name == "Local" || name == "localtime" {
 		return nil
 	}
-	z.mu.Lock()
-	defer z.mu.Unlock()
-	zone, known := z.byName[name]
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	zone, known := c.byName[name]
 	if !known {
-		if z.byName == nil || len(z.byName) >= mostZones {
-			z.byName = map[string]*time.Location{}
+		if c.byName == nil || len(c.byName) >= maxCachedZones {
+			c.byName = map[string]*time.Location{}
 		}
-		zone, _ = time.LoadLocation(name) // nil if there is none
-		z.byName[name] = zone
+		zone, _ = time.LoadLocation(name) // nil if the name is unknown
+		c.byName[name] = zone
 	}
 	return zone
 }
