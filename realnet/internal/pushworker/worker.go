@@ -1,4 +1,8 @@
 // Package pushworker sends the Web Push notifications that the replica requests.
+//
+// The replica decides what to send and when to retry (core/replica/internal/notify), and package webpush encrypts and
+// submits a notification. The worker runs each request on its own goroutine and posts the outcome. It also answers the
+// replica's clock queries, which may have to load a time zone from disk.
 package pushworker
 
 import (
@@ -16,90 +20,93 @@ import (
 	"parley/realnet/wire"
 )
 
-// Worker hands notifications to push services and reads the wall clock, as the replica decides
-// (core/replica/internal/notify). Nothing here waits in the loop, and no error here stops the server.
+// Worker runs the replica's notification jobs and clock queries. It never blocks the server loop, and its errors never
+// stop the server.
 type Worker struct {
 	host   worker.Host
 	zones  *timezone.Cache
 	sender *webpush.Sender
 
-	ctx     context.Context // ends with the loop
-	stop    context.CancelFunc
-	working sync.WaitGroup // a goroutine for each notification. The replica bounds those of each service
+	ctx     context.Context // cancelled by Close
+	cancel  context.CancelFunc
+	running sync.WaitGroup // one goroutine per job; the replica limits the jobs per push service
 
-	mu     sync.Mutex
-	logged map[string]loggedFailure // by service
+	mu          sync.Mutex
+	lastFailure map[string]loggedFailure // by the name of the push service
 }
 
-// loggedFailure is the last line that the log has of a push service's failures.
+// loggedFailure describes the most recent log message about a push service's failures.
 type loggedFailure struct {
-	until time.Duration // no other is logged before, in the time of Host.Now
-	open  bool          // no success is logged since
+	quietUntil time.Duration // no further failure is logged before this Host.Now
+	unresolved bool          // no recovery has been logged since
 }
 
-// warnOfPushAfter is how long a service must fail before status warns of it. A restart of the service takes less.
-const warnOfPushAfter = 15 * time.Minute
+// warnAfter is how long a push service must keep failing before the status shows a warning. It is longer than a restart
+// of the service.
+const warnAfter = 15 * time.Minute
 
 // New returns a worker that is ready for jobs.
 func New(h worker.Host, zones *timezone.Cache) *Worker {
-	n := &Worker{host: h, zones: zones, sender: webpush.NewSender(), logged: map[string]loggedFailure{}}
-	n.ctx, n.stop = context.WithCancel(context.Background())
-	return n
+	w := &Worker{host: h, zones: zones, sender: webpush.NewSender(), lastFailure: map[string]loggedFailure{}}
+	w.ctx, w.cancel = context.WithCancel(context.Background())
+	return w
 }
 
-// Close cancels all requests, and waits for their goroutines. The loop has ended. The next leader sends
-// what was not accepted.
-func (n *Worker) Close() {
-	n.stop()
-	n.working.Wait()
-	n.sender.Close()
+// Close cancels all requests and waits for their goroutines. The server loop must have exited. The next leader resends
+// any notification that was not accepted.
+func (w *Worker) Close() {
+	w.cancel()
+	w.running.Wait()
+	w.sender.Close()
 }
 
-// Start begins what the replica asks for. Each job is answered once.
-func (n *Worker) Start(o *replica.Output) {
+// Start starts the notifications and the clock query in o. Each posts exactly one result, unless the worker is closed
+// first.
+func (w *Worker) Start(o *replica.Output) {
 	for _, job := range o.Notifications {
-		n.working.Go(func() { n.send(job) })
+		w.running.Go(func() { w.send(job) })
 	}
 	if o.Clock != nil {
 		q := *o.Clock
-		n.working.Go(func() { // loading a zone reads the disk
-			n.host.Post(n.zones.Read(q, n.host.WallDate))
+		w.running.Go(func() { // loading a time zone may read the disk
+			w.host.Post(w.zones.Read(q, w.host.WallDate))
 		})
 	}
 }
 
-func (n *Worker) send(job replica.Notification) {
-	done := n.sender.Send(n.ctx, job)
-	if n.ctx.Err() != nil {
+func (w *Worker) send(job replica.Notification) {
+	done := w.sender.Send(w.ctx, job)
+	if w.ctx.Err() != nil {
 		return
 	}
 	switch {
-	case !n.isNews(job.Service, done.Outcome, n.host.Now()):
+	case !w.shouldLog(job.Service, done.Outcome, w.host.Now()):
 	case done.Outcome == replica.Failed:
-		n.host.Log().Warn("a push service has not accepted a notification", "service", job.Service, "reason", done.Why)
+		w.host.Log().Warn("a push service has not accepted a notification", "service", job.Service, "reason", done.Why)
 	default:
-		n.host.Log().Info("a push service accepts notifications again", "service", job.Service)
+		w.host.Log().Info("a push service accepts notifications again", "service", job.Service)
 	}
-	n.host.Post(done)
+	w.host.Post(done)
 }
 
-// isNews says whether to log an outcome: a service's failure once in logfilter.Age, and the first success
-// after each such line.
-func (n *Worker) isNews(service string, outcome replica.NotificationOutcome, now time.Duration) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	switch last := n.logged[service]; {
-	case outcome == replica.Failed && now >= last.until:
-		n.logged[service] = loggedFailure{until: now + logfilter.Age, open: true}
-	case outcome == replica.Accepted && last.open:
-		n.logged[service] = loggedFailure{until: last.until}
+// shouldLog reports whether to log an outcome, and records that it is logged. For each push service, it allows one
+// failure per logfilter.Age, and the first success after each logged failure.
+func (w *Worker) shouldLog(service string, outcome replica.NotificationOutcome, now time.Duration) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch last := w.lastFailure[service]; {
+	case outcome == replica.Failed && now >= last.quietUntil:
+		w.lastFailure[service] = loggedFailure{quietUntil: now + logfilter.Age, unresolved: true}
+	case outcome == replica.Accepted && last.unresolved:
+		w.lastFailure[service] = loggedFailure{quietUntil: last.quietUntil}
 	default:
 		return false
 	}
 	return true
 }
 
-// Describe puts Web Push into a status. Only the leader warns, because the others send nothing but tests.
+// Describe adds the state of Web Push to a status. Only the leader warns, because other servers send only test
+// notifications.
 func Describe(reply *wire.StatusReply, st *replica.WebPushStatus) {
 	reply.WebPush = wire.EncodeWebPushStatus(st)
 	if reply.Role != wire.Role_ROLE_LEADER || st.Off {
@@ -113,7 +120,7 @@ func Describe(reply *wire.StatusReply, st *replica.WebPushStatus) {
 			warn("notifications unconfirmed", "this cluster was restored, and sends no notifications to closed pages. "+
 				"If the old cluster never runs again, run parleyd confirm-restore")
 			return
-		case s.FailingFor >= warnOfPushAfter:
+		case s.FailingFor >= warnAfter:
 			warn("push service "+s.Name,
 				fmt.Sprintf("the push service %s has accepted no notification for %d minutes: %s. parleyd status says what to check",
 					s.Name, s.FailingFor/time.Minute, s.Failure))
@@ -121,8 +128,8 @@ func Describe(reply *wire.StatusReply, st *replica.WebPushStatus) {
 	}
 }
 
-// WithValidKey takes the public key out of a Subscribe if it is no point of P-256. The replica knows no curves, and
-// refuses a subscription without a key.
+// WithValidKey clears the public key of a chat.Subscribe command unless it is a point on the P-256 curve. The replica
+// has no elliptic curve code, but it rejects a subscription without a key. Other commands are returned unchanged.
 func WithValidKey(cmd chat.Command) chat.Command {
 	if s, ok := cmd.(chat.Subscribe); ok && !webpush.ValidKey(s.PublicKey) {
 		s.PublicKey = ""

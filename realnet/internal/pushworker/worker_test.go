@@ -41,16 +41,16 @@ func TestWebPushWarnings(t *testing.T) {
 
 // A service that fails and works by turns gets two lines a minute in the log, and hides no other service's failure.
 func TestPushFailuresDoNotFloodTheLog(t *testing.T) {
-	n := &Worker{logged: map[string]loggedFailure{}}
+	w := &Worker{lastFailure: map[string]loggedFailure{}}
 	lines := 0
 	for now := time.Duration(0); now < 3*time.Minute; now += time.Second {
 		for _, outcome := range []replica.NotificationOutcome{replica.Failed, replica.Gone, replica.Accepted} {
-			if n.isNews("Apple", outcome, now) {
+			if w.shouldLog("Apple", outcome, now) {
 				lines++
 			}
 		}
 	}
-	if other := n.isNews("Google", replica.Failed, 179*time.Second); lines != 6 || !other {
+	if other := w.shouldLog("Google", replica.Failed, 179*time.Second); lines != 6 || !other {
 		t.Errorf("%d lines in three minutes, want 6; another service's failure is logged: %t", lines, other)
 	}
 }
