@@ -1,5 +1,9 @@
 // Package mailworker sends the emails that the replica requests, tests the SMTP relay, and handles password reset and
 // unsubscribe requests.
+//
+// The replica decides what to send and when to retry (core/replica/internal/mailer), and package mail composes and
+// submits a message. The worker supplies what the replica doesn't have: the SMTP password, and the secret from which
+// the links in emails are derived.
 package mailworker
 
 import (
@@ -29,6 +33,6 @@ type Host interface {
 // Config is the part of the email configuration that is not replicated.
 type Config struct {
 	Dir          string      // the server's data directory
-	PasswordFile string      // contains the SMTP password; empty: the default file in Dir
+	PasswordFile string      // contains the SMTP password; if empty, the default file in Dir does
 	Secret       mail.Secret // the cluster's secret, from which links and unsubscribe tokens are derived
 }

@@ -11,19 +11,23 @@ import (
 	"parley/realnet/internal/worker"
 )
 
-// RequestReset queues a password reset request from a network, and returns false if it is rate-limited.
-func (m *Worker) RequestReset(network, nameOrAddress string) (allowed bool) {
-	return m.resets.add(network, strings.TrimSpace(nameOrAddress), m.host.Now())
+// Anyone can request a password reset, so a request must not reveal whether an account exists or flood the log with
+// commands. Requests are rate-limited in fixed windows, per client network and per server, and are then processed in
+// the background. Neither the result nor the response time depends on the account.
+
+// RequestReset queues a password reset request from a client network, and returns false if it is rate-limited.
+func (w *Worker) RequestReset(network, nameOrAddress string) (allowed bool) {
+	return w.resets.add(network, strings.TrimSpace(nameOrAddress), w.host.Now())
 }
 
 // resetQueue rate-limits this server's password reset requests. The limit per account is replicated, in core/chat.
 type resetQueue struct {
-	pending chan string // names or addresses
+	pending chan string // account names or email addresses
 
-	mu        sync.Mutex
-	windowEnd time.Duration
-	total     int
-	byNetwork map[string]int // has at most resetsPerServer entries
+	mu          sync.Mutex
+	windowEnd   time.Duration
+	windowTotal int
+	byNetwork   map[string]int // requests in this window; has at most resetsPerServer entries
 }
 
 const (
@@ -32,35 +36,36 @@ const (
 	resetsPerServer  = 200
 )
 
+// add queues a request, and returns false if a limit has been reached or the queue is full.
 func (q *resetQueue) add(network, nameOrAddress string, now time.Duration) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if now >= q.windowEnd {
 		q.windowEnd = now + resetWindow
-		q.total = 0
+		q.windowTotal = 0
 		q.byNetwork = map[string]int{}
 	}
-	if q.total >= resetsPerServer || q.byNetwork[network] >= resetsPerNetwork {
+	if q.windowTotal >= resetsPerServer || q.byNetwork[network] >= resetsPerNetwork {
 		return false
 	}
-	q.total++
+	q.windowTotal++
 	q.byNetwork[network]++
 	select {
 	case q.pending <- nameOrAddress:
 		return true
-	default: // the cluster has had no quorum since an earlier window
+	default: // the queue still holds an earlier window's requests, because there is no quorum
 		return false
 	}
 }
 
-// ServeResets processes the queue until ctx ends.
-func (m *Worker) ServeResets(ctx context.Context) {
+// ServeResets processes queued password reset requests until ctx is done.
+func (w *Worker) ServeResets(ctx context.Context) {
 	const failed = "a password reset request failed"
 	for {
 		select {
-		case nameOrAddress := <-m.resets.pending:
-			if err := m.requestReset(ctx, nameOrAddress); err != nil && m.logged.IsNews(failed, m.host.Now()) {
-				m.host.Log().Warn(failed, "err", err)
+		case nameOrAddress := <-w.resets.pending:
+			if err := w.processReset(ctx, nameOrAddress); err != nil && w.logFilter.IsNews(failed, w.host.Now()) {
+				w.host.Log().Warn(failed, "err", err)
 			}
 		case <-ctx.Done():
 			return
@@ -68,14 +73,15 @@ func (m *Worker) ServeResets(ctx context.Context) {
 	}
 }
 
-func (m *Worker) requestReset(ctx context.Context, nameOrAddress string) error {
+// processReset submits a reset command for each eligible account with the given name or address.
+func (w *Worker) processReset(ctx context.Context, nameOrAddress string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	requests, err := worker.Read(ctx, m.host, func(s *chat.State) []chat.RequestReset {
+	requests, err := worker.Read(ctx, w.host, func(s *chat.State) []chat.RequestReset {
 		return s.Mail().ResetRequests(nameOrAddress)
 	})
 	for _, request := range requests {
-		err = errors.Join(err, m.host.Operate(ctx, m.WithRandomLink(request)))
+		err = errors.Join(err, w.host.Operate(ctx, w.WithRandomLink(request)))
 	}
 	return err
 }

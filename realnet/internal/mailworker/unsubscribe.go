@@ -12,17 +12,17 @@ import (
 var ErrBadUnsubscribe = errors.New("the unsubscribe link is invalid")
 
 // Unsubscribe turns off missed-message emails for the address that received the token. It is safe to retry.
-func (m *Worker) Unsubscribe(ctx context.Context, token string) error {
-	stop, ok := m.cfg.Secret.ParseUnsubscribe(token)
+func (w *Worker) Unsubscribe(ctx context.Context, token string) error {
+	cmd, ok := w.cfg.Secret.ParseUnsubscribe(token)
 	if !ok {
 		return ErrBadUnsubscribe
 	}
-	email, err := worker.Read(ctx, m.host, func(s *chat.State) chat.Email { return s.Mail().Email(stop.Account) })
+	email, err := worker.Read(ctx, w.host, func(s *chat.State) chat.Email { return s.Mail().Email(cmd.Account) })
 	switch {
-	case err != nil, email.Off, email.Address == "": // replaying a token must not grow the log
+	case err != nil, email.Off, email.Address == "": // a replayed token must not append to the log
 		return err
-	case email.Version != stop.Version:
+	case email.Version != cmd.Version:
 		return ErrBadUnsubscribe
 	}
-	return m.host.Operate(ctx, stop)
+	return w.host.Operate(ctx, cmd)
 }
