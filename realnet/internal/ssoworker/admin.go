@@ -13,10 +13,11 @@ import (
 	"parley/realnet/wire"
 )
 
-// The server makes the requests of parleyd sso, because its proxy and its root certificates may differ
-// from the operator's.
+// This file runs the tests of parleyd sso. The server makes the requests instead of the CLI, because its proxy and root
+// certificates may differ from the operator's.
 
-// Admin serves an operator's request.
+// Admin serves an operator's request. It returns the provider's configuration and performs at most one test step. A
+// failed test is reported in the response instead of as an error.
 func (w *Worker) Admin(ctx context.Context, r *wire.ProviderRequest) (*wire.ProviderReply, error) {
 	var p chat.Provider
 	reply, err := worker.Read(ctx, w.host, func(s *chat.State) *wire.ProviderReply {
@@ -28,7 +29,7 @@ func (w *Worker) Admin(ctx context.Context, r *wire.ProviderRequest) (*wire.Prov
 		return nil, err
 	}
 	w.checkSecret()
-	client := openid.New(p) // it reads the provider's configuration anew
+	client := openid.New(p) // a new client fetches the discovery document again
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, SignInTimeout)
 	defer cancel()
@@ -36,13 +37,13 @@ func (w *Worker) Admin(ctx context.Context, r *wire.ProviderRequest) (*wire.Prov
 	case r.GetCheck() != nil:
 		err = checkProvider(ctx, r.GetCheck(), r.GetSecret())
 	case r.GetChallenge() != "":
-		if _, err = w.secret(); err == nil { // before anybody signs in
+		if _, err = w.readSecret(); err == nil { // fail before the operator signs in
 			reply.Address, err = client.Address(ctx, r.GetState(), r.GetChallenge(), r.GetFresh())
 		}
 	case r.GetProof() != "":
 		err = w.trySignIn(ctx, client, r.GetProof(), reply)
 	case r.GetRenew() != "":
-		err = w.tryRenewal(ctx, client, r.GetRenew(), reply)
+		err = w.tryRefresh(ctx, client, r.GetRenew(), reply)
 	}
 	if err != nil {
 		reply.Problem = worker.ErrorText(err)
@@ -50,6 +51,7 @@ func (w *Worker) Admin(ctx context.Context, r *wire.ProviderRequest) (*wire.Prov
 	return reply, nil
 }
 
+// checkProvider tests a proposed configuration, which is encoded as a chat.SetProvider command.
 func checkProvider(ctx context.Context, command []byte, secret string) error {
 	cmd, _ := chat.DecodeCommand(command)
 	set, ok := cmd.(chat.SetProvider)
@@ -61,54 +63,57 @@ func checkProvider(ctx context.Context, command []byte, secret string) error {
 	return client.Check(ctx, secret)
 }
 
-// trySignIn also refreshes once. Some providers then name fewer claims, which would sign everybody out each hour.
+// trySignIn exchanges a test sign-in's code and then refreshes its token once. Some providers return fewer claims on a
+// refresh, which would sign out every user each hour.
 func (w *Worker) trySignIn(
 	ctx context.Context, client *openid.Client, proof string, reply *wire.ProviderReply,
 ) error {
-	secret, err := w.secret()
+	secret, err := w.readSecret()
 	if err != nil {
 		return err
 	}
 	person, err := client.Exchange(ctx, secret, proof)
 	if err == nil {
-		err = w.checkGap(ctx, person)
+		err = w.checkMissingClaims(ctx, person)
 	}
 	if err != nil {
 		return err
 	}
-	if reply.SignIn, err = w.judge(ctx, person); err != nil || person.RefreshToken == "" {
+	if reply.SignIn, err = w.evaluateClaims(ctx, person); err != nil || person.RefreshToken == "" {
 		return err
 	}
-	if err := w.tryRenewal(ctx, client, person.RefreshToken, reply); err != nil || reply.Failure == 0 {
+	if err := w.tryRefresh(ctx, client, person.RefreshToken, reply); err != nil || reply.Failure == 0 {
 		return err
 	}
 	return fmt.Errorf("the sign-in works, but its renewal fails: %s", reply.Reason)
 }
 
-// tryRenewal puts a failure at the provider into the reply, because a trial may hope for one.
-func (w *Worker) tryRenewal(
+// tryRefresh tests a refresh token. A failure at the provider goes into the response instead of the error, because the
+// test may expect one.
+func (w *Worker) tryRefresh(
 	ctx context.Context, client *openid.Client, token string, reply *wire.ProviderReply,
 ) error {
-	secret, err := w.secret()
+	secret, err := w.readSecret()
 	if err != nil {
 		return err
 	}
 	renewed, err := client.Refresh(ctx, secret, token)
 	reply.Token = cmp.Or(renewed.RefreshToken, token)
 	if err == nil {
-		err = w.checkGap(ctx, renewed)
+		err = w.checkMissingClaims(ctx, renewed)
 	}
 	if err != nil {
 		reply.Failure = uint32(openid.FailureOf(err))
 		reply.Reason = err.Error()
 		return nil
 	}
-	reply.Refresh, err = w.judge(ctx, renewed)
+	reply.Refresh, err = w.evaluateClaims(ctx, renewed)
 	return err
 }
 
-func (w *Worker) judge(ctx context.Context, person openid.Person) (*wire.TrialVerdict, error) {
-	claims, _ := json.Marshal(person.All) // they came from JSON
+// evaluateClaims returns what the admission rules would decide for a user, without changing anything.
+func (w *Worker) evaluateClaims(ctx context.Context, person openid.Person) (*wire.TrialVerdict, error) {
+	claims, _ := json.Marshal(person.All) // can't fail: the claims were decoded from JSON
 	v, err := worker.Read(ctx, w.host, func(s *chat.State) chat.Verdict { return s.Verdict(person.Claims) })
 	if err != nil {
 		return nil, worker.ErrNoMajority

@@ -12,13 +12,14 @@ import (
 	"parley/realnet/internal/worker"
 )
 
-// What any server does for company sign-in. Only signing out needs the client secret.
+// This file handles the steps of SSO that any server can perform, not just the leader: redirecting a browser to sign in
+// or out, and back-channel logout. Only signing out needs the client secret.
 
 var errNoProvider = errors.New("company sign-in is off")
 
-// SignInAddress returns where a browser goes to sign in at the company's provider. challenge is that of its PKCE
-// verifier, by S256. With fresh, the provider is asked not to rely on an earlier sign-in. Only the server's log has the
-// cause of an error.
+// SignInAddress returns the provider's URL at which a browser signs in. challenge is the S256 challenge of the
+// browser's PKCE verifier. With fresh, the provider is asked to authenticate the user again. The cause of an error
+// appears only in the server's log.
 func (w *Worker) SignInAddress(ctx context.Context, state, challenge string, fresh bool) (string, error) {
 	if w.Provider().Issuer == "" {
 		return "", errNoProvider
@@ -33,19 +34,20 @@ func (w *Worker) SignInAddress(ctx context.Context, state, challenge string, fre
 	return address, nil
 }
 
-// SignOutAddress returns where a browser ends its session at the company's provider. It is empty if the provider
-// names no such page, or does not answer. It stays for older programs: the page uses BeginSignOut, because many
-// providers want an ID token there.
+// SignOutAddress returns the URL at which a browser ends its session at the provider, or "" if the provider has no such
+// endpoint or doesn't respond. It remains for older programs. The web app uses BeginSignOut, because many providers
+// require an ID token at that endpoint.
 func (w *Worker) SignOutAddress(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, SignInTimeout)
 	defer cancel()
 	return w.client.Load().SignOutAddress(ctx)
 }
 
-// BeginSignOut returns where a browser gets a code for FinishSignOut. With silent, the provider is to ask no question.
-// It is empty if SignOutAddress is, or if this server lacks the client secret.
+// BeginSignOut returns the URL at which a browser gets an authorisation code for FinishSignOut. With silent, the
+// provider is asked not to prompt the user. It returns "" if SignOutAddress would, or if this server has no client
+// secret.
 func (w *Worker) BeginSignOut(ctx context.Context, state, challenge string, silent bool) string {
-	if _, err := w.secret(); err != nil {
+	if _, err := w.readSecret(); err != nil {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, SignInTimeout)
@@ -53,20 +55,20 @@ func (w *Worker) BeginSignOut(ctx context.Context, state, challenge string, sile
 	return w.client.Load().BeginSignOut(ctx, state, challenge, silent)
 }
 
-// FinishSignOut spends the code of a proof, and returns SignOutAddress with the ID token that it has brought. That is
-// a secret, and only for the browser's navigation. After a failure it returns nil, and the server's log has the cause.
+// FinishSignOut exchanges the proof's code for an ID token, and returns the sign-out URL with that token. The URL is
+// secret and must be used only to redirect the browser. On failure, it logs the cause and returns nil.
 func (w *Worker) FinishSignOut(ctx context.Context, proofJSON string) *url.URL {
 	ctx, cancel := context.WithTimeout(ctx, SignInTimeout)
 	defer cancel()
 	select {
-	case w.exchanging <- struct{}{}:
-		defer func() { <-w.exchanging }()
+	case w.exchangeSlots <- struct{}{}:
+		defer func() { <-w.exchangeSlots }()
 	case <-ctx.Done():
 		w.log(signOutFailed, "reason", "the provider has not answered earlier requests in time")
 		return nil
 	}
 	var address *url.URL
-	secret, err := w.secret()
+	secret, err := w.readSecret()
 	if err == nil {
 		address, err = w.client.Load().FinishSignOut(ctx, secret, proofJSON)
 	}
@@ -78,13 +80,14 @@ func (w *Worker) FinishSignOut(ctx context.Context, proofJSON string) *url.URL {
 
 const signOutFailed = "a sign-out at the provider has failed"
 
-// EndProviderSession ends the devices that a provider's logout token names, and returns chat.OK once that is committed.
-// After chat.ProviderAway the token may work later. Any other code is final.
+// EndProviderSession signs out the devices that a back-channel logout token identifies, and returns chat.OK once that
+// is committed. After chat.ProviderAway, a retry may succeed. Any other code is final. It calls throttle before
+// verifying the token, so that the caller can rate-limit the sender.
 func (w *Worker) EndProviderSession(ctx context.Context, token string, throttle func(context.Context)) chat.Code {
 	if w.Provider().Issuer == "" {
 		return chat.NoProvider
 	}
-	refuse := func(code chat.Code, reason any) chat.Code {
+	reject := func(code chat.Code, reason any) chat.Code {
 		w.log("a logout token was refused", "reason", reason)
 		return code
 	}
@@ -93,35 +96,35 @@ func (w *Worker) EndProviderSession(ctx context.Context, token string, throttle 
 	throttle(ctx)
 	logout, err := w.client.Load().VerifyLogout(ctx, token)
 	if err != nil {
-		return refuse(openid.CodeOf(err), err)
+		return reject(openid.CodeOf(err), err)
 	}
-	if w.knowsLogout(logout.ID) {
-		return refuse(chat.ProofSpent, "it is a replay")
+	if w.isReplayedLogout(logout.ID) {
+		return reject(chat.ProofSpent, "it is a replay")
 	}
 	switch r, err := w.host.Ask(ctx, replica.Operate{Command: logout.Command}); {
 	case err != nil:
-		return refuse(chat.ProviderAway, worker.ErrNoMajority)
+		return reject(chat.ProviderAway, worker.ErrNoMajority)
 	case r.Code == string(chat.BadProof):
-		return refuse(chat.BadProof, "it names no valid subject or session")
-	case r.Code != "": // a disk is full, or the configuration has changed meanwhile
-		return refuse(chat.ProviderAway, r.Code)
+		return reject(chat.BadProof, "it names no valid subject or session")
+	case r.Code != "": // a disk is full, or the configuration has just changed
+		return reject(chat.ProviderAway, r.Code)
 	}
 	w.rememberLogout(logout.ID)
 	return chat.OK
 }
 
-// maxLogouts may be small. A replay that a server does not know costs an entry, but ends no device that
-// is newer than the token.
+// maxLogouts is the number of logout token IDs that are kept to detect replays. It can be small, because an undetected
+// replay costs one log entry and can't sign out a device that is newer than the token.
 const maxLogouts = 1024
 
-func (w *Worker) knowsLogout(id string) bool {
+func (w *Worker) isReplayedLogout(id string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.Contains(w.logouts, id)
+	return slices.Contains(w.logoutIDs, id)
 }
 
 func (w *Worker) rememberLogout(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.logouts = append(w.logouts[max(0, len(w.logouts)+1-maxLogouts):], id)
+	w.logoutIDs = append(w.logoutIDs[max(0, len(w.logoutIDs)+1-maxLogouts):], id)
 }

@@ -11,53 +11,58 @@ import (
 	"parley/internal/openid"
 )
 
-// A provider takes a code once. So while a person confirms the name of a new account, the leader keeps the claims in
-// memory. Another leader answers chat.ProofSpent, and the page then fetches a new code by itself.
+// An authorisation code can be exchanged only once, but a new user's sign-in takes two calls: the first returns
+// replica.NameNeeded, and the second confirms the account name. The leader therefore caches the claims in memory
+// between the calls. After a failover, the new leader responds with chat.ProofSpent, and the web app automatically
+// fetches a new code.
 
 const (
-	keepClaims   = 5 * time.Minute // about as long as a code lasts
-	maxExchanged = 1024
+	claimsTTL       = 5 * time.Minute // roughly the lifetime of an authorisation code
+	maxCachedClaims = 1024
 )
 
-// pageProof is the proof of a company sign-in.
-type pageProof struct {
+// browserProof is the credential that the web app sends for an SSO sign-in.
+type browserProof struct {
 	openid.Proof
 	Confirm bool `json:"confirm"` // see replica.ProofChecked.ConfirmName
-	Kept    bool `json:"kept"`    // the code is spent, and its sign-in was answered with replica.NameNeeded
+	Kept    bool `json:"kept"`    // use the cached claims: an earlier call returned replica.NameNeeded
 }
 
-func parsePageProof(text string) (p pageProof) {
-	_ = json.Unmarshal([]byte(text), &p) // the exchange refuses what is malformed
+func parseBrowserProof(text string) (p browserProof) {
+	_ = json.Unmarshal([]byte(text), &p) // the code exchange rejects a malformed proof
 	return p
 }
 
-// exchangedCode is what the provider has said to a code. It is kept until the replica answers the call.
-type exchangedCode struct {
+// cachedClaims is the result of a code exchange. It is kept until the replica responds to the call, or until it expires
+// if the response is replica.NameNeeded.
+type cachedClaims struct {
 	job        replica.CheckProof
 	proof      openid.Proof
 	person     openid.Person
-	until      time.Duration
-	awaitsName bool // that answer was replica.NameNeeded, so the proof works once more
+	expiresAt  time.Duration
+	awaitsName bool // the response was replica.NameNeeded, so the proof may be used once more
 }
 
-type exchangedCodes struct {
-	mu   sync.Mutex
-	list []exchangedCode
+// claimsCache holds the results of up to maxCachedClaims code exchanges, oldest first.
+type claimsCache struct {
+	mu      sync.Mutex
+	entries []cachedClaims
 }
 
-func (e *exchangedCodes) add(code exchangedCode) {
+func (e *claimsCache) add(code cachedClaims) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.list = append(slices.Delete(e.list, 0, max(0, len(e.list)+1-maxExchanged)), code)
+	e.entries = append(slices.Delete(e.entries, 0, max(0, len(e.entries)+1-maxCachedClaims)), code)
 }
 
-// reuse gives the claims that wait for a name to another call.
-func (e *exchangedCodes) reuse(job replica.CheckProof, proof openid.Proof, now time.Duration) chat.Proof {
+// reuse assigns cached claims that are waiting for an account name to a new call with the same proof, and returns them.
+// If there are none, it returns chat.ProofSpent.
+func (e *claimsCache) reuse(job replica.CheckProof, proof openid.Proof, now time.Duration) chat.Proof {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for i := range e.list {
-		c := &e.list[i]
-		if c.awaitsName && c.proof == proof && now < c.until && c.job.Provider.Version == job.Provider.Version {
+	for i := range e.entries {
+		c := &e.entries[i]
+		if c.awaitsName && c.proof == proof && now < c.expiresAt && c.job.Provider.Version == job.Provider.Version {
 			c.job = job
 			c.awaitsName = false
 			return chat.Proof{Claims: c.person.Claims}
@@ -66,16 +71,17 @@ func (e *exchangedCodes) reuse(job replica.CheckProof, proof openid.Proof, now t
 	return chat.Proof{Refusal: chat.ProofSpent}
 }
 
-// NoteReplies keeps or drops the codes whose calls are answered. The loop calls it.
+// NoteReplies updates the claims cache from the replica's responses, and evicts expired entries. Only the server loop
+// calls it.
 func (w *Worker) NoteReplies(replies []replica.Reply) {
-	e := &w.exchanged
+	e := &w.claims
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.list) == 0 {
+	if len(e.entries) == 0 {
 		return
 	}
-	for i := range e.list {
-		c := &e.list[i]
+	for i := range e.entries {
+		c := &e.entries[i]
 		for j := 0; j < len(replies) && !c.awaitsName; j++ {
 			if r := &replies[j]; r.Conn == c.job.Conn && r.ID == c.job.Call {
 				w.noteReply(c, r.Code)
@@ -83,13 +89,15 @@ func (w *Worker) NoteReplies(replies []replica.Reply) {
 		}
 	}
 	now := w.host.Now()
-	e.list = slices.DeleteFunc(e.list, func(c exchangedCode) bool { return now >= c.until })
+	e.entries = slices.DeleteFunc(e.entries, func(c cachedClaims) bool { return now >= c.expiresAt })
 }
 
-func (w *Worker) noteReply(c *exchangedCode, code string) {
+// noteReply keeps an entry if its call needs an account name, and otherwise expires it. It also logs why a sign-in that
+// reused an old session at the provider didn't count as reauthentication. The caller holds the cache's lock.
+func (w *Worker) noteReply(c *cachedClaims, code string) {
 	c.awaitsName = code == string(replica.NameNeeded)
 	if !c.awaitsName {
-		c.until = 0
+		c.expiresAt = 0
 	}
 	if code != string(chat.ProofNeeded) || !c.person.OldSession {
 		return

@@ -8,13 +8,19 @@ import (
 	"parley/realnet/internal/worker"
 )
 
-// checkGap returns the failure of UserInfo if the rules need its claims for this person.
-func (w *Worker) checkGap(ctx context.Context, person openid.Person) error {
-	return w.checkGapOfSignIn(ctx, person, false)
+// If the provider's UserInfo endpoint fails, only the claims in the ID token are known (openid.Gap). Some providers
+// never allow that request, so the failure is an error only if the missing claims could change the decision about the
+// user.
+
+// checkMissingClaims returns the UserInfo error if the admission rules need the missing claims for this user, or if the
+// rules can't be read.
+func (w *Worker) checkMissingClaims(ctx context.Context, person openid.Person) error {
+	return w.checkMissingClaimsAtSignIn(ctx, person, false)
 }
 
-// checkGapOfSignIn is checkGap for somebody who may have an invite or a reset link, and then needs no rule.
-func (w *Worker) checkGapOfSignIn(ctx context.Context, person openid.Person, invited bool) error {
+// checkMissingClaimsAtSignIn is checkMissingClaims for a user who may have an invite or a reset link, in which case no
+// admission rule has to match.
+func (w *Worker) checkMissingClaimsAtSignIn(ctx context.Context, person openid.Person, invited bool) error {
 	gap := person.Gap
 	if gap == nil {
 		return nil

@@ -20,73 +20,82 @@ import (
 	"parley/realnet/wire"
 )
 
-// Worker ask the company's provider what the replica wants to know (core/replica/proof.go and
-// refresh_host.go). Nothing here waits in the loop, and no error here stops the server.
+// Worker runs the replica's SSO jobs. It never blocks the server loop, and its errors never stop the server.
 type Worker struct {
-	host   Host
-	cfg    Config
-	client atomic.Pointer[openid.Client] // for the provider in force, even if that is none. Only the loop replaces it
+	host Host
+	cfg  Config
+	// client talks to the current provider, and is non-nil even if SSO is off. Only the server loop replaces it.
+	client atomic.Pointer[openid.Client]
 
-	ctx        context.Context // ends with the loop
-	stop       context.CancelFunc
-	working    sync.WaitGroup
-	signIns    atomic.Int32  // that wait or are being exchanged
-	exchanging chan struct{} // a place for each exchange
-	exchanged  exchangedCodes
+	ctx            context.Context // cancelled by Close
+	cancel         context.CancelFunc
+	running        sync.WaitGroup
+	pendingSignIns atomic.Int32  // sign-ins that are waiting for a slot or exchanging a code
+	exchangeSlots  chan struct{} // a semaphore with maxExchanges slots
+	claims         claimsCache
 
-	unchecked atomic.Pointer[uncheckedRefresh] // the last one
+	lastUnchecked atomic.Pointer[uncheckedRefresh] // the most recent one, or nil
 
-	mu      sync.Mutex
-	logged  map[string]int // lines since logAt, by their message
-	logAt   time.Duration
-	logouts []string // the ids of the last logout tokens that this server has acknowledged
+	mu             sync.Mutex
+	logCounts      map[string]int // occurrences of each log message since logWindowStart
+	logWindowStart time.Duration
+	logoutIDs      []string // IDs of the logout tokens that this server acknowledged most recently
 }
 
-// uncheckedRefresh is a refresh that has brought a token, but no claims.
+// uncheckedRefresh records a refresh that returned a new token but no claims, so the user's domain and groups could not
+// be checked.
 type uncheckedRefresh struct {
 	cause error
 	at    time.Duration
 }
 
 const (
-	maxExchanges = 16  // at a time. The replica bounds refreshes itself, so sign-ins cannot delay a removal
-	maxSignIns   = 256 // further ones are refused as busy, and repeated
+	// maxExchanges limits concurrent code exchanges. Refreshes don't count, so sign-ins can't delay the detection of a
+	// removed user. The replica limits refreshes itself.
+	maxExchanges = 16
+	// maxSignIns limits the sign-ins in progress. Further ones are rejected as busy, and the client retries them.
+	maxSignIns = 256
 
-	SignInTimeout = 10 * time.Second // including the wait for one of maxExchanges
-	refreshWithin = 30 * time.Second // longer, because an answer that is lost may have the only valid token
+	// SignInTimeout limits a sign-in or another interactive request, including its wait for an exchange slot.
+	SignInTimeout = 10 * time.Second
+	// refreshTimeout is longer, because a lost response may contain the only valid refresh token.
+	refreshTimeout = 30 * time.Second
 
-	providerLines = 20 // of each message in logfilter.Age: strangers decide how many sign-ins fail
+	// maxLogRepeats limits how often a message is logged per logfilter.Age, because unauthenticated clients can cause
+	// any number of failed sign-ins.
+	maxLogRepeats = 20
 )
 
 // New returns a worker with SSO turned off, until Use is called.
 func New(h Host, cfg Config) *Worker {
-	w := &Worker{host: h, cfg: cfg, exchanging: make(chan struct{}, maxExchanges), logged: map[string]int{}}
-	w.ctx, w.stop = context.WithCancel(context.Background())
+	w := &Worker{host: h, cfg: cfg, exchangeSlots: make(chan struct{}, maxExchanges), logCounts: map[string]int{}}
+	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.client.Store(openid.New(chat.Provider{}))
 	return w
 }
 
-// Close cancels all requests, and waits for their goroutines. The loop has ended.
+// Close cancels all requests and waits for their goroutines. The server loop must have exited.
 func (w *Worker) Close() {
-	w.stop()
-	w.working.Wait()
+	w.cancel()
+	w.running.Wait()
 	w.client.Load().Close()
 }
 
-// Provider returns the provider, as far as this server has applied the log.
+// Provider returns the provider's configuration as of the last log entry that this server applied.
 func (w *Worker) Provider() chat.Provider { return w.client.Load().Provider() }
 
-// Page returns the origin to which the provider sends browsers back.
+// Page returns the web app origin to which the provider redirects browsers, or "" if SSO is off.
 func (w *Worker) Page() string { return w.client.Load().Page() }
 
-// Use puts a provider in force.
+// Use switches to the given provider configuration if its version has changed. Only the server loop calls it.
 func (w *Worker) Use(p chat.Provider) {
 	if p.Version != w.Provider().Version {
 		w.client.Swap(openid.New(p)).Close()
 	}
 }
 
-// clientFor returns the client for a job, whose provider may have been replaced in the same round.
+// clientFor returns a client for a job's provider. That may differ from the current provider, if the configuration
+// changed in the same iteration of the server loop.
 func (w *Worker) clientFor(p chat.Provider) *openid.Client {
 	if c := w.client.Load(); c.Provider().Version == p.Version {
 		return c
@@ -94,66 +103,68 @@ func (w *Worker) clientFor(p chat.Provider) *openid.Client {
 	return openid.New(p)
 }
 
-// StartSignIn begins to verify a sign-in, and later posts exactly one replica.ProofChecked. If too many sign-ins are in
-// progress, it returns false and posts nothing. Only the loop calls it.
+// StartSignIn starts to verify a sign-in, and later posts exactly one replica.ProofChecked. If too many sign-ins are in
+// progress, it returns false and posts nothing. Only the server loop calls it.
 func (w *Worker) StartSignIn(job replica.CheckProof, secrets wire.Secrets) bool {
-	if w.signIns.Load() >= maxSignIns {
+	if w.pendingSignIns.Load() >= maxSignIns {
 		return false
 	}
-	w.signIns.Add(1)
-	w.working.Go(func() {
-		defer w.signIns.Add(-1)
-		sent := parsePageProof(secrets.Proof)
+	w.pendingSignIns.Add(1)
+	w.running.Go(func() {
+		defer w.pendingSignIns.Add(-1)
+		sent := parseBrowserProof(secrets.Proof)
 		proof := w.signIn(job, secrets, sent)
 		w.host.Post(replica.ProofChecked{ID: job.ID, Proof: proof, ConfirmName: sent.Confirm})
 	})
 	return true
 }
 
-// StartRefresh begins a token refresh, and later posts exactly one replica.RefreshDone.
+// StartRefresh starts a token refresh, and later posts exactly one replica.RefreshDone.
 func (w *Worker) StartRefresh(job replica.Refresh) {
-	w.working.Go(func() { w.host.Post(w.refresh(job)) })
+	w.running.Go(func() { w.host.Post(w.refresh(job)) })
 }
 
 const signInFailed = "a company sign-in has failed"
 
-func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent pageProof) chat.Proof {
+// signIn exchanges an authorisation code for the user's claims, or takes them from the cache if the browser is
+// confirming an account name.
+func (w *Worker) signIn(job replica.CheckProof, secrets wire.Secrets, sent browserProof) chat.Proof {
 	if sent.Kept {
-		return w.exchanged.reuse(job, sent.Proof, w.host.Now())
+		return w.claims.reuse(job, sent.Proof, w.host.Now())
 	}
-	refuse := func(code chat.Code, err error) chat.Proof {
+	reject := func(code chat.Code, err error) chat.Proof {
 		w.log(signInFailed, "reason", err)
 		return chat.Proof{Refusal: code}
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, SignInTimeout)
 	defer cancel()
 	select {
-	case w.exchanging <- struct{}{}:
-		defer func() { <-w.exchanging }()
+	case w.exchangeSlots <- struct{}{}:
+		defer func() { <-w.exchangeSlots }()
 	case <-ctx.Done():
-		return refuse(chat.ProviderAway, errors.New("the provider has not answered earlier sign-ins in time"))
+		return reject(chat.ProviderAway, errors.New("the provider has not answered earlier sign-ins in time"))
 	}
-	secret, err := w.secret()
+	secret, err := w.readSecret()
 	if err != nil {
-		return refuse(chat.ProviderAway, err)
+		return reject(chat.ProviderAway, err)
 	}
 	person, err := w.clientFor(job.Provider).Exchange(ctx, secret, secrets.Proof)
 	if err == nil {
-		err = w.checkGapOfSignIn(ctx, person, len(secrets.Invite) > 0)
+		err = w.checkMissingClaimsAtSignIn(ctx, person, len(secrets.Invite) > 0)
 	}
 	if err != nil {
-		return refuse(openid.CodeOf(err), err)
+		return reject(openid.CodeOf(err), err)
 	}
-	w.exchanged.add(exchangedCode{job: job, proof: sent.Proof, person: person, until: w.host.Now() + keepClaims})
+	w.claims.add(cachedClaims{job: job, proof: sent.Proof, person: person, expiresAt: w.host.Now() + claimsTTL})
 	if len(secrets.Invite) == 0 {
-		w.host.Inspect(func(s *chat.State) { w.logRefusal(s, person) })
+		w.host.Inspect(func(s *chat.State) { w.logRejection(s, person) })
 	}
 	return chat.Proof{Claims: person.Claims}
 }
 
-// logRefusal logs why the rules of admission refuse somebody, because only the shell knows what was wrong with the
-// claims. The loop calls it.
-func (w *Worker) logRefusal(s *chat.State, person openid.Person) {
+// logRejection logs why the admission rules reject a user, if they do. The replica can't log this, because only the
+// worker knows what was wrong with the claims. It runs on the server loop.
+func (w *Worker) logRejection(s *chat.State, person openid.Person) {
 	p := s.Provider()
 	if v := s.Verdict(person.Claims); v.Code == chat.BadProof {
 		w.log(signInFailed, "reason", "the subject is too long")
@@ -166,16 +177,17 @@ func (w *Worker) logRefusal(s *chat.State, person openid.Person) {
 	}
 }
 
+// refresh uses a refresh token to fetch a user's current claims.
 func (w *Worker) refresh(job replica.Refresh) replica.RefreshDone {
-	ctx, cancel := context.WithTimeout(w.ctx, refreshWithin)
+	ctx, cancel := context.WithTimeout(w.ctx, refreshTimeout)
 	defer cancel()
 	var person openid.Person
-	secret, err := w.secret()
+	secret, err := w.readSecret()
 	if err == nil {
 		person, err = w.clientFor(job.Provider).Refresh(ctx, secret, job.Token)
 	}
-	if person.Gap != nil && person.Gap.MayAdmit && w.checkGap(ctx, person) != nil {
-		person.Subject = "" // a missing claim must not count as a lost group
+	if person.Gap != nil && person.Gap.MayAdmit && w.checkMissingClaims(ctx, person) != nil {
+		person.Subject = "" // a missing claim must not count as removal from a group
 		err = person.Gap.Cause
 	}
 	done := replica.RefreshDone{ID: job.ID, Claims: person.Claims, Date: w.host.WallDate()}
@@ -185,7 +197,7 @@ func (w *Worker) refresh(job replica.Refresh) replica.RefreshDone {
 	failure := openid.FailureOf(err)
 	switch {
 	case person.RefreshToken != "":
-		w.unchecked.Store(&uncheckedRefresh{err, w.host.Now()})
+		w.lastUnchecked.Store(&uncheckedRefresh{err, w.host.Now()})
 		w.log("a company sign-in was renewed, but its domain and groups were not checked",
 			"subject", job.Subject, "reason", err)
 		if hasRules := len(job.Provider.Domains)+len(job.Provider.Groups) > 0; !hasRules && !failure.IsRefusal() {
@@ -201,22 +213,23 @@ func (w *Worker) refresh(job replica.Refresh) replica.RefreshDone {
 	return done
 }
 
+// log logs a warning, at most maxLogRepeats times per message in each logfilter.Age. It logs nothing after Close.
 func (w *Worker) log(message string, args ...any) {
 	w.mu.Lock()
-	if now := w.host.Now(); now-w.logAt >= logfilter.Age {
-		clear(w.logged)
-		w.logAt = now
+	if now := w.host.Now(); now-w.logWindowStart >= logfilter.Age {
+		clear(w.logCounts)
+		w.logWindowStart = now
 	}
-	w.logged[message]++
-	lines := w.logged[message]
+	w.logCounts[message]++
+	lines := w.logCounts[message]
 	w.mu.Unlock()
-	if lines <= providerLines && w.ctx.Err() == nil {
+	if lines <= maxLogRepeats && w.ctx.Err() == nil {
 		w.host.Log().Warn(message, args...)
 	}
 }
 
-// secret reads the client secret for each request, so a new one needs no restart.
-func (w *Worker) secret() (string, error) {
+// readSecret reads the client secret. It is called for each request, so that changing the secret needs no restart.
+func (w *Worker) readSecret() (string, error) {
 	secret, err := openid.ReadSecret(cmp.Or(w.cfg.SecretFile, filepath.Join(w.cfg.Dir, openid.SecretFile)))
 	if err != nil {
 		return "", fmt.Errorf("%s lacks the client secret (%s: %w)", w.host.ID(), openid.SecretFile, err)
@@ -224,14 +237,15 @@ func (w *Worker) secret() (string, error) {
 	return secret, nil
 }
 
-// WatchSecret keeps the warning of checkSecret up to date, until ctx ends.
+// WatchSecret checks the client secret every second until ctx is done.
 func (w *Worker) WatchSecret(ctx context.Context) {
 	for w.checkSecret(); worker.Sleep(ctx, time.Second); {
 		w.checkSecret()
 	}
 }
 
-// checkSecret warns on followers too, because any server may lead next.
+// checkSecret sets or clears the warning about a missing or outdated client secret. Followers warn too, because any
+// server may become the leader.
 func (w *Worker) checkSecret() {
 	remedy := ". On that server, run parleyd sso set --client-secret-file FILE"
 	if w.cfg.SecretFile != "" {
@@ -239,7 +253,7 @@ func (w *Worker) checkSecret() {
 	}
 	warning := ""
 	if p := w.Provider(); p.Issuer != "" {
-		secret, err := w.secret()
+		secret, err := w.readSecret()
 		if mark := openid.MarkOf(secret); err != nil {
 			warning = fmt.Sprintf("%v, so company sign-in fails while it leads%s", err, remedy)
 		} else if mark != cmp.Or(openid.OptionsOf(p).SecretMark, mark) {
@@ -249,7 +263,7 @@ func (w *Worker) checkSecret() {
 	w.host.Warn("client secret", warning)
 }
 
-// Describe adds the leader's warnings to a status.
+// Describe adds SSO warnings to the leader's status. Only the server loop calls it.
 func (w *Worker) Describe(reply *wire.StatusReply, r Replica) {
 	page := w.Page()
 	if page == "" || reply.Role != wire.Role_ROLE_LEADER || reply.Mending != "" {
@@ -262,7 +276,7 @@ func (w *Worker) Describe(reply *wire.StatusReply, r Replica) {
 	if lost := r.Chat().RuleWarning(); lost != "" {
 		warn(strings.TrimPrefix(chat.RuleWarningTopic, "cluster "), lost)
 	}
-	if p, last := w.Provider(), w.unchecked.Load(); last != nil &&
+	if p, last := w.Provider(), w.lastUnchecked.Load(); last != nil &&
 		w.host.Now()-last.at < 2*time.Duration(p.RefreshNs()) {
 		warn("provider claims",
 			fmt.Sprintf("a company sign-in was renewed without a check of its domain and groups: %.200v. Try parleyd sso test",
