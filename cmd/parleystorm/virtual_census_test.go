@@ -30,13 +30,13 @@ var uncounted = strings.Fields(
 	"Server.cfg Server.home Server.machine " + // configuration and replicated state
 		"conn known Store.readers checksumCache.byKey Server.zones erasures Index.erasureVersions " + // caches and pools
 		"witness View serverKeys lineage " + // what is known about present and former members
-		"News warnings Watch Server.rollbacks Worker.logged", // what was logged
+		"News warnings Watch Server.rollbacks Worker.logCounts", // what was logged
 )
 
 // gauges lists the numbers that count something in use.
 var gauges = strings.Fields(`
-	Server.joining Service.receiving guests.leaving Crowd.all Index.waiting Store.pendingRemovalCount peer.linked peer.detoured
-	sender.queued fileDisk.jobs gate.inside Monitor.overdue Worker.signIns
+	Server.joining Service.pendingUploadBytes guests.leaving Crowd.all Index.waiting Store.pendingRemovalCount peer.linked peer.detoured
+	sender.queued diskState.runningJobs gate.inside Monitor.overdue Worker.pendingSignIns
 `)
 
 type census struct {

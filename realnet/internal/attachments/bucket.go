@@ -24,16 +24,16 @@ type Bucket interface {
 }
 
 // TryBucket lists a bucket. With write, it also stores, reads and deletes a small object there.
-func (f *Service) TryBucket(ctx context.Context, url string, write bool) error {
-	ctx = f.host.WithNetwork(ctx)
-	b, err := f.host.OpenBucket(url)
+func (s *Service) TryBucket(ctx context.Context, url string, write bool) error {
+	ctx = s.host.WithNetwork(ctx)
+	b, err := s.host.OpenBucket(url)
 	if err != nil {
 		return err
 	}
 	if v, can := b.(versionedBucket); can {
-		f.bucket.tried.Store(url, v)
+		s.bucket.versioned.Store(url, v)
 	}
-	name := "parley-probe-" + rand.Text() // it is also the object's content
+	name := "parley-probe-" + rand.Text() // also the object's content
 	if _, err := b.List(ctx, name); err != nil || !write {
 		return err
 	}
@@ -43,7 +43,8 @@ func (f *Service) TryBucket(ctx context.Context, url string, write bool) error {
 	return cmp.Or(readProbe(ctx, b, name), b.Remove(context.WithoutCancel(ctx), name))
 }
 
-// readProbe checks that a new object is listed and read at once. The cluster declares a file lost that a listing lacks.
+// readProbe checks that a new object can be listed and read immediately. The bucket must be strongly consistent,
+// because the cluster considers a file lost if a listing omits it.
 func readProbe(ctx context.Context, b Bucket, name string) error {
 	sizes, err := b.List(ctx, name)
 	if err != nil {
@@ -61,46 +62,48 @@ func readProbe(ctx context.Context, b Bucket, name string) error {
 	return err
 }
 
-// bucketWatch keeps a server's status true while it has no jobs in the bucket; only the leader has regular ones.
-// Otherwise a follower without credentials would go unnoticed, and one whose last job has failed would report that for
-// ever.
-type bucketWatch struct {
-	since   uint64           // of the bucket that was last sent; the loop owns it
-	changed chan chat.Bucket // has one place, for the latest
-	failed  chan struct{}    // has one place: a job has failed
-	latest  atomic.Pointer[bucketTrial]
-	tried   sync.Map // a versionedBucket for each URL
+// bucketMonitor probes the bucket periodically, so that a server's status is accurate even if the server has no bucket
+// jobs. Only the leader has them regularly. Without probes, a follower with missing credentials would go unnoticed, and
+// a follower whose last job failed would report that failure indefinitely.
+type bucketMonitor struct {
+	since     uint64           // chat.Bucket.Since of the last value sent on changed; owned by the server loop
+	changed   chan chat.Bucket // capacity 1; holds the latest configuration
+	failed    chan struct{}    // capacity 1; signals that a job has failed
+	latest    atomic.Pointer[probeResult]
+	versioned sync.Map // maps each probed URL to its versionedBucket
 }
 
-// versionedBucket is a Bucket that knows whether its last deletion has only hidden the object.
+// versionedBucket is a Bucket that can report whether its last deletion only hid the object, as it does when versioning
+// is enabled.
 type versionedBucket interface{ KeepsDeleted() bool }
 
-func (w *bucketWatch) keepsDeleted(b chat.Bucket) bool {
-	v, tried := w.tried.Load(b.Place())
-	return tried && v.(versionedBucket).KeepsDeleted()
+func (w *bucketMonitor) keepsDeleted(b chat.Bucket) bool {
+	v, ok := w.versioned.Load(b.Place())
+	return ok && v.(versionedBucket).KeepsDeleted()
 }
 
-type bucketTrial struct {
+// probeResult is the result of the most recent probe.
+type probeResult struct {
 	since    uint64
 	problem  string
-	outdated bool // a job has failed since
+	outdated bool // a job has failed since the probe
 }
 
 const (
-	tryBucketEvery = 10 * time.Minute
-	tryBucketAgain = 5 * time.Second // after a trial has failed
-	tryAfterJob    = time.Minute     // longer than the pauses between jobs that go on failing
+	probeInterval      = 10 * time.Minute
+	probeRetryInterval = 5 * time.Second // after a failed probe
+	probeDelayAfterJob = time.Minute     // longer than the retry interval of a failing job
 )
 
-func (w *bucketWatch) init() {
+func (w *bucketMonitor) init() {
 	w.changed = make(chan chat.Bucket, 1)
 	w.failed = make(chan struct{}, 1)
-	w.latest.Store(&bucketTrial{})
+	w.latest.Store(&probeResult{})
 }
 
-// NoteBucket takes the bucket in force. Only the loop calls it.
-func (f *Service) NoteBucket(b chat.Bucket) {
-	w := &f.bucket
+// NoteBucket passes the current bucket configuration to WatchBucket if it has changed. Only the server loop calls it.
+func (s *Service) NoteBucket(b chat.Bucket) {
+	w := &s.bucket
 	if b.Since == w.since {
 		return
 	}
@@ -112,35 +115,36 @@ func (f *Service) NoteBucket(b chat.Bucket) {
 	w.changed <- b
 }
 
-func (w *bucketWatch) jobFailed() {
+func (w *bucketMonitor) jobFailed() {
 	select {
 	case w.failed <- struct{}{}:
 	default:
 	}
 }
 
-// problem says why the server cannot use b, given the error of its last job there. The later of job and trial counts.
-func (w *bucketWatch) problem(b chat.Bucket, ofJob string) string {
-	if trial := w.latest.Load(); b.URL != "" && trial.since == b.Since && !trial.outdated {
-		return trial.problem
+// problem returns why the server cannot use b, or "" if it can. jobError is the error of its last job there. The more
+// recent of that job and the last probe decides.
+func (w *bucketMonitor) problem(b chat.Bucket, jobError string) string {
+	if probe := w.latest.Load(); b.URL != "" && probe.since == b.Since && !probe.outdated {
+		return probe.problem
 	}
-	return ofJob
+	return jobError
 }
 
 // WatchBucket probes the bucket until ctx is done.
-func (f *Service) WatchBucket(ctx context.Context) {
+func (s *Service) WatchBucket(ctx context.Context) {
 	var b chat.Bucket
 	var again <-chan time.Time
-	write := false // a job has failed, and a listing would not show that the next can work
+	write := false // set after a job fails, because a listing alone would not prove that writes work
 	for {
 		select {
-		case b = <-f.bucket.changed:
+		case b = <-s.bucket.changed:
 		case <-again:
-		case <-f.bucket.failed:
+		case <-s.bucket.failed:
 			write = true
-			if f.bucket.problem(b, "") == "" {
-				f.bucket.latest.Store(&bucketTrial{outdated: true})
-				again = time.After(tryAfterJob)
+			if s.bucket.problem(b, "") == "" {
+				s.bucket.latest.Store(&probeResult{outdated: true})
+				again = time.After(probeDelayAfterJob)
 			}
 			continue
 		case <-ctx.Done():
@@ -150,19 +154,19 @@ func (f *Service) WatchBucket(ctx context.Context) {
 		if b.URL == "" {
 			continue
 		}
-		problem := worker.ErrorText(f.TryBucket(ctx, b.Place(), write && b.Epoch == f.host.Epoch()))
+		problem := worker.ErrorText(s.TryBucket(ctx, b.Place(), write && b.Epoch == s.host.Epoch()))
 		switch {
 		case ctx.Err() != nil:
 			return
 		case problem == "":
 			write = false
-			again = time.After(tryBucketEvery)
-		case f.bucket.problem(b, "") == "":
-			f.host.Log().Warn("this server cannot use the bucket for files", "err", problem)
+			again = time.After(probeInterval)
+		case s.bucket.problem(b, "") == "":
+			s.host.Log().Warn("this server cannot use the bucket for files", "err", problem)
 			fallthrough
 		default:
-			again = time.After(tryBucketAgain)
+			again = time.After(probeRetryInterval)
 		}
-		f.bucket.latest.Store(&bucketTrial{since: b.Since, problem: problem})
+		s.bucket.latest.Store(&probeResult{since: b.Since, problem: problem})
 	}
 }

@@ -14,33 +14,34 @@ import (
 	"parley/realnet/wire"
 )
 
-// CheckFiles serves realnet.CheckFiles and realnet.FindFiles.
-func (f *Service) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamingServer[wire.CheckedFile]) error {
+// CheckFiles serves realnet.CheckFiles and realnet.FindFiles. It lists the copies on the disk and reports them to the
+// replica. Unless the request is ListOnly, it then verifies each copy and streams the results.
+func (s *Service) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamingServer[wire.CheckedFile]) error {
 	ctx := stream.Context()
 	select {
-	case <-f.scanned: // the replica takes the first list as it is
+	case <-s.firstScanDone: // the replica trusts the first list, so that must be the scan's
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	found, err := f.store.Recover(ctx)
-	if err == nil && f.disk.away.Load() { // only scan may tell the replica that it is back
+	found, err := s.store.Recover(ctx)
+	if err == nil && s.disk.unmounted.Load() { // only scan may report that the disk is mounted again
 		err = blob.ErrAway
 	}
 	if err != nil {
 		return status.Errorf(codes.Internal, "list the files: %v", err)
 	}
-	f.tellFound(found)
-	missing := f.suspectMissing(found)
+	s.reportFound(found)
+	missing := s.reportMissing(found)
 	if w.GetListOnly() {
 		return nil
 	}
 	for _, c := range append(missing, found...) {
 		if !c.Damaged {
-			switch err := f.store.Verify(ctx, c.Key, c.Size); {
+			switch err := s.store.Verify(ctx, c.Key, c.Size); {
 			case errors.Is(err, blob.ErrDamaged):
 				c.Damaged = true
-				f.suspect(c.Key)
-			case errors.Is(err, fs.ErrNotExist): // it was removed meanwhile
+				s.reportBadCopy(c.Key)
+			case errors.Is(err, fs.ErrNotExist): // the copy was deleted after the listing
 				continue
 			case err != nil:
 				return status.Errorf(codes.Internal, "check file %d: %v", c.Key.ID, err)
@@ -53,31 +54,31 @@ func (f *Service) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStream
 	return nil
 }
 
-// suspectMissing tells the replica of the files that have a row and no copy, because it may still count on one. It
-// gives those of them that belong on every disk.
-func (f *Service) suspectMissing(found []blob.Copy) (missing []blob.Copy) {
+// reportMissing reports every file that has a row but no local copy, because the replica may still believe that the
+// copy exists. It returns those that every server should hold, which are the stored files that are not in the bucket.
+func (s *Service) reportMissing(found []blob.Copy) (missing []blob.Copy) {
 	here := make(map[chat.FileKey]bool, len(found))
 	for _, c := range found {
 		here[c.Key] = true
 	}
 	for after, more := chat.FileID(0), true; more; {
-		rows, bucket := f.host.FileRows(after, rowsInPage)
+		rows, bucket := s.host.FileRows(after, rowsPerPage)
 		for _, row := range rows {
 			after = row.ID
-			if here[row.Key()] || !isAbsent(f.store.Path(row.Key())) {
+			if here[row.Key()] || !isAbsent(s.store.Path(row.Key())) {
 				continue
 			}
-			f.suspect(row.Key())
+			s.reportBadCopy(row.Key())
 			if row.State == chat.FileStored && (bucket.URL == "" || row.Bucket != bucket.Since) {
 				missing = append(missing, blob.Copy{Key: row.Key(), Size: row.Size, Damaged: true})
 			}
 		}
-		more = len(rows) == rowsInPage
+		more = len(rows) == rowsPerPage
 	}
 	return missing
 }
 
-const rowsInPage = 1000
+const rowsPerPage = 1000
 
 func isAbsent(path string) bool {
 	_, err := os.Lstat(path)

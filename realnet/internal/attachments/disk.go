@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -20,154 +22,163 @@ import (
 	"parley/realnet/wire"
 )
 
-// fileDisk is what a server knows of the disk of its files. That disk may be away, fill up or refuse writes while the
-// store's works.
-type fileDisk struct {
-	rescanAt time.Duration // 0: the last scan was complete. Only Service.Run uses it
+// The files may be on their own disk, which can be unmounted, fill up or reject writes while the store's disk still
+// works. The service polls that disk every second, and reports its state to the replica and in warnings. In particular,
+// the replica must not consider the copies on an unmounted disk lost.
 
-	telling sync.Mutex   // keeps FilesDisk.Away and the next FilesFound in order
-	away    atomic.Bool  // the replica was told so. It changes under telling
-	jobs    atomic.Int64 // that are running. A scan waits for their end
+// diskState is the last known state of the disk that holds the files.
+type diskState struct {
+	rescanAt time.Duration // when to retry an incomplete scan, or 0; used only by Service.Run
 
-	elsewhere atomic.Bool // the folder is a link or a mount point
-	doubted   atomic.Bool // a write may have failed, and none has been tried since
-	failing   atomic.Bool // the last trial write has failed
-	low       atomic.Bool
-	free      atomic.Int64
+	reportMu    sync.Mutex   // orders a FilesDisk.Away input and the next FilesFound
+	unmounted   atomic.Bool  // as reported to the replica; changes only under reportMu
+	runningJobs atomic.Int64 // a scan starts only when this is zero
+
+	separate      atomic.Bool // the folder is a symlink or a mount point
+	probeDue      atomic.Bool // a write may have failed since the last test write
+	writesFailing atomic.Bool // the last test write failed
+	lowOnSpace    atomic.Bool
+	free          atomic.Int64
 }
 
 const (
-	awayTopic    = "files disk away"
-	failingTopic = "files disk failing"
-	lowTopic     = "files disk space"
+	scanTopic      = "files"
+	unmountedTopic = "files disk away"
+	failingTopic   = "files disk failing"
+	lowSpaceTopic  = "files disk space"
 )
 
-func (f *Service) folder() string { return datadir.FilesPath(f.cfg.Dir) }
+func (s *Service) folder() string { return datadir.FilesPath(s.cfg.Dir) }
 
-// noticeAway looks whether the disk is there. If it is not, the replica has been told by the time that
-// noticeAway returns.
-func (f *Service) noticeAway() bool {
-	err := f.store.Mounted()
+// checkUnmounted reports whether the disk is unmounted. If it is, that input is queued for the replica before
+// checkUnmounted returns.
+func (s *Service) checkUnmounted() bool {
+	err := s.store.Mounted()
 	if err == nil {
 		return false
 	}
-	f.disk.telling.Lock()
-	defer f.disk.telling.Unlock()
-	if !f.disk.away.Swap(true) {
-		f.host.Warn(awayTopic, fmt.Sprintf("it stores and serves no files, because %v. %s",
-			err, MountRemedy(f.store)))
-		f.host.Post(replica.FilesDisk{Away: true})
+	s.disk.reportMu.Lock()
+	defer s.disk.reportMu.Unlock()
+	if !s.disk.unmounted.Swap(true) {
+		s.host.Warn(unmountedTopic, fmt.Sprintf("it stores and serves no files, because %v. %s",
+			err, MountRemedy(s.store)))
+		s.host.Post(replica.FilesDisk{Away: true})
 	}
 	return true
 }
 
-// MountRemedy tells the operator what to do about a disk that is not mounted.
+// MountRemedy returns advice for the operator about a disk that is not mounted.
 func MountRemedy(store *blob.Store) string {
 	return "Mount the disk. If it is lost for good, put an empty one in its place, and delete " + store.NotePath()
 }
 
-// scan tells the replica which copies are on the disk: at the start, and when the disk is back.
-func (f *Service) scan(ctx context.Context) {
-	if f.noticeAway() || f.disk.jobs.Load() > 0 {
+// scan reports the copies on the disk to the replica, at startup and after the disk is mounted again. It does nothing
+// while the disk is unmounted or jobs are running.
+func (s *Service) scan(ctx context.Context) {
+	if s.checkUnmounted() || s.disk.runningJobs.Load() > 0 {
 		return
 	}
-	if f.disk.away.Load() {
-		if err := MayUseFiles(f.cfg.Dir); err != nil {
-			f.host.Warn(awayTopic,
+	if s.disk.unmounted.Load() {
+		if err := MayUseFiles(s.cfg.Dir); err != nil {
+			s.host.Warn(unmountedTopic,
 				fmt.Sprintf("it stores and serves no files: %v. Mount this server's own disk", err))
 			return
 		}
-		f.claim()
+		s.claim()
 	}
-	found, err := f.store.Recover(ctx)
-	for attempt := 1; err != nil && attempt < scanAttempts && worker.Sleep(ctx, lookEvery); attempt++ {
-		found, err = f.store.Recover(ctx)
+	found, err := s.store.Recover(ctx)
+	for attempt := 1; err != nil && attempt < scanAttempts && worker.Sleep(ctx, pollInterval); attempt++ {
+		found, err = s.store.Recover(ctx)
 	}
-	elsewhere := filesAreElsewhere(f.cfg.Dir)
-	if ctx.Err() != nil || f.noticeAway() {
+	separate := isLinkOrMount(s.cfg.Dir)
+	if ctx.Err() != nil || s.checkUnmounted() {
 		return
 	}
 	if err != nil {
-		f.disk.rescanAt = f.host.Now() + rescanEvery
-		f.host.Warn(filesTopic,
+		s.disk.rescanAt = s.host.Now() + rescanInterval
+		s.host.Warn(scanTopic,
 			fmt.Sprintf("cannot read all of its files, and counts those as missing: %v. Check the disk, then restart the server", err))
 	}
-	if elsewhere {
-		f.disk.elsewhere.Store(true)
-		f.disk.doubted.Store(true)
+	if separate {
+		s.disk.separate.Store(true)
+		s.disk.probeDue.Store(true)
 	} else {
-		f.store.Unmark()
+		s.store.Unmark()
 	}
-	f.lookAtFileDisk(ctx)
-	f.disk.telling.Lock()
-	defer f.disk.telling.Unlock()
-	f.tellFound(found)
-	f.disk.away.Store(false)
-	f.host.Warn(awayTopic, "")
+	s.pollDisk(ctx)
+	s.disk.reportMu.Lock()
+	defer s.disk.reportMu.Unlock()
+	s.reportFound(found)
+	s.disk.unmounted.Store(false)
+	s.host.Warn(unmountedTopic, "")
 }
 
 const (
-	lookEvery   = time.Second
-	rescanEvery = time.Minute
+	scanAttempts   = 3
+	pollInterval   = time.Second
+	rescanInterval = time.Minute
 )
 
-// rescan completes a scan that met errors, once the disk works again.
-func (f *Service) rescan(ctx context.Context) {
-	if f.disk.rescanAt == 0 || f.host.Now() < f.disk.rescanAt {
+// rescan retries a scan that had errors, if the retry is due.
+func (s *Service) rescan(ctx context.Context) {
+	if s.disk.rescanAt == 0 || s.host.Now() < s.disk.rescanAt {
 		return
 	}
-	began := f.host.Now()
-	found, err := f.store.Recover(ctx)
-	f.tellFound(found) // a later list only adds copies, so it may be incomplete
+	began := s.host.Now()
+	found, err := s.store.Recover(ctx)
+	s.reportFound(found) // a later list only adds copies, so a partial one is safe
 	if err != nil {
-		now := f.host.Now()
-		f.disk.rescanAt = now + max(rescanEvery, 20*(now-began)) // a permanent error must not keep a large disk busy
+		now := s.host.Now()
+		// Back off in proportion to the scan's duration, so that a permanent error doesn't keep a large disk busy.
+		s.disk.rescanAt = now + max(rescanInterval, 20*(now-began))
 		return
 	}
-	f.disk.rescanAt = 0
-	f.host.Warn(filesTopic, "")
+	s.disk.rescanAt = 0
+	s.host.Warn(scanTopic, "")
 }
 
-// lookAtFileDisk measures the disk, and tries a write if one has failed.
-func (f *Service) lookAtFileDisk(ctx context.Context) {
-	d := &f.disk
-	if free, total, err := f.diskSpace(); err == nil && d.elsewhere.Load() {
-		text := f.host.LowSpaceWarning(f.folder(), free, total)
+// pollDisk reports the free space of a separate disk, and makes a test write if a write may have failed.
+func (s *Service) pollDisk(ctx context.Context) {
+	d := &s.disk
+	if free, total, err := s.diskSpace(); err == nil && d.separate.Load() {
+		text := s.host.LowSpaceWarning(s.folder(), free, total)
 		d.free.Store(free)
-		d.low.Store(text != "")
-		f.host.Warn(lowTopic, text)
-		f.host.Post(replica.FilesDisk{Room: free - 2*f.reserve(total)})
+		d.lowOnSpace.Store(text != "")
+		s.host.Warn(lowSpaceTopic, text)
+		s.host.Post(replica.FilesDisk{Room: free - 2*s.reserve(total)})
 	}
-	if d.doubted.Swap(false) || d.failing.Load() {
+	if d.probeDue.Swap(false) || d.writesFailing.Load() {
 		text := ""
-		if err := f.tryWrite(ctx); err != nil && ctx.Err() == nil {
+		if err := s.probeWrite(ctx); err != nil && ctx.Err() == nil {
 			text = fmt.Sprintf("it cannot store files: %v. %s", err, writeRemedy(err))
 		}
-		d.failing.Store(text != "")
-		f.host.Warn(failingTopic, text)
+		d.writesFailing.Store(text != "")
+		s.host.Warn(failingTopic, text)
 	}
 }
 
-// reserve is space.soft for a disk of files with this size.
-func (f *Service) reserve(total int64) int64 {
-	return f.host.Reserve(total, f.disk.elsewhere.Load())
+// reserve returns the free space in bytes that must remain on the files' disk, given its total size.
+func (s *Service) reserve(total int64) int64 {
+	return s.host.Reserve(total, s.disk.separate.Load())
 }
 
-// doubt schedules a trial write, if an error may come from the disk.
-func (f *Service) doubt(err error) {
+// scheduleDiskProbe schedules a test write if err may have come from the disk.
+func (s *Service) scheduleDiskProbe(err error) {
 	if errors.As(err, new(*fs.PathError)) || errors.As(err, new(*os.LinkError)) {
-		f.disk.doubted.Store(true)
+		s.disk.probeDue.Store(true)
 	}
 }
 
-func (f *Service) tryWrite(ctx context.Context) error {
-	draft, err := f.store.Receive(ctx, 1, strings.NewReader("?"))
+// probeWrite writes and discards a one-byte draft. It also marks a separate disk, so that blob.Store.Mounted can detect
+// its absence.
+func (s *Service) probeWrite(ctx context.Context) error {
+	draft, err := s.store.Receive(ctx, 1, strings.NewReader("?"))
 	if err != nil {
 		return err
 	}
 	draft.Discard()
-	if f.disk.elsewhere.Load() {
-		return f.store.Mark()
+	if s.disk.separate.Load() {
+		return s.store.Mark()
 	}
 	return nil
 }
@@ -183,27 +194,70 @@ func writeRemedy(err error) string {
 }
 
 // Describe adds the state of the files, the bucket and the disk to a status. quota is the cluster's quota in bytes.
-func (f *Service) Describe(reply *wire.StatusReply, st *replica.FileStatus, quota int64) {
-	st.BucketError = f.bucket.problem(st.Bucket, st.BucketError)
+func (s *Service) Describe(reply *wire.StatusReply, st *replica.FileStatus, quota int64) {
+	st.BucketError = s.bucket.problem(st.Bucket, st.BucketError)
 	reply.Files = wire.EncodeFileStatus(st)
-	f.describeDisk(reply, quota)
-	reply.Files.BucketKeepsDeleted = f.bucket.keepsDeleted(st.Bucket)
+	s.describeDisk(reply, quota)
+	reply.Files.BucketKeepsDeleted = s.bucket.keepsDeleted(st.Bucket)
 }
 
-// describeDisk completes a status. The leader warns of the quota for all, once nine tenths of it are used.
-func (f *Service) describeDisk(reply *wire.StatusReply, quota int64) {
-	d := &f.disk
-	s := reply.Files
-	s.DiskFree = d.free.Load()
-	s.DiskLow = d.low.Load()
-	s.DiskAway = d.away.Load()
-	s.DiskFailing = d.failing.Load() || f.store.IO.Stalled()
-	s.Quota = quota
-	if used := s.GetAll().GetBytes(); reply.Role == wire.Role_ROLE_LEADER && quota > 0 && used >= quota-quota/10 {
+// describeDisk adds the disk's state to reply.Files. The leader also warns once 90% of the cluster's quota is used.
+func (s *Service) describeDisk(reply *wire.StatusReply, quota int64) {
+	d := &s.disk
+	files := reply.Files
+	files.DiskFree = d.free.Load()
+	files.DiskLow = d.lowOnSpace.Load()
+	files.DiskAway = d.unmounted.Load()
+	files.DiskFailing = d.writesFailing.Load() || s.store.IO.Stalled()
+	files.Quota = quota
+	if used := files.GetAll().GetBytes(); reply.Role == wire.Role_ROLE_LEADER && quota > 0 && used >= quota-quota/10 {
 		reply.WarningTopics = append(reply.WarningTopics, "cluster file quota")
 		reply.Warnings = append(reply.Warnings,
 			fmt.Sprintf("the files take %s of their quota of %s, and uploads beyond it are refused. "+
 				"Erase old files, or raise it: parleyd set file-quota-cluster SIZE", humanize.IBytes(uint64(used)),
 				humanize.IBytes(uint64(quota))))
 	}
+}
+
+func (s *Service) reportFound(found []blob.Copy) {
+	list := make([]replica.FoundFile, len(found))
+	for i, c := range found {
+		list[i] = replica.FoundFile(c)
+	}
+	s.host.Post(replica.FilesFound{List: list})
+}
+
+// hasSpace reports whether writing the given number of bytes would leave at least 1.5 times the reserve free. It
+// returns true if the disk can't be measured. The replica makes a similar check, but other programs write to the disk
+// too, and the files may be on a different disk from the store.
+func (s *Service) hasSpace(bytes int64) bool {
+	free, total, err := s.diskSpace()
+	return err != nil || bytes <= free-s.reserve(total)*3/2
+}
+
+// spaceCheckingReader fails with ENOSPC as soon as the rest of a file would not fit on the disk.
+type spaceCheckingReader struct {
+	service    *Service
+	from       io.Reader
+	remaining  int64
+	untilCheck int           // bytes to read before the next check
+	pending    *atomic.Int64 // if non-nil, decreases together with remaining
+}
+
+const spaceCheckBytes = 4 << 20
+
+func (r *spaceCheckingReader) Read(b []byte) (int, error) {
+	if r.untilCheck <= 0 && r.remaining > 0 {
+		r.untilCheck = spaceCheckBytes
+		if !r.service.hasSpace(r.remaining) {
+			return 0, syscall.ENOSPC
+		}
+	}
+	n, err := r.from.Read(b)
+	r.remaining -= int64(n)
+	r.untilCheck -= n
+	if r.pending != nil {
+		r.pending.Add(-int64(n))
+	}
+	return n, err
 }

@@ -11,10 +11,11 @@ import (
 	"parley/realnet/internal/transfer"
 )
 
-// The server that receives a custom emoji checks what Apply cannot.
+// Apply can't decode images and doesn't know the standard emoji names, so the server that receives a custom emoji
+// validates both.
 
-// refuseEmojiUpload checks the name and the size, before any byte is read.
-func refuseEmojiUpload(u *transfer.Upload) error {
+// validateEmojiUpload checks the name and the size, before any data is read.
+func validateEmojiUpload(u *transfer.Upload) error {
 	switch err := emojiname.Check(u.Name); {
 	case err != nil:
 		return &transfer.Refusal{Code: string(chat.BadEmojiName), Why: err.Error()}
@@ -28,11 +29,11 @@ func refuseEmojiUpload(u *transfer.Upload) error {
 	return nil
 }
 
-// refuseEmojiPicture checks the bytes of an upload that has passed refuseEmojiUpload.
-func (f *Service) refuseEmojiPicture(draft io.ReaderAt, size int64) error {
+// validateEmojiImage checks the image of an upload that has passed validateEmojiUpload.
+func (s *Service) validateEmojiImage(draft io.ReaderAt, size int64) error {
 	picture, err := io.ReadAll(io.NewSectionReader(draft, 0, size))
 	if err != nil {
-		return f.refuseDisk(err)
+		return s.diskError(err)
 	}
 	if err := media.CheckWhole(picture, chat.MaxEmojiSide); err != nil {
 		return &transfer.Refusal{Code: string(chat.BadFile), Why: err.Error()}

@@ -20,45 +20,51 @@ import (
 	"parley/realnet/wire"
 )
 
-// stallWithin is how long a peer may send nothing during a fetch, before the timeout adapts.
-const stallWithin = 30 * time.Second
+// This file implements both ends of copying a file between servers. The host dials and authenticates the connection.
+//
+// A fetch is cancelled if the peer pauses for too long or sends too slowly. Concurrent fetches on a slow link could
+// then all time out indefinitely, so each timeout doubles the time allowed for later fetches from that peer.
+
+// fetchStallTimeout is how long a peer may send nothing during a fetch, before any backoff.
+const fetchStallTimeout = 30 * time.Second
 
 // ServeFetch sends this server's copy of a file to a peer, which the caller has authenticated.
-func (f *Service) ServeFetch(r *wire.FetchFileRequest, stream grpc.ServerStream) error {
+func (s *Service) ServeFetch(r *wire.FetchFileRequest, stream grpc.ServerStream) error {
 	key, ok := chat.ParseFileKey(r.GetKey())
 	if !ok || r.GetSize() <= 0 {
 		return status.Error(codes.InvalidArgument, "the key or the size of the file is bad")
 	}
-	err := f.sendCopy(stream, key, r.GetSize())
+	err := s.sendCopy(stream, key, r.GetSize())
 	switch {
 	case errors.Is(err, blob.ErrDamaged), errors.Is(err, fs.ErrNotExist):
-		f.suspect(key)
-		return status.Errorf(codes.NotFound, "%s has no good copy of the file", f.host.ID().String())
+		s.reportBadCopy(key)
+		return status.Errorf(codes.NotFound, "%s has no good copy of the file", s.host.ID().String())
 	case err != nil:
-		return status.Error(codes.Internal, plainly(err))
+		return status.Error(codes.Internal, publicErrorText(err))
 	}
 	return nil
 }
 
-func (f *Service) sendCopy(stream grpc.ServerStream, key chat.FileKey, size int64) error {
-	r, err := f.store.OpenUnlessStalled(&f.store.Reads, key, size)
+func (s *Service) sendCopy(stream grpc.ServerStream, key chat.FileKey, size int64) error {
+	r, err := s.store.OpenUnlessStalled(&s.store.Reads, key, size)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	f.countSending(key.Sum, 1)
-	defer f.countSending(key.Sum, -1)
-	cut := newCutter(f.host.ConnOf(stream.Context()))
-	defer cut.stop()
+	s.countSending(key.Sum, 1)
+	defer s.countSending(key.Sum, -1)
+	slowReader := newSlowReaderTimer(s.host.ConnOf(stream.Context()))
+	defer slowReader.stop()
 	return SendParts(r, func(data []byte) error {
-		_ = cut.at(time.Now().Add(2 * stallWithin << maxFetchStalls)) // later than the other end gives up
+		// This deadline is later than the fetching server's longest timeout.
+		_ = slowReader.setDeadline(time.Now().Add(2 * fetchStallTimeout << maxDoublings))
 		return stream.SendMsg(&wire.FilePart{Data: data})
 	})
 }
 
 var partBuffers = sync.Pool{New: func() any { return new([wire.PartSize]byte) }}
 
-// SendParts gives all of r to send, which must not keep the data.
+// SendParts passes all of r to send, in parts of at most wire.PartSize bytes. send must not retain the data.
 func SendParts(r io.Reader, send func(data []byte) error) error {
 	buffer := partBuffers.Get().(*[wire.PartSize]byte)
 	defer partBuffers.Put(buffer)
@@ -77,20 +83,20 @@ func SendParts(r io.Reader, send func(data []byte) error) error {
 	}
 }
 
-// cutter closes a connection whose other end reads too slowly. Nothing else ends a SendMsg that waits, or frees what
-// gRPC holds for it.
-type cutter struct{ timer *time.Timer }
+// slowReaderTimer closes a connection whose other end reads too slowly. Nothing else unblocks a waiting SendMsg or
+// frees the data that gRPC has buffered for it.
+type slowReaderTimer struct{ timer *time.Timer }
 
-func newCutter(conn Conn) cutter {
-	c := cutter{time.AfterFunc(time.Hour, func() { _ = conn.Close() })}
+func newSlowReaderTimer(conn Conn) slowReaderTimer {
+	c := slowReaderTimer{time.AfterFunc(time.Hour, func() { _ = conn.Close() })}
 	c.stop()
 	return c
 }
 
-func (c cutter) stop() { c.timer.Stop() }
+func (c slowReaderTimer) stop() { c.timer.Stop() }
 
-// at sets the time of the cut; the zero time is none.
-func (c cutter) at(deadline time.Time) error {
+// setDeadline sets the time at which the connection is closed. The zero time clears the deadline.
+func (c slowReaderTimer) setDeadline(deadline time.Time) error {
 	c.stop()
 	if !deadline.IsZero() {
 		c.timer.Reset(time.Until(deadline))
@@ -102,34 +108,37 @@ var (
 	// ErrUnreachable means that a fetch failed because there is no working connection to the peer.
 	ErrUnreachable  = errors.New("the server cannot be reached")
 	errFetchStalled = fmt.Errorf("the server sent nothing for %v, or less than %d KiB a second",
-		stallWithin, transfer.SlowestRate>>10)
+		fetchStallTimeout, transfer.SlowestRate>>10)
 )
 
-// Fetch asks a member for a file, and waits for the first bytes. It and its reads fail with fs.ErrNotExist if the
-// member has no good copy, and otherwise if it stalls. The caller verifies the bytes.
+// Fetch requests a file from a member and waits for the first data. Fetch and the returned reader fail with
+// fs.ErrNotExist if the member has no intact copy, and with another error if the member stalls. The caller must verify
+// the data.
 func Fetch(ctx context.Context, cc *grpc.ClientConn, key chat.FileKey, size int64) (io.ReadCloser, error) {
 	return FetchAdaptively(ctx, cc, key, size, new(atomic.Int32))
 }
 
-// maxFetchStalls lets the twelve concurrent fetches of a replica share a link that barely suffices for one.
-const maxFetchStalls = 4
+// maxDoublings limits the timeout's backoff. A factor of 16 lets a replica's twelve concurrent fetches share a link
+// that is barely fast enough for one.
+const maxDoublings = 4
 
-// FetchAdaptively is Fetch with a timeout that depends on earlier fetches.
+// FetchAdaptively is like Fetch, but doubles its timeout for each earlier stall. All fetches from one peer must share
+// the stalls counter.
 func FetchAdaptively(ctx context.Context, cc grpc.ClientConnInterface, key chat.FileKey, size int64,
 	stalls *atomic.Int32) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	r := &fetchedFile{ctx: ctx, cancel: cancel, pace: transfer.Pace{Pause: stallWithin}, stalls: stalls,
+	r := &fetchReader{ctx: ctx, cancel: cancel, pace: transfer.Pace{Pause: fetchStallTimeout}, stalls: stalls,
 		doublings: stalls.Load()}
 	r.part = wire.Part{Frame: &r.frame, Most: wire.MaxFrame}
-	r.stalled = time.AfterFunc(stallWithin<<r.doublings, func() {
-		stalls.CompareAndSwap(r.doublings, min(r.doublings+1, maxFetchStalls))
+	r.stallTimer = time.AfterFunc(fetchStallTimeout<<r.doublings, func() {
+		stalls.CompareAndSwap(r.doublings, min(r.doublings+1, maxDoublings))
 		cancel(errFetchStalled)
 	})
 	var err error
 	if r.stream, err = wire.NewPeersClient(cc).FetchFile(
 		ctx, &wire.FetchFileRequest{Key: key.String(), Size: size},
 	); err != nil {
-		err = r.explain(err)
+		err = r.translateError(err)
 	} else {
 		err = r.next()
 	}
@@ -139,53 +148,56 @@ func FetchAdaptively(ctx context.Context, cc grpc.ClientConnInterface, key chat.
 	return r, nil
 }
 
-type fetchedFile struct {
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
-	stream  grpc.ClientStream
-	stalled *time.Timer
-	pace    transfer.Pace
-	part    wire.Part
-	frame   wire.FilePart // its data is what has not been read yet
+// fetchReader reads a file from a peer's stream.
+type fetchReader struct {
+	ctx        context.Context
+	cancel     context.CancelCauseFunc
+	stream     grpc.ClientStream
+	stallTimer *time.Timer
+	pace       transfer.Pace
+	part       wire.Part
+	frame      wire.FilePart // frame.Data is the unread data
 
-	// All fetches from one peer share stalls. A stalled fetch raises it, which doubles the time that later fetches may
-	// take. A fetch that completes without a long wait resets it.
+	// stalls is shared by all fetches from one peer. A stalled fetch increments it, which doubles the time that later
+	// fetches may take. A fetch that completes without a long wait resets it.
 	stalls      *atomic.Int32
-	doublings   int32 // stalls when this fetch began
+	doublings   int32 // the value of stalls when this fetch started
 	longestWait time.Duration
 }
 
-func (r *fetchedFile) next() error {
+// next receives the next part, and cancels the fetch if that takes too long.
+func (r *fetchReader) next() error {
 	begin := time.Now()
-	r.stalled.Reset(r.pace.Left() << r.doublings)
+	r.stallTimer.Reset(r.pace.Left() << r.doublings)
 	err := r.stream.RecvMsg(&r.part)
-	r.stalled.Stop()
+	r.stallTimer.Stop()
 	waited := time.Since(begin)
 	r.pace.Moved(len(r.frame.Data), waited>>r.doublings)
 	r.longestWait = max(r.longestWait, waited)
-	if err == io.EOF && r.longestWait < stallWithin/4 {
+	if err == io.EOF && r.longestWait < fetchStallTimeout/4 {
 		r.stalls.Store(0)
 	}
 	if err != nil && err != io.EOF {
-		return r.explain(err)
+		return r.translateError(err)
 	}
 	return err
 }
 
-func (r *fetchedFile) explain(err error) error {
+// translateError converts a gRPC error to the error that Fetch returns.
+func (r *fetchReader) translateError(err error) error {
 	switch why := status.Convert(err); {
 	case r.ctx.Err() != nil:
 		return context.Cause(r.ctx)
 	case why.Code() == codes.NotFound:
 		return fs.ErrNotExist
 	case why.Code() == codes.Unavailable:
-		return ErrUnreachable // status says why there is no link
+		return ErrUnreachable // the server's status explains why the link is down
 	default:
 		return errors.New(why.Message())
 	}
 }
 
-func (r *fetchedFile) Read(b []byte) (int, error) {
+func (r *fetchReader) Read(b []byte) (int, error) {
 	for len(r.frame.Data) == 0 {
 		if err := r.next(); err != nil {
 			return 0, err
@@ -196,8 +208,8 @@ func (r *fetchedFile) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-func (r *fetchedFile) Close() error {
-	r.stalled.Stop()
+func (r *fetchReader) Close() error {
+	r.stallTimer.Stop()
 	r.cancel(nil)
 	return nil
 }

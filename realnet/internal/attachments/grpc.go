@@ -20,56 +20,60 @@ import (
 )
 
 // FilesServer returns the gRPC service through which clients upload and download files.
-func (f *Service) FilesServer() wire.FilesServer { return fileService{files: f} }
+func (s *Service) FilesServer() wire.FilesServer { return filesServer{service: s} }
 
-// fileService implements the wire's Files. Until the replica has accepted its login, a stream is a stranger's: what it
-// sends is small, comes soon, and counts against Limits.Buffers. So do the bytes that a client has not read yet.
-type fileService struct {
+// filesServer implements wire.FilesServer. A stream is unauthenticated until the replica accepts its credentials, so
+// its first message must be small and arrive promptly, and counts against realnet.Limits.Buffers. Data that the client
+// has not read yet counts against that limit too.
+type filesServer struct {
 	wire.UnimplementedFilesServer
-	files *Service
+	service *Service
 }
 
 const (
-	headWithin   = 10 * time.Second // from the start of an upload to its first message
-	mostFileHead = 16 << 10         // bytes of the first message of an upload or a download
-	mostFilePart = 1 << 20          // bytes of data in a later one
+	headTimeout  = 10 * time.Second // from the start of an upload to its first message
+	maxHeadBytes = 16 << 10         // the first message of an upload or a download
+	maxPartBytes = 1 << 20          // the data in each later message
 )
 
-// Upload implements the wire's Files.
-func (fs fileService) Upload(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
-	body := newUploadBody(fs.files.host, stream)
+// Upload implements wire.FilesServer.
+func (s filesServer) Upload(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
+	body := newUploadBody(s.service.host, stream)
 	head, err := body.head()
 	if err != nil {
 		return err
 	}
-	c, err := fs.files.clientOf(stream.Context(), head.GetDevice(), head.GetSecret())
+	c, err := s.service.requesterOf(stream.Context(), head.GetDevice(), head.GetSecret())
 	if err != nil {
 		return err
 	}
-	return fs.files.answerUpload(stream, c, body.upload(head))
+	return s.service.serveUpload(stream, c, body.upload(head))
 }
 
-func (f *Service) answerUpload(
-	stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply], c fileClient, u transfer.Upload,
+// serveUpload performs an upload. It sends an empty response when the client may send the data, and then the stored
+// file or an error.
+func (s *Service) serveUpload(
+	stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply], c requester, u transfer.Upload,
 ) error {
-	file, err := f.upload(stream.Context(), c, u, func() error { return stream.Send(&wire.UploadReply{}) })
+	file, err := s.upload(stream.Context(), c, u, func() error { return stream.Send(&wire.UploadReply{}) })
 	if err != nil {
-		return stream.Send(&wire.UploadReply{Refusal: encodeRefusal(err)})
+		return stream.Send(&wire.UploadReply{Refusal: encodeError(err)})
 	}
 	return stream.Send(&wire.UploadReply{File: wire.EncodeFile(&file)})
 }
 
-func (f *Service) clientOf(ctx context.Context, device, secret []byte) (c fileClient, err error) {
+func (s *Service) requesterOf(ctx context.Context, device, secret []byte) (c requester, err error) {
 	if c.Device, c.Token, err = wire.DecodeDevice(device, secret); err != nil {
 		return c, status.Error(codes.InvalidArgument, err.Error())
 	}
-	c.conn = f.host.ConnOf(ctx)
+	c.conn = s.host.ConnOf(ctx)
 	return c, nil
 }
 
-// encodeRefusal rejects what no other attempt would change. Another server may have room, and another
-// connection may be faster.
-func encodeRefusal(err error) *wire.Reply {
+// encodeError converts a transfer's error to a response. The response is a final rejection only if no retry could
+// succeed. A full disk or a stalled transfer is not final, because another server may have space and another connection
+// may be faster.
+func encodeError(err error) *wire.Reply {
 	refusal, ok := errors.AsType[*transfer.Refusal](err)
 	if !ok {
 		refusal = &transfer.Refusal{Code: string(replica.Unavailable), Why: err.Error(), Again: true}
@@ -82,32 +86,33 @@ func encodeRefusal(err error) *wire.Reply {
 	return wire.EncodeReply(&r, "")
 }
 
-// uploadBody reads the parts of an upload. RecvMsg has no deadline and ends only with the handler, so another goroutine
-// calls it. That receives one part while the one before is written.
+// uploadBody is an io.Reader over the messages of an upload stream. RecvMsg has no deadline and blocks until the
+// handler returns, so a separate goroutine calls it. With two buffers, that goroutine receives one part while the
+// previous one is being written.
 type uploadBody struct {
 	stream   grpc.ServerStream
 	conn     Conn
-	free     chan *wire.Part // to receive into; has room for all
-	received chan *wire.Part // has room for all; closed after failed is set
-	failed   error
+	free     chan *wire.Part // empty buffers; sending never blocks
+	received chan *wire.Part // filled buffers; sending never blocks; closed after recvErr is set
+	recvErr  error
 
 	deadline *time.Timer
 	current  *wire.Part
-	data     []byte // of current, not read yet
-	sum      []byte // has come last
+	data     []byte // the unread data of current
+	sum      []byte // the client's SHA-256, from the last message
 }
 
-const uploadParts = 2
+const uploadBuffers = 2
 
 func newUploadBody(h Host, stream grpc.ServerStream) *uploadBody {
 	b := &uploadBody{stream: stream, conn: h.ConnOf(stream.Context()),
-		free:     make(chan *wire.Part, uploadParts),
-		received: make(chan *wire.Part, uploadParts),
-		deadline: time.NewTimer(headWithin)}
-	b.free <- &wire.Part{Frame: &wire.UploadPart{}, Most: mostFileHead}
+		free:     make(chan *wire.Part, uploadBuffers),
+		received: make(chan *wire.Part, uploadBuffers),
+		deadline: time.NewTimer(headTimeout)}
+	b.free <- &wire.Part{Frame: &wire.UploadPart{}, Most: maxHeadBytes}
 	h.Go(func() {
 		defer close(b.received)
-		b.failed = b.receive()
+		b.recvErr = b.receive()
 	})
 	return b
 }
@@ -128,6 +133,7 @@ func (b *uploadBody) receive() error {
 	}
 }
 
+// next waits for the next message, until the deadline.
 func (b *uploadBody) next() (*wire.UploadPart, error) {
 	select {
 	case b.current = <-b.received:
@@ -137,10 +143,10 @@ func (b *uploadBody) next() (*wire.UploadPart, error) {
 		return nil, b.stream.Context().Err()
 	}
 	switch {
-	case b.current == nil && b.failed == io.EOF:
+	case b.current == nil && b.recvErr == io.EOF:
 		return nil, badUpload("the upload ends without its SHA-256")
 	case b.current == nil:
-		return nil, b.failed
+		return nil, b.recvErr
 	case b.current.Err != nil:
 		return nil, badUpload(b.current.Err.Error())
 	}
@@ -149,7 +155,7 @@ func (b *uploadBody) next() (*wire.UploadPart, error) {
 
 func badUpload(why string) error { return &transfer.Refusal{Code: string(chat.BadFile), Why: why} }
 
-// head takes the first part. No other is received before the first Read.
+// head returns the first message. No further message is received before the first Read.
 func (b *uploadBody) head() (*wire.UploadHead, error) {
 	part, err := b.next()
 	b.current = nil
@@ -186,9 +192,9 @@ func (b *uploadBody) Read(to []byte) (int, error) {
 		}
 		if b.current != nil {
 			b.free <- b.current
-		} else { // the first Read; none follows an error
-			for range uploadParts {
-				b.free <- &wire.Part{Frame: &wire.UploadPart{}, Most: mostFilePart + 64}
+		} else { // this is the first Read, because none follows an error
+			for range uploadBuffers {
+				b.free <- &wire.Part{Frame: &wire.UploadPart{}, Most: maxPartBytes + 64}
 			}
 		}
 		part, err := b.next()
@@ -207,14 +213,14 @@ func (b *uploadBody) Read(to []byte) (int, error) {
 	return n, nil
 }
 
-// Download implements the wire's Files.
-func (fs fileService) Download(r *wire.DownloadRequest, stream grpc.ServerStreamingServer[wire.DownloadPart]) error {
-	if r.Size() > mostFileHead {
-		return status.Errorf(codes.InvalidArgument, "a request of %d bytes, at most %d", r.Size(), mostFileHead)
+// Download implements wire.FilesServer.
+func (s filesServer) Download(r *wire.DownloadRequest, stream grpc.ServerStreamingServer[wire.DownloadPart]) error {
+	if r.Size() > maxHeadBytes {
+		return status.Errorf(codes.InvalidArgument, "a request of %d bytes, at most %d", r.Size(), maxHeadBytes)
 	}
-	ctx, stop := fs.files.untilStop(stream.Context())
+	ctx, stop := s.service.cancelOnClose(stream.Context())
 	defer stop()
-	c, err := fs.files.clientOf(ctx, r.GetDevice(), r.GetSecret())
+	c, err := s.service.requesterOf(ctx, r.GetDevice(), r.GetSecret())
 	if err != nil {
 		return err
 	}
@@ -223,19 +229,20 @@ func (fs fileService) Download(r *wire.DownloadRequest, stream grpc.ServerStream
 	send := func(part *wire.DownloadPart) error {
 		return stream.SendMsg(&wire.Metered{Frame: part, Meter: unwritten})
 	}
-	cut := newCutter(c.conn)
-	defer cut.stop()
-	return fs.files.answerDownload(ctx, c, r, send, cut.at)
+	slowReader := newSlowReaderTimer(c.conn)
+	defer slowReader.stop()
+	return s.service.serveDownload(ctx, c, r, send, slowReader.setDeadline)
 }
 
-// answerDownload sends the file and its bytes, or a refusal. setDeadline is that of a transfer.Download.
-func (f *Service) answerDownload(
-	ctx context.Context, c fileClient, r *wire.DownloadRequest, send func(*wire.DownloadPart) error,
+// serveDownload sends a file's metadata and then its data, or an error. setDeadline becomes
+// transfer.Download.SetDeadline and may be nil.
+func (s *Service) serveDownload(
+	ctx context.Context, c requester, r *wire.DownloadRequest, send func(*wire.DownloadPart) error,
 	setDeadline func(time.Time) error,
 ) error {
-	d, err := f.openAt(ctx, c, r)
+	d, err := s.openAtOffset(ctx, c, r)
 	if err != nil {
-		return send(&wire.DownloadPart{Refusal: encodeRefusal(err)})
+		return send(&wire.DownloadPart{Refusal: encodeError(err)})
 	}
 	defer d.Close()
 	if err := send(&wire.DownloadPart{File: wire.EncodeFile(&d.File)}); err != nil {
@@ -244,15 +251,15 @@ func (f *Service) answerDownload(
 	d.SetDeadline = setDeadline
 	err = SendParts(d, func(data []byte) error { return send(&wire.DownloadPart{Data: data}) })
 	if errors.As(err, new(*transfer.Refusal)) {
-		return send(&wire.DownloadPart{Refusal: encodeRefusal(err)})
+		return send(&wire.DownloadPart{Refusal: encodeError(err)})
 	}
 	return err
 }
 
-// openAt gives a download that is ready at the offset.
-func (f *Service) openAt(ctx context.Context, c fileClient, r *wire.DownloadRequest) (*transfer.Download, error) {
-	key, _ := chat.ParseFileKey(r.GetKey()) // no file has the id 0
-	d, err := f.open(ctx, c, key.ID)
+// openAtOffset opens the requested file and seeks to the requested offset.
+func (s *Service) openAtOffset(ctx context.Context, c requester, r *wire.DownloadRequest) (*transfer.Download, error) {
+	key, _ := chat.ParseFileKey(r.GetKey()) // an invalid key yields ID 0, which no file has
+	d, err := s.open(ctx, c, key.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -263,7 +270,7 @@ func (f *Service) openAt(ctx context.Context, c fileClient, r *wire.DownloadRequ
 		err = &transfer.Refusal{Code: string(chat.BadFile), Why: fmt.Sprintf("the file has %d bytes, and no offset %d",
 			d.File.Size, offset)}
 	default:
-		_, _ = d.Seek(offset, io.SeekStart) // it is not negative
+		_, _ = d.Seek(offset, io.SeekStart) // can't fail: the offset is not negative
 		err = d.Open()
 	}
 	if err != nil {

@@ -1,4 +1,19 @@
-// Package attachments stores and transfers the contents of files, as the replica decides.
+// Package attachments stores and transfers the contents of attached files.
+//
+// The log contains only a file's metadata. The replica decides which servers need a copy of the contents, and when to
+// fetch, verify or delete one (core/replica/internal/files). This package performs that I/O, using package blob for the
+// local copies, and serves uploads and downloads. A problem with the files' disk or the bucket produces a warning but
+// never stops the server.
+//
+// Start with service.go. The other files are:
+//   - jobs.go: the replica's jobs.
+//   - transfers.go, emoji.go: uploads and downloads, independent of the protocol.
+//   - grpc.go, operator.go: their gRPC streams, for clients and for operators.
+//   - fetch.go: copying a file from one server to another.
+//   - bucket.go: probing the object store.
+//   - disk.go, stall.go: a disk that is unmounted, full, read-only or unresponsive.
+//   - check.go: verifying all copies at an operator's request.
+//   - owner.go: keeping a copied data directory from deleting the original's files.
 package attachments
 
 import (
@@ -24,7 +39,7 @@ type Host interface {
 	// It returns no rows if the replica has discarded its state or the loop has exited.
 	FileRows(after chat.FileID, limit int) ([]chat.FileRow, chat.Bucket)
 
-	// IsAlone reports whether this server is the cluster's only member.
+	// IsAlone reports whether this server is the cluster's only voter.
 	IsAlone() bool
 	// FetchFrom calls FetchAdaptively on a connection to a peer.
 	FetchFrom(ctx context.Context, peer raft.ID, key chat.FileKey, size int64) (io.ReadCloser, error)
@@ -38,8 +53,8 @@ type Host interface {
 	// Go runs a stream's reader on a goroutine that the server waits for when it stops.
 	Go(func())
 
-	// Reserve returns the free space below which the server refuses commands. If the files have a separate disk, it is
-	// scaled down to that disk's total size.
+	// Reserve returns the free space in bytes below which the server rejects commands. If the files have a separate
+	// disk, the result is capped at a fraction of that disk's total size.
 	Reserve(total int64, separate bool) int64
 	// LowSpaceWarning returns a warning if the disk of path is nearly too full for uploads, and otherwise "".
 	LowSpaceWarning(path string, free, total int64) string

@@ -15,7 +15,7 @@ func TestFileErrorsAreFitForClients(t *testing.T) {
 			Err: syscall.EACCES},
 		"acc?s refus?": errors.New("acc\xe8s refus\xe9"),
 	} {
-		if got := plainly(err); got != want {
+		if got := publicErrorText(err); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 )
 
 // UploadForOperator serves an upload on the admin socket.
-func (f *Service) UploadForOperator(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
-	body := newUploadBody(f.host, stream)
+func (s *Service) UploadForOperator(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
+	body := newUploadBody(s.host, stream)
 	head, err := body.head()
 	if err != nil {
 		return err
@@ -19,19 +19,19 @@ func (f *Service) UploadForOperator(stream grpc.BidiStreamingServer[wire.UploadP
 	_ = body.setDeadline(time.Time{}) // it cannot fail
 	u := body.upload(head)
 	u.SetDeadline = nil
-	return f.answerUpload(stream, operatorClient(), u)
+	return s.serveUpload(stream, operatorRequester(), u)
 }
 
 // DownloadForOperator serves a download on the admin socket.
-func (f *Service) DownloadForOperator(
+func (s *Service) DownloadForOperator(
 	r *wire.DownloadRequest, stream grpc.ServerStreamingServer[wire.DownloadPart],
 ) error {
-	ctx, stop := f.untilStop(stream.Context())
+	ctx, stop := s.cancelOnClose(stream.Context())
 	defer stop()
-	return f.answerDownload(ctx, operatorClient(), r, stream.Send, nil)
+	return s.serveDownload(ctx, operatorRequester(), r, stream.Send, nil)
 }
 
-func operatorClient() fileClient { return fileClient{conn: operatorConn{}, byOperator: true} }
+func operatorRequester() requester { return requester{conn: operatorConn{}, byOperator: true} }
 
 // operatorConn is the Conn of an operator, to which no limits apply.
 type operatorConn struct{}

@@ -14,23 +14,24 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// A server deletes the copies that its rows do not name, so two servers must never share a folder of files. They would
-// if DIR/files is a link, and somebody copies DIR. So the folder names the directory that owns it. A lock would not do:
-// the owner may be stopped.
+// A server deletes any copy that has no row, so two servers must never share a folder of files. That would happen if
+// DIR/files is a symlink and an operator copies DIR. The folder therefore contains a record of the data directory that
+// owns it. A lock would not be enough, because the owner may be stopped.
 
-// fileOwnerName is a file in the folder of files.
-const fileOwnerName = "owner.json"
+// ownerFileName is the name of the ownership record in the folder of files.
+const ownerFileName = "owner.json"
 
-type fileOwner struct {
-	Dir   string `json:"dir"`   // absolute, without links
-	Inode uint64 `json:"inode"` // of Dir, which keeps it when it is renamed
+type ownerRecord struct {
+	Dir   string `json:"dir"`   // absolute, with symlinks resolved
+	Inode uint64 `json:"inode"` // Dir's inode number, which survives a rename
 }
 
-// ForeignFilesError says that a server's folder of files is outside its directory, and belongs to another one.
+// ForeignFilesError reports that a server's folder of files is outside its data directory and belongs to another one.
+// It is released API, as realnet.ForeignFilesError.
 type ForeignFilesError struct {
 	Folder string // DIR/files
-	Owner  string // where that directory was when it last used the folder
-	Record string // the file that says so
+	Owner  string // the owning directory's path when it last used the folder
+	Record string // the path of the ownership record
 }
 
 func (e *ForeignFilesError) Error() string {
@@ -40,21 +41,21 @@ func (e *ForeignFilesError) Error() string {
 	)
 }
 
-// MayUseFiles fails with a ForeignFilesError if the folder of files in dir belongs to another directory.
-// It changes nothing.
+// MayUseFiles returns a *ForeignFilesError if the folder of files in dir belongs to another data directory. It changes
+// nothing.
 func MayUseFiles(dir string) error {
 	folder := datadir.FilesPath(dir)
-	if !filesAreElsewhere(dir) { // the record of a copy of the folder says nothing
+	if !isLinkOrMount(dir) { // the folder was copied along with dir, so its record doesn't apply
 		return nil
 	}
-	record := filepath.Join(folder, fileOwnerName)
-	owner, err := readFileOwner(disk.System{}, record)
+	record := filepath.Join(folder, ownerFileName)
+	owner, err := readOwnerRecord(disk.System{}, record)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return fmt.Errorf("read %s: %w. Delete it, if no other server uses %s", record, err, folder)
 	}
-	// The roots of all disks of a kind have one inode, so the path counts too.
+	// The root directories of all file systems of one type have the same inode number, so compare the paths too.
 	if owner.Inode != contact.Inode(dir) ||
 		(!sameFile(owner.Dir, dir) && sameFile(datadir.FilesPath(owner.Dir), folder)) {
 		return &ForeignFilesError{folder, owner.Dir, record}
@@ -62,7 +63,7 @@ func MayUseFiles(dir string) error {
 	return nil
 }
 
-func readFileOwner(d disk.Disk, record string) (owner fileOwner, err error) {
+func readOwnerRecord(d disk.Disk, record string) (owner ownerRecord, err error) {
 	text, err := disk.ReadFile(d, record)
 	if err == nil {
 		err = json.Unmarshal(text, &owner)
@@ -70,7 +71,7 @@ func readFileOwner(d disk.Disk, record string) (owner fileOwner, err error) {
 	return owner, err
 }
 
-// Claim records that the folder of files belongs to dir, if there is such a folder yet.
+// Claim records that the folder of files belongs to dir. It does nothing if the folder doesn't exist yet.
 func Claim(d disk.Disk, dir string) error {
 	if _, err := d.Stat(datadir.FilesPath(dir)); errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -79,21 +80,22 @@ func Claim(d disk.Disk, dir string) error {
 	if err == nil {
 		path, err = filepath.EvalSymlinks(path)
 	}
-	record := filepath.Join(datadir.FilesPath(dir), fileOwnerName)
-	owner := fileOwner{path, contact.Inode(dir)}
-	if before, _ := readFileOwner(d, record); err != nil || before == owner { // a damaged record is replaced
+	record := filepath.Join(datadir.FilesPath(dir), ownerFileName)
+	owner := ownerRecord{path, contact.Inode(dir)}
+	if before, _ := readOwnerRecord(d, record); err != nil || before == owner { // a corrupt record is replaced
 		return err
 	}
-	text, _ := json.Marshal(owner) // plain data
+	text, _ := json.Marshal(owner) // can't fail
 	return datadir.ReplaceFileOn(d, record, append(text, '\n'))
 }
 
-// filesAreElsewhere tells whether the folder of files is a link or a mount point.
-func filesAreElsewhere(dir string) bool {
+// isLinkOrMount reports whether the folder of files in dir is a symlink or a mount point.
+func isLinkOrMount(dir string) bool {
 	if _, err := os.Readlink(datadir.FilesPath(dir)); err == nil {
 		return true
 	}
-	// The system compares the mounts before it looks for the file.
+	// A rename across mounts fails with EXDEV even if the file doesn't exist, because the kernel compares the mounts
+	// first.
 	const none = ".no-such-file"
 	return errors.Is(os.Rename(filepath.Join(datadir.FilesPath(dir), none), filepath.Join(dir, none)), syscall.EXDEV)
 }
@@ -104,23 +106,24 @@ func sameFile(a, b string) bool {
 	return err == nil && failed == nil && os.SameFile(first, second)
 }
 
-// claim keeps copies of the server's directory from using its folder of files. A full disk must not stop the server.
-func (f *Service) claim() {
-	if f.store.Mounted() != nil {
+// claim records this server as the owner of the folder of files. It only logs a failure, because a full disk must not
+// stop the server.
+func (s *Service) claim() {
+	if s.store.Mounted() != nil {
 		return
 	}
-	if err := Claim(f.cfg.Disk, f.cfg.Dir); err != nil {
-		f.host.Log().Warn("cannot record that the folder of files belongs to this directory", "err", err)
+	if err := Claim(s.cfg.Disk, s.cfg.Dir); err != nil {
+		s.host.Log().Warn("cannot record that the folder of files belongs to this directory", "err", err)
 	}
 }
 
-// isCopy tells whether a server has run with these data in another directory before.
-func isCopy(d disk.Disk, dir string) bool {
-	last, _ := contact.Read(d, dir) // without it, nothing is known
+// isCopiedDir reports whether a server has run with this data in another directory before.
+func isCopiedDir(d disk.Disk, dir string) bool {
+	last, _ := contact.Read(d, dir) // without the record, assume that dir is not a copy
 	return last.Copied(dir)
 }
 
-// keepsBucket is the warning of a server that may be a copy. The original may still run, and has newer
-// files in the same folder.
-const keepsBucket = "it deletes nothing in the bucket, because its directory is a copy or came from another disk. " +
+// copiedDirWarning explains why a server whose directory may be a copy deletes nothing from the bucket. The original
+// server may still be running, and may have newer files in the same bucket folder.
+const copiedDirWarning = "it deletes nothing in the bucket, because its directory is a copy or came from another disk. " +
 	"If the original never runs again, stop this server, delete " + contact.Name + " in its directory, and start it"

@@ -10,45 +10,49 @@ import (
 	"parley/realnet/internal/worker"
 )
 
-// A stalled disk returns no error, so blob.Monitor times each operation. While one is overdue, the server warns and
-// rejects the transfers that need the disk, and clients continue on another server. The replica's jobs keep waiting.
+// A stalled disk returns no error, so blob.Monitor times each operation. While an operation is overdue, the server
+// shows a warning and rejects the transfers that need the disk, so that clients retry on another server. The replica's
+// jobs keep waiting.
 
 const stalledTopic = "files disk stalled"
 
-// reportStalls keeps the warning up to date until ctx ends. It never touches the disk.
-func (f *Service) reportStalls(ctx context.Context) {
-	for worker.Sleep(ctx, lookEvery) {
-		f.reportStall()
+// watchStalls keeps the stall warning up to date until ctx is done. It never touches the disk, so it can't stall
+// itself.
+func (s *Service) watchStalls(ctx context.Context) {
+	for worker.Sleep(ctx, pollInterval) {
+		s.updateStallWarning()
 	}
 }
 
-func (f *Service) reportStall() {
+func (s *Service) updateStallWarning() {
 	text := ""
-	if f.store.IO.Stalled() {
+	if s.store.IO.Stalled() {
 		text = fmt.Sprintf("it cannot store files, because the disk of %s does not respond. "+
-			"Check that disk (see dmesg), and whether its file system is frozen", f.folder())
+			"Check that disk (see dmesg), and whether its file system is frozen", s.folder())
 	}
-	f.host.Warn(stalledTopic, text)
+	s.host.Warn(stalledTopic, text)
 }
 
 // monitorFor returns m, or nil if the client has no other server to try and is better off waiting.
-func (f *Service) monitorFor(c fileClient, m *blob.Monitor) *blob.Monitor {
-	if c.byOperator || f.host.IsAlone() {
+func (s *Service) monitorFor(c requester, m *blob.Monitor) *blob.Monitor {
+	if c.byOperator || s.host.IsAlone() {
 		return nil
 	}
 	return m
 }
 
-// receiveUnlessStalled is Store.Receive that can fail with blob.ErrStalled. It never reads body after it has returned.
-func (f *Service) receiveUnlessStalled(
-	ctx context.Context, c fileClient, size int64, body io.Reader,
+// receiveUnlessStalled is like blob.Store.Receive, but fails with blob.ErrStalled if the disk stalls. The abandoned
+// write continues in the background, but never reads body after this function has returned.
+func (s *Service) receiveUnlessStalled(
+	ctx context.Context, c requester, size int64, body io.Reader,
 ) (*blob.Draft, error) {
 	r := &detachableReader{from: body}
 	defer r.detach()
-	receive := func() (*blob.Draft, error) { return f.store.Receive(ctx, size, r) }
-	return blob.Await(f.monitorFor(c, &f.store.IO), receive, (*blob.Draft).Discard)
+	receive := func() (*blob.Draft, error) { return s.store.Receive(ctx, size, r) }
+	return blob.Await(s.monitorFor(c, &s.store.IO), receive, (*blob.Draft).Discard)
 }
 
+// detachableReader forwards reads until detach is called. detach waits for a read that is in progress.
 type detachableReader struct {
 	mu   disk.Mutex
 	from io.Reader // nil after detach
@@ -69,11 +73,12 @@ func (r *detachableReader) detach() {
 	r.from = nil
 }
 
-// diskSpace measures the disk. That can block on a network file system.
-func (f *Service) diskSpace() (free, total int64, err error) {
-	space, err := blob.Await(&f.store.Reads, func() ([2]int64, error) {
-		defer f.store.BeginRead()()
-		free, total, err := f.cfg.Disk.Space(f.folder())
+// diskSpace returns the free and total bytes of the files' disk. The system call can block on a network file system, in
+// which case diskSpace fails with blob.ErrStalled.
+func (s *Service) diskSpace() (free, total int64, err error) {
+	space, err := blob.Await(&s.store.Reads, func() ([2]int64, error) {
+		defer s.store.BeginRead()()
+		free, total, err := s.cfg.Disk.Space(s.folder())
 		return [2]int64{free, total}, err
 	}, nil)
 	return space[0], space[1], err
