@@ -8,15 +8,15 @@ import (
 	"parley/core/chat"
 )
 
-// BotHooks holds the webhooks of the bots whose tokens an account got, or may have got. Offboarding leaves them alone,
-// although the account could have made them with such a token.
+// BotHooks holds the webhooks of the bots whose tokens were, or may have been, issued to an account. Offboarding
+// doesn't touch these webhooks, although the user could have created them with such a token.
 type BotHooks struct {
 	hooks     []chat.Hook
-	unchecked []string // the bots about which no answer came
+	unchecked []string // bots whose webhooks couldn't be listed
 }
 
-// FindBotHooks asks for the belongings of each bot. ask gives nil if it gets no answer. Then the remaining bots are
-// only named, so that timeouts do not add up.
+// FindBotHooks looks up the webhooks of each such bot. ask returns nil if the cluster doesn't respond. The remaining
+// bots are then reported as unchecked, so that timeouts don't accumulate.
 func FindBotHooks(
 	ctx context.Context, b *chat.Belongings, ask func(ctx context.Context, name string) *chat.Belongings,
 ) (found BotHooks) {
@@ -36,7 +36,7 @@ func FindBotHooks(
 	return found
 }
 
-// Notes names the webhooks and the remedy. name is the account that leaves.
+// Notes returns lines that list the webhooks and how to replace them. name is the account being offboarded.
 func (h BotHooks) Notes(name string, command Speller) (lines []string) {
 	if len(h.hooks) > 0 {
 		names := each(h.hooks, func(hook chat.Hook) string { return hookName(hook) + " (of " + hook.Maker + ")" })

@@ -9,25 +9,27 @@ import (
 	"parley/core/chat"
 )
 
-// Change is something other than offboarding that happens to an account.
+// Change is a way for an account to lose access, other than offboarding.
 type Change int
 
-// The changes, the mildest first.
+// The changes, from mildest to most severe.
 const (
-	Demotion Change = iota // to a member or a guest
+	Demotion Change = iota // to the member or guest role
 	Suspension
 	Deletion
 	Erasure
 )
 
-// AskWithin is how long a change waits for the list of belongings. It needs that list only for its notes.
+// AskWithin is how long a command waits for the list of what an account owns. The list is needed only for informational
+// notes.
 const AskWithin = 5 * time.Second
 
-// Speller makes a whole command line of words that both programs know, such as "bot token NAME".
+// Speller turns a subcommand that parley and parleyd share, such as "bot token NAME", into a full command line for the
+// running program.
 type Speller func(words string) string
 
-// Consequences has a line for each kind of thing that a change stops, ends or leaves open. b is from before the change,
-// and may be nil.
+// Consequences returns one line for each kind of thing that a change stops, revokes or leaves accessible. b is what the
+// account owned before the change, and may be nil.
 func Consequences(b *chat.Belongings, change Change, command Speller) (lines []string) {
 	if b == nil {
 		return nil
@@ -78,7 +80,7 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 	return append(lines, ofAdministrator(b, command)...)
 }
 
-// ofAdministrator says what else matters when an administrator goes.
+// adminNotes returns the additional warnings for when an administrator loses access.
 func ofAdministrator(b *chat.Belongings, command Speller) (lines []string) {
 	if b.Admin && len(b.OtherBots) > 0 {
 		lines = append(lines, fmt.Sprintf("it is not known who got the tokens of these bots: %s. To replace one: %s",
@@ -92,7 +94,7 @@ func ofAdministrator(b *chat.Belongings, command Speller) (lines []string) {
 	return lines
 }
 
-// ownerless names the account's rooms that have no other owner.
+// ownerlessRooms returns the names of the account's rooms that have no other owner.
 func ownerless(b *chat.Belongings) string {
 	var names []string
 	for _, r := range b.Rooms {

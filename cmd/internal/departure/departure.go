@@ -45,7 +45,7 @@ type Options struct {
 	choices     chat.Offboard
 }
 
-// AddFlags declares them. toUsage describes --to, whose default depends on the program.
+// AddFlags adds the flags to fl. toUsage is the help for --to, whose default depends on the program.
 func (o *Options) AddFlags(fl *pflag.FlagSet, toUsage string) {
 	fl.StringVar(&o.choices.To, "to", "", toUsage)
 	fl.BoolVar(&o.choices.EndHooks, "end-hooks", false, "revoke webhooks instead of transferring them")
@@ -59,10 +59,10 @@ func (o *Options) AddFlags(fl *pflag.FlagSet, toUsage string) {
 	fl.BoolVar(&o.Yes, "yes", false, "skip the confirmation prompt")
 }
 
-// To is the account that --to names, or empty.
+// To returns the account named by --to, or "".
 func (o *Options) To() string { return strings.TrimPrefix(o.choices.To, "@") }
 
-// Command returns the command that offboards the account that was looked up. An error is one of usage.
+// Command returns the command that offboards the account described by b. Any error is a usage error.
 func (o *Options) Command(b *chat.Belongings) (chat.Offboard, error) {
 	c := chat.Offboard{
 		Name: b.Name, UID: b.UID, To: o.To(), Refuse: strings.Join(each(o.addresses, strings.TrimSpace), ","),
@@ -77,7 +77,8 @@ func (o *Options) Command(b *chat.Belongings) (chat.Offboard, error) {
 	return c, nil
 }
 
-// PlanForPipe is Plan in the words that scripts know. They learn from JSON of which rooms the next owner is a member.
+// PlanForPipe is like Plan, but keeps the original wording that scripts depend on. Scripts can get the newer details,
+// such as the rooms that the --to user is a member of, from the JSON output.
 func PlanForPipe(b *chat.Belongings, c chat.Offboard) []string {
 	plain := *b
 	plain.WithTo = nil
@@ -87,7 +88,7 @@ func PlanForPipe(b *chat.Belongings, c chat.Offboard) []string {
 	return Plan(&plain, c)
 }
 
-// Plan has a line for each thing that an account has, with what the command does to it.
+// Plan returns one line for each thing that the account owns, saying what the command will do to it.
 func Plan(b *chat.Belongings, c chat.Offboard) []string {
 	rows := [][]string{{"account", b.Name, accountFate(b)}}
 	add := func(cells ...string) { rows = append(rows, cells) }
@@ -154,7 +155,8 @@ func roomFate(b *chat.Belongings, r chat.RoomOverview, c chat.Offboard) string {
 	return fmt.Sprintf("goes to %s if %[1]s is a member, or else %s", c.To, otherwise)
 }
 
-// ToDo says what is left for people to do after a command. after is nil if the cluster has not answered again.
+// ToDo returns the manual steps that remain after offboarding. after is nil if the cluster didn't respond to the second
+// lookup.
 func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lines []string) {
 	if after != nil && ownerless(after) != "" {
 		lines = append(lines, fmt.Sprintf("these rooms have no owner now: %s. To hand them to one of their members: %s",
@@ -191,7 +193,8 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 	return append(lines, ofAdministrator(before, command)...)
 }
 
-// ownedByBots names the account's rooms whose other owners are all bots of which it got the tokens.
+// roomsOwnedOnlyByBots returns the names of the account's rooms whose other owners are all bots with tokens issued to
+// the account.
 func ownedByBots(b *chat.Belongings) string {
 	var names []string
 	for _, r := range b.Rooms {
@@ -204,13 +207,13 @@ func ownedByBots(b *chat.Belongings) string {
 	return list(names)
 }
 
-// mayBeOffboarded says that this can be a repeat. If a failover took the first answer, nobody has been
-// told what is left to do.
+// mayBeAlreadyOffboarded reports whether this command could be a retry. If the first response was lost in a failover,
+// the remaining manual steps were never shown.
 func mayBeOffboarded(b *chat.Belongings) bool {
 	return (b.Suspended || b.Deleted) && !b.Admin && len(b.Hooks) == 0
 }
 
-// Listed is chat.Belongings as JSON. No list is null.
+// Listed is the JSON form of chat.Belongings. Empty lists are never encoded as null.
 type Listed struct {
 	Name       string              `json:"name"`
 	UID        chat.UID            `json:"uid"`

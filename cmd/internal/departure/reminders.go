@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 )
 
-// The recurring reminders that an account has set for rooms, and the user groups in which it is the last member.
+// This file describes an account's recurring room reminders, and the user groups of which it is the last member.
 
 func reminderRoom(r chat.LeftReminder) string { return cmp.Or(r.Room, "a private room") }
 
@@ -27,7 +27,7 @@ func groupFate(b *chat.Belongings, name string) string {
 	return "goes on without " + b.Name + either(slices.Contains(b.EmptiedGroups, name), ", and has no members left", "")
 }
 
-// unattended says what must be done so that reminders keep posting and mentions still notify someone.
+// reminderAndGroupNotes returns the steps needed to keep reminders posting and group mentions notifying someone.
 func unattended(b *chat.Belongings) (lines []string) {
 	posted := slices.DeleteFunc(slices.Clone(b.Reminders), func(r chat.LeftReminder) bool { return r.ID == 0 })
 	if len(posted) > 0 {

@@ -9,14 +9,14 @@ import (
 	"parley/core/chat"
 )
 
-// WaysBack are the ways in which somebody who is shut out can get a new account.
+// WaysBack lists the ways in which an offboarded user could create a new account.
 type WaysBack struct {
-	Invites []chat.OpenInvite // all that others have made: nobody knows who has seen one
-	Open    bool              // anybody can sign up
-	Unknown bool              // the cluster has not answered
+	Invites []chat.OpenInvite // all created by others, since the user may have seen any of them
+	Open    bool              // registration is open to anyone
+	Unknown bool              // the cluster didn't respond
 }
 
-// FindWaysBack takes the cluster's open invites and its settings.
+// FindWaysBack computes WaysBack from the cluster's open invites and settings.
 func FindWaysBack(b *chat.Belongings, open []chat.OpenInvite, settings []chat.Setting) WaysBack {
 	return WaysBack{
 		Invites: slices.DeleteFunc(open, func(v chat.OpenInvite) bool { return v.By == b.Name }),
@@ -26,7 +26,7 @@ func FindWaysBack(b *chat.Belongings, open []chat.OpenInvite, settings []chat.Se
 	}
 }
 
-// Notes names each way, and how to close it. ending says that the command ends the invites.
+// Notes describes each way to rejoin and how to close it. ending is true if the command revokes the invites.
 func (w WaysBack) Notes(name string, ending bool, command Speller) (lines []string) {
 	count := overview.Count(len(w.Invites), "open invite")
 	switch {
@@ -55,7 +55,8 @@ func (w WaysBack) Notes(name string, ending bool, command Speller) (lines []stri
 	return lines
 }
 
-// InWarningRoom is the note for a former administrator below level Continuity, where the room outlasts the role.
+// InWarningRoom returns the note for a former administrator below feature level chat.Continuity, where losing the role
+// doesn't immediately remove them from #parley.
 func InWarningRoom(name string) string {
 	return fmt.Sprintf("%s may stay in #parley until its next warning. "+
 		"An administrator can end that now: parley room remove '#parley' %[1]s", name)
