@@ -8,7 +8,8 @@ import (
 	"parley/core/chat"
 )
 
-// EndedWithPassword names the invites that an account had open before its password was changed, and has no longer.
+// EndedWithPassword returns a note for each of an account's invites that a password change revoked. before and after
+// are the open invites on either side of the change.
 func EndedWithPassword(name string, before, after []chat.OpenInvite) (notes []string) {
 	for _, v := range before {
 		if strings.EqualFold(v.By, name) && !slices.ContainsFunc(after, func(open chat.OpenInvite) bool {

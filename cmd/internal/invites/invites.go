@@ -20,19 +20,19 @@ const day = 24 * time.Hour
 // Listed is an open invite as parley and parleyd print it.
 type Listed struct {
 	ID        string `json:"id"`
-	By        string `json:"by"` // empty: an operator
+	By        string `json:"by"` // empty if created by an operator
 	Uses      uint64 `json:"uses"`
-	AdminUses uint64 `json:"admin_uses"` // so many of the next uses make an administrator
+	AdminUses uint64 `json:"admin_uses"` // number of upcoming uses that create an administrator
 	ExpiresMs int64  `json:"expires_in_ms"`
-	Guest     bool   `json:"guest,omitempty"` // all uses make a guest
+	Guest     bool   `json:"guest,omitempty"` // every use creates a guest
 }
 
-// Describe describes an open invite.
+// Describe converts an open invite to its printable form.
 func Describe(v chat.OpenInvite) Listed {
 	return Listed{v.Hash.ID(), v.By, v.Uses, v.Admins, time.Duration(v.LeftNs).Milliseconds(), v.Guests}
 }
 
-// String is a line for people. Its columns line up with those of other invites.
+// String formats the invite as one line, with fixed-width columns.
 func (v Listed) String() string {
 	role := "member"
 	switch {
@@ -51,9 +51,9 @@ func (v Listed) String() string {
 		v.ID, v.Uses, trust.Lifetime(left), role, cmp.Or(v.By, "an operator"))
 }
 
-// Find gives the open invites that a person means by a name: an id, or the invite itself as a string or a link.
-// Creators choose the hashes, so several invites may have one id. It asks no server, and its error never repeats a
-// secret code.
+// Find returns the open invites that name refers to. name is an ID, or the invite itself as a string or link. Several
+// invites can share an ID, because their creators choose the hashes. Find doesn't contact a server, and its errors
+// never include a secret code.
 func Find(open []chat.OpenInvite, name string) (found []chat.OpenInvite, err error) {
 	id, err := inviteID(strings.TrimSpace(name))
 	if err != nil {
@@ -75,7 +75,7 @@ func inviteID(name string) (string, error) {
 		return strings.ToLower(name), nil
 	}
 	name, _ = trust.FindToken(name)
-	// In a string and in a link the code comes last, behind a . or a #.
+	// In both invite strings and links, the code comes last, after a "." or "#".
 	code, err := base64.RawURLEncoding.DecodeString(name[strings.LastIndexAny(name, ".#")+1:])
 	if err != nil || len(code) != wire.InviteLen {
 		return "", errors.New("that is neither an id of 8 hexadecimal digits nor a whole invite with a code")
