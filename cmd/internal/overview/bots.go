@@ -9,7 +9,7 @@ import (
 	"parley/core/chat"
 )
 
-// BotSettingsHelp is the help of bot set, in both programs.
+// BotSettingsHelp is the help text of "bot set" in parley and parleyd.
 const BotSettingsHelp = `Change a setting for a bot that uses the Web API. This requires feature level 9.
 
   repeat-window TIME|off  Drop identical messages sent to the same place within
@@ -37,7 +37,7 @@ legacy-api, events and retry-forever require feature level 10, and the other
 legacy settings require level 11. Below level 10, use parleyd serve --no-legacy.
 Write TIME as 90s, 2m, 1h or 7d. See docs/programming/bots.md.`
 
-// ParseBotSetting reads the arguments of bot set.
+// ParseBotSetting parses the arguments of "bot set".
 func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
 	for c := (chat.SetBotOption{Name: bot, Option: 1}); c.Option.Max() > 0; c.Option++ {
 		name, zero := c.Words()
@@ -66,7 +66,7 @@ func ParseBotSetting(bot, setting, value string) (chat.SetBotOption, error) {
 		"legacy-mentions, legacy-retries, events and retry-forever, not %.40q", setting)
 }
 
-// wholeSeconds reads a time such as 90s or 7d. It returns 0 for anything else.
+// wholeSeconds parses a positive whole number of seconds, written like 90s or 7d. It returns 0 for anything else.
 func wholeSeconds(text string) uint64 {
 	number, inDays := strings.CutSuffix(text, "d")
 	if days, err := strconv.ParseUint(number, 10, 16); inDays && err == nil {
@@ -78,14 +78,14 @@ func wholeSeconds(text string) uint64 {
 	return 0
 }
 
-// BotSettingIs confirms a change.
+// BotSettingIs returns the confirmation for a changed bot setting.
 func BotSettingIs(c chat.SetBotOption) string {
 	name, value := c.Words()
 	return fmt.Sprintf("%s: %s is %s", c.Name, name, value)
 }
 
-// BotDetails returns the lines under a bot in a list at a terminal: its changed settings, its last refusal, and what
-// its sockets have given up.
+// BotDetails returns the lines shown under a bot in a terminal listing: its non-default settings, its last rejected
+// call and the events that were dropped without being acknowledged.
 func BotDetails(a chat.Account) (lines []string) {
 	var changed []string
 	add := func(option chat.BotOption, value uint64) {

@@ -6,15 +6,15 @@ import (
 	"github.com/clipperhouse/displaywidth"
 )
 
-// Width is how many columns of a terminal a text takes.
+// Width returns the number of terminal columns that text occupies.
 func Width(text string) int { return displaywidth.String(text) }
 
-// Pad fills a text up with spaces until it takes so many columns.
+// Pad appends spaces to text until it occupies the given number of columns.
 func Pad(text string, columns int) string {
 	return text + strings.Repeat(" ", max(0, columns-Width(text)))
 }
 
-// Table gives a line for each row, with the cells below each other. A column that is empty in all rows takes no space.
+// Table formats rows as lines with aligned columns. A column that is empty in every row is omitted.
 func Table(rows [][]string) []string {
 	lines := make([]string, len(rows))
 	for column := 0; len(rows) > 0 && column < len(rows[0]); column++ {

@@ -14,7 +14,7 @@ import (
 
 const daySec = 24 * 60 * 60
 
-// Count is a number with its noun: "1 message", "1,204 messages".
+// Count formats a number with its noun, as in "1 message" or "1,204 messages".
 func Count[N int | int64 | uint64](n N, noun string) string {
 	if n != 1 {
 		noun += "s"
@@ -22,9 +22,9 @@ func Count[N int | int64 | uint64](n N, noun string) string {
 	return humanize.Comma(int64(n)) + " " + noun
 }
 
-// ParseRetention reads a retention as people write it, and gives the Seconds of a chat.SetRetention. It is whole days
-// ("90", "90d", "90 days") or "off", which keeps everything. A room can also have "cluster", which follows the
-// cluster's.
+// ParseRetention parses a retention period and returns it as chat.SetRetention.Seconds. It accepts whole days ("90",
+// "90d" or "90 days"), or "off" to keep everything. For a room it also accepts "cluster", which inherits the cluster's
+// retention.
 func ParseRetention(text string, room bool) (seconds int64, err error) {
 	const most = chat.MaxRetentionSec / daySec
 	want := fmt.Sprintf("want 1 to %d days, such as 90, or off to keep everything", most)
@@ -47,7 +47,8 @@ func ParseRetention(text string, room bool) (seconds int64, err error) {
 	return days * daySec, nil
 }
 
-// Retention writes a retention that is in force, or the cluster's: "90 days", "off". Other programs can set seconds.
+// Retention formats an effective or cluster-wide retention period, as in "90 days" or "off". Other clients can set
+// periods that aren't whole days, which are shown in seconds.
 func Retention(seconds int64) string {
 	switch {
 	case seconds <= 0:
@@ -58,7 +59,7 @@ func Retention(seconds int64) string {
 	return Count(seconds, "second")
 }
 
-// RetentionIs says what a retention means, for a room or with "" for the cluster. Seconds are those of a
+// RetentionIs describes the retention of a room, or of the cluster if room is "". seconds is encoded as in
 // chat.SetRetention.
 func RetentionIs(room string, seconds int64) string {
 	switch who := cmp.Or(room, "the cluster"); {
@@ -71,9 +72,9 @@ func RetentionIs(room string, seconds int64) string {
 	}
 }
 
-// RetentionWarning says what a new retention erases, before a program asks. It is empty if that needs no question:
-// nothing goes now, and nothing sooner than before. Seconds are those of the chat.SetRetention, and clusterSec is the
-// cluster's retention now.
+// RetentionWarning returns the confirmation text that describes what a new retention period erases. It returns "" if no
+// confirmation is needed, because nothing is erased now or sooner than before. seconds is encoded as in
+// chat.SetRetention, and clusterSec is the cluster's current retention.
 func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
 	before := p.Seconds
 	after := seconds
@@ -99,8 +100,8 @@ func RetentionWarning(p chat.Preview, seconds, clusterSec int64) string {
 		where, Retention(after), now, ImportedStay(p.Imported)))
 }
 
-// ImportedStay tells of imported messages that are older than their retention by their dates. It is empty
-// if there are none.
+// ImportedStay returns a note about imported messages that are kept although their original dates are older than the
+// retention period, or "" if there are none.
 func ImportedStay(messages uint64) string {
 	if messages == 0 {
 		return ""
@@ -110,12 +111,12 @@ func ImportedStay(messages uint64) string {
 		"To count by their dates, an operator runs: parleyd retention --imported by-date"
 }
 
-// RoomWarning says what the deletion of a room erases, before a program asks.
+// RoomWarning returns the confirmation text for deleting a room.
 func RoomWarning(p chat.Preview) string {
 	return fmt.Sprintf("This deletes %s for all its members, and erases %s. It cannot be undone.", p.Name, Erased(p))
 }
 
-// AccountWarning says what the erasure of an account erases, before a program asks.
+// AccountWarning returns the confirmation text for erasing an account.
 func AccountWarning(p chat.Preview) string {
 	what := "all its messages and reactions"
 	if p.Files.Files > 0 {
@@ -127,8 +128,8 @@ func AccountWarning(p chat.Preview) string {
 	return fmt.Sprintf("This deletes the account %s, and erases its profile, %s. It cannot be undone.", p.Name, what)
 }
 
-// Erased is what a preview has counted: "1,204 messages and 3 files (2.0 MiB) in 12 conversations". That of a room
-// names no conversations.
+// Erased formats a preview's counts, as in "1,204 messages and 3 files (2.0 MiB) in 12 conversations". It omits the
+// conversations for a single room.
 func Erased(p chat.Preview) string {
 	text := Count(p.Messages, "message")
 	if p.Files.Files > 0 {
@@ -146,14 +147,14 @@ func files(c chat.FileCount) string {
 
 // Preview is a chat.Preview as parley and parleyd print it in JSON.
 type Preview struct {
-	Messages      uint64 `json:"messages"` // not counted for an account
+	Messages      uint64 `json:"messages"` // not counted when erasing an account
 	Conversations uint64 `json:"conversations"`
 	Files         int64  `json:"files"`
 	FileBytes     int64  `json:"file_bytes"`
-	Pins          uint64 `json:"pins,omitempty"` // only counted for a retention
+	Pins          uint64 `json:"pins,omitempty"` // counted only for a retention change
 }
 
-// PreviewOf gives the numbers of a preview.
+// PreviewOf converts a preview to its JSON form.
 func PreviewOf(p chat.Preview) Preview {
 	return Preview{p.Messages, p.Conversations, p.Files.Files, p.Files.Bytes, p.Pins}
 }

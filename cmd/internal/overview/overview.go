@@ -17,20 +17,20 @@ import (
 
 // Device is a device as parley and parleyd print it.
 type Device struct {
-	ID      string `json:"id"`     // the beginning of Device, as long as it must be
-	Device  string `json:"device"` // as parley whoami --json has it
+	ID      string `json:"id"`     // prefix of Device, or all of it if the prefix is ambiguous
+	Device  string `json:"device"` // full ID, as in parley whoami --json
 	Label   string `json:"label"`
 	SinceMs int64  `json:"since_ms"`
-	IdleMs  int64  `json:"idle_ms"` // up to an hour too long
+	IdleMs  int64  `json:"idle_ms"` // may overestimate by up to an hour
 	Online  bool   `json:"online"`
 	Current bool   `json:"current"`
 }
 
-// shortID is how many digits of a device's id people see.
+// shortIDDigits is the number of hex digits of a device ID that are normally shown.
 const shortID = 8
 
-// Devices describes the devices of one account. A device chooses its id, so one that begins like
-// another's is shown whole.
+// Devices converts an account's devices to their printable form. Devices choose their own IDs, so an ID that shares its
+// prefix with another is shown in full.
 func Devices(list []chat.Device) []Device {
 	shown := []Device{}
 	for _, d := range list {
@@ -50,7 +50,7 @@ func beginning(list []chat.Device, digits string) []chat.Device {
 	})
 }
 
-// FindDevice gives the device that a person means by an id.
+// FindDevice returns the device with the given ID or unambiguous ID prefix.
 func FindDevice(list []chat.Device, id string) (chat.Device, error) {
 	switch found := beginning(list, strings.ToLower(id)); {
 	case len(id) < shortID || len(found) == 0:
@@ -79,10 +79,10 @@ func (d Device) String() string {
 		d.ID, time.UnixMilli(d.SinceMs).Format("2006-01-02 15:04"), active, d.Label)
 }
 
-// Ended says how many devices a command has ended.
+// Ended returns the message that says how many devices a command signed out.
 func Ended(n uint64) string { return fmt.Sprintf("devices logged out: %d", n) }
 
-// Role is admin, member or guest.
+// Role returns "admin", "member" or "guest".
 func Role(a chat.Account) string {
 	switch {
 	case a.Admin:
@@ -93,15 +93,15 @@ func Role(a chat.Account) string {
 	return "member"
 }
 
-// IsRole reports whether Role can give a word.
+// IsRole reports whether word is one of the values of Role.
 func IsRole(word string) bool { return word == "admin" || word == "member" || word == "guest" }
 
-// GuestNote says what is left to do when an account has become a guest.
+// GuestNote returns the follow-up advice for an account that has become a guest.
 func GuestNote(name string) string {
 	return name + " stays in the rooms that it is in, and sees their members; an owner takes it out with parley room remove ROOM NAME"
 }
 
-// State is suspended, online or offline.
+// State returns "suspended", "online" or "offline".
 func State(a chat.Account) string {
 	switch {
 	case a.Suspended:
@@ -112,9 +112,9 @@ func State(a chat.Account) string {
 	return "offline"
 }
 
-// Remark says what else is to be known of an account: that it is a bot, or was imported and has no password yet.
-// Scripts compare these words, so only a screen also gets who has a bot's token, how a person signs in, and the size
-// of the account's files, which fileSize has in words.
+// Remark returns the extra column of an account listing, which says that the account is a bot or is unclaimed. Scripts
+// depend on that wording, so the other details appear only at a terminal: who holds a bot's token, how a user signs in,
+// and fileSize, the formatted size of the account's attachments.
 func Remark(a chat.Account, fileSize string, onScreen bool) string {
 	switch {
 	case !onScreen:
@@ -125,7 +125,7 @@ func Remark(a chat.Account, fileSize string, onScreen bool) string {
 	return strings.TrimPrefix(accessOf(a)+", files "+fileSize, ", ")
 }
 
-// accessOf says how an account signs in, unless that is by a password alone.
+// signInMethod describes how an account signs in, or returns "" if it uses only a password.
 func accessOf(a chat.Account) string {
 	switch {
 	case a.TokenHolder != "":
@@ -148,23 +148,24 @@ func accessOf(a chat.Account) string {
 	return factorsOf(a)
 }
 
-// TokenNote says what to do with a bot's new token.
+// TokenNote returns the warning shown with a bot's new token.
 func TokenNote(name string) string {
 	return "this is the token of " + name + ", and it is shown only now. Whoever has it can read and write as " + name +
 		", also in its private rooms and direct conversations"
 }
 
-// SparedNote says what room clean has left alone.
+// SparedNote returns the note about the n conversations that "room clean" skipped.
 func SparedNote(n uint64) string {
 	return fmt.Sprintf(
 		"groups and private rooms that keep their members, who could not get the history back: %d. If they are spam, add --spam", n,
 	)
 }
 
-// SpamUsage describes that flag of room clean.
+// SpamUsage is the help for the --spam flag of "room clean".
 const SpamUsage = "also close group DMs and remove people from private rooms; they permanently lose access to the history"
 
-// RoomName is the name by which commands reach a room. An archived one has given up its name, and needs its id.
+// RoomName returns the name that identifies a room in commands. An archived room's name may be reused, so its ID is
+// appended.
 func RoomName(r chat.RoomOverview) string {
 	if r.Archived {
 		return fmt.Sprintf("%s:%d", r.Name, r.ID)
@@ -172,7 +173,7 @@ func RoomName(r chat.RoomOverview) string {
 	return r.Name
 }
 
-// FindRoom gives the room that a person means by a name: the active one, or else the newest.
+// FindRoom returns the room with the given name, preferring the active one and otherwise the newest.
 func FindRoom(rooms []chat.RoomOverview, name string) (found chat.RoomOverview, ok bool) {
 	name = wire.NormalRoomName(name)
 	for _, r := range rooms {
@@ -184,7 +185,7 @@ func FindRoom(rooms []chat.RoomOverview, name string) (found chat.RoomOverview, 
 	return found, ok
 }
 
-// RoomLines describes each room on a line.
+// RoomLines formats each room as one line.
 func RoomLines(rooms []chat.RoomOverview) (lines []string) {
 	width := 24
 	for _, r := range rooms {
@@ -216,13 +217,14 @@ func roomLine(r chat.RoomOverview, width int) string {
 	return line
 }
 
-// ResetLife is how long a reset link lasts by default.
+// ResetLife is the default lifetime of a password reset link.
 const ResetLife = trust.Lifetime(24 * time.Hour)
 
-// ResetFlag is the lifetime of a reset link as a flag. A Lifetime alone would name the limit of invites.
+// ResetFlag is a flag for the lifetime of a reset link. It wraps Lifetime, whose own error message would state the
+// limit for invites.
 type ResetFlag struct{ *trust.Lifetime }
 
-// Set reads the flag.
+// Set parses the flag's value.
 func (f ResetFlag) Set(text string) error {
 	if f.Lifetime.Set(text) != nil {
 		return fmt.Errorf("want a time such as 2h or 3d, at most %v, or %v for an unclaimed account",
@@ -231,7 +233,7 @@ func (f ResetFlag) Set(text string) error {
 	return nil
 }
 
-// ResetNote says what to do with a new reset link.
+// ResetNote returns the instructions shown with a new reset link.
 func ResetNote(name string, life trust.Lifetime) string {
 	return fmt.Sprintf(
 		"for %s, once, within %v. Whoever has it gets the account, so pass it on in private; parley reset asks for it",
