@@ -53,8 +53,8 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 			"these webhooks go on, and %s may know their URLs: %s. To replace one: parley hook take ROOM NAME --new-url",
 			b.Name, hooks)
 	}
-	say(change >= Suspension && ownerless(b) != "",
-		"these rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerless(b))
+	say(change >= Suspension && ownerlessRooms(b) != "",
+		"these rooms have no other owner: %s. To appoint one: parley room role ROOM NAME owner", ownerlessRooms(b))
 	say(len(b.Bots) > 0,
 		"%s got the tokens of these bots, and can go on reading and writing with them: %s. To end one: %s",
 		b.Name, list(b.Bots), command("bot revoke NAME"))
@@ -66,7 +66,7 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 	say(change >= Suspension && len(b.Reminders) > 0, "these recurring reminders stop: %s",
 		list(each(b.Reminders, reminderName)))
 	if change >= Suspension {
-		lines = append(lines, emptiedGroups(b)...)
+		lines = append(lines, emptiedGroupNotes(b)...)
 	}
 	say(len(b.Invites) > 0, "this ends %s that %s has made", overview.Count(len(b.Invites), "invite"), b.Name)
 	say(b.ResetLinks > 0, "this ends %s that %s has made", overview.Count(b.ResetLinks, "reset link"), b.Name)
@@ -77,11 +77,11 @@ func Consequences(b *chat.Belongings, change Change, command Speller) (lines []s
 		b.Name)
 	say(change == Erasure && b.Reports > 0, "this closes %s by or about %s",
 		overview.Count(b.Reports, "open report"), b.Name)
-	return append(lines, ofAdministrator(b, command)...)
+	return append(lines, adminNotes(b, command)...)
 }
 
 // adminNotes returns the additional warnings for when an administrator loses access.
-func ofAdministrator(b *chat.Belongings, command Speller) (lines []string) {
+func adminNotes(b *chat.Belongings, command Speller) (lines []string) {
 	if b.Admin && len(b.OtherBots) > 0 {
 		lines = append(lines, fmt.Sprintf("it is not known who got the tokens of these bots: %s. To replace one: %s",
 			list(b.OtherBots), command("bot token NAME")))
@@ -95,7 +95,7 @@ func ofAdministrator(b *chat.Belongings, command Speller) (lines []string) {
 }
 
 // ownerlessRooms returns the names of the account's rooms that have no other owner.
-func ownerless(b *chat.Belongings) string {
+func ownerlessRooms(b *chat.Belongings) string {
 	var names []string
 	for _, r := range b.Rooms {
 		if len(r.Owners) == 0 {

@@ -90,10 +90,10 @@ func PlanForPipe(b *chat.Belongings, c chat.Offboard) []string {
 
 // Plan returns one line for each thing that the account owns, saying what the command will do to it.
 func Plan(b *chat.Belongings, c chat.Offboard) []string {
-	rows := [][]string{{"account", b.Name, accountFate(b)}}
+	rows := [][]string{{"account", b.Name, accountOutcome(b)}}
 	add := func(cells ...string) { rows = append(rows, cells) }
 	for _, r := range b.Rooms {
-		add(either(r.Private, "private room", "room"), r.Name, roomFate(b, r, c))
+		add(either(r.Private, "private room", "room"), r.Name, roomOutcome(b, r, c))
 	}
 	for _, h := range b.Hooks {
 		add("webhook", hookName(h), either(c.EndHooks, "is revoked", either(c.To == "", "needs --to or --end-hooks",
@@ -107,10 +107,10 @@ func Plan(b *chat.Belongings, c chat.Offboard) []string {
 		add("bot", name, "keeps its token; it is not known who got that")
 	}
 	for _, name := range b.UserGroups {
-		add("user group", name, groupFate(b, name))
+		add("user group", name, groupOutcome(b, name))
 	}
 	for _, r := range b.Reminders {
-		add("reminder", reminderName(r), reminderFate(r))
+		add("reminder", reminderName(r), reminderOutcome(r))
 	}
 	for _, v := range b.Invites {
 		add("invite", v.Hash.ID(), "ends, with "+overview.Count(v.Uses, "use")+" left")
@@ -130,7 +130,7 @@ func Plan(b *chat.Belongings, c chat.Offboard) []string {
 	return overview.Table(rows)
 }
 
-func accountFate(b *chat.Belongings) string {
+func accountOutcome(b *chat.Belongings) string {
 	if b.Deleted {
 		return "is deleted already"
 	}
@@ -139,7 +139,7 @@ func accountFate(b *chat.Belongings) string {
 	return either(b.Suspended, "stays suspended", "will be suspended") + role
 }
 
-func roomFate(b *chat.Belongings, r chat.RoomOverview, c chat.Offboard) string {
+func roomOutcome(b *chat.Belongings, r chat.RoomOverview, c chat.Offboard) string {
 	otherwise := either(c.ArchiveRooms && !strings.EqualFold(r.Name, chat.General),
 		"is archived, which stops its webhooks", "is managed by administrators")
 	switch {
@@ -158,9 +158,9 @@ func roomFate(b *chat.Belongings, r chat.RoomOverview, c chat.Offboard) string {
 // ToDo returns the manual steps that remain after offboarding. after is nil if the cluster didn't respond to the second
 // lookup.
 func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lines []string) {
-	if after != nil && ownerless(after) != "" {
+	if after != nil && ownerlessRooms(after) != "" {
 		lines = append(lines, fmt.Sprintf("these rooms have no owner now: %s. To hand them to one of their members: %s",
-			ownerless(after), command("user offboard "+c.Name+" --to NAME"+either(c.KeepTokens, " --keep-tokens", ""))))
+			ownerlessRooms(after), command("user offboard "+c.Name+" --to NAME"+either(c.KeepTokens, " --keep-tokens", ""))))
 	}
 	if len(before.Hooks) > 0 && !c.EndHooks {
 		lines = append(lines,
@@ -172,12 +172,12 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 			fmt.Sprintf("these bots need a new token: %s. Whoever gets one reads that bot's private rooms. To make one: %s",
 				list(before.Bots), command("bot token NAME")))
 	}
-	if rooms := ownedByBots(before); rooms != "" {
+	if rooms := roomsOwnedOnlyByBots(before); rooms != "" {
 		lines = append(lines, fmt.Sprintf("only those bots own these rooms now: %s. To hand them to a person: %s",
 			rooms, command("user offboard BOT --to NAME")))
 	}
-	lines = append(lines, unattended(before)...)
-	if mayBeOffboarded(before) {
+	lines = append(lines, reminderAndGroupNotes(before)...)
+	if mayBeAlreadyOffboarded(before) {
 		lines = append(lines,
 			fmt.Sprintf("if %s was offboarded before, bots may still need new tokens, and webhooks new URLs. To see them: %s, and parley hook list",
 				c.Name, command("bot list")))
@@ -190,12 +190,12 @@ func ToDo(before, after *chat.Belongings, c chat.Offboard, command Speller) (lin
 			fmt.Sprintf("the setting contact tells people whom to ask for a reset link. If it names %s, change it",
 				c.Name))
 	}
-	return append(lines, ofAdministrator(before, command)...)
+	return append(lines, adminNotes(before, command)...)
 }
 
 // roomsOwnedOnlyByBots returns the names of the account's rooms whose other owners are all bots with tokens issued to
 // the account.
-func ownedByBots(b *chat.Belongings) string {
+func roomsOwnedOnlyByBots(b *chat.Belongings) string {
 	var names []string
 	for _, r := range b.Rooms {
 		if len(r.Owners) > 0 && !slices.ContainsFunc(r.Owners, func(owner string) bool {
@@ -209,7 +209,7 @@ func ownedByBots(b *chat.Belongings) string {
 
 // mayBeAlreadyOffboarded reports whether this command could be a retry. If the first response was lost in a failover,
 // the remaining manual steps were never shown.
-func mayBeOffboarded(b *chat.Belongings) bool {
+func mayBeAlreadyOffboarded(b *chat.Belongings) bool {
 	return (b.Suspended || b.Deleted) && !b.Admin && len(b.Hooks) == 0
 }
 

@@ -19,25 +19,25 @@ func reminderName(r chat.LeftReminder) string {
 	return fmt.Sprintf("%d in %s", r.ID, reminderRoom(r))
 }
 
-func reminderFate(r chat.LeftReminder) string {
+func reminderOutcome(r chat.LeftReminder) string {
 	return either(r.ID == 0, "stops; it has not posted yet, so it stays private", "stops, unless someone takes it over")
 }
 
-func groupFate(b *chat.Belongings, name string) string {
+func groupOutcome(b *chat.Belongings, name string) string {
 	return "goes on without " + b.Name + either(slices.Contains(b.EmptiedGroups, name), ", and has no members left", "")
 }
 
 // reminderAndGroupNotes returns the steps needed to keep reminders posting and group mentions notifying someone.
-func unattended(b *chat.Belongings) (lines []string) {
+func reminderAndGroupNotes(b *chat.Belongings) (lines []string) {
 	posted := slices.DeleteFunc(slices.Clone(b.Reminders), func(r chat.LeftReminder) bool { return r.ID == 0 })
 	if len(posted) > 0 {
 		lines = append(lines, fmt.Sprintf("these recurring reminders stop: %s. To keep one, an owner of its room "+
 			"or an administrator who is a member runs: parley later take ID", list(each(posted, reminderName))))
 	}
-	return append(lines, emptiedGroups(b)...)
+	return append(lines, emptiedGroupNotes(b)...)
 }
 
-func emptiedGroups(b *chat.Belongings) []string {
+func emptiedGroupNotes(b *chat.Belongings) []string {
 	if len(b.EmptiedGroups) == 0 {
 		return nil
 	}
