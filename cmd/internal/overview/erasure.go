@@ -12,7 +12,7 @@ import (
 	"parley/core/chat"
 )
 
-const daySec = 24 * 60 * 60
+const secondsPerDay = 24 * 60 * 60
 
 // Count formats a number with its noun, as in "1 message" or "1,204 messages".
 func Count[N int | int64 | uint64](n N, noun string) string {
@@ -26,7 +26,7 @@ func Count[N int | int64 | uint64](n N, noun string) string {
 // "90d" or "90 days"), or "off" to keep everything. For a room it also accepts "cluster", which inherits the cluster's
 // retention.
 func ParseRetention(text string, room bool) (seconds int64, err error) {
-	const most = chat.MaxRetentionSec / daySec
+	const most = chat.MaxRetentionSec / secondsPerDay
 	want := fmt.Sprintf("want 1 to %d days, such as 90, or off to keep everything", most)
 	if room {
 		want += ", or cluster to follow the cluster's retention"
@@ -44,7 +44,7 @@ func ParseRetention(text string, room bool) (seconds int64, err error) {
 	case days == 0:
 		return 0, errors.New("a retention of 0 days would erase every message at once: " + want)
 	}
-	return days * daySec, nil
+	return days * secondsPerDay, nil
 }
 
 // Retention formats an effective or cluster-wide retention period, as in "90 days" or "off". Other clients can set
@@ -53,8 +53,8 @@ func Retention(seconds int64) string {
 	switch {
 	case seconds <= 0:
 		return "off"
-	case seconds%daySec == 0:
-		return Count(seconds/daySec, "day")
+	case seconds%secondsPerDay == 0:
+		return Count(seconds/secondsPerDay, "day")
 	}
 	return Count(seconds, "second")
 }
@@ -120,7 +120,7 @@ func RoomWarning(p chat.Preview) string {
 func AccountWarning(p chat.Preview) string {
 	what := "all its messages and reactions"
 	if p.Files.Files > 0 {
-		what += ", and " + files(p.Files)
+		what += ", and " + formatFileCount(p.Files)
 	}
 	if p.Deleted {
 		return fmt.Sprintf("The account %s is deleted already. This erases %s. It cannot be undone.", p.Name, what)
@@ -133,7 +133,7 @@ func AccountWarning(p chat.Preview) string {
 func Erased(p chat.Preview) string {
 	text := Count(p.Messages, "message")
 	if p.Files.Files > 0 {
-		text += " and " + files(p.Files)
+		text += " and " + formatFileCount(p.Files)
 	}
 	if p.Room == 0 {
 		text += " in " + Count(p.Conversations, "conversation")
@@ -141,7 +141,7 @@ func Erased(p chat.Preview) string {
 	return text
 }
 
-func files(c chat.FileCount) string {
+func formatFileCount(c chat.FileCount) string {
 	return fmt.Sprintf("%s (%s)", Count(c.Files, "file"), humanize.IBytes(uint64(c.Bytes)))
 }
 

@@ -11,8 +11,8 @@ import (
 
 // Only whole days are a retention, so "30s" or "6m" is never taken for days. Every refusal names off.
 func TestParseRetention(t *testing.T) {
-	for text, want := range map[string][2]int64{"1": {daySec, daySec}, "90d": {90 * daySec, 90 * daySec},
-		" 2 Days": {2 * daySec, 2 * daySec},
+	for text, want := range map[string][2]int64{"1": {secondsPerDay, secondsPerDay}, "90d": {90 * secondsPerDay, 90 * secondsPerDay},
+		" 2 Days": {2 * secondsPerDay, 2 * secondsPerDay},
 		"36500":   {chat.MaxRetentionSec, chat.MaxRetentionSec}, "off": {0, chat.KeepForever}} {
 		for i, room := range []bool{false, true} {
 			if got, err := ParseRetention(text, room); got != want[i] || err != nil {
@@ -35,8 +35,8 @@ func TestParseRetention(t *testing.T) {
 // A retention needs a question if messages go now, or sooner than before.
 func TestRetentionWarning(t *testing.T) {
 	const (
-		week  = 7 * daySec
-		month = 30 * daySec
+		week  = 7 * secondsPerDay
+		month = 30 * secondsPerDay
 	)
 	old := chat.Preview{Messages: 1204, Conversations: 12, Files: chat.FileCount{Files: 3, Bytes: 2 << 20}}
 	for _, c := range []struct {

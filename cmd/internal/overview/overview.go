@@ -27,7 +27,7 @@ type Device struct {
 }
 
 // shortIDDigits is the number of hex digits of a device ID that are normally shown.
-const shortID = 8
+const shortIDDigits = 8
 
 // Devices converts an account's devices to their printable form. Devices choose their own IDs, so an ID that shares its
 // prefix with another is shown in full.
@@ -35,8 +35,8 @@ func Devices(list []chat.Device) []Device {
 	shown := []Device{}
 	for _, d := range list {
 		id := hex.EncodeToString(d.ID[:])
-		v := Device{id[:shortID], id, d.Label, d.Since, time.Duration(d.IdleNs).Milliseconds(), d.Online, d.Current}
-		if len(beginning(list, v.ID)) > 1 {
+		v := Device{id[:shortIDDigits], id, d.Label, d.Since, time.Duration(d.IdleNs).Milliseconds(), d.Online, d.Current}
+		if len(devicesWithIDPrefix(list, v.ID)) > 1 {
 			v.ID = id
 		}
 		shown = append(shown, v)
@@ -44,7 +44,7 @@ func Devices(list []chat.Device) []Device {
 	return shown
 }
 
-func beginning(list []chat.Device, digits string) []chat.Device {
+func devicesWithIDPrefix(list []chat.Device, digits string) []chat.Device {
 	return slices.DeleteFunc(slices.Clone(list), func(d chat.Device) bool {
 		return !strings.HasPrefix(hex.EncodeToString(d.ID[:]), digits)
 	})
@@ -52,8 +52,8 @@ func beginning(list []chat.Device, digits string) []chat.Device {
 
 // FindDevice returns the device with the given ID or unambiguous ID prefix.
 func FindDevice(list []chat.Device, id string) (chat.Device, error) {
-	switch found := beginning(list, strings.ToLower(id)); {
-	case len(id) < shortID || len(found) == 0:
+	switch found := devicesWithIDPrefix(list, strings.ToLower(id)); {
+	case len(id) < shortIDDigits || len(found) == 0:
 		return chat.Device{}, fmt.Errorf("no device with the id %.40q is logged in to this account", id)
 	case len(found) > 1:
 		return chat.Device{}, fmt.Errorf("the ids of %d devices begin with %s: give all of one", len(found), id)
@@ -118,15 +118,15 @@ func State(a chat.Account) string {
 func Remark(a chat.Account, fileSize string, onScreen bool) string {
 	switch {
 	case !onScreen:
-		return accessOf(chat.Account{Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed})
+		return signInMethod(chat.Account{Bot: a.Bot, HasToken: a.HasToken, Unclaimed: a.Unclaimed})
 	case a.FileBytes == 0:
-		return accessOf(a)
+		return signInMethod(a)
 	}
-	return strings.TrimPrefix(accessOf(a)+", files "+fileSize, ", ")
+	return strings.TrimPrefix(signInMethod(a)+", files "+fileSize, ", ")
 }
 
 // signInMethod describes how an account signs in, or returns "" if it uses only a password.
-func accessOf(a chat.Account) string {
+func signInMethod(a chat.Account) string {
 	switch {
 	case a.TokenHolder != "":
 		return "bot, token given to " + a.TokenHolder
