@@ -11,7 +11,8 @@ import (
 
 // Only whole days are a retention, so "30s" or "6m" is never taken for days. Every refusal names off.
 func TestParseRetention(t *testing.T) {
-	for text, want := range map[string][2]int64{"1": {secondsPerDay, secondsPerDay}, "90d": {90 * secondsPerDay, 90 * secondsPerDay},
+	for text, want := range map[string][2]int64{"1": {secondsPerDay, secondsPerDay},
+		"90d":     {90 * secondsPerDay, 90 * secondsPerDay},
 		" 2 Days": {2 * secondsPerDay, 2 * secondsPerDay},
 		"36500":   {chat.MaxRetentionSec, chat.MaxRetentionSec}, "off": {0, chat.KeepForever}} {
 		for i, room := range []bool{false, true} {
