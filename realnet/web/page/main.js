@@ -1,4 +1,5 @@
-// Starts the page, and keeps its banner, its account and its buttons up to date.
+// The web app's entry point. It starts the app and keeps the status banner, account button and top-level buttons up to
+// date.
 
 import { layerOpened } from './lib/back.js';
 import { $, closeDialog, el, fill, isolated, removeAccountFromDocument, showError } from './lib/dom.js';
@@ -33,10 +34,12 @@ import { signIn } from './chat/signin.js';
 import { recount } from './chat/waiting.js';
 
 const SIGN_IN_PATHS = ['/approve', '/email', '/rescue', '/reset', '/signin'];
-const RESUME_MS = 3000; // a page that has no answer by then starts without one
+// If no server has responded within this time, the app starts offline from the stored last visit.
+const RESUME_MS = 3000;
 
 let bannerTimer = 0;
-let areDraftsChecked = false; // once is enough: a restore or a rollback loads the page anew
+// Drafts are checked only once, because a restore or rollback reloads the app.
+let areDraftsChecked = false;
 
 function banner(text = '') {
   clearTimeout(bannerTimer);
@@ -50,7 +53,10 @@ const showOffline = (why) =>
     `${navigator.onLine ? `${why} Reconnecting…` : 'You are offline.'} Your messages will be sent when you reconnect.`,
   );
 
-/** @param {string} code @param {string} [by] the device that took over, or who ended this one */
+/**
+ * @param {string} code
+ * @param {string} [by] the device that took over, or the user who signed this device out
+ */
 function whyEnded(code, by) {
   if (!by) return explain(code);
   return code === 'E_FENCED'
@@ -58,7 +64,8 @@ function whyEnded(code, by) {
     : `This browser was signed out by ${isolated(by)}.`;
 }
 
-// awaitSession returns when somebody is signed in. It gives nothing if the page has resumed a visit meanwhile.
+// awaitSession waits until a user is signed in and returns the session. It returns null if the app has meanwhile
+// started offline from the stored last visit.
 async function awaitSession() {
   for (let signedIn = false; ;) {
     const session = await request('GET', '/api/session').catch((/** @type {Error} */ error) => ({
@@ -106,7 +113,7 @@ function renderAccount() {
   remind();
 }
 
-// checkRole is for a role or a way to sign in that was changed while the page was open. No event tells of that.
+// checkRole polls for changes to the user's role or sign-in requirements, because the server sends no event for them.
 async function checkRole() {
   const { identity } = await call({ whoami: {} });
   if (
@@ -120,7 +127,8 @@ async function checkRole() {
   state.me = identity;
   renderAccount();
   recount();
-  if (state.open) emit('changed', state.open); // its messages have other actions
+  // Redraw the messages, because their available actions depend on the role.
+  if (state.open) emit('changed', state.open);
   if (!$('admin').hidden) await route();
 }
 
@@ -167,7 +175,8 @@ function listen() {
   setInterval(() => document.hidden || checkRole(), 30000);
 }
 
-// catchUp runs on every connect. A cluster below the feature level of rooms refuses, and says what to do.
+// catchUp reloads the conversation list after every connect. If the cluster's feature level doesn't support rooms, the
+// request fails and the banner shows the server's instructions.
 async function catchUp() {
   renderAccount();
   try {
@@ -184,7 +193,8 @@ async function catchUp() {
   afterRush(() => emit('reconnected'));
 }
 
-// openAddress lets the first messages have the line and the processor before anything else.
+// openAddress opens the route in the URL before emitting "listed", so that the first messages get the network and CPU
+// before other work.
 async function openAddress() {
   const opening = route(true).catch(showError);
   await Promise.race([opening, sleep(0)]);
@@ -203,10 +213,13 @@ function showApp() {
   startSender();
 }
 
-/** resume shows the list of the last visit, if no server has given one. @param {string} why */
+/**
+ * resume starts the app offline with the conversation list of the last visit, unless a server has already sent a list.
+ * @param {string} why
+ */
 async function resume(why) {
   if (state.hasList || location.pathname !== '/' || !localStorage.getItem(LAST_VISIT)) return;
-  const loaded = await resuming().catch(() => null); // the next failure tries again
+  const loaded = await resuming().catch(() => null); // retried at the next connection failure
   if (state.hasList || state.online || !loaded?.restoreVisit()) return;
   if ($('app').hidden) showApp();
   connectAnew(why);
@@ -221,7 +234,7 @@ on('listed', () => firstScreen.then(prefetch));
 on('renamed', renderAccount);
 on('opened', () => firstScreen.then(checkOpenGroup));
 onPeople(checkOpenGroup);
-// prefetch goes on trying
+// A failure to load the erasure module is ignored, because prefetch keeps retrying.
 on('erasing', () =>
   erasing().then(
     (loaded) => loaded.heard(),
@@ -229,7 +242,7 @@ on('erasing', () =>
   ),
 );
 
-// A failover is over before the banner appears.
+// Delay the offline banner by a second, so that it doesn't appear during an ordinary failover.
 on('offline', (why) => {
   bannerTimer ||= setTimeout(() => {
     showOffline(why);
@@ -249,7 +262,8 @@ addEventListener('unhandledrejection', (event) => showError(event.reason));
 $('writing').before(panes.timeline.element);
 $('writing').append(panes.composer.element);
 
-await window.Start?.ready(); // a proxy's own content policy may forbid start.js
+// Start is undefined if a proxy's Content Security Policy blocks start.js.
+await window.Start?.ready();
 setTimeout(() => state.device || resume(NO_ANSWER), RESUME_MS);
 const session = await awaitSession();
 if (session) {
@@ -257,7 +271,8 @@ if (session) {
   if (location.pathname === '/join') history.replaceState(null, '', '/');
   connect();
   showApp();
-  if (adminSection()) route(); // the cluster is shown even without a majority
+  // The cluster status page must open even without a quorum.
+  if (adminSection()) route();
   if (sessionStorage.getItem('several')) allowSeveralDevices();
   sessionStorage.removeItem('several');
 }

@@ -1,29 +1,36 @@
-// Watches the page load. Whatever fails, it says what in #loading, and tries again.
+// The bootstrap script. It monitors the loading of the web app, shows the cause of any failure in #loading, and
+// retries.
 //
-// files.go writes this script into index.html, so it cannot fail to arrive by itself.
-// It keeps to ES2017, so old browsers can run it.
+// files.go inlines this script in index.html, so it needs no download of its own. It uses only ES2017, so that old
+// browsers can run it.
 
 /** @typedef {{url: string, integrity: string, onDemand?: boolean}} PageFile */
 /**
+ * Version is empty for version 0.2 and for a page that isn't Parley's.
  * @typedef {{version: string, files: PageFile[], response: Response}} Page
- *   version is empty for 0.2, and for what is not Parley
  */
 /**
- * @typedef {object} Early what a browser that is signed in asks of the page's own address, while the scripts load.
- *   Who uses a field deletes it
- * @property {WebSocket} [socket] nothing is sent on it
- * @property {{device: string, stop: AbortController, result: Promise<{answer: any, tookMs: number}>}} [session]
- *   answer is null after a failure
+ * Requests that a signed-in browser sends to the app's origin while the scripts load. The code that takes over a field
+ * deletes it.
+ * @typedef {object} Early what a browser that is signed in asks of the page's own address, while the scripts load. Who
+ *   uses a field deletes it
+ * @property {WebSocket} [socket] an opened socket on which nothing has been sent
+ * @property {{device: string, stop: AbortController, result: Promise<{answer: any, tookMs: number}>}} [session] the
+ *   request for /api/session. answer is null if it failed
  */
 
 /* exported Start */
 var Start = (() => {
-  const STALL_MS = 4000; // without any file arriving. The page then says so, and after as long again it begins anew.
+  // If no file arrives for STALL_MS, a notice is shown. After another STALL_MS, loading is retried.
+  const STALL_MS = 4000;
   const DOWNLOAD_MS = 15000;
-  const QUICK_RELOADS = 4; // in a row, of one version. The next waits for a minute, and each further one twice as long.
-  const KEPT_RELOADS = 2; // so many of those use the kept files, and ask no server
-  const EARLY_MS = 5000; // a page that takes longer to start asks anew
-  const CACHE = 'page'; // worker.js reads it
+  // After this many consecutive reloads of one version, reloads back off exponentially, starting at one minute.
+  const QUICK_RELOADS = 4;
+  // This many of the first reloads use the service worker's cached files, without contacting a server.
+  const KEPT_RELOADS = 2;
+  // The early session request and socket are discarded if the app hasn't taken them over within this time.
+  const EARLY_MS = 5000;
+  const CACHE = 'page'; // the cache that worker.js serves from
 
   const version = document.documentElement.dataset.version;
   const box = /** @type {HTMLElement} */ (document.getElementById('loading'));
@@ -33,9 +40,12 @@ var Start = (() => {
     hidden: true,
     onclick: () => location.reload(),
   });
-  // the name outlasts a reload, and needs no storage
+  // The reload count is stored in window.name, which survives a reload and works when storage is blocked.
   const reloads = Number(window.name.split(`${version} reloads `)[1]) || 0;
-  /** @type {Set<string>} the paths of the files that have arrived whole */
+  /**
+   * The paths of the files that have downloaded completely.
+   * @type {Set<string>}
+   */
   const arrived = new Set();
   /** @type {'loading' | 'failed' | 'running'} */
   let phase = 'loading';
@@ -78,14 +88,16 @@ var Start = (() => {
     }
   }
 
-  // storageProblem says what the browser forbids, or nothing.
+  // storageProblem returns an error message if the browser blocks cookies, web storage or IndexedDB, and undefined
+  // otherwise.
   async function storageProblem() {
     const allow = 'Allow cookies and site data for this site, or leave private browsing.';
     if (!navigator.cookieEnabled)
       return `This browser blocks cookies. Parley needs them to keep you signed in. ${allow}`;
     try {
       for (const storage of [localStorage, sessionStorage]) {
-        if (!storage.length) storage.setItem('probe', ''); // one that is merely full passes
+        // Write only to an empty storage, so that a full one isn't reported as blocked.
+        if (!storage.length) storage.setItem('probe', '');
         storage.removeItem('probe');
       }
     } catch (_) {
@@ -106,8 +118,8 @@ var Start = (() => {
   }
 
   /**
-   * get returns when the body has arrived.
-   * Its time limit ends then, or it would destroy a response that waits to be kept.
+   * get fetches a URL and waits for the whole body. It then cancels the timeout, because a later abort would invalidate
+   * a response that has yet to be cached.
    * @param {string} url
    * @param {RequestInit} options
    */
@@ -115,13 +127,15 @@ var Start = (() => {
     const stop = new AbortController();
     const late = setTimeout(() => stop.abort(), withinMs);
     const response = await fetch(url, Object.assign({ signal: stop.signal }, options));
-    if (!options.integrity) await response.clone().text(); // with a hash, fetch has waited for it
+    // With an integrity hash, fetch has already waited for the body.
+    if (!options.integrity) await response.clone().text();
     clearTimeout(late);
     return response;
   }
 
   /**
-   * fetchPage asks the server for index.html. A proxy's redirect to its own sign-in counts as a page.
+   * fetchPage fetches index.html and parses its version and file list. A proxy's redirect to its own sign-in form is
+   * returned as a page without a version.
    * @returns {Promise<Page>}
    */
   async function fetchPage() {
@@ -132,7 +146,7 @@ var Start = (() => {
     const html = await response.clone().text();
     const [, version = ''] = html.match(/<html [^>]*data-version="(\w+)"/) || [];
     if (response.ok && (version || !html.includes('<body')) && !html.trim().endsWith('</html>')) {
-      await get('/', { cache: 'reload' }).catch(silent); // replaces what the browser has cached
+      await get('/', { cache: 'reload' }).catch(silent); // replace the truncated copy in the HTTP cache
       throw new Error('The app did not download completely.');
     }
     const links = version ? [...html.matchAll(/"(\/v\/[^"]+)" integrity="([^"]+)"/g)] : [];
@@ -142,23 +156,24 @@ var Start = (() => {
   }
 
   /**
-   * download gets a file whole. It asks several times, as a proxy may choose servers of other versions. While the page
-   * starts, retry asks again later. A running page has no such loop, so it asks more often here, if answers come
-   * quickly.
+   * download fetches a file and verifies its hash. It makes several attempts, because a proxy may route to servers that
+   * run other versions. During startup, retry calls it again later. A running app has no such loop, so it makes more
+   * attempts here if they fail quickly.
    * @param {PageFile} file
-   * @param {boolean} [fresh] do not trust the browser's cache
+   * @param {boolean} [fresh] whether to bypass the HTTP cache
    */
   async function download({ url, integrity }, fresh) {
     const until = phase === 'running' ? performance.now() + DOWNLOAD_MS : 0;
     for (let tries = 0; tries < 4 || (tries < 32 && performance.now() < until); tries++) {
-      const withinMs = DOWNLOAD_MS * Math.min(tries + 1, 4); // a slow line needs longer for shared.js
+      // Extend the timeout with each attempt, because shared.js can take longer on a slow connection.
+      const withinMs = DOWNLOAD_MS * Math.min(tries + 1, 4);
       const response = await get(url, { integrity, cache: fresh || tries ? 'reload' : 'force-cache' }, withinMs).catch(
         () => null,
       );
       const type = url.endsWith('.css') ? 'css' : 'script';
       if (response && response.ok && `${response.headers.get('Content-Type')}`.includes(type)) return response;
     }
-    // a wrong hash hides the status
+    // A failed integrity check hides the HTTP status, so send a HEAD request to find the cause.
     const answer = await get(url, { method: 'HEAD', cache: 'no-store' }).catch(() => null);
     throw new Error(
       notLoaded(
@@ -172,7 +187,10 @@ var Start = (() => {
     );
   }
 
-  /** nameOf leaves out /v/VERSION/. Files of different folders may have the same name. @param {string} url */
+  /**
+   * nameOf returns a file's path without the /v/VERSION/ prefix. It keeps the folder, because file names aren't unique.
+   * @param {string} url
+   */
   const nameOf = (url) => url.split('/').slice(3).join('/');
 
   /** @param {string} url */
@@ -190,19 +208,22 @@ var Start = (() => {
     location.reload();
   }
 
-  // isKept says whether the worker would answer a reload.
+  // isKept reports whether the service worker would serve a reload from its cache.
   const isKept = () =>
     navigator.serviceWorker &&
     navigator.serviceWorker.controller &&
     caches.match('/', { cacheName: CACHE, ignoreVary: true }).catch(() => null);
 
-  // retry reloads only when that will help: a browser's own error page would not try again.
+  // retry reloads the app, but only after checking that the reload can succeed, because the browser's own error page
+  // would never retry.
   async function retry() {
     try {
-      window.stop(); // Firefox holds back other requests while a style sheet hangs
+      // Cancel pending loads, because Firefox delays other requests while a style sheet hangs.
+      window.stop();
       const problem = await storageProblem();
       if (problem) throw new Error(problem);
-      // a browser that stops or replaces the worker may drop its requests
+      // The browser may have dropped requests while stopping or replacing the service worker, so try a plain reload
+      // first.
       if (reloads < KEPT_RELOADS && (await isKept())) return reload();
       const page = await fetchPage();
       await Promise.all(
@@ -218,7 +239,8 @@ var Start = (() => {
         say(`${cause} Reloading did not help. If this continues, contact an administrator.`);
         return after(60000, retry);
       }
-      if (window.caches) await caches.delete(CACHE).catch(() => {}); // the kept files may be the cause
+      // Clear the cached files, because they may be the cause of the failure.
+      if (window.caches) await caches.delete(CACHE).catch(() => {});
       reload();
     } catch (error) {
       tryAgain(/** @type {Error} */ (error).message);
@@ -231,13 +253,13 @@ var Start = (() => {
     phase = 'failed';
     clearTimeout(timer);
     if (!box.isConnected) document.body.prepend(box);
-    // blocked storage makes scripts throw
+    // Prefer to report a storage problem, because blocked storage also makes scripts throw.
     tryAgain((await storage) || why);
   }
 
   /**
    * @param {EventTarget | null} node
-   * @returns {string} the path of the file that node loads, if it is one of the page's
+   * @returns {string} the path of the app file that node loads, or an empty string
    */
   const fileOf = (node) =>
     (node instanceof Element &&
@@ -266,7 +288,7 @@ var Start = (() => {
   const early = {};
 
   async function askEarly() {
-    const { device } = JSON.parse(localStorage.getItem('servers') || '{}'); // net/servers.js writes it
+    const { device } = JSON.parse(localStorage.getItem('servers') || '{}'); // written by net/servers.js
     if (!device) return;
     const [began, stop] = [performance.now(), new AbortController()];
     const answer = fetch('/api/session', { cache: 'no-store', signal: stop.signal })
@@ -281,12 +303,13 @@ var Start = (() => {
     early.socket = new WebSocket(`${location.origin.replace('http', 'ws')}/api/socket?device=${device}`);
   }
 
-  // ready is for main.js. It returns if the page can start, and otherwise never.
+  // ready is called by main.js. It resolves if the app can start, and otherwise stays pending forever.
   async function ready() {
     if (phase === 'loading') clearTimeout(timer);
     if ((await storage) || phase === 'failed') await new Promise(() => {});
     phase = 'running';
-    document.head.append(...document.body.querySelectorAll('script')); // so that a script in the body is always a fault
+    // Move the app's scripts out of the body, so that any script found in the body indicates a bug.
+    document.head.append(...document.body.querySelectorAll('script'));
     onRunning();
     say('Connecting…');
     after(
@@ -300,14 +323,15 @@ var Start = (() => {
     }).observe(document.body, { subtree: true, attributeFilter: ['hidden'] });
   }
 
-  // page.css may be what is missing.
+  // Use inline styles, because page.css may be the file that failed to load.
   box.style.cssText =
     'max-width: 30em; margin: 20vh auto auto; padding: 0 24px; font: 1rem/1.5 system-ui, sans-serif; text-align: center';
   line.style.margin = '12px 0 16px';
   box.append(again);
   const storage = isTooOld() ? null : storageProblem();
   if (storage) {
-    askEarly().catch(() => {}); // the page asks again, and says what is wrong
+    // Errors are ignored here, because the app repeats the request and reports any problem.
+    askEarly().catch(() => {});
     say('Loading…');
     after(STALL_MS, stalled);
     new PerformanceObserver(() => phase === 'loading' && after(STALL_MS, stalled)).observe({ type: 'resource' });

@@ -1,30 +1,32 @@
-// The service worker. It opens the page from the files that chat/update.js has kept, so a reload needs no server.
-// It also shows what the cluster sends by Web Push, and leads from a notification to its message.
+// The service worker. It serves the web app from the files that chat/update.js has cached, so a reload needs no server.
+// It also shows Web Push notifications and opens the message when one is clicked.
 //
-// A browser may run this worker with the files of any other version.
-// So it knows no version, and the cache keeps its form:
-// index.html is under /, and every other file under its path.
-// The data of notifications and the messages to tabs only gain fields.
+// A browser may run this worker with the files of any other version. The worker is therefore version-independent, and
+// the cache layout is fixed: index.html is stored under /, and every other file under its path. Notification data and
+// messages to tabs may only gain fields.
 
 /**
+ * The data attached to a notification, including those that the web app shows itself.
  * @typedef {object} About the data of a notification. The page's own notifications have it too.
- * @property {number} [account] whom it is for
- * @property {string} [link] what a tap opens, such as #/c/5/9
+ * @property {number} [account] the recipient's account ID
+ * @property {string} [link] the URL fragment that a click opens, such as #/c/5/9
  * @property {number} [seq]
- * @property {number} [time] of the message, in Unix ms
+ * @property {number} [time] the message's timestamp, in Unix ms
  */
 /** @typedef {{title: string, body: string, tag: string, data: About}} Notice */
 
 const worker = /** @type {ServiceWorkerGlobalScope} */ (/** @type {unknown} */ (self));
 
 const PAGE_PATHS = ['/', '/join', '/reset', '/rescue', '/signin', '/approve', '/email', '/index.html'];
-const WAIT_MS = 2000; // for each thing that a notification can do without
-const TAB_MS = 4000; // for a tab to answer. It may have been frozen.
+// The timeout for each optional step of showing a notification, such as loading an icon.
+const WAIT_MS = 2000;
+// The timeout for a tab to acknowledge a message. The browser may have frozen the tab.
+const TAB_MS = 4000;
 const MAX_TAGS = 200;
 
 /**
- * keyOf says where the answer to a request would be kept.
- * Nothing for /api, and for fetch(), which is how the page asks the server.
+ * keyOf returns the cache key for a request. It returns an empty string for requests that must reach the server: those
+ * for /api, and those that the app makes with fetch().
  * @param {Request} request
  */
 function keyOf({ url, method, mode, destination }) {
@@ -41,8 +43,10 @@ async function keptOrFetched(key, request) {
 }
 
 /**
- * optional gives undefined if work fails or takes too long.
- * @template T @param {() => Promise<T> | undefined} work @returns {Promise<T | undefined>}
+ * optional returns the result of work, or undefined if it fails or times out.
+ * @template T
+ * @param {() => Promise<T> | undefined} work
+ * @returns {Promise<T | undefined>}
  */
 const optional = (work, ms = WAIT_MS) =>
   new Promise((resolve) => {
@@ -53,8 +57,8 @@ const optional = (work, ms = WAIT_MS) =>
   });
 
 /**
- * picture gives an icon as a data: URL.
- * Given a path, a browser would hold the notification back while the server is silent.
+ * picture returns an icon as a data: URL. With a path, the browser would delay the notification while the server is
+ * unresponsive.
  * @param {string} name
  */
 const picture = (name) =>
@@ -81,8 +85,8 @@ async function show({ title, body, tag, data }, alerts) {
 }
 
 /**
- * read takes a payload in the declarative format.
- * One that it cannot read is shown too: browsers end a subscription that shows nothing.
+ * read parses a payload in the Declarative Web Push format. It returns a generic notification for an unreadable
+ * payload, because browsers cancel a subscription whose pushes show nothing.
  * @param {PushMessageData | null} payload
  * @returns {Notice & {count?: number}}
  */
@@ -101,23 +105,25 @@ function read(payload) {
       };
     }
   } catch {
-    // It is no JSON, or has another form.
+    // The payload isn't JSON or has an unknown structure.
   }
   return { title: 'Parley', body: 'Open Parley to see what is new.', tag: 'other', data: {} };
 }
 
 /**
- * isNews says whether a message is later than all that were shown under its tag, and notes it.
- * The user may have dismissed those.
- * A later date or a higher number is enough: a restored cluster uses numbers again, and a new leader's
- * clock may be behind.
+ * isNews reports whether a message is newer than the last one shown under its tag, and records it if so. The record is
+ * needed because the user may have dismissed earlier notifications. Either a later timestamp or a higher sequence
+ * number suffices, because a restored cluster reuses sequence numbers and a new leader's clock may be behind.
  * @param {Notice} notice
  */
 async function isNews({ tag, data: { account, time, seq = 0 } }) {
   if (!time || tag === 'test') return true;
-  const cache = await caches.open('notified'); // chat/installed.js deletes it at sign-out
+  const cache = await caches.open('notified'); // deleted by chat/installed.js at sign-out
   const key = `${account} ${tag}`;
-  /** @type {[key: string, time: number, seq: number][]} the latest last */
+  /**
+   * Ordered from oldest to newest.
+   * @type {[key: string, time: number, seq: number][]}
+   */
   const all = (await (await cache.match('/notified'))?.json().catch(() => null)) ?? [];
   const [, lastTime = 0, lastSeq = 0] = all.find(([other]) => other === key) ?? [];
   if (time <= lastTime && seq <= lastSeq) return false;
@@ -129,7 +135,8 @@ async function isNews({ tag, data: { account, time, seq = 0 } }) {
 }
 
 /**
- * onPush answers a repeat by showing, without a sound, the latest that there is.
+ * onPush shows the notification for a push message. For a duplicate, it silently shows the latest existing notification
+ * again.
  * @param {PushMessageData | null} payload
  */
 async function onPush(payload) {
@@ -139,21 +146,22 @@ async function onPush(payload) {
     optional(() => worker.registration.getNotifications({ tag: notice.tag })),
   ]);
   const latest = shown.findLast(({ data }) => data?.account === notice.data.account && data?.time);
-  // Safari does not replace by tag
+  // Safari doesn't replace notifications that have the same tag, so close the old ones explicitly.
   if (!navigator.userAgent.match(/Chrome\/|Firefox\//)) shown.forEach((old) => old.close());
   await show(news ? notice : (latest ?? notice), news);
   // eslint-disable-next-line safari/scripts -- only some browsers have a badge
   if (news && Number(notice.count) >= 0) await optional(() => navigator.setAppBadge?.(notice.count));
 }
 
-/** tabs gives those that show the page, the one that last had the focus first. */
+/** tabs returns the web app's open tabs, most recently focused first. */
 async function tabs() {
   const all = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true });
   return all.filter(({ url }) => PAGE_PATHS.includes(new URL(url).pathname));
 }
 
 /**
- * onTap takes only the fragment of a link, so it never leaves this origin. chat/installed.js checks the account.
+ * onTap opens the message of a clicked notification. It uses only the link's fragment, so it never leaves this origin.
+ * chat/installed.js checks that the right account is signed in.
  * @param {About} about
  */
 async function onTap({ account, link }) {
@@ -175,13 +183,14 @@ async function onTap({ account, link }) {
     )
   )
     return null;
-  // the tab is stuck, or of a version that does not listen
+  // The tab didn't acknowledge the message, so it is unresponsive or runs a version that doesn't handle it.
   return tab.navigate(url).catch(() => worker.clients.openWindow(url));
 }
 
 /**
- * onSubscriptionChange cannot tell the cluster, as only the page's outbox numbers commands.
- * So it asks a tab to, or else the user.
+ * onSubscriptionChange handles an expired or replaced push subscription. The worker can't update the cluster, because
+ * only the web app's outbox assigns sequence numbers to commands. It asks the open tabs to do so, and asks the user to
+ * open the app if no tab is visible.
  * @param {{oldSubscription?: PushSubscription | null, newSubscription?: PushSubscription | null}} change
  */
 async function onSubscriptionChange({ oldSubscription: old, newSubscription }) {
@@ -189,24 +198,27 @@ async function onSubscriptionChange({ oldSubscription: old, newSubscription }) {
     await optional(() => worker.registration.pushManager.subscribe(old.options), 5 * WAIT_MS);
   const open = await tabs();
   for (const tab of open) tab.postMessage({ subscriptionChanged: true });
-  if (open.some((tab) => tab.visibilityState === 'visible')) return; // a hidden one may be frozen
+  if (open.some((tab) => tab.visibilityState === 'visible')) return; // a hidden tab may be frozen
   const notice = {
     title: 'Parley',
     body: 'Open Parley to keep receiving notifications.',
     tag: 'subscription',
     data: {},
   };
-  await show(notice, false).catch(() => {}); // the user has taken the permission away
+  await show(notice, false).catch(() => {}); // fails if the user revoked the permission
 }
 
-/** @type {Promise<unknown>} pushes are shown one after another, in the order of their arrival */
+/**
+ * A promise chain that shows pushes one at a time, in arrival order.
+ * @type {Promise<unknown>}
+ */
 let showing = Promise.resolve();
 
-// A new worker waits until the last tab has closed. Do not call skipWaiting: if a request meets that change, Chromium
-// puts it off until the next load, which then hangs or loses requests.
+// A new worker waits until the last tab has closed. Don't call skipWaiting: if a request races with the switch,
+// Chromium defers the switch until the next load, which then hangs or loses requests.
 
-// The tab of the first visit needs the kept files too: it loads some on demand, and the browser's HTTP
-// cache may have dropped them.
+// Claim the tab of the first visit, which also needs the cached files: it loads some on demand, and the browser's HTTP
+// cache may have evicted them.
 worker.addEventListener('activate', (event) => event.waitUntil(worker.clients.claim()));
 
 worker.addEventListener('fetch', (event) => {
@@ -215,7 +227,8 @@ worker.addEventListener('fetch', (event) => {
 });
 
 worker.addEventListener('push', (event) => {
-  if (Reflect.get(event, 'notification')) return; // the browser has read the declarative format, and shows it by itself
+  // A browser that supports Declarative Web Push has parsed the payload and shows the notification itself.
+  if (Reflect.get(event, 'notification')) return;
   event.waitUntil((showing = showing.catch(() => {}).then(() => onPush(event.data))));
 });
 

@@ -1,4 +1,4 @@
-// Opening the dialogs about one's own account. They are in parts/directory/account.js, which is loaded on demand.
+// Opens the dialogs for the user's own account, which are loaded on demand from parts/directory/account.js.
 
 import { toast } from '../lib/dom.js';
 import { firstScreen, state } from '../lib/state.js';
@@ -12,8 +12,8 @@ export const allowSeveralDevices = async () => (await directory()).allowSeveralD
 
 let reminded = false;
 
-// remind loads parts/signin/reminders.js only for an account that may need one.
-// After a failure, the next connection tries again.
+// remind shows sign-in reminders, such as to set up 2FA. It loads parts/signin/reminders.js only for an account that
+// may need one. If loading fails, the next connection retries.
 export function remind() {
   const { mustEnrol, mustLink, linked } = state.me;
   reminded ||= Boolean(
@@ -30,7 +30,10 @@ export function remind() {
     );
 }
 
-/** tellRole is called before the page takes a new identity. @param {Received.Identity} identity */
+/**
+ * tellRole shows a toast if the user's role has changed. Call it before replacing state.me.
+ * @param {Received.Identity} identity
+ */
 export function tellRole({ admin, guest }) {
   if (admin !== state.me.admin || guest !== state.me.guest)
     toast(`You are now ${admin ? 'an administrator' : guest ? 'a guest' : 'a member'}.`);

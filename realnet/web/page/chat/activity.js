@@ -1,19 +1,28 @@
-// What is attached to messages: reactions, the pin, and the thread. Answers and live pushes bring it in any order, so
-// the page keeps the newest of each message here. The user's own changes show at once, and go through the outbox.
+// Caches each message's "activity": its reactions, pin and thread summary. Responses and pushes deliver activity in any
+// order, so this module keeps the newest version for each message. The user's own changes are applied optimistically
+// and sent through the outbox.
 
 import { on, state, store, stored } from '../lib/state.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { customKey } from './custom_emoji.js';
 
 /** @typedef {Received.Activity} Activity */
-/** @typedef {{conversation: number, seq: number, activity?: Activity}} Subject a message, or a pushed change */
-/** @typedef {{conversation: number, seq: number, index: number}} Target a message, and its position in the log */
 /**
+ * A message, or a pushed change to its activity.
+ * @typedef {{conversation: number, seq: number, activity?: Activity}} Subject
+ */
+/**
+ * A reference to a message, with its log index.
+ * @typedef {{conversation: number, seq: number, index: number}} Target
+ */
+/**
+ * An optimistic update: a reaction if emoji is set, and otherwise a pin. index is the log index at which it was
+ * applied, or Infinity while it is pending.
  * @typedef {{conversation: number, seq: number, emoji?: string, remove: boolean, index: number}} Wish
- *   a reaction, or else a pin. index: where it was applied
  */
 
-const KEPT = 5000; // messages; far more than the page shows at once
+// The number of messages whose activity is cached, which is far more than are displayed at once.
+const KEPT = 5000;
 const USUAL = '👍 ✅ 👀 🎉 ❤️ 😂 🙌 🙏';
 
 /** @type {Activity} */
@@ -30,36 +39,52 @@ const NONE = {
   unread: 0,
 };
 
-/** @type {Map<string, Activity>} the one that was used last stands last */
+/**
+ * An LRU cache of activity by message, least recently used first.
+ * @type {Map<string, Activity>}
+ */
 const newest = new Map();
-/** @type {Wish[]} this tab's. Each stays until an activity has it, as its answer can come before the push */
+/**
+ * This tab's optimistic updates. Each is kept until the cached activity includes it, because the command's reply can
+ * arrive before the push.
+ * @type {Wish[]}
+ */
 let wishes = [];
-/** @type {Wish[]} those in the outbox, also of other tabs and from before a reload */
+/**
+ * The optimistic updates in the outbox, including those from other tabs and from before a reload.
+ * @type {Wish[]}
+ */
 let queued = [];
 /** @type {((conversation: number, seq: number) => unknown)[]} */
 const listeners = [];
 
 /**
- * onActivity adds a listener for messages of which activityOf may give something new.
+ * onActivity registers a listener that is called when the result of activityOf may have changed for a message.
  * @param {typeof listeners[0]} listener
  */
 export const onActivity = (listener) => listeners.push(listener);
 
-/** tell calls the listeners of onActivity. @param {Subject} m */
+/**
+ * tell notifies the listeners of onActivity about a message.
+ * @param {Subject} m
+ */
 export const tell = ({ conversation, seq }) => listeners.forEach((listener) => listener(conversation, seq));
 
 /** @param {Subject} a @param {Subject} b */
 const isSame = (a, b) => a.conversation === b.conversation && a.seq === b.seq;
 
-/** emojiKey is what a reaction is unique by, as in core/chat/reaction.go. @param {string} emoji */
+/**
+ * emojiKey returns the normalised form by which reactions are compared, as in core/chat/reaction.go.
+ * @param {string} emoji
+ */
 export const emojiKey = (emoji) => emoji.replaceAll('\ufe0f', '');
 
 /**
- * takeActivity keeps what a server has said of a message, unless the page knows something newer.
- * It gives the newer one.
+ * takeActivity caches the activity that a server sent for a message, unless the cached version is newer. It returns the
+ * newer version.
  * @param {Subject} m
- * @param {boolean} [isFresh] m has just come from a server.
- *   The erasure of an account takes reactions away, and leaves changed as it is
+ * @param {boolean} [isFresh] whether m has just arrived from a server. It then also replaces a version with the same
+ *   changed index, because erasing an account removes reactions without advancing that index
  */
 export function takeActivity(m, isFresh) {
   const key = `${m.conversation}/${m.seq}`;
@@ -74,13 +99,13 @@ export function takeActivity(m, isFresh) {
   if (newest.size > KEPT) newest.delete(newest.keys().next().value ?? '');
   if (activity !== known) {
     wishes = wishes.filter((wish) => !isSame(wish, m) || wish.index > activity.changed);
-    queueMicrotask(() => tell(m)); // the caller may be drawing
+    queueMicrotask(() => tell(m)); // deferred, because the caller may be rendering
   }
   return activity;
 }
 
 /**
- * activityOf gives what is shown of a message: the newest activity, with the user's changes that are on their way.
+ * activityOf returns a message's activity for display: the newest cached version plus the user's pending changes.
  * @param {Subject} m
  */
 export function activityOf(m) {
@@ -91,7 +116,7 @@ export function activityOf(m) {
 }
 
 /**
- * granted changes nothing if the activity has the wish already.
+ * granted returns the activity with an optimistic update applied. It is idempotent.
  * @param {Activity} a
  * @param {Wish} wish
  * @returns {Activity}
@@ -128,19 +153,24 @@ async function change(m, command, remove, emoji) {
 }
 
 /**
- * isCustom is true of a reaction by name, such as :partyparrot:.
- * If the team has no such emoji, one can join the reaction, but not give it anew.
+ * isCustom reports whether a reaction is a custom emoji name, such as :partyparrot:. If the team no longer has that
+ * emoji, users can join an existing reaction but can't start a new one.
  * @param {string} emoji
  */
 export const isCustom = (emoji) => emoji[0] === ':';
 
-/** asPicture keeps a symbol from being drawn as a letter: some keyboards send a heart so. @param {string} emoji */
+/**
+ * asPicture adds a variation selector so that a symbol is drawn as an emoji and not as text. Some keyboards send a
+ * heart without one.
+ * @param {string} emoji
+ */
 export const asPicture = (emoji) => (/^\P{Emoji_Presentation}$/u.test(emoji) ? `${emoji}\ufe0f` : emoji);
 
 /** @param {string} emoji */
 const mayExist = (emoji) => !isCustom(emoji) || customKey(emoji.slice(1, -1)) !== '';
 
-// recentEmoji are those that the user has reacted with in this browser, the last one first, and then the usual ones.
+// recentEmoji returns the emoji that the user has reacted with in this browser, most recent first, followed by the
+// defaults.
 export const recentEmoji = () =>
   [...new Set(`${stored('emoji')} ${USUAL}`.trim().split(' ').map(asPicture))].filter(mayExist).slice(0, 16);
 

@@ -1,4 +1,4 @@
-// The buttons that open the lists of parts/lists and parts/later.
+// The buttons that open the message lists in parts/lists and parts/later, such as Mentions, Saved and Later.
 
 import { supports } from '../lib/capabilities.js';
 import { $, el, fill, icon, load } from '../lib/dom.js';
@@ -38,7 +38,11 @@ function offer() {
   files.hidden = !supports('fileList') || isClosed;
 }
 
-/** The last child is for the count of sidebar.js. @param {string} id @param {string} lines */
+/**
+ * withIcon adds an icon to a sidebar button. Its last child is a placeholder for the count that sidebar.js renders.
+ * @param {string} id
+ * @param {string} lines
+ */
 const withIcon = (id, lines) => fill($(id), icon(lines), el('span.name', $(id).textContent), el('span.seen'));
 
 withIcon('threads', 'M3 4h14v10H9l-4 3v-3H3zM7 7.5h6M7 10.5h4').onclick = () => goTo(THREADS);

@@ -1,5 +1,5 @@
-// The files of messages, as far as a first visit needs them: their names, and a box of the right size for each.
-// parts/files fills the boxes. It loads on demand, and changes no size, so nothing moves when it or a picture arrives.
+// The minimum of attachment rendering that is needed at startup: each file's name, in a placeholder of the right size.
+// parts/files loads on demand and fills the placeholders without resizing them, which avoids layout shifts.
 
 import { el, icon } from '../lib/dom.js';
 import { withViews } from './on_demand.js';
@@ -7,15 +7,17 @@ import { REMINDER_AUTHOR, labelOf } from './people.js';
 import { dateAndTime, renderPlain } from './text.js';
 
 /**
+ * The content fields of a message. Version 0.2 servers omit files.
  * @typedef {{
  *   body: string,
  *   name?: string,
  *   files?: Received.File[],
  *   removedBy?: string,
  *   authorErased?: boolean,
- * }} Text a message. Servers of version 0.2 send no files
+ * }} Text
  */
 /**
+ * A message with attachments. name is its author's name.
  * @typedef {{
  *   conversation: number,
  *   seq: number,
@@ -23,7 +25,7 @@ import { dateAndTime, renderPlain } from './text.js';
  *   name: string,
  *   date: number,
  *   files: Received.File[],
- * }} Shared a message with files. name: of its author
+ * }} Shared
  */
 
 export const CLIP = 'm16 9-6 6a4 4 0 0 1-6-6l6-6a2.7 2.7 0 0 1 4 4l-6 6a1.4 1.4 0 0 1-2-2l5-5';
@@ -35,7 +37,7 @@ export const filesOf = (m) => (m.body && m.files) || [];
 const namesOf = (m) => filesOf(m).map((f) => f.name);
 
 /**
- * withFiles is the body of a message with files, as chat.WithFiles writes it.
+ * withFiles returns a message body with a "[file: NAME]" line for each attachment, as chat.WithFiles does.
  * @param {string} text
  * @param {string[]} names
  */
@@ -45,7 +47,8 @@ export const withFiles = (text, names) =>
     .join('\n');
 
 /**
- * textOf is a body without the lines that name its files. An older client may have edited them away.
+ * textOf returns a message's body without the lines that name its attachments. An edit from an older client may already
+ * have removed them.
  * @param {Text} m
  */
 export function textOf(m) {
@@ -55,8 +58,8 @@ export function textOf(m) {
 }
 
 /**
- * inPlainWords rewrites a reminder or a notice without ids and error codes, and in local time. The servers write one
- * text for all clients and scripts. render/plain_words.go does the same for the terminal.
+ * inPlainWords rewrites a reminder or notice for display, without IDs or error codes and in local time. The servers
+ * write the same text for all clients and scripts. The terminal client does the same in render/plain_words.go.
  * @param {string} body
  */
 const inPlainWords = (body) =>
@@ -67,12 +70,16 @@ const inPlainWords = (body) =>
         .replace(/(\d{4}-\d\d-\d\d) (\d\d:\d\d) UTC/g, (_, date, time) => dateAndTime(Date.parse(`${date}T${time}Z`)))
         .replace(/ \(E_[A-Z_]+[^)]*\)/g, '');
 
-/** summaryOf is for places that take only a string. @param {Text} m */
+/**
+ * summaryOf returns a message's text and attachment names as one plain string.
+ * @param {Text} m
+ */
 export const summaryOf = (m) => [textOf(m), ...namesOf(m)].join(' 📎 ').trim();
 
 /**
- * whyNoText is what stands in place of a message without a body.
- * @param {Text} m @param {boolean} [several] it stands for those before it too
+ * whyNoText returns the placeholder text for a deleted, removed or erased message.
+ * @param {Text} m
+ * @param {boolean} [several] whether the placeholder also represents the preceding messages
  */
 export const whyNoText = ({ removedBy, authorErased }, several) =>
   (several ? 'These messages were ' : 'This message was ') +
@@ -83,22 +90,30 @@ export const whyNoText = ({ removedBy, authorErased }, several) =>
       : 'deleted.');
 
 /**
- * renderBrief shows the beginning of a message in a line. Names of files get no formatting.
- * @param {Text} m @param {string} more stands behind a text that was cut
+ * renderBrief renders the start of a message on one line. Attachment names aren't formatted.
+ * @param {Text} m
+ * @param {string} more the suffix to append to truncated text
  */
 export function renderBrief(m, more = '') {
   if (!m.body) return el('bdi', whyNoText(m));
   return [renderPlain(textOf(m), 200, more), filesOf(m).length && el('span', namesOf(m).map(renderClip))];
 }
 
-/** @param {import('../lib/dom.js').Child} name of a file */
+/** @param {import('../lib/dom.js').Child} name the attachment's name */
 export const renderClip = (name) => el('span.clip', ' ', icon(CLIP), el('bdi', name));
 
-/** kindOf says how a file is shown. Servers send the other kinds as downloads. @param {Received.File} f */
+/**
+ * kindOf returns how an attachment is displayed: as audio, video, picture or other. Servers serve other files as
+ * downloads.
+ * @param {Received.File} f
+ */
 export const kindOf = ({ type, width, height, lost }) =>
   lost ? 'other' : (type.match(/^(audio|video)\//)?.[1] ?? (width && width * height <= 52e6 ? 'picture' : 'other'));
 
-/** @param {Shared} m @param {string} id of the message's element */
+/**
+ * @param {Shared} m
+ * @param {string} id the ID of the message's element
+ */
 export function renderFiles(m, id) {
   const list = el(
     'ul.files',

@@ -1,23 +1,28 @@
-// What only the page draws: headings, tables and mail addresses.
-// It regroups the spans of markup.js, so it cannot change who is mentioned.
+// Parses the formatting that only the web app renders: headings, tables and email addresses. It only regroups the spans
+// from markup.js, so it can't change who is mentioned.
 
 /** @import { Line, Span } from './markup.js' */
 import { parse } from './markup.js';
 
 /**
+ * A parsed line, with the additional kinds "heading" and "row". Only a table's first row has aligns.
  * @typedef {Line & {cells?: Span[][], aligns?: string[]}} Block
- *   a line. Further kinds are heading and row. A table's first row has aligns
  */
 
-const HEADING = /^(#{1,6}) +(?! |of )/; // "# of users" is a number
-// Its parts have bounds, so the time is linear. It leaves out git@host.example:path and icon@2x.png.
+const HEADING = /^(#{1,6}) +(?! |of )/; // in "# of users", # means "number"
+// MAIL matches an email address. Its repetitions are bounded, so matching takes linear time. It excludes
+// git@host.example:path and icon@2x.png.
 const MAIL =
   /((?<![\w.%+/@\u00c0-\u052f-])\w[\w.+'-]{0,63}@(?!\dx\.)(?:[a-zA-Z\d-]{1,63}\.){1,8}[a-zA-Z]{2,24}(?![\w@/\u00c0-\u052f-]|[.:][\w/~]))/;
 
 /** @param {Span[]} spans */
 export const isBlank = (spans) => spans.every((span) => !span.text.trim());
 
-/** withMail first joins the texts that an unused mark has parted, as in first_last@a.example. @param {Span[]} spans */
+/**
+ * withMail turns email addresses into links. It first merges text spans that an unmatched delimiter has split, as in
+ * first_last@a.example.
+ * @param {Span[]} spans
+ */
 function withMail(spans) {
   /** @type {Span[]} */
   const joined = [];
@@ -35,7 +40,11 @@ function withMail(spans) {
   );
 }
 
-/** cellsOf gives none for a line without a bar. Bars in code and links part nothing. @param {Line} [line] */
+/**
+ * cellsOf splits a line into table cells, and returns none if it has no "|". A "|" inside code or a link isn't a
+ * separator.
+ * @param {Line} [line]
+ */
 function cellsOf(line) {
   /** @type {Span[][]} */
   const cells = [[]];
@@ -48,8 +57,8 @@ function cellsOf(line) {
 }
 
 /**
- * alignsOf reads the line under a table's first row, such as "--- | --:".
- * That line is not drawn, so it may have no link.
+ * alignsOf returns the column alignments from a table's delimiter row, such as "--- | --:". That row isn't rendered, so
+ * it must not contain a link.
  * @param {Line} [line]
  */
 function alignsOf(line) {
@@ -65,7 +74,8 @@ function alignsOf(line) {
 }
 
 /**
- * blocksOf neither cuts nor pads a row: one would hide text, and the other take quadratic time.
+ * blocksOf parses a text into blocks. Table rows are neither truncated, which would hide text, nor padded, which would
+ * take quadratic time.
  * @param {string} text
  */
 export function blocksOf(text) {

@@ -1,8 +1,8 @@
-// The messages that were shown in conversations and threads which the user has left.
-// They open at once, and also without a connection.
+// Caches the messages of conversations and threads that the user has navigated away from, so that they reopen instantly
+// and work offline.
 //
-// It also keeps messages that have reached the tab unseen. These are shown only without a connection.
-// All of this is in memory, where erasure reaches it.
+// It also caches messages that the tab has received but not displayed, which are used only while offline. The cache is
+// in memory only, so that erasures can be applied to it.
 
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Span } from './span.js' */
@@ -11,32 +11,37 @@ import { ask } from '../net/connection.js';
 import { joined, pushedMessage } from './conversations.js';
 import { WINDOW, firstOf, isShownIn, join, spanIn, spanOf, within } from './span.js';
 
-const SCREEN = 30; // messages that an entry keeps when space is short
+// The number of messages that an entry is trimmed to when the cache is full.
+const SCREEN = 30;
 const MAX_CHARACTERS = 8_000_000;
-const OVERHEAD = 200; // what a message counts beside its text
+// The size charged for each message in addition to its text.
+const OVERHEAD = 200;
 
 /**
+ * A cache entry. id and first are the conversation's ID and first visible sequence number, and seq is the user's
+ * reading position.
  * @typedef {{id: number, first: number, root: number, span: Span, seq: number}} Entry
- *   id, first: of the conversation; seq: where the user was reading
  */
 
 /**
- * @type {Map<string, Entry>} the one that was left longest ago first. The keys are:
- *   ID/ROOT          what was shown
- *   ID/ROOT/unread   what was fetched to count unread messages
- *   ID/pushed        the last messages of the feed, with those of all threads
+ * The entries, least recently left first. The keys are:
+ *
+ *   - ID/ROOT for messages that were displayed
+ *   - ID/ROOT/unread for messages that were fetched to count unread messages
+ *   - ID/pushed for the latest messages from the feed, including replies in all threads
+ * @type {Map<string, Entry>}
  */
 const entries = new Map();
-let editedIndex = 0; // the position of the last edit that was pushed
+let editedIndex = 0; // the log index of the last pushed edit
 
 /** @param {Entry} entry */
 const sizeOf = (entry) => entry.span.messages.reduce((sum, m) => sum + m.body.length + OVERHEAD, 0);
 
 /**
  * @param {Conversation} c
- * @param {number} root of a thread, or 0
+ * @param {number} root the thread's root, or 0
  * @param {Span} span
- * @param {number} seq where the user was reading
+ * @param {number} seq the user's reading position
  */
 export function cache({ id, first }, root, span, seq) {
   if (span.messages.length === 0) return;
@@ -46,18 +51,23 @@ export function cache({ id, first }, root, span, seq) {
 }
 
 /**
- * cached may lack edits that were made while the page had no connection.
- * @param {Conversation} c @param {number} root
+ * cached returns the cached span of a conversation or thread. It may be missing edits that were made while the app was
+ * offline.
+ * @param {Conversation} c
+ * @param {number} root
  */
 export function cached(c, root) {
   const key = `${c.id}/${root}`;
-  if (entries.get(key)?.first !== c.first) entries.delete(key); // a private room was left
+  // The visible history has changed, for example because the user left a private room.
+  if (entries.get(key)?.first !== c.first) entries.delete(key);
   return entries.get(key)?.span;
 }
 
 /**
- * offlineSpan gives all that the tab has around the number seq, or else the nearest that it has.
- * @param {Conversation} c @param {number} root @param {number} seq
+ * offlineSpan returns the cached messages around sequence number seq, or else the nearest cached span.
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {number} seq
  */
 export function offlineSpan(c, root, seq) {
   const pushed = entries.get(`${c.id}/pushed`)?.span;
@@ -67,11 +77,17 @@ export function offlineSpan(c, root, seq) {
     .filter((span) => span.messages.length > 0)
     .sort((a, b) => a.to - b.to);
   const nearest = spans.find((span) => span.to >= seq) ?? spans.at(-1);
-  // join would cut a longer one, perhaps at seq
+  // Stay within WINDOW, because join would otherwise truncate the span and might drop seq.
   return nearest && spans.reduce((a, b) => (a.messages.length + b.messages.length > WINDOW ? a : join(a, b)), nearest);
 }
 
-/** keepUnseen begins anew at a gap. @param {string} key @param {number} id @param {number} root @param {Span} page */
+/**
+ * keepUnseen adds undisplayed messages to a cache entry. If they would leave a gap, they replace the entry.
+ * @param {string} key
+ * @param {number} id
+ * @param {number} root
+ * @param {Span} page
+ */
 function keepUnseen(key, id, root, page) {
   const old = entries.get(key)?.span;
   const span = old && page.from <= old.to + 1 ? join(old, page) : page;
@@ -79,7 +95,11 @@ function keepUnseen(key, id, root, page) {
   trimSoon();
 }
 
-/** @type {typeof ask} for the queries of unread.js. An answer from before an edit may have an erased text. */
+/**
+ * askAndKeep is like ask, but also caches the history that unread.js fetches. A response that predates the last edit
+ * isn't cached, because it may contain erased text.
+ * @type {typeof ask}
+ */
 export const askAndKeep = async (query) => {
   const reply = await ask(query);
   const {
@@ -94,12 +114,16 @@ export const askAndKeep = async (query) => {
   return reply;
 };
 
-/** dropUnseen is for a conversation whose edits the feed may not have told. @param {number} id */
+/**
+ * dropUnseen drops a conversation's undisplayed messages when the feed may have missed edits to them.
+ * @param {number} id
+ */
 function dropUnseen(id) {
   for (const [key, entry] of entries) if (entry.id === id && /\D$/.test(key)) entries.delete(key);
 }
 
-// trim first cuts the oldest entries down to a screen. Only if that is not enough does it drop them.
+// trim enforces the size limit. It first shrinks the oldest entries to one screenful, and evicts entries only if that
+// isn't enough.
 function trim() {
   let excess = [...entries.values()].reduce((sum, entry) => sum + sizeOf(entry), -MAX_CHARACTERS);
   for (const entry of entries.values()) {
@@ -119,7 +143,8 @@ function trim() {
 }
 
 /**
- * withPushed adds the next message, or takes the edit of one that is there.
+ * withPushed returns an entry's span with a pushed message applied: it appends the next message, or replaces an edited
+ * one.
  * @param {Entry} entry
  * @param {Message} m
  * @returns {Span}

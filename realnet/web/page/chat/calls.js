@@ -1,5 +1,5 @@
-// Calls are messages with a meeting link, made from the pattern in the setting call-url. Other clients show them as
-// ordinary links. parts/notifications/ring.js makes them ring.
+// A call is a message with a meeting link, generated from the pattern in the call-url setting. Other clients show it as
+// an ordinary link. parts/notifications/ring.js rings for incoming calls.
 
 /** @import { Conversation } from './conversations.js' */
 import { $, el, icon } from '../lib/dom.js';
@@ -14,7 +14,7 @@ const pattern = () => state.hello.policy.callUrl ?? '';
 
 export const hasCalls = () => pattern() !== '';
 
-/** newCall returns the text of a message with a link that nobody can guess. */
+/** newCall returns the text of a call message with an unguessable link. */
 export const newCall = () => LEAD + pattern().replace('{id}', crypto.randomUUID().replaceAll('-', ''));
 
 /**

@@ -1,12 +1,12 @@
-// The account's choices that only the page needs.
-// Servers keep them without reading them, and tell all devices of a change.
+// The account's preferences ("choices") that only the web app uses. Servers store them as opaque key-value pairs and
+// notify all devices of a change. The keys are:
 //
-//   star:ID        the conversation has a star
-//   closed:ID      the number of its last message when it was closed. A later one brings it back
-//   opened:ID      its read mark when the user first opened it, after somebody had added them
-//   saved:ID:SEQ   a saved message. It is fetched whenever it is shown, so erasure and rights hold for it
-//   answered       ID:SEQ of the last call that the user joined or dismissed
-//   only-unread    the list leaves out what is read. Below feature level 8, the browser keeps this one
+//   - star:ID is set if the conversation is starred.
+//   - closed:ID is the conversation's last sequence number when it was closed. A later message reopens it.
+//   - opened:ID is the read mark when the user first opened a room that they were added to.
+//   - saved:ID:SEQ marks a saved message. It is fetched for each display, so erasure and access rules apply to it.
+//   - answered is the ID:SEQ of the last call that the user joined or dismissed.
+//   - only-unread hides read conversations in the sidebar. Below feature level 8, the browser stores it.
 
 import { supports } from '../lib/capabilities.js';
 import { emit, on, state, store, stored } from '../lib/state.js';
@@ -14,14 +14,23 @@ import { ask, askAhead } from '../net/connection.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { joined } from './conversations.js';
 
-const NEARLY_FULL = 900; // of 1,000 keys
+const NEARLY_FULL = 900; // the limit is 1,000 keys
 
-/** @type {Map<string, string>} the oldest first */
+/**
+ * The preferences by key, oldest first.
+ * @type {Map<string, string>}
+ */
 let choices = new Map();
 let choicesIndex = 0;
-/** @type {Received.Section[]} for chat/sections.js; empty until the user changes the sidebar */
+/**
+ * The sidebar sections for chat/sections.js. The list is empty until the user customises the sidebar.
+ * @type {Received.Section[]}
+ */
 let sections = [];
-/** @type {Map<string, {value: string}>} this tab's changes that are on their way */
+/**
+ * This tab's optimistic changes, which the cluster hasn't confirmed yet.
+ * @type {Map<string, {value: string}>}
+ */
 const wishes = new Map();
 
 /** @param {string} key */
@@ -32,14 +41,18 @@ export const allChoices = () => [...choices];
 
 export const storedSections = () => sections;
 
-/** restoreChoices takes them from an earlier visit. @param {[string, string][]} all @param {Received.Section[]} sidebar */
+/**
+ * restoreChoices loads the preferences and sections of the stored last visit.
+ * @param {[string, string][]} all
+ * @param {Received.Section[]} sidebar
+ */
 export function restoreChoices(all, sidebar) {
   choices = new Map(all);
   sections = sidebar;
 }
 
 export async function refreshChoices() {
-  // If this fails, the next connection asks again.
+  // If this fails, the next connection retries.
   const reply = supports('choices') && (await ask({ listChoices: {} }).catch(() => null));
   if (reply && reply.index >= choicesIndex) {
     choices = new Map(reply.choices.list.map(({ key, value }) => [key, value]));
@@ -49,7 +62,7 @@ export async function refreshChoices() {
   emit('chosen');
 }
 
-// sweep deletes the choices about conversations that have no effect any more.
+// sweep deletes per-conversation preferences that no longer have any effect.
 function sweep() {
   const useful = new Set(
     joined().flatMap((c) => [
@@ -65,7 +78,8 @@ function sweep() {
 }
 
 /**
- * choose shows a choice at once, also without a connection. An empty value deletes it.
+ * choose sets a preference optimistically, so it takes effect immediately even while offline. An empty value deletes
+ * it.
  * @param {string} key
  * @param {string} value
  */
@@ -78,7 +92,7 @@ export async function choose(key, value) {
   wishes.set(key, wish);
   emit('chosen');
   try {
-    // After a restore, the ids in a key may mean something else.
+    // aboutMessage guards against a restore, after which the IDs in a key may refer to something else.
     await Promise.all([
       value && choices.size >= NEARLY_FULL && sweep(),
       run({ setChoice: { key, value } }, null, aboutMessage(state)),
@@ -104,7 +118,7 @@ export const isSaved = (m) => Boolean(choiceOf(savedKey(m)));
 /** @param {Reference} m @param {boolean} saved */
 export const setSaved = (m, saved) => choose(savedKey(m), saved ? '1' : '');
 
-/** @returns {Reference[]} the one that was saved last comes first */
+/** @returns {Reference[]} the saved messages, most recently saved first */
 export const savedMessages = () =>
   [...new Set([...choices.keys(), ...wishes.keys()])].reverse().flatMap((key) => {
     const [, conversation, seq] = key.match(/^saved:([1-9]\d{0,14}):([1-9]\d{0,14})$/)?.map(Number) ?? [];

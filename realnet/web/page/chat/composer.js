@@ -1,4 +1,4 @@
-// Writing: the text field, replies and edits.
+// The composer: the text field for new messages, replies and edits.
 
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { Draft } from './drafts.js' */
@@ -35,11 +35,11 @@ import { SLASH_COMMAND, mayPost, offerChoice, withAccountNames } from './questio
 import { changeRoom } from './rooms.js';
 import { takeBack } from './row_actions.js';
 
-// the keyCode of a key that an input method has taken: Safari sends it after the composition has ended
+// IME is the keyCode of a key that an input method has handled. Safari sends it after the composition has ended.
 const IME = 229;
 
 /**
- * tool is a button with a sign in a circle.
+ * tool creates a toolbar button with a circled icon.
  * @param {string} label
  * @param {string} lines
  * @param {() => unknown} action
@@ -53,8 +53,8 @@ const tool = (label, lines, action, style) =>
 
 let composers = 0;
 
-// A Composer lives as long as the page.
-// Its owner puts element into the document, and calls show for each conversation or thread.
+// A Composer is the message input for one timeline, and lives as long as the tab. Its owner adds element to the
+// document and calls show for each conversation or thread.
 export class Composer {
   #hint = new MentionHint();
   #quote = el('div.context');
@@ -89,26 +89,31 @@ export class Composer {
     this.#typing,
   );
   /**
-   * @type {import('../parts/upload/tray.js').Tray | undefined} the files of its draft; parts/upload/upload.js sets it
+   * The draft's attachment tray, set by parts/upload/upload.js.
+   * @type {import('../parts/upload/tray.js').Tray | undefined}
    */
   tray;
-  /** @type {import('../parts/later/send_later.js').SendLater | undefined} parts/later/later.js sets it */
+  /**
+   * The control for scheduling the message, set by parts/later/later.js.
+   * @type {import('../parts/later/send_later.js').SendLater | undefined}
+   */
   later;
 
   #timeline;
   #conversation = NO_CONVERSATION;
-  #root = 0; // the number of the message in whose thread it writes, or 0
-  // counts the calls of show, so that a late answer can tell that the user has gone elsewhere
+  #root = 0; // the root of the thread being replied to, or 0
+  // A generation counter that show increments, so that a late response can detect that the user has navigated away.
   #shown = 0;
   /** @type {Draft} */
   #draft = { text: '' };
-  #completed = ''; // the text at the last Tab: a second Tab leaves the field
+  // The text at the last Tab completion. A second Tab on the same text moves the focus out of the field.
+  #completed = '';
   /** @type {import('../parts/find/find.js').Suggestions | null} */
   #suggestions = null;
 
   /**
-   * @param {Pick<Timeline, 'composer' | 'held' | 'lastEditable' | 'showLatest' | 'selectLastInSight'>} timeline
-   *   whose messages it replies to and edits
+   * @param {Pick<Timeline, 'composer' | 'held' | 'lastEditable' | 'showLatest' | 'selectLastInSight'>} timeline the
+   *   timeline whose messages the composer replies to and edits
    */
   constructor(timeline) {
     composers++;
@@ -128,10 +133,10 @@ export class Composer {
       const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
       if (m && m.conversation === this.#conversation.id) this.#retarget(m, m);
     });
-    // from another tab
+    // Reload the draft when another tab changes it.
     addEventListener('storage', ({ key }) => this.#conversation.name && isDraftKey(key) && this.load());
     addEventListener('resize', () => this.#render());
-    on('opened', () => this.#render()); // a thread takes some of its width
+    on('opened', () => this.#render()); // an open thread narrows the composer
     onPeople(() => this.#render());
     this.#input.oninput = () => this.#edited();
     this.element.onkeydown = (event) => this.#keyPressed(event);
@@ -142,7 +147,10 @@ export class Composer {
     };
   }
 
-  /** show goes on with the draft for c, or for the thread of its message root. @param {Conversation} c */
+  /**
+   * show switches to conversation c, or to its thread at root, and loads the draft for it.
+   * @param {Conversation} c
+   */
   show(c, root = 0) {
     this.#shown++;
     this.#root = root;
@@ -157,16 +165,17 @@ export class Composer {
     if (c.name) recoverDrafts().then((hadBackups) => hadBackups && this.load());
   }
 
-  // offerFocus takes the focus, unless that would bring up a keyboard which the user has not asked for.
-  // It says whether it did.
+  // offerFocus focuses the field, except on a touch screen, where that would open the keyboard. It reports whether the
+  // field has the focus.
   offerFocus() {
     if (!isTouchScreen()) this.focus();
     return document.activeElement === this.#input;
   }
 
   /**
-   * compose begins a reply or an edit.
-   * @param {'reply' | 'edit'} kind @param {Message} message
+   * compose starts a quoted reply to a message, or an edit of it.
+   * @param {'reply' | 'edit'} kind
+   * @param {Message} message
    */
   compose(kind, message) {
     const { edit, ...rest } = this.#draft;
@@ -183,7 +192,7 @@ export class Composer {
     this.#input.focus();
   }
 
-  // cancel ends the edit, or else the reply. It says whether one was shown.
+  // cancel cancels the edit, or else the quoted reply. It reports whether either was active.
   cancel() {
     const { replyTo, edit, ...rest } = this.#draft;
     if (!this.#quote.firstChild) return false;
@@ -192,11 +201,11 @@ export class Composer {
     return true;
   }
 
-  // load shows the draft as it is stored.
+  // load reloads the draft from storage and renders it.
   load() {
     const { replyTo } = this.#draft;
     this.#draft = loadDraft(this.#conversation, this.#root);
-    // the storage lacks the quoted text
+    // Keep the in-memory reply target if it is unchanged, because the stored draft omits the quoted text.
     if (this.#draft.replyTo?.index === replyTo?.index && this.#draft.replyTo?.seq === replyTo?.seq)
       this.#draft.replyTo = replyTo;
     else this.#refreshTarget();
@@ -215,13 +224,13 @@ export class Composer {
     const text = this.#input.value;
     this.#set(edit ? { ...this.#draft, edit: { ...edit, text } } : { ...this.#draft, text });
     if (!edit && text) emit('typed', this.#conversation, this.#root);
-    this.#loadSuggestions().catch(() => {}); // the next key tries again
+    this.#loadSuggestions().catch(() => {}); // retried at the next keystroke
   }
 
-  // render holds the composer's height while it measures the field.
-  // Otherwise the list above would grow for a moment, and lose its end.
+  // render updates the composer from its draft. It pins the composer's height while measuring the field, because the
+  // timeline would otherwise grow briefly and lose its scroll position at the bottom.
   #render() {
-    if (!this.#conversation.name) return this.#renderTarget(); // a closed thread keeps no quote
+    if (!this.#conversation.name) return this.#renderTarget(); // clear the quote of a closed thread
     const input = this.#input;
     const { edit, text } = this.#draft;
     const written = edit?.text ?? text;
@@ -273,7 +282,7 @@ export class Composer {
     });
   }
 
-  // showDraft is for a text that cannot be sent here.
+  // showDraft shows the draft of a read-only conversation in a dialog and offers to discard it.
   #showDraft() {
     const { edit, text } = this.#draft;
     confirm('Your draft', withFiles([text, edit?.text].filter(Boolean).join('\n'), this.#names()), 'Discard', () => {
@@ -311,8 +320,8 @@ export class Composer {
     this.#set(draft);
   }
 
-  // refreshTarget asks a server for the messages that the draft names.
-  // Without an answer they stay, and submit asks again.
+  // refreshTarget refetches the messages that the draft quotes or edits. If the request fails, the draft is unchanged
+  // and submit tries again.
   async #refreshTarget() {
     const shown = this.#shown;
     const c = this.#conversation;
@@ -322,7 +331,7 @@ export class Composer {
     }
   }
 
-  // names are those of the files that the message will have. An edit changes only the text.
+  // names returns the names of the attachments that the message will have. An edit keeps the existing ones.
   #names() {
     const { edit, files = [] } = this.#draft;
     return (edit ? filesOf(edit.message) : files).map((f) => f.name);
@@ -331,7 +340,8 @@ export class Composer {
   async #pickEmoji() {
     const { showPicker } = await picking();
     const { value, selectionStart, selectionEnd } = this.#input;
-    const gap = value.slice(selectionStart - 1, selectionStart).trim() && ' '; // within a word, :name: is no emoji
+    // :name: isn't recognised as an emoji inside a word, so it may need a leading space.
+    const gap = value.slice(selectionStart - 1, selectionStart).trim() && ' ';
     showPicker(
       this.#emoji.getBoundingClientRect(),
       (emoji) => typeInto(this.#input, emoji[0] === ':' ? `${gap}${emoji} ` : emoji, selectionStart, selectionEnd),
@@ -339,14 +349,14 @@ export class Composer {
     );
   }
 
-  // unchanged gives a function that says whether the same draft is still shown.
+  // unchanged returns a function that reports whether the composer still shows the same draft.
   #unchanged() {
     const now = () => [this.#shown, this.#input.value, this.#names()].join();
     const before = now();
     return () => now() === before;
   }
 
-  /** submit sends the draft, or has the cluster send it at the date due. */
+  /** submit sends the draft, or schedules it for the time due. */
   async submit(due = 0) {
     const { edit } = this.#draft;
     const target = targetOf(this.#draft);
@@ -372,9 +382,9 @@ export class Composer {
   }
 
   /**
-   * runCommand empties the field first, because a command may open another conversation. It puts the text back if the
-   * command fails.
-   * @param {string | (() => Promise<unknown>)} command a message to send in its place, or its action
+   * runCommand runs a slash command. It clears the field first, because the command may open another conversation, and
+   * restores the text if the command fails.
+   * @param {string | (() => Promise<unknown>)} command a message to send instead, or the command's action
    */
   async #runCommand(command) {
     if (typeof command === 'string') return this.#post(command);
@@ -389,8 +399,10 @@ export class Composer {
   }
 
   /**
-   * correct changes a text of the outbox. One that has left is edited when it has arrived.
-   * @param {string} id @param {string} body
+   * correct edits a message that is still in the outbox. If the message has meanwhile been delivered, it posts an
+   * ordinary edit.
+   * @param {string} id
+   * @param {string} body
    */
   async #correct(id, body) {
     const isSame = this.#unchanged();
@@ -403,7 +415,11 @@ export class Composer {
     else await this.#post(body);
   }
 
-  /** offerFile empties the field only once the draft has the file. @param {number} bytes */
+  /**
+   * offerFile offers to attach an oversized message as a text file. It clears the field only after the file has been
+   * added to the draft.
+   * @param {number} bytes
+   */
   async #offerFile(bytes) {
     const why = `This message is ${bytes.toLocaleString()} bytes long. The limit is ${state.hello.policy.maxBody.toLocaleString()}.`;
     const [isSame, text, files] = [this.#unchanged(), this.#input.value, this.#names().length];
@@ -432,7 +448,8 @@ export class Composer {
     const place = root
       ? { replyTo: root, placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD' }
       : { replyTo: replyTo?.seq };
-    // A tab of 0.5 may release the line, and would not put in its files. With the id 0, servers refuse it then.
+    // A 0.5 tab may release the held command without filling in its attachment IDs. The placeholder ID 0 makes servers
+    // reject it in that case.
     /** @type {(fields: Sent.Send) => Command} */
     const commandOf = (fields) =>
       due ? { schedule: { ...fields, kind: 'SCHEDULED_KIND_MESSAGE', due, files: files && [0] } } : { send: fields };
@@ -440,12 +457,13 @@ export class Composer {
     const command = edit
       ? { edit: { in: { id: c.id }, seq: edit.message.seq, body: whole } }
       : commandOf({ ...send, ...place });
-    // the root is no later than state.index
+    // If the root isn't loaded, state.index is an upper bound for its log index.
     const named = targetOf(this.#draft) ?? (root ? (this.#timeline.held(root) ?? state) : undefined);
     this.#set(edit ? { text, files, replyTo } : { text: '' });
     if (!edit) {
       this.#also.checked = false;
-      if (!due) this.#timeline.showLatest(); // a scheduled message must not mark unseen ones as read
+      // Don't scroll for a scheduled message, because that would mark unseen messages as read.
+      if (!due) this.#timeline.showLatest();
     }
     const draft = { text: body, files, replyTo, edit };
     try {
@@ -471,12 +489,13 @@ export class Composer {
     const [shown, text] = [this.#shown, this.#input.value];
     await this.#refreshTarget();
     if (this.#shown !== shown || this.#input.value !== text) return;
-    if (targetOf(this.#draft)?.index !== target.index) return; // it is gone, and the user was told
+    // The target no longer exists, and refreshTarget has already told the user.
+    if (targetOf(this.#draft)?.index !== target.index) return;
     if (isConfirmed(target)) return this.submit(due);
     toast('Not sent, because the original message cannot be loaded while you are offline. Your draft was kept.');
   }
 
-  // loadSuggestions does nothing before the text has a sign that opens a list.
+  // loadSuggestions loads the autocomplete module once the text contains a trigger character.
   async #loadSuggestions() {
     if (this.#suggestions || !/^\/|[@#:＠＃：]/.test(this.#input.value)) return;
     const { Suggestions } = await finding();
@@ -487,7 +506,8 @@ export class Composer {
     );
   }
 
-  // tabEarly completes a name whose list is still being loaded.
+  // tabEarly handles a Tab press while the autocomplete module is still loading, and reports whether it consumed the
+  // key.
   #tabEarly() {
     const { value, selectionEnd } = this.#input;
     if (

@@ -1,4 +1,4 @@
-// The summaries of conversations, as servers give them, and finding a conversation by its id or name.
+// Caches the conversation summaries that servers send, and looks up conversations by ID or name.
 
 import { supports } from '../lib/capabilities.js';
 import { toast } from '../lib/dom.js';
@@ -13,20 +13,27 @@ import { day } from './text.js';
 import { markOf } from './unread.js';
 
 /**
+ * A conversation's summary. index is the log index at which it was current. gone means that the account can't see the
+ * conversation, and deleted that it no longer exists.
  * @typedef {Received.Summary & {index: number, gone: boolean, deleted?: boolean}} Conversation
- *   index: when the summary was true; gone: the account may not see it; deleted: nobody can
  */
 /**
+ * A message with its author's name. pending is set for a message that is still in the outbox, and is its outbox ID.
  * @typedef {Received.Message & {name: string, pending?: string}} Message
- *   pending: it is only a text of the outbox, whose line has this id
  */
-/** @typedef {'' | 'all' | 'mentions' | 'mute'} Alerts which messages of a conversation notify; empty: the default */
+/**
+ * A conversation's notification level. An empty string means the default.
+ * @typedef {'' | 'all' | 'mentions' | 'mute'} Alerts
+ */
 
-/** @type {Map<number, Conversation>} by id */
+/**
+ * The summaries by conversation ID.
+ * @type {Map<number, Conversation>}
+ */
 const summaries = new Map();
 
 /**
- * NO_CONVERSATION is what a timeline or a composer has until it is shown one.
+ * NO_CONVERSATION is the placeholder that a timeline or composer uses until it is given a conversation.
  * @type {Conversation}
  */
 export const NO_CONVERSATION = {
@@ -60,9 +67,8 @@ export const NO_CONVERSATION = {
 };
 
 /**
- * isNewsOf says whether c is a later summary of shown.
- * A conversation with a person or a group gets its id with the first message.
- * A closed group may have the name of a new one.
+ * isNewsOf reports whether c is an updated summary of the conversation shown. A DM or group DM has no ID until its
+ * first message, so it is matched by partner or name. A closed group DM may have the same name as a new one.
  * @param {Conversation} c
  * @param {Conversation} shown
  */
@@ -80,25 +86,29 @@ export const isWritable = (c) => (isRoom(c) || c.group ? c.member && !c.archived
 export const linkTo = (id, seq) => `#/c/${id}${seq ? `/${seq}` : ''}`;
 
 /**
- * unreadIn is the servers' count for the conversation itself. What the user is shown is in waiting.js.
+ * unreadIn returns the servers' unread count for a conversation, excluding thread replies. waiting.js has the counts
+ * that are displayed.
  * @param {Received.Summary} c
  */
 export const unreadIn = (c) => markOf(c).unread;
 
-/** keptFor is "90 days". Only programs set parts of a day. @param {number} seconds */
+/**
+ * keptFor formats a retention period, such as "90 days". Only API clients set periods that aren't whole days.
+ * @param {number} seconds
+ */
 export const keptFor = (seconds) => (seconds % 86400 ? count(seconds, 'second') : count(seconds / 86400, 'day'));
 
 export const joined = () => [...summaries.values()].filter((c) => c.member);
 
 /**
- * messageOf gives a message its author's name. One that was taken back has no body.
+ * messageOf returns a message with its author's name filled in. A deleted message has an empty body.
  * @param {Received.Message} m
  * @param {Received.Push | Received.Thread} from
  * @param {string} nameInRoom
  * @returns {Message}
  */
 function messageOf(m, from, nameInRoom) {
-  // The servers write reminders into the conversation with oneself.
+  // The servers post reminders in the user's DM with themselves.
   const isReminder = !m.author && from.memberA === from.memberB;
   const direct = isReminder ? REMINDER_AUTHOR : m.author === from.memberA ? from.nameA : from.nameB;
   return {
@@ -115,8 +125,8 @@ export const pushedMessage = (push) => push.message && messageOf(push.message, p
 export const threadMessages = (thread) => thread.messages.map((m, i) => messageOf(m, thread, thread.authors[i]));
 
 /**
- * The summary of a conversation that is gone has only the id.
- * Below feature level 8, the sign for added could not be ended.
+ * take caches a summary unless a newer one is known. The summary of an inaccessible conversation contains only its ID.
+ * added is ignored below feature level 8, where its badge couldn't be cleared.
  * @param {Received.Summary} summary
  * @param {number} index
  */
@@ -158,7 +168,8 @@ export async function loadConversations() {
 }
 
 /**
- * findConversation answers at once without a connection: with what the page knows, or with an error.
+ * findConversation returns the conversation with an ID. In an outage it doesn't wait, and either returns the cached
+ * summary or throws.
  * @param {number} id
  */
 export async function findConversation(id) {
@@ -178,7 +189,10 @@ export async function checkOpenGroup() {
   if (reply) take(reply.listing.conversations[0], reply.index);
 }
 
-/** findNamed asks for a room by its name or an old one, or for a group. @param {string} name */
+/**
+ * findNamed looks up a room by its current or a former name, or a group DM by its member list.
+ * @param {string} name
+ */
 async function findNamed(name) {
   const known = joined().find((c) => c.name === name && !c.archived);
   if (known && !state.online) return known;
@@ -198,8 +212,9 @@ async function findGroup(list) {
   if (!(refusal instanceof Error)) return refusal;
   if (refusal.code !== 'E_NO_SUCH_MESSAGE' && refusal.code !== 'E_NO_SUCH_USER') throw refusal;
   const keys = [...new Set(`${list},${state.me.name}`.toLowerCase().split(','))].sort();
-  await askAbout(keys, askNow); // the group's name will have the accounts' own spelling
-  // Below feature level 7, servers take the list for one name.
+  // Fetch the accounts, because the group's name uses their canonical spelling.
+  await askAbout(keys, askNow);
+  // Below feature level 7, servers treat the list as a single account name.
   if (refusal.code === 'E_NO_SUCH_USER') throw keys.every(personOf) ? new Refusal('E_OLDER_SERVER') : refusal;
   return {
     ...NO_CONVERSATION,
@@ -213,7 +228,8 @@ async function findGroup(list) {
 }
 
 /**
- * findDrafted lets a first message go on without a connection. None can begin so: only a server knows of namesakes.
+ * findDrafted returns a new conversation that already has a draft or pending message, so that the user can continue it
+ * offline. A conversation can't be started offline, because only a server knows whether a name has been reused.
  * @param {string} name
  */
 async function findDrafted(name) {
@@ -232,8 +248,8 @@ async function findDrafted(name) {
 }
 
 /**
- * findPerson gives the conversation with an account or with several ("ada,bob"), even if nothing was said in it yet.
- * It also finds "#room".
+ * findPerson returns the conversation with one account or several ("ada,bob"), even if it has no messages yet. It also
+ * accepts "#room".
  * @param {string} name
  */
 export async function findPerson(name) {
@@ -250,14 +266,16 @@ export async function findPerson(name) {
 }
 
 /**
- * alertsOf is what the user has chosen for a conversation. parts/notifications/account.js stores it.
+ * alertsOf returns the notification level that the user chose for a conversation. parts/notifications/account.js stores
+ * it.
  * @param {number} id
  */
 export const alertsOf = (id) =>
   /** @type {Alerts} */ (stored(`level ${id}`) || stored(`alerts ${id}`) || stored(`all ${id}`));
 
 /**
- * levelOf says what notifies. Without a choice, a room notifies of mentions, but counts all messages.
+ * levelOf returns a conversation's effective notification level. By default, a room notifies only for mentions, but
+ * still counts all unread messages.
  * @param {{id: number, name: string}} c
  */
 export const levelOf = (c) => alertsOf(c.id) || (isRoom(c) ? 'mentions' : 'all');

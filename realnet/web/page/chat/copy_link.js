@@ -1,4 +1,4 @@
-// Puts a message's link or its text on the clipboard. If the browser forbids that, the user copies it.
+// Copies a message's link or text to the clipboard. If the browser blocks that, the user is asked to copy it manually.
 
 import { dialog, field, textFields, theDialog, toast } from '../lib/dom.js';
 import { wholeLink } from './own_links.js';

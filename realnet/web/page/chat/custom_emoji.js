@@ -1,5 +1,5 @@
-// The pictures of the team's own emoji. The page asks only about the names that it shows, never for the whole list.
-// The server's hello has a version of that list, and an answer holds as long as the version does.
+// Renders the team's custom emoji. The app looks up only the names that it displays, and never fetches the whole list.
+// The server's hello contains the list's version, and cached lookups are valid until that version changes.
 
 import { utf8 } from '../lib/bytes.js';
 import { el, fill } from '../lib/dom.js';
@@ -7,16 +7,22 @@ import { firstScreen, on, state, store, stored } from '../lib/state.js';
 import { ask } from '../net/connection.js';
 import { chosenServer } from '../net/servers.js';
 
-const MAX_ASKED = 1000; // bytes of the names in one question
-const MAX_KEPT = 100; // answers that the next visit starts with
+const MAX_ASKED = 1000; // the maximum total bytes of the names in one query
+const MAX_KEPT = 100; // the maximum number of lookups stored for the next visit
 
-/** @type {Map<string, string>} by name, the key of its file; empty: there is no such emoji */
+/**
+ * Maps an emoji name to its file key, or to an empty string if there is no such emoji.
+ * @type {Map<string, string>}
+ */
 let keys = new Map();
-let version = ''; // of keys
-/** @type {Set<HTMLElement>} they wait for an answer */
+let version = ''; // the emoji list version that keys is valid for
+/**
+ * The elements that are waiting for a lookup.
+ * @type {Set<HTMLElement>}
+ */
 const waiting = new Set();
 
-// emojiVersion is empty if the team has no custom emoji.
+// emojiVersion returns the version of the custom emoji list, or an empty string if the team has none.
 export const emojiVersion = () => state.hello.policy.emojiVersion ?? '';
 
 function followVersion() {
@@ -26,13 +32,20 @@ function followVersion() {
   keys = new Map(keptAt === version ? kept : []);
 }
 
-/** customKey is undefined while the page does not know. @param {string} name */
+/**
+ * customKey returns a custom emoji's file key, an empty string if there is no such emoji, or undefined if it hasn't
+ * been looked up.
+ * @param {string} name
+ */
 export function customKey(name) {
   followVersion();
   return version && name.length <= 100 ? keys.get(name) : '';
 }
 
-/** learnEmoji takes what a server has listed at the present version. @param {Received.CustomEmoji[]} list */
+/**
+ * learnEmoji caches emoji that a server listed at the current version.
+ * @param {Received.CustomEmoji[]} list
+ */
 export function learnEmoji(list) {
   followVersion();
   for (const { name, file } of list) keys.set(name, file?.key ?? '');
@@ -46,7 +59,8 @@ async function lookUp() {
     if (utf8([...names, dataset.emoji].join()).length > MAX_ASKED) break;
     names.add(dataset.emoji ?? '');
   }
-  const answers = keys; // a new version replaces the map, and so drops a late answer
+  // A version change replaces the map, so a stale response is written to the discarded one.
+  const answers = keys;
   const reply = await ask({ listEmoji: { only: [...names].join() } }).catch(() => null);
   for (const name of names) answers.set(name, reply?.emoji.list.find((e) => e.name === name)?.file?.key ?? '');
   const nodes = [...waiting];
@@ -60,7 +74,8 @@ const nodesIn = (within) => [
   .../** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(`${within} [data-emoji]`)),
 ];
 
-// keepShown lets the next visit draw pictures at once. It stores no name that is only a message's text.
+// keepShown stores the emoji on screen, so that the next visit can render them immediately. It stores only names that
+// exist, because any other name is just message text.
 function keepShown() {
   const shown = new Set(nodesIn('article').map((node) => node.dataset.emoji));
   const kept = [...keys].filter(([name, key]) => key && shown.has(name)).slice(-MAX_KEPT);
@@ -68,7 +83,10 @@ function keepShown() {
 }
 document.addEventListener('visibilitychange', keepShown);
 
-/** drawCustom shows the picture, or else the name. A picture that has arrived stays. @param {HTMLElement} node */
+/**
+ * drawCustom renders a custom emoji's image, or its name as a fallback. An image that has already loaded is kept.
+ * @param {HTMLElement} node
+ */
 function drawCustom(node) {
   const code = `:${node.dataset.emoji}:`;
   const key = customKey(code.slice(1, -1));
@@ -82,7 +100,8 @@ function drawCustom(node) {
   if (!key) return void (old && fill(node, code));
   if (old && (old.naturalWidth ? old.src.endsWith(key) : old.src === src)) return;
   const image = el('img', { title: code, loading: 'lazy', crossOrigin: 'use-credentials' });
-  // The browser chooses, and chooses again when the setting changes. A preview is the first frame.
+  // With reduced motion, the browser selects the preview, which is the first frame. It reselects when the setting
+  // changes.
   const still = el('source', { media: '(prefers-reduced-motion)' });
   fill(node, el('picture.custom', still, image));
   image.onerror = () => {
@@ -90,7 +109,7 @@ function drawCustom(node) {
     fill(node, code);
     if (address !== chosenServer().address) drawCustom(node);
   };
-  // Only its place is in the first screen: fetching the pictures would delay that on a slow phone.
+  // Defer loading the images, which would delay the first screen on a slow phone.
   firstScreen.then(() => {
     still.srcset = `${src}/preview`;
     image.alt = code;
@@ -99,8 +118,10 @@ function drawCustom(node) {
 }
 
 /**
- * asCustom lets a node that holds :name: show that emoji's picture whenever there is one.
- * @template {HTMLElement} E @param {E} node @param {string} name
+ * asCustom makes a node that contains :name: display that custom emoji whenever it exists.
+ * @template {HTMLElement} E
+ * @param {E} node
+ * @param {string} name
  */
 export function asCustom(node, name) {
   node.dataset.emoji = name;
@@ -108,5 +129,5 @@ export function asCustom(node, name) {
   return node;
 }
 
-// After a failover, the pictures that have not arrived come from the new server.
+// Redraw when the emoji change, and after a failover so that images that haven't loaded come from the new server.
 for (const event of /** @type {const} */ (['emojiChanged', 'online'])) on(event, () => nodesIn('').forEach(drawCustom));

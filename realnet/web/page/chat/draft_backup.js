@@ -10,8 +10,9 @@ import { NO_CONVERSATION, joined } from './conversations.js';
 import { encodeTargets, hasID, joinDrafts, loadDraft, saveDraft } from './drafts.js';
 
 /**
+ * A backup of a draft that is being sent. id is its outbox ID.
  * @typedef {{id: string, conversation: number, to: string, root: number, at: ReturnType<typeof position>, draft: Draft}}
- *   Backup id is the line's
+ *   Backup
  */
 
 const BACKUPS = 'draft backups';
@@ -24,7 +25,7 @@ function setBackups(list) {
   try {
     remember(BACKUPS, list.length > 0 ? JSON.stringify(list) : '');
   } catch {
-    // Full session storage must not prevent sending.
+    // A full sessionStorage must not prevent sending.
   }
 }
 
@@ -32,12 +33,16 @@ function setBackups(list) {
 const dropBackup = (id) => setBackups(backups().filter((backup) => backup.id !== id));
 
 /**
- * postDraft stores a line in the outbox. If that fails, it restores the draft that the line was made from.
- * @param {Conversation} c @param {number} root @param {Draft} draft @param {Omit<NewLine, 'id'>} line
+ * postDraft queues a message in the outbox. If that fails, it restores the draft that the message came from.
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {Draft} draft
+ * @param {Omit<NewLine, 'id'>} line
  */
 export async function postDraft(c, root, draft, line) {
   const id = crypto.randomUUID();
-  const stripped = JSON.parse(encodeTargets(draft)); // erasure can't reach quoted text here
+  // Strip the quoted text, because an erasure couldn't remove it from this storage.
+  const stripped = JSON.parse(encodeTargets(draft));
   setBackups([{ id, conversation: c.id, to: c.name, root, at: position(), draft: stripped }, ...backups()]);
   try {
     await post(line, id);
@@ -50,8 +55,10 @@ export async function postDraft(c, root, draft, line) {
 }
 
 /**
- * restoreDraft also keeps whatever the user has typed since.
- * @param {Conversation} c @param {number} root @param {Draft} draft
+ * restoreDraft puts a draft back, merged with anything that the user has typed since.
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {Draft} draft
  */
 function restoreDraft(c, root, { text, files, replyTo, edit }) {
   const since = loadDraft(c, root);
@@ -71,7 +78,8 @@ export const recoverDrafts = () => (recovery ??= recover(backups()));
 async function recover(list) {
   if (list.length === 0) return false;
   const box = await readBox().catch(() => null);
-  if (!box) return false; // the messages may be in it, so the backups wait for the next load
+  // The messages may be in the unreadable outbox, so keep the backups for the next load.
+  if (!box) return false;
   const lines = [...textsIn(box), ...box.receipts];
   for (const { id, conversation, to, root, at, draft } of list) {
     // After a restore, the ID may belong to another conversation.

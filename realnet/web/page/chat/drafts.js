@@ -1,4 +1,5 @@
-// What the user has begun to write in a conversation or a thread. All tabs share it, and it outlasts a reload.
+// Stores the draft of each conversation and thread in localStorage, so that it is shared between tabs and survives a
+// reload.
 
 /** @import { Conversation, Message } from './conversations.js' */
 import { toast } from '../lib/dom.js';
@@ -12,15 +13,16 @@ import { titleOf } from './people.js';
 
 /**
  * @typedef {object} Draft
- * @property {string} text of a new message
- * @property {Attached[]} [files] of a new message. It is never an empty list
- * @property {Message} [replyTo] it is stored without its text
- * @property {{message: Message, text: string}} [edit] while there is one, the field shows it, and the new message waits
+ * @property {string} text the text of the new message
+ * @property {Attached[]} [files] the new message's attachments. Never an empty list
+ * @property {Message} [replyTo] the quoted message, which is stored without its text
+ * @property {{message: Message, text: string}} [edit] an edit in progress. While it is set, the field shows the edit
+ *   and the new message is kept aside
  */
 
 /**
- * A restore or a rollback gives a lost message's number to another one, and makes the page load anew.
- * So a stored message counts only once this page has had it from a server.
+ * The identities of the messages that a server has confirmed since this tab loaded. A restore or rollback reuses the
+ * sequence numbers of lost messages and reloads the app, so a message stored in a draft can't be trusted until then.
  * @type {Set<string>}
  */
 export const confirmed = new Set();
@@ -28,7 +30,7 @@ export const confirmed = new Set();
 /** @param {Received.Message} m */
 const identity = (m) => [m.conversation, m.seq, m.index, m.time, m.author].join();
 
-/** @param {Message} m a message that a server has sent to this page */
+/** @param {Message} m a message that a server has sent to this tab */
 export const confirmTarget = (m) => confirmed.add(identity(m));
 
 /** @param {Draft} draft */
@@ -38,8 +40,8 @@ export const targetOf = (draft) => draft.edit?.message ?? draft.replyTo;
 export const isConfirmed = (m) => Boolean(m.pending) || confirmed.has(identity(m));
 
 /**
- * asMessage is a text of the outbox as the target of an edit. A page of version 0.5 or earlier may find it in a draft,
- * and asks a server for its number. So that is a valid one, and the index matches no message.
+ * asMessage converts a pending outbox message to a Message, so that it can be the target of an edit. A tab of version
+ * 0.5 or earlier may find it in a draft and query its sequence number, so seq is valid and index matches no message.
  * @param {Line} line
  */
 export const asMessage = ({ id, added, conversation = 0, text, words, files }) =>
@@ -55,13 +57,14 @@ export const asMessage = ({ id, added, conversation = 0, text, words, files }) =
   });
 
 /**
+ * Origin records where a draft was written.
  * @typedef {object} Origin where a draft was written
- * @property {string} name under which it is stored
+ * @property {string} name the name under which the draft is stored
  * @property {number} conversation
  * @property {string} to the conversation's name at that time
- * @property {number} root of its thread, or 0
- * @property {string} [rootIdentity] unless the page has not had that message
- * @property {Anchor} at conversation and root meant this at that position
+ * @property {number} root the thread's root, or 0
+ * @property {string} [rootIdentity] the identity of the root message, if the app has loaded it
+ * @property {Anchor} at the log position at which conversation and root were valid
  */
 
 const ORIGINS = 'draft /origins';
@@ -69,22 +72,25 @@ const ORIGINS = 'draft /origins';
 /** @param {number} conversation @param {number} root */
 const keyOf = (conversation, root) => `/${conversation}/${root}`;
 
-/** @returns {Record<string, Origin | undefined>} by keyOf */
+/** @returns {Record<string, Origin | undefined>} the origins, keyed by keyOf */
 const origins = () => JSON.parse(stored(ORIGINS) || '{}');
 
 /** @param {string} key @param {Origin} [origin] */
 const setOrigin = (key, origin) => store(ORIGINS, JSON.stringify({ ...origins(), [key]: origin }));
 
-/** @type {Map<string, string>} by keyOf, the identities of the roots of threads that were opened */
+/**
+ * The identities of the root messages of opened threads, keyed by keyOf.
+ * @type {Map<string, string>}
+ */
 const roots = new Map();
 
 /** @param {Message | undefined} m */
 export const noteRoot = (m) => m && roots.set(keyOf(m.conversation, m.seq), identity(m));
 
 /**
- * nameOf tells under which name a draft is stored. Version 0.2 goes by the conversation's. A draft keeps the name that
- * it was begun under, so it stays with a room that is renamed, and does not pass to the next room of that name.
- * #general is the exception: an import replaces it.
+ * nameOf returns the name under which a draft is stored. Version 0.2 uses the conversation's name. A draft keeps the
+ * name that it started with, so it follows a renamed room and doesn't pass to the next room with the old name. #general
+ * is an exception, because an import replaces it.
  * @param {Conversation} c
  * @param {number} root
  */
@@ -98,7 +104,7 @@ function nameOf(c, root) {
 }
 
 /**
- * loadDraft gives the draft for c, or for its thread root.
+ * loadDraft returns the draft for c, or for its thread at root.
  * @param {Conversation} c
  * @param {number} root
  * @returns {Draft}
@@ -109,14 +115,15 @@ export function loadDraft(c, root) {
 }
 
 /**
- * encodeTargets leaves out what a quoted message says, because erasure cannot reach a closed page.
+ * encodeTargets serialises a draft's targets without the quoted message's content, because an erasure can't reach the
+ * storage of a closed app.
  * @param {Omit<Draft, 'text'>} targets
  */
 export const encodeTargets = ({ replyTo, ...rest }) =>
   JSON.stringify({ ...rest, replyTo: replyTo && { ...replyTo, body: '', files: [], activity: undefined } });
 
 /**
- * The text has a key of its own, because version 0.2 stores it there.
+ * saveDraft stores a draft and its origin. The text has its own key, for compatibility with version 0.2.
  * @param {Conversation} c
  * @param {number} root
  * @param {Draft} draft
@@ -137,7 +144,7 @@ export function saveDraft(c, root, { text, ...targets }) {
   );
 }
 
-// draftPlaces lists where drafts wait. A conversation in which nothing was said yet has only a name.
+// draftPlaces returns the conversations and threads that have drafts. A conversation without messages has only a name.
 export function draftPlaces() {
   const all = Object.values(origins());
   const names = Object.keys(localStorage)
@@ -150,7 +157,10 @@ export function draftPlaces() {
   );
 }
 
-/** isIntact says whether a draft's id and number still mean what they did. @param {Origin} origin */
+/**
+ * isIntact reports whether a draft's conversation ID and thread root still refer to the same conversation and message.
+ * @param {Origin} origin
+ */
 async function isIntact({ name, conversation, to, root, rootIdentity, at }) {
   if (!root) return joined().some((c) => c.id === conversation && [name, to].includes(c.name)) || hasSurvived(at);
   if (await hasSurvived(at)) return true;
@@ -159,7 +169,10 @@ async function isIntact({ name, conversation, to, root, rootIdentity, at }) {
   return Boolean(reply && threadMessages(reply.thread).some((m) => identity(m) === rootIdentity));
 }
 
-/** takeDraft removes a draft whose messages are lost. @param {Origin} origin */
+/**
+ * takeDraft removes and returns a draft whose conversation or thread was lost.
+ * @param {Origin} origin
+ */
 function takeDraft({ conversation, to, root }) {
   const c = { ...NO_CONVERSATION, id: conversation, name: to };
   const draft = loadDraft(c, root);
@@ -167,15 +180,15 @@ function takeDraft({ conversation, to, root }) {
   return draft.edit ? retarget(draft, draft.edit.message, undefined) : draft;
 }
 
-// checkDrafts runs before the page shows a conversation. A draft whose conversation or thread was lost in a restore or
-// a rollback goes to the conversation of that name, or waits for one.
+// checkDrafts runs before the first conversation is shown. If a draft's conversation or thread was lost in a restore or
+// rollback, it moves the draft to the conversation with the same name, or keeps it under that name until one exists.
 export async function checkDrafts() {
   const all = Object.values(origins()).flatMap((origin) => origin ?? []);
   const intact = await Promise.all(all.map(isIntact));
   const lost = [];
   for (const [i, origin] of all.entries()) {
     const key = keyOf(origin.conversation, origin.root);
-    if (JSON.stringify(origins()[key]) !== JSON.stringify(origin)) continue; // another tab was faster
+    if (JSON.stringify(origins()[key]) !== JSON.stringify(origin)) continue; // another tab has already handled it
     if (intact[i]) setOrigin(key, { ...origin, at: position() });
     else lost.push({ ...origin, ...takeDraft(origin) });
   }
@@ -191,7 +204,7 @@ export async function checkDrafts() {
 on('returning', () => Object.values(origins()).forEach((origin) => origin?.root && askAhead(survivalQuery(origin.at))));
 
 /**
- * joinDrafts has the texts and the files of both, and the targets of the first.
+ * joinDrafts merges the texts and attachments of two drafts. It keeps the reply and edit targets of the first.
  * @param {Draft} a
  * @param {Draft} b
  * @returns {Draft}
@@ -202,12 +215,16 @@ export const joinDrafts = (a, b) => ({
   files: a.files?.concat(b.files ?? []) ?? b.files,
 });
 
-/** isDraftKey says whether a key of the storage is part of a draft. @param {string | null} key */
+/**
+ * isDraftKey reports whether a storage key belongs to a draft.
+ * @param {string | null} key
+ */
 export const isDraftKey = (key) => /\/(draft|target) /.test(key ?? '');
 
 /**
- * fetchAgain returns m as it is today, or undefined if the conversation does not have it.
- * @param {number} conversation @param {Received.Message & {pending?: string}} m
+ * fetchAgain returns the current version of m, or undefined if the conversation no longer contains it.
+ * @param {number} conversation
+ * @param {Received.Message & {pending?: string}} m
  */
 export async function fetchAgain(conversation, m) {
   if (m.pending) return fetchPending(m.pending);
@@ -223,10 +240,17 @@ async function fetchIf(conversation, seq, isMeant) {
   return found;
 }
 
-/** hasID also goes by the ids that a text had before it was sent again. @param {Line} line @param {string} id */
+/**
+ * hasID reports whether an outbox message has the given ID, or had it before it was resent.
+ * @param {Line} line
+ * @param {string} id
+ */
 export const hasID = (line, id) => line.id === id || Boolean(line.formerIDs?.includes(id));
 
-/** fetchPending gives a text of the outbox, or the message that it has become. @param {string} id of its line */
+/**
+ * fetchPending returns a message from the outbox, or the delivered message if it has been sent.
+ * @param {string} id its outbox ID
+ */
 async function fetchPending(id) {
   const box = await readBox();
   const line = textsIn(box).find((l) => hasID(l, id));

@@ -1,10 +1,13 @@
-// Emoji by Slack's names. The table is the server's (realnet/emoji), and is fetched when it is first needed.
+// Looks up emoji by their Slack names. The table comes from the server (realnet/emoji) and is fetched on first use.
 
 import { chosenServer } from '../net/servers.js';
 
-/** @type {Map<string, string>} only loadEmoji changes it */
+/**
+ * The emoji by name. Only loadEmoji modifies it.
+ * @type {Map<string, string>}
+ */
 export const byName = new Map();
-let people = ''; // the characters that take a skin tone
+let people = ''; // the emoji that support a skin tone
 /** @type {Promise<void> | null} */
 let loading = null;
 
@@ -12,8 +15,8 @@ let loading = null;
 const fetchTable = async (cache) => (await fetch('/emoji.json', { cache, signal: AbortSignal.timeout(20000) })).json();
 
 /**
- * loadEmoji never fails. Without a server the table stays empty, and the next call tries again.
- * Only the page's own address has the table. If the page has left that, it may hang.
+ * loadEmoji loads the table and never rejects. If no server responds, the table stays empty and the next call retries.
+ * Only the app's origin serves the table, so after a failover it prefers the HTTP cache to a request that may hang.
  */
 export const loadEmoji = () =>
   (loading ??= fetchTable(chosenServer().address === location.origin ? 'default' : 'force-cache')
@@ -27,7 +30,10 @@ export const loadEmoji = () =>
       loading = null;
     }));
 
-/** emojiNamed follows realnet/emoji. @param {string} name */
+/**
+ * emojiNamed returns the emoji with a name and optional skin tone, or an empty string. It mirrors realnet/emoji.
+ * @param {string} name
+ */
 export function emojiNamed(name, tone = 0) {
   const emoji = byName.get(name) ?? '';
   if (!emoji || !tone) return emoji;

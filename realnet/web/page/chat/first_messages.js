@@ -1,6 +1,6 @@
-// A return visit asks for its first messages before it has the list of conversations. It guesses the timeline's queries
-// from a few numbers that the last visit has stored. After a wrong guess the timeline asks for itself, which takes one
-// more round trip.
+// On a returning visit, the app prefetches the first messages before it has the conversation list. It predicts the
+// timeline's queries from a few sequence numbers that the last visit stored. After a wrong prediction the timeline
+// sends its own query, which costs one more round trip.
 
 import { on, state, store, stored } from '../lib/state.js';
 import { askAhead } from '../net/connection.js';
@@ -10,8 +10,8 @@ import { spanQuery } from './span.js';
 import { rangesAround } from './view.js';
 
 /**
- * @param {number} id of the conversation that will open
- * @param {number} root of its thread, if one will
+ * @param {number} id the conversation that will open
+ * @param {number} root the root of the thread that will open, if any
  * @param {number} [seq]
  */
 export function askForFirstMessages(id, root, seq) {
@@ -30,7 +30,7 @@ function storeNumbers() {
   try {
     if (c) store('open at', `${c.id} ${c.first} ${c.last} ${unreadIn(c) ? Math.max(c.first, c.read + 1) : Infinity}`);
   } catch {
-    // The storage is full. The next visit does without.
+    // The storage is full. The next visit works without the stored numbers.
   }
 }
 

@@ -1,4 +1,4 @@
-// Previews of forwarded messages, for lists and search results. They follow edits, erasures and changes of access.
+// Previews of forwarded messages in lists and search results. They update after edits, erasures and access changes.
 
 /** @import { Child } from '../lib/dom.js' */
 /** @import { Linked } from './linked.js' */
@@ -10,7 +10,8 @@ import { forwardIn } from './own_links.js';
 import { renderOrigin } from './row.js';
 
 /**
- * Search keeps its results outside the document while it is closed, so a query would not find every preview.
+ * Maps each preview to the links that it shows. A DOM query wouldn't find them all, because search keeps its results
+ * outside the document while it is closed.
  * @type {Map<WeakRef<HTMLElement>, string>} the links that each preview shows
  */
 const previews = new Map();

@@ -1,5 +1,4 @@
-// People from outside the team read along in some conversations.
-// The page says so where one writes, and before a guest is added.
+// Warns that guests from outside the team can read a conversation, both above the composer and before a guest is added.
 
 /** @import { Conversation } from './conversations.js' */
 import { supports } from '../lib/capabilities.js';
@@ -28,8 +27,11 @@ export const guestWarning = (room, name) =>
   `${room.private && !room.sharedHistory ? 'all new messages in' : 'the entire history of'} ${titleOf(room)}.`;
 
 /**
- * admit lets add make somebody a member. It asks first about a namesake, and about a guest.
- * @param {Received.Summary} room @param {string} name @param {() => Promise<unknown>} add
+ * admit calls add to make a user a room member. It first asks for confirmation if the user is a guest or has reused the
+ * name of a deleted account.
+ * @param {Received.Summary} room
+ * @param {string} name
+ * @param {() => Promise<unknown>} add
  */
 export async function admit(room, name, add) {
   const [isShown, label] = [thisDialog(), `Add to ${titleOf(room)}`];

@@ -1,7 +1,9 @@
-// A reply can mention somebody who does not follow its thread: by @channel or @here, or by name if the thread is older
-// than their membership. Neither the conversation nor Threads shows it. So the conversation's mark stops before it, and
-// a line leads to it.
-// The line also leads to a mention among many unread messages, which a jump to the end would pass.
+// Shows a banner for mentions that the user would otherwise miss.
+//
+// A reply can mention a user who doesn't follow its thread, through @channel or @here, or by name if the thread
+// predates their membership. Neither the conversation nor Threads shows such a "hidden" mention, so the conversation's
+// read mark stops before it and the banner links to it. The banner also links to a mention among many unread messages,
+// which jumping to the end would skip.
 
 /** @import { Conversation } from './conversations.js' */
 import { supports } from '../lib/capabilities.js';
@@ -15,13 +17,19 @@ import { linkToMessage } from './places.js';
 
 /** @typedef {{m: Received.Message, author: string}} Mention */
 
-const COUNTED = 32; // a summary counts no more mentions
+const COUNTED = 32; // the cap on a summary's mention count
 const MAX_PAGES = 10;
-const MANY = 20; // unread messages: more than a screen shows
+const MANY = 20; // more unread messages than fit on a screen
 
-/** @type {Set<number>} the positions of the replies that this tab has shown, or that the user has dismissed */
+/**
+ * The log indexes of the replies that this tab has displayed or the user has dismissed.
+ * @type {Set<number>}
+ */
 export const seen = new Set();
-/** @type {{key: string, unread: Promise<Mention[]>} | null} the last answer, and what it depends on */
+/**
+ * The last result of fetchUnread, and the cache key of its inputs.
+ * @type {{key: string, unread: Promise<Mention[]>} | null}
+ */
 let asked = null;
 
 /** @param {Received.Message[]} replies */
@@ -32,7 +40,7 @@ export function markSeen(replies) {
 }
 
 /**
- * isHidden says whether only the line leads to a mention behind the conversation's mark.
+ * isHidden reports whether an unread mention is an unseen reply in a thread that the user doesn't follow.
  * @param {Received.Message} m
  */
 const isHidden = (m) =>
@@ -41,7 +49,8 @@ const isHidden = (m) =>
   !activityOf({ conversation: m.conversation, seq: m.replyTo }).following;
 
 /**
- * fetchUnread gives the oldest first. The list also has the mentions in other conversations.
+ * fetchUnread fetches the unread mentions in c, oldest first. It filters the server's list, which covers all
+ * conversations.
  * @param {Conversation} c
  */
 async function fetchUnread(c) {
@@ -56,7 +65,10 @@ async function fetchUnread(c) {
   return all.filter(({ m }) => m.seq > c.read).reverse();
 }
 
-/** unreadMentions gives those up to c.last, the oldest first. @param {Conversation} c */
+/**
+ * unreadMentions returns the unread mentions up to c.last, oldest first.
+ * @param {Conversation} c
+ */
 async function unreadMentions(c) {
   if (!c.member || !c.mentions || !supports('mentionList')) return [];
   const key = [c.id, c.read, c.mentions, c.mentions >= COUNTED && c.last].join();

@@ -1,4 +1,4 @@
-// The page's side of worker.js: it opens what a notification leads to, and keeps the badge of the icon.
+// The tab's side of worker.js. It opens the targets of clicked notifications and updates the app icon's badge.
 
 import { $, closeDialog, toast } from '../lib/dom.js';
 import { on, state } from '../lib/state.js';
@@ -6,19 +6,25 @@ import { goTo } from './places.js';
 
 const OTHER_ACCOUNT = 'That notification was for a different account.';
 
-// some private windows have none
+// Service workers are unavailable in some private windows.
 const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker);
 
-/** A notification leads to /?account=UID#/c/… @param {URL | Location} url */
+/**
+ * isMine reports whether a notification's URL, /?account=UID#/c/…, is for the signed-in account.
+ * @param {URL | Location} url
+ */
 const isMine = ({ search }) => [null, `${state.me.uid}`].includes(new URLSearchParams(search).get('account'));
 
-/** showBadge puts a number on the icon of the installed page. @param {number} count */
+/**
+ * showBadge sets the badge count on the installed app's icon.
+ * @param {number} count
+ */
 export function showBadge(count) {
   // eslint-disable-next-line safari/scripts -- only some browsers have a badge
   navigator.setAppBadge?.(count).catch(() => {});
 }
 
-// clearNotifications is for a browser in which nobody is signed in.
+// clearNotifications removes the badge, notifications and push subscription when no user is signed in.
 export function clearNotifications() {
   showBadge(0);
   workers
@@ -26,7 +32,8 @@ export function clearNotifications() {
     .then((registration) => registration?.getNotifications())
     .then((all) => all?.forEach((shown) => shown.close()))
     .catch(() => {});
-  // The cluster may not know that the device has gone. The choice stays, so the next sign-in subscribes again.
+  // Unsubscribe, because the cluster may not know that the device is gone. The preference is kept, so the next sign-in
+  // subscribes again.
   workers
     ?.getRegistration()
     .then((registration) => registration?.pushManager?.getSubscription())
@@ -37,7 +44,7 @@ export function clearNotifications() {
 
 /** @param {URL} url */
 function open(url) {
-  // who is signed in is not known yet
+  // Load the URL afresh if the signed-in account isn't known yet.
   if ($('app').hidden || (!isMine(url) && !state.online)) return location.assign(url);
   if (!isMine(url)) return toast(OTHER_ACCOUNT);
   closeDialog();
@@ -50,7 +57,8 @@ workers?.addEventListener('message', ({ data, ports }) => {
   open(new URL(data.open));
 });
 
-// This comes before the page opens its address, which waits for the list of conversations.
+// checkAccount removes the account parameter from the URL, and the link too if it is for another account. It runs
+// before the first route opens, because routing waits for the conversation list.
 function checkAccount() {
   if (!new URLSearchParams(location.search).has('account')) return;
   if (!isMine(location)) toast(OTHER_ACCOUNT);

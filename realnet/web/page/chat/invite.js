@@ -1,10 +1,9 @@
-// Finding the code in an invite, as mail and chat programs wrap and quote it.
-// internal/pasted does the same for the programs.
+// Extracts the code from a pasted invite, even if an email or chat client has wrapped or quoted it. internal/pasted
+// does the same for the command-line programs.
 
 /**
- * inviteCode finds the code in a link, in a parley:// invite, or alone.
- * Other text may stand around a link or an invite.
- * It is empty if the invite is damaged or cut off.
+ * inviteCode returns the code from an invite link, a parley:// invite or a bare code. A link or invite may be
+ * surrounded by other text. It returns an empty string if the invite is corrupt or truncated.
  * @param {string} text
  */
 export const inviteCode = (text) =>
@@ -15,7 +14,7 @@ export const inviteCode = (text) =>
     '');
 
 /**
- * personalCode finds NAME.CODE in a personal invite. One that begins with parley:// has the servers' keys before that.
+ * personalCode returns NAME.CODE from a personal invite. In a parley:// invite, it follows the servers' keys.
  * @param {string} text
  */
 export const personalCode = (text) =>
@@ -23,7 +22,7 @@ export const personalCode = (text) =>
 
 /** @param {string} text */
 function piecesOf(text) {
-  // A browser escapes the spaces and brackets in a link, and a link scanner all its signs.
+  // Undo percent-encoding: browsers encode the spaces and brackets in a link, and link scanners encode all punctuation.
   const unescaped = text.replace(/%([0-7][0-9a-f])/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16)));
   return unescaped
     .replace(/[\u00ad\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufeff]/g, '')
@@ -31,7 +30,11 @@ function piecesOf(text) {
     .split(/[=\\]?[\s>|]+/, 2000);
 }
 
-/** find joins pieces until they match. @param {string} text @param {RegExp} pattern */
+/**
+ * find concatenates the fragments of text until pattern matches, and returns its first capture group.
+ * @param {string} text
+ * @param {RegExp} pattern
+ */
 function find(text, pattern) {
   let joined = '';
   for (const piece of piecesOf(text)) {

@@ -1,4 +1,4 @@
-// The keys that work wherever the focus is.
+// Global keyboard shortcuts.
 
 /** @import { Composer } from './composer.js' */
 /** @import { ThreadPane } from '../parts/thread/thread.js' */
@@ -12,11 +12,12 @@ import { closePanel, focusPanel } from './panel.js';
 import { titleOf } from './people.js';
 import { goToUnread } from './sidebar.js';
 
-const isApple = /Mac|iP/.test(navigator.platform); // there Ctrl+K deletes the rest of a line
+// On Apple devices, Ctrl+K deletes to the end of the line, so it can't open search.
+const isApple = /Mac|iP/.test(navigator.platform);
 
 /**
- * latinKey names a key in upper case. It goes by the key's position if the layout has no Latin letter there.
- * With Shift, layouts such as Arabic and Thai have ASCII signs on their letters.
+ * latinKey returns a key's name in upper case. It uses the physical key if the layout has no Latin letter there. With
+ * Shift it accepts only letters, because layouts such as Arabic and Thai put ASCII punctuation on shifted letter keys.
  * @param {KeyboardEvent} event
  */
 export const latinKey = ({ key, code, shiftKey }) =>
@@ -44,15 +45,20 @@ function markRead(timeline) {
 }
 
 /**
+ * The app's main views. thread and threads are null until they are first opened.
  * @typedef {{
  *   composer: Composer,
  *   timeline: Timeline,
  *   thread: ThreadPane | null,
  *   threads: ThreadsView | null,
- * }} Panes the last two are null until they are opened
+ * }} Panes
  */
 
-/** composerAt is the one that a key is meant for. @param {EventTarget | null} target @param {Panes} panes */
+/**
+ * composerAt returns the composer that a key press at target is meant for.
+ * @param {EventTarget | null} target
+ * @param {Panes} panes
+ */
 function composerAt(target, { composer, timeline, thread, threads }) {
   if (threads?.isShown()) return threads.composer;
   const isInRoom = timeline.isInSight() && $('talk').contains(/** @type {Node} */ (target));
@@ -62,12 +68,14 @@ function composerAt(target, { composer, timeline, thread, threads }) {
 const isInPanel = () => $('panel').contains(document.activeElement);
 
 /**
- * escape closes one thing. Only if there is none does it mark the conversation as read.
- * @param {KeyboardEvent} event @param {Panes} panes
+ * escape handles the Escape key. It closes the topmost open element, or marks the conversation as read if nothing is
+ * open.
+ * @param {KeyboardEvent} event
+ * @param {Panes} panes
  */
 function escape({ target, repeat, keyCode, shiftKey, altKey, ctrlKey, metaKey }, panes) {
   const leavesMessage = /** @type {Element} */ (target).closest('article') && document.activeElement !== target;
-  // 229 has ended a composition
+  // Key code 229 means that Escape ended an IME composition.
   if (leavesMessage || repeat || keyCode === 229 || shiftKey || altKey || ctrlKey || metaKey) return;
   if ($('close-menu').offsetParent) $('close-menu').click();
   else if (isInPanel()) closePanel();
@@ -78,8 +86,8 @@ function escape({ target, repeat, keyCode, shiftKey, altKey, ctrlKey, metaKey },
 }
 
 /**
- * listenForKeys starts the shortcuts. An open dialog keeps its keys, and with them what was typed into it.
- * A letter that is typed outside any field goes to a composer.
+ * listenForKeys installs the shortcuts. They are disabled while a dialog is open, so that its input isn't lost. Typing
+ * a character outside any field focuses a composer.
  * @param {Panes} panes
  */
 export function listenForKeys(panes) {

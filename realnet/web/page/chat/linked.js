@@ -1,5 +1,5 @@
-// The messages that forwards and other links in a timeline lead to.
-// Each reader's page asks for them itself, so it shows only what that reader may read.
+// Fetches and caches the messages that forwards and other message links point to. Each reader's browser fetches them
+// itself, so it shows only messages that the reader has access to.
 
 /** @import { Message } from './conversations.js' */
 import { on, state } from '../lib/state.js';
@@ -9,22 +9,27 @@ import { parse } from './markup.js';
 import { TO_MESSAGE, forwardIn, ownHash } from './own_links.js';
 
 /**
+ * The state of one message link. place is the conversation's name. If m is unset, the message is either still loading
+ * or, if isHidden is set, not visible to this account.
  * @typedef {{conversation: number, seq: number, m?: Message, place?: string, isHidden?: boolean, hasFailed?: boolean}} Link
- *   place: the name of its conversation. Without m, the message is on its way, or isHidden from this account
  */
 /**
+ * A linked message to display below a text. If m is unset, it is a forward that this account can't read. linked
+ * contains the messages that m itself links to.
  * @typedef {{hash: string, isForward: boolean, m?: Message, place: string, linked: Linked[]}} Linked
- *   what stands below a text. Without m it is a forward that this account cannot read. linked: what m itself links to
  */
 
-const MAX_QUOTES = 3; // of one message
-const MAX_DEPTH = 2; // a forward of a forward
+const MAX_QUOTES = 3; // linked messages shown per message
+const MAX_DEPTH = 2; // allows a forward of a forward
 
 /** @param {Message} [old] */
 const keep = (old) => old;
 
 export class LinkedMessages {
-  /** @type {Map<string, Link>} by address. An answer counts only if its Link is still here */
+  /**
+   * The links by URL fragment. A response takes effect only if its Link object is still in the map.
+   * @type {Map<string, Link>}
+   */
   #links = new Map();
   #changed;
 
@@ -41,14 +46,14 @@ export class LinkedMessages {
       if (push.event.kind === 'EVENT_KIND_CATCH_UP')
         this.#renew((link) => link.conversation === push.event.conversation, keep);
     });
-    // An answer that is on its way may be older than the change.
+    // Also refetch links that are still loading, because their responses may predate the change.
     on('changed', (c) => {
       this.#renew(({ conversation, seq, m }) => conversation === c.id && (!m || c.gone || seq < c.first));
       this.#renew(({ conversation, m, place }) => conversation === c.id && m && c.name !== place, keep);
     });
     on('erased', (isErased) => this.#renew(({ m }) => !m || isErased(m)));
     on('reconnected', () => this.#renew(() => true, keep));
-    // A room that one has not joined sends no events.
+    // Poll failed links, and links into rooms that the user hasn't joined, because those rooms send no events.
     const isDue = (/** @type {Link} */ { m, hasFailed }) =>
       hasFailed || (m && !joined().some((c) => c.id === m.conversation));
     setInterval(() => document.hidden || this.#renew(isDue, keep), 15000);
@@ -56,7 +61,11 @@ export class LinkedMessages {
 
   clear = () => this.#links.clear();
 
-  /** of gives the messages that are at hand, and asks for the others. @param {string} body @returns {Linked[]} */
+  /**
+   * of returns the cached messages that body links to, and starts fetching the others.
+   * @param {string} body
+   * @returns {Linked[]}
+   */
   of(body, depth = MAX_DEPTH) {
     if (!depth || !body.includes('#/c/')) return [];
     const lines = parse(body);
@@ -76,7 +85,7 @@ export class LinkedMessages {
 
   /**
    * @param {(link: Link) => unknown} isStale
-   * @param {typeof keep} [meanwhile] gives what is quoted until the answer comes
+   * @param {typeof keep} [meanwhile] returns the message to display until the response arrives
    */
   #renew(isStale, meanwhile) {
     for (const [hash, link] of this.#links) {

@@ -1,4 +1,5 @@
-// Where a link in a text ends: where a reader thinks that it does. internal/markup/links.go explains the rules.
+// Finds where a URL in a message ends, using heuristics that match a reader's expectation. internal/markup/links.go
+// explains the rules.
 
 import { UNSPACED_SCRIPT } from './style_edges.js';
 
@@ -9,7 +10,7 @@ const NOT_IN_HOST = /[,;!'*|(]/;
 const MAX_OPEN = 3;
 const TRAILING = ".,;:!?'*|~";
 
-// Patterns with classes of Unicode stand in functions, because making them would delay the start of the page.
+// Patterns with Unicode property classes are inside functions, because compiling them eagerly would delay startup.
 const endsLink = (/** @type {string} */ text) => /[^!-~\p{L}\p{M}\p{N}]|[<>"`]/u.test(text);
 const joinsWords = (/** @type {string} */ text) => /^[\p{L}\p{N}][–’·・][\p{L}\p{N}]$/u.test(text);
 const beginsWithHost = (/** @type {string} */ text) =>
@@ -18,15 +19,23 @@ const beginsWithHost = (/** @type {string} */ text) =>
 /** @param {string} link */
 const hasHost = (link) => beginsWithHost(link.replace(/^(?:https?:\/\/|www\.|mailto:)/i, ''));
 
-/** isLink checks the url of [label](url). @param {string} url */
+/**
+ * isLink reports whether the url in [label](url) is valid.
+ * @param {string} url
+ */
 export const isLink = (url) => !endsLink(url.replace(/[–’·・]/g, '')) && hasHost(url);
 
 /**
- * linkAt gives the link that begins at start with http://, https:// or www. It is empty if that is no address.
- * @param {string} text @param {number} start
+ * linkAt returns the link that begins at start with http://, https:// or www., or an empty string if it isn't a valid
+ * URL.
+ * @param {string} text
+ * @param {number} start
  */
 export function linkAt(text, start) {
-  /** @type {number[]} where the brackets stand that are still open */
+  /**
+   * The offsets of the unclosed brackets.
+   * @type {number[]}
+   */
   const open = [];
   const host = /w/i.test(text[start]) ? start + 4 : text.indexOf('//', start) + 2;
   let end = host;

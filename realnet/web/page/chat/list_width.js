@@ -1,4 +1,4 @@
-// The edge of the list of conversations, which the pointer and the arrow keys move. The browser keeps the width.
+// The sidebar's resize handle, which can be dragged or moved with the arrow keys. The width is stored in the browser.
 
 import { $ } from '../lib/dom.js';
 import { store, stored } from '../lib/state.js';

@@ -1,27 +1,41 @@
-// Finds the formatting in a message. It follows internal/markup, which explains the rules.
+// Parses message formatting. It mirrors internal/markup, which explains the rules.
 
 import { isLink, linkAt } from './links.js';
 import { closesStyle, opensStyle } from './style_edges.js';
 
-/** @typedef {{kind: string, text: string, target: string, style: number, word?: string}} Span word: a name with the punctuation behind it */
+/**
+ * A run of text with one kind and style. word is a mentioned name including its trailing punctuation.
+ * @typedef {{kind: string, text: string, target: string, style: number, word?: string}} Span
+ */
 /** @typedef {{kind: string, marker: string, spans: Span[]}} Line */
 
-// The pieces that decide who is mentioned, as in core/chat/mention.go: code block, code, [label](url), address, @name.
+// PIECES matches the tokens that determine who is mentioned, as in core/chat/mention.go: code block, inline code,
+// [label](url), URL and @name.
 const PIECES =
   /(?<!`)(?:`{3,}(?!`)([^]+?)`{3,}|(``?)([^`\n]+)\2(?!`))|\[([^[\]\n]+)\]\(((?:https?:\/\/|mailto:)(?:[^\0- ()]|\([^\0- ()]*\))+)\)|(?<![a-z\d])(?:(?:https?:\/\/|(?<![./-])www\.)(?:[^\0- <>"`@]|(?<=[!-\x7f])@)*|@([\w.-]+))/gi;
-// Between them: a line's beginning, emoji, #room, and the marks of styles.
+// MARKS matches the tokens between those of PIECES: line prefixes, emoji, #room and style delimiters.
 const MARKS =
   /\n(?:(>)(?![=>_.<:\d-]) ?|( *(?:[-*•]|\d{1,2}\.)) )?|(?<![a-zA-Z\d:])(?::[a-z\d_+'-]+:)+(?![a-zA-Z\d:])|(?<![a-zA-Z\d&/])#|\*+|_+|~+/gu;
-/** @type {Record<string, number | undefined>} 1 is bold, 2 italic, 4 struck */
+/**
+ * Maps a delimiter to its style bits: 1 is bold, 2 is italic and 4 is strikethrough.
+ * @type {Record<string, number | undefined>}
+ */
 const STYLES = { '*': 1, '**': 1, '***': 3, _: 2, '~': 4, '~~': 4 };
 
 const ACCENT_START = /^(?:[\u0300-\u036f]|[\u1ab0-\u1aff]|[\ufe20-\ufe2f])/;
 const LATIN_START = /^[a-zA-Z\dªºÀ-ÖØ-öø-\u02bb\u1d00-\u1eff\u2c60-\u2c7f\ua720-\ua7ff\uab30-\uab6f\ufb00-\ufb06]/;
 
-/** continuesWord is chat.ContinuesWord: no name ends before a Latin letter or an accent. @param {string} text */
+/**
+ * continuesWord reports whether text starts with a Latin letter, digit or accent, before which a name can't end. It
+ * mirrors chat.ContinuesWord.
+ * @param {string} text
+ */
 export const continuesWord = (text) => ACCENT_START.test(text) || LATIN_START.test(text);
 
-/** nameIn leaves out the punctuation behind a name. @param {string} word */
+/**
+ * nameIn returns the name in word, without trailing punctuation.
+ * @param {string} word
+ */
 export const nameIn = (word) => word.match(/^[a-z\d](?:.*[a-z\d])?/i)?.[0] ?? '';
 
 /** @param {string} text */
@@ -31,20 +45,28 @@ const afterAts = (text) =>
   );
 
 /**
- * mentionedNames gives each name once, in lower case. A name may end in punctuation, and so may a sentence. Servers try
- * both readings, and exists says which names there are.
- * @param {string} text @param {(name: string) => unknown} exists
+ * mentionedNames returns the distinct mentioned names, in lower case. Trailing punctuation may belong to the name or to
+ * the sentence, so servers try both readings. exists reports whether a name exists.
+ * @param {string} text
+ * @param {(name: string) => unknown} exists
  */
 export function mentionedNames(text, exists = () => false) {
   const names = afterAts(text).flatMap((word) => (exists(word) ? [word, nameIn(word)].filter(exists) : nameIn(word)));
   return [...new Set(names)].filter((name) => name && name.length <= 32);
 }
 
-/** mentions follows chat.Mentions. @param {string} text @param {string} name */
+/**
+ * mentions reports whether text mentions name. It mirrors chat.Mentions.
+ * @param {string} text
+ * @param {string} name
+ */
 export const mentions = (text, name) =>
   afterAts(text).some((word) => [word, nameIn(word)].includes(name.toLowerCase()));
 
-/** placesOfAts gives where a name in any script may begin, outside code and links. @param {string} text */
+/**
+ * placesOfAts returns the offsets of each @ outside code and links that may start a name in any script.
+ * @param {string} text
+ */
 export const placesOfAts = (text) =>
   [
     ...text
@@ -52,30 +74,43 @@ export const placesOfAts = (text) =>
       .matchAll(/(?<![a-z\d])@/gi),
   ].map((at) => at.index);
 
-/** endsInBlock says that a code block has begun and not ended. @param {string} text */
+/**
+ * endsInBlock reports whether text ends inside an unclosed code block.
+ * @param {string} text
+ */
 export const endsInBlock = (text) => text.split(/`{3,}/).length % 2 === 0;
 
-/** endsInCode says the same of any code. @param {string} text */
+/**
+ * endsInCode reports whether text ends inside an unclosed code block or inline code.
+ * @param {string} text
+ */
 export const endsInCode = (text) =>
   endsInBlock(text) || (text.split(/`{3,}|\n/).at(-1) ?? '').split('`').length % 2 === 0;
 
 // BROADCASTS are the names that mention many members at once.
 export const BROADCASTS = ['channel', 'everyone', 'here'];
 
-/** broadcastIn gives the widest of them that a text has, as chat.ReachOf does. @param {string} text */
+/**
+ * broadcastIn returns the widest broadcast mention in a text, as chat.ReachOf does.
+ * @param {string} text
+ */
 export function broadcastIn(text) {
   const names = mentionedNames(text);
   return BROADCASTS.find((name) => names.includes(name));
 }
 
-/** isTold says that a server has decided whether a message mentions its reader. @param {{mention?: Received.Mention}} m */
+/**
+ * isTold reports whether the server has determined if a message mentions its reader.
+ * @param {{mention?: Received.Mention}} m
+ */
 export const isTold = (m) => m.mention === 'MENTION_YES' || m.mention === 'MENTION_NO';
 
 /**
- * mentionsReader is the server's word. Without one it guesses, as chat.Message.MentionsReader does.
+ * mentionsReader reports whether a message mentions the user. It uses the server's decision if there is one, and
+ * otherwise infers it as chat.Message.MentionsReader does.
  * @param {{body: string, author: number, notice: boolean, mention?: Received.Mention}} m
  * @param {{uid: number, name: string}} me
- * @param {boolean} isShared in its conversation, @channel and quotes mention
+ * @param {boolean} isShared whether @channel and quoted replies count as mentions in this conversation
  * @param {unknown} [quotesMe]
  */
 export function mentionsReader(m, me, isShared, quotesMe) {
@@ -87,14 +122,22 @@ export function mentionsReader(m, me, isShared, quotesMe) {
 /** @type {RegExp | undefined} */
 let marksInAnyScript;
 
-/** marksFor takes emoji in any script only if a text may have one, because that is slow to compile. @param {string} text */
+/**
+ * marksFor returns MARKS, extended to emoji names in any script only if the text may contain one, because the extended
+ * pattern is slow to compile.
+ * @param {string} text
+ */
 function marksFor(text) {
   if (!/:[\w+'-]*[^\0-\x7f][^\s:]*:/.test(text)) return MARKS;
   marksInAnyScript ??= new RegExp(MARKS.source.replace('[a-z\\d_', '[\\p{Ll}\\p{Lm}\\p{Lo}\\p{M}\\p{N}_'), 'gu');
   return marksInAnyScript;
 }
 
-/** roomAt is no part of MARKS, because it is slow to compile and most texts name no room. @param {string} text */
+/**
+ * roomAt returns the room name at the start of text. It is separate from MARKS because it is slow to compile and most
+ * messages name no room.
+ * @param {string} text
+ */
 const roomAt = (text) =>
   text.match(/^#(?=(?:\p{N}[\p{N}._-]*)?\p{L})[\p{L}\p{M}\p{N}._-]*[\p{L}\p{M}\p{N}]/u)?.[0] ?? '';
 
@@ -105,7 +148,10 @@ export function parse(typed) {
   const lines = [];
   /** @type {Span[]} */
   let spans = [];
-  /** @type {Record<string, number | undefined>} the marks that have opened a style, and their spans */
+  /**
+   * Maps each unclosed style delimiter to the index of its span.
+   * @type {Record<string, number | undefined>}
+   */
   let open = {};
   let done = 0;
   const marks = marksFor(text);
@@ -142,7 +188,8 @@ export function parse(typed) {
     const start = done;
     for (const { 0: mark, 1: quote, 2: item, index } of text.slice(start, end).matchAll(marks)) {
       const room = mark === '#' && roomAt(text.slice(start + index, end));
-      if (room === '' || start + index < done) continue; // it begins no room, or is in the name of one
+      // Skip a # that starts no room name, and any match inside a room name that was already consumed.
+      if (room === '' || start + index < done) continue;
       add('text', text.slice(done, start + index));
       if (mark[0] === '\n') {
         begin(quote ? 'quote' : item ? 'item' : 'text', item);

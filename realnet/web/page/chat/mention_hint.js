@@ -1,5 +1,6 @@
-// A mention reaches only the members of a room. The hint tells the writer who was not reached, and offers to add them.
-// It does so when the message is sent, which may be long after it was written, and in another tab.
+// A mention notifies only a room's members. This module tells the author which mentioned users weren't notified, and
+// offers to add them. The check runs once the message has been delivered, which may be long after it was written and in
+// another tab.
 
 /** @import { Conversation } from './conversations.js' */
 import { $, button, el, fill, isolated, toast } from '../lib/dom.js';
@@ -18,13 +19,17 @@ import { listed } from './text.js';
 import { typedNames } from './typed_names.js';
 import { readUserGroups, userGroupOf } from './usergroups.js';
 
-const MAX_NAMES = 10; // of one text; each costs a query
-const LATE_MS = 3000; // a message that was sent later than this may not be the one that the user has in mind
+const MAX_NAMES = 10; // names checked per message; each costs a query
+// If delivery took longer than this, the hint names the conversation, because the user may have moved on.
+const LATE_MS = 3000;
 
-/** @type {Receipt[]} as they were at the last change */
+/**
+ * The outbox's receipts as of its last change.
+ * @type {Receipt[]}
+ */
 let receipts = [];
 let isTelling = false;
-let told = ''; // each toast replaces the one before
+let told = ''; // the accumulated hint text, because each toast replaces the previous one
 
 /** @param {string} name */
 const isKnown = (name) => personOf(name) || userGroupOf(name) || isBroadcast(name);
@@ -32,14 +37,17 @@ const isKnown = (name) => personOf(name) || userGroupOf(name) || isBroadcast(nam
 /** @param {string} text */
 const namesIn = (text) => mentionedNames(text, isKnown);
 
-/** mentionsIn has only what check needs of a text before its edit. @param {string} text */
+/**
+ * mentionsIn reduces a text to its mentions, which is all that check needs from the text before an edit.
+ * @param {string} text
+ */
 export const mentionsIn = (text) =>
   [...namesIn(text).map((name) => `@${name}`), ...typedNames(text, []).map(({ typed }) => typed)].join('\n');
 
 /** @param {string[]} names */
 const someOf = (names) => listed([...new Set(names)].slice(0, MAX_NAMES));
 
-/** @param {string[]} names in lower case */
+/** @param {string[]} names account names in lower case */
 async function lookUp(names) {
   const accounts = [];
   const unknown = [];
@@ -54,7 +62,7 @@ async function lookUp(names) {
 /** @param {Conversation} room @param {string[]} names */
 async function notMembers(room, names) {
   if (!isRoom(room)) return names.filter((name) => !room.name.toLowerCase().split(',').includes(name));
-  const reply = await ask({ listMembers: { room: { id: room.id } } }).catch(() => null); // the room may be gone
+  const reply = await ask({ listMembers: { room: { id: room.id } } }).catch(() => null); // fails if the room is gone
   return reply
     ? names.filter((name) => !reply.listing.members.some((m) => m.name.toLowerCase() === name.toLowerCase()))
     : [];
@@ -67,7 +75,7 @@ export class MentionHint {
   element = el('div.absent', { role: 'status' });
   #room = NO_CONVERSATION;
 
-  /** @param {Conversation} c the conversation that is open, or a later summary of it */
+  /** @param {Conversation} c the open conversation, or an updated summary of it */
   show(c) {
     const was = this.#room;
     this.#room = c;
@@ -84,12 +92,13 @@ export class MentionHint {
   }
 
   /**
-   * check looks at a text that the user has sent to c.
+   * check tells the author about ineffective mentions in a message that was sent to c.
    * @param {Conversation} c
    * @param {string} text
    * @param {string | undefined} replaced the text before an edit
-   * @param {Receipt} receipt it names the members of user groups who were not reached
-   * @param {boolean} isLate so it is named, and what was told of the messages before it stays
+   * @param {Receipt} receipt lists the members of mentioned user groups who weren't notified
+   * @param {boolean} isLate whether delivery was delayed. The hint then names the conversation and keeps earlier hints
+   *   visible
    */
   async check(c, text, replaced, { root = 0, unreached = '', unreachedCount = 0 }, isLate) {
     if (!namesIn(text).every(isKnown)) await readUserGroups().catch(() => {});
@@ -137,7 +146,8 @@ export class MentionHint {
     const away = names
       .filter((name) => (nonMembers.includes(name) ? personOf(name)?.suspended : whoCannotRead([name])))
       .slice(0, MAX_NAMES);
-    await askAbout(away); // they may have come meanwhile
+    // Refresh their profiles, because they may have signed in or been reactivated since.
+    await askAbout(away);
     if (whoCannotRead(away)) tell(whoCannotRead(away));
   }
 
@@ -189,11 +199,16 @@ export class MentionHint {
   }
 }
 
-/** What is scheduled for a conversation that has not begun has nothing to check. @param {Receipt} r */
+/**
+ * isUntold reports whether a receipt's mentions still need checking. A message scheduled for a conversation that
+ * doesn't exist yet has nothing to check.
+ * @param {Receipt} r
+ */
 const isUntold = (r) =>
   r.untold !== undefined && (r.conversation || !r.command?.schedule) && /[@＠]/.test(r.text ?? '');
 
-// tellOfSent waits until the user looks at the page. A tab that closes meanwhile leaves the rest to the next one.
+// tellOfSent checks the mentions of delivered messages, but only while the tab is visible. If the tab closes first, the
+// next tab checks the remaining ones.
 async function tellOfSent() {
   const r = receipts.find(isUntold);
   if (!r || isTelling || document.hidden || !state.online || !state.hasList) return;
@@ -202,7 +217,7 @@ async function tellOfSent() {
   const replaced = r.command?.edit && `${r.untold}\n`;
   const failure = await findConversation(r.conversation || Number(r.command?.edit?.in?.id))
     .then((c) => c && new MentionHint().check(c, r.comment ?? r.words ?? r.text ?? '', replaced, r, isLate))
-    .catch((/** @type {{code: string}} */ error) => error.code); // the conversation may have gone
+    .catch((/** @type {{code: string}} */ error) => error.code); // fails if the conversation is gone
   await update((box) => {
     if (!isLoss(failure ?? '')) delete box.receipts.find(({ id }) => id === r.id)?.untold;
   }).finally(() => {

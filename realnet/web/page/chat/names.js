@@ -1,4 +1,5 @@
-// @names and #rooms in a text. Each looks like other words until the page knows that it leads somewhere.
+// Renders @names and #rooms in message text. Each appears as plain text until the app knows that the user or room
+// exists.
 
 import { supports } from '../lib/capabilities.js';
 import { el } from '../lib/dom.js';
@@ -10,34 +11,50 @@ import { endsName } from './typed_names.js';
 import { userGroupOf } from './usergroups.js';
 
 const FRESH_MS = 300000;
-const PER_LOOK = 20; // rooms; each costs a query
+const PER_LOOK = 20; // rooms looked up per batch; each costs a query
 const MAX_ROOM_NAME = 80;
-const MAX_ENDS = 4; // of one name
+const MAX_ENDS = 4; // the maximum number of shorter readings of one room name
 
-/** @type {Map<string, {id: number, at: number}>} by name or old name. id 0: the account sees no such room */
+/**
+ * Cached room lookups by current or former name. An id of 0 means that the account can't see such a room.
+ * @type {Map<string, {id: number, at: number}>}
+ */
 const rooms = new Map();
-/** @type {WeakMap<Element, string[]>} the names that a link to a room may have, the longest first */
+/**
+ * The candidate room names for each link, longest first.
+ * @type {WeakMap<Element, string[]>}
+ */
 const readings = new WeakMap();
-/** @type {WeakSet<Element>} the names of user groups through which a message has mentioned the user */
+/**
+ * The user group links through which a message mentioned the user.
+ * @type {WeakSet<Element>}
+ */
 const mine = new WeakSet();
 let timer = 0;
 
 /** @param {string} typed */
 const keyOf = (typed) => typed.normalize().toLowerCase();
 
-/** isBroadcast says whether a name behind @ mentions many members at once. @param {string} name */
+/**
+ * isBroadcast reports whether @name is a broadcast mention, such as @channel.
+ * @param {string} name
+ */
 export const isBroadcast = (name) => supports('broadcasts') && BROADCASTS.includes(name.toLowerCase());
 
 /**
- * punctuatedName is the user group or the person that a link stands for, if that name ends in the punctuation behind
- * the link, as in @ops-. A link that shows another person's name stays that person's.
+ * punctuatedName returns the user group or user that a link refers to if that name includes the punctuation after the
+ * link, as in @ops-. It returns an empty string if the name without the punctuation is also a user's.
  * @param {HTMLElement} node
  */
 function punctuatedName({ dataset: { name = '', word = '' } }) {
   return word && (userGroupOf(word) || personOf(word)) && !personOf(name.slice(1)) ? word : '';
 }
 
-/** @param {string} typed with its @ or # @param {string} [word] as in a Span @returns {HTMLElement} */
+/**
+ * @param {string} typed the name, including its @ or #
+ * @param {string} [word] the name with its trailing punctuation, as in Span
+ * @returns {HTMLElement}
+ */
 export function renderName(typed, word) {
   const name = typed.slice(1);
   if (typed[0] === '@' && isBroadcast(name)) return el('span.named.me', { dir: 'ltr' }, typed);
@@ -58,8 +75,9 @@ export function renderName(typed, word) {
 }
 
 /**
- * markMentions lets a server's word decide which names in a text stand for the user.
- * @param {HTMLElement} body @param {{author: number, mention?: Received.Mention, mentionedAs?: string}} m
+ * markMentions highlights the names in a message that mention the user, according to the server's decision.
+ * @param {HTMLElement} body
+ * @param {{author: number, mention?: Received.Mention, mentionedAs?: string}} m
  */
 export function markMentions(body, { author, mention, mentionedAs }) {
   body.classList.toggle('unmentioned', mention === 'MENTION_NO' && author !== state.me.uid);
@@ -72,7 +90,11 @@ export function markMentions(body, { author, mention, mentionedAs }) {
   return body;
 }
 
-/** shorterNames end where the script changes, because no space follows the room in #designを見て. @param {string} typed */
+/**
+ * shorterNames returns the prefixes of typed that end at a change of script, because in some languages no space follows
+ * a room name, as in #designを見て.
+ * @param {string} typed
+ */
 const shorterNames = (typed) =>
   [...typed.slice(0, MAX_ROOM_NAME + 2).matchAll(/(?<=\p{L}.*)(?<![._-])\p{L}/gu)]
     .map(({ index }) => typed.slice(0, index))
@@ -80,7 +102,10 @@ const shorterNames = (typed) =>
     .slice(0, MAX_ENDS)
     .reverse();
 
-/** endAtRoom lets a link end with the longest of its names that a room has. @param {HTMLElement} node */
+/**
+ * endAtRoom shortens a link to the longest candidate name that belongs to an existing room.
+ * @param {HTMLElement} node
+ */
 function endAtRoom(node) {
   const names = readings.get(node) ?? [];
   const name = names.find((typed) => rooms.get(keyOf(typed))?.id) ?? names[0];
@@ -94,19 +119,19 @@ function endAtRoom(node) {
 function mark(node) {
   endAtRoom(node);
   const name = punctuatedName(node) || (node.dataset.name?.replace('@', '') ?? '');
-  // an older server has no directory
+  // An older server has no directory, so assume that the user exists.
   const exists = name[0] === '#' ? rooms.get(name)?.id : personOf(name) || userGroupOf(name) || !supports('profiles');
   const isMe = mine.has(node) || (exists && name === state.me.name?.toLowerCase());
   node.className = isMe ? 'named me' : exists ? 'named' : '';
   if (exists) node.setAttribute('href', userGroupOf(name) ? '' : `#/to/${encodeURIComponent(name)}`);
   else node.removeAttribute('href');
-  if (exists && node.closest('article:not(:focus-within)')) node.tabIndex = -1; // as row.js has done for the other links
+  if (exists && node.closest('article:not(:focus-within)')) node.tabIndex = -1; // as row.js does for other links
 }
 
 /** @param {ParentNode} parent */
 const shown = (parent = document) => /** @type {HTMLElement[]} */ ([...parent.querySelectorAll('a[data-name]')]);
 
-// lookSoon asks about the rooms that texts name, the last ones first.
+// lookSoon schedules a batched lookup of the rooms that displayed messages name, starting with the last ones.
 function lookSoon() {
   timer ||= setTimeout(async () => {
     timer = 0;
@@ -135,7 +160,8 @@ function lookSoon() {
 }
 
 /**
- * openCard leaves the click to the link if it asks for a new tab, or if the page has no profile to show.
+ * openCard shows the profile of a clicked user or user group. It lets the link navigate normally if the click asks for
+ * a new tab or no profile is cached.
  * @param {MouseEvent} event
  * @param {string} name
  */

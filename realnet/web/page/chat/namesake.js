@@ -1,4 +1,5 @@
-// A deleted account's name can be taken by a stranger. The page says so before such a namesake gets anything.
+// A "namesake" is a new account that reuses the name of a deleted one. The app warns the user before a namesake
+// receives a message or any access.
 
 /** @import { Conversation } from './conversations.js' */
 import { confirm, el, fill, thisDialog } from '../lib/dom.js';
@@ -10,7 +11,8 @@ import { othersIn } from './people.js';
 import { day } from './text.js';
 
 /**
- * lookUpAccount asks who has a name. warning is empty unless the user may mistake that account for a deleted one.
+ * lookUpAccount returns the ID of the account with a name. warning is empty unless the user may mistake that account
+ * for a deleted one.
  * @param {string} name
  */
 export async function lookUpAccount(name, query = askNow) {
@@ -24,8 +26,9 @@ export async function lookUpAccount(name, query = askNow) {
 }
 
 /**
- * checkSame throws if a name has gone to another account, or if the user cancels before the answer.
- * @param {string} name @param {number} uid
+ * checkSame throws if a name now belongs to a different account, or if the user cancels before the response arrives.
+ * @param {string} name
+ * @param {number} uid
  */
 export async function checkSame(name, uid) {
   const checkCancel = watchCancel();
@@ -34,8 +37,11 @@ export async function checkSame(name, uid) {
 }
 
 /**
- * grant gives the account with a name access or rights. If it is a namesake, the user is asked first.
- * @param {string} name @param {string} label of the button that agrees @param {() => Promise<unknown>} action
+ * grant runs an action that gives the named account access or rights. If the account is a namesake, it asks for
+ * confirmation first.
+ * @param {string} name
+ * @param {string} label the label of the confirmation button
+ * @param {() => Promise<unknown>} action
  */
 export async function grant(name, label, action) {
   const isShown = thisDialog();
@@ -45,15 +51,14 @@ export async function grant(name, label, action) {
   if (!meant.warning) return action();
   if (!isShown()) throw new Error(`${meant.warning} Nothing was changed.`);
   return confirm(`Do you mean this ${name}?`, meant.warning, label, async () => {
-    await checkSame(name, meant.uid); // the question may have stood for long
+    await checkSame(name, meant.uid); // the dialog may have been open for a long time
     await action();
   });
 }
 
 /**
- * showNamesake puts a warning into a place if c is with a namesake.
- * A message names its recipient's uid, so that cannot change meanwhile.
- * A group that does not exist yet is checked for each of its people.
+ * showNamesake shows a warning in place if c is a DM with a namesake. The recipient can't change afterwards, because a
+ * message carries the recipient's ID. For a group DM that doesn't exist yet, each member is checked.
  * @param {HTMLElement} place
  * @param {Conversation} c
  */
@@ -61,7 +66,7 @@ export async function showNamesake(place, c) {
   const shown = (place.dataset.partner = `${c.partner} ${c.group && !c.id ? c.name : ''}`);
   fill(place);
   const names = c.group && !c.id ? othersIn(c) : isRoom(c) || !c.partner ? [] : [c.name];
-  // A look-up fails if the account is deleted.
+  // The lookup fails if the account was deleted.
   const found = await Promise.all(names.map((name) => lookUpAccount(name, ask).catch(() => undefined)));
   if (place.dataset.partner === shown)
     fill(

@@ -1,6 +1,5 @@
-// Loads parts of the page when they are first used.
-// Each has a folder in parts, and its entry point has the name of that folder.
-// Their files are those of this page's version: files.go names them in #on-demand.
+// Lazily loads the web app's "parts" on first use. Each part is a folder in parts, with an entry point named after the
+// folder. files.go lists their files in #on-demand, so they always match this tab's version.
 
 import { $, button, dialog, el, field, fill, form, load, textFields, thisDialog } from '../lib/dom.js';
 import { remember, remembered, state } from '../lib/state.js';
@@ -17,7 +16,11 @@ async function fetchFile(link) {
   if (!kept) await window.Start?.download({ url, integrity: link.integrity });
 }
 
-/** addLink returns when a style sheet is in force. @param {HTMLLinkElement} link */
+/**
+ * addLink adds a link element to the document. For a style sheet, it returns a promise that resolves once the sheet has
+ * loaded.
+ * @param {HTMLLinkElement} link
+ */
 function addLink(link) {
   const copy = document.head.appendChild(document.importNode(link));
   return (
@@ -35,8 +38,8 @@ const linksOf = (part) =>
   );
 
 /**
- * loader has all files whole before the browser sees a link to any, because a browser never tries a
- * failed module again.
+ * loader returns a function that loads a part once. It downloads all of the part's files before adding any link to the
+ * document, because a browser never retries a module that failed to load.
  * @template T
  * @param {string} part
  * @param {() => Promise<T>} start
@@ -75,8 +78,8 @@ export const fileViews = loader('files', async () => (views = await import('../p
 let views;
 
 /**
- * withViews calls use at once if parts/files/files.js is there, and otherwise when it has arrived.
- * It tries again as long as node is shown.
+ * withViews calls use with parts/files/files.js, synchronously if it is loaded and otherwise once it arrives. It
+ * retries a failed load for as long as node is in the document.
  * @template T
  * @param {Element} node
  * @param {(loaded: NonNullable<typeof views>) => T} use
@@ -87,7 +90,8 @@ export function withViews(node, use) {
   fileViews().then(use, () => setTimeout(() => node.isConnected && withViews(node, use), 3000));
 }
 
-// startListeners tries until it succeeds, as no click would ask for these files again.
+// startListeners loads the parts that only listen for events. It retries until it succeeds, because no user action
+// would load them.
 function startListeners() {
   Promise.all([notifying(), erasing(), writing(), resuming(), scheduling()]).catch(() => {
     clearTimeout(startTimer);
@@ -95,9 +99,9 @@ function startListeners() {
   });
 }
 
-// prefetch fills the browser's cache while the page's server is there. That also works without a service worker.
-// It also starts the parts that listen by themselves: upload for a pasted or dropped file, notifications for messages,
-// writing for keys, offline for the list, later for what is scheduled, and erasure.
+// prefetch fills the browser's cache while the origin server is reachable, which also works without a service worker.
+// It also starts the parts that listen for events: upload (pasted or dropped files), notifications (messages), writing
+// (keys), offline (the conversation list), later (scheduled items) and erasure.
 export const prefetch = () =>
   Promise.allSettled([
     uploading(),
@@ -117,7 +121,7 @@ export const prefetch = () =>
       .map(fetchFile),
   ]);
 
-// showSearch opens its field at once, so that no key is lost while the rest loads.
+// showSearch opens the search field immediately, so that no keystrokes are lost while parts/find loads.
 export function showSearch() {
   const [beside] = textFields($('panel'));
   if (beside) {
@@ -135,7 +139,7 @@ export function showSearch() {
     Object.assign(meanwhile, { edited: true, entered: false });
     remember('search', input.value);
   };
-  input.onkeydown = ({ key }) => !(meanwhile.entered = key === 'Enter'); // false prevents the default
+  input.onkeydown = ({ key }) => !(meanwhile.entered = key === 'Enter'); // returning false prevents the default action
   const rest = el('div');
   dialog('Search', el('div.parts.finder', node, rest));
   input.select();
@@ -147,7 +151,7 @@ export function showSearch() {
 
 /** @param {string} section */
 export async function showAdministration(section) {
-  if (shown?.section === section) return; // each new connection opens the address again
+  if (shown?.section === section) return; // every reconnect routes to the same section again
   shown?.end.abort();
   shown = { section, end: new AbortController() };
   const { signal } = shown.end;
@@ -181,7 +185,7 @@ export function hideAdministration() {
   fill($('admin-body'));
 }
 
-// showInviteOnDemand opens a dialog at once, and lets the loaded one take its place.
+// showInviteOnDemand opens a placeholder dialog immediately, and replaces it once the administration UI has loaded.
 export function showInviteOnDemand() {
   const part = el('div');
   dialog('Invite people', part);

@@ -1,4 +1,5 @@
-// Links into this Parley. A forward is such a link to a message, alone in a line. cmd/parley/internal/tui reads them too.
+// Creates and recognises links into this Parley cluster. A forward is a link to a message on a line of its own.
+// cmd/parley/internal/tui also parses these links.
 
 /** @import { Line } from './markup.js' */
 import { supports } from '../lib/capabilities.js';
@@ -8,15 +9,17 @@ import { knownServers } from '../net/servers.js';
 export const TO_MESSAGE = /^#\/c\/(\d{1,15})(?:\/t(?:\/\d+)?)?\/(\d{1,15})$/;
 const TO_PAGE = /^(https?:\/\/[^/?#]+)\/?(?:\?account=\d+|\?cluster=(\w+))?(#\/(?:c|to|admin)\/.+)/i;
 
-// clusterMark is the beginning of the cluster's id, in hex. A restored cluster keeps that of its first ancestor.
+// clusterMark returns the first four bytes of the cluster's ID, in hex. A restored cluster uses the ID of its original
+// ancestor.
 const clusterMark = () =>
   [...atob(state.hello.origin || state.hello.cluster || '').slice(0, 4)]
     .map((byte) => byte.charCodeAt(0).toString(16).padStart(2, '0'))
     .join('');
 
 /**
- * wholeLink names the cluster, because a reader cannot know all its addresses.
- * Below level 10 a reader's page may be an older one, which would take such a link for a stranger's.
+ * wholeLink returns the absolute URL for a fragment. It includes the cluster's ID, because a reader can't know all of
+ * the cluster's addresses. Below feature level 10 the ID is omitted, because an older web app would treat such a link
+ * as external.
  * @param {string} hash
  */
 export const wholeLink = (hash) =>
@@ -29,7 +32,11 @@ const originOf = (address) =>
     .replace(/\/$/, '')
     .replace(/\/(localhost|\[::1\])(?=:|$)/, '/127.0.0.1');
 
-/** ownHash gives the place that a link names in this Parley, under any of its addresses. @param {string} url */
+/**
+ * ownHash returns a URL's fragment if the URL points into this cluster, under any of its addresses. Otherwise it
+ * returns an empty string.
+ * @param {string} url
+ */
 export function ownHash(url) {
   const [, origin, mark, hash] = url.match(TO_PAGE) ?? [];
   if (!hash) return '';
@@ -39,7 +46,10 @@ export function ownHash(url) {
   return isOwn ? hash : '';
 }
 
-/** forwardIn gives the place of the message that a line forwards, if it does. @param {Line} line */
+/**
+ * forwardIn returns the URL fragment of the message that a line forwards, or an empty string.
+ * @param {Line} line
+ */
 export function forwardIn({ kind, spans }) {
   const [link, other] = spans.filter((span) => span.text.trim());
   const hash = kind === 'text' && link?.kind === 'link' && !other ? ownHash(link.target) : '';

@@ -1,25 +1,42 @@
-// The panel has results: of a search, or a list of messages. It stands beside the conversation if both fit.
-// Otherwise its content is a dialog.
+// The side panel, which shows search results or a list of messages next to the conversation. If the window is too
+// narrow for both, the content is shown in the dialog instead.
 
 import { $, closeDialog, dialog, el, errorLine, fill, theDialog } from '../lib/dom.js';
 import { emit, on } from '../lib/state.js';
 
-const wide = matchMedia('(min-width: 1061px)'); // as in thread.css
+const wide = matchMedia('(min-width: 1061px)'); // matches the breakpoint in thread.css
 const panel = $('panel');
 
-/** @type {{title: string, content: HTMLElement} | null} what was opened last */
+/**
+ * The content that was opened most recently.
+ * @type {{title: string, content: HTMLElement} | null}
+ */
 let shown = null;
-/** @type {HTMLElement | null} it had the focus before the panel */
+/**
+ * The element that had the focus before the panel opened.
+ * @type {HTMLElement | null}
+ */
 let opener = null;
-/** @type {HTMLElement | null} it had the focus last within the panel */
+/**
+ * The element in the panel that most recently had the focus.
+ * @type {HTMLElement | null}
+ */
 let lastUsed = null;
 
 const focused = () => /** @type {HTMLElement} */ (document.activeElement);
 
-/** isOnScreen says whether the panel or the open dialog has a node. @param {Element} node */
+/**
+ * isOnScreen reports whether a node is in the panel or the open dialog.
+ * @param {Element} node
+ */
 export const isOnScreen = (node) => Boolean(node.closest('#panel, dialog[open]'));
 
-/** showPanel also takes over the content of the open dialog. @param {string} title @param {HTMLElement} content */
+/**
+ * showPanel shows content in the panel, or in the dialog if the window is narrow. It can also move content out of the
+ * open dialog.
+ * @param {string} title
+ * @param {HTMLElement} content
+ */
 export function showPanel(title, content) {
   shown = { title, content };
   if (content.closest(wide.matches ? '#panel' : 'dialog[open]')) return;
@@ -54,7 +71,10 @@ panel.addEventListener('focusin', () => {
   lastUsed = focused();
 });
 
-/** @type {{mark: number, link: HTMLElement} | null} it has led out of the dialog. That entry of the history has the mark */
+/**
+ * The link that the user followed out of the results dialog. mark identifies the history entry to return to.
+ * @type {{mark: number, link: HTMLElement} | null}
+ */
 let followed = null;
 
 theDialog().addEventListener('click', (event) => {
@@ -64,7 +84,7 @@ theDialog().addEventListener('click', (event) => {
   history.replaceState({ ...history.state, results: followed.mark }, '');
 });
 
-// Back from a result leads to the results.
+// Reopen the results when the user navigates back from one of them.
 addEventListener('popstate', () => {
   if (!followed || history.state?.results !== followed.mark || !shown?.content.contains(followed.link)) return;
   showPanel(shown.title, shown.content);
@@ -73,7 +93,7 @@ addEventListener('popstate', () => {
   emit('returnedToPanel');
 });
 
-// Otherwise a narrower window would show the results again, as a dialog over the sign-in form.
+// Close the panel at sign-out. Otherwise narrowing the window would show the results in a dialog over the sign-in form.
 on('ended', () => {
   followed = null;
   closePanel();

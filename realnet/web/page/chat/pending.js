@@ -1,5 +1,5 @@
-// The texts that are not sent yet: where each belongs, and what the user is told about them.
-// pending_rows.js draws them, and sidebar.js marks their conversations.
+// Tracks unsent messages: which conversation each belongs to, and what status the user sees. pending_rows.js renders
+// them, and sidebar.js marks their conversations.
 
 /** @import { Conversation } from './conversations.js' */
 import { $, button, confirm, el, reconcile, speak, toast } from '../lib/dom.js';
@@ -10,7 +10,8 @@ import { hasSurvived } from '../net/survival.js';
 import { joined } from './conversations.js';
 import { titleOf } from './people.js';
 
-const QUIET_MS = 400; // most texts are sent by then, and are never shown as pending
+// A message is shown as pending only after this delay, by which time most have been sent.
+const QUIET_MS = 400;
 
 /** @type {Record<string, string>} */
 const NOTICES = {
@@ -18,26 +19,34 @@ const NOTICES = {
   E_WENT_BACK: 'The cluster was rolled back to an older copy of its data.',
 };
 
-/** @type {Box | null} as it was at the last change */
+/**
+ * The outbox as of its last change.
+ * @type {Box | null}
+ */
 let box = null;
 /** @type {Line[]} */
 let shown = [];
-let lastState = ''; // at the last event pending
+let lastState = ''; // the serialised state at the last "pending" event
 let pendingTimer = 0;
 
 /**
- * hasLeftThread says that a reply's root may be lost, so that the text would go to the conversation itself.
+ * hasLeftThread reports whether a reply's thread root may have been lost, in which case the reply would be posted in
+ * the conversation itself.
  * @param {Line} line
  */
 const hasLeftThread = (line) => Boolean(line.root) && !line.about;
 
-/** threadOf gives the root of the thread in which a text will stand, or 0. @param {Line} line */
+/**
+ * threadOf returns the root of the thread that a pending message will be posted in, or 0.
+ * @param {Line} line
+ */
 export const threadOf = (line) => (line.about && line.root) || 0;
 
 /**
- * isFor goes by the name for a first message, as that has no id. After a restore or a rollback, another conversation
- * may have the id of a failed text.
- * @param {Line} line @param {Pick<Conversation, 'name'> & Partial<Conversation>} c
+ * isFor reports whether a pending message belongs to c. The first message of a conversation has no ID, so it is matched
+ * by name. A failed message must match by name too, because a restore or rollback may have reassigned the ID.
+ * @param {Line} line
+ * @param {Pick<Conversation, 'name'> & Partial<Conversation>} c
  */
 const isFor = ({ conversation, to, code }, c) =>
   conversation
@@ -52,14 +61,14 @@ const unlisted = () => shown.filter((line) => !joined().some((c) => isFor(line, 
 /** @param {Line} line */
 const beginsConversation = ({ conversation, code, to = '#' }) => !conversation && !code && !isRoom({ name: to });
 
-// firstAddressees names the people and groups whose conversation begins with a pending text.
+// firstAddressees returns the names of the users and groups whose conversation will be created by a pending message.
 export const firstAddressees = () => unlisted().flatMap((line) => (beginsConversation(line) && line.to) || []);
 
-// strayTexts are those that no conversation of the list shows.
+// strayTexts returns the unsent messages that belong to no conversation in the sidebar.
 export const strayTexts = () =>
   unlisted().filter((line) => !beginsConversation(line) && !(state.open && isFor(line, state.open)));
 
-// whyWaiting is the code with which a server has put off the outbox's first command.
+// whyWaiting returns the error code with which a server deferred the outbox's first command.
 export const whyWaiting = () => box?.waiting ?? '';
 
 function render() {
@@ -69,7 +78,7 @@ function render() {
   const now = shown.length > 0 ? JSON.stringify([shown, state.online, box.waiting]) : '';
   if (now !== lastState) emit('pending');
   lastState = now;
-  // the others need a look each
+  // Offer a bulk resend only for plain lost messages. Those with attachments or a lost thread need individual review.
   const lost = texts.filter((line) => NOTICES[line.code ?? ''] && !line.files && !hasLeftThread(line));
   reconcile(
     $('notice'),
@@ -96,8 +105,8 @@ export function whyFailed(line) {
   return `${what} ${addressee}. ${explain(code, line)}${moved}`;
 }
 
-// followRenames gives the texts that can still be changed the present names of their rooms.
-// After a restore or a rollback, another room may have the id. Then the text keeps its name, and servers refuse it.
+// followRenames updates the room names of the unsent messages that can still be changed. After a restore or rollback,
+// the ID may belong to another room. The message then keeps the old name, and servers reject it.
 async function followRenames() {
   for (const line of (box ? textsIn(box) : []).filter(({ code, dseq }) => code || dseq === 0)) {
     const room = joined().find((c) => c.id === line.conversation && isRoom(c));
@@ -110,7 +119,7 @@ on('outbox', (changed) => {
   for (const line of box ? failed : []) (state.open && isFor(line, state.open) ? speak : toast)(whyFailed(line));
   box = changed;
   render();
-  // not at each change: two tabs that know different names would take turns
+  // Don't do this on every change, because two tabs that know different names would keep overwriting each other.
   if (failed.length > 0) followRenames();
 });
 on('changed', followRenames);

@@ -1,5 +1,5 @@
-// Draws the texts that are not sent yet, as messages at the end of their conversation or thread.
-// An edit stands below the message that it changes.
+// Renders unsent messages at the end of their conversation or thread. A pending edit appears below the message that it
+// changes.
 
 /** @import { Conversation, Message } from './conversations.js' */
 import { $, button, confirm, el, reconcile, theDialog, toast } from '../lib/dom.js';
@@ -16,6 +16,7 @@ import { authorOf, avatarOf, labelOf, titleOf } from './people.js';
 import { dateAndTime, renderText } from './text.js';
 
 /**
+ * The view that displays the delivered messages above the pending ones.
  * @typedef {object} Host what shows the messages above
  * @property {{compose(kind: 'edit', m: Message): void, offerFocus(): unknown} | null} composer
  * @property {(seq: number) => Element | null} [nodeOf]
@@ -24,12 +25,16 @@ import { dateAndTime, renderText } from './text.js';
 const SENT = 'The message has already been sent. You can delete it in the conversation.';
 const SCHEDULED = 'The message has already been scheduled. You can delete it in Later.';
 
-/** messageIn gives the new message of a line, for now or for later. @param {Line} line */
+/**
+ * messageIn returns the send or schedule payload of an outbox command.
+ * @param {Line} line
+ */
 const messageIn = ({ command }) => command?.send ?? command?.schedule;
 
 /**
- * hasArrived says that the feed has brought a line's message before the outbox has its answer.
- * @param {Line} line @param {Message[]} messages
+ * hasArrived reports whether the feed has delivered a pending message before the outbox received its reply.
+ * @param {Line} line
+ * @param {Message[]} messages
  */
 const hasArrived = ({ code, tries, after, command }, messages) =>
   !code &&
@@ -52,8 +57,11 @@ function statusOf(line) {
 }
 
 /**
- * deletePending asks first. The text may leave while the question stands.
- * @param {string} id @param {() => unknown} agreed @param {() => boolean} isShown the conversation has its message
+ * deletePending asks for confirmation and then deletes an unsent message. The message may be sent while the dialog is
+ * open.
+ * @param {string} id
+ * @param {() => unknown} agreed
+ * @param {() => boolean} isShown reports whether the message has already appeared in the conversation
  */
 export const deletePending = (id, agreed, isShown = () => false) =>
   confirm(
@@ -77,11 +85,20 @@ export const deletePending = (id, agreed, isShown = () => false) =>
 
 export class PendingRows {
   element = el('ol.pending', { ariaLabel: 'Not sent yet' });
-  /** @type {Line[]} that it shows */
+  /**
+   * The pending messages that are displayed.
+   * @type {Line[]}
+   */
   lines = [];
-  /** @type {Element[]} the lists below messages */
+  /**
+   * The lists of pending edits that are attached below messages.
+   * @type {Element[]}
+   */
   #below = [];
-  /** @type {Message[]} that the host shows */
+  /**
+   * The messages that the host displays.
+   * @type {Message[]}
+   */
   #messages = [];
   #host;
 
@@ -90,7 +107,11 @@ export class PendingRows {
     this.#host = host;
   }
 
-  /** @param {Conversation} c @param {number} root of a thread, or 0 @param {Message[]} messages that the host shows */
+  /**
+   * @param {Conversation} c
+   * @param {number} root the thread's root, or 0
+   * @param {Message[]} messages the messages that the host displays
+   */
   show(c, root, messages) {
     const isHere = (/** @type {Line} */ line) =>
       threadOf(line) === root || (!root && messageIn(line)?.placement === 'PLACEMENT_BOTH');
@@ -134,11 +155,12 @@ export class PendingRows {
   }
 
   /**
-   * lastEditable is what the key Up edits: the user's last text, as it will be.
-   * @param {Message | undefined} sent the user's last message
+   * lastEditable returns the message that the Up key edits: the user's last message, including any pending message or
+   * edit.
+   * @param {Message | undefined} sent the user's last delivered message
    */
   lastEditable(sent) {
-    // later messages pass a text that has failed, or waits for its files
+    // Later messages overtake a message that has failed or is waiting for its uploads.
     const isPassed = (/** @type {Line} */ { code, files, added }) =>
       (code || files) && sent && added < Number(sent.date);
     const texts = this.lines.filter((line) => !line.command?.edit && !isPassed(line)).sort((a, b) => a.added - b.added);
@@ -148,7 +170,8 @@ export class PendingRows {
   }
 
   /**
-   * jumpTarget leads to the first failed text, unless one is in sight. An edit stands at seq, and all else at the end.
+   * jumpTarget returns the label and target of the jump button. It points to the first failed message unless one is
+   * already visible. seq is the edited message for a failed edit, and otherwise 0 for the end.
    * @param {Element} scroller
    */
   jumpTarget(scroller) {
@@ -175,7 +198,7 @@ export class PendingRows {
     const host = this.#host;
     const refocus = () => theDialog().addEventListener('close', () => host.composer?.offerFocus(), { once: true });
     const isShown = () => hasArrived(line, this.#messages);
-    // It is no .body, so that nothing takes it for a message that has arrived.
+    // Replace the class .body, so that other code doesn't mistake this for a delivered message.
     const text = Object.assign(renderText(textOf(asMessage(line))), { className: 'written' });
     if (line.files) uploading().then((loaded) => loaded.showFiles(text, line));
     return el(
@@ -201,7 +224,7 @@ export class PendingRows {
   }
 }
 
-// A text whose conversation has gone stands above the text field, until the user sends it again or deletes it.
+// An unsent message whose conversation is gone appears above the composer until the user resends or deletes it.
 const strays = new PendingRows({ composer: null });
 $('leads').after(strays.element);
 for (const event of /** @type {const} */ (['pending', 'counted', 'opened', 'offline']))

@@ -1,6 +1,6 @@
-// The directory in memory, and how people are shown. It is read at the start, and updated when a list of people opens.
-// Otherwise only the people on the screen are asked about.
-// The elements of nameOf and avatarOf keep themselves up to date.
+// Caches the user directory, and renders names and avatars. The whole directory is read at startup and when a list of
+// users opens. At other times, only the users on screen are refreshed. Elements from nameOf and avatarOf update
+// automatically.
 
 import { supports } from '../lib/capabilities.js';
 import { $, RIGHT_TO_LEFT, avatar, dialog, el, fill, isolated, load, textFields, thisDialog } from '../lib/dom.js';
@@ -17,32 +17,43 @@ export const REMINDER_AUTHOR = 'Parley (bot)'; // no account can have this name
 
 const REFRESH_MS = 25000;
 const FRESH_MS = 20000;
-const REREAD_MS = 600000; // a directory of more than a page is read no more often
-const PAGE = 1000; // people
+// The minimum interval between full reads of a directory that has more than one page.
+const REREAD_MS = 600000;
+const PAGE = 1000; // users per directory page
 const MAX_PAGES = 10;
-const PER_QUERY = 30; // a server takes 1,024 bytes of names
+const PER_QUERY = 30; // names per query; a server accepts 1,024 bytes of names
 const PER_REFRESH = 90;
-const HOOK = / \(bot\)$/; // ends the name of a program that has no account, such as a webhook
+const HOOK = / \(bot\)$/; // the name suffix of a sender without an account, such as a webhook
 
 /**
- * @type {Map<string, Person & {looks: string[]}>} by key.
- *   looks: the skeletons of its names, first that of the shown one
+ * The users by lower-case name. looks contains the skeletons of a user's names (see people_alike.js), the displayed
+ * name first.
+ * @type {Map<string, Person & {looks: string[]}>}
  */
 const people = new Map();
-/** @type {Map<string, number>} how many people have a name of each skeleton */
+/**
+ * The number of users whose name has each skeleton.
+ * @type {Map<string, number>}
+ */
 const bearers = new Map([
   [skeleton('system'), 1],
   [skeleton('parley'), 1],
 ]);
-/** @type {Map<string, number>} when each key was last asked about */
+/**
+ * The time at which each user was last queried.
+ * @type {Map<string, number>}
+ */
 const asked = new Map();
 /** @type {(() => unknown)[]} */
 const listeners = [];
-/** @type {WeakMap<Element, string>} what each element of nameOf and avatarOf shows */
+/**
+ * The content last rendered in each element from nameOf and avatarOf.
+ * @type {WeakMap<Element, string>}
+ */
 const drawn = new WeakMap();
 /** @type {Promise<void> | null} */
 let reading = null;
-let whole = false; // all of the directory was read
+let whole = false; // whether the whole directory has been read
 let readAt = -Infinity;
 let timer = 0;
 
@@ -57,7 +68,10 @@ const keyOf = (name) => name.toLowerCase();
 export const runIfSupported = (capability, command) =>
   supports(capability) ? runNow(command) : Promise.reject(new Refusal('E_BAD_REQUEST'));
 
-/** oneLine takes out of a typed or pasted name what servers refuse and nobody sees. @param {string} text */
+/**
+ * oneLine normalises a typed or pasted name, removing invisible characters that servers reject.
+ * @param {string} text
+ */
 export const oneLine = (text) =>
   text
     .replace(/[\p{Bidi_C}\u00ad\u200b\u2060\ufeff]/gu, '')
@@ -65,13 +79,16 @@ export const oneLine = (text) =>
     .trim()
     .normalize();
 
-// isDirectoryShort says that the page has the whole directory, and that one query reads it anew.
+// isDirectoryShort reports whether the whole directory is cached and fits in one query.
 export const isDirectoryShort = () => whole && people.size < PAGE;
 
 /** @param {string} name @returns {Person | undefined} */
 export const personOf = (name) => people.get(keyOf(name));
 
-/** shownName is what lists of people are sorted by. @param {string} name */
+/**
+ * shownName returns a user's display name, or else the account name. Lists of users are sorted by it.
+ * @param {string} name
+ */
 export const shownName = (name) => personOf(name)?.displayName || name;
 
 /** @returns {Person[]} */
@@ -80,26 +97,36 @@ export const everybody = () => [...people.values()];
 /** @param {string} name */
 const isBot = (name) => HOOK.test(name) || personOf(name)?.bot;
 
-/** hasAccount is false for somebody deleted and for a webhook: "ada (deleted)", "alerts (bot)". @param {string} name */
+/**
+ * hasAccount returns false for the name of a deleted user or a webhook, such as "ada (deleted)" or "alerts (bot)".
+ * @param {string} name
+ */
 export const hasAccount = (name) => !name.endsWith(')');
 
 /** @param {string} name */
 export const isOnline = (name) => state.online && Boolean(personOf(name)?.online);
 
-/** absenceOf says why somebody reads nothing at present, if that is so. @param {Person} [p] */
+/**
+ * absenceOf returns why a user currently can't read messages ("suspended" or "invited"), or an empty string.
+ * @param {Person} [p]
+ */
 export const absenceOf = (p) => (p?.suspended ? 'suspended' : p?.unclaimed ? 'invited' : '');
 
-// importedNamesake finds an unclaimed account that may be the user's own.
+// importedNamesake returns an unclaimed imported account whose name resembles the user's, and so may be theirs.
 export function importedNamesake() {
   const mine = people.get(keyOf(state.me.name))?.looks;
   return [...people.values()].find((p) => p.unclaimed && !p.suspended && p.looks.some((look) => mine?.includes(look)));
 }
 
-/** onPeople calls a listener when a profile has changed, or who is online. @param {() => unknown} listener */
+/**
+ * onPeople registers a listener for changes to profiles or online status.
+ * @param {() => unknown} listener
+ */
 export const onPeople = (listener) => listeners.push(listener);
 
 /**
- * partsOf gives what a person is called, and the account's name if that could be taken for somebody else.
+ * partsOf returns a user's display name, and also the account name if the display name could be confused with another
+ * user's.
  * @param {string} name
  */
 function partsOf(name) {
@@ -109,7 +136,10 @@ function partsOf(name) {
   return [p.displayName, isAlike ? `@${p.name}` : ''];
 }
 
-/** labelOf is for places that take only a string: "Zoë Müller", or "Zoë Müller (@zoe2)". @param {string} name */
+/**
+ * labelOf returns a user's name as a plain string, such as "Zoë Müller" or "Zoë Müller (@zoe2)".
+ * @param {string} name
+ */
 export function labelOf(name) {
   const [called, account] = partsOf(name);
   return (
@@ -120,25 +150,27 @@ export function labelOf(name) {
 }
 
 /**
- * nameOf is an element with a person's label. Without room it cuts the display name, never the account's.
- * inList marks a guest, and who cannot read.
+ * nameOf returns an element with a user's name. If space is short, it truncates the display name but never the account
+ * name. inList adds a note for a guest, suspended or invited user.
  * @param {string} name
  */
 export const nameOf = (name, inList = false) => bind(el(inList ? 'span.person.listed' : 'span.person'), name);
 
 /**
- * authorOf is nameOf for a message, which says itself whether a program wrote it: the bot may be new or deleted.
+ * authorOf is like nameOf, for a message's author. The message's program flag marks a bot, because a new or deleted bot
+ * may not be in the directory.
  * @param {string} name
  * @param {boolean} [program]
  */
 export const authorOf = (name, program) => bind(el(program ? 'span.person.program' : 'span.person'), name);
 
-// botMark has a look that no text has.
-// For those who hear it, isDoubtful adds the account's name to a display name that says "bot".
+// botMark returns the bot badge, whose style a name can't imitate. For screen reader users, isDoubtful also adds the
+// account name to any display name that ends in "bot".
 export const botMark = () => el('small.bot', ' bot');
 
 /**
- * avatarOf has the photo or the display name's first letter, and with presence a dot while the person is online.
+ * avatarOf returns an avatar with the user's photo or the first letter of the display name. If presence is true, it
+ * shows a dot while the user is online.
  * @param {string} name
  */
 export function avatarOf(name, presence = false) {
@@ -175,14 +207,20 @@ function draw(node) {
 
 const bound = () => /** @type {HTMLElement[]} */ ([...document.querySelectorAll('[data-person]')]);
 
-/** othersIn lists the accounts of a group, without the user's. @param {{name: string}} group */
+/**
+ * othersIn returns the account names of a group DM's members, except the user.
+ * @param {{name: string}} group
+ */
 export const othersIn = ({ name }) =>
   name
     .replace(/:\d+$/, '')
     .split(',')
     .filter((other) => other !== state.me.name);
 
-/** titleOf is "#ops", "Zoë Müller" or "Ada, Bob". @param {{name: string}} c */
+/**
+ * titleOf returns a conversation's title, such as "#ops", "Zoë Müller" or "Ada, Bob".
+ * @param {{name: string}} c
+ */
 export const titleOf = (c) =>
   isGroup(c)
     ? othersIn(c).map(labelOf).join(', ')
@@ -190,22 +228,34 @@ export const titleOf = (c) =>
       ? `#${isolated(c.name.slice(1))}`
       : labelOf(c.name);
 
-/** groupOf is "Group of 3". @param {{name: string}} group */
+/**
+ * groupOf returns a label such as "Group of 3".
+ * @param {{name: string}} group
+ */
 export const groupOf = (group) => `Group of ${othersIn(group).length + 1}`;
 
 /**
- * audienceOf is titleOf for a line whose end may be cut off. A group must not look like its first member there.
+ * audienceOf is like titleOf, for text that may be truncated. It adds a prefix so that a group DM can't be mistaken for
+ * a DM with its first member.
  * @param {{name: string}} c
  */
 export const audienceOf = (c) => (isGroup(c) ? `${groupOf(c)}: ${titleOf(c)}` : titleOf(c));
 
-/** headingOf is titleOf as elements. @param {{name: string}} c @returns {import('../lib/dom.js').Child} */
+/**
+ * headingOf is like titleOf, but returns elements.
+ * @param {{name: string}} c
+ * @returns {import('../lib/dom.js').Child}
+ */
 export function headingOf(c) {
   if (isRoom(c)) return el('span.room', '#', el('bdi', c.name.slice(1)));
   return isGroup(c) ? othersIn(c).map((name, i) => [i > 0 && ', ', nameOf(name)]) : nameOf(c.name);
 }
 
-/** put says whether it has changed anything. @param {string} key @param {Person} [p] without it, the account is gone */
+/**
+ * put updates a user's directory entry and reports whether it changed.
+ * @param {string} key
+ * @param {Person} [p] the profile, or undefined if the account no longer exists
+ */
 function put(key, p) {
   const old = people.get(key);
   const looks = p ? [...new Set([p.displayName || p.name, p.name].map(skeleton))] : [];
@@ -222,7 +272,10 @@ function changed() {
   for (const listener of listeners) listener();
 }
 
-/** askAbout brings some people up to date. @param {string[]} names */
+/**
+ * askAbout refreshes the profiles of the named users.
+ * @param {string[]} names
+ */
 export async function askAbout(names, query = ask) {
   const keys = supports('profiles') ? names.map(keyOf).filter((key) => /^[\w.-]{1,32}$/.test(key)) : [];
   for (const key of keys) asked.set(key, performance.now());
@@ -241,7 +294,10 @@ export async function askAbout(names, query = ask) {
   }
 }
 
-/** readDirectory reads all of it. If it is too long for that, labels always have the account's name. */
+/**
+ * readDirectory fetches the whole directory. If it has more than MAX_PAGES pages, labels always include the account
+ * name.
+ */
 export async function readDirectory(query = ask) {
   const began = performance.now();
   /** @type {Person[]} */
@@ -259,7 +315,11 @@ export async function readDirectory(query = ask) {
   changed();
 }
 
-/** restorePeople takes those of an earlier visit. @param {Person[]} all @param {boolean} isWhole */
+/**
+ * restorePeople loads the directory of the stored last visit.
+ * @param {Person[]} all
+ * @param {boolean} isWhole
+ */
 export function restorePeople(all, isWhole) {
   if (people.size > 0) return;
   for (const p of all) put(keyOf(p.name), p);
@@ -267,13 +327,17 @@ export function restorePeople(all, isWhole) {
   whole = isWhole;
 }
 
-/** updateDirectory is for a list that opens. No event tells of new accounts. @param {typeof ask} query */
+/**
+ * updateDirectory refreshes the directory when a list of users opens, because no event announces new accounts.
+ * @param {typeof ask} query
+ */
 export async function updateDirectory(query) {
   if (supports('profiles') && (isDirectoryShort() || performance.now() - readAt > REREAD_MS))
     await readDirectory(query);
 }
 
-// refresh asks about the people who are shown, first about those in sight. Failures wait for the next time.
+// refresh refetches the stale profiles of displayed users, starting with those in the viewport. A failure is retried at
+// the next refresh.
 async function refresh() {
   await reading;
   timer = 0;
@@ -292,7 +356,7 @@ const loadDirectory = loader('directory', () => import('../parts/directory/direc
 /** @type {typeof import('../parts/directory/directory.js') | undefined} */
 let dialogs;
 
-// directory loads the dialogs about people, programs, rooms and one's own account.
+// directory loads parts/directory, which has the dialogs for users, bots, webhooks, rooms and the user's own account.
 export async function directory() {
   dialogs = await loadDirectory().catch((error) => {
     throw state.online || !state.device ? error : new Refusal('E_OFFLINE');
@@ -301,8 +365,8 @@ export async function directory() {
 }
 
 /**
- * showFromDirectory opens a dialog at once, and lets the loaded one take its place.
- * What is typed meanwhile goes into its first field.
+ * showFromDirectory opens a placeholder dialog immediately, and replaces it once parts/directory has loaded. Any text
+ * typed meanwhile is inserted into the dialog's first field.
  * @param {string} title
  * @param {(loaded: typeof import('../parts/directory/directory.js')) => unknown} show
  */
@@ -312,7 +376,7 @@ export function showFromDirectory(title, show) {
   dialog(title, part);
   const isShown = thisDialog();
   let typed = '';
-  // it has the focus
+  // The title has the focus, so it receives the keystrokes.
   $('dialog-title').onkeydown = ({ key, ctrlKey, metaKey }) => {
     if (key === 'Backspace') typed = typed.slice(0, -1);
     else if (key.length === 1 && !ctrlKey && !metaKey) typed += key;
@@ -329,10 +393,13 @@ export function showFromDirectory(title, show) {
   });
 }
 
-/** showPerson opens a person's card. @param {string} name */
+/**
+ * showPerson opens a user's profile card.
+ * @param {string} name
+ */
 export const showPerson = (name) => showFromDirectory('Profile', (loaded) => loaded.showCard(name));
 
-// last, as nothing waits for this long answer
+// Prefetch the directory last, because its response is large and nothing waits for it.
 on('returning', () => supports('profiles') && queueMicrotask(() => askAhead({ listPeople: {} })));
 on('online', () => {
   if (supports('profiles'))
@@ -342,6 +409,6 @@ on('online', () => {
   changed();
   refresh();
 });
-on('offline', () => setTimeout(changed, 1000)); // a failover is over by then
+on('offline', () => setTimeout(changed, 1000)); // delayed, so that a failover doesn't affect the display
 setInterval(refresh, REFRESH_MS);
 document.addEventListener('visibilitychange', refresh);

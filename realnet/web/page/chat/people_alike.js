@@ -1,14 +1,16 @@
-// Which names look alike. A mistake in one direction only shows an account's name without need, so the
-// rules are generous.
+// Detects confusable names. The rules err towards matching, because a false positive only shows an account name
+// unnecessarily.
 
-// Each letter of FOREIGN, in one of its cases, looks like the Latin one at its place in LATIN.
+// Each letter in FOREIGN, in upper or lower case, resembles the Latin letter at the same index in LATIN.
 const FOREIGN = 'аверкмнорстухѕіјһԁԛԝӏүѵгпьαβεζηικμνορτυχγωϲϳօսոհզցıłøđħi10';
 const LATIN = 'abepkmhopctyxsljhdqwlyvrnbabezhlkmnoptyxywcjounhqgllodhllo';
 
-const SEEN = 20; // letters. A narrow screen may cut off the rest
+// Only this many letters are compared, because a narrow screen may truncate the rest.
+const SEEN = 20;
 
 /**
- * skeleton is the same for names that differ only in case, accents, forms, signs, or letters that look alike.
+ * skeleton returns a key that is equal for names that differ only in case, accents, compatibility forms, punctuation or
+ * look-alike letters.
  * @param {string} name
  */
 export const skeleton = (name) =>
@@ -32,9 +34,9 @@ const IMITATING =
   /[\u01c0-\u01c3\u0250-\u02af\u13a0-\u167f\u1d00-\u1dbf\u2c80-\u2d7f\ua4d0-\ua4ff\ua720-\ua7ff\uab30-\uabbf\u{1f150}-\u{1f1ff}]/u;
 
 /**
- * isDoubtful says that a skeleton cannot tell whom a name resembles: it has no letters, has an @ or a wide gap, or
- * mixes scripts within a word.
- * So is a name that could be heard as a program's mark.
+ * isDoubtful reports whether a name may be deceptive in a way that its skeleton doesn't capture: it has no letters,
+ * contains an @ or a wide gap, uses imitation letters or mixes scripts within a word. It is also true for a name ending
+ * in "bot", which sounds like the bot badge in a screen reader.
  * @param {string} name
  */
 export function isDoubtful(name) {

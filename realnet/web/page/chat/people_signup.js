@@ -1,5 +1,5 @@
-// The names in the form for signing up. What can be an account's name is one.
-// Anything else becomes the display name, and the form proposes an account name for it.
+// The name fields of the sign-up form. Input that is a valid account name is used as one. Any other input becomes the
+// display name, and the form suggests an account name for it.
 
 import { supports } from '../lib/capabilities.js';
 import { el, field, textFields, toast } from '../lib/dom.js';
@@ -9,7 +9,8 @@ import { NAME_RULE } from '../net/refusals.js';
 import { run } from '../net/sender.js';
 import { askAbout, oneLine } from './people.js';
 
-const WISH = 'display name'; // in localStorage from the sign-up on, until a server has answered
+// The localStorage key that holds the requested display name from sign-up until a server has responded.
+const WISH = 'display name';
 
 /** @param {string} name */
 export const isAccountName = (name) => /^[a-z0-9][\w.-]{0,31}$/i.test(name);
@@ -18,7 +19,8 @@ export const isAccountName = (name) => /^[a-z0-9][\w.-]{0,31}$/i.test(name);
 const cutName = (name, most) => name.slice(0, most).replace(/[._-]+$/, '');
 
 /**
- * propose makes "zoe.muller" of "Zoë Müller", like accountname.Propose. It is empty for a name without Latin letters.
+ * propose derives an account name such as "zoe.muller" from "Zoë Müller", as accountname.Propose does. It returns an
+ * empty string for a name without Latin letters.
  * @param {string} name
  */
 export function propose(name) {
@@ -29,7 +31,10 @@ export function propose(name) {
   return /[a-z]/.test(proposal) ? proposal : '';
 }
 
-/** nextName is accountname.Next. @param {string} taken */
+/**
+ * nextName appends or increments a numeric suffix, as accountname.Next does.
+ * @param {string} taken
+ */
 function nextName(taken) {
   const stem = taken.replace(/\d+$/, '');
   const last = parseInt(taken.slice(stem.length));
@@ -51,7 +56,7 @@ export function signupNames() {
   ]);
   const [[name], [account]] = [textFields(first), textFields(second)];
   let proposed = '';
-  let taken = ''; // the last proposal that was refused
+  let taken = ''; // the last suggestion that was already taken
   second.hidden = true;
 
   function update() {
@@ -67,7 +72,10 @@ export function signupNames() {
     update();
   };
 
-  /** create signs up. @param {(accountName: string) => Promise<unknown>} signUp */
+  /**
+   * create calls signUp with the chosen account name, and saves the display name so that it is set afterwards.
+   * @param {(accountName: string) => Promise<unknown>} signUp
+   */
   async function create(signUp) {
     const wanted = second.hidden ? name.value.trim() : account.value.trim();
     localStorage.removeItem(WISH);
@@ -78,7 +86,7 @@ export function signupNames() {
       });
     localStorage.setItem(WISH, JSON.stringify([wanted, oneLine(name.value)]));
     return signUp(wanted).catch((error) => {
-      if (error.code) localStorage.removeItem(WISH); // else the account may have been made
+      if (error.code) localStorage.removeItem(WISH); // without an error code, the sign-up may have succeeded
       if (error.field === 'name') error.field = 'account';
       if (error.code === 'E_NAME_TAKEN' && wanted === proposed) {
         taken = wanted;

@@ -1,7 +1,8 @@
-// Asks the browser not to delete drafts and pending texts when it is short of space, or when the site has not been
-// visited for long.
+// Requests persistent storage, so that the browser doesn't evict drafts and pending messages when it is low on space or
+// the site hasn't been visited for a while.
 //
-// Firefox shows a prompt. So the page asks when the user has just sent a text, and at most once a week.
+// Firefox shows a permission prompt, so the app asks only right after the user has sent a message, and at most once a
+// week.
 
 import { on } from '../lib/state.js';
 import { textsIn } from '../net/sender.js';
@@ -15,5 +16,5 @@ async function persist() {
 }
 
 on('outbox', (box) => {
-  if (textsIn(box).length && navigator.userActivation?.isActive) persist().catch(() => {}); // the page works without
+  if (textsIn(box).length && navigator.userActivation?.isActive) persist().catch(() => {}); // best effort
 });

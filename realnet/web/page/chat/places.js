@@ -1,45 +1,54 @@
-// Where the user was reading. A tab remembers it for each conversation and thread, and for each entry of its history:
-// Back and a reload return there.
+// Reading positions ("places"). A tab stores one for each conversation and thread, and for each browser history entry,
+// so that Back and a reload restore the scroll position.
 
 /** @import { Conversation } from './conversations.js' */
 import { accountKey, remember, remembered } from '../lib/state.js';
 import { linkTo } from './conversations.js';
 
 /**
+ * A reading position: a message, and the distance from the top of the list to its bottom edge.
  * @typedef {{seq: number, time: number, bottomPx: number}} Place
- *   a message, and how far its lower edge is from the top of the list
  */
 
 export const THREADS = '#/threads';
 const MAX_PLACES = 200;
 
-/** @returns {Map<string, Place | null>} the oldest first; null is the end of the conversation */
+/** @returns {Map<string, Place | null>} the stored positions, oldest first. null means the end of the conversation */
 const places = () => new Map(JSON.parse(remembered('places') || '[]'));
 
-/** address is what the page is to open. An entry that another account has left in the tab's history names nothing. */
+/**
+ * address returns the URL fragment to open. It returns an empty string for a history entry that another account
+ * created.
+ */
 export const address = () => ((history.state?.account ?? accountKey()) === accountKey() ? location.hash : '');
 
 /**
- * linkToThread leads to the thread of the message root, and there to the reply seq.
+ * linkToThread returns the link to the thread at root, and optionally to its reply seq.
  * @param {number} id
  * @param {number} root
  * @param {number} [seq]
  */
 export const linkToThread = (id, root, seq) => `${linkTo(id)}/t/${root}${seq ? `/${seq}` : ''}`;
 
-/** linkToMessage leads into its thread if m is shown only there. @param {Received.Message} m */
+/**
+ * linkToMessage returns the link to m, which opens its thread if m appears only there.
+ * @param {Received.Message} m
+ */
 export const linkToMessage = (m) =>
   m.placement === 'PLACEMENT_THREAD' ? linkToThread(m.conversation, m.replyTo, m.seq) : linkTo(m.conversation, m.seq);
 
-/** goTo opens a link of the page, even if the address is the same already. @param {string} hash */
+/**
+ * goTo navigates to a URL fragment, and routes again even if it is already the current one.
+ * @param {string} hash
+ */
 export function goTo(hash) {
   if (location.hash === hash) dispatchEvent(new HashChangeEvent('hashchange'));
   else location.assign(hash);
 }
 
 /**
- * beginVisit puts what is opened into the address.
- * It returns a name for this entry of the history, which is the same when the user comes back.
+ * beginVisit writes the opened conversation or thread to the URL. It returns an ID for this history entry, which is the
+ * same when the user navigates back to it.
  * @param {Conversation} c
  * @param {number} root
  * @param {number} [seq]
@@ -51,12 +60,15 @@ export function beginVisit(c, root, seq) {
   return `${visit}${location.hash}`;
 }
 
-/** @param {string | number} name of a visit, or a conversation's id @param {number} root */
+/**
+ * @param {string | number} name a visit ID or a conversation ID
+ * @param {number} root
+ */
 const keyOf = (name, root) => (root ? `${name} ${root}` : `${name}`);
 
 /**
- * placeFor tells where to open c, or its thread root.
- * It is undefined if seq decides, and null at the end, where unread messages decide.
+ * placeFor returns the stored reading position for c, or for its thread at root. It returns undefined if there is none
+ * or seq takes precedence. null means that the user was at the end, so the view opens at the first unread message.
  * @param {{id: number}} c
  * @param {number} root
  * @param {number | undefined} seq

@@ -1,9 +1,11 @@
-// Whether somebody is at the page. A window keeps the focus when its user walks away, and must then read nothing, or
-// the phone would stay silent. The terminal has the same rule, in package attention.
+// Detects whether the user is present. A window keeps the focus when its user walks away, and must not mark messages as
+// read then, because that would suppress notifications on the phone. The terminal client has the same rule, in package
+// attention.
 
-const PRESENT_MS = 60000; // after a key, a touch or a move of the pointer
+const PRESENT_MS = 60000; // how long the user counts as present after any input
 
-// The page also reloads itself, as after an upgrade. So a reload is no sign of a person: the time without one goes on.
+// A reload doesn't indicate presence, because the app also reloads itself, as after an upgrade. The idle time therefore
+// carries over.
 const isReload = performance.getEntriesByType('navigation').some((entry) => Reflect.get(entry, 'type') === 'reload');
 let lastSign = isReload ? -Number(sessionStorage.getItem('idle ms') ?? Infinity) : performance.now();
 /** @type {(() => void)[]} */
@@ -24,12 +26,14 @@ function keepIdleTime() {
   try {
     sessionStorage.setItem('idle ms', String(performance.now() - lastSign));
   } catch {
-    // The storage is full. The next page then waits for a sign.
+    // The storage is full. After a reload, the user then counts as absent until the next input.
   }
 }
 
 for (const type of ['keydown', 'pointerdown', 'pointermove', 'wheel', 'click', 'input', 'hashchange'])
   addEventListener(type, noteSign, { capture: true, passive: true });
-addEventListener('focus', noteSign); // only of the window, because scripts move it among the elements
-addEventListener('visibilitychange', () => document.hidden || noteSign(), { capture: true }); // a reload hides it
+// Only the window's own focus event counts, because scripts move the focus between elements.
+addEventListener('focus', noteSign);
+// Becoming hidden doesn't count, because a reload also hides the page.
+addEventListener('visibilitychange', () => document.hidden || noteSign(), { capture: true });
 addEventListener('pagehide', keepIdleTime);

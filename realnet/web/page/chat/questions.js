@@ -1,4 +1,4 @@
-// What the page asks before it sends a text that may not do what its writer expects.
+// Confirmation prompts for messages that may not do what the author expects.
 
 /** @import { Conversation } from './conversations.js' */
 import { supports } from '../lib/capabilities.js';
@@ -9,14 +9,17 @@ import { listed } from './text.js';
 import { directoryOf, typedNames, withAccount } from './typed_names.js';
 import { userGroupNames, userGroupsIn } from './usergroups.js';
 
-const SMALL_ROOM = 20; // members
+const SMALL_ROOM = 20; // the most members that can be notified without confirmation
 const MAX_CHOICES = 8;
-/** The commands of parts/commands. With a space before the slash, they are ordinary text. */
+/** SLASH_COMMAND matches the commands of parts/commands. A leading space makes them ordinary text. */
 export const SLASH_COMMAND = /^\/(call|dm|dnd|invite|remind|status|topic)(?!\S)/i;
 const SLACK_COMMAND =
   /^\/(active|apps|archive|away|collapse|expand|gif|giphy|help|huddle|join|kick|leave|me|msg|mute|open|poll|remove|rename|search|shortcuts|shrug|who|zoom)(?!\S)/i;
 
-/** wayFor says how to do what a Slack command would do, or returns ''. @param {string} command */
+/**
+ * wayFor returns a hint on the Parley equivalent of a Slack command, or ''.
+ * @param {string} command
+ */
 function wayFor(command) {
   /** @param {string[]} names */
   const is = (...names) => names.includes(command.slice(1).toLowerCase());
@@ -29,7 +32,8 @@ function wayFor(command) {
 }
 
 /**
- * offerChoice gives the chosen label once the dialog has closed, or nothing.
+ * offerChoice shows a dialog with one button per label. It resolves to the chosen label once the dialog has closed, or
+ * to an empty string if the user cancels.
  * @param {string} title
  * @param {string} text
  * @param {string[]} labels
@@ -59,7 +63,12 @@ export const offerChoice = (title, text, ...labels) =>
     theDialog().addEventListener('close', () => answer(chosen), { once: true });
   });
 
-/** mayPost says whether the user wants a new message sent to c. @param {Conversation} c @param {string} text */
+/**
+ * mayPost asks for confirmation if a new message looks like a slash command or would notify many members. It returns a
+ * truthy value if the message should be sent.
+ * @param {Conversation} c
+ * @param {string} text
+ */
 export async function mayPost(c, text) {
   const command = (text.match(SLASH_COMMAND) ?? text.match(SLACK_COMMAND))?.[0];
   if (
@@ -92,8 +101,8 @@ export async function mayPost(c, text) {
 }
 
 /**
- * withAccountNames turns "@Nora Quist" into "@nora.quist", because servers know only the names of accounts.
- * It asks where that is not certain, and gives null if the user cancels.
+ * withAccountNames turns "@Nora Quist" into "@nora.quist", because servers recognise only account names. It asks the
+ * user about ambiguous names, and returns null if the user cancels.
  * @param {string} text
  * @param {string} [earlier] the text before an edit
  */
@@ -119,7 +128,7 @@ async function askWhom(name) {
   );
   const person = fits.find((p) => `@${p.name}` === chosen);
   if (!person) return chosen && name;
-  // In "@bob please", the account bob is only the first word.
+  // In "@bob please", the account bob matches only the first word, so replace only that word.
   const isWhole = directoryOf([person])(typed.slice(1)).length > 0;
   return { ...name, account: person.name, typed: isWhole ? typed : typed.slice(0, chosen.length) };
 }

@@ -1,5 +1,5 @@
-// How far the account's marks move for what a timeline has on the screen.
-// Each function gives nothing if its mark stays.
+// Advances the account's read marks to cover the messages that a timeline has on screen. The functions return undefined
+// if the mark doesn't move.
 
 /** @import { Conversation } from './conversations.js' */
 /** @import { Scroller } from './scroller.js' */
@@ -19,11 +19,11 @@ export function readThread(scroller, { id }, root) {
 }
 
 /**
- * A conversation's mark also passes the replies behind the last message in sight: their threads have
- * marks of their own.
+ * readConversation advances a conversation's read mark. It also skips the thread replies that follow the last visible
+ * message, because threads have their own read marks.
  * @param {Scroller} scroller
  * @param {Conversation} c
- * @param {number} limit it goes no further
+ * @param {number} limit the highest sequence number to mark as read
  */
 export function readConversation(scroller, { id, read }, limit) {
   const { messages, to } = scroller.view.span;
@@ -35,9 +35,10 @@ export function readConversation(scroller, { id, read }, limit) {
 }
 
 /**
- * markUnread moves the mark of a conversation, or of its thread root, before m.
- * A reply that both show counts as read if the conversation's mark has passed it, so that one moves too.
- * @param {Received.Message} m @param {number} root
+ * markUnread moves the read mark of a conversation, or of its thread at root, back to just before m. A reply that
+ * appears in both counts as read once the conversation's mark has passed it, so that mark moves too.
+ * @param {Received.Message} m
+ * @param {number} root
  */
 export function markUnread(m, root) {
   const mark = { in: { id: m.conversation }, seq: m.seq - 1, back: true };

@@ -1,5 +1,4 @@
-// Changing rooms, and opening the dialogs about conversations.
-// Those are in parts/directory/rooms.js, which is loaded on demand.
+// Sends room commands and opens the conversation dialogs, which are loaded on demand from parts/directory/rooms.js.
 
 import { state } from '../lib/state.js';
 import { runNow } from '../net/sender.js';

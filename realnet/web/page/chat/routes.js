@@ -1,9 +1,9 @@
-// Opens what the address names:
+// The router, which opens the view for the URL fragment:
 //
-//   #/c/ID[/NUMBER]          a conversation, at a message. The number of a reply leads into its thread
-//   #/c/ID/t/ROOT[/NUMBER]   the thread of the message ROOT beside its conversation, at a reply
-//   #/to/NAME                a person, several with commas between them, or #room
-//   #/threads                the followed threads
+//   #/c/ID[/SEQ]          a conversation, optionally at a message. A reply's SEQ opens its thread
+//   #/c/ID/t/ROOT[/SEQ]   the thread at ROOT next to its conversation, optionally at a reply
+//   #/to/NAME             a user, a comma-separated list of users, or #room
+//   #/threads             the followed threads
 //   #/admin/SECTION
 
 /** @import { Conversation } from './conversations.js' */
@@ -32,20 +32,24 @@ const composer = new Composer(timeline);
 /** @type {import('./keys.js').Panes} */
 export const panes = { timeline, composer, thread: null, threads: null };
 
-// shown is what the last address has opened.
-// visit is the one in which the conversation was opened, which a thread does not change.
+// shown describes the view that the last route opened. visit is the history entry in which the conversation was opened,
+// and doesn't change when a thread opens.
 let shown = { address: '', id: 0, root: 0, visit: '' };
-let hasNothing = false; // the account has no conversation yet, so its first one opens by itself
+// True while the account has no conversations, so that its first one opens automatically.
+let hasNothing = false;
 
 export const adminSection = () => state.me.admin && address().match(/^#\/admin\/(\w+)$/)?.[1];
 
 export const closeAdministration = () => goTo(shown.address || '#/');
 
-/** @param {boolean} [keepsList] the user has not asked for it, and may be looking at the phone's list */
+/**
+ * @param {boolean} [keepsList] whether to leave the sidebar open on a phone, because the user didn't trigger this
+ *   navigation
+ */
 export async function route(keepsList) {
   const section = adminSection();
   const lists = address() === THREADS && supports('threads') && (await listing().catch(showError));
-  if (lists && address() !== THREADS) return; // the user has gone on
+  if (lists && address() !== THREADS) return; // the user navigated away during loading
   if (lists) panes.threads ??= new lists.ThreadsView();
   else if (!section) return openConversation();
   state.open = null;
@@ -74,7 +78,7 @@ function decoded(name) {
   try {
     return decodeURIComponent(name);
   } catch {
-    return name; // no conversation has it, which the user is told
+    return name; // matches no conversation, so the user sees an error
   }
 }
 
@@ -82,18 +86,19 @@ function decoded(name) {
 const messageQuery = (conversation, seq) => ({ history: { conversation, after: seq - 1, limit: 1 } });
 
 /**
- * findRoot gives the root of a message that only its thread shows, or 0.
+ * findRoot returns the thread root of a message that appears only in its thread, and otherwise 0.
  * @param {Conversation} c
  * @param {number} seq
  */
 async function findRoot(c, seq) {
   if (c.id === shown.id && timeline.held(seq)) return 0;
-  const reply = await askNow(messageQuery(c.id, seq)).catch(() => null); // the timeline says what is wrong
+  const reply = await askNow(messageQuery(c.id, seq)).catch(() => null); // the timeline reports any error
   const m = reply?.thread.messages.at(0);
   return m?.seq === seq && m.placement === 'PLACEMENT_THREAD' ? m.replyTo : 0;
 }
 
-// find gives what the address names. If a thread's pane cannot be loaded, its conversation opens alone.
+// find resolves the URL to a conversation, thread and message. If the thread pane fails to load, only the conversation
+// opens.
 async function find() {
   const [, id, rootText, seqText, name] = address().match(CONVERSATION) ?? [];
   const c = id ? await findConversation(Number(id)) : name ? await findPerson(decoded(name)) : undefined;
@@ -102,7 +107,7 @@ async function find() {
   const root = Number(rootText) || (seq ? await findRoot(c, seq) : 0);
   const loaded = root && (await threading().catch(showError));
   if (loaded) panes.thread ??= new loaded.ThreadPane(leaveThread);
-  const latest = joined().find((o) => o.id === c.id) ?? c; // a summary may have come meanwhile
+  const latest = joined().find((o) => o.id === c.id) ?? c; // a newer summary may have arrived meanwhile
   return root && !loaded ? { c: latest } : { c: latest, root, seq };
 }
 
@@ -131,8 +136,8 @@ async function openConversation() {
 }
 
 /**
- * offerDraft is for a first message to an account that has gone.
- * The list has a row for it, but no composer can show it.
+ * offerDraft shows the draft of a first message to a deleted account, and offers to discard it. The sidebar lists such
+ * a draft, but no composer can show it.
  * @param {string} name
  */
 function offerDraft(name) {
@@ -157,8 +162,11 @@ function showWelcome() {
 }
 
 /**
- * show leaves the conversation as it is while a thread of it opens or closes.
- * @param {Conversation} c @param {number} root @param {number} [seq]
+ * show opens a conversation and optionally a thread. It doesn't reload the conversation when only one of its threads
+ * opens or closes.
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {number} [seq]
  */
 async function show(c, root, seq) {
   const isFirst = !shown.address;
@@ -172,20 +180,21 @@ async function show(c, root, seq) {
   $('app').classList.remove('menu');
   state.open = c;
   const showMessages = () => !stays && timeline.show(c, { seq: root ? undefined : seq, visit });
-  // nothing is cached, so it only asks. The rest is drawn until the answer comes
+  // At startup nothing is cached, so send the query first and render the rest while waiting for the response.
   const begun = isFirst && !root && showMessages();
   if (!root) hideThread();
   renderTitle(c);
   if (!stays) composer.show(c);
   recount();
   state.thread = root;
-  if (root) noteRoot(timeline.held(root)); // without a connection, the thread's own timeline may not get it
+  // Record the root now, because the thread's own timeline may not be able to load it while offline.
+  if (root) noteRoot(timeline.held(root));
   const opening = [begun || showMessages(), root && panes.thread?.show(c, root, seq, visit)];
   emit('opened');
   await Promise.all(opening);
 }
 
-// hideThread gives the focus back to the message from which the thread was opened.
+// hideThread closes the thread pane and returns the focus to the message from which it was opened.
 function hideThread() {
   if (!state.thread) return;
   state.thread = 0;
@@ -193,9 +202,8 @@ function hideThread() {
   if (hadFocus && (opener || !composer.offerFocus())) timeline.select(opener);
 }
 
-// leaveThread does what Back does, if that leads to the conversation.
-// So threads that were closed leave nothing to go back through.
-// The pane closes at once, as a second Escape must not go back again.
+// leaveThread closes the thread by going back in history if the previous entry is its conversation, so that closed
+// threads leave no history entries. The pane closes immediately, so that a second Escape can't go back again.
 function leaveThread() {
   const { followsConversation, depth = 0 } = history.state ?? {};
   hideThread();
@@ -215,7 +223,7 @@ function renderTitle(c) {
 
 on('returning', () => {
   const [, id, root, seq] = Array.from(address().match(CONVERSATION) ?? [], Number);
-  // find tries again
+  // Preload the thread pane. If that fails, find retries.
   if (root) threading().catch(() => {});
   else if (seq) askAhead(messageQuery(id, seq));
   if (id || !address()) askForFirstMessages(id || Number(stored('open')), root, seq || undefined);
@@ -226,6 +234,6 @@ onPeople(() => state.open && renderTitle(state.open));
 on('changed', (c) => {
   if (hasNothing && c.member && !adminSection()) route(true);
   if (c !== state.open) return;
-  shown.id = c.id; // its first message gives a conversation its id
+  shown.id = c.id; // a conversation gets its ID with its first message
   renderTitle(c);
 });

@@ -1,6 +1,6 @@
-// One message in a timeline. describeRow decides all that a row shows, and renderRow draws it from that
-// description alone.
-// So a row needs to be drawn again exactly when its description changes. Even then, its unchanged parts stay.
+// Renders one message in a timeline. describeRow computes a view model with everything that the row shows, and
+// renderRow renders from that model alone. A row therefore needs re-rendering exactly when its model changes, and even
+// then its unchanged parts are reused.
 
 /** @import { Keep, Part } from '../lib/dom.js' */
 /** @import { Conversation, Message } from './conversations.js' */
@@ -43,15 +43,19 @@ import { newReplies } from './waiting.js';
 
 const GROUP_MS = 5 * 60 * 1000;
 const EDIT_MS = 24 * 3600 * 1000;
-const FOLD_LINES = 20; // a longer text is folded, to the height in page.css
-const LINE = 110; // characters, on a wide screen
+// A longer text is collapsed to the height set in page.css.
+const FOLD_LINES = 20;
+const LINE = 110; // estimated characters per line on a wide screen
 
-/** @type {Set<number>} the positions of the long messages that the user has opened */
+/**
+ * The log indexes of the long messages that the user has expanded.
+ * @type {Set<number>}
+ */
 const unfolded = new Set();
 
 /**
+ * The actions that a row delegates to its timeline.
  * @typedef {'reply' | 'edit' | 'unfold' | 'markUnread'} TimelineAction
- *   the actions that a row leaves to its timeline
  */
 /** @typedef {(action: TimelineAction) => unknown} Act */
 /** @typedef {ReturnType<typeof describeRow>} Row */
@@ -76,8 +80,8 @@ export const isEditable = (m) =>
  *   isNew: boolean,
  *   inThread?: number,
  *   several?: boolean,
- * }} around isNew: the line "New messages" stands above m.
- *   inThread: the root, if the timeline shows a thread. several: m stands for a run of erased messages
+ * }} around the message's context. isNew puts the "New messages" divider above m. inThread is the root if the timeline
+ *   shows a thread. several means that m represents a run of erased messages
  */
 export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThread = 0, several }) {
   const { conversation, seq, index, author, name, date, body, program } = m;
@@ -115,7 +119,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     absent: !body && whyNoText(m, several),
     files: filesOf(m),
     call: callLinkIn(body),
-    // a warning, or its end. Elsewhere it is an imported message without an author
+    // An authorless message in #parley is a server warning or its resolution. Elsewhere it is an imported message.
     fromServers: !author && c.name === '#parley',
     isFromParley,
     follows: author > 0 && !program && continues && !isNew && !refers && !pinnedBy,
@@ -197,9 +201,9 @@ function actionsFor(c, m, inThread, isPinned) {
 
 /**
  * @param {Row} row
- * @param {string} id of the message's element
+ * @param {string} id the ID of the message's element
  * @param {Act} act
- * @param {Element} [item] the row as it was drawn before
+ * @param {Element} [item] the row's previous element, to update in place
  */
 export const renderRow = (row, id, act, item = el('li')) =>
   redraw(item, (keep) => [
@@ -223,7 +227,7 @@ function drawMessage(message, row, act) {
   };
   for (const [name, isOn] of Object.entries(classes)) message.classList.toggle(name, !notice && Boolean(isOn));
   message.dataset.seq = `${row.seq}`;
-  // a topic is somebody's text
+  // A notice has no actions, except that one with user-written text, such as a topic, can be reported or removed.
   const actions = row.actions.filter(
     (action) => !notice || (/^(set|renamed) /.test(body) && /report|remove/.test(action)),
   );
@@ -265,11 +269,14 @@ function renderSaid(keep, row, id, act) {
   ];
 }
 
-/** renderReminder is a place that parts/later fills, and keeps up to date. @param {Row} row */
+/**
+ * renderReminder returns a placeholder that parts/later fills and keeps up to date.
+ * @param {Row} row
+ */
 function renderReminder({ conversation, seq, index, body }) {
   const node = el('div.at-reminder');
   Object.assign(node.dataset, { at: `${conversation}/${seq}`, index, lead: body.split(':')[0] });
-  // if this fails, the part fills it when it starts
+  // If loading fails, parts/later fills the placeholder when it eventually starts.
   scheduling().then(
     (loaded) => loaded.drawAtMessage(node),
     () => {},
@@ -299,8 +306,12 @@ function renderAuthor(row) {
 }
 
 /**
- * renderContent is a message's text, the messages that it links to, and its files.
- * @param {Keep} keep @param {Row | Message} m @param {Linked[]} linked @param {string} id @param {Act} act
+ * renderContent renders a message's text, its linked messages and its attachments.
+ * @param {Keep} keep
+ * @param {Row | Message} m
+ * @param {Linked[]} linked
+ * @param {string} id
+ * @param {Act} act
  * @returns {Part}
  */
 function renderContent(keep, m, linked, id, act) {
@@ -343,9 +354,10 @@ const drawLinked = (card, { m, place, isForward, linked }, id, act) =>
   });
 
 /**
- * renderFolded judges by the text, because measuring each row would take a layout.
+ * renderFolded collapses a long message and adds a "Show more" button. It estimates the height from the text, because
+ * measuring each row would force a layout.
  * @param {HTMLElement} body
- * @param {number} index of its message
+ * @param {number} index the message's log index
  * @param {string} id
  * @param {Act} act
  */
@@ -366,7 +378,7 @@ function renderFolded(body, index, id, act) {
     if (folds) toggle.scrollIntoView({ block: 'nearest' });
     else act('unfold');
   };
-  // Tab has reached a link
+  // Expand the text when the keyboard focus reaches a link inside it.
   body.addEventListener('focusin', () => body.matches('.folded:has(:focus-visible)') && toggle.click());
   draw();
   return [body, el('div.fold', toggle)];
@@ -377,8 +389,8 @@ const setStops = (message, tabIndex) =>
   message.querySelectorAll('.roving, a[href]').forEach((node) => Object.assign(node, { tabIndex }));
 
 /**
- * rovingArticle lets Tab reach a message's links and controls only while it is selected.
- * Otherwise a busy room would have hundreds of stops.
+ * rovingArticle creates a message element with a roving tabindex: its links and controls are tab stops only while it
+ * has the focus. A busy room would otherwise have hundreds of tab stops.
  * @param {string} id
  */
 function rovingArticle(id) {
@@ -413,7 +425,10 @@ function renderReplies({ replies, thread }) {
   );
 }
 
-/** renderNotice gives a topic its own direction. @param {string} body */
+/**
+ * renderNotice renders a system notice. A topic in it gets its own text direction.
+ * @param {string} body
+ */
 function renderNotice(body) {
   const [, words, topic] = body.match(/^(set the topic: )(.*)$/s) ?? [];
   return topic ? [words, directed(el('bdi', renderLine(topic)))] : el('bdi', body);
@@ -431,7 +446,7 @@ function renderQuote({ quote, refers }) {
 }
 
 /**
- * renderOrigin says who wrote a message of a search or a list, where, and when.
+ * renderOrigin renders the author, conversation and time of a message in search results or a list.
  * @param {Received.Hit} hit
  * @param {Received.Message} m
  */

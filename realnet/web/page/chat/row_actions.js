@@ -1,5 +1,5 @@
-// What the user can do with a message. A mouse and the keys get a bar with the usual actions, and a menu with all.
-// A finger gets that menu as a sheet, as a bar would cover the text.
+// The actions on a message. With a mouse or keyboard, a toolbar shows the common actions and a menu shows all of them.
+// On a touch screen the menu opens as a bottom sheet, because a toolbar would cover the text.
 
 /** @import { Act, Row } from './row.js' */
 import { supports } from '../lib/capabilities.js';
@@ -57,10 +57,11 @@ export const ACTIONS = {
 
 /** @typedef {keyof typeof ACTIONS} Action */
 
-const forFingers = matchMedia('(max-width: 700px), (pointer: coarse)'); // as in activity.css
-let hadKeyboard = false; // when the pointer went down
+const forFingers = matchMedia('(max-width: 700px), (pointer: coarse)'); // matches activity.css
+let hadKeyboard = false; // whether the on-screen keyboard was open at the last pointerdown
 
-// No browser tells of an on-screen keyboard, and a field keeps the focus when the user puts it away.
+// hasKeyboard infers from the viewport height whether the on-screen keyboard is open. No browser reports this, and a
+// field keeps the focus when the keyboard is dismissed.
 const hasKeyboard = () =>
   document.activeElement?.localName === 'textarea' &&
   isTouchScreen() &&
@@ -82,7 +83,7 @@ function perform(row, action, act) {
 }
 
 /**
- * takeBack asks first.
+ * takeBack asks for confirmation and then deletes the user's own message.
  * @param {{conversation: number, seq: number, index: number}} m
  * @param {() => unknown} [agreed]
  */
@@ -99,7 +100,8 @@ export const takeBack = (m, agreed) =>
   );
 
 /**
- * The browser cannot return the focus from a dialog: the bar is hidden by then, and the row may be a new one.
+ * refocusOnClose calls refocus if the focus is lost when the dialog closes. The browser can't restore it, because the
+ * toolbar is hidden by then and the row may have been re-rendered.
  * @param {() => void} refocus
  */
 export function refocusOnClose(refocus) {
@@ -125,7 +127,11 @@ async function pickReaction(row) {
 const renderEmoji = (emoji) =>
   isCustom(emoji) ? asCustom(el('bdi.name', emoji), emoji.slice(1, -1)) : el('span.emoji', emoji);
 
-/** toggle is a button that gives a reaction, or takes it away. @param {Row} row @param {string} emoji */
+/**
+ * toggle creates a button that adds or removes the user's reaction.
+ * @param {Row} row
+ * @param {string} emoji
+ */
 function toggle(row, emoji) {
   const mine = row.reactions.some((r) => r.mine && emojiKey(r.emoji) === emojiKey(emoji));
   return el(
@@ -147,7 +153,10 @@ const iconButton = (action, run) =>
     title: ACTIONS[action].label,
   });
 
-/** @param {Row} row @param {string} id of the message's element */
+/**
+ * @param {Row} row
+ * @param {string} id the ID of the message's element
+ */
 export function renderReactions(row, id) {
   const mayReact = row.actions.includes('react') && !row.notice;
   return (
@@ -173,14 +182,21 @@ export function renderReactions(row, id) {
   );
 }
 
-/** inBar chooses one way to react, one to answer, and one more action. @param {Action[]} actions @returns {Action[]} */
+/**
+ * inBar selects the toolbar's actions: react, one kind of reply and one other, plus "more" if any remain.
+ * @param {Action[]} actions
+ * @returns {Action[]}
+ */
 function inBar(actions) {
   const first = (/** @type {Action[]} */ ...wanted) => wanted.filter((action) => actions.includes(action)).slice(0, 1);
   const usual = [...first('react'), ...first('thread', 'reply'), ...first('edit', 'copyLink')];
   return usual.length < actions.length ? [...usual, 'more'] : usual;
 }
 
-/** @type {WeakMap<Element, {row: Row, bar: HTMLElement}>} by message, as it was drawn last */
+/**
+ * Each message element's toolbar and most recently rendered row.
+ * @type {WeakMap<Element, {row: Row, bar: HTMLElement}>}
+ */
 const offers = new WeakMap();
 
 /** @param {{row: Row, bar: HTMLElement}} offer @param {Act} act */
@@ -195,7 +211,7 @@ const drawBar = (offer, act) =>
   ]);
 
 /**
- * offerActions gives a message's bar, which is drawn only when it is first needed.
+ * offerActions returns a message's toolbar, which is rendered lazily on first hover or focus.
  * @param {HTMLElement} message
  * @param {Row} row
  * @param {Act} act
@@ -210,7 +226,7 @@ export function offerActions(message, row, act) {
   message.onpointerdown = () => {
     hadKeyboard = hasKeyboard();
   };
-  // the tap that puts a keyboard away does nothing else
+  // A tap opens the action sheet, unless it only dismisses the on-screen keyboard.
   message.onclick = (event) => {
     const isControl = /** @type {Element} */ (event.target).closest('a[href], button, .avatar');
     if (forFingers.matches && !isControl && !hadKeyboard && !`${getSelection()}` && offer.row.actions.length > 0)
@@ -275,7 +291,7 @@ export function moveInSheet(event) {
   items.at(to)?.focus();
 }
 
-// A tap beside a sheet closes it.
+// A tap outside the sheet closes it.
 theDialog().addEventListener('click', ({ target, clientX: x, clientY: y }) => {
   const { left, right, top, bottom } = theDialog().getBoundingClientRect();
   if (target === theDialog() && theDialog().querySelector('.sheet') && (x < left || x > right || y < top || y > bottom))

@@ -1,5 +1,5 @@
-// The geometry of a timeline: which of its messages are on the screen, and how they stay there while rows
-// and sizes change.
+// Manages a timeline's scroll position: it finds the visible messages and keeps them in place while rows and sizes
+// change.
 
 /** @import { Place } from './places.js' */
 import { el, theDialog } from '../lib/dom.js';
@@ -9,17 +9,18 @@ import { isPresent } from './presence.js';
 import { rootOf } from './span.js';
 import { View } from './view.js';
 
-const LEGIBLE_PX = 70; // a name and two lines
+const LEGIBLE_PX = 70; // the height of a name and two lines of text
 
 let scrollers = 0;
 
 export class Scroller {
   element = el('section.scroller', { tabIndex: 0 });
-  view = new View(); // the timeline replaces it
+  view = new View(); // replaced by the timeline
   #number = ++scrollers;
-  idPrefix = this.#number > 1 ? `m${this.#number}-` : 'm'; // another timeline may show the same messages
+  // Element IDs are prefixed, because another timeline may show the same messages.
+  idPrefix = this.#number > 1 ? `m${this.#number}-` : 'm';
   isFlicked = watchFlicks(this.element);
-  #size = { width: 0, height: 0 }; // when it was last laid out
+  #size = { width: 0, height: 0 }; // the size at the last layout
   #restPx = 0;
 
   /** @param {Element[]} children */
@@ -28,10 +29,10 @@ export class Scroller {
     if (scrollers === 1) this.element.id = 'scroller';
   }
 
-  // isInSight is false while a thread or the phone's list covers the messages.
+  // isInSight returns false while a thread or the phone's sidebar covers the messages.
   isInSight = () => this.element.clientHeight > 0 && getComputedStyle(this.element).visibility === 'visible';
 
-  // isLooking is false while nobody is there, another window has the focus, or something covers the messages.
+  // isLooking returns false while the user is away, another window has the focus or something covers the messages.
   isLooking = () => isPresent() && !document.hidden && document.hasFocus() && !theDialog().open && this.isInSight();
 
   below = () => this.element.scrollHeight - this.element.scrollTop - this.element.clientHeight;
@@ -39,7 +40,10 @@ export class Scroller {
   /** @param {number | undefined} seq */
   nodeOf = (seq) => document.getElementById(this.idPrefix + seq);
 
-  /** bottomOf is how far a message's lower edge is from the top of the list. @param {number} seq */
+  /**
+   * bottomOf returns the distance from the top of the list to a message's bottom edge.
+   * @param {number} seq
+   */
   bottomOf(seq) {
     const node = this.nodeOf(seq);
     return node && node.getBoundingClientRect().bottom - this.element.getBoundingClientRect().top;
@@ -52,7 +56,7 @@ export class Scroller {
     );
   }
 
-  // lastLegible leaves out a message of which only the upper edge is on the screen.
+  // lastLegible returns the last visible message, ignoring one that has only its top edge on screen.
   lastLegible() {
     const m = this.lastVisible();
     const box = this.nodeOf(m?.seq)?.getBoundingClientRect();
@@ -66,7 +70,10 @@ export class Scroller {
     return this.view.span.messages.findLast(({ seq }) => seq < m.seq);
   }
 
-  /** firstBelow gives the first message that reaches further than px from the top of the list. @param {number} px */
+  /**
+   * firstBelow returns the first message whose bottom edge is more than px below the top of the list.
+   * @param {number} px
+   */
   firstBelow(px) {
     const { messages } = this.view.span;
     let [low, high] = [0, messages.length - 1];
@@ -78,7 +85,7 @@ export class Scroller {
     return messages.at(low);
   }
 
-  /** @returns {Place | null} the first message that is on the screen */
+  /** @returns {Place | null} the position of the first visible message */
   currentPlace() {
     const m = this.firstBelow(0);
     return m ? { seq: m.seq, time: m.time, bottomPx: this.bottomOf(m.seq) ?? 0 } : null;
@@ -89,7 +96,11 @@ export class Scroller {
     this.#scrollBy((this.bottomOf(seq) ?? bottomPx) - bottomPx);
   }
 
-  /** A browser scrolls by whole pixels. The rest is kept, so that it does not add up. @param {number} px */
+  /**
+   * scrollBy scrolls by px. Browsers scroll by whole pixels, so it saves the remainder to keep rounding errors from
+   * accumulating.
+   * @param {number} px
+   */
   #scrollBy(px) {
     const top = this.element.scrollTop + px;
     this.element.scrollTop = top;
@@ -111,12 +122,16 @@ export class Scroller {
     return clientHeight > 0 && clientHeight === this.#size.height && clientWidth === this.#size.width;
   }
 
-  // Only the user's scrolling up leaves the end. A new size scrolls too, and its event comes before resized is called.
+  // hasLeftEnd reports whether the user has scrolled up from the end. It ignores scrolling caused by a resize, whose
+  // scroll event fires before resized is called.
   #hasLeftEnd = () => this.isLaidOut() && this.below() >= 30 && this.element.scrollTop < this.view.endTop;
 
-  /** keepStill keeps what the user is reading where it is, while change replaces rows. @param {() => void} change */
+  /**
+   * keepStill keeps the visible messages in the same screen position while change replaces rows.
+   * @param {() => void} change
+   */
   keepStill(change) {
-    if (this.#hasLeftEnd()) this.view.atEnd = false; // the event of that scrolling is still to come
+    if (this.#hasLeftEnd()) this.view.atEnd = false; // the scroll event hasn't fired yet
     const anchor = this.lastVisible();
     const position = () => this.nodeOf(anchor?.seq)?.getBoundingClientRect().bottom ?? NaN;
     const before = position();
@@ -126,16 +141,19 @@ export class Scroller {
     else if (moved) this.#scrollBy(moved + this.#restPx);
   }
 
-  /** scrolled notes where the user is now. @param {boolean} hasEnd the view has the last message */
+  /**
+   * scrolled records the current scroll position.
+   * @param {boolean} hasEnd whether the view contains the conversation's last message
+   */
   scrolled(hasEnd) {
     if (this.below() < 30 && hasEnd) this.#reachedEnd();
     else if (this.#hasLeftEnd()) this.view.atEnd = false;
     this.view.place = this.currentPlace();
   }
 
-  // resized keeps the end in sight when a draft, a pending text, a banner or a keyboard takes room, and the place when
-  // lines break anew.
-  // It says whether the list has just appeared.
+  // resized restores the scroll position after a resize. It stays at the end when a draft, pending message, banner or
+  // keyboard takes up space, and keeps the reading position when lines rewrap. It reports whether the list has just
+  // become visible.
   resized() {
     const { atEnd, place } = this.view;
     const was = this.#size;
@@ -147,9 +165,9 @@ export class Scroller {
   }
 
   /**
-   * keyPressed moves among the messages, and into their threads.
+   * keyPressed handles the arrow keys, which move between messages and open their threads.
    * @param {KeyboardEvent} event
-   * @param {number} root of the thread that is shown, or 0
+   * @param {number} root the root of the displayed thread, or 0
    */
   keyPressed(event, root) {
     const { key } = event;

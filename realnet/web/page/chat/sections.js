@@ -1,4 +1,4 @@
-// The account's sidebar sections (core/chat/sidebar.go). They arrive with its choices.
+// The account's sidebar sections (core/chat/sidebar.go). They are fetched together with the preferences in choices.js.
 
 import { supports } from '../lib/capabilities.js';
 import { emit, isRoom, state, store, stored } from '../lib/state.js';
@@ -9,7 +9,10 @@ import { refreshChoices, storedSections } from './choices.js';
 
 export const [STARRED, ROOMS, DIRECT] = [1, 2, 3];
 
-/** @type {Record<number, [list: string, title: string] | undefined>} list is the element's id in index.html */
+/**
+ * The built-in sections by ID. list is the element's ID in index.html.
+ * @type {Record<number, [list: string, title: string] | undefined>}
+ */
 const BUILT_IN = {
   [STARRED]: ['starred', 'Starred'],
   [ROOMS]: ['rooms', 'Rooms'],
@@ -18,16 +21,23 @@ const BUILT_IN = {
 /** @type {Section[]} */
 const DEFAULTS = [STARRED, ROOMS, DIRECT].map((id) => ({ id, name: '', collapsed: false, conversations: [] }));
 
-/** @type {Map<number, {collapsed: boolean}>} this tab's changes that the cluster has not confirmed yet */
+/**
+ * This tab's optimistic changes, which the cluster hasn't confirmed yet.
+ * @type {Map<number, {collapsed: boolean}>}
+ */
 const toggling = new Map();
 
 /** @param {number} id */
 export const sectionListID = (id) => BUILT_IN[id]?.[0] ?? `section${id}`;
 
-/** Below feature level 11, the browser stores which built-in sections are collapsed. @param {number} id */
+/**
+ * localKey returns the storage key of a built-in section's collapsed state, which the browser stores below feature
+ * level 11.
+ * @param {number} id
+ */
 const localKey = (id) => `folded ${sectionListID(id)}`;
 
-/** @returns {Section[]} from top to bottom */
+/** @returns {Section[]} the sections from top to bottom */
 export const allSections = () =>
   (storedSections().length > 0 ? storedSections() : DEFAULTS).map((section) => ({
     ...section,
@@ -38,21 +48,28 @@ export const allSections = () =>
 /** @param {{name: string}} c */
 export const defaultSectionOf = (c) => (isRoom(c) ? ROOMS : DIRECT);
 
-/** sectionFinder returns a function that gives the id of the section in which a conversation is listed. */
+/** sectionFinder returns a function that maps a conversation to the ID of its section. */
 export function sectionFinder() {
   const moved = new Map(storedSections().flatMap(({ id, conversations }) => conversations.map((c) => [c, id])));
   return (/** @type {import('./signs.js').Sign} */ { c, starred }) =>
     starred ? STARRED : (moved.get(c.id) ?? defaultSectionOf(c));
 }
 
-/** changeSidebar returns when the sidebar shows the change. @param {Sent.ChangeSidebar} change */
+/**
+ * changeSidebar sends a change and waits until the sidebar reflects it.
+ * @param {Sent.ChangeSidebar} change
+ */
 export async function changeSidebar(change, send = run) {
-  // After a restore, the ids may mean something else.
+  // aboutMessage guards against a restore, after which the IDs may refer to something else.
   await send({ changeSidebar: change }, null, aboutMessage(state));
   await refreshChoices();
 }
 
-/** setCollapsed takes effect immediately, even without a connection. @param {number} id @param {boolean} collapsed */
+/**
+ * setCollapsed collapses or expands a section. The change is shown immediately, even while offline.
+ * @param {number} id
+ * @param {boolean} collapsed
+ */
 export async function setCollapsed(id, collapsed) {
   const wish = { collapsed };
   store(localKey(id), collapsed && !supports('sections') ? '1' : '');

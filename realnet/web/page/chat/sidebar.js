@@ -1,5 +1,5 @@
-// Draws the unread indicators: the sidebar with its sections, the title, the tab's icon, and the line that leads into
-// threads.
+// Renders the unread indicators: the sidebar and its sections, the document title, the favicon, and the links to
+// threads above the composer.
 
 /** @import { Section } from './sections.js' */
 /** @import { Sign } from './signs.js' */
@@ -27,16 +27,22 @@ const PENCIL = 'M3 17l1-4 9-9 3 3-9 9zM11 6l3 3';
 const CLOCK = 'M10 2.5a7.5 7.5 0 1 0 .01 0M10 6v4l3 2';
 const list = $('lists');
 const tabIcon = /** @type {HTMLLinkElement} */ ($('tab-icon'));
-/** @type {Record<string, Promise<string> | string>} the address of the icon with each mark */
+/**
+ * The favicon's URL for each kind of badge.
+ * @type {Record<string, Promise<string> | string>}
+ */
 const icons = { '': tabIcon.href };
-/** @type {Sign[]} in the order of the list, with those that it leaves out */
+/**
+ * All conversations in sidebar order, including hidden ones.
+ * @type {Sign[]}
+ */
 let ordered = [];
 
 /** @param {number} n */
 const short = (n) => (n > 999 ? '999+' : `${n}`);
 
 /**
- * describe has all that a row shows.
+ * describe returns the view model of a sidebar row.
  * @param {Omit<Partial<Sign>, 'c'> & {c: Partial<Sign['c']> & {name: string}}} sign
  */
 function describe({ c, open, muted, waits, added, unread = 0, mentions = 0, personal, drafts: begun = [] }) {
@@ -134,7 +140,8 @@ function renderItem(c) {
 }
 
 /**
- * renderHeading returns a section's heading and its list. Those of the built-in sections are in index.html.
+ * renderHeading returns a section's heading and list elements. index.html already contains those of the built-in
+ * sections.
  * @param {Section} section
  */
 function renderHeading({ id, name, collapsed }) {
@@ -156,7 +163,10 @@ function renderHeading({ id, name, collapsed }) {
   return [heading, $(key)];
 }
 
-/** renderHint is for an empty section. @param {number} id */
+/**
+ * renderHint renders the placeholder of an empty section.
+ * @param {number} id
+ */
 function renderHint(id) {
   const adder = (/** @type {string} */ label, /** @type {string} */ control) =>
     el(
@@ -170,7 +180,7 @@ function renderHint(id) {
 }
 
 /**
- * renderSection keeps the open conversation in a collapsed section, and those that need attention.
+ * renderSection renders a section. A collapsed section still shows the open conversation and those that need attention.
  * @param {Section} section
  * @param {Item[]} items
  */
@@ -211,7 +221,7 @@ function renderList() {
     ),
   );
   if (refocus && !list.contains(document.activeElement)) refocus();
-  // The rows are one stop for Tab, and the arrow keys move among them.
+  // The list is a single tab stop, and the arrow keys move between its rows.
   const [stop, old] = [
     list.querySelector('a[aria-current]') ?? list.querySelector('a'),
     list.querySelector('a[tabindex="0"]'),
@@ -221,7 +231,11 @@ function renderList() {
   stop?.setAttribute('tabindex', '0');
 }
 
-/** @param {string} id of a button above the list @param {number} n @param {string} spoken */
+/**
+ * @param {string} id the ID of a button above the list
+ * @param {number} n
+ * @param {string} spoken
+ */
 function renderView(id, n, spoken) {
   $(id).className = n ? 'quiet unread waits personal' : 'quiet';
   reconcile(/** @type {Element} */ ($(id).lastElementChild), n ? [n] : [], String, () =>
@@ -235,7 +249,7 @@ async function drawIcon(mark) {
   const canvas = el('canvas', { width: 64, height: 64 });
   const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
   const logo = /** @type {HTMLImageElement} */ ($('logo'));
-  // the dot alone is a sign too
+  // If the logo fails to load, draw just the dot.
   await logo.decode().then(
     () => pen.drawImage(logo, 0, 0, 64, 64),
     () => {},
@@ -256,8 +270,9 @@ async function renderIcon(mark) {
 }
 
 /**
- * renderLeads shows where the signs of the open conversation come from, if that is a thread: its root may be far up.
- * It also leads to a text that has failed in another conversation, because a phone hides the list.
+ * renderLeads renders links to the open conversation's threads that have new replies, drafts or unsent replies, because
+ * their roots may be far up. It also links to a failed message in another conversation, because a phone hides the
+ * sidebar.
  * @param {Sign} [sign]
  */
 function renderLeads(sign) {
@@ -267,7 +282,7 @@ function renderLeads(sign) {
   const reply = replies.find((line) => line.code) ?? replies.at(0);
   const failedIn = ordered.find((s) => s.c.id !== sign?.c.id && pendingIn(s.c).some((line) => line.code))?.c;
   const failed = failedIn && pendingIn(failedIn).find((line) => line.code);
-  const edited = Number(failed?.command?.edit?.seq) || undefined; // a failed edit stands below that message
+  const edited = Number(failed?.command?.edit?.seq) || undefined; // a failed edit appears below the edited message
   /** @type {[number | undefined, string][]} */
   const leads = [
     [threads.at(0)?.root, `New replies in ${threads.length > 1 ? `${threads.length} threads` : 'a thread'}`],
@@ -286,7 +301,7 @@ function renderLeads(sign) {
 }
 
 function render() {
-  if (!list.isConnected) return; // signed out
+  if (!list.isConnected) return; // the user has signed out
   const sign = signs.conversations.get(state.open?.id ?? 0);
   const place = state.open ? titleOf(state.open) : location.hash === THREADS && 'Threads';
   renderList();
@@ -299,7 +314,7 @@ function render() {
   $('threads').ariaCurrent = place && !state.open ? 'page' : null;
   $('only-unread').ariaPressed = `${Boolean(choiceOf('only-unread'))}`;
   Object.assign($('star'), { hidden: !sign || !supports('choices'), ariaPressed: `${Boolean(sign?.starred)}` });
-  // On a phone, these buttons lead towards the list.
+  // On a phone, these buttons lead back to the sidebar, so they show its unread count.
   const { waits, personal } = signs.elsewhere;
   for (const node of [$('open-menu'), $('close-admin'), $('thread').querySelector('.close')]) {
     node?.classList.toggle('dot', waits);
@@ -309,8 +324,7 @@ function render() {
 }
 
 /**
- * goToUnread opens the next conversation or thread in which something waits.
- * The open conversation's threads come first.
+ * goToUnread opens the next conversation or thread with unread messages, starting with the open conversation's threads.
  * @param {number} step
  */
 export function goToUnread(step) {
@@ -334,7 +348,10 @@ list.onkeydown = (event) => {
   rows[to]?.focus();
 };
 
-/** showRowMenu is for a click on a row's button, or a right click on the row. @param {MouseEvent} event */
+/**
+ * showRowMenu opens a conversation's menu after a click on its row's menu button or a right click on the row.
+ * @param {MouseEvent} event
+ */
 async function showRowMenu(event) {
   const row = /** @type {Element} */ (event.target).closest(event.type === 'click' ? 'li > .more' : 'li:has(> .more)');
   if (!row) return;
@@ -344,7 +361,7 @@ async function showRowMenu(event) {
 }
 
 list.onclick = list.oncontextmenu = showRowMenu;
-// Tab reaches only the menu button of the focused row.
+// Only the focused row's menu button is a tab stop.
 for (const [type, tabIndex] of Object.entries({ focusin: '0', focusout: '-1' }))
   list.addEventListener(type, ({ target }) =>
     /** @type {Element} */ (target).closest('li')?.querySelector('.more')?.setAttribute('tabindex', tabIndex),

@@ -1,10 +1,11 @@
-// Keeps what matters in view when the sidebar is too long: DMs stick to its edges, and a button at each edge leads to
-// the other unread conversations beyond it.
+// Keeps important rows visible when the sidebar overflows. DMs stick to its top and bottom edges, and a button at each
+// edge scrolls to other unread conversations that are out of view.
 
 import { $, fill } from '../lib/dom.js';
 
 const RECENT = 3; // DMs that stay in view below a long list of rooms, even if they are read
-// Unread DMs can take the first share of the list's height. Read DMs stick only while the total stays within the second.
+// The share of the sidebar's height that sticky unread DMs may take, and the smaller total up to which read DMs also
+// stick.
 const [URGENT_SHARE, RECENT_SHARE] = [0.6, 0.4];
 
 const list = $('lists');
@@ -32,9 +33,14 @@ function stick() {
   const below = find('.docked');
   const above = below.filter((node) => urgent.includes(node));
   const covered = $('above').hidden ? 0 : $('above').offsetHeight + 8;
-  /** @type {(nodes: HTMLElement[], node: Node, side: number) => number} the height of the nodes on one side */
+  /**
+   * beside returns the total height of the nodes on one side of node.
+   * @type {(nodes: HTMLElement[], node: Node, side: number) => number}
+   */
   const beside = (nodes, node, side) => heightOf(nodes.filter((other) => node.compareDocumentPosition(other) === side));
-  /** @param {Node} node gets the distances from the edges within which other things cover it */
+  /**
+   * @param {Node} node margins returns the heights of the sticky rows that can cover node at the top and bottom edges.
+   */
   const margins = (node) => ({
     top: beside(above, node, Node.DOCUMENT_POSITION_PRECEDING),
     bottom: beside(below, node, Node.DOCUMENT_POSITION_FOLLOWING),
@@ -51,11 +57,14 @@ function render() {
   frame = 0;
   const margins = stick();
   const { top, bottom } = list.getBoundingClientRect();
-  /** @type {Record<string, HTMLElement[]>} the nearest first */
+  /**
+   * The unread rows that are out of view at each edge, nearest first.
+   * @type {Record<string, HTMLElement[]>}
+   */
   const beyond = { above: [], below: [] };
   for (const row of find(':not(.docked) > .waits')) {
     const [box, margin] = [row.getBoundingClientRect(), margins(row)];
-    // that button covers a row
+    // Once the top button is shown, it covers one more row.
     if (box.top + box.height / 4 < top + margin.top + (beyond.above.length > 0 ? box.height : 0))
       beyond.above.unshift(row);
     if (box.bottom - box.height / 4 > bottom - margin.bottom) beyond.below.push(row);
@@ -71,7 +80,7 @@ function render() {
       stick();
     }
     $(edge).classList.toggle('primary', personal.length > 0);
-    // It leads first to what is meant for the user.
+    // Prefer a row with a mention or DM.
     $(edge).onclick = () => {
       const row = personal[0] ?? rows[0];
       row.scrollIntoView({ block: 'center' });

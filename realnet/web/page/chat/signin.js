@@ -1,4 +1,4 @@
-// Signing up and signing in with a password. The other ways are in parts/signin.
+// Sign-up and password sign-in. The other authentication methods are in parts/signin.
 
 /** @import { Child, Values } from '../lib/dom.js' */
 import { $, button, checkbox, el, errorLine, field, fill, form, inputOf, showError, textFields } from '../lib/dom.js';
@@ -12,22 +12,26 @@ import { isAccountName, propose, signupNames } from './people_signup.js';
 import { dateAndTime } from './text.js';
 
 /**
+ * Flow is the state and callbacks of one sign-in, which may span several screens ("cards").
  * @typedef {object} Flow what surrounds a sign-in, however many cards it takes
- * @property {() => unknown} back shows the first card
+ * @property {() => unknown} back shows the first screen
  * @property {(reply: Received.Reply, call: Sent.Call) => unknown} done
- * @property {(error: Refusal, call: Sent.Call) => unknown} [refused] is called in place of throwing
- * @property {() => Promise<unknown>} [again] gets a new proof, where a refusal has spent the last
- * @property {(proposal: string) => unknown} [askForName] for a new account that the provider admits
- * @property {boolean} [inDoubt] an attempt got no answer, and may have been applied. openDevice sets it
+ * @property {(error: Refusal, call: Sent.Call) => unknown} [refused] handles an error, which is otherwise thrown
+ * @property {() => Promise<unknown>} [again] obtains a new proof, for methods whose proof a rejected attempt uses up
+ * @property {(proposal: string) => unknown} [askForName] asks for the name of a new account that the identity provider
+ *   has approved
+ * @property {boolean} [inDoubt] set by openDevice if an attempt got no response and may have been applied
  */
 
-// In localStorage: when this device last gave more than a plain password, or confirmed its owner. Empty: never.
+// PROVED is the localStorage key for the time when this device last authenticated with more than a password, or
+// reauthenticated. The value is empty if it never has.
 export const PROVED = 'proved';
-// In localStorage: not empty if this device has signed in with a recovery code, until its owner dismisses the reminder.
+// RECOVERED is the localStorage key that is set after a sign-in with a recovery code, until the user dismisses the
+// reminder.
 export const RECOVERED = 'recovered';
 const NEEDS_MORE = ['E_CODE_NEEDED', 'E_FACTOR_NEEDED', 'E_COMPANY_SIGN_IN', 'E_LINK_NEEDED'];
 
-// deviceLabel is what the account's other devices are told of this one.
+// deviceLabel returns the name under which this device is listed, such as "Firefox on Linux".
 export function deviceLabel() {
   /** @param {string[]} names */
   const find = (names) => names.find((name) => navigator.userAgent.includes(name));
@@ -38,13 +42,16 @@ export function deviceLabel() {
   );
 }
 
-// refreshPolicy is for a page that may have been open since before a setting was changed.
+// refreshPolicy refetches the cluster's policy, which may have changed since the tab was opened.
 export async function refreshPolicy() {
   const session = await request('GET', '/api/session').catch(() => null);
   if (session) state.hello.policy = session.hello.policy;
 }
 
-/** newPasswordField names the least length. @param {string} name */
+/**
+ * newPasswordField creates a field for a new password, with a hint that states the minimum length.
+ * @param {string} name
+ */
 export function newPasswordField(name, more = '', label = 'New password') {
   const rule = () => [
     state.hello.policy.minPassword > 1 && `At least ${state.hello.policy.minPassword} characters. `,
@@ -63,7 +70,8 @@ function wholeCode(text) {
 }
 
 /**
- * openPersonalInvite leaves the form for a new account, as such an invite is for one that exists.
+ * openPersonalInvite leaves the sign-up form if a personal invite is pasted, because such an invite is for an existing
+ * account.
  * @param {Event} event
  */
 function openPersonalInvite(event) {
@@ -94,8 +102,9 @@ export function showCard(title, text, ...content) {
 }
 
 /**
- * renderUnsent shows the texts only on request, as somebody else may be at the screen by now.
- * An account that has ended cannot come back for them.
+ * renderUnsent renders the notice about unsent messages. Their texts are shown only on request, because someone else
+ * may now be at the screen. They must be viewable here, because a user whose account is gone can't sign in to recover
+ * them.
  * @param {Line[]} unsent
  */
 function renderUnsent(unsent) {
@@ -119,7 +128,7 @@ function renderUnsent(unsent) {
 }
 
 /**
- * askToTakeOver is for an account that has no room for this device.
+ * askToTakeOver offers to sign out another device when the account has reached its device limit.
  * @param {Received.Reply} reply
  * @param {() => unknown} takeOver
  * @param {() => unknown} back
@@ -148,8 +157,11 @@ function askToTakeOver({ code, result }, takeOver, back) {
 }
 
 /**
- * openDevice makes one attempt to sign in, by any way. It ends the flow, shows its next card, or throws.
- * @param {Sent.Call} call @param {Flow} flow @returns {Promise<unknown>}
+ * openDevice makes one sign-in attempt, with any authentication method. It completes the flow, shows its next screen or
+ * throws.
+ * @param {Sent.Call} call
+ * @param {Flow} flow
+ * @returns {Promise<unknown>}
  */
 export async function openDevice(call, flow) {
   const { inDoubt } = flow;
@@ -173,7 +185,8 @@ export async function openDevice(call, flow) {
         return (
           flow.again?.() ??
           openDevice(call, flow).catch((error) => {
-            if (error.field === 'code') textFields(fill($('signin'), card))[0].select(); // it has expired meanwhile
+            // The code expired while the user was deciding.
+            if (error.field === 'code') textFields(fill($('signin'), card))[0].select();
             throw error;
           })
         );
@@ -191,7 +204,8 @@ export async function openDevice(call, flow) {
 }
 
 /**
- * signIn returns when the browser has a device. why and unsent are for a page that was signed out.
+ * signIn shows the sign-in screen and resolves once the browser has a session. After a forced sign-out, why is the
+ * reason and unsent contains the unsent messages.
  * @param {Line[]} unsent
  */
 export function signIn(why = '', unsent = []) {
@@ -314,7 +328,8 @@ export function signIn(why = '', unsent = []) {
     );
   }
 
-  if (policy.passkeys) signingIn().catch(() => {}); // Safari shows passkeys only soon after a click
+  // Preload the passkey code, because Safari shows the passkey prompt only shortly after a click.
+  if (policy.passkeys) signingIn().catch(() => {});
   showFirst(
     !policy.closedRegistration && Boolean(invite || !(why || lastName || policy.inviteOnly || policy.providerPage)),
   );

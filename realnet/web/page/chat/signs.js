@@ -1,30 +1,34 @@
-// signsOf decides all signs of what waits for the user: in the list, the title, the icons, Threads and Mentions.
+// signsOf computes all unread indicators ("signs"): those in the sidebar, the title, the icons, Threads and Mentions.
 //
-// The rule: whatever waits has a sign, and each sign leads to something that the user has not seen.
-// TestSignsFollowTheRule checks it.
+// The invariant is that everything unread has an indicator, and every indicator leads to something that the user hasn't
+// seen. TestSignsFollowTheRule checks it.
 
 /** @import { Alerts, Conversation } from './conversations.js' */
 /** @import { Mention, Unread } from './unread.js' */
 import { countsAll, markOf, streamKey } from './unread.js';
 
 /**
+ * A thread that the user follows.
  * @typedef {{conversation: number, root: number, read: number, unread: number, lastReply: number}} Followed
- *   a thread that the user follows
  */
 /**
+ * Facts contains the inputs of signsOf.
  * @typedef {object} Facts
  * @property {number} me
- * @property {Conversation[]} conversations of which the user is a member
- * @property {Map<string, Followed>} threads by streamKey
+ * @property {Conversation[]} conversations the conversations that the user is a member of
+ * @property {Map<string, Followed>} threads the followed threads, keyed by streamKey
  * @property {Unread} unread
- * @property {Set<number>} seen the positions of the replies that this tab has shown.
- *   A thread has no mark for those who do not follow it
+ * @property {Set<number>} seen the log indexes of the replies that this tab has displayed, needed because an unfollowed
+ *   thread has no read mark
  * @property {(id: number) => Alerts} alertsOf
  * @property {(key: string) => string} choiceOf
  * @property {{conversation: number, root: number}[]} drafts
- * @property {number} open the id of the conversation on the screen, or 0
+ * @property {number} open the ID of the open conversation, or 0
  */
-/** @typedef {ReturnType<typeof signOf>} Sign of one conversation */
+/**
+ * The unread indicators of one conversation.
+ * @typedef {ReturnType<typeof signOf>} Sign
+ */
 
 /** @template T @param {T[]} list @param {(item: T) => number | boolean} amount */
 export const sum = (list, amount) => list.reduce((total, item) => total + Number(amount(item)), 0);
@@ -51,9 +55,9 @@ export function signsOf(facts) {
     threads: sum(all, (s) => s.threads.length),
     mentions: sum(all, (s) => s.mentions),
     title: total ? `(${total}${mentions ? `, @${mentions}` : ''}) ` : '',
-    badge, // the number on the icon of the installed page
+    badge, // the badge count on the installed app's icon
     icon: badge ? 'personal' : total || loud.some((s) => s.added) ? 'unread' : '',
-    // for the button that opens the list on a phone
+    // The indicator on the button that opens the sidebar on a phone.
     elsewhere: {
       waits: others.some((s) => s.waits) || all.some((s) => s.threads.length > 0),
       personal: sum(others, (s) => (s.muted ? s.mentions : s.personal)),
@@ -62,7 +66,7 @@ export function signsOf(facts) {
 }
 
 /**
- * isNewMention says whether the user has yet to see a mention in c.
+ * isNewMention reports whether the user has yet to see a mention in c.
  * @param {Mention} m
  * @param {Conversation} c
  * @param {Pick<Facts, 'threads' | 'seen'>} facts
@@ -74,7 +78,8 @@ export function isNewMention(m, c, { threads, seen }) {
 }
 
 /**
- * countIn counts each message once, though a reply may be a mention too, and stand in the conversation.
+ * countIn counts a conversation's unread messages. It counts each message once, even though a reply may also be a
+ * mention and also appear in the conversation.
  * @param {Conversation} c
  * @param {Followed[]} withNews
  * @param {boolean} all
@@ -95,7 +100,7 @@ function countIn(c, withNews, all, facts) {
     .filter((t) => t.n);
   const inBoth = threads.flatMap((t) => t.waiting.filter((m) => m.inBoth));
   const inThreadsOnly = sum(threads, (t) => t.n) - inBoth.length;
-  const replies = inThreadsOnly + (all ? 0 : inBoth.length); // that messages does not count
+  const replies = inThreadsOnly + (all ? 0 : inBoth.length); // the replies that messages doesn't already count
   const messages = all ? facts.unread.count(c, 0, markOf(c)).n : 0;
   const personal =
     mentionsOutside + unfollowed.length + inThreadsOnly + sum(inBoth, ({ seq }) => !listed.some((m) => m.seq === seq));
@@ -106,12 +111,16 @@ function countIn(c, withNews, all, facts) {
     personal,
     mentions: mentionsOutside + fresh.length,
     total: Math.max(all ? messages + replies + unfollowed.length : 0, personal),
-    // where the first of them is: 0 is the conversation itself
+    // The thread that contains the first unread message, or 0 for the conversation itself.
     root: messages || mentionsOutside ? 0 : (fresh.at(-1)?.replyTo ?? threads.at(0)?.root ?? 0),
   };
 }
 
-/** @param {Conversation} c @param {Followed[]} withNews its threads @param {Facts} facts */
+/**
+ * @param {Conversation} c
+ * @param {Followed[]} withNews the conversation's followed threads that have unread replies
+ * @param {Facts} facts
+ */
 function signOf(c, withNews, facts) {
   const { choiceOf } = facts;
   const alerts = facts.alertsOf(c.id);
@@ -122,9 +131,10 @@ function signOf(c, withNews, facts) {
     countsAll(alerts),
     facts,
   );
-  const showsReplies = !isRoom && !muted; // a room leaves them to Threads
+  const showsReplies = !isRoom && !muted; // a room's replies are counted under Threads instead
   const unread = messages + (showsReplies ? replies : 0);
-  const wasOpened = c.read <= parseInt(choiceOf(`opened:${c.id}`)) + 1; // c.added allows for a notice after the join
+  // The + 1 allows for a notice that follows the join, as c.added does.
+  const wasOpened = c.read <= parseInt(choiceOf(`opened:${c.id}`)) + 1;
   const added = Boolean(c.added) && !muted && !c.archived && !wasOpened;
   const waits = unread + mentions > 0 || added;
   const drafts = facts.drafts.filter((d) => d.conversation === c.id && (d.root || !open)).map((d) => d.root);
@@ -140,7 +150,7 @@ function signOf(c, withNews, facts) {
     drafts,
     total,
     root,
-    // what notifies, unless c is muted
+    // The number of messages that trigger notifications, unless c is muted.
     personal: (alerts || (isRoom ? 'mentions' : 'all')) === 'all' ? total : personal,
     threads: threads.map((t) => ({ root: t.root, n: t.n, inList: showsReplies || t.mentioned })),
     starred: Boolean(choiceOf(`star:${c.id}`)),

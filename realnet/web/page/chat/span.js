@@ -1,6 +1,6 @@
-// A span is what the page knows of a range of numbers in a conversation. A room leaves out the replies in threads, and
-// a thread has nothing else. So the numbers of its messages have gaps, and only from and to tell whether anything is
-// missing.
+// A span contains the loaded messages for a range of sequence numbers in a conversation. A conversation's timeline
+// omits thread replies, and a thread's contains nothing else. The messages' sequence numbers therefore have gaps, and
+// only from and to show whether any message is missing.
 
 /** @import { Conversation, Message } from './conversations.js' */
 import { supports } from '../lib/capabilities.js';
@@ -10,20 +10,24 @@ import { threadMessages } from './conversations.js';
 
 /**
  * @typedef {object} Span
- * @property {Message[]} messages all that are shown of the numbers from…to, in order
+ * @property {Message[]} messages all displayed messages with sequence numbers in [from, to], in order
  * @property {number} from
  * @property {number} to
- * @property {Message} [root] of a thread, if the user may read it. It is among messages only if from reaches back to it
+ * @property {Message} [root] the thread's root message, if the user may read it. It is also in messages only if the
+ *   range includes it
  */
 /** @typedef {{after?: number, before?: number, latest?: boolean, limit: number}} Range */
 
-export const WINDOW = 300; // the most messages that a span holds
+export const WINDOW = 300; // the maximum number of messages in a span
 
-/** rootOf gives the number of the message in whose thread m is a reply, or 0. @param {Received.Message} m */
+/**
+ * rootOf returns the root of the thread that m is a reply in, or 0.
+ * @param {Received.Message} m
+ */
 export const rootOf = (m) => (m.placement === 'PLACEMENT_THREAD' || m.placement === 'PLACEMENT_BOTH' ? m.replyTo : 0);
 
 /**
- * isShownIn says whether m belongs to the thread of root, or with root 0 to the conversation itself.
+ * isShownIn reports whether m appears in the thread at root, or in the conversation itself if root is 0.
  * @param {number} root
  * @param {Message} m
  */
@@ -31,7 +35,7 @@ export const isShownIn = (root, m) =>
   root ? m.seq === root || rootOf(m) === root : m.placement !== 'PLACEMENT_THREAD';
 
 /**
- * firstOf is the lowest number that the user can see in a conversation, or in a thread.
+ * firstOf returns the lowest sequence number that the user can see in a conversation or thread.
  * @param {Conversation} c
  * @param {number} root
  */
@@ -49,13 +53,18 @@ export const spanQuery = (conversation, root, range) => ({
 export async function fetchSpan(c, root, range) {
   const knowsThreads = supports('threads');
   const { thread } = await ask(spanQuery(c.id, root, range));
-  if (knowsThreads !== supports('threads')) return fetchSpan(c, root, range); // a server of another version has answered
+  // Retry if a server of another version responded, because the query was built for the previous one.
+  if (knowsThreads !== supports('threads')) return fetchSpan(c, root, range);
   return spanIn(thread, c, root, range);
 }
 
 /**
- * spanIn reads the answer to spanQuery.
- * @param {Received.Thread} thread @param {Conversation} c @param {number} root @param {Range} range @returns {Span}
+ * spanIn converts the response to spanQuery into a span.
+ * @param {Received.Thread} thread
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {Range} range
+ * @returns {Span}
  */
 export function spanIn(thread, c, root, range) {
   const all = threadMessages(thread);
@@ -71,7 +80,13 @@ export function spanIn(thread, c, root, range) {
 /** @param {Span} span @param {number} seq */
 export const covers = (span, seq) => span.from <= seq && seq <= span.to;
 
-/** within cuts a span down. @param {Span} span @param {number} from @param {number} to @returns {Span} */
+/**
+ * within returns the part of a span that lies in [from, to].
+ * @param {Span} span
+ * @param {number} from
+ * @param {number} to
+ * @returns {Span}
+ */
 export function within(span, from, to) {
   [from, to] = [Math.max(from, span.from), Math.min(to, span.to)];
   return {
@@ -83,8 +98,8 @@ export function within(span, from, to) {
 }
 
 /**
- * join adds a page that touches or overlaps the span. Any other would leave a gap.
- * Of too many messages, the far end goes.
+ * join merges a page into a span if they touch or overlap, and ignores a page that would leave a gap. If the result
+ * exceeds WINDOW, messages are dropped from the end opposite the page.
  * @param {Span} span
  * @param {Span} page
  * @returns {Span}
@@ -107,7 +122,8 @@ export function join(span, page) {
 }
 
 /**
- * spanOf is what a pushed message tells a conversation, or its thread root.
+ * spanOf returns the span that a pushed message adds to a conversation, or to its thread at root. The span has no
+ * messages if m doesn't appear there.
  * @param {number} root
  * @param {Message} m
  * @returns {Span}

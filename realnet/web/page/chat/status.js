@@ -1,11 +1,14 @@
-// A person's status, beside the name. Its elements keep themselves up to date.
+// Renders a user's status next to their name. The elements update automatically.
 
 import { el, fill } from '../lib/dom.js';
 import { leadingEmoji } from './lone_emoji.js';
 import { onPeople, personOf } from './people.js';
 import { renderPlain } from './text.js';
 
-/** statusOf is empty while the person has none. @param {string} name */
+/**
+ * statusOf returns an element with a user's status, which is empty while the user has none.
+ * @param {string} name
+ */
 export const statusOf = (name) => follow(el('small.own-status'), name);
 
 /** statusEmojiOf shows only the status's emoji, with the text as its tooltip. @param {string} name */

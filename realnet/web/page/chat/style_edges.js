@@ -1,11 +1,12 @@
-// Where a mark may begin or end a style. internal/markup/style_edges.go explains the rules.
+// Decides where a delimiter such as * or _ may open or close a style. internal/markup/style_edges.go explains the
+// rules.
 
 export const UNSPACED_SCRIPT =
   /[\u0e00-\u109f\u1100-\u11ff\u1780-\u17ff\u3000-\u9fff\uac00-\ud7ff\uf900-\ufaff\uff00-\uffef\u{20000}-\u{3ffff}]/u;
 const WEEKDAY = /[月火水木金土日曜월화수목금토일]/;
 const ENDS_IN_PARTICLE = /(?:[啊呀哦喔哟啦呢吧嘛哈嗯ねよ요네]|好的|[你您]好|谢谢|謝謝|니다)$/;
 
-// Patterns with classes of Unicode stand in functions, because making them would delay the start of the page.
+// Patterns with Unicode property classes are inside functions, because compiling them eagerly would delay startup.
 const mayPrecede = (/** @type {string} */ text) => /(?:[\t\n ([{>"'*_~]|[^\0-\x7f\p{L}\p{M}\p{N}])$/u.test(text);
 const mayFollow = (/** @type {string} */ text) =>
   /^(?:$|[\t\n )\]}"'*_~.,;:!?-]|[^\0-\x7f\p{L}\p{M}\p{N}])/u.test(text);
@@ -35,7 +36,11 @@ function meansItself(before, mark, after) {
   );
 }
 
-/** @param {string} before begins with a newline @param {string} mark @param {string} after */
+/**
+ * @param {string} before the preceding text, which starts with a newline
+ * @param {string} mark
+ * @param {string} after
+ */
 export function opensStyle(before, mark, after) {
   const [outside, inside] = [lastIn(before), firstIn(after)];
   if (!/[^\t\n )\]},;./]/.test(inside) || /^(["'])\1/.test(outside + inside)) return false;

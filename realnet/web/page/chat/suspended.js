@@ -1,5 +1,4 @@
-// A conversation with somebody who is suspended, or has not claimed their imported account, says so above
-// the text field.
+// Shows a notice above the composer if a DM recipient is suspended or hasn't claimed their imported account.
 
 import { el, fill } from '../lib/dom.js';
 import { isGroup, isRoom } from '../lib/state.js';
@@ -7,7 +6,8 @@ import { labelOf, onPeople, othersIn, personOf } from './people.js';
 import { listed } from './text.js';
 
 /**
- * sentence names at most three people: more would push the text field behind a phone's keyboard.
+ * sentence builds a sentence about some users. It names at most three, because a longer notice would push the composer
+ * behind a phone's keyboard.
  * @param {string[]} names
  * @param {string} one
  * @param {string} many
@@ -37,7 +37,11 @@ function draw(place) {
   if (place.textContent !== text) fill(place, text && el('p', { role: 'status' }, text));
 }
 
-/** showSuspended keeps a place up to date. @param {HTMLElement} place @param {{name: string}} c */
+/**
+ * showSuspended renders the notice for c in place and keeps it up to date.
+ * @param {HTMLElement} place
+ * @param {{name: string}} c
+ */
 export function showSuspended(place, c) {
   place.dataset.readers = isRoom(c) ? '' : isGroup(c) ? othersIn(c).join() : c.name;
   draw(place);

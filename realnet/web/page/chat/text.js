@@ -1,4 +1,4 @@
-// How texts and times are shown.
+// Renders message text, and formats dates and times.
 
 /** @import { Block } from './blocks.js' */
 /** @import { Span } from './markup.js' */
@@ -14,13 +14,15 @@ import { labelOf, nameOf } from './people.js';
 
 export { fold } from '../lib/fold.js';
 
-const MAX_ELEMENTS = 2000; // of one text; 20,000 take a browser a second
+// The element limit for one message. Rendering 20,000 elements takes a browser about a second.
+const MAX_ELEMENTS = 2000;
 const CLOCK_MS = 3000;
 
 /**
- * linesOf gives a forward words in the place of its address.
+ * linesOf parses a text into blocks, replacing the URL of each forward with the label "Forwarded message".
  * @param {string} text
- * @param {string[]} shown the places of the forwards to leave out, because their messages stand below the text
+ * @param {string[]} shown the URL fragments of the forwards to omit, because their messages are displayed below the
+ *   text
  */
 const linesOf = (text, shown = []) =>
   blocksOf(text).flatMap((line) => {
@@ -31,9 +33,10 @@ const linesOf = (text, shown = []) =>
   });
 
 /**
- * renderText uses neither dir=auto nor normalize(): with thousands of children they take a browser quadratic time.
+ * renderText renders a message's formatted text. It avoids dir=auto and normalize(), which take quadratic time with
+ * thousands of children.
  * @param {string} text
- * @param {string[]} [forwarded] as for linesOf
+ * @param {string[]} [forwarded] the forwards to omit, as for linesOf
  */
 export function renderText(text, forwarded) {
   const lines = linesOf(text, forwarded);
@@ -45,23 +48,26 @@ export function renderText(text, forwarded) {
   const body = el('div.body');
   /** @type {HTMLElement} */
   let parent = body;
-  let plain = ''; // not yet in parent
-  let gap = '\n'; // empty lines show only within a paragraph
+  let plain = ''; // buffered text that hasn't been appended to parent
+  let gap = '\n'; // pending newlines; blank lines are kept only within a paragraph
   const flush = () => {
     if (plain) parent.append(plain);
     plain = '';
   };
-  /** @type {string[]} of the last table's columns */
+  /**
+   * The column alignments of the current table.
+   * @type {string[]}
+   */
   let aligns = [];
-  let dir = 'ltr'; // a line without letters has that of the line before
-  let turns = 0; // each takes an element
+  let dir = 'ltr'; // a line without letters inherits the previous direction
+  let turns = 0; // direction changes so far; each costs an element
   for (const line of lines) {
     const { kind, marker, spans } = line;
     const own = kind === 'code' ? 'ltr' : directionOf(proseOf(spans)) || dir;
     const hasTurned = own !== dir && turns < MAX_ELEMENTS;
     if (hasTurned) turns++;
     dir = own;
-    // keys can scroll it
+    // tabIndex lets the keyboard scroll the table.
     if (line.aligns) body.append(el('section.table', { tabIndex: 0 }, el('table', { dir })));
     if (kind === 'row')
       body.lastElementChild?.firstElementChild?.append(renderCells(line, (aligns = line.aligns ?? aligns)));
@@ -114,7 +120,10 @@ const renderCells = (row, aligns) =>
 const proseOf = (spans) =>
   spans.map((span) => (span.kind === 'text' || span.kind === 'label' ? span.text : '')).join('');
 
-/** @param {number} style of a span @param {Node | string} content */
+/**
+ * @param {number} style a span's style bits
+ * @param {Node | string} content
+ */
 export const inStyle = (style, content) =>
   /** @type {const} */ (['b', 'i', 's']).reduce((node, tag, i) => ((style >> i) & 1 ? el(tag, node) : node), content);
 
@@ -145,7 +154,10 @@ function emojiOf(typed) {
   return emojiNamed(name, Number(tone?.at(-1) ?? 0));
 }
 
-/** renderEmoji shows the name until the table has arrived. @param {string} typed */
+/**
+ * renderEmoji renders an emoji, and shows its name until the emoji table has loaded.
+ * @param {string} typed
+ */
 function renderEmoji(typed) {
   const node = el('span', typed);
   const [, name] = typed.split(':');
@@ -162,7 +174,7 @@ function renderEmoji(typed) {
 const plainSpan = (text) => ({ kind: 'text', text, target: '', style: 0 });
 
 /**
- * inOneLine gives the spans of all lines. A list keeps its numbers, which may be part of a sentence.
+ * inOneLine flattens blocks into one list of spans. List numbers are kept, because they may be part of a sentence.
  * @param {Block[]} lines
  */
 const inOneLine = (lines) =>
@@ -176,14 +188,19 @@ const inOneLine = (lines) =>
 /** @param {Span} span */
 const isPerson = ({ kind, text }) => kind === 'name' && text[0] === '@' && !isBroadcast(text.slice(1));
 
-/** renderLine shows a short text, such as a topic, with its styles and links. @param {string} text */
+/**
+ * renderLine renders a short text, such as a topic, with its styles and links.
+ * @param {string} text
+ */
 export const renderLine = (text = '') => inOneLine(blocksOf(text.replace(/\p{Bidi_C}/gu, ''))).map(styled);
 
 /**
- * renderPlain shows a message in one line, without links. Of the styles it keeps the strike, which changes the meaning.
+ * renderPlain renders a message on one line, without links. It drops all styles except strikethrough, which changes the
+ * meaning.
  * @param {string} text
- * @param {number} limit in characters. It cuts what is shown, so no mark loses its other half
- * @param {string} more stands behind a cut
+ * @param {number} limit the maximum length in characters. It applies after parsing, so truncation can't split a pair of
+ *   delimiters
+ * @param {string} more the suffix to append to truncated text
  */
 export const renderPlain = (text, limit = 200, more = '') =>
   directed(
@@ -205,10 +222,16 @@ export const renderPlain = (text, limit = 200, more = '') =>
     text.replaceAll('\n', ' '),
   );
 
-/** awaitEmoji waits a moment for the table of emoji, if a text needs it. @param {string} text */
+/**
+ * awaitEmoji waits up to 1.5 s for the emoji table if a text needs it.
+ * @param {string} text
+ */
 export const awaitEmoji = (text) => /:[a-z+-][\w+-]*:|:100:/.test(text) && Promise.race([loadEmoji(), sleep(1500)]);
 
-/** shownSpans have the characters that a reader sees: emoji, and people's display names. @param {string} text */
+/**
+ * shownSpans returns a text's spans as a reader sees them, with emoji and display names substituted.
+ * @param {string} text
+ */
 export const shownSpans = (text) =>
   inOneLine(linesOf(text)).map((span) => ({
     ...span,
@@ -217,7 +240,8 @@ export const shownSpans = (text) =>
   }));
 
 /**
- * plainText is for places that take only a string. Struck words keep their tildes, or they would read as meant.
+ * plainText returns a message as a plain string. Struck-through words keep their tildes, because they would otherwise
+ * read as intended text.
  * @param {string} text
  */
 export const plainText = (text) =>
@@ -226,8 +250,8 @@ export const plainText = (text) =>
     .join('');
 
 /**
- * isolateNames keeps @names, #rooms and addresses whole in a line that runs right to left.
- * Nor do they decide its direction.
+ * isolateNames wraps @names, #rooms and URLs in bidi isolates, so that they stay intact in right-to-left text and don't
+ * affect its direction.
  * @param {string} text
  */
 function isolateNames(text) {
@@ -239,14 +263,20 @@ function isolateNames(text) {
 /** @type {Intl.ListFormat | undefined} */
 let lists;
 
-/** listed is "ada, bob, and cy". @param {string[]} names */
+/**
+ * listed joins names into a list such as "ada, bob, and cy".
+ * @param {string[]} names
+ */
 export function listed(names) {
   if (names.length < 2) return names.join();
   lists ??= new Intl.ListFormat('en');
   return lists.format(names);
 }
 
-/** @type {Map<object, Intl.DateTimeFormat>} by their options. Each keeps the time zone in which it was made */
+/**
+ * Cached formatters by their options. Each one keeps the time zone in which it was created.
+ * @type {Map<object, Intl.DateTimeFormat>}
+ */
 const formats = new Map();
 
 /** @param {Intl.DateTimeFormatOptions} options @returns {(date?: number | Date) => string} */
@@ -261,31 +291,48 @@ export const dateAndTime = dateFormat({ dateStyle: 'medium', timeStyle: 'short' 
 export const day = dateFormat({ dateStyle: 'full' });
 export const shortDay = dateFormat({ dateStyle: 'medium' });
 
-/** dayKey is the same for all dates of one local day. @param {number} date */
+/**
+ * dayKey returns a key that is equal for all times on the same local day.
+ * @param {number} date
+ */
 export const dayKey = (date) => new Date(date).toDateString();
 
-/** nearDay is Today, Yesterday, or empty. A day need not have 24 hours. @param {number} date */
+/**
+ * nearDay returns "Today", "Yesterday" or an empty string. It uses calendar arithmetic, because a day may not have 24
+ * hours.
+ * @param {number} date
+ */
 function nearDay(date) {
   const now = new Date(Date.now());
   if (dayKey(date) === dayKey(now.getTime())) return 'Today';
   return dayKey(date) === dayKey(now.setDate(now.getDate() - 1)) ? 'Yesterday' : '';
 }
 
-/** dayTitle stands above the messages of a day. @param {number} date */
+/**
+ * dayTitle returns the heading shown above a day's messages.
+ * @param {number} date
+ */
 export const dayTitle = (date) => nearDay(date) || day(date);
 
-/** dayAndTime is dateAndTime for a label, not for a sentence. @param {number} date */
+/**
+ * dayAndTime is like dateAndTime, but uses "Today" and "Yesterday". It suits a label, not the middle of a sentence.
+ * @param {number} date
+ */
 export const dayAndTime = (date) => (nearDay(date) ? `${nearDay(date)}, ${clock(date)}` : dateAndTime(date));
 
-/** when is the time of a date that is today, and otherwise its day. @param {number} date */
+/**
+ * when returns the time of day for a date that is today, and otherwise the day.
+ * @param {number} date
+ */
 export const when = (date) => (nearDay(date) === 'Today' ? clock(date) : nearDay(date).toLowerCase() || shortDay(date));
 
 /** @type {WeakMap<Element, () => string>} */
 const timeTexts = new WeakMap();
 
 /**
- * timeOf makes an element that follows the time zone and the calendar.
- * @param {number} date @param {(date: number) => string} format
+ * timeOf creates a time element that updates when the time zone or the current day changes.
+ * @param {number} date
+ * @param {(date: number) => string} format
  */
 export function timeOf(date, format) {
   const node = el('time', format(date));
@@ -295,7 +342,7 @@ export function timeOf(date, format) {
 
 let today = dayKey(Date.now());
 
-// No event tells that the computer has moved to another time zone, or that a day has begun.
+// checkClock polls for a change of time zone or day, because the browser has no event for either.
 function checkClock() {
   const [oldest] = formats.values();
   if (!oldest || document.hidden) return;
@@ -313,6 +360,6 @@ setInterval(checkClock, CLOCK_MS);
 addEventListener('focus', checkClock);
 document.addEventListener('visibilitychange', checkClock);
 
-// The first use of Intl takes a slow phone over 100 ms, and patterns are compiled at their first use.
-// Both fit into the wait for the first answers.
+// Warm up Intl and the regular expressions while waiting for the first responses. The first use of Intl takes over 100
+// ms on a slow phone, and patterns are compiled on first use.
 on('returning', () => setTimeout(() => renderText(dateAndTime(0) + clock(0) + day(0))));

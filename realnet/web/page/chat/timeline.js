@@ -1,5 +1,5 @@
-// The messages of a conversation, or of one of its threads.
-// A timeline holds a span of them, and moves it as the user scrolls.
+// Displays the messages of a conversation or thread. A timeline holds a sliding window of messages (a span), which
+// moves as the user scrolls.
 
 /** @import { EventPush, IsErased } from '../lib/state.js' */
 /** @import { Conversation, Message } from './conversations.js' */
@@ -37,10 +37,11 @@ import { dayTitle, plainText, timeOf } from './text.js';
 import { describeBeginning, describeRows } from './timeline_rows.js';
 import { PAGE, PHONE_PAGE, STEP, View, rangesAround } from './view.js';
 
-const DAY_PX = 8; // so much of a row is only its margin
-const AHEAD_PX = 2000; // more is fetched when an end of the span is so near
+const DAY_PX = 8; // the height of a row's margin, which doesn't count as visible
+// More messages are fetched when the user scrolls within this distance of either end of the span.
+const AHEAD_PX = 2000;
 
-// A Timeline lives as long as the page. Its owner puts element into the document, and calls show for each conversation.
+// A Timeline lives as long as the tab. Its owner adds element to the document and calls show for each conversation.
 export class Timeline {
   #beginning = el('div.beginning');
   #list = el('ol.messages');
@@ -51,16 +52,16 @@ export class Timeline {
   element = el('div.timeline', this.#day, this.#scroller.element, this.#latest);
 
   /**
+   * The timeline's composer, which the Composer constructor sets.
    * @type {{compose(kind: 'reply' | 'edit', m: Message): void, focus(): void, offerFocus(): boolean} | null}
-   *   where the user writes; a Composer sets it
    */
   composer = null;
   onrender = () => {};
 
   #conversation = NO_CONVERSATION;
-  #root = 0; // the number of the message whose thread it shows; 0: it shows the conversation itself
-  #mark = { read: 0, unread: 0 }; // as it was at the last change
-  #visit = ''; // the entry of the tab's history that shows the conversation
+  #root = 0; // the root of the displayed thread, or 0 for the conversation itself
+  #mark = { read: 0, unread: 0 }; // the read mark as of its last change
+  #visit = ''; // the ID of the history entry that shows the conversation
   #changeTimer = 0;
   #willRender = false;
   #linked = new LinkedMessages(() => this.#renderSoon());
@@ -75,7 +76,7 @@ export class Timeline {
     on('reconnected', () => this.#refresh());
     on('erased', (isErased, accounts) => accounts && this.#blank(isErased));
     on('offline', () => this.#openFromCache());
-    on('opened', () => this.#cameBack()); // a thread may have covered it
+    on('opened', () => this.#cameBack()); // a thread may have been covering the timeline
     onActivity((id, seq) => id === this.#conversation.id && this.#activityChanged(seq));
     onPeople(() => this.#renderSoon());
     on('upgraded', () => this.#renderSoon());
@@ -92,7 +93,7 @@ export class Timeline {
     });
     for (const node of [this.#scroller.element, this.#list, this.#pending.element]) observer.observe(node);
     document.addEventListener('visibilitychange', () => (document.hidden ? this.#keepPlace() : this.#cameBack()));
-    document.addEventListener('close', () => this.#cameBack(), { capture: true }); // of a dialog
+    document.addEventListener('close', () => this.#cameBack(), { capture: true }); // a dialog has closed
     addEventListener('focus', () => this.#cameBack());
     onReturn(() => this.#cameBack());
     addEventListener('pagehide', () => this.#keepPlace());
@@ -100,20 +101,24 @@ export class Timeline {
   }
 
   /**
-   * show opens c, or the thread of its message root, at the message seq; Infinity is the end. Without seq it opens
-   * where the user stopped reading, or where new messages begin. A visit that the user comes back to opens where it was
+   * show opens c, or its thread at root, at message seq, where Infinity means the end. Without seq, it opens at the
+   * stored reading position or the first unread message. A history entry that the user returns to opens where it was
    * left.
    * @param {Conversation} c
    * @param {{root?: number, seq?: number, visit?: string}} where
    */
   show(c, { root = 0, seq, visit = '' } = {}) {
-    const again = visit === this.#visit; // a link to where the user is already
+    const again = visit === this.#visit; // the user followed a link to the current location
     this.#keepPlace();
     this.#visit = visit;
     return this.#open(c, seq, placeFor(c, root, seq, again ? '' : visit), root);
   }
 
-  /** @param {Conversation} c @param {number} [seq] @param {Place | null} [place] if it is given, seq does not count */
+  /**
+   * @param {Conversation} c
+   * @param {number} [seq]
+   * @param {Place | null} [place] the reading position to restore, which overrides seq
+   */
   async #open(c, seq, place, root = this.#root) {
     cache(this.#conversation, this.#root, this.#view.span, this.#view.place?.seq ?? Infinity);
     [this.#conversation, this.#root] = [c, root];
@@ -128,7 +133,7 @@ export class Timeline {
     this.#offerLatest();
     const known = cached(c, root);
     const wanted = this.#wanted();
-    // A message can stand at the top only with a screenful below it.
+    // The cache must also have a screenful after the target message, so that it can be scrolled to the top.
     const hasRest = known && (!seq || covers(known, Math.min(wanted + PHONE_PAGE, c.last)));
     if (c.gone || !c.id || (hasRest && covers(known, wanted === Infinity ? c.last : wanted))) {
       this.#present(known ?? emptySpan(c.first));
@@ -136,14 +141,15 @@ export class Timeline {
     }
     if (!state.online) this.#openFromCache();
     let span = v.opening && (await this.#fetchAround(wanted));
-    // a thread's mark comes with its page, and any mark may have moved while the page was offline
+    // The target may have changed: a thread's read mark arrives with its messages, and any mark may have moved while
+    // the app was offline.
     const hasMoved = v.waited && this.#wanted() !== wanted;
     if (span && this.#view === v && (hasMoved || this.#wanted() < Math.min(wanted, span.from)))
       span = await this.#fetchAround(this.#wanted());
     if (span && this.#view === v && v.opening) this.#present(span);
   }
 
-  // wanted is the number at which the view is to open.
+  // wanted returns the sequence number at which the view should open.
   #wanted() {
     const { seq, place } = this.#view.opening ?? {};
     const { read, unread } = this.#currentMark();
@@ -158,16 +164,16 @@ export class Timeline {
     return before && rest ? join(before, rest) : rest;
   }
 
-  // openFromCache shows what the page has, if a conversation is being opened and the connection is away.
+  // openFromCache shows cached messages if the app is offline while a conversation is opening.
   #openFromCache() {
     const c = this.#conversation;
     if (!this.#view.opening || !c.id) return;
     const wanted = this.#wanted();
     const known = offlineSpan(c, this.#root, wanted);
     const { seq, place } = this.#view.opening;
-    // the next server has the message that the user has asked for
+    // During a failover, wait for the next server instead of showing a span without the requested message.
     if ((place || Number.isFinite(seq)) && known && !covers(known, wanted) && !outage()) return;
-    // the mark must not pass unread messages that the tab lacks
+    // The read mark must not skip unread messages that aren't cached.
     if (known && known.from > wanted) this.#view.keepUnread = this.#currentMark().unread > known.messages.length;
     if (known || c.last < c.first) return this.#present(known ?? emptySpan(c.first));
     if (this.#view.waited) return;
@@ -179,7 +185,10 @@ export class Timeline {
     this.#showPending();
   }
 
-  /** present shows the first messages of a view. @param {Span} span */
+  /**
+   * present displays a view's first messages and sets its scroll position.
+   * @param {Span} span
+   */
   #present(span) {
     const v = this.#view;
     const { seq, place } = v.opening ?? {};
@@ -190,19 +199,22 @@ export class Timeline {
     v.span = span;
     this.#merge(span);
     if (place && this.held(place.seq)?.time === place.time) this.#scroller.goTo(place);
-    // after a restore, another message may have the number
+    // After a restore, the stored sequence number may refer to another message, so reopen without the position.
     else if (place && state.online) return void this.#open(this.#conversation);
     else this.#center(seq);
     v.place = this.#scroller.currentPlace();
     this.#scrolled();
   }
 
-  /** center goes to the message seq, or else to where new messages begin. @param {number} [seq] */
+  /**
+   * center scrolls to message seq, or else to the first unread message.
+   * @param {number} [seq]
+   */
   #center(seq) {
     const node = this.#scroller.nodeOf(seq);
     const center = seq ? node : this.#list.querySelector('.new');
     const dayLine = node?.parentElement?.querySelector('.line:not(.new)');
-    // at the top, so that the day in sight is this one
+    // Align a day's first message with the top, so that the date label shows this day.
     if (dayLine) dayLine.scrollIntoView();
     else if (center) center.scrollIntoView({ block: 'center' });
     else this.#scroller.followEnd();
@@ -230,30 +242,40 @@ export class Timeline {
     else this.#render();
   }
 
-  /** showHeading writes above the messages. @param {string} title @param {string} text */
+  /**
+   * showHeading shows a title and text above the messages.
+   * @param {string} title
+   * @param {string} text
+   */
   showHeading(title, text) {
     fill(this.#beginning, el('h2', title), el('p', text));
   }
 
-  // lastEditable is the user's last message. A span far from the end does not have it.
+  // lastEditable returns the user's last editable message. Delivered messages count only if the span reaches the end.
   lastEditable() {
     return this.#pending.lastEditable(this.#hasEnd() ? this.#view.span.messages.findLast(isEditable) : undefined);
   }
 
-  /** held gives a message that is in the list, or the root of its thread. @param {number} seq */
+  /**
+   * held returns a loaded message by sequence number, including the thread's root.
+   * @param {number} seq
+   */
   held(seq) {
     const v = this.#view;
     return v.span.messages.find((m) => m.seq === seq) ?? (v.span.root?.seq === seq ? v.newest(v.span.root) : undefined);
   }
 
-  /** select gives a message the focus, or else the list. @param {number} [seq] */
+  /**
+   * select focuses a message, or the list if the message isn't rendered.
+   * @param {number} [seq]
+   */
   select(seq) {
     (this.#scroller.nodeOf(seq) ?? this.#scroller.element).focus({ preventScroll: true });
   }
 
-  // selectLastInSight scrolls nothing, and says whether there is such a message.
+  // selectLastInSight focuses the last visible message without scrolling, and reports whether there is one.
   selectLastInSight() {
-    // the buttons of pending texts come first
+    // Visible pending messages take precedence, so that Shift+Tab reaches their buttons first.
     const m = (this.#pending.lines.length === 0 || this.#scroller.below() > 30) && this.#scroller.lastLegible();
     if (m) this.select(m.seq);
     return Boolean(m);
@@ -269,7 +291,8 @@ export class Timeline {
   #first = () => firstOf(this.#conversation, this.#root);
   #hasEnd = () => this.#view.span.to >= this.#conversation.last;
 
-  // currentMark counts only what this timeline shows. A thread has a mark for those who follow it.
+  // currentMark returns the read mark and unread count for the messages that this timeline shows. A thread has a read
+  // mark only if the user follows it.
   #currentMark() {
     const c = this.#conversation;
     const { read, unread } = this.#root
@@ -278,7 +301,8 @@ export class Timeline {
     return { read, unread };
   }
 
-  // isConnected waits for a connection, but only as long as the view is shown.
+  // isConnected waits for a connection while the current view is shown, and reports whether its messages can be
+  // fetched.
   async #isConnected() {
     const v = this.#view;
     const { id, gone } = this.#conversation;
@@ -289,7 +313,7 @@ export class Timeline {
   /** @param {Range} range */
   async #fetch(range) {
     const { id, gone } = this.#conversation;
-    // without await, the query leaves before the caller draws
+    // Avoid await when online, so that the query is sent before the caller renders.
     const mayAsk = (state.online && id && !gone) || (await this.#isConnected());
     return mayAsk ? fetchSpan(this.#conversation, this.#root, range) : null;
   }
@@ -306,7 +330,7 @@ export class Timeline {
     this.#render();
   }
 
-  // extend fetches what the user is about to see, and what is missing by the numbers.
+  // extend fetches more messages when the user is near an end of the span and more exist beyond it.
   async #extend() {
     const v = this.#view;
     if (!state.online) this.#extendFromCache();
@@ -317,21 +341,23 @@ export class Timeline {
     else if (from > this.#first() && this.#scroller.element.scrollTop < AHEAD_PX) range = { before: from };
     if (!range || !this.#scroller.element.clientHeight) return;
     v.loading = true;
-    while (range.before && this.#scroller.isFlicked()) await sleep(50); // rows above the screen need a new scrollTop
+    // Wait for momentum scrolling to stop, because inserting rows above the viewport requires setting scrollTop.
+    while (range.before && this.#scroller.isFlicked()) await sleep(50);
     const page =
       this.#view === v &&
       (await this.#fetch({ ...range, limit: range.before && isTouchScreen() ? PAGE : STEP }).finally(() => {
         v.loading = false;
       }));
     if (this.#view !== v || !page || page.to < page.from) return;
-    // a page that waited could miss an erasure
+    // If scrolling has resumed, discard the page and refetch, because a page that is held back could miss an erasure.
     if (range.before && this.#scroller.isFlicked()) return void this.#extend();
-    if (range.after !== undefined && page.messages.length > 5) v.atEnd = false; // they would scroll by unseen
+    // Stop following the end, because this many messages would scroll past unseen.
+    if (range.after !== undefined && page.messages.length > 5) v.atEnd = false;
     this.#merge(page);
     this.#extend();
   }
 
-  // extendFromCache adds what has arrived while the user was reading further up.
+  // extendFromCache appends cached messages that arrived while the user was reading further up.
   #extendFromCache() {
     const v = this.#view;
     const next = v.span.to + 1;
@@ -339,14 +365,15 @@ export class Timeline {
     const known = offlineSpan(this.#conversation, this.#root, next);
     if (!known || !covers(known, next)) return;
     const rest = known.messages.filter((m) => m.seq >= next);
-    if (rest.length > 5) v.atEnd = false; // they would scroll by unseen
+    // Stop following the end, because this many messages would scroll past unseen.
+    if (rest.length > 5) v.atEnd = false;
     this.#merge(within(known, next, rest[PAGE]?.seq ?? Infinity));
   }
 
-  // refresh fetches the span again: edits, reactions and replies may have been missed.
+  // refresh refetches the span, because edits, reactions and replies may have been missed.
   async #refresh() {
     const v = this.#view;
-    if (!state.online) return; // it runs again with the next connection
+    if (!state.online) return; // refresh runs again after the next reconnect
     v.quotes.clear();
     for (let after = v.span.from - 1; this.#view === v && after < v.span.to;) {
       const page = await this.#reread({ after, limit: PAGE });
@@ -354,7 +381,10 @@ export class Timeline {
     }
   }
 
-  /** reread replaces the messages that are held with those of a new page. @param {Range} range */
+  /**
+   * reread fetches a range and updates the messages in it that are already loaded.
+   * @param {Range} range
+   */
   async #reread(range) {
     const v = this.#view;
     const page = await this.#fetch(range);
@@ -364,7 +394,7 @@ export class Timeline {
 
   #render() {
     const [c, root, v] = [this.#conversation, this.#root, this.#view];
-    // a video would leave the full screen with its row
+    // Don't render during full-screen playback, because replacing a video's row would exit full screen.
     if (v.opening || this.#list.contains(document.fullscreenElement)) return;
     const rows = describeRows(c, root, v, (m) => ({ quoted: this.#quotedBy(m), linked: this.#linked.of(m.body) }));
     this.#scroller.keepStill(() => {
@@ -390,7 +420,7 @@ export class Timeline {
     this.#markRead();
   }
 
-  // showPending also works in a view that has no messages yet.
+  // showPending renders the unsent messages, even in a view that hasn't loaded any messages yet.
   #showPending() {
     const { opening, span } = this.#view;
     this.#pending.show(this.#conversation, this.#root, span.messages);
@@ -398,7 +428,7 @@ export class Timeline {
       this.#scroller.element.scrollTop = this.#scroller.element.scrollHeight;
   }
 
-  // renderSoon draws once for all the changes that one frame of the socket brings.
+  // renderSoon coalesces all changes from one socket frame into a single render.
   #renderSoon() {
     if (this.#willRender) return;
     this.#willRender = true;
@@ -419,7 +449,10 @@ export class Timeline {
     return quoted && v.newest(quoted);
   }
 
-  /** fetchQuoted also finds a message that this timeline leaves out. @param {number} seq */
+  /**
+   * fetchQuoted fetches a quoted message, even one that this timeline doesn't display.
+   * @param {number} seq
+   */
   async #fetchQuoted(seq) {
     const v = this.#view;
     v.quotes.set(seq, undefined);
@@ -436,13 +469,13 @@ export class Timeline {
     const m = this.held(seq);
     if (!m) return;
     if (action === 'markUnread') return this.#markUnread(m);
-    // the reader goes on where the text was cut
+    // Stop following the end, so that the user can keep reading where the text was cut off.
     if (action === 'unfold') this.#view.atEnd = false;
     else this.composer?.compose(action, m);
   }
 
-  // markRead moves the account's mark to what is on the screen.
-  // Each move is a log entry, so it waits for scrolling to go on.
+  // markRead advances the account's read mark to the messages on screen. It is debounced during scrolling, because each
+  // update is a log entry.
   async #markRead() {
     const v = this.#view;
     if (v.marking || !(this.#root || this.#conversation.unread)) return;
@@ -471,7 +504,7 @@ export class Timeline {
     return markUnread(m, this.#root);
   }
 
-  // showDay names the day of the first message in sight.
+  // showDay updates the date label to the day of the first visible message.
   #showDay() {
     const m = this.#scroller.firstBelow(DAY_PX);
     this.#day.hidden = !m;
@@ -531,19 +564,23 @@ export class Timeline {
     const was = this.#mark;
     const { read, unread } = (this.#mark = this.#currentMark());
     if (v.opening) return;
-    // marked on another device. Who unfollows a thread loses its mark too
+    // A mark that moved back means "mark unread" on another device. The exception is unfollowing a thread, which also
+    // resets its mark.
     if (read < was.read && (unread || !this.#root)) v.keepUnread = true;
     if (unread && !was.unread && (!this.#scroller.isLooking() || !v.atEnd || unread > 1 || v.keepUnread))
       v.readUpTo = read;
     if (unread > was.unread && !this.#scroller.isLooking()) v.missed = true;
   }
 
-  /** blank is for erased accounts, whose messages get no events. @param {IsErased} isErased */
+  /**
+   * blank removes the content of erased accounts' messages, for which the feed sends no events.
+   * @param {IsErased} isErased
+   */
   #blank(isErased) {
     const v = this.#view;
-    // an older answer may wait
+    // Reopen the view, because a response from before the erasure may be in flight.
     if (v.opening) return this.#conversation.id && this.#open(this.#conversation, v.opening.seq, v.opening.place);
-    v.blank(isErased); // until refresh has them
+    v.blank(isErased); // a placeholder until refresh has refetched them
     this.#merge(v.span);
     return this.#refresh();
   }
@@ -552,8 +589,10 @@ export class Timeline {
   #changed(c) {
     const v = this.#view;
     const was = this.#conversation;
-    const hasExpired = c.first > was.first && c.first === c.erased + 1; // the user goes on reading
-    // a private room was left or joined again, or shares its history
+    // Old messages were erased, which shouldn't move the user's reading position.
+    const hasExpired = c.first > was.first && c.first === c.erased + 1;
+    // Reopen if the visible history has changed: the user left or rejoined a private room, or it now shares its
+    // history.
     if (c.first !== was.first && !hasExpired) return this.#open(c);
     this.#conversation = c;
     if (hasExpired) {
@@ -563,7 +602,7 @@ export class Timeline {
     }
     this.#markChanged();
     if (this.#changeTimer) return;
-    // the feed usually brings the message first
+    // Wait briefly before fetching, because the feed usually delivers the new message first.
     this.#changeTimer = setTimeout(() => {
       this.#changeTimer = 0;
       if (!this.#view.loading) this.#renderSoon();
@@ -571,7 +610,8 @@ export class Timeline {
     }, 50);
   }
 
-  // Who comes back goes on where they stopped reading. If that is still on the screen, nothing moves under the pointer.
+  // cameBack runs when the user returns to the timeline, and scrolls back to the first unread message. If that message
+  // is still on screen, it doesn't scroll, so nothing moves under the pointer.
   #cameBack() {
     const v = this.#view;
     if (!this.#scroller.isLooking()) return this.#scrolled();
@@ -588,7 +628,7 @@ export class Timeline {
     else this.#scrolled();
   }
 
-  // A room that one has not joined sends no events, and no activity.
+  // poll refreshes a room that the user is previewing, because only members receive events and activity.
   #poll() {
     const c = this.#conversation;
     if (!c.id || c.member || c.gone || !state.online || document.hidden) return;

@@ -1,4 +1,4 @@
-// What a timeline shows of its view: the rows, and the heading above the first message.
+// Computes a timeline's view model: its rows, and the heading above the first message.
 
 /** @import { Conversation, Message } from './conversations.js' */
 /** @import { View } from './view.js' */
@@ -9,7 +9,8 @@ import { titleOf } from './people.js';
 import { describeRow, isMine } from './row.js';
 
 /**
- * describeRows has a text for the line between a thread's root and its replies.
+ * describeRows returns the view models of a timeline's rows. The divider between a thread's root and its replies is a
+ * string.
  * @param {Conversation} c
  * @param {number} root
  * @param {View} view
@@ -32,7 +33,7 @@ export function describeRows(c, root, { readUpTo, runs, span: { messages, from }
 }
 
 /**
- * describeBeginning says why nothing comes before the first message.
+ * describeBeginning returns the heading above the first message, which explains why there are no earlier messages.
  * @param {Conversation} c
  * @param {number} root
  * @returns {[title: string, text: string]}

@@ -1,4 +1,5 @@
-// Whom a writer means by @João, @田中さん or ＠aiko. It follows internal/markup/typed_names.go, which has the reasons.
+// Resolves typed mentions such as @João, @田中さん or ＠aiko to accounts. It mirrors internal/markup/typed_names.go, which
+// explains the rules.
 
 import { fold } from '../lib/fold.js';
 import { BROADCASTS, continuesWord, nameIn, placesOfAts } from './markup.js';
@@ -19,7 +20,11 @@ const UNSPACED_SCRIPTS = [
 /** @param {string} c */
 const scriptOf = (c) => (continuesWord(c) ? 0 : OTHER_SCRIPT + 1 + UNSPACED_SCRIPTS.findIndex((s) => s.test(c)));
 
-/** endsName is false inside a word of one script. @param {string} name @param {string} after */
+/**
+ * endsName reports whether name can end before the text after. It can't end inside a word in a single script.
+ * @param {string} name
+ * @param {string} after
+ */
 export function endsName(name, after) {
   const last = scriptOf([...name].findLast((c) => !/\p{M}/u.test(c)) ?? '');
   const next = after.match(/^[._-]*([\p{L}\p{M}\p{N}])/u)?.[1];
@@ -30,7 +35,10 @@ export function endsName(name, after) {
 /** @param {Called} p */
 const wholeNamesOf = (p) => [p.name, p.displayName, fold(p.displayName).replaceAll(' ', '')].map(fold);
 
-/** directoryOf gives a function that lists those who have a name, or a word in their name. @param {Called[]} people */
+/**
+ * directoryOf returns a lookup function that finds users by their whole name or by one word of their display name.
+ * @param {Called[]} people
+ */
 export function directoryOf(people) {
   /** @type {Map<string, Called[]>} */
   const index = new Map();
@@ -54,7 +62,11 @@ function longestName(rest, called) {
   return longest;
 }
 
-/** @param {string} rest what follows an @ @param {ReturnType<typeof directoryOf>} called @param {string[]} userGroups */
+/**
+ * @param {string} rest the text after an @
+ * @param {ReturnType<typeof directoryOf>} called
+ * @param {string[]} userGroups
+ */
 function readName(rest, called, userGroups) {
   /** @param {string} name @returns {Called | undefined} */
   const accountOf = (name) =>
@@ -83,11 +95,11 @@ function readName(rest, called, userGroups) {
 }
 
 /**
- * typedNames lists what looks like a mention.
+ * typedNames returns everything in a text that looks like a mention.
  * @param {string} text
  * @param {Called[]} people
- * @param {string} earlier the text before an edit, whose ＠ stay
- * @param {string[]} userGroups their names, in lower case
+ * @param {string} earlier the text before an edit. Names that it already had with a full-width ＠ are left alone
+ * @param {string[]} userGroups the names of the user groups, in lower case
  * @returns {TypedName[]}
  */
 export function typedNames(text, people, earlier = '', userGroups = []) {
@@ -101,7 +113,11 @@ export function typedNames(text, people, earlier = '', userGroups = []) {
   });
 }
 
-/** withAccount puts an account's name, if any, in the place of a typed one. @param {string} text @param {TypedName} name */
+/**
+ * withAccount replaces a typed name with the account name that it resolved to, if any.
+ * @param {string} text
+ * @param {TypedName} name
+ */
 export function withAccount(text, { start, typed, account }) {
   if (!account || typed === `@${account}`) return text;
   const after = text.slice(start + typed.length);

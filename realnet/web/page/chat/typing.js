@@ -1,4 +1,4 @@
-// Who is typing. That never enters the log and may be lost, so it does not go through the outbox.
+// Typing indicators. They never enter the log and may be lost, so they bypass the outbox.
 
 import { supports } from '../lib/capabilities.js';
 import { el, fill } from '../lib/dom.js';
@@ -7,11 +7,17 @@ import { call, send } from '../net/connection.js';
 import { pushedMessage } from './conversations.js';
 import { nameOf } from './people.js';
 
-const EVERY_MS = 3000; // replica.TypingEvery
+const EVERY_MS = 3000; // matches replica.TypingEvery
 
-/** @type {Map<HTMLElement, string>} the line under each composer, and the place that it writes to */
+/**
+ * Maps the indicator element under each composer to that composer's conversation and thread.
+ * @type {Map<HTMLElement, string>}
+ */
 const lines = new Map();
-/** @type {Map<string, {place: string, name: string, timer: number}>} by place and account */
+/**
+ * The users who are typing, keyed by conversation, thread and account.
+ * @type {Map<string, {place: string, name: string, timer: number}>}
+ */
 const typists = new Map();
 let told = { place: '', at: 0 };
 
@@ -39,8 +45,8 @@ on('composing', (line, c, root) => {
   tellScreen();
 });
 
-// The server sends typists only of the conversations in sight, and lets the reactions of others wait for
-// the next frame.
+// tellScreen tells the server which conversations are visible. The server sends typing indicators only for those, and
+// defers other conversations' reactions until the next frame.
 function tellScreen() {
   if (state.online)
     send({ screen: { conversations: document.hidden ? [] : [...lines.values()].map((place) => parseInt(place)) } });
@@ -66,6 +72,6 @@ on('typist', ({ conversation, root, uid, name }) => {
 on('push', (push) => {
   const m = push.event.kind === 'EVENT_KIND_MESSAGE' && pushedMessage(push);
   if (!m) return;
-  if (m.author === state.me.uid) told.place = ''; // the next text is announced at once
+  if (m.author === state.me.uid) told.place = ''; // announce typing of the next message immediately
   for (const root of [0, m.replyTo]) forget(`${placeOf(m.conversation, root)} ${m.author}`);
 });

@@ -1,46 +1,58 @@
-// What the page knows of unread messages beyond their number. Servers also count those that have lost their text, and
-// their count of mentions ignores the marks of threads. The feed tells most of the rest, and update asks for what is
-// missing.
+// Tracks individual unread messages in order to correct the servers' counts. Those counts include deleted messages, and
+// the mention count ignores thread read marks. The feed supplies most of the details, and update fetches the rest.
 
 /** @import { Facts } from './signs.js' */
 /** @import { ask as Ask } from '../net/connection.js' */
 
 /**
+ * An unread message from another user. inBoth means that it appears in both its thread and its conversation.
  * @typedef {{seq: number, hasText: boolean, inBoth: boolean}} Known
- *   a message of somebody else. inBoth: its thread and its conversation show it
  */
 /**
+ * The known unread messages of a conversation or thread. Sequence numbers in (from, to] have been fetched.
  * @typedef {{known: Map<number, Known>, from: number, to: number}} Stream
- *   a conversation or a thread. The numbers after from, up to to, were fetched
  */
-/** @typedef {{read: number, unread: number}} Mark as the servers have it */
+/**
+ * A read mark and unread count, as the servers report them.
+ * @typedef {{read: number, unread: number}} Mark
+ */
 /** @typedef {Pick<Received.Message, 'conversation' | 'seq' | 'index' | 'replyTo' | 'placement'>} Mention */
 
-// Up to so many unread messages are all fetched. Of more, the page only needs one that has a text.
+// Up to EXACT unread messages are all fetched. With more than that, the app only needs to find one that isn't deleted.
 export const EXACT = 50;
-const MAX_KNOWN = 1000; // of one stream
-const THREAD_COUNTS = 32; // servers count no more replies
+const MAX_KNOWN = 1000; // per conversation or thread
+const THREAD_COUNTS = 32; // the cap on a server's count of unread replies
 const MENTION_PAGES = 5;
 
 /** @param {number} conversation @param {number} root */
 export const streamKey = (conversation, root) => `${conversation}/${root}`;
 
 /**
- * markOf leaves out the replies that only threads show. A server of version 0.2 knows of none.
+ * markOf returns a conversation's read mark and unread count, excluding replies that appear only in threads. A 0.2
+ * server reports no such replies.
  * @param {Received.Summary} c
  * @returns {Mark}
  */
 export const markOf = (c) => ({ read: Math.max(c.read, c.first - 1), unread: c.unread - (c.unreadReplies || 0) });
 
-/** countsAll is false where only mentions count. @param {import('./conversations.js').Alerts} alerts */
+/**
+ * countsAll reports whether all messages count as unread at a notification level, and not just mentions.
+ * @param {import('./conversations.js').Alerts} alerts
+ */
 export const countsAll = (alerts) => !alerts || alerts === 'all';
 
 export class Unread {
-  /** @type {Map<string, Stream>} by streamKey */
+  /**
+   * The streams, keyed by streamKey.
+   * @type {Map<string, Stream>}
+   */
   #streams = new Map();
-  /** @type {Mention[]} the user's latest mentions, as long as any may wait in a thread */
+  /**
+   * The user's latest mentions, kept while any of them may be unread in a thread.
+   * @type {Mention[]}
+   */
   mentions = [];
-  #mentionsFor = ''; // the counts for which they were fetched
+  #mentionsFor = ''; // the counts at which mentions was fetched
 
   /** @param {number} conversation @param {number} root */
   #stream(conversation, root) {
@@ -52,7 +64,7 @@ export class Unread {
 
   /** @param {Stream} stream @param {Received.Message} m */
   #note({ known }, { seq, unsent, placement }) {
-    // m may be an older copy
+    // m may be a stale copy, so a message that is known to be deleted stays deleted.
     known.set(seq, {
       seq,
       hasText: !unsent && known.get(seq)?.hasText !== false,
@@ -60,7 +72,11 @@ export class Unread {
     });
   }
 
-  /** pushed takes a new or changed message from the feed. @param {Received.Message} m @param {number} me */
+  /**
+   * pushed records a new or changed message from the feed.
+   * @param {Received.Message} m
+   * @param {number} me
+   */
   pushed(m, me) {
     if (m.author === me) return;
     const roots =
@@ -72,7 +88,8 @@ export class Unread {
     }
   }
 
-  // forget is for a page that may have missed events. A text that is gone does not come back, so those stay known.
+  // forget discards the cached details when the app may have missed events. It keeps the deleted messages, because
+  // deletion is permanent.
   forget() {
     for (const [key, { known }] of this.#streams)
       this.#streams.set(key, { known: new Map([...known].filter(([, m]) => !m.hasText)), from: 0, to: 0 });
@@ -80,8 +97,8 @@ export class Unread {
   }
 
   /**
-   * count says how many messages wait behind a mark in c, or in its thread root.
-   * It lists those of them that the page knows.
+   * count returns the number of unread messages after a read mark in c, or in its thread at root. waiting lists the
+   * ones that are known individually.
    * @param {Received.Summary} c
    * @param {number} root
    * @param {Mark} mark
@@ -93,7 +110,8 @@ export class Unread {
   }
 
   /**
-   * update asks one question after the other, so that a page with many conversations does not crowd its server.
+   * update fetches the missing details. It sends one query at a time, so that a tab with many conversations doesn't
+   * overload its server.
    * @param {Facts} facts
    * @param {typeof Ask} ask
    */
@@ -124,17 +142,17 @@ export class Unread {
     if (mark.read < stream.from || mark.read > stream.to) stream.to = mark.read;
     stream.from = mark.read;
     const atMost = root && mark.unread >= THREAD_COUNTS ? Infinity : Math.min(mark.unread, MAX_KNOWN);
-    // forget replaces it
+    // Stop if forget has replaced the stream.
     while (stream.to < last && stream === this.#stream(c.id, root)) {
       const { known, waiting } = this.count(c, root, mark);
-      // the user's own replies are among those that servers count
+      // The count may be capped even when it is low, because the user's own replies count towards the servers' cap.
       const mayBeCapped = root && mark.unread > 0 && waiting.length === 0;
       if ((known >= atMost && !mayBeCapped) || (atMost > EXACT && waiting.length > 0)) return;
       const limit = mark.unread > EXACT && !known ? 1 : EXACT;
       const reply = await ask({
         history: { conversation: c.id, after: stream.to, limit, ...(root ? { root } : { withoutReplies: true }) },
       }).catch(() => null);
-      // after a refusal, the servers' count stands
+      // After an error, fall back to the servers' count.
       const page = reply?.thread.messages.filter((m) => m.seq > stream.to) ?? [];
       for (const m of page) if (m.author !== me) this.#note(stream, m);
       stream.to = (reply?.thread.more && page.at(-1)?.seq) || last;

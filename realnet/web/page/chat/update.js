@@ -1,29 +1,32 @@
-// Keeps the page's files for worker.js, and moves this tab to the version that its server has.
+// Caches the web app's files for worker.js, and updates this tab to the version that its server runs.
 //
-// During a rolling upgrade one address may answer with two versions.
-// A tab stays with its own while that is among the answers.
+// During a rolling upgrade, one address may serve two versions. A tab keeps its current version as long as any response
+// reports it.
 //
-// Each check costs a server a TLS handshake, so a tab checks rarely. A server gets a new version only by a restart,
-// which ends the tab's socket. The other servers may be upgraded later and unnoticed, so the checks go on after that,
-// with pauses that double.
+// Each check costs the server a TLS handshake, so checks are rare. A server changes version only by restarting, which
+// closes the tab's socket and triggers a check. The other servers may be upgraded later without the tab noticing, so
+// checks then continue with exponential backoff.
 
 import { firstScreen, on, sleep, state } from '../lib/state.js';
 import { unsentTexts } from '../net/sender.js';
 import './installed.js';
 
-// some private windows have none
+// Service workers are unavailable in some private windows.
 const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker);
-const fromServer = !workers?.controller; // how the page was loaded. A worker may claim the tab later
+// Whether the app was loaded from the server and not from the cache. A worker may claim the tab later.
+const fromServer = !workers?.controller;
 
-await Start.running; // until then start.js is in charge
+await Start.running; // start.js handles loading until then
 
 const WORKER = '/worker.js';
-const ANSWERS = 12; // in a row must name the other version
+const ANSWERS = 12; // consecutive responses that must report the other version
 const MIN_PAUSE_MS = 60000;
 const MAX_PAUSE_MS = 60 * 60000;
-const STALE_MS = 15 * 60000; // a tab that is shown or hidden checks if its last check is so old
-const RECHECK_MS = 10000; // while the server has another version
-// an earlier version must last this long: a proxy may just have chosen a server that is not upgraded yet
+// A visibility change triggers a check if the last one is older than this.
+const STALE_MS = 15 * 60000;
+const RECHECK_MS = 10000; // the check interval while the server has another version
+// A tab downgrades only after the earlier version has been served for this long, because a proxy may just have picked a
+// server that isn't upgraded yet.
 const GOING_BACK_MS = 5 * 60000;
 const IDLE_MS = 10000;
 
@@ -31,33 +34,36 @@ const IDLE_MS = 10000;
 const onlyTheWorker = { createScriptURL: () => WORKER };
 /** @type {typeof onlyTheWorker} */
 const policy = Reflect.get(window, 'trustedTypes')?.createPolicy('service-worker', onlyTheWorker) ?? onlyTheWorker;
-const expected = sessionStorage.getItem('updating'); // not null if this file has caused the load
-/** @type {{version: string, since: number} | null} the only version that the server has named since then */
+const expected = sessionStorage.getItem('updating'); // the target version if this module triggered the reload, or null
+/**
+ * The different version that the server has consistently reported, and since when.
+ * @type {{version: string, since: number} | null}
+ */
 let other = null;
 let lastInput = -Infinity;
-let checkedAt = 0; // by Date.now, which goes on while the device sleeps
+let checkedAt = 0; // from Date.now, which advances while the device sleeps
 let pauseMs = MIN_PAUSE_MS;
 let dueTimer = 0;
 let wake = () => {};
 
-/** @returns {string[]} the versions that tabs have left, and that of 0.2 */
+/** @returns {string[]} the versions that tabs have updated from, and the empty version of 0.2 */
 const earlierVersions = () => ['', ...(localStorage.getItem('earlier versions')?.split(' ') ?? [])];
 
 /** @param {Response | undefined} index */
 const versionOf = async (index) => (await index?.text())?.match(/data-version="(\w+)"/)?.[1];
 
-// keepWorker also fetches a worker of another version.
-// A browser looks for one only when a page loads, and may then reach an old server.
+// keepWorker registers the service worker and checks for a new version of it. A browser checks only on page load, when
+// it may reach a server that isn't upgraded yet.
 async function keepWorker() {
   const registration = await workers?.register(policy.createScriptURL(WORKER));
-  if (registration?.active) await registration.update().catch(() => {}); // the next check asks again
+  if (registration?.active) await registration.update().catch(() => {}); // retried at the next check
 }
 
 /**
- * keep makes a version the one that the next load gets.
- * index.html is written last, so a half-kept version is never used.
+ * keep caches a version's files, so that the next load uses that version. index.html is written last, so a partly
+ * cached version is never used.
  * @param {Page} page
- * @param {boolean} replace also if another version is kept
+ * @param {boolean} replace whether to replace a different cached version
  */
 async function keep(page, replace) {
   const cache = workers && (await caches.open(Start.CACHE).catch(() => null));
@@ -65,26 +71,29 @@ async function keep(page, replace) {
   const before = await versionOf(await cache.match('/', { ignoreVary: true }));
   if (before && before !== page.version && !replace) return;
   const kept = (await cache.keys()).map(({ url }) => new URL(url).pathname);
-  // Only administrators keep the administration. They need it most when the page's own server is down.
-  // page may be of another version, so '/admin' must match those files, and no others, in every version.
+  // Only administrators cache the administration UI, which they need most when the origin server is down. page may be
+  // from another version, so in every version '/admin' must match exactly those files.
   const missing = page.files.filter(({ url }) => !kept.includes(url) && (!url.includes('/admin') || state.me.admin));
   const responses = await Promise.all(missing.map((file) => Start.download(file)));
   try {
     await Promise.all(missing.map(({ url }, i) => cache.put(url, responses[i])));
-    await cache.put('/', page.response); // also for the same version: its content policy follows the server's settings
+    // Store index.html even for the same version, because its Content Security Policy depends on server settings.
+    await cache.put('/', page.response);
   } catch {
-    return caches.delete(Start.CACHE); // the disk is full; what is kept would hide the new version
+    // The disk is full. Clear the cache, because the old files would otherwise mask the new version.
+    return caches.delete(Start.CACHE);
   }
   if (before === page.version && kept.includes('/icon.svg')) return;
-  // a tab may be loading before
+  // Keep the previous version's files too, because another tab may still be loading them.
   const unused = kept.filter((path) => path.startsWith('/v/') && ![page.version, before].includes(path.split('/')[2]));
   await Promise.all(unused.map((path) => cache.delete(path, { ignoreVary: true })));
   // If this fails, the next check tries again.
   await cache.add(new Request('/icon.svg', { signal: AbortSignal.timeout(RECHECK_MS) })).catch(() => {});
 }
 
-// forget is for a server of 0.2, whose page would never replace the kept one. A proxy's own page looks the same, so a
-// worker that may have a subscription stays: that would end with it. Without kept files it passes every request on.
+// forget clears the cache for a 0.2 server, whose web app would never replace the cached one. A proxy's own page looks
+// the same, so a worker that may have a push subscription stays registered, because unregistering would cancel it. With
+// an empty cache, the worker passes every request through.
 async function forget() {
   if (!workers) return;
   await caches.delete(Start.CACHE);
@@ -92,8 +101,8 @@ async function forget() {
 }
 
 /**
- * check gives true if a reload will bring another version, and should.
- * @param {boolean} opened the user has just opened or reloaded the page, and so wants what the server has
+ * check compares versions and caches the server's files. It returns true if the tab should reload to switch versions.
+ * @param {boolean} opened whether the user has just opened or reloaded the app, and so expects the server's version
  */
 async function check(opened) {
   const versions = new Set();
@@ -117,10 +126,11 @@ async function check(opened) {
   return true;
 }
 
-// isQuiet says whether a reload would take nothing from the user.
-// Drafts and pending texts are stored, but an upload would begin again.
+// isQuiet reports whether the tab can reload without interrupting the user. Drafts and pending messages survive a
+// reload, but an upload would restart.
 function isQuiet() {
-  if (location.pathname === '/signin' && !location.search) return false; // the provider's answer is only in memory
+  // During an SSO callback, the identity provider's response exists only in memory.
+  if (location.pathname === '/signin' && !location.search) return false;
   const idleMs = performance.now() - lastInput;
   if (document.querySelector('#signin:not([hidden])')) return idleMs === Infinity;
   if (document.querySelector('dialog[open], .uploading')) return false;
@@ -129,7 +139,7 @@ function isQuiet() {
 }
 
 async function reloadIfQuiet() {
-  if (state.device) await unsentTexts(); // waits for a text that is on its way into the outbox
+  if (state.device) await unsentTexts(); // wait for any write to the outbox to finish
   if (!isQuiet() || !other) return;
   try {
     sessionStorage.setItem('updating', other.version);
@@ -147,7 +157,7 @@ async function reloadIfQuiet() {
   }
 }
 
-// The tabs of a server that fails all connect anew at once. They must not all check at once, too.
+// Add jitter, because all tabs of a failed server reconnect at once and must not all check at once too.
 const randomPauseMs = () => pauseMs * (0.5 + Math.random());
 
 function checkDue() {
@@ -162,7 +172,7 @@ function checkSoon() {
 
 async function follow() {
   if (!fromServer) await firstScreen;
-  // the reload has brought another version: no loop
+  // If the reload loaded an unexpected version, pause to avoid a reload loop.
   if (expected !== null && expected !== Start.version) await sleep(MIN_PAUSE_MS);
   for (let opened = expected === null; ; opened = false) {
     const woken = new Promise((resolve) => {
@@ -171,10 +181,11 @@ async function follow() {
     checkedAt = Date.now();
     pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
     try {
-      // One tab at a time: they share the cache, and two that take turns at a proxy could each hear one server only.
+      // Only one tab checks at a time. Tabs share the cache, and two that alternate at a round-robin proxy could each
+      // see only one server.
       if (await (navigator.locks?.request('update', () => check(opened)) ?? check(opened))) await reloadIfQuiet();
     } catch {
-      // The server is away, which the banner says.
+      // The server is unreachable, which the banner already shows.
     }
     await Promise.race([sleep(other ? RECHECK_MS : randomPauseMs()), woken]);
   }
@@ -190,7 +201,7 @@ for (const type of ['keydown', 'input', 'pointerdown', 'touchmove', 'wheel', 'co
   );
 }
 document.addEventListener('visibilitychange', () => (other || Date.now() - checkedAt > STALE_MS) && wake());
-on('offline', checkSoon); // the new version may refuse this tab's socket
+on('offline', checkSoon); // a new server version may reject this tab's socket
 on('online', checkSoon);
 on('upgraded', checkSoon);
 sessionStorage.removeItem('updating');

@@ -1,5 +1,5 @@
-// The user groups in memory. They are read after the first screen, and again when the feed tells of a change.
-// Their dialogs are in parts/directory/usergroup_dialogs.js.
+// Caches the user groups. They are fetched after the first screen, and again when the feed reports a change. Their
+// dialogs are in parts/directory/usergroup_dialogs.js.
 
 import { supports } from '../lib/capabilities.js';
 import { emit, firstScreen, on, state } from '../lib/state.js';
@@ -8,12 +8,18 @@ import { mentionedNames } from './markup.js';
 
 /** @typedef {Received.UserGroup} UserGroup */
 
-/** @type {Map<string, UserGroup>} by name, in lower case */
+/**
+ * The user groups by lower-case name.
+ * @type {Map<string, UserGroup>}
+ */
 const userGroups = new Map();
-/** @type {Map<number, number>} for a guest, the members of each conversation */
+/**
+ * The member count of each conversation, tracked only for a guest.
+ * @type {Map<number, number>}
+ */
 const sizes = new Map();
 let readsBegun = 0;
-let readTaken = 0; // the one of those whose answer the map has
+let readTaken = 0; // the number of the read whose result is in userGroups
 let isDue = false;
 let isReading = false;
 
@@ -22,7 +28,8 @@ export const userGroupOf = (name) => userGroups.get(name.toLowerCase());
 
 export const allUserGroups = () => [...userGroups.values()];
 
-// userGroupNames are in lower case, in which no name is taken for a person's.
+// userGroupNames returns the names in lower case, the form in which a typed name is never taken for a user's display
+// name.
 export const userGroupNames = () => [...userGroups.keys()];
 
 /** @param {string} text */
@@ -49,7 +56,8 @@ export async function readUserGroups(query = ask) {
   takeUserGroups(all);
 }
 
-// refresh leaves hidden pages out, because a change reaches all pages at once. After a failure, the next connection asks.
+// refresh refetches the user groups if they are stale. Hidden tabs wait, because a change reaches all tabs at once.
+// After a failure, the next connection retries.
 async function refresh() {
   await firstScreen;
   if (!isDue || isReading || document.hidden) return;
@@ -68,7 +76,7 @@ function readSoon() {
 on('online', readSoon);
 on('upgraded', readSoon);
 on('userGroupsChanged', readSoon);
-// A guest sees the user groups of the people in her rooms, so those change with her rooms.
+// A guest sees only the user groups of users in the same rooms, so refetch when a room's membership changes.
 on('changed', (c) => {
   const size = state.me.guest ? c.members : 0;
   if (size !== (sizes.get(c.id) ?? 0)) readSoon();

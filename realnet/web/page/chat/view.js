@@ -1,5 +1,5 @@
-// What a timeline knows of the messages that it shows, and which ones it asks for.
-// It gets a new View whenever its span jumps, and drops the answers for an earlier one.
+// A View is a timeline's state for one continuous range of messages. The timeline creates a new View whenever it jumps
+// to another range, and discards responses for earlier views.
 
 /** @import { IsErased } from '../lib/state.js' */
 /** @import { Message } from './conversations.js' */
@@ -9,30 +9,48 @@ import { activityOf } from './activity.js';
 import { emptySpan, within } from './span.js';
 
 export const PAGE = 50;
-export const PHONE_PAGE = 30; // fills a phone's screen, and arrives and is drawn sooner
-const BEFORE = 15; // of a page, so many messages stand before the one at which it opens
-export const STEP = 20; // messages fetched while scrolling: few, as they must be laid out within a frame
+export const PHONE_PAGE = 30; // fills a phone's screen, and loads and renders faster
+const BEFORE = 15; // messages fetched before the one at which a view opens
+// The page size while scrolling. It is small because the messages must be laid out within one frame.
+export const STEP = 20;
 
 export class View {
   span = emptySpan(0);
-  /** @type {Map<number, Message>} by number: the newest edit that was pushed; an answer on its way may be older */
+  /**
+   * The newest pushed edit of each message, by sequence number. A response that is in flight may be older.
+   * @type {Map<number, Message>}
+   */
   edits = new Map();
-  /** @type {Map<number, Message | undefined>} by number: messages outside the span that others reply to */
+  /**
+   * Quoted messages that are outside the span, by sequence number.
+   * @type {Map<number, Message | undefined>}
+   */
   quotes = new Map();
-  /** @type {Set<number>} the numbers of the messages that fold has left in place of several */
+  /**
+   * The sequence numbers of the messages that represent a run that fold has collapsed.
+   * @type {Set<number>}
+   */
   runs = new Set();
-  readUpTo = Infinity; // the line "New" stands behind it
-  /** @type {{seq?: number, place?: Place | null} | null} where the view is to open, until it has its first messages */
+  readUpTo = Infinity; // the "New messages" divider follows this sequence number
+  /**
+   * The position at which the view should open, or null once it has its first messages.
+   * @type {{seq?: number, place?: Place | null} | null}
+   */
   opening = {};
-  /** @type {Place | null} where the user is reading; null at the end */
+  /**
+   * The user's reading position, or null at the end.
+   * @type {Place | null}
+   */
   place = null;
-  waited = false; // it has opened late, and must not take the focus from a draft
+  // Whether the view opened late, in which case it must not take the focus from the composer.
+  waited = false;
   loading = true;
-  atEnd = false; // the view follows new messages
-  endTop = 0; // where it stood when it did so last
+  atEnd = false; // whether the view scrolls to follow new messages
+  endTop = 0; // scrollTop when the view was last at the end
   marking = false;
-  missed = false; // messages have come while the user was not looking
-  keepUnread = false; // the user has moved the mark back, so looking does not move it
+  missed = false; // whether messages arrived while the user wasn't looking
+  // Set when the user has marked messages as unread, so that viewing them doesn't advance the read mark.
+  keepUnread = false;
 
   /** @param {Message} m */
   newest(m) {
@@ -40,7 +58,10 @@ export class View {
     return edit && edit.edited > m.edited ? edit : m;
   }
 
-  /** blank takes the texts of erased accounts away. @param {IsErased} isErased */
+  /**
+   * blank removes the content of messages from erased accounts.
+   * @param {IsErased} isErased
+   */
   blank(isErased) {
     for (const m of [...this.span.messages, ...this.edits.values(), this.span.root]) {
       if (m && isErased(m))
@@ -49,14 +70,19 @@ export class View {
     this.quotes.clear();
   }
 
-  /** dropBefore forgets messages that have expired. @param {number} first @param {number} root of the thread, or 0 */
+  /**
+   * dropBefore drops the expired messages before sequence number first.
+   * @param {number} first
+   * @param {number} root the thread's root, or 0
+   */
   dropBefore(first, root) {
     this.span = { ...within(this.span, first, Infinity), root: root < first ? undefined : this.span.root };
     for (const map of [this.edits, this.quotes]) for (const seq of map.keys()) if (seq < first) map.delete(seq);
   }
 
   /**
-   * fold keeps only the last of an author's messages in a row that were erased, or removed by one person. Threads stay.
+   * fold collapses each run of one author's messages that were erased, or removed by the same user, into its last
+   * message. Messages with replies are kept.
    * @param {Message[]} messages
    */
   fold(messages) {
@@ -68,8 +94,12 @@ export class View {
 }
 
 /**
- * rangesAround is what a timeline asks for to open at seq: the page that has seq, and perhaps one before it.
- * @param {number} seq @param {number} first @param {number} last @returns {Range[]}
+ * rangesAround returns the ranges to fetch in order to open at seq: the page that contains seq, and possibly one before
+ * it.
+ * @param {number} seq
+ * @param {number} first
+ * @param {number} last
+ * @returns {Range[]}
  */
 export function rangesAround(seq, first, last) {
   const limit = matchMedia('(max-width: 700px) and (max-height: 950px)').matches ? PHONE_PAGE : PAGE;

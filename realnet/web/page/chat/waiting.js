@@ -1,5 +1,5 @@
-// Gathers the facts for signsOf, and keeps its last result.
-// Whatever shows a sign reads it here, after the event counted.
+// Collects the inputs for signsOf and caches its result. Code that shows an unread indicator reads it from here after
+// the "counted" event.
 
 /** @import { Facts, Followed, Sign } from './signs.js' */
 import { supports } from '../lib/capabilities.js';
@@ -16,22 +16,34 @@ import { isNewMention, signsOf, sum } from './signs.js';
 import { Unread, streamKey } from './unread.js';
 
 const PAGE = 100;
-const FEED_MS = 300; // by then the feed has usually brought the message that a summary counts
-const RETURN_MS = 10000; // the pages of a failed server spread their questions over this time
+// The feed has usually delivered the message that a summary counts within this time.
+const FEED_MS = 300;
+// After a server fails, its tabs spread their queries over this period.
+const RETURN_MS = 10000;
 
 const unread = new Unread();
 /** @type {Map<string, Followed>} */
 const threads = new Map();
-/** @type {Set<string>} those of them that a new connection has not confirmed yet */
+/**
+ * The keys in threads that haven't been confirmed since the last reconnect.
+ * @type {Set<string>}
+ */
 let unconfirmed = new Set();
 /** @type {ReturnType<typeof draftPlaces>} */
 export const drafts = [];
 let timer = 0;
-/** @type {'idle' | 'asking' | 'outdated'} outdated: the facts have changed while it was asking */
+/**
+ * The state of askForTheRest. "outdated" means that the inputs changed during its queries.
+ * @type {'idle' | 'asking' | 'outdated'}
+ */
 let phase = 'idle';
 let hasListed = false;
-let readBelow = 0; // the place in the list of threads below which olderUnread last found nothing
-/** @type {Set<string>} the threads that loadMentionedThreads has asked for */
+// The cursor in the thread list below which olderUnread last found no unread threads.
+let readBelow = 0;
+/**
+ * The threads that loadMentionedThreads has already queried.
+ * @type {Set<string>}
+ */
 const lookedUp = new Set();
 
 /** @returns {Facts} */
@@ -49,11 +61,18 @@ const facts = () => ({
 
 export const signs = signsOf(facts());
 
-/** newReplies counts what waits in a thread. @param {number} conversation @param {number} root */
+/**
+ * newReplies returns the number of unread replies in a thread.
+ * @param {number} conversation
+ * @param {number} root
+ */
 export const newReplies = (conversation, root, from = signs) =>
   from.conversations.get(conversation)?.threads.find((t) => t.root === root)?.n ?? 0;
 
-/** countOf is the one number for a place that has no room for two. @param {{id: number}} c */
+/**
+ * countOf returns a single unread count, for places without room for separate message and mention counts.
+ * @param {{id: number}} c
+ */
 export function countOf({ id }) {
   const sign = signs.conversations.get(id);
   return sign ? Math.max(sign.unread, sign.mentions) : 0;
@@ -93,16 +112,19 @@ async function askForTheRest() {
     await unread
       .update(facts(), askAndKeep)
       .then(loadMentionedThreads)
-      .catch(() => {}); // the servers' counts stand
+      .catch(() => {}); // fall back to the servers' counts
     decide();
   }
   phase = 'idle';
 }
 
-/** acceptRoom ends the sign of a room to which the user was added. @param {Sign} [sign] */
+/**
+ * acceptRoom clears the "new" badge of a room that the user was added to.
+ * @param {Sign} [sign]
+ */
 export const acceptRoom = async (sign) => sign?.added && choose(`opened:${sign.c.id}`, `${sign.c.read}`);
 
-/** @param {import('./activity.js').Subject} m the root of a thread */
+/** @param {import('./activity.js').Subject} m a thread's root message */
 function note(m) {
   const key = streamKey(m.conversation, m.seq);
   const { following, read, unread: n, lastReply } = takeActivity(m);
@@ -115,7 +137,11 @@ function note(m) {
   recountSoon();
 }
 
-/** @param {number} before @param {boolean} [onlyUnread] older servers return the read threads too */
+/**
+ * @param {number} before
+ * @param {boolean} [onlyUnread] whether to return only unread threads. Older servers ignore the filter, so it is also
+ *   applied here
+ */
 async function pageOfThreads(before, onlyUnread) {
   const filter = onlyUnread && supports('unreadThreads') && { unread: true };
   const { found } = await ask({ listMessages: { kind: 'LIST_KIND_FOLLOWED_THREADS', before, limit: PAGE, ...filter } });
@@ -152,7 +178,8 @@ export async function followedThreads(before = 0) {
   return page;
 }
 
-// A mention may have been read in a followed thread that is too old for the first page.
+// loadMentionedThreads fetches the threads of apparently unread mentions, because a mention may have been read in a
+// followed thread that is too old for the first page.
 async function loadMentionedThreads() {
   for (const m of unread.mentions) {
     const key = streamKey(m.conversation, m.replyTo);
@@ -184,8 +211,8 @@ function askAgain() {
   recountSoon();
 }
 
-// A reply that was read in its thread may be all that is unread in its conversation.
-// Then that mark moves too, for the other devices.
+// If the replies just read in a thread are all that is unread in their conversation, advance the conversation's read
+// mark too, so that other devices clear their indicators.
 on('seen', (replies) => {
   const c = signs.conversations.get(replies[0].conversation)?.c;
   const fresh = replies.filter((m) => c && m.seq > c.read && m.author !== state.me.uid);
@@ -193,7 +220,7 @@ on('seen', (replies) => {
   const mentions = sum(fresh, (m) => unread.mentions.some(({ index }) => index === m.index));
   const last = fresh.at(-1);
   if (!c || !last || inBoth + mentions === 0 || inBoth < unreadIn(c) || mentions < c.mentions) return;
-  // If this fails, the sign stays.
+  // If this fails, the indicator simply remains.
   run({ markRead: { in: { id: c.id }, seq: last.seq } }, null, aboutMessage(last)).catch(() => {});
 });
 
@@ -212,13 +239,15 @@ on('push', ({ event, message }) => {
   if (message) unread.pushed(message, state.me.uid);
   if (event.kind === 'EVENT_KIND_EDIT') recountSoon();
 });
-on('opened', () => acceptRoom(signs.conversations.get(state.open?.id ?? 0)).catch(() => {})); // at worst the sign stays
+// on failure, the badge remains.
+on('opened', () => acceptRoom(signs.conversations.get(state.open?.id ?? 0)).catch(() => {}));
 on('resumed', loadDrafts);
 on('drafted', loadDrafts);
 on('changed', (c) => drafts.some((d) => !d.conversation && d.name === c.name) && loadDrafts());
 for (const event of /** @type {const} */ (['changed', 'chosen', 'seen'])) on(event, recountSoon);
 onActivity((conversation, seq) => note({ conversation, seq }));
 addEventListener('storage', ({ key, oldValue, newValue }) => {
-  if (isDraftKey(key) && !(oldValue && newValue)) setTimeout(loadDrafts, FEED_MS); // the other tab writes several keys
+  // Wait before reloading, because the other tab writes several keys.
+  if (isDraftKey(key) && !(oldValue && newValue)) setTimeout(loadDrafts, FEED_MS);
   if (/\/((level|alerts|all) |only-unread)/.test(key ?? '')) recountSoon();
 });

@@ -1,19 +1,21 @@
-// Back closes a dialog, and the phone's list of conversations.
-// Each of these layers gets an entry in the browser's history.
+// Makes the browser's Back button close a dialog or the phone's sidebar, by adding a history entry for each such layer.
 //
-// A layer that is closed in another way leaves its entry, because history.back() would race with the user's next step.
-// The next layer uses such an entry again, and Back and Forward pass through it.
+// A layer that is closed in another way leaves its entry behind, because history.back() would race with the user's next
+// action. The next layer reuses such an entry, and Back and Forward skip it.
 
 /**
- * @typedef {{stack?: number, depth?: number}} Entry what history.state holds: a conversation's own entry has depth 0,
- *   those above it the same stack
+ * The contents of history.state. A conversation's own entry has depth 0, and the layers above it share its stack ID.
+ * @typedef {{stack?: number, depth?: number}} Entry
  */
 
-/** @type {Entry} the one that was current before the last move */
+/**
+ * The history entry that was current before the latest navigation.
+ * @type {Entry}
+ */
 let entry = history.state ?? {};
-let address = location.href; // of entry
+let address = location.href; // the URL of entry
 
-/** layers gives the button that closes each open layer, from the bottom up. */
+/** layers returns the close button of each open layer, from the bottom up. */
 function layers() {
   const buttons = /** @type {HTMLElement[]} */ ([
     ...document.querySelectorAll('.menu #close-menu, dialog[open] .close'),
@@ -21,7 +23,7 @@ function layers() {
   return buttons.filter((button) => button.offsetParent);
 }
 
-/** layerOpened makes sure that each open layer has an entry. */
+/** layerOpened ensures that each open layer has a history entry. */
 export function layerOpened() {
   [entry, address] = [history.state ?? {}, location.href];
   if (!entry.stack) {
@@ -36,10 +38,10 @@ export function layerOpened() {
 
 addEventListener('popstate', () => {
   const from = entry;
-  // A link to the present address stays in the entry, and empties it.
+  // Following a link to the current URL keeps the entry but clears its state, so restore the state.
   if (!history.state && location.href === address) history.replaceState({ stack: from.stack, depth: from.depth }, '');
   [entry, address] = [history.state ?? {}, location.href];
-  const within = entry.stack && entry.stack === from.stack; // else another conversation is opened
+  const within = entry.stack && entry.stack === from.stack; // false if the navigation opens another conversation
   const depth = entry.depth ?? 0;
   const closing = layers().slice(within ? depth : 0);
   for (const button of closing.reverse()) button.click();

@@ -1,4 +1,4 @@
-// Texts as bytes, and bytes as texts.
+// UTF-8 and base64 encoding.
 
 /** @param {string} text */
 export const utf8 = (text) => new TextEncoder().encode(text);

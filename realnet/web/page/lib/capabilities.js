@@ -50,7 +50,7 @@ const CAPABILITIES = {
   addedBadge: inForce(8), // the badge on a room that the user was added to can be cleared
   archivedRoomList: inForce(8),
   choices: inForce(8), // stars, saved messages and other preferences stored with the account
-  cleanupKeepsPrivateRooms: inForce(8), // and group conversations
+  cleanupKeepsPrivateRooms: inForce(8), // cleanup keeps private rooms and group DMs
   guestRemovalWithoutOwner: inForce(8), // a member who adds a guest to a room without an owner can remove the guest
   offboarding: inForce(8),
   quietDays: inForce(8),
@@ -62,11 +62,11 @@ const CAPABILITIES = {
   forgivingSearch: known(9), // matches more than whole words
   moreSearchFilters: known(9), // has:, is:, with: and others, and excluded words
   pinsInRetentionPreview: known(9),
-  successorPreview: known(9), // which of a leaver's rooms a successor is in
+  successorPreview: known(9), // which of an offboarded user's rooms a successor is in
   botSettings: inForce(9),
   demotionLeavesWarningRoom: inForce(9), // servers remove a demoted administrator from #parley
   markThreadUnread: inForce(9),
-  refusedAddresses: inForce(9), // blocking a leaver's SSO address
+  refusedAddresses: inForce(9), // blocking an offboarded user's SSO address
 
   negatedSearchFilters: known(10), // -from: and -in:
   searchAliases: known(10),

@@ -1,4 +1,4 @@
-// Elements, forms and dialogs. Strings become text nodes, never markup.
+// Helpers for building DOM elements, forms and dialogs. Strings always become text nodes and are never parsed as HTML.
 
 import { layerOpened } from './back.js';
 import './slips.js';
@@ -7,15 +7,21 @@ import './slips.js';
 /** @typedef {keyof HTMLElementTagNameMap} Tag */
 /** @typedef {'' | `.${string}`} Classes */
 /** @template K @typedef {HTMLElementTagNameMap[(K extends `${infer T}.${string}` ? T : K) & Tag]} ElementOf */
-/** @typedef {Record<string, string>} Values the fields of a form, by name */
+/**
+ * A form's values by field name.
+ * @typedef {Record<string, string>} Values
+ */
 
 const removed = new DocumentFragment();
 
-/** $ is an element of index.html. @param {string} id */
+/**
+ * $ returns the element of index.html with the given ID, even after sign-out has detached it.
+ * @param {string} id
+ */
 export const $ = (id) => /** @type {HTMLElement} */ (document.getElementById(id) ?? removed.getElementById(id));
 
-// removeAccountFromDocument is for a page that was signed out.
-// Timers and late answers still find their elements, but outside the document.
+// removeAccountFromDocument detaches the account's UI from the document after sign-out. Timers and late responses can
+// still find the detached elements with $.
 export function removeAccountFromDocument() {
   for (const open of document.querySelectorAll('dialog')) open.close();
   fill($('dialog'));
@@ -25,9 +31,11 @@ export function removeAccountFromDocument() {
 export const theDialog = () => /** @type {HTMLDialogElement} */ ($('dialog'));
 
 /**
- * el('p.hint', {title}, ...children) makes an element. The properties may be left out.
+ * el creates an element, as in el('p.hint', {title}, ...children). The properties object is optional.
  * @template {`${Tag}${Classes}`} K
- * @param {K} kind @param {Child | Partial<ElementOf<K>>} [first] @param {Child[]} children
+ * @param {K} kind
+ * @param {Child | Partial<ElementOf<K>>} [first]
+ * @param {Child[]} children
  */
 export function el(kind, first, ...children) {
   const [tag, ...classes] = kind.split('.');
@@ -42,27 +50,36 @@ export function el(kind, first, ...children) {
 }
 
 /**
- * contained takes out what could end a text's isolation, and turn its neighbours around: direction controls, and ends
- * of paragraphs.
+ * contained removes direction controls and paragraph separators, which could break out of bidi isolation and reorder
+ * the surrounding text.
  * @param {string} text
  */
 const contained = (text) => text.replace(/[\u202a-\u202e\u2066-\u2069]/g, '').replace(/[\p{Cc}\u2029]/gu, ' ');
 
 export const RIGHT_TO_LEFT = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u;
 
-/** isolated is what bdi is, for a place that takes only a string. @param {string} text */
+/**
+ * isolated wraps text in Unicode bidi isolation characters. It is the equivalent of <bdi> for plain strings.
+ * @param {string} text
+ */
 export const isolated = (text) => `\u2068${contained(text)}\u2069`;
 
 /**
- * fill replaces an element's children. It skips those that are false or empty.
- * @template {Element} E @param {E} node @param {Child[]} children
+ * fill replaces an element's children, skipping falsy values, and returns the element.
+ * @template {Element} E
+ * @param {E} node
+ * @param {Child[]} children
  */
 export function fill(node, ...children) {
   node.replaceChildren(...nodesOf(children));
   return node;
 }
 
-/** nodesOf runs for every element, so it makes only one array. @param {Child} child @param {(Node | string)[]} nodes */
+/**
+ * nodesOf flattens nested children and drops falsy ones. It runs for every element, so it allocates only one array.
+ * @param {Child} child
+ * @param {(Node | string)[]} nodes
+ */
 function nodesOf(child, nodes = []) {
   if (Array.isArray(child)) for (const inner of child) nodesOf(inner, nodes);
   else if (child) nodes.push(child);
@@ -73,14 +90,15 @@ function nodesOf(child, nodes = []) {
 const drawnAs = new WeakMap();
 
 /**
- * reconcile shows items as the children of parent.
- * A child whose key is unchanged stays, and with it focus and selection.
+ * reconcile updates the children of parent to show items, like a keyed list in a virtual DOM. A child whose key is
+ * unchanged is reused, which preserves its focus and selection.
  * @template T
  * @param {Element} parent
  * @param {T[]} items
  * @param {(item: T) => string} keyOf
  * @param {(item: T, old?: Element) => Element} render
- * @param {(item: T) => unknown} [idOf] a child whose id is unchanged stays too: render gets it, changes it and returns it
+ * @param {(item: T) => unknown} [idOf] if set, a child with an unchanged ID is also reused: render receives it, updates
+ *   it and returns it
  */
 export function reconcile(parent, items, keyOf, render, idOf) {
   const keys = items.map(keyOf);
@@ -106,15 +124,21 @@ export function reconcile(parent, items, keyOf, render, idOf) {
 }
 
 /** @typedef {Element | false | '' | 0 | null | undefined | Part[]} Part */
-/** @typedef {<P extends Part>(facts: unknown, render: () => P) => P} Keep gives the last part with these facts, or a new one */
+/**
+ * A memoiser that returns the previous part if facts are unchanged, and otherwise renders a new one.
+ * @typedef {<P extends Part>(facts: unknown, render: () => P) => P} Keep
+ */
 
 /** @type {WeakMap<Element, {parts: Map<string, Part>, nodes: Element[]}>} */
 const keptParts = new WeakMap();
 
 /**
- * redraw is fill for an element that is drawn many times. A part that is kept never leaves the document, so it also
- * keeps its scroll position, its selected text, and what it is playing. Children that others have appended stay too.
- * @template {Element} E @param {E} parent @param {(keep: Keep) => Part} render
+ * redraw is like fill, for an element that is rendered repeatedly. A part that keep reuses never leaves the document,
+ * so it preserves its scroll position, text selection and media playback. Children that other code appended also
+ * remain.
+ * @template {Element} E
+ * @param {E} parent
+ * @param {(keep: Keep) => Part} render
  */
 export function redraw(parent, render) {
   const before = keptParts.get(parent);
@@ -133,8 +157,8 @@ export function redraw(parent, render) {
 }
 
 /**
- * focusKeeper gives a function that returns the focus to its element after that was drawn again, or else to the nearest
- * one around it.
+ * focusKeeper returns a function that restores the focus after a re-render, to the element with the same ID or else to
+ * its nearest ancestor with an ID.
  */
 export function focusKeeper() {
   /** @type {string[]} */
@@ -149,8 +173,10 @@ export function focusKeeper() {
 }
 
 /**
- * once runs the action of a control, unless that is still busy with the last one.
- * @param {HTMLButtonElement} control @param {() => unknown} action
+ * once runs a button's action and shows any error that it throws. It does nothing if the button's previous action is
+ * still running.
+ * @param {HTMLButtonElement} control
+ * @param {() => unknown} action
  */
 async function once(control, action) {
   if (control.ariaBusy) return;
@@ -195,25 +221,31 @@ export function checkbox(label, name, properties = {}) {
 }
 
 /**
- * typeInto replaces a part of a field's text, at first the selected one, so that the user can undo it.
+ * typeInto replaces a range of a field's text, by default the selection, in a way that the user can undo.
  * @param {HTMLTextAreaElement} input
  * @param {string} text
  */
 export function typeInto(input, text, start = input.selectionStart, end = input.selectionEnd) {
   input.focus();
   input.setSelectionRange(start, end);
-  // it takes a layout for each line
+  // execCommand triggers a layout for each line, so long texts are inserted directly, without undo.
   if (text.split('\n').length < 200 && document.execCommand('insertText', false, text)) return;
   input.setRangeText(text, start, end, 'end');
   input.dispatchEvent(new Event('input', { bubbles: true }));
 }
 
-/** inputOf is the field in which an event happened. @param {Event} event */
+/**
+ * inputOf returns the input element that is the target of an event.
+ * @param {Event} event
+ */
 export const inputOf = (event) => /** @type {HTMLInputElement} */ (event.target);
 
 /**
- * form calls submit with the values of its fields, by name.
- * @param {Child} fields @param {string} label @param {(values: Values) => unknown} submit @param {Classes} style
+ * form creates a form with a submit button. It calls submit with the field values by name.
+ * @param {Child} fields
+ * @param {string} label
+ * @param {(values: Values) => unknown} submit
+ * @param {Classes} style
  */
 export function form(fields, label, submit, style = '.primary') {
   const go = el(`button${style}`, label);
@@ -231,12 +263,17 @@ export function clearErrors() {
   for (const line of document.querySelectorAll('.error')) fill(line);
 }
 
-/** @type {HTMLElement | null} it leads from the present dialog to the one from which that was opened */
+/**
+ * The Back button that returns from the current dialog to the one that opened it.
+ * @type {HTMLElement | null}
+ */
 let wayBack = null;
 
 /**
- * leadBackHere gives the dialogs that follow the present one a button back to it, until one of them is closed.
- * @param {string} name @param {() => unknown} showAgain
+ * leadBackHere adds a button to subsequent dialogs that returns to the current one. The button remains until a dialog
+ * is closed.
+ * @param {string} name
+ * @param {() => unknown} showAgain
  */
 export function leadBackHere(name, showAgain) {
   const label = `Back to ${name}`;
@@ -245,8 +282,9 @@ export function leadBackHere(name, showAgain) {
 }
 
 /**
- * dialog shows the page's one dialog, with new content.
- * @param {string} title @param {Child[]} content
+ * dialog replaces the content of the app's single modal dialog and opens it.
+ * @param {string} title
+ * @param {Child[]} content
  */
 export function dialog(title, ...content) {
   const close = Object.assign(button('×', closeDialog, '.icon.close'), { ariaLabel: 'Close' });
@@ -258,7 +296,10 @@ export function dialog(title, ...content) {
   (textFields($('dialog')).at(0) ?? $('dialog-title')).focus();
 }
 
-/** placeDialog moves a menu to its button, where the screen is wide enough. @param {DOMRect} [from] */
+/**
+ * placeDialog positions a menu next to the button that opened it. The position applies only on wide screens.
+ * @param {DOMRect} [from]
+ */
 export function placeDialog(from) {
   const { offsetWidth: width, offsetHeight: height, style } = theDialog();
   const { right = innerWidth, top = 0, bottom = 0 } = from ?? {};
@@ -272,8 +313,8 @@ export function placeDialog(from) {
 export const closeDialog = () => theDialog().close();
 
 /**
- * thisDialog gives a function that says whether the present dialog is still shown, or still none.
- * What has waited for a server asks it before it shows anything: the user may be writing by then.
+ * thisDialog returns a function that reports whether the same dialog, or still no dialog, is open. Code that has waited
+ * for a server must call it before showing anything, because the user may have moved on and be typing.
  */
 export function thisDialog() {
   if (!theDialog().open) return () => !theDialog().open;
@@ -282,8 +323,8 @@ export function thisDialog() {
 }
 
 /**
- * load fills a part of the present dialog, or of the panel, with what a server has to be asked for.
- * If that fails, the user can try again.
+ * load fills part of the current dialog or panel with content that requires a server request. It shows a loading
+ * indicator, and a retry button if the request fails.
  * @param {HTMLElement} part
  * @param {() => Promise<Child>} render
  */
@@ -309,7 +350,7 @@ export async function load(part, render) {
 export const textFields = (parent) => [...parent.querySelectorAll('input')].filter((input) => input.closest('.field'));
 
 /**
- * formDialog is a dialog that closes when its form has succeeded.
+ * formDialog shows a dialog with a form and closes it when submit succeeds.
  * @param {string} title
  * @param {Child} fields
  * @param {string} label
@@ -330,15 +371,20 @@ export function formDialog(title, fields, label, submit, style) {
 }
 
 /**
- * confirm asks before an action that cannot be undone. The focus is on the question, so no key answers it by accident.
- * @param {string} title @param {Child} text @param {string} label @param {() => unknown} action @param {Classes} style
+ * confirm asks for confirmation of an irreversible action. The heading gets the focus, so a stray key press can't
+ * confirm it.
+ * @param {string} title
+ * @param {Child} text
+ * @param {string} label
+ * @param {() => unknown} action
+ * @param {Classes} style
  */
 export function confirm(title, text, label, action, style = '.danger') {
   formDialog(title, el('p', text), label, action, style);
   offerCancel();
 }
 
-// offerCancel puts Cancel beside the button of the dialog's form.
+// offerCancel adds a Cancel button next to the submit button of the dialog's form.
 export function offerCancel() {
   const go = theDialog().querySelector('form > button:last-of-type');
   go?.before(el('div.buttons'));
@@ -346,7 +392,7 @@ export function offerCancel() {
 }
 
 /**
- * showError puts an error where the user is looking.
+ * showError shows an error in the open dialog, the focused panel or the sign-in form, or else as a toast.
  * @param {Error} error
  */
 export function showError(error) {
@@ -363,7 +409,7 @@ export function toast(text) {
 }
 
 /**
- * speak tells a screen reader.
+ * speak announces text to screen readers through an ARIA live region.
  * @param {string} text
  */
 export function speak(text) {
@@ -378,7 +424,10 @@ export function avatar(name) {
   return node;
 }
 
-/** icon draws lines on a square of 20 units. @param {string} lines the data of an SVG path */
+/**
+ * icon creates an SVG line icon on a 20 by 20 grid.
+ * @param {string} lines SVG path data
+ */
 export function icon(lines) {
   const [svg, path] = ['svg', 'path'].map((tag) => document.createElementNS('http://www.w3.org/2000/svg', tag));
   svg.setAttribute('viewBox', '0 0 20 20');

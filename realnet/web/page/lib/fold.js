@@ -1,4 +1,4 @@
-// How a typed name is compared with those that people have.
+// Normalises names, so that typed text can be matched against users' names.
 
 const SPELLED = /** @type {Record<string, string>} */ ({
   ß: 'ss',
@@ -17,7 +17,10 @@ const SPELLED = /** @type {Record<string, string>} */ ({
   '’': "'",
 });
 
-/** fold leaves out case, width and accents, as accountname.Plain does. @param {string} text */
+/**
+ * fold removes differences in case, character width and accents, as accountname.Plain does.
+ * @param {string} text
+ */
 export const fold = (text) =>
   text
     .normalize('NFKD')

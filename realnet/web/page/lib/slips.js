@@ -1,11 +1,11 @@
-// Taps and keys that reach a control which the user did not mean.
-// They are dropped here, before any part of the page sees them.
+// Suppresses accidental taps and key presses ("slips") that would activate a control that the user didn't intend. The
+// listeners run in the capture phase, so no other handler sees these events.
 
 const DOUBLE_MS = 500;
 const FINGER_PX = 30;
 const MOUSE_PX = 5;
 
-/** where the pointer went down last, and the message that was selected then */
+/** The target of the last pointerdown event, and the message that was selected at that time. */
 let press = {
   target: /** @type {Element | null} */ (null),
   selected: /** @type {Element | null | undefined} */ (null),
@@ -35,14 +35,14 @@ addEventListener(
 addEventListener(
   'click',
   (event) => {
-    if (event.detail === 0) return; // by a key, or by a screen reader
+    if (event.detail === 0) return; // triggered by the keyboard or a screen reader
     const target = /** @type {Element} */ (event.target);
     const control = target.closest('label, button, a');
     const { clientX: x, clientY: y, timeStamp: time } = event;
-    // The tap that selects a message also shows its actions, perhaps under the finger.
+    // The tap that selects a message also reveals its action buttons, which may appear under the finger.
     const actions = target.closest('.actions');
     const wasHidden = actions && !actions.contains(press.target) && !press.selected?.contains(actions);
-    // The second tap of a double tap meets whatever the first has put there, such as the answer to a question.
+    // The second tap of a double tap can hit a control that the first tap revealed, such as a confirmation button.
     const isSecond = time - lastClick.time < DOUBLE_MS && Math.hypot(x - lastClick.x, y - lastClick.y) <= press.reach;
     const slipped = wasHidden || (isSecond && control && control !== lastClick.control);
     lastClick = { control: slipped ? null : control, x, y, time };
@@ -54,10 +54,10 @@ addEventListener(
 addEventListener(
   'keydown',
   (event) => {
-    // An Enter that is held would go on to answer a question, or to send the draft that gets the focus.
+    // An auto-repeating Enter would confirm the next dialog, or send the draft that receives the focus.
     const isHeld =
       event.key === 'Enter' && event.repeat && !(event.shiftKey && event.target instanceof HTMLTextAreaElement);
-    // These keys end an input method's composition. Safari tells that only by the code 229.
+    // These keys end an IME composition. Safari indicates that only through key code 229.
     const endsComposition =
       (event.key === 'Enter' || event.key === 'Escape') && (event.isComposing || event.keyCode === 229);
     if (isHeld || (endsComposition && event.target instanceof HTMLInputElement)) drop(event);

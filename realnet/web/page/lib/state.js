@@ -1,4 +1,4 @@
-// What all parts of the page share, and the events by which they hear of each other.
+// The web app's global state, the event bus that connects its modules, and per-account browser storage.
 
 /** @import { Conversation } from '../chat/conversations.js' */
 
@@ -7,66 +7,74 @@
 /** @typedef {(m: {conversation: number, seq: number, author?: number}) => boolean} IsErased */
 
 export const state = {
-  me: /** @type {Received.Identity} */ ({}), // main.js sets me and hello before it starts the other parts
+  // main.js sets me and hello before it starts the other modules.
+  me: /** @type {Received.Identity} */ ({}),
   hello: /** @type {Hello} */ ({}),
   device: '',
-  index: 0, // the highest position in the log that a server has named …
-  check: 0, // … and its check of the log up to there
-  firstIndex: 0, // the position at which the first feed began
-  resumedIndex: 0, // that of the stored visit, if the page has started from one
-  hasList: false, // of conversations, from a server or from that visit
-  zoneChanges: 0, // how often the computer has moved to another time zone
-  connection: '', // names the socket
-  url: '', // under which others open the page
-  online: false, // the feed is attached
-  /** @type {Conversation | null} the one that the address names; its id is 0 until something is said in it */
+  index: 0, // the highest log index that any server has reported
+  check: 0, // the server's checksum of the log up to index
+  firstIndex: 0, // the log index at which this tab's first feed started
+  resumedIndex: 0, // the log index of the stored last visit, if the app started from it
+  // Whether the conversation list has been loaded, from a server or from the stored last visit.
+  hasList: false,
+  zoneChanges: 0, // the number of times the device's time zone has changed
+  connection: '', // a random ID of the current WebSocket connection
+  url: '', // the web app's public URL, for links that are shared
+  online: false, // whether the event feed is attached
+  /**
+   * The conversation in the URL. Its id is 0 until it has a message.
+   * @type {Conversation | null}
+   */
   open: null,
-  thread: 0, // the root of the thread that is open in it
-  takesBackAlways: false, // the setting take-back; parts/erasure/erasure.js asks for it
+  thread: 0, // the root sequence number of the open thread, or 0
+  // Whether the take-back setting lets users delete their messages at any age. parts/erasure/erasure.js fetches it.
+  takesBackAlways: false,
 };
 
 /**
+ * The events on the bus, and the arguments that their listeners receive.
  * @typedef {object} Events what listeners get
- * @property {[]} returning a return visit sends its first frames. Listeners may call askAhead
- * @property {[]} resumed the page has started from the stored visit, without a connection
- * @property {[]} zoneChanged the computer is in another time zone
- * @property {[]} drawn the browser has drawn what the address names
- * @property {[]} online the feed is attached, and anything may have been missed before
+ * @property {[]} returning a returning visit is sending its first frames. Listeners may call askAhead
+ * @property {[]} resumed the app has started offline from the stored last visit
+ * @property {[]} zoneChanged the device's time zone has changed
+ * @property {[]} drawn the browser has painted the initial route
+ * @property {[]} online the feed is attached. Any earlier update may have been missed
  * @property {[why: string]} offline
- * @property {[code: string, by?: string]} ended the device is signed out
- * @property {[]} wentBack the cluster lacks something that this tab has shown
- * @property {[push: EventPush, live: boolean]} push an event of the feed; live: it did not happen while
- *   the page was away
- * @property {[summary: Received.Summary, index: number]} summary a server tells how a conversation stands
- * @property {[c: Conversation]} changed the page has taken a new summary of c
- * @property {[]} listed the summaries are fresh: at the start, and after a time offline
- * @property {[]} reconnected the same, while a conversation is open
+ * @property {[code: string, by?: string]} ended the device was signed out
+ * @property {[]} wentBack the cluster was rolled back and is missing data that this tab has shown
+ * @property {[push: EventPush, live: boolean]} push a feed event. live is false if it happened while the tab was
+ *   disconnected
+ * @property {[summary: Received.Summary, index: number]} summary a server has sent the current summary of a
+ *   conversation
+ * @property {[c: Conversation]} changed the app has applied a new summary of c
+ * @property {[]} listed the conversation list was loaded, at startup or after a reconnect
+ * @property {[]} reconnected follows listed after a reconnect, if a conversation is open
  * @property {[box: Box]} outbox
- * @property {[]} pending the texts that are not sent yet have changed, or how they stand
- * @property {[root: number]} unreached a message in that thread, or with 0 in a conversation, has mentioned non-members
- * @property {[change: Received.ActivityChange]} activity
- *   of a message. Changes made while the page was offline are not pushed
- * @property {[typist: Received.Typist]} typist somebody else is typing
- * @property {[line: HTMLElement, c: Conversation, root: number]} composing
- *   the composer above line now writes to c, or to its thread root
+ * @property {[]} pending the unsent messages or their statuses have changed
+ * @property {[root: number]} unreached a message mentioned non-members. root is its thread, or 0
+ * @property {[change: Received.ActivityChange]} activity a message's reactions, replies or other activity changed.
+ *   Changes made while offline are not pushed
+ * @property {[typist: Received.Typist]} typist another user is typing
+ * @property {[line: HTMLElement, c: Conversation, root: number]} composing the composer above the element line now
+ *   targets c, or its thread root
  * @property {[c: Conversation, root: number]} typed the user has changed the text of a new message
  * @property {[replies: Received.Message[]]} seen the user has seen these replies in threads for the first time
- * @property {[]} counted the signs of what waits were decided anew
- * @property {[]} chosen a choice of chat/choices.js may have changed
- * @property {[]} drafted a draft was begun, or has ended
- * @property {[]} notifyChanged the settings for notifications, the device's subscription or the account's
- *   choices are others now
- * @property {[]} userGroupsChanged a server says so
- * @property {[]} userGroups the page has read them anew
- * @property {[]} upgraded another feature level is in force
- * @property {[]} renamed the team has another name
+ * @property {[]} counted the unread indicators were recomputed
+ * @property {[]} chosen a preference in chat/choices.js may have changed
+ * @property {[]} drafted a draft was created or cleared
+ * @property {[]} notifyChanged the cluster's notification settings, the device's subscription or the account's
+ *   notification preferences have changed
+ * @property {[]} userGroupsChanged a server reports that the user groups have changed
+ * @property {[]} userGroups the app has reloaded the user groups
+ * @property {[]} upgraded the cluster's feature level has changed
+ * @property {[]} renamed the team name has changed
  * @property {[]} emojiChanged a custom emoji was added or removed
- * @property {[]} returnedToPanel Back has shown the results again, which may be stale
- * @property {[]} erasing a server has erased something in bulk, or a retention has changed.
- *   parts/erasure/erasure.js asks what
- * @property {[isErased: IsErased, accounts: boolean]} erased
- *   whoever has copies of these messages drops them. accounts: reactions have gone too
- * @property {[]} opened state.open or state.thread names another conversation or thread
+ * @property {[]} returnedToPanel Back has restored a list of results, which may be stale
+ * @property {[]} erasing a bulk erasure has happened or a retention policy has changed. parts/erasure/erasure.js
+ *   fetches the details
+ * @property {[isErased: IsErased, accounts: boolean]} erased listeners must drop their copies of the matching messages.
+ *   If accounts is true, reactions were erased too
+ * @property {[]} opened state.open or state.thread has changed
  */
 
 /** @type {{[E in keyof Events]: ((...values: Events[E]) => unknown)[]}} */
@@ -113,11 +121,11 @@ export const on = (event, listener) => listeners[event].push(listener);
 /** @type {<E extends keyof Events>(event: E, ...values: Events[E]) => void} */
 export const emit = (event, ...values) => listeners[event].forEach((listener) => listener(...values));
 
-// accountKey keeps apart what the browser stores for different accounts.
+// accountKey returns the prefix that separates the browser storage of different accounts.
 export const accountKey = () => `${state.me.uid}:${state.me.name}`;
 
 /**
- * stored and store are for drafts and preferences.
+ * stored and store read and write the account's values in localStorage, such as drafts and preferences.
  * @param {string} name
  */
 export const stored = (name) => localStorage.getItem(`${accountKey()}/${name}`) ?? '';
@@ -126,7 +134,8 @@ export const stored = (name) => localStorage.getItem(`${accountKey()}/${name}`) 
 export const store = (name, value) => write(localStorage, name, value);
 
 /**
- * remembered and remember are for what belongs to one tab, and outlasts a reload.
+ * remembered and remember read and write the account's values in sessionStorage, which belong to one tab and survive a
+ * reload.
  * @param {string} name
  */
 export const remembered = (name) => sessionStorage.getItem(`${accountKey()}/${name}`) ?? '';
@@ -134,7 +143,8 @@ export const remembered = (name) => sessionStorage.getItem(`${accountKey()}/${na
 /** @param {string} name @param {string} value */
 export const remember = (name, value) => write(sessionStorage, name, value);
 
-let signedOut = false; // nothing more is written, so that a page that closes leaves nothing behind
+// signedOut blocks further writes, so that a closing tab leaves no data behind after sign-out.
+let signedOut = false;
 
 /** @param {Storage} storage @param {string} name @param {string} value */
 function write(storage, name, value) {
@@ -149,7 +159,7 @@ function forget(storage, prefix) {
   for (const key of Object.keys(storage)) if (key.startsWith(`${accountKey()}/${prefix}`)) storage.removeItem(key);
 }
 
-// In localStorage: what parts/offline needs to start the page without a connection.
+// LAST_VISIT is the localStorage key of the state that parts/offline needs to start the app without a connection.
 export const LAST_VISIT = 'last visit';
 
 export const forgetVisit = () => localStorage.removeItem(LAST_VISIT);
@@ -157,7 +167,8 @@ export const forgetVisit = () => localStorage.removeItem(LAST_VISIT);
 on('wentBack', forgetVisit);
 on('ended', forgetVisit);
 
-// forgetDrafts is for signing out. Preferences stay, such as those about notifications.
+// forgetDrafts deletes the account's drafts and per-tab state at sign-out. Preferences, such as those for
+// notifications, are kept.
 export function forgetDrafts() {
   for (const prefix of ['draft ', 'target ', 'open at']) forget(localStorage, prefix);
   forget(sessionStorage, '');
@@ -168,7 +179,8 @@ on('ended', () => {
   forget(sessionStorage, '');
 });
 
-// A tab that slept while another account signed in has not heard of the end of the last one.
+// Delete other accounts' per-tab state. A tab that was suspended while another account signed in has missed the
+// previous account's sign-out.
 on('online', () => {
   for (const key of Object.keys(sessionStorage))
     if (/^\d+:/.test(key) && !key.startsWith(`${accountKey()}/`)) sessionStorage.removeItem(key);
@@ -178,21 +190,22 @@ on('online', () => {
 export const isRoom = (conversation) => conversation.name.startsWith('#');
 
 /**
- * isGroup goes by the name, which lists the members. No other name has a comma.
+ * isGroup reports whether a conversation is a group DM. Its name lists the members, and no other name contains a comma.
  * @param {{name: string}} conversation
  */
 export const isGroup = (conversation) => conversation.name.includes(',');
 
-// teamName is the setting team-name, or else the cluster's name. "home" is only the default of parleyd init.
+// teamName returns the team-name setting, or else the cluster's name. "home", the default name from parleyd init, is
+// shown as "Parley".
 export const teamName = () =>
   state.hello.policy.teamName?.trim() || (state.hello.clusterName === 'home' ? 'Parley' : state.hello.clusterName);
 
-/** @returns {Anchor} a position in the log that has all which this tab has shown */
+/** @returns {Anchor} a log position that covers everything this tab has shown */
 export const position = () => ({ epoch: state.hello.epoch, index: state.index, check: state.check });
 
 /** @type {(ms: number) => Promise<void>} */
 export const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
-// firstScreen is for work that can wait until the first messages show.
-// It waits no longer than 1.5 s, because they may never come.
+// firstScreen resolves when the first messages have been painted. Work that isn't urgent should wait for it. It
+// resolves after at most 1.5 s, because the messages may never arrive.
 export const firstScreen = Promise.race([new Promise((done) => on('drawn', () => done(null))), sleep(1500)]);

@@ -1,12 +1,12 @@
-// What touch screens need, above all those of iPhones.
+// Workarounds for touch screens, mainly on iPhones.
 
 const REST_MS = 150;
 
 export const isTouchScreen = () => matchMedia('(pointer: coarse)').matches;
 
 /**
- * watchFlicks gives a function that says whether a finger holds a list, or has left it moving.
- * Setting scrollTop then stops it on iOS, or is lost.
+ * watchFlicks returns a function that reports whether the user is touching a list or the list is still in momentum
+ * scrolling. On iOS, setting scrollTop during that time stops the scrolling or is ignored.
  * @param {HTMLElement} list
  */
 export function watchFlicks(list) {
@@ -23,7 +23,7 @@ export function watchFlicks(list) {
     'touchstart',
     ({ target }) => {
       isHeld = true;
-      // the target may have left the list by then
+      // Listen on the target itself, because it may be removed from the list before the touch ends.
       for (const type of ['touchend', 'touchcancel']) target?.addEventListener(type, lifted);
     },
     { passive: true },
@@ -31,12 +31,12 @@ export function watchFlicks(list) {
   return () => isHeld || (isTouchScreen() && performance.now() - movedAt < REST_MS);
 }
 
-// On iOS the keyboard covers the page, and pushes its top off the screen.
-// The page keeps clear of both parts as it does of a notch.
+// avoidKeyboard keeps the layout inside the visible area. On iOS, the on-screen keyboard covers the bottom of the page
+// and pushes its top off the screen. Both areas are treated like safe-area insets.
 function avoidKeyboard() {
   const { height = innerHeight, scale = 1 } = visualViewport ?? {};
   const covered = document.body.offsetHeight - height;
-  const hasKeyboard = covered > 40 && scale < 1.01; // zooming in also shows less of the page
+  const hasKeyboard = covered > 40 && scale < 1.01; // zooming in also shrinks the visual viewport
   if (hasKeyboard) scrollTo(0, 0);
   const top = visualViewport?.offsetTop ?? 0;
   const sizes = {

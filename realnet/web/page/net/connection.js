@@ -1,4 +1,5 @@
-// The WebSocket and its feed. After any trouble it begins anew, at the server that failover.js chooses.
+// Manages the WebSocket connection, its calls and its event feed. After any failure it reconnects, to the server that
+// failover.js chooses.
 
 /** @import { EventPush, Hello } from '../lib/state.js' */
 /** @import { Watch } from './failover.js' */
@@ -29,11 +30,13 @@ export { isSignedOut };
 export { request } from './servers.js';
 
 /**
+ * A server frame. Package web adds error, servers and address.
  * @typedef {Partial<Omit<Received.ServerFrame, 'hello'> & {hello: Hello, error: string, servers: string[], address:
- *   string}>} Frame package web adds the last three
+ *   string}>} Frame
  */
 
 /**
+ * Maps each query to the reply field that contains its result.
  * @typedef {object} Answers the field of a reply that answers each query
  * @property {'thread'} history
  * @property {'page'} list
@@ -68,13 +71,14 @@ export { request } from './servers.js';
 /** @template {keyof Answers} Q @typedef {Received.Reply & Required<Pick<Received.Reply, Answers[Q]>>} AnswerTo */
 
 const ANSWER_MS = 20000;
-const SLOW_FOR_MS = 60000; // after a call has timed out, new calls get twice the time for this long
+// After a call times out, the timeout of new calls is doubled for this long.
+const SLOW_FOR_MS = 60000;
 let slowUntil = 0;
-// Messages of rooms are acknowledged after one to two times so long, or when there are so many: an acknowledgement
-// costs a server as much as an event.
+// Room messages are acknowledged in batches, after one to two times ACK_MS or after ACK_EVENTS events, because an
+// acknowledgement costs the server as much as an event.
 const ACK_MS = 7000;
 const ACK_EVENTS = 32;
-// the id of a whoami that only asks whether the server is of use
+// PROBE is the call ID of a whoami that is sent only as a health check.
 const PROBE = 0;
 const LOST = /** @type {Received.Reply} */ ({ class: 'CLASS_UNKNOWN', code: 'E_OFFLINE' });
 const OLDER = /** @type {Received.Reply} */ ({
@@ -82,10 +86,10 @@ const OLDER = /** @type {Received.Reply} */ ({
   code: 'E_OLDER_SERVER',
   why: 'Threads will be available once this server is upgraded.',
 });
-// The newest feature level whose events the page knows.
-// A page that is open during an upgrade gets later ones as messages.
+// LEVEL is the newest feature level whose events the web app understands. A tab that stays open during an upgrade
+// receives newer kinds of event as plain messages.
 export const LEVEL = 11;
-// The page acts on these events. It skips and acknowledges all others, also those of later versions.
+// The web app handles these kinds of event. It skips and acknowledges all others, including those of later versions.
 /** @type {Received.EventKind[]} */
 const EVENTS = [
   'EVENT_KIND_MESSAGE',
@@ -105,32 +109,57 @@ const ENDINGS = {
 
 /** @type {WebSocket | null} */
 let socket = null;
-let over = false; // the device is signed out
-let isCached = false; // the user has navigated away, and may come back
+let over = false; // whether the device has been signed out
+let isCached = false; // whether the tab is in the back/forward cache
 let failures = 0;
-let timer = 0; // with a socket: watches it; without: connects
-/** @type {Watch | null} of the socket, or of the last one */
+// The timer for the next health check while there is a socket, and for the next reconnect otherwise.
+let timer = 0;
+/**
+ * The failure detector of the current or most recent socket.
+ * @type {Watch | null}
+ */
 let watch = null;
-/** @type {AbortController | null} the search for a server that is under way */
+/**
+ * Cancels the running search for a server.
+ * @type {AbortController | null}
+ */
 let search = null;
-// the last server was silent or of no use, so the others are asked first
+// leaving is true if the last server was unresponsive or unusable, so that the next search tries the others first.
 let leaving = false;
-let own = ''; // the address of the socket's server alone. The socket may lead there through a name that all share
-let ownID = 0; // of that server
-/** @type {WebSocket | null} to the standby that is being asked about it */
+// The connected server's own address. The socket may have reached it through a host name that all servers share.
+let own = '';
+let ownID = 0; // the connected server's ID
+/**
+ * A second socket, which asks a standby whether the connected server has failed.
+ * @type {WebSocket | null}
+ */
 let inquiry = null;
 let lastID = 0;
-// the last event, the last one that was acknowledged, and the position at which the feed was attached
+// n is the number of the last event received, acked is the last one acknowledged, and since is the log index at which
+// the feed was attached.
 let feed = { n: 0, acked: 0, since: 0 };
-/** @type {Map<number, {since: number, answer(reply: Received.Reply): void}>} the open calls by id, oldest first */
+/**
+ * The pending calls by ID, oldest first.
+ * @type {Map<number, {since: number, answer(reply: Received.Reply): void}>}
+ */
 const calls = new Map();
-/** @type {Frame[] | null} what the feed has brought before a majority has confirmed the device */
+/**
+ * Feed frames that are buffered until a quorum has confirmed the device.
+ * @type {Frame[] | null}
+ */
 let held = null;
-/** @type {Map<string, Promise<Received.Reply>>} the calls of askAhead, by their query as JSON */
+/**
+ * The queries prefetched by askAhead, keyed by their JSON.
+ * @type {Map<string, Promise<Received.Reply>>}
+ */
 const ahead = new Map();
-let pushedIndex = 0; // the position of the last event or erasure that the feed has brought
+let pushedIndex = 0; // the log index of the last event or erasure on the feed
 
-/** takeEarlySocket gives the socket of start.js, if that leads to the same place. @param {string} url */
+/**
+ * takeEarlySocket returns the socket that start.js opened if it is usable and has the same URL. Otherwise it closes
+ * that socket.
+ * @param {string} url
+ */
 function takeEarlySocket(url) {
   const early = window.Start?.early.socket;
   delete window.Start?.early.socket;
@@ -141,8 +170,8 @@ function takeEarlySocket(url) {
 const socketURL = (address) => `${address.replace('http', 'ws')}/api/socket?device=${state.device}`;
 
 /**
- * connect opens a socket to the server that has last answered a search.
- * @param {WebSocket} [open] one that leads there already
+ * connect opens a socket to the server that the last search chose.
+ * @param {WebSocket} [open] an existing socket to that server
  */
 export function connect(open) {
   const { address, tripMs } = chosenServer();
@@ -182,7 +211,8 @@ function turnToStandby() {
   else reconnect();
 }
 
-// inquire opens a second socket, on which a standby tells which servers are lost. If the page's is, it stays there.
+// inquire opens a second socket to a standby, whose heartbeats list the failed servers. If they list this tab's server,
+// the tab switches to the standby.
 function inquire() {
   const address = pickStandby(own);
   if (!address || !watch) return;
@@ -222,7 +252,7 @@ function after(ms, action) {
   timer = setTimeout(action, ms);
 }
 
-// keepWatch sets the timer for the socket's next check.
+// keepWatch schedules the socket's next health check.
 function keepWatch() {
   if (!socket || !watch) return;
   const [oldest] = calls.values();
@@ -241,13 +271,14 @@ function checkSocket() {
   keepWatch();
 }
 
-// reconnect first asks who is signed in: a script cannot see why a WebSocket is refused.
-// A suspected socket stays open meanwhile.
+// reconnect searches for a server and connects to it. The search requests /api/session first, because a script can't
+// see why a WebSocket handshake was rejected. A suspected socket stays open during the search.
 async function reconnect() {
   if (search || over || isCached) return;
   search = new AbortController();
   const { signal } = search;
-  if (watch) expectRush(watch, performance.now()); // the other pages may have the same reason to search
+  // Other tabs are probably searching for the same reason, so expect a reconnection surge.
+  if (watch) expectRush(watch, performance.now());
   const found = await findServer(leaving || Boolean(socket), signal, watch ? rushMs(watch) : 0);
   if (signal.aborted) return;
   search = null;
@@ -266,8 +297,10 @@ async function reconnect() {
 }
 
 /**
- * whyRefused says that too few servers answer only in an outage. One server's word does not show that.
- * @param {string} code @param {{why?: string}} [details]
+ * whyRefused returns the message for an error code. It reports a lost quorum only during a confirmed outage, because
+ * one server's response doesn't prove it.
+ * @param {string} code
+ * @param {{why?: string}} [details]
  */
 const whyRefused = (code, details) =>
   !isLoss(code) || outage() === 'E_UNAVAILABLE' ? explain(code, details) : undefined;
@@ -277,11 +310,12 @@ function endSearch() {
   search = null;
 }
 
-// yieldMs is about how long a hidden page lets others go first.
+// yieldMs returns roughly how long a hidden tab waits during a reconnection surge, so that visible tabs go first.
 const yieldMs = () => (document.hidden && watch ? rushMs(watch) : 0);
 
 /**
- * afterRush is for questions about what nobody sees. They wait until the other pages are back, or this one is shown.
+ * afterRush runs an action that fetches data for a hidden tab. It waits until the reconnection surge is over or the tab
+ * becomes visible.
  * @param {() => void} action
  */
 export function afterRush(action) {
@@ -295,8 +329,9 @@ export function afterRush(action) {
   }
 }
 
-// drop closes the socket, and searches after a pause. Hidden pages spread out, but not for the whole rush: a server
-// that refuses them is often just dead or starting, and the others are idle.
+// drop closes the socket, fails its pending calls and schedules a reconnect with exponential backoff. Hidden tabs add
+// jitter, but less than the whole surge: a server that rejects them is often just down or starting while the others are
+// idle.
 function drop(why = 'Connection lost.', extraMs = yieldMs() / RUSH_RETURNS) {
   if (socket) {
     socket.onopen = socket.onmessage = socket.onclose = null;
@@ -314,7 +349,8 @@ function drop(why = 'Connection lost.', extraMs = yieldMs() / RUSH_RETURNS) {
 }
 
 /**
- * abandon is drop for a server that would probably fail again. It may be overloaded, so the pause is longer.
+ * abandon is like drop, for a server that would probably fail again. The backoff is longer, because the server may be
+ * overloaded.
  * @param {string} [why]
  */
 function abandon(why) {
@@ -332,8 +368,9 @@ function end(code, by) {
 }
 
 /**
- * connectAnew is for a page that has just taken a stored position, which the next connection must confirm.
- * @param {string} why it has none now
+ * connectAnew drops the connection after the app has restored a stored log position, so that the next connection
+ * verifies that position.
+ * @param {string} why the reason for being offline, which is shown to the user
  */
 export function connectAnew(why) {
   takeEarlySocket('');
@@ -341,15 +378,15 @@ export function connectAnew(why) {
   drop(why);
 }
 
-// check is for a page that wakes up: its socket may be dead without having closed.
+// check verifies the connection when the tab wakes up, because its socket may be dead without having closed.
 export function check() {
   askForBeats();
   if (!socket) reconnect();
   else if (watch?.phase === 'well') checkSocket();
 }
 
-// identify has a majority confirm the device, and what this tab has shown.
-// It gives nothing if the socket is of no more use.
+// identify asks a quorum to confirm the device's session and the log position that this tab has shown. It returns
+// undefined if the socket is no longer usable.
 async function identify() {
   const { connection } = state;
   const who = await call({ whoami: {}, epoch: state.hello.epoch, anchor: state.index, check: state.check });
@@ -360,7 +397,9 @@ async function identify() {
   return who;
 }
 
-/** @param {{epoch: number, index: number}} from the server first catches up to there */
+/**
+ * @param {{epoch: number, index: number}} from the log position that the server must reach before it attaches the feed
+ */
 const askForFeed = ({ epoch, index }) =>
   send({ attaches: [{ sub: 1, fromCursor: true, epoch, index, rooms: true, reads: true, live: true, level: LEVEL }] });
 
@@ -369,9 +408,9 @@ async function attach() {
   if (who) askForFeed(who);
 }
 
-// attachAtOnce is for a page that has shown nothing yet.
-// It sends its first questions together, but uses no answer before that of identify.
-// A server that is behind may refuse the feed. The next connection then takes one step after the other.
+// attachAtOnce is the fast path for a tab that has shown nothing yet. It pipelines its first requests, but uses no
+// response until identify has succeeded. A lagging server may reject the feed, in which case the next connection sends
+// the requests sequentially.
 async function attachAtOnce() {
   const frames = (held = /** @type {Frame[]} */ ([]));
   askForFeed(position());
@@ -384,18 +423,22 @@ async function attachAtOnce() {
   for (const frame of frames) if (socket) receive(frame);
 }
 
-/** askAhead sends a query that the page will ask when it is online. @param {Sent.Call} query */
+/**
+ * askAhead prefetches a query that the app will make once it is online.
+ * @param {Sent.Call} query
+ */
 export function askAhead(query) {
   const key = JSON.stringify(query);
   if (!ahead.has(key)) ahead.set(key, call(query));
 }
 
-// forgetAhead drops the answers that the start has not used, because they grow old.
+// forgetAhead discards the prefetched responses that startup didn't use, because they become stale.
 export const forgetAhead = () => ahead.clear();
 
 /**
- * callOrTake refuses an answer from before the feed began, because nothing would tell what has changed in between.
- * Messages must also be as new as the last event: no timeline was open to note an edit or an erasure.
+ * callOrTake returns the prefetched response to a query if it is fresh enough, and otherwise sends the query. A
+ * response from before the feed started is stale, because no event would report the changes in between. A history
+ * response must also be as new as the last event, because no timeline was open to apply an edit or erasure.
  * @param {Sent.Call} query
  */
 async function callOrTake(query) {
@@ -407,13 +450,14 @@ async function callOrTake(query) {
 }
 
 /**
- * send writes protobuf's JSON form. Servers count braces to bound a frame, so those in strings are escaped.
+ * send writes a frame in protobuf's JSON encoding. Braces inside strings are escaped, because servers count braces to
+ * limit a frame's size.
  * @param {Sent.ClientFrame} frame
  */
 export function send(frame) {
   const text = JSON.stringify(frame, (key, value) => {
     if (typeof value !== 'string') return value;
-    // servers refuse half a pair
+    // Replace unpaired surrogates, which servers reject.
     return key === 'body' || key === 'topic' ? base64(utf8(value)) : value.replace(/\p{Surrogate}/gu, '\ufffd');
   });
   socket?.send(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, (string) => string.replaceAll('{', '\\u007b')));
@@ -426,14 +470,14 @@ function receive({ error, hello, beat, servers, address, attached = [], pushes =
     if (!Outbox.supersedes(hello.epoch, state.hello, Date.now()))
       return drop('This server has outdated data from before the cluster was restored.');
     forgetVisit();
-    return location.reload(); // nothing on the screen can be relied on
+    return location.reload(); // the cluster was restored, so everything on screen may be invalid
   }
   const was = state.hello;
   if (hello) state.hello = hello;
   if (state.hello.levelInForce !== was.levelInForce) emit('upgraded');
   if (state.hello.policy.teamName !== was.policy.teamName) emit('renamed');
   if (state.hello.policy.emojiVersion !== was.policy.emojiVersion) emit('emojiChanged');
-  // its messages have other actions, or Join cards
+  // These settings affect the messages' available actions and Join cards, so redraw the open conversation.
   const { editAlways, callUrl } = state.hello.policy;
   if ((editAlways !== was.policy.editAlways || callUrl !== was.policy.callUrl) && state.open)
     emit('changed', state.open);
@@ -462,14 +506,15 @@ function receive({ error, hello, beat, servers, address, attached = [], pushes =
   for (const c of closings) {
     const code = ENDINGS[c.why];
     if (code) end(code, c.by);
-    else drop((c.why !== 'WHY_NO_SESSION' && c.by) || undefined); // reconnect finds out more
+    else drop((c.why !== 'WHY_NO_SESSION' && c.by) || undefined); // reconnect determines the exact cause
   }
 }
 
 /** @param {Received.Push[]} pushes */
 function takePushes(pushes) {
   const settled = feed.n === feed.acked;
-  // So many events may wait. Rooms stop at half of the queue, and a server of 0.2 does not say how long that is.
+  // mayWait is the number of events that may remain unacknowledged. Room events stop when the queue is half full, and a
+  // 0.2 server doesn't report the queue's size.
   let mayWait = Math.min(ACK_EVENTS, (state.hello.policy.maxQueue || 0) / 4);
   /** @type {Map<number, number>} */
   const marks = new Map();
@@ -481,22 +526,23 @@ function takePushes(pushes) {
     if (push.erased || push.event?.kind === 'EVENT_KIND_ERASED') emit('erasing');
     if (push.userGroupsChanged) emit('userGroupsChanged');
     if (push.typist) emit('typist', push.typist);
-    if (!push.event) continue; // only events have numbers to acknowledge
+    if (!push.event) continue; // only events are numbered and acknowledged
     const { n, kind, index, conversation, to } = push.event;
     feed.n++;
     if (n !== feed.n) return drop('The server skipped an event.');
     if (EVENTS.includes(kind)) emit('push', /** @type {EventPush} */ (push), index > feed.since);
     if (!push.room && (kind === 'EVENT_KIND_MESSAGE' || kind === 'EVENT_KIND_CATCH_UP')) marks.set(conversation, to);
-    // an author waits for the mark, or a notice would be shown again after a reload
+    // Acknowledge immediately if an author is waiting for the delivery status, or if a notice would otherwise reappear
+    // after a reload.
     if (!push.room || !push.message) mayWait = 0;
-    if (marks.size === 100) acknowledge(marks); // more do not fit into a frame
+    if (marks.size === 100) acknowledge(marks); // the most that fit in one frame
   }
   if (feed.n - feed.acked > mayWait) acknowledge(marks);
-  // not all members at once
+  // Add jitter, so that a room's members don't all acknowledge at the same time.
   else if (settled && feed.n > feed.acked) setTimeout(() => acknowledge(), ACK_MS * (1 + Math.random()));
 }
 
-/** @param {Map<number, number>} marks how far the page has each direct conversation; it is emptied */
+/** @param {Map<number, number>} marks the last sequence number received in each DM. The map is cleared */
 function acknowledge(marks = new Map()) {
   if (!state.online || feed.acked === feed.n) return;
   feed.acked = feed.n;
@@ -504,7 +550,7 @@ function acknowledge(marks = new Map()) {
   marks.clear();
 }
 
-// A page in the back/forward cache is frozen. If its socket stayed open, the user would appear to be online.
+// A tab in the back/forward cache is frozen. If its socket stayed open, the user would appear to be online.
 addEventListener('pagehide', ({ persisted }) => {
   acknowledge();
   if (!persisted || !watch) return;
@@ -513,17 +559,18 @@ addEventListener('pagehide', ({ persisted }) => {
   drop();
 });
 addEventListener('pageshow', () => {
-  if (isCached) failoverBegins(); // the time in the cache was no outage
+  if (isCached) failoverBegins(); // time spent in the cache doesn't count as an outage
   isCached = false;
 });
 
 /**
- * call makes one attempt, and always gives a reply.
- * @param {Sent.Call} fields @returns {Promise<Received.Reply>}
+ * call sends a call once. It never rejects: failures are returned as a reply with an error code.
+ * @param {Sent.Call} fields
+ * @returns {Promise<Received.Reply>}
  */
 export function call(fields) {
   if (socket?.readyState !== WebSocket.OPEN) return Promise.resolve(LOST);
-  // version 0.2 would ignore these
+  // A 0.2 server would silently ignore the thread fields.
   if (!supports('threads') && (fields.send?.placement ?? fields.history?.root)) return Promise.resolve(OLDER);
   return new Promise((resolve) => {
     const id = ++lastID;
@@ -546,14 +593,16 @@ function timedOut() {
 }
 
 /**
- * ask repeats a query until it is answered, however long the connection is away.
- * @template {keyof Answers} Q @param {Pick<Sent.CallWhat, Q>} query @returns {Promise<AnswerTo<Q>>}
+ * ask sends a background query and retries until a server responds, however long the app is offline.
+ * @template {keyof Answers} Q
+ * @param {Pick<Sent.CallWhat, Q>} query
+ * @returns {Promise<AnswerTo<Q>>}
  */
 export const ask = (query) => repeat(query, (code) => isLoss(code) || isOverload(code));
 
 /**
- * askNow is for what the user has just asked for: a late answer would come as a surprise.
- * It goes on to the next server during a failover, and throws a Refusal in an outage.
+ * askNow sends a query that the user is waiting for. It retries on the next server during a failover, but throws a
+ * Refusal in an outage, because a much later result would surprise the user.
  * @template {keyof Answers} Q
  * @param {Pick<Sent.CallWhat, Q>} query
  * @returns {Promise<AnswerTo<Q>>}

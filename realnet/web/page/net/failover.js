@@ -1,64 +1,74 @@
-// The rules by which a page notices that its server has failed, and chooses the next one.
+// The logic by which a tab detects that its server has failed and chooses the next one.
 //
-// Like outbox.js, this file does no I/O and reads no clock.
-// Each function takes plain data and the time in milliseconds.
-// connection.js and servers.js run it in a browser, sim/weboutbox with simulated servers.
-// It imports nothing, because goja cannot.
+// Like outbox.js, this file does no I/O and reads no clock. Each function takes plain data and the time in
+// milliseconds. connection.js and servers.js run it in the browser, and sim/weboutbox runs it against simulated
+// servers. It has no imports, because goja doesn't support them.
 
-// ---- Watching the socket. A silent server is only suspected at first: the socket stays open during the
-// search for another one.
+// ---- Failure detection. An unresponsive server is only suspected at first, and its socket stays open during the
+// search for another server.
 //
-// A server after version 0.4 sends beats, which replace most probes. When one is late, the page asks a standby whether
-// the cluster has lost that server. So it leaves a frozen server early, but not a healthy one behind a slow line.
+// Servers newer than 0.4 send heartbeats ("beats"), which replace most probes. When a heartbeat is late, the tab asks a
+// standby whether the cluster has lost the server. The tab therefore leaves a frozen server quickly, but stays with a
+// healthy server on a slow connection.
 
-const BUSY_MS = 400; // a server that has an open call, and says nothing for so long, gets a probe
-const VISIBLE_MS = 2000; // between probes otherwise
+// A server with a pending call is probed after this much silence.
+const BUSY_MS = 400;
+// The probe intervals of a visible and a hidden tab when no call is pending.
+const VISIBLE_MS = 2000;
 const HIDDEN_MS = 30000;
-const PATIENCE_MS = 1200; // beyond the round trip. A server without a majority takes a second to say so
-const OPENING_TRIPS = 4; // DNS, TCP, TLS and HTTP
+// The probe timeout, in addition to the round-trip time. A server without a quorum takes a second to report that.
+const PATIENCE_MS = 1200;
+const OPENING_TRIPS = 4; // round trips for DNS, TCP, TLS and HTTP
 const MAX_TRIP_MS = 2000;
 const MAX_STRIKES = 4;
 export const VISIBLE_BEAT_MS = 700;
 const HIDDEN_BEAT_MS = 4900;
-const LATE_MS = 500; // beyond the round trip
+const LATE_MS = 500; // how late a heartbeat may be, in addition to the round-trip time
 const MAX_LAG_MS = 3000;
-const HIDDEN_RETURN_MS = 4000; // for a server that sends no beats
+const HIDDEN_RETURN_MS = 4000; // the reconnection window if the server sends no heartbeats
 
-// When a server with many pages goes, there is a rush on the others. They are slow for a while, and each search would
-// make them slower. So in a rush a page is more patient, by a multiple of the time that all need to return.
+// A "rush" is the reconnection surge after a server with many tabs fails. The remaining servers are slow for a while,
+// and every search would slow them further. During a rush, which expires after RUSH_MS, timeouts therefore grow by
+// RUSH_RETURNS times the time that all tabs need to reconnect.
 const RUSH_MS = 20000;
 export const RUSH_RETURNS = 4;
 
 /** @typedef {ReturnType<typeof newWatch>} Watch */
 
 /**
- * newWatch is for a socket that begins to open. tripMs is how long its server took to answer the search.
+ * newWatch returns the failure detector state for a socket that is being opened. tripMs is the server's response time
+ * in the search.
  * @param {number} now
  * @param {number} tripMs
- * @param {{strikes: number, phase: string, crowdMs: number} | null} last that of the socket before
+ * @param {{strikes: number, phase: string, crowdMs: number} | null} last the previous socket's state
  */
 export function newWatch(now, tripMs, last) {
   /**
-   * @type {number} sockets in a row that were left while silent.
-   *   Each doubles the patience, so a long frame gets through a slow line
+   * The number of consecutive sockets that were abandoned as unresponsive. Each one doubles the timeouts, so that a
+   * large frame can get through a slow connection.
+   * @type {number}
    */
   const strikes = last ? Math.min(last.strikes + Number(last.phase === 'suspected'), MAX_STRIKES) : 0;
   return {
     phase: /** @type {'opening' | 'well' | 'probed' | 'suspected'} */ ('opening'),
-    since: now, // when the phase began
-    heard: now, // when the last frame came
-    asked: now, // when the last probe left
+    since: now, // when the current phase began
+    heard: now, // when the last frame arrived
+    asked: now, // when the last probe was sent
     tripMs: Math.min(tripMs, MAX_TRIP_MS),
     strikes,
-    wantedMs: 0, // between beats, as the page has asked
-    beatMs: 0, // the same, once the server has sent one
-    lag: 0, // from 0 to below 1. One message may be the last frame of all hidden pages, and they must not ask at once
-    inquired: false, // a standby was asked about this silence
+    wantedMs: 0, // the heartbeat interval that the tab requested
+    beatMs: 0, // equal to wantedMs once a heartbeat has arrived, and 0 before
+    // Jitter in [0, 1). One message may be the last frame for all hidden tabs, which must not all ask a standby at
+    // once.
+    lag: 0,
+    inquired: false, // whether a standby was asked about the current silence
     returnMs: HIDDEN_RETURN_MS,
-    crowdMs: last?.crowdMs ?? 0, // the last returnMs above 0 of any server; it falls only when all is well
+    // The time that all tabs need to reconnect: the last positive returnMs from any server. It decreases only while the
+    // cluster is healthy.
+    crowdMs: last?.crowdMs ?? 0,
     rushUntil: now + RUSH_MS,
-    refusedAt: Infinity, // since when the server says that it has no majority
-    lost: 0, // servers, as far as beats have told
+    refusedAt: Infinity, // when the server began to report that it has no quorum
+    lost: 0, // the number of failed servers, according to heartbeats
   };
 }
 
@@ -75,8 +85,10 @@ export function opened(watch, now) {
 }
 
 /**
- * heard is for each frame. The answer to a probe may be behind it, so it ends a suspicion.
- * @param {Watch} watch @param {number} now
+ * heard records the arrival of a frame. Any frame clears a suspicion, because the probe's response may be queued behind
+ * it.
+ * @param {Watch} watch
+ * @param {number} now
  */
 export function heard(watch, now) {
   watch.heard = now;
@@ -85,8 +97,10 @@ export function heard(watch, now) {
 }
 
 /**
- * wantBeats gives the time between beats that the page is to ask for; 0: it has done so.
- * @param {Watch} watch @param {boolean} visible @param {number} chance from 0 to below 1
+ * wantBeats returns the heartbeat interval that the tab should request, or 0 if it has already requested it.
+ * @param {Watch} watch
+ * @param {boolean} visible
+ * @param {number} chance a random number in [0, 1)
  */
 export function wantBeats(watch, visible, chance) {
   const everyMs = visible ? VISIBLE_BEAT_MS : HIDDEN_BEAT_MS;
@@ -98,17 +112,19 @@ export function wantBeats(watch, visible, chance) {
 }
 
 /**
- * beatHeard follows heard, for a frame with a beat. One that is current does for a probe.
+ * beatHeard processes a heartbeat, and is called after heard. A heartbeat from an up-to-date server counts as a
+ * successful probe.
  * @param {Watch} watch
  * @param {number} now
  * @param {{current: boolean, lost: number[], returnMs: number}} beat
- * @param {boolean} busy a call is open
+ * @param {boolean} busy whether a call is pending
  */
 export function beatHeard(watch, now, { current, lost, returnMs }, busy) {
   watch.beatMs = watch.wantedMs;
   watch.returnMs = returnMs;
   const calm = current && lost.length === 0;
-  // A server that has just lost its pages names a short time, although they are all on their way back.
+  // A server that has just lost its tabs reports a short returnMs even though they are all reconnecting, so accept a
+  // lower value only while the cluster is healthy.
   if (returnMs > watch.crowdMs || (calm && returnMs > 0)) watch.crowdMs = returnMs;
   if (lost.length > watch.lost) expectRush(watch, now);
   if (calm) watch.rushUntil = 0;
@@ -124,10 +140,16 @@ export function expectRush(watch, now) {
   watch.rushUntil = now + RUSH_MS;
 }
 
-/** rushMs is how much longer the page waits for everything. @param {Watch} watch */
+/**
+ * rushMs returns the time that is added to every timeout during a reconnection surge.
+ * @param {Watch} watch
+ */
 export const rushMs = (watch) => Math.max(0, Math.min(watch.rushUntil - watch.heard, RUSH_RETURNS * watch.crowdMs));
 
-/** lateAt is when a silence becomes worth asking a standby about. @param {Watch} watch */
+/**
+ * lateAt returns the time at which a heartbeat is late enough to ask a standby.
+ * @param {Watch} watch
+ */
 function lateAt(watch) {
   if (!watch.beatMs || watch.inquired) return Infinity;
   const lagMs = watch.lag * Math.min(2 * watch.returnMs, MAX_LAG_MS);
@@ -140,20 +162,28 @@ const stretched = (watch, ms) => ms * 2 ** watch.strikes + rushMs(watch);
 /** @param {Watch} watch @param {number} trips */
 const patience = (watch, trips) => stretched(watch, PATIENCE_MS + trips * watch.tripMs);
 
-/** suspectAt is when a probe has waited too long. @param {Watch} watch */
+/**
+ * suspectAt returns the time at which the pending probe times out.
+ * @param {Watch} watch
+ */
 const suspectAt = (watch) => Math.max(watch.since, watch.heard) + patience(watch, 1);
 
 /**
- * returnDelay is how long a page waits after its server has closed a working socket.
- * Hidden pages spread over the time that the server has named, and leave its beginning to those that people look at.
- * @param {Watch} watch @param {boolean} visible @param {number} chance from 0 to below 1
+ * returnDelay returns how long a tab waits to reconnect after its server closes a working socket. Hidden tabs spread
+ * out over the window that the server specified, leaving the start of it to visible tabs.
+ * @param {Watch} watch
+ * @param {boolean} visible
+ * @param {number} chance a random number in [0, 1)
  */
 export const returnDelay = (watch, visible, chance) =>
   50 + (visible ? 100 * chance : watch.returnMs * (0.2 + 0.8 * chance));
 
 /**
- * probeAnswered says whether the server is of use.
- * @param {Watch} watch @param {number} now @param {string} code @param {boolean} busy a call is open
+ * probeAnswered processes the response to a probe and reports whether the tab should stay with the server.
+ * @param {Watch} watch
+ * @param {number} now
+ * @param {string} code
+ * @param {boolean} busy whether a call is pending
  */
 export function probeAnswered(watch, now, code, busy) {
   watch.tripMs = (watch.tripMs + Math.min(now - watch.asked, MAX_TRIP_MS)) / 2;
@@ -161,14 +191,16 @@ export function probeAnswered(watch, now, code, busy) {
   enter(watch, 'well', now);
   const refused = code === 'E_UNAVAILABLE' || code === 'E_NOT_LEADER';
   watch.refusedAt = refused ? Math.min(watch.refusedAt, now) : Infinity;
-  // A crowd waits at least as long as its move would take. A server that is cut off ends the feed by itself.
+  // Tolerate a missing quorum for at least as long as moving all the server's tabs would take. A partitioned server
+  // closes the feed itself.
   return rushMs(watch) > 0 || now < watch.refusedAt + watch.crowdMs;
 }
 
 /**
- * watchDue is when to call watchStep.
+ * watchDue returns the time at which to call watchStep.
  * @param {Watch} watch
- * @param {{busySince: number, visible: boolean}} page busySince: of the oldest open call, or Infinity
+ * @param {{busySince: number, visible: boolean}} page busySince is the start time of the oldest pending call, or
+ *   Infinity
  */
 export function watchDue(watch, { busySince, visible }) {
   if (watch.phase === 'opening') return watch.since + patience(watch, OPENING_TRIPS);
@@ -179,8 +211,10 @@ export function watchDue(watch, { busySince, visible }) {
 }
 
 /**
- * watchStep says what is due: to send a probe, to ask a standby, to search for another server, or to give the socket up.
- * @param {Watch} watch @param {number} now
+ * watchStep advances the failure detector and returns the next action: send a probe, ask a standby, search for another
+ * server, or abandon the socket.
+ * @param {Watch} watch
+ * @param {number} now
  */
 export function watchStep(watch, now) {
   if (watch.phase === 'suspected') return 'leave';
@@ -197,18 +231,18 @@ export function watchStep(watch, now) {
   return 'probe';
 }
 
-// ---- What the browser remembers.
-// Each host has a cookie of its own, and a host that was unreachable may have an outdated one.
+// ---- Persistent state. Each host has its own session cookie, and a host that was unreachable may have an outdated
+// one.
 
 /**
  * @typedef {object} Memory
- * @property {string[]} servers their own addresses
- * @property {string} device the one that is signed in; empty: none is
- * @property {string[]} outdated the hosts whose cookie is not known to be that of device
+ * @property {string[]} servers the servers' individual addresses
+ * @property {string} device the signed-in device, or empty if there is none
+ * @property {string[]} outdated the hosts whose cookie isn't known to belong to device
  */
 /**
+ * A response from /api/session. Version 0.2 omits ready and servers.
  * @typedef {{code: string, ready?: boolean, device?: string, servers?: string[]}} Answer
- *   version 0.2 says neither ready nor servers
  */
 
 /** @param {string} address */
@@ -221,8 +255,11 @@ export const isSignedOut = (code) => code === 'E_NO_SESSION' || code === 'E_FENC
 const isReady = (answer) => answer.ready ?? (!answer.code || isSignedOut(answer.code));
 
 /**
- * setDevice takes in that the host of address has the cookie of this device, and the others may not.
- * @param {Memory} memory @param {string} home the page's origin @param {string} address @param {string} device
+ * setDevice records that the host of address has this device's cookie, and marks all other hosts as outdated.
+ * @param {Memory} memory
+ * @param {string} home the web app's origin
+ * @param {string} address
+ * @param {string} device
  */
 export function setDevice(memory, home, address, device) {
   memory.device = device;
@@ -230,12 +267,12 @@ export function setDevice(memory, home, address, device) {
 }
 
 /**
- * standby is a server to connect to without a search, after one has closed a working socket. All its pages come at once
- * then, and a search would cost each of them several handshakes.
- * If the socket is refused there, the page searches after all.
+ * standby picks a server to connect to without a search, after a server has closed a working socket. All of that
+ * server's tabs reconnect at once, and a search would cost each of them several handshakes. If the standby rejects the
+ * socket, the tab falls back to a search.
  * @param {Memory} memory
- * @param {string} failed its own address
- * @param {number} chance from 0 to below 1
+ * @param {string} failed the failed server's own address
+ * @param {number} chance a random number in [0, 1)
  * @returns {string | undefined}
  */
 export function standby({ servers, outdated }, failed, chance) {
@@ -243,15 +280,21 @@ export function standby({ servers, outdated }, failed, chance) {
   return others[Math.floor(chance * others.length)];
 }
 
-// ---- Searching. It asks the servers who is signed in, and takes the first one that is ready and has the right cookie.
+// ---- Server search. A search requests /api/session from the servers and picks the first one that is ready and has the
+// right cookie.
 //
-// In a rush, a silent server is most likely busy with handshakes. A page that asked again or gave up would add more of
-// them, and the servers would never catch up. So the search is as patient as the watch.
+// During a reconnection surge, an unresponsive server is most likely busy with handshakes. Retrying or giving up would
+// cause more handshakes, and the servers would never catch up. The search therefore extends its timeouts as the failure
+// detector does.
 
 const HEAD_START_MS = 300;
-const REFUSED_MS = 250; // an address that was of no use is asked again after so long
-const SILENT_MS = 1500; // and one that says nothing: behind it may be a proxy, or several DNS records
-const SETTLE_MS = 5000; // so long a poor answer waits for a good one
+// The delay before retrying an address that failed or gave an unusable response.
+const REFUSED_MS = 250;
+// The delay before retrying an address that hasn't responded. A retry can help if it is a proxy or has several DNS
+// records.
+const SILENT_MS = 1500;
+// How long a search that has a fallback result keeps waiting for a good one.
+const SETTLE_MS = 5000;
 const GIVE_UP_MS = 10000;
 
 /**
@@ -260,8 +303,8 @@ const GIVE_UP_MS = 10000;
  * @property {string} address
  * @property {A} answer
  * @property {number} tripMs
- * @property {boolean} ready the server reaches a majority
- * @property {boolean} trusted its answer is about the device that is signed in
+ * @property {boolean} ready whether the server can reach a quorum
+ * @property {boolean} trusted whether the response describes the signed-in device, and not an outdated cookie
  */
 /**
  * @template {Answer} A
@@ -269,22 +312,22 @@ const GIVE_UP_MS = 10000;
  * @property {string} home
  * @property {Memory} memory
  * @property {number} began
- * @property {number} extraMs of patience, in a rush
+ * @property {number} extraMs added to the timeouts during a reconnection surge
  * @property {Found<A> | null} best
  * @property {Candidate[]} all
  */
 /** @typedef {{address: string, due: number, tries: number, answered: boolean}} Candidate */
 
 /**
- * newSearch prefers the current server, unless the page is leaving it. Then a shared name comes last, because the next
- * connection to it may reach the server that has failed.
+ * newSearch starts a search. It tries the current server first, unless the tab is leaving it. In that case a shared
+ * host name is tried last, because it may lead to the failed server again.
  * @template {Answer} A
  * @param {Memory} memory
  * @param {string} home
  * @param {string} current
  * @param {boolean} leaving
  * @param {number} now
- * @param {number} [extraMs] what rushMs gives
+ * @param {number} [extraMs] the result of rushMs
  * @returns {Search<A>}
  */
 export function newSearch(memory, home, current, leaving, now, extraMs = 0) {
@@ -302,8 +345,10 @@ export function newSearch(memory, home, current, leaving, now, extraMs = 0) {
 }
 
 /**
- * toAsk gives the addresses to ask now. Earlier requests stay open, because the line may be slow.
- * @param {Search<Answer>} search @param {number} now
+ * toAsk returns the addresses that are due for a request. Earlier requests stay open, because the connection may just
+ * be slow.
+ * @param {Search<Answer>} search
+ * @param {number} now
  */
 export function toAsk(search, now) {
   const due = search.all.filter((c) => c.due <= now);
@@ -315,7 +360,7 @@ export function toAsk(search, now) {
 }
 
 /**
- * answered takes the answer to a request that left at the time asked; null: it has failed.
+ * answered records the response to a request that was sent at the time asked. answer is null if the request failed.
  * @template {Answer} A
  * @param {Search<A>} search
  * @param {string} address
@@ -324,12 +369,13 @@ export function toAsk(search, now) {
  * @param {number} now
  */
 export function answered(search, address, answer, asked, now) {
-  const due = now + REFUSED_MS + (answer ? 0 : search.extraMs / RUSH_RETURNS); // an answer's connection stays open
+  // After a response the connection stays open, so a retry needs no handshake and no extra delay.
+  const due = now + REFUSED_MS + (answer ? 0 : search.extraMs / RUSH_RETURNS);
   for (const c of search.all) if (c.address === address) Object.assign(c, { due, tries: 0, answered: true });
   if (search.all.every((c) => c.tries === 0)) for (const c of search.all) if (!c.answered) c.due = now;
   if (!answer) return;
   const { memory, home } = search;
-  // other pages change this cookie, too
+  // Trust the origin's cookie even if it names another device, because other tabs can change it too.
   const atHome = hostOf(address) === hostOf(home) && !memory.outdated.includes(hostOf(home));
   const found = {
     address,
@@ -346,11 +392,12 @@ const GOOD = 4;
 /** @param {Found<Answer>} found @param {Memory} memory */
 function rank({ ready, trusted, answer }, memory) {
   if (ready && (trusted || !memory.device)) return GOOD;
-  return trusted && !answer.code ? 2 : Number(ready); // without a majority, the page can still open
+  // A signed-in server without a quorum is the best fallback, because the app can still open with it.
+  return trusted && !answer.code ? 2 : Number(ready);
 }
 
 /**
- * searchEnd is when the search is over, and search.best its result.
+ * searchEnd returns the time at which the search ends, with search.best as its result.
  * @param {Search<Answer>} search
  */
 export function searchEnd({ best, memory, all, began, extraMs }) {
@@ -362,8 +409,11 @@ export function searchEnd({ best, memory, all, began, extraMs }) {
 export const searchDue = (search) => Math.min(searchEnd(search), ...search.all.map((c) => c.due));
 
 /**
- * learn takes the result of a search. A server without a majority may not know that it was replaced.
- * @param {Memory} memory @param {string} home @param {Found<Answer>} found
+ * learn updates the persistent state from the result of a search. The server list from a server without a quorum is
+ * used only if none is known, because that server may not know that it was replaced.
+ * @param {Memory} memory
+ * @param {string} home
+ * @param {Found<Answer>} found
  */
 export function learn(memory, home, { address, answer, ready, trusted }) {
   if (answer.servers && (ready || memory.servers.length === 0)) memory.servers = answer.servers;

@@ -1,37 +1,45 @@
-// The rules that make a command of the page take effect exactly once.
+// The outbox, which gives the web app's commands exactly-once semantics. A "box" is the outbox's persistent state, and
+// a "line" is one queued command. A Void is a no-op command that uses up a sequence number.
 //
-// This file does no I/O and reads no clock. Each function changes a box, which is plain data. The caller reads the box,
-// calls one function and writes the box back in one transaction, and acts on the result only when that is committed. So
-// any number of tabs can share a box, and any of them can die at any time. sender.js does so with IndexedDB,
-// sim/weboutbox with simulated tabs.
+// This file does no I/O and reads no clock. Each function mutates a box, which is plain data. The caller reads the box,
+// calls one function and writes the box back in one transaction, and acts on the result only after the commit. Any
+// number of tabs can therefore share a box, and any of them can crash at any time. sender.js does this with IndexedDB,
+// and sim/weboutbox with simulated tabs.
 //
-// It is a classic script because goja, which runs it in the simulator, has no modules.
+// This is a classic script because goja, which runs it in the simulator, doesn't support modules.
 /* exported Outbox */
 'use strict';
 
 /** @typedef {OneOf<Sent.CallWhat>} Command */
 /** @typedef {{epoch: number, index: number}} Position */
-/** @typedef {Position & {check?: number}} Anchor a position with the server's check of the log up to there */
+/**
+ * A log position with the server's checksum up to it, used to detect a rollback.
+ * @typedef {Position & {check?: number}} Anchor
+ */
 /** @typedef {Anchor & {device: string, connection: string, ancestors: Received.Ancestor[]}} Session */
 /** @typedef {Position & {instead?: Command, lost?: boolean}} About */
 /**
+ * A message's destination (conversation name and ID, and thread root) as of the log position at.
  * @typedef {{to?: string, conversation?: number, root?: number, at?: Anchor}} Address
- *   a conversation by name and id, and a thread, as they were at a position
  */
 /**
+ * An attachment that the user has selected. The browser stores its contents under id.
  * @typedef {{id: string, name: string, size: number, type: string}} Attached
- *   a file that the user has chosen. The browser keeps its bytes under id
  */
 /**
+ * The additional fields of a message with attachments.
  * @typedef {object} WithFiles what a message with files has besides
  * @property {Attached[]} [files]
- * @property {string} [words] its text without the lines that name the files. An edit has it too
- * @property {number} [round] how often the cluster has answered that it lacks one of them
- * @property {number} [lastRound] after this round the user is asked
- * @property {string} [history] in which its files got their ids, as Outbox.historyOf names it
- * @property {string} [why] an upload has failed
+ * @property {string} [words] the text without the lines that name the attachments. Also set for an edit
+ * @property {number} [round] the number of times the cluster has reported an attachment as missing
+ * @property {number} [lastRound] the last automatic upload round, after which the user is asked
+ * @property {string} [history] the value of Outbox.historyOf when the attachments received their IDs
+ * @property {string} [why] the reason why an upload failed
  */
 /**
+ * A command to be queued. untold is set until the author has been told which mentioned users weren't notified, and for
+ * an edit contains the previous mentions. comment is the comment on a forwarded message, the only part whose mentions
+ * count. formerIDs are the IDs of earlier failed attempts, which a draft may refer to.
  * @typedef {Address & WithFiles & {
  *   id: string,
  *   command?: Command,
@@ -44,34 +52,37 @@
  *   untold?: string,
  *   comment?: string,
  *   formerIDs?: string[],
- * }} NewLine untold: the writer has yet to hear whom it has not reached. For an edit, it has the mentions from before.
- *   comment: of a forward; only its mentions count. formerIDs: under which it has failed; a draft may name one
+ * }} NewLine
  */
 /**
+ * A queued command. after is the tab's log index at the first attempt.
  * @typedef {NewLine & {added: number, dseq: number, tries: number, givenUp: string, after: number}} Line
- *   its first attempt sets after
  */
 /**
+ * A record of an applied message. seq is its sequence number in conversation, and is missing for scheduled messages and
+ * in receipts from earlier versions. For unreached, see Result.
  * @typedef {Line & Anchor & {seq?: number, unreached?: string, unreachedCount?: number}} Receipt
- *   seq: the number of its message in conversation. Earlier versions have not noted it, and what is
- *   scheduled has none. unreached: see Result
  */
 /** @typedef {{id: string, device: string, connection: string, rollbacks: number, call: Sent.Call}} Attempt */
 /** @typedef {{id: string, code: string, reply?: Received.Reply}} Settled */
 /** @typedef {ReturnType<typeof Outbox.empty>} Box */
 
 const Outbox = (() => {
-  const PROBE = 2 ** 52; // no device gets this far, so a Void here is answered with the next free number
-  const REPEAT_MS = 3000; // without an answer, any tab retries after this time. It doubles with each try
+  // No device reaches this sequence number, so the response to a Void that uses it reveals the next free number.
+  const PROBE = 2 ** 52;
+  // Without a response, any tab retries after this time. The delay doubles with each attempt.
+  const REPEAT_MS = 3000;
   const MAX_PAUSE_MS = 10000;
-  const PASSWORD_MS = 30000; // so long other tabs wait for the one that has a command's password
+  // How long other tabs wait for the tab that holds a command's password.
+  const PASSWORD_MS = 30000;
   const MAX_RECEIPTS = 100;
   const MAX_TABS = 16;
-  const ENTRY_SUMS = 2 ** 20; // the low bits of a check identify its log entry: see core/replica/rollback.go
-  const CLOCK_SLACK_MS = 600000; // between a device and a server
+  // The low bits of a checksum identify its log entry. See core/replica/rollback.go.
+  const ENTRY_SUMS = 2 ** 20;
+  const CLOCK_SLACK_MS = 600000; // the tolerated clock skew between a device and a server
 
-  // Repeating does not help against these.
-  // They are "not applied", which is not final, so the number is closed with a Void.
+  // Retrying can't fix these errors. Their class is "not applied", which isn't final, so the command's sequence number
+  // must be closed with a Void.
   const HOPELESS = [
     'E_BAD_PASSWORD',
     'E_SHORT_PASSWORD',
@@ -84,41 +95,47 @@ const Outbox = (() => {
   function empty() {
     return {
       device: '',
-      epoch: 0, // of the cluster; a restore changes it
-      left: 0, // the epoch before
-      falseEpoch: false, // it lay in the future when the box first met it
-      // every attempt shows it, and a cluster that went back in time refuses it
+      epoch: 0, // the cluster's epoch, which a restore changes
+      left: 0, // the previous epoch
+      falseEpoch: false, // whether epoch, a timestamp, was in the future when first seen
+      // The anchor is sent with every attempt, and a cluster that was rolled back past it rejects the attempt.
       anchor: /** @type {Anchor & {inherited?: boolean} | null} */ (null),
-      nextAnchor: /** @type {Anchor | null} */ (null), // takes its place once it has been accepted
-      checked: /** @type {string[]} */ ([]), // the last connections on which the anchor was accepted
-      rollbacks: 0, // how often it was refused
-      notice: '', // what the user has to be told about the cluster, as a code
-      next: 0, // the device's next free number; 0: the cluster has to tell
-      due: 0, // no attempt is made before this time
-      stopped: '', // why the device can do no more
-      waiting: '', // why the last attempt was not applied
-      lines: /** @type {Line[]} */ ([]), // commands without an answer, in order. Only the first has a number
-      // Messages that wait for their files, and let all other commands pass. parts/upload/pending.js moves them on.
+      // nextAnchor replaces anchor once the cluster has accepted anchor.
+      nextAnchor: /** @type {Anchor | null} */ (null),
+      // The most recent connections on which the cluster accepted the anchor.
+      checked: /** @type {string[]} */ ([]),
+      rollbacks: 0, // the number of times the anchor was rejected
+      notice: '', // the code of a notice to show the user, such as E_RESTORED
+      next: 0, // the device's next free sequence number, or 0 if unknown
+      due: 0, // the earliest time for the next attempt
+      stopped: '', // the error code that ended the device's session, if any
+      waiting: '', // the error code of the last attempt that wasn't applied
+      // The pending commands, in order. Only the first has a sequence number.
+      lines: /** @type {Line[]} */ ([]),
+      // Messages that are waiting for their uploads and don't block other commands. parts/upload/pending.js moves them
+      // to lines.
       held: /** @type {Line[]} */ ([]),
-      failed: /** @type {Line[]} */ ([]), // texts that the user must send again or discard, each with a code
-      receipts: /** @type {Receipt[]} */ ([]), // the last texts that were applied; a restore may take them back
+      // Failed messages, each with an error code, which the user must resend or discard.
+      failed: /** @type {Line[]} */ ([]),
+      // The most recently applied messages, kept in case a restore or rollback loses them.
+      receipts: /** @type {Receipt[]} */ ([]),
     };
   }
 
   /**
-   * connected is called with each new connection. In session, epoch and ancestors are from a server's hello. index is
-   * the highest position in the log that the tab has heard of, and check came with it. No two connections have the same
-   * name.
+   * connected is called for each new connection. In session, epoch and ancestors come from the server's hello, index is
+   * the highest log index that the tab has seen, and check is its checksum. Connection IDs must be unique.
    * @param {Box} box
    * @param {Session} session
    * @param {number} now
-   * @returns {Settled[]} the commands of an earlier device
+   * @returns {Settled[]} the commands of a previous device, which are now settled
    */
   function connected(box, session, now) {
     /** @type {Settled[]} */
     let settled = [];
     if (box.device !== session.device) {
-      settled = stop(box, 'E_NO_SESSION'); // what one device began, no other may finish unasked
+      // A new device must not send the previous device's commands without asking the user.
+      settled = stop(box, 'E_NO_SESSION');
       const { failed, receipts, anchor, notice } = box;
       Object.assign(box, empty(), { device: session.device, failed, receipts, anchor, notice });
     }
@@ -133,7 +150,7 @@ const Outbox = (() => {
   }
 
   /**
-   * supersedes tells whether the cluster of an epoch has taken the place of the known one, by the rule of
+   * supersedes reports whether a cluster with the given epoch has replaced the known one, by the rule in
    * core/session/epoch.go.
    * @param {number} epoch
    * @param {{epoch: number, left?: number, falseEpoch?: boolean}} known
@@ -147,7 +164,8 @@ const Outbox = (() => {
   }
 
   /**
-   * beginAnew is for a cluster that may have forgotten numbers, positions and the device's end.
+   * beginAnew resets the state that a restored or rolled-back cluster may have lost: sequence numbers, log positions
+   * and the device's sign-out.
    * @param {Box} box
    */
   function beginAnew(box) {
@@ -156,8 +174,9 @@ const Outbox = (() => {
   }
 
   /**
-   * wentBack takes in that the cluster lacks the entry at index, and so all later ones. The box steps back to its last
-   * receipt before that. The probe shows this one next, until the cluster accepts one, or none is left.
+   * wentBack handles a rollback in which the cluster lost the entry at index and all later ones. It marks the lost
+   * receipts as failed and moves the anchor back to the last remaining receipt. The next probe tests that anchor, and
+   * this repeats until the cluster accepts one or none is left.
    * @param {Box} box
    * @param {number} index
    */
@@ -177,7 +196,11 @@ const Outbox = (() => {
     return [];
   }
 
-  /** historyOf changes with each restore and rollback that the box hears of. @param {Box} box @returns {string} */
+  /**
+   * historyOf returns an identifier that changes with every restore and rollback that the outbox detects.
+   * @param {Box} box
+   * @returns {string}
+   */
   function historyOf(box) {
     return `${box.epoch}/${box.rollbacks}`;
   }
@@ -188,22 +211,27 @@ const Outbox = (() => {
   }
 
   /**
-   * unchecked tells whether the cluster may have gone back in time before this connection was made.
-   * @param {Box} box @param {{connection: string}} session
+   * unchecked reports whether the anchor has yet to be verified on this connection. Until then, the cluster may have
+   * been rolled back unnoticed.
+   * @param {Box} box
+   * @param {{connection: string}} session
    */
   function unchecked(box, session) {
     return box.anchor?.epoch === box.epoch && !box.checked.includes(session.connection);
   }
 
   /**
-   * checkReceipts offers those texts again that stood in the log behind the backup from which the cluster was restored.
-   * @param {Box} box @param {Session} session
+   * checkReceipts runs after a restore. It marks messages that were applied after the backup was taken as failed, so
+   * that the user can resend them.
+   * @param {Box} box
+   * @param {Session} session
    */
   function checkReceipts(box, session) {
     for (const r of box.receipts) if (!survived(r, session)) box.failed.push({ ...r, code: 'E_RESTORED' });
     box.receipts = box.receipts.filter((r) => survived(r, session));
     for (const line of box.failed) detach(line, session);
-    // The backup may have been taken after a rollback, with other entries at the surviving positions.
+    // Keep an anchor, because the backup may have been taken after a rollback, with different entries at the surviving
+    // positions.
     const newest = box.anchor && survived(box.anchor, session) ? box.anchor : box.receipts.at(-1);
     Object.assign(box, { anchor: newest ? anchorIn(box.epoch, newest) : null, checked: [] });
   }
@@ -225,8 +253,8 @@ const Outbox = (() => {
   }
 
   /**
-   * detach replaces a command about a message that the cluster has lost, as another message gets that number.
-   * It says whether it did.
+   * detach replaces a command that refers to a lost message with its fallback, because another message will reuse that
+   * sequence number. It reports whether it replaced the command.
    * @param {Line} line
    * @param {Session} session
    */
@@ -238,11 +266,12 @@ const Outbox = (() => {
   }
 
   /**
-   * add queues a line: {id, command, text, secret, about}. No id is used twice. A line with a text is kept if it fails.
-   * A secret one needs a password, which is never stored. about is {epoch, index, instead}: the position of the message
-   * that the command names, and a command that sends the text without it. A line with files is held until they are
-   * stored.
-   * Like answer and cancel, add returns what is settled now: a list of {id, code, reply}.
+   * add queues a command: {id, command, text, secret, about}. IDs must be unique. A command with a text is kept if it
+   * fails. A secret command needs a password, which is never stored. about is {epoch, index, instead}: the log position
+   * of the message that the command refers to, and a fallback command that sends the text without that reference. A
+   * command with attachments is held until they are uploaded.
+   *
+   * Like answer and cancel, add returns the commands that are now settled, as a list of {id, code, reply}.
    * @param {Box} box
    * @param {NewLine} line
    * @param {number} now
@@ -256,8 +285,12 @@ const Outbox = (() => {
   }
 
   /**
-   * attempt returns what to send now, or null. passwords lists the lines whose passwords this tab has.
-   * @param {Box} box @param {Session} session @param {number} now @param {string[]} passwords
+   * attempt returns the call to send now, or null. passwords lists the IDs of the commands whose passwords this tab
+   * holds.
+   * @param {Box} box
+   * @param {Session} session
+   * @param {number} now
+   * @param {string[]} passwords
    */
   function attempt(box, session, now, passwords) {
     if (box.nextAnchor && !unchecked(box, session)) {
@@ -274,11 +307,12 @@ const Outbox = (() => {
       line.givenUp = 'E_CANCELLED';
     }
     if (line.dseq === 0) line.dseq = box.next;
-    // The ids may now mean other files. A line with a lower number has been decided, and gets its answer again.
+    // After a restore or rollback, the attachment IDs may refer to other files. A command with a lower sequence number
+    // is exempt, because it was already decided and a retry only replays its result.
     if (line.history && line.history !== historyOf(box) && line.dseq === box.next && !line.givenUp)
       line.givenUp = 'E_NO_SUCH_FILE';
-    if (line.tries === 0) line.after = session.index; // its place in the log can only be a later one
-    anchorAt(box, session); // so the box hears if that position is lost
+    if (line.tries === 0) line.after = session.index; // the command can only be applied at a later index
+    anchorAt(box, session); // detects a later rollback past this position
     line.tries++;
     const command = line.givenUp ? { void: {} } : line.command;
     return begin(box, session, now, line.id, { ...command, dseq: line.dseq, through: line.dseq - 1 });
@@ -312,9 +346,9 @@ const Outbox = (() => {
   }
 
   /**
-   * rely goes before a line that names a message or a file.
-   * The tab has seen that, so the box must hear if the tab's position is lost.
-   * That position may be from after a rollback. So it must not replace an anchor that has yet to reveal the rollback.
+   * rely must be called before queueing a command that refers to a message or attachment. It advances the anchor to the
+   * tab's log position, so that the outbox detects if the referenced data is lost. That position may date from after a
+   * rollback, so it must not replace an unverified anchor that would reveal the rollback.
    * @param {Box} box
    * @param {Anchor & {connection: string}} session
    */
@@ -326,16 +360,22 @@ const Outbox = (() => {
   }
 
   /**
-   * wait is the time until the next attempt. A clock that was set back does not prolong it.
-   * @param {Box} box @param {number} now
+   * wait returns the time until the next attempt. Setting the clock back doesn't prolong the wait.
+   * @param {Box} box
+   * @param {number} now
    */
   function wait(box, now) {
     return box.due - now > MAX_PAUSE_MS ? 0 : Math.max(0, box.due - now);
   }
 
   /**
-   * answer takes the reply to an attempt. It may be late: another tab may have had an answer long ago.
-   * @param {Box} box @param {Attempt} sent @param {Received.Reply} reply @param {number} now @returns {Settled[]}
+   * answer processes the reply to an attempt. The reply may be stale, because another tab may have settled the command
+   * long ago.
+   * @param {Box} box
+   * @param {Attempt} sent
+   * @param {Received.Reply} reply
+   * @param {number} now
+   * @returns {Settled[]}
    */
   function answer(box, sent, reply, now) {
     if (sent.device !== box.device || sent.call.epoch !== box.epoch || sent.rollbacks !== box.rollbacks) return [];
@@ -348,7 +388,8 @@ const Outbox = (() => {
 
     const line = box.lines[0];
     if (!line || line.id !== sent.id || line.dseq !== sent.call.dseq) return [];
-    if (reply.code === 'E_SEQ_GAP') return wentBack(box, Infinity); // a server of version 0.2 refuses no anchor
+    // A 0.2 server doesn't check anchors, so a sequence gap is the only sign of a rollback.
+    if (reply.code === 'E_SEQ_GAP') return wentBack(box, Infinity);
     if (!isDecided(reply)) {
       if (HOPELESS.includes(reply.code) && !line.givenUp) return giveUp(box, line, reply.code);
       if (reply.code === 'E_NO_SPACE' && !line.givenUp && holdsUpDialog(box, now)) return giveUp(box, line, reply.code);
@@ -358,9 +399,11 @@ const Outbox = (() => {
   }
 
   /**
-   * holdsUpDialog says that the first line must not wait for disk space any longer: the dialog may be the one that
-   * erases. A server needs a moment to release its ballast, or to hand over.
-   * @param {Box} box @param {number} now
+   * holdsUpDialog reports whether the first command should stop waiting for disk space because a dialog is blocked,
+   * which may be the dialog that erases data. It allows a short delay for the server to release its reserved space or
+   * transfer leadership.
+   * @param {Box} box
+   * @param {number} now
    */
   function holdsUpDialog({ lines }, now) {
     const dialog = lines.find((l) => l.dialog || l.secret);
@@ -371,9 +414,9 @@ const Outbox = (() => {
   const isDecided = (reply) => reply.class === 'CLASS_APPLIED' || reply.class === 'CLASS_REJECTED';
 
   /**
-   * decided takes a final answer for the line's number.
-   * That number may have gone to a command of which this box knows nothing:
-   * the storage was lost, or the page is open under another port, with the same cookie and another box.
+   * decided processes a final result for the command's sequence number. That number may have been used by a command
+   * unknown to this outbox, if the storage was lost or the app is also open on another port, with the same cookie but a
+   * separate outbox.
    * @param {Box} box
    * @param {Line} line
    * @param {Attempt} sent
@@ -388,8 +431,8 @@ const Outbox = (() => {
     box.waiting = '';
 
     if (sent.call.void) return [settle(box, forgotten || reused ? 'E_UNKNOWN' : line.givenUp)];
-    // Only its position shows that an answer is to an earlier command with the same text: a former leader that catches
-    // up by snapshot calls even a first attempt replayed.
+    // Only the log index reveals that a result belongs to an earlier, identical command. The replayed flag isn't
+    // enough, because a former leader that catches up from a snapshot sets it even for a first attempt.
     const earlier = reply.replayed && reply.index <= line.after;
     if (reused || earlier || (forgotten && line.tries === 1)) {
       line.dseq = line.tries = 0;
@@ -401,8 +444,8 @@ const Outbox = (() => {
   }
 
   /**
-   * probed takes the next free number.
-   * If the cluster has lost entries, a line beyond it cannot have been applied, and is numbered anew.
+   * probed processes the response to a probe, which contains the next free sequence number. If the cluster has lost
+   * entries, a command with a higher number can't have been applied and is renumbered.
    * @param {Box} box
    * @param {Received.Reply} reply
    * @param {number} now
@@ -411,7 +454,8 @@ const Outbox = (() => {
     if (reply.code !== 'E_SEQ_GAP') return later(box, reply, now);
     box.due = 0;
     box.waiting = '';
-    if (box.next !== 0) return []; // the probe was for the anchor, or another tab was faster
+    // Either the probe only verified the anchor, or another tab has already set the number.
+    if (box.next !== 0) return [];
     box.next = reply.expected;
 
     const line = box.lines[0];
@@ -434,10 +478,13 @@ const Outbox = (() => {
   }
 
   /**
-   * settle deletes the first line. An empty code says that it was applied, E_UNKNOWN that nobody can tell.
-   * A text that the user has deleted is not offered again, whatever has become of it.
-   * A message whose file has expired, or was lost in a restore, is held again for another round of uploads.
-   * @param {Box} box @param {string} code @param {Received.Reply} [reply] @returns {Settled}
+   * settle removes the first command from the queue. An empty code means that it was applied, and E_UNKNOWN that the
+   * outcome is unknown. A message that the user cancelled is never offered for resending, whatever its outcome. A
+   * message whose attachment expired or was lost in a restore is held for another round of uploads.
+   * @param {Box} box
+   * @param {string} code
+   * @param {Received.Reply} [reply]
+   * @returns {Settled}
    */
   function settle(box, code, reply) {
     const line = /** @type {Line} */ (box.lines.shift());
@@ -462,8 +509,9 @@ const Outbox = (() => {
   }
 
   /**
-   * stop ends the device's work. The user is asked about each text that is left.
-   * @param {Box} box @param {string} code
+   * stop fails all of the device's commands. Their texts are kept so that the user can resend or discard them.
+   * @param {Box} box
+   * @param {string} code
    */
   function stop(box, code) {
     box.stopped = code;
@@ -472,8 +520,11 @@ const Outbox = (() => {
   }
 
   /**
-   * cancel withdraws a line. One that was sent may have been applied: a Void under its number finds out.
-   * @param {Box} box @param {string} id @returns {Settled[]}
+   * cancel withdraws a command. If it was already sent, it may have been applied, so a Void with its sequence number
+   * determines the outcome.
+   * @param {Box} box
+   * @param {string} id
+   * @returns {Settled[]}
    */
   function cancel(box, id) {
     box.held = box.held.filter((l) => l.id !== id);
@@ -485,21 +536,28 @@ const Outbox = (() => {
   }
 
   /**
-   * isCorrectable says that no server can apply the line as it is: it has not left the browser, or has failed for sure.
+   * isCorrectable reports whether a command can be edited safely, because it has never been sent or has definitely
+   * failed.
    * @param {Line} line
    */
   function isCorrectable(line) {
     return line.code ? line.code !== 'E_UNKNOWN' : line.tries === 0 && !line.givenUp;
   }
 
-  /** messagesOf gives the parts of a line's commands that have a new message, for now or for later. @param {Line} line */
+  /**
+   * messagesOf returns the send and schedule payloads of a command and of its fallback.
+   * @param {Line} line
+   */
   function messagesOf({ command, about }) {
     return [command, about?.instead].flatMap((c) => c?.send ?? c?.schedule ?? []);
   }
 
   /**
-   * correct gives a text other words, and says whether it could. The line keeps its place and its files.
-   * @param {Box} box @param {string} id @param {string} words
+   * correct edits the text of an unsent message and reports whether that was possible. The message keeps its queue
+   * position and attachments.
+   * @param {Box} box
+   * @param {string} id
+   * @param {string} words
    */
   function correct(box, id, words) {
     const line = [...box.lines, ...box.held, ...box.failed].find((l) => l.id === id);
@@ -514,8 +572,9 @@ const Outbox = (() => {
   }
 
   /**
-   * discard forgets a failed text.
-   * @param {Box} box @param {string} id
+   * discard deletes a failed message.
+   * @param {Box} box
+   * @param {string} id
    */
   function discard(box, id) {
     box.failed = box.failed.filter((l) => l.id !== id);
@@ -523,8 +582,12 @@ const Outbox = (() => {
   }
 
   /**
-   * resend queues a failed text as a new line, once, in however many tabs the user asks for it.
-   * @param {Box} box @param {string} id @param {string} newID @param {number} now
+   * resend queues a failed message again under a new ID. It takes effect only once, even if the user requests it in
+   * several tabs.
+   * @param {Box} box
+   * @param {string} id
+   * @param {string} newID
+   * @param {number} now
    */
   function resend(box, id, newID, now) {
     const line = box.failed.find((l) => l.id === id);
@@ -534,16 +597,18 @@ const Outbox = (() => {
   }
 
   /**
-   * asResent is a failed text as resend would queue it. That is what the user has to be shown.
-   * @param {Line} line @returns {Line}
+   * asResent returns a failed message as resend would queue it, which is how it must be shown to the user.
+   * @param {Line} line
+   * @returns {Line}
    */
   function asResent(line) {
     return line.about?.lost ? { ...line, command: line.about.instead, about: null } : line;
   }
 
   /**
-   * rename gives a text the new name of its room, as the owner may free the old one. A command that has a number stays
-   * as it is: the cluster may have applied it, and would take a changed one for another command.
+   * rename readdresses a message to its room's new name, because the owner may release the old name. A command that has
+   * a sequence number is left unchanged: the cluster may have applied it, and would treat a modified retry as a
+   * different command.
    * @param {Box} box
    * @param {string} id
    * @param {string} name

@@ -1,4 +1,5 @@
-// What the codes of servers, and of outbox.js, mean to people.
+// User-facing messages for the error codes of the servers and of outbox.js. A Refusal is an Error that carries such a
+// code.
 
 import { supports } from '../lib/capabilities.js';
 import { count } from '../lib/numbers.js';
@@ -9,8 +10,8 @@ export const NAME_RULE = 'Up to 32 letters (a–z) and digits, with . _ or - bet
 /** @typedef {Partial<Pick<Received.Reply, 'why' | 'afterMs'> & {result: Partial<Received.Result> & {label: string}}>} Details */
 
 /**
- * needsUpgrade says that an error comes from a call which the servers do not know yet.
- * Version 0.2 takes such a call for a damaged one.
+ * needsUpgrade reports whether an error means that the servers don't support the call yet. Version 0.2 reports an
+ * unknown call as malformed.
  * @param {unknown} error
  */
 export const needsUpgrade = (error) =>
@@ -22,7 +23,8 @@ const again = (reply) =>
   reply.afterMs ? `Try again in ${count(Math.ceil(reply.afterMs / 1000), 'second')}.` : 'Try again later.';
 
 /**
- * LIMITS has the words for each limit that a refusal can name, by its setting. # is its value.
+ * LIMITS contains the error message for each configurable limit, keyed by setting name. # is replaced with the limit's
+ * value.
  * @type {Record<string, string | undefined>}
  */
 const LIMITS = {
@@ -41,7 +43,7 @@ const LIMITS = {
 };
 
 /**
- * FIXED has the same for limits that are no settings.
+ * FIXED is like LIMITS, for limits that aren't configurable.
  * @type {Record<string, string | undefined>}
  */
 const FIXED = {
@@ -63,7 +65,10 @@ const FIXED = {
 /** @param {string} name */
 const setting = (name) => `An operator can change this limit with the ${name} setting.`;
 
-/** @param {string} otherwise for a server that names no limit @returns {(reply: Details) => string} */
+/**
+ * @param {string} otherwise the message to use if the server doesn't name a limit
+ * @returns {(reply: Details) => string}
+ */
 const limited = (otherwise) => (reply) => {
   const [name, value] = (reply.result?.label ?? '').split('=');
   const text = LIMITS[name];
@@ -143,11 +148,14 @@ const TEXTS = {
   E_YOURSELF: 'You cannot do that to your own account.',
 };
 
-/** addRefusals is for the codes that only a part on demand can meet. @param {typeof TEXTS} texts */
+/**
+ * addRefusals registers messages for error codes that only a lazily loaded module can receive.
+ * @param {typeof TEXTS} texts
+ */
 export const addRefusals = (texts) => Object.assign(TEXTS, texts);
 
 /**
- * FIELDS names the field of a form that a refusal is about.
+ * FIELDS maps an error code to the form field that caused it.
  * @type {Record<string, string | undefined>}
  */
 const FIELDS = {
@@ -160,7 +168,10 @@ const FIELDS = {
   E_BAD_CODE: 'code',
   E_CODE_USED: 'code',
 };
-/** @type {Record<string, string | undefined>} the same by the limit */
+/**
+ * Maps the name of an exceeded limit to its form field.
+ * @type {Record<string, string | undefined>}
+ */
 const PROFILE_FIELDS = { 'display-name': 'displayName', title: 'title', status: 'status' };
 
 /** @param {string} code @param {Details} reply */

@@ -1,4 +1,4 @@
-// The I/O around outbox.js: IndexedDB, the clock, the connection, and the other tabs.
+// The I/O layer for outbox.js: IndexedDB, timers, the connection, and coordination with other tabs.
 
 import { $, button, el, thisDialog, toast } from '../lib/dom.js';
 import { accountKey, emit, on, position, sleep, state } from '../lib/state.js';
@@ -8,8 +8,8 @@ import { explain, Refusal } from './refusals.js';
 
 const OPEN_MS = 15000;
 
-// After a time in the background, iOS may give a page no database until it loads anew.
-// An installed page has no button for that.
+// After time in the background, iOS may deny access to IndexedDB until the page is reloaded. An installed app has no
+// reload button, so this banner provides one.
 const reloadOffer = el(
   'div.absent.storage',
   { role: 'alert' },
@@ -18,12 +18,12 @@ const reloadOffer = el(
 );
 const tabs = new BroadcastChannel('outbox');
 /**
+ * Passwords and other credentials, which are never stored.
  * @typedef {Pick<Sent.Call, 'password' | 'newPassword' | 'way' | 'proof'>} Passwords
- *   and other proofs, which are never stored
  */
 /**
+ * The commands that this tab is waiting for, by ID.
  * @type {Map<string, {resolve(reply: Received.Reply): void, reject(error: Error): void, passwords?: Passwords | null}>}
- *   this tab's commands, by line
  */
 const waiting = new Map();
 /** @type {Promise<IDBDatabase> | null} */
@@ -50,7 +50,7 @@ function openDatabase() {
     opening.onerror = () => reject(opening.error);
     opening.onsuccess = () => {
       const db = opening.result;
-      // the storage is being cleared
+      // These events fire when the browser clears the storage.
       db.onclose = db.onversionchange = () => {
         db.close();
         database = null;
@@ -71,7 +71,8 @@ function commit(db, change) {
     reading.onsuccess = () => {
       const before = reading.result;
       /** @type {Box} */
-      const box = { ...Outbox.empty(), ...JSON.parse(before ?? '{}') }; // a box of version 0.2 has fewer fields
+      // Default the fields that version 0.2 didn't store.
+      const box = { ...Outbox.empty(), ...JSON.parse(before ?? '{}') };
       if (!box.device) Outbox.connected(box, session(), Date.now());
       const result = change(box);
       const after = JSON.stringify(box);
@@ -82,9 +83,11 @@ function commit(db, change) {
 }
 
 /**
- * transact changes the stored box, and returns once that is on the disk.
- * It tries a new connection only if the change has not run: a connection that is lost later may have stored it.
- * @template T @param {(box: Box) => T} change @returns {Promise<{box: Box, result: T}>}
+ * transact applies change to the stored outbox and waits until the result is durable. It retries on a new database
+ * connection only if change hasn't run, because a connection that fails later may still have committed it.
+ * @template T
+ * @param {(box: Box) => T} change
+ * @returns {Promise<{box: Box, result: T}>}
  */
 async function transact(change, mayRepeat = true) {
   try {
@@ -104,7 +107,7 @@ async function transact(change, mayRepeat = true) {
 }
 
 /**
- * update is transact for changes that may settle lines, or give any tab something to send.
+ * update is like transact, for changes that may settle commands or create work. It notifies all tabs.
  * @param {(box: Box) => Settled[] | void} change
  */
 export async function update(change) {
@@ -123,37 +126,41 @@ function heard(settled) {
   pump();
 }
 
-// pump sends what is due. Every tab does, so nothing depends on the one that wrote a line.
+// pump sends the next command if one is due. Every tab runs it, so delivery doesn't depend on the tab that queued the
+// command.
 async function pump() {
   clearTimeout(timer);
-  timer = setTimeout(pump, 5000); // should the storage fail
+  timer = setTimeout(pump, 5000); // retry if the storage fails
   const done = await transact(
     (b) => state.online && Outbox.attempt(b, session(), Date.now(), [...waiting.keys()]),
   ).catch(() => null);
-  if (!done) return; // the offer to reload says so
+  if (!done) return; // the reload banner already reports the failure
   const { box, result: sent } = done;
   clearTimeout(timer);
   if (state.online && Outbox.hasWork(box, session())) timer = setTimeout(pump, Outbox.wait(box, Date.now()) || 1000);
-  if (box.device !== state.device) location.reload(); // another tab has signed in anew
+  if (box.device !== state.device) location.reload(); // another tab has signed in again
   if (!sent) return;
   const reply = await call({ ...sent.call, ...(!sent.call.void && waiting.get(sent.id)?.passwords) });
-  // not even giving up has room, so the dialog gets no answer
+  // The disk is too full even for the Void that cancels the command, so the waiting dialog gets no result. Show the
+  // error as a toast.
   if (reply.code === 'E_NO_SPACE' && sent.call.void && box.lines.some((l) => l.dialog)) toast(explain(reply.code));
-  await update((b) => Outbox.answer(b, sent, reply, Date.now())).catch(() => {}); // the timer asks again
+  // If storing the result fails, the timer retries the command.
+  await update((b) => Outbox.answer(b, sent, reply, Date.now())).catch(() => {});
 }
 
 export function startSender() {
   const connected = () => update((box) => Outbox.connected(box, session(), Date.now()));
   tabs.onmessage = (event) => heard(event.data);
   on('online', connected);
-  // nothing on the screen can be relied on
+  // After a rollback, everything on screen may be invalid, so reload.
   on('wentBack', () => setNotice('E_WENT_BACK').finally(() => location.reload()));
   return connected();
 }
 
 /**
- * aboutMessage goes with a command that names a message by its number. See Outbox.add.
- * @param {{index: number}} message @param {Command} [instead]
+ * aboutMessage returns the about field for a command that refers to a message by sequence number. See Outbox.add.
+ * @param {{index: number}} message
+ * @param {Command} [instead]
  */
 export const aboutMessage = ({ index }, instead) => ({ epoch: state.hello.epoch, index, instead });
 
@@ -166,13 +173,13 @@ function add(line) {
 }
 
 /**
- * post stores a command with the user's text. chat/pending.js shows what becomes of it.
+ * post queues a command that contains the user's text. chat/pending.js displays its progress.
  * @param {Omit<NewLine, 'id'>} line
  */
 export const post = (line, id = crypto.randomUUID()) => add({ ...line, id, at: position() });
 
 /**
- * run gives a command's reply, or throws its Refusal.
+ * run queues a command and returns its reply. It throws a Refusal if the command fails.
  * @param {Command} command
  * @param {Passwords | null} [passwords]
  * @param {About} [about]
@@ -188,8 +195,8 @@ export function run(command, passwords, about, dialog) {
 }
 
 /**
- * watchCancel gives a function that throws a Refusal once the user has left the dialog whose form is being submitted.
- * A switch or a menu has no Cancel, so its change outlasts the dialog.
+ * watchCancel returns a function that throws a Refusal once the user has closed the dialog whose form is being
+ * submitted. A toggle or menu has no Cancel button, so its change continues after the dialog closes.
  */
 export function watchCancel() {
   const isShown = document.querySelector('dialog[open] form [aria-busy]') ? thisDialog() : () => true;
@@ -199,9 +206,11 @@ export function watchCancel() {
 }
 
 /**
- * runNow is run for a dialog that waits for the reply. In an outage, or if the user cancels during a failover, it throws
- * a Refusal and stores nothing.
- * @param {Command} command @param {Passwords | null} [passwords] @param {About} [about]
+ * runNow is like run, for a dialog that waits for the reply. In an outage, or if the user cancels during a failover, it
+ * throws a Refusal and queues nothing.
+ * @param {Command} command
+ * @param {Passwords | null} [passwords]
+ * @param {About} [about]
  */
 export async function runNow(command, passwords, about) {
   if (!state.online) await awaitFailover(watchCancel());
@@ -209,8 +218,8 @@ export async function runNow(command, passwords, about) {
 }
 
 /**
- * callOnce is for a call that has an effect, but no number by which servers would recognise a repeat.
- * It goes on to the next server only if the last one has certainly not carried it out.
+ * callOnce sends a call that has side effects but no sequence number, so that servers can't deduplicate it. It retries
+ * on the next server only if the call was definitely not executed.
  * @param {Sent.Call} fields
  */
 export async function callOnce(fields) {
@@ -231,7 +240,11 @@ export const isCorrectable = (line) => Outbox.isCorrectable(line);
 /** @param {Line} line */
 export const messagesOf = (line) => Outbox.messagesOf(line);
 
-/** correct says whether a text has not left yet, and so has the new words. @param {string} id @param {string} words */
+/**
+ * correct edits the text of an unsent message and reports whether that was still possible.
+ * @param {string} id
+ * @param {string} words
+ */
 export async function correct(id, words) {
   let isDone = false;
   await update((box) => {
@@ -241,15 +254,20 @@ export async function correct(id, words) {
 }
 
 /**
- * outcomeOf gives the code with which a waiting text is settled from now on. It is empty if the text was sent.
- * @param {string} id @returns {Promise<string>}
+ * outcomeOf waits until a pending message is settled, and returns its error code or an empty string if it was sent. It
+ * must be called before the message is settled.
+ * @param {string} id
+ * @returns {Promise<string>}
  */
 export const outcomeOf = (id) =>
   new Promise((done) => {
     waiting.set(id, { resolve: () => done(''), reject: (error) => done(/** @type {Refusal} */ (error).code) });
   });
 
-/** withdraw deletes a text, whether it waits or has failed. @param {string} id */
+/**
+ * withdraw deletes a pending or failed message.
+ * @param {string} id
+ */
 export const withdraw = (id) => update((box) => [...Outbox.discard(box, id), ...Outbox.cancel(box, id)]);
 /** @param {string} id */
 export const resend = (id) => update((box) => Outbox.resend(box, id, crypto.randomUUID(), Date.now()));
@@ -261,8 +279,8 @@ export const setNotice = (code) =>
     box.notice = code;
   });
 
-// forgetOutbox also deletes the files that parts/upload/store.js keeps.
-// It waits for that, because the page is left next.
+// forgetOutbox clears the outbox and deletes the attachments that parts/upload/store.js keeps. It waits for the
+// deletion, because the caller navigates away next.
 export async function forgetOutbox() {
   await new Promise((done) =>
     Object.assign(indexedDB.deleteDatabase(accountKey()), { onsuccess: done, onerror: done, onblocked: done }),
@@ -270,12 +288,16 @@ export async function forgetOutbox() {
   return transact((box) => Object.assign(box, Outbox.empty()));
 }
 
-/** textsIn sorts the failed ones, as a rollback takes back the last one first. @param {Box} box */
+/**
+ * textsIn returns all unsent messages. It sorts the failed ones by time, because a rollback fails the newest message
+ * first.
+ * @param {Box} box
+ */
 export const textsIn = (box) => [
   ...box.failed.map(Outbox.asResent).sort((a, b) => a.added - b.added),
   ...box.lines.filter((line) => line.text),
   ...box.held,
 ];
-// readBox tells no listener, so a listener may call it.
+// readBox returns the outbox without emitting an event, so it is safe to call from a listener.
 export const readBox = async () => (await commit(await (database ??= openDatabase()), () => {})).box;
 export const unsentTexts = async () => (await transact(textsIn)).result;

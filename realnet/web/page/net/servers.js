@@ -1,4 +1,5 @@
-// The I/O around the search in failover.js: HTTP requests to a server that works, and a cookie for each server's name.
+// The I/O layer for the server search in failover.js. It sends HTTP requests to a working server and maintains a
+// session cookie for each server's host name.
 
 /** @import { Hello } from '../lib/state.js' */
 /** @import { Found, Memory, Search } from './failover.js' */
@@ -7,8 +8,9 @@ import { answered, hostOf, learn, newSearch, searchDue, searchEnd, setDevice, st
 import { FAILOVER_MS, isLoss } from './outage.js';
 
 /**
+ * The response to GET /api/session, which describes the cluster and the cookie's session.
  * @typedef {object} SignIn what a server says of the cluster and of the cookie that it gets
- * @property {string} code empty: identity is signed in
+ * @property {string} code an error code, or empty if identity is signed in
  * @property {string} why
  * @property {Hello} hello
  * @property {string} url
@@ -21,8 +23,9 @@ import { FAILOVER_MS, isLoss } from './outage.js';
 /** @typedef {Received.Reply & {device?: string, repeated?: boolean, onlyPasskeysAt?: string[] | null}} SignInReply */
 
 /**
- * @typedef {object} Routes the answers to HTTP requests.
- *   repeated: another server may have carried the request out before
+ * The response types of the HTTP routes. repeated means that another server may already have executed the request.
+ * @typedef {object} Routes the answers to HTTP requests. repeated: another server may have carried the request out
+ *   before
  * @property {{GET: SignIn, POST: SignInReply, DELETE: {}}} session
  * @property {{GET: import('../parts/admin/cluster.js').Cluster | Received.Reply}} cluster
  * @property {{POST: {search?: Sent.Search & {since: number, until: number}, code: string, why: string}}} filters
@@ -35,8 +38,8 @@ import { FAILOVER_MS, isLoss } from './outage.js';
 
 export const NO_ANSWER = 'The server is not responding.';
 const REQUEST_MS = 45000;
-const SLOW_MS = 1200; // a request that takes so long makes the page check its server
-const ATTEMPTS = 4; // of a request that keeps failing although a server is ready
+const SLOW_MS = 1200; // a request that takes this long triggers a health check
+const ATTEMPTS = 4; // the attempt limit for a request that fails although a server is ready
 const COOKIE_MS = 8000;
 const RENEW_MS = 12 * 3600 * 1000;
 
@@ -44,7 +47,10 @@ const home = location.origin;
 let current = { address: home, tripMs: 0 }; // the result of the last search
 let renewedAt = Date.now();
 let cookieWork = new AbortController();
-/** @type {Memory | null} what the storage did not take */
+/**
+ * An in-memory copy, used if writing to localStorage failed.
+ * @type {Memory | null}
+ */
 let unstored = null;
 
 /** @returns {Memory} */
@@ -72,7 +78,7 @@ function remember(change) {
 }
 
 /**
- * fetchJSON gives null unless a server answers. Refusals are answers, too.
+ * fetchJSON returns the parsed response, including error responses. It returns null if the request fails or times out.
  * @param {string} method
  * @param {string} url
  * @param {AbortSignal} signal
@@ -86,7 +92,7 @@ async function fetchJSON(method, url, signal, withinMs, body) {
   signal.addEventListener('abort', abort);
   try {
     signal.throwIfAborted();
-    // With the cache, a browser holds a request back while an earlier one for the same URL hangs.
+    // Bypass the HTTP cache, which would block this request while an earlier one for the same URL hangs.
     return await (
       await fetch(url, {
         method,
@@ -105,7 +111,8 @@ async function fetchJSON(method, url, signal, withinMs, body) {
 }
 
 /**
- * askSession takes over the request of start.js, unless another tab has signed in or out since.
+ * askSession requests /api/session. It reuses the early request from start.js, unless another tab has signed in or out
+ * since.
  * @param {string} address
  * @param {AbortSignal} signal
  */
@@ -131,7 +138,7 @@ async function runSearch(search, signal) {
   for (let now = search.began; now < searchEnd(search) && !signal?.aborted; now = performance.now()) {
     for (const address of toAsk(search, now)) {
       askSession(address, over.signal).then(({ answer, tookMs }) => {
-        // a proxy's error may be JSON, too
+        // Require the hello field, because a proxy's error response may also be JSON.
         answered(search, address, answer?.hello ? answer : null, performance.now() - tookMs, performance.now());
         wake();
       });
@@ -146,17 +153,17 @@ async function runSearch(search, signal) {
 }
 
 /**
- * findServer gives the best server that answers, and sends later requests there.
- * @param {boolean} leaving the current server is suspected
+ * findServer returns the best server that responds, and directs later requests to it.
+ * @param {boolean} leaving whether the current server is suspected of having failed
  * @param {AbortSignal} [signal]
- * @param {number} [extraMs] of patience
+ * @param {number} [extraMs] time to add to the timeouts
  * @returns {Promise<Found<SignIn> | null>}
  */
 export async function findServer(leaving, signal, extraMs) {
   const before = recall();
   const found = await runSearch(newSearch(before, home, current.address, leaving, performance.now(), extraMs), signal);
   if (!found) return null;
-  // the answer may be from before another tab signed in
+  // Search again if another tab signed in or out meanwhile, because the response may be stale.
   if (recall().device !== before.device) return findServer(leaving, signal, extraMs);
   current = found;
   remember((memory) => learn(memory, home, found));
@@ -165,7 +172,7 @@ export async function findServer(leaving, signal, extraMs) {
 }
 
 /**
- * learnServers takes the list that a server sends on the socket.
+ * learnServers stores the server list that was received on the socket.
  * @param {string[]} servers
  */
 export function learnServers(servers) {
@@ -177,8 +184,8 @@ export function learnServers(servers) {
 }
 
 /**
- * updateCookies gives each host the cookie of the device, or removes the cookie if nobody is signed in.
- * It goes on until all have answered. The promise is for the first attempt.
+ * updateCookies sets the device's cookie on every host, or removes it if no user is signed in. It retries until all
+ * hosts have responded. The returned promise covers only the first attempt.
  */
 function updateCookies() {
   cookieWork.abort();
@@ -207,8 +214,8 @@ function updateCookies() {
   return attempt();
 }
 
-// renewCookies is for a page that stays open.
-// Safari keeps a cookie for only 7 days if it comes from another network than the page did.
+// renewCookies refreshes the cookies of a long-lived tab. Safari keeps a cookie for only 7 days if it was set from a
+// different network than the page.
 export async function renewCookies() {
   if (!recall().device || Math.abs(Date.now() - renewedAt) < RENEW_MS) return;
   const answer = await fetchJSON('GET', `${current.address}/api/session`, cookieWork.signal, COOKIE_MS);
@@ -218,8 +225,10 @@ export async function renewCookies() {
 }
 
 /**
- * cookieSetter gets tickets from the current server. The function that it gives passes them on: see tickets.go.
- * @param {string} device @param {AbortSignal} signal
+ * cookieSetter fetches tickets from the current server and returns a function that redeems them for a cookie at another
+ * address. See tickets.go.
+ * @param {string} device
+ * @param {AbortSignal} signal
  */
 async function cookieSetter(device, signal) {
   /** @type {{address: string, ticket: string}[]} */
@@ -235,8 +244,11 @@ async function cookieSetter(device, signal) {
 }
 
 /**
- * exchange makes one attempt at the current server. It gives null if that fails, or if another server has to take over.
- * @param {string} method @param {string} path @param {object} [body]
+ * exchange sends an HTTP request once to the current server. It returns null if the request fails or the app fails over
+ * while waiting.
+ * @param {string} method
+ * @param {string} path
+ * @param {object} [body]
  */
 async function exchange(method, path, body) {
   const { address, tripMs } = current;
@@ -244,7 +256,7 @@ async function exchange(method, path, body) {
   const over = new AbortController();
   async function check() {
     for (await sleep(SLOW_MS); !over.signal.aborted; await sleep(SLOW_MS)) {
-      // behind a proxy, only the socket shows that the server is lost
+      // Behind a proxy, a reconnected socket is the only sign that the server has failed.
       if (online && state.online && state.connection !== connection) return over.abort();
       if (recall().servers.length < 2) continue;
       if ((await fetchJSON('GET', `${address}/api/session`, over.signal, SLOW_MS + 4 * tripMs))?.ready) continue;
@@ -264,13 +276,14 @@ async function needServer() {
   return found;
 }
 
-// whoIsSignedIn hides a cookie that is outdated.
+// whoIsSignedIn returns the current session. It doesn't accept a session from an outdated cookie.
 async function whoIsSignedIn() {
   const { answer, ready, trusted } = await needServer();
   return trusted ? answer : { ...answer, code: ready || !recall().device ? 'E_NO_SESSION' : 'E_UNAVAILABLE' };
 }
 
-// signOut does not wait for a server that hangs. Its cookie is removed when the page next reaches it.
+// signOut removes the cookie from all hosts. It doesn't wait for an unresponsive server, whose cookie is removed when
+// the app next reaches it.
 async function signOut() {
   await needServer();
   remember((memory) => setDevice(memory, home, '', ''));
@@ -288,8 +301,10 @@ async function signIn(body) {
 }
 
 /**
- * exchangeWithAny goes on to the next server, and waits for it as long as a failover may take.
- * @param {string} method @param {string} path @param {object} [body]
+ * exchangeWithAny sends an HTTP request and retries it on other servers for as long as a failover may take.
+ * @param {string} method
+ * @param {string} path
+ * @param {object} [body]
  */
 async function exchangeWithAny(method, path, body) {
   let until = Infinity;
@@ -309,7 +324,7 @@ async function exchangeWithAny(method, path, body) {
 }
 
 /**
- * request is for the few things that are HTTP. Refusals are answers, too.
+ * request calls one of the few HTTP endpoints, with failover. Error responses are returned, not thrown.
  * @template {keyof Routes} R
  * @template {keyof Routes[R] & string} M
  * @param {M} method
@@ -325,19 +340,25 @@ export async function request(method, path, body) {
   return (await exchangeWithAny(method, path, body)).answer;
 }
 
-/** pickStandby gives another server without a search, if there is one. @param {string} failed */
+/**
+ * pickStandby returns the address of another server without searching, or undefined if there is none.
+ * @param {string} failed
+ */
 export const pickStandby = (failed) => standby(recall(), failed, Math.random());
 
-/** takeStandby sends later requests to a standby, and says whether there is one. @param {string | undefined} address */
+/**
+ * takeStandby directs later requests to a standby. It returns false if address is undefined.
+ * @param {string | undefined} address
+ */
 export function takeStandby(address) {
   if (address) current = { ...current, address };
   return Boolean(address);
 }
 
-// chosenServer is the result of the last search, or the standby.
+// chosenServer returns the server chosen by the last search or by takeStandby.
 export const chosenServer = () => current;
 
 export const knownServers = () => recall().servers;
 
-// knownDevice is the one that any tab has last found signed in.
+// knownDevice returns the device that any tab most recently found to be signed in.
 export const knownDevice = () => recall().device;

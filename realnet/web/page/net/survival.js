@@ -5,8 +5,8 @@ import { state } from '../lib/state.js';
 import { ask } from './connection.js';
 
 /**
- * @type {Map<string, Promise<boolean>>} the answers of hasSurvived.
- *   They stay true to the end, as a restore or a rollback loads the page anew
+ * Caches the results of hasSurvived. They never become stale, because a restore or rollback reloads the app.
+ * @type {Map<string, Promise<boolean>>}
  */
 const survivors = new Map();
 
@@ -15,8 +15,8 @@ export const survivalQuery = ({ epoch, index, check }) =>
   /** @type {{whoami: {}}} */ ({ whoami: {}, epoch, anchor: index, check });
 
 /**
- * hasSurvived says whether the cluster still has its log up to a position.
- * If not, the ids and numbers that the page knew there may have gone to other conversations and messages.
+ * hasSurvived reports whether the cluster still has its log up to a position. If not, IDs and sequence numbers from
+ * that time may now refer to other conversations and messages.
  * @param {Anchor} at
  */
 export async function hasSurvived(at) {

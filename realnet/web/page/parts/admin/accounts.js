@@ -1,4 +1,4 @@
-// All accounts, and what an administrator can do to one.
+// The Accounts section of the administration UI: the account list and the actions on an account.
 
 /** @import { Section } from './admin.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -37,12 +37,15 @@ import { offboard, offboardDeleted } from './offboard.js';
 let ways;
 
 const RESET_HOURS = 24;
-const INVITE_DAYS = 30; // chat.MaxClaimLifeNs
+const INVITE_DAYS = 30; // matches chat.MaxClaimLifeNs
 
 /** @param {Account} a */
 const roleOf = (a) => (a.admin ? 'Administrator' : a.guest ? 'Guest' : 'Member');
 
-/** isUnclaimed is true of an imported person who has not chosen a password yet. @param {Account} a */
+/**
+ * isUnclaimed reports whether an account was imported and has no password yet.
+ * @param {Account} a
+ */
 const isUnclaimed = (a) => a.unclaimed && !state.hello.policy.openAuth;
 
 /** @param {Account} a */
@@ -55,7 +58,7 @@ const stateOf = (a) =>
         ? tag('Unclaimed')
         : a.bot && !a.hasToken && tag('No token');
 
-/** @param {Account & {shown: string}} a shown: its display name */
+/** @param {Account & {shown: string}} a shown is the account's display name */
 const describe = (a) =>
   [
     a.shown && `@${a.name}`,
@@ -135,8 +138,10 @@ function showAccount(name, uid) {
 }
 
 /**
- * findAccount gives null if the server is too old to tell.
- * @param {string} name @param {number} uid
+ * findAccount fetches an account. It returns null if the server is too old to list accounts, and throws if the account
+ * was deleted.
+ * @param {string} name
+ * @param {number} uid
  */
 async function findAccount(name, uid) {
   try {
@@ -151,8 +156,9 @@ async function findAccount(name, uid) {
 }
 
 /**
- * manageAccount shows how an account stands, and offers what can be changed.
- * @param {string} name @param {number} uid
+ * manageAccount renders an account's status and the available actions.
+ * @param {string} name
+ * @param {number} uid
  */
 export async function manageAccount(name, uid) {
   const a = await findAccount(name, uid);
@@ -199,7 +205,8 @@ export async function manageAccount(name, uid) {
 }
 
 /**
- * change gives a command that names an account, unless a namesake has got that name since the account was shown.
+ * change runs a command on an account, after checking that its name hasn't been reused by a new account since it was
+ * displayed.
  * @param {string} name
  * @param {number} uid
  * @param {Command} command
@@ -208,11 +215,12 @@ export async function manageAccount(name, uid) {
 async function change(name, uid, command, passwords) {
   await checkSame(name, uid);
   await runNow(command, passwords);
-  askAbout([name]).catch(() => {}); // or the next refresh does it
+  askAbout([name]).catch(() => {}); // on failure, the next refresh updates the profile
 }
 
 /**
- * confirmRestriction says what follows for an account's belongings, and offers to end the bots' tokens that it got.
+ * confirmRestriction asks to confirm a demotion or suspension. It lists the effects on what the account owns, and
+ * offers to revoke the bot tokens that were issued to it.
  * @param {string} name
  * @param {'demote' | 'suspend'} kind
  * @param {string} label
@@ -254,7 +262,7 @@ async function confirmRestriction(name, kind, label, text, action) {
 /**
  * @param {string} name
  * @param {number} uid
- * @param {Account | null} a null: its state is not known, so all is offered
+ * @param {Account | null} a null if the account's state is unknown, in which case all actions are offered
  */
 function renderActions(name, uid, a) {
   /** @param {Command} command @param {string} done */
@@ -324,7 +332,11 @@ function renderActions(name, uid, a) {
   );
 }
 
-/** createLink makes a reset link, or with isInvite a personal invite. @param {string} name @param {number} uid */
+/**
+ * createLink creates and shows a password reset link, or a personal invite if isInvite is true.
+ * @param {string} name
+ * @param {number} uid
+ */
 async function createLink(name, uid, isInvite = false) {
   const isShown = thisDialog();
   const { code, hash } = await drawCode();
@@ -336,7 +348,8 @@ async function createLink(name, uid, isInvite = false) {
       (error.code === 'E_BAD_RESET' && isInvite && 'has already set a password');
     throw text ? new Error(`${name} ${text}.`) : error;
   });
-  if (!isShown()) return; // the user has gone on, and nobody has the code
+  // The user has closed the dialog. The code is never shown, so the link is unusable.
+  if (!isShown()) return;
   const link = `${state.url}/reset#${name}.${code}`;
   const hint = `Send this link to ${name} privately, because anyone who has it can take over the account. It will not be shown again.`;
   if (isInvite)

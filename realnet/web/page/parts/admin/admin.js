@@ -1,4 +1,5 @@
-// The administration: its sections, and how the shown one is kept up to date. chat/on_demand.js loads this folder.
+// The entry point of the administration UI. It lists the sections and keeps the visible one up to date by polling.
+// chat/on_demand.js loads this folder.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -25,11 +26,14 @@ export { chooseRetention } from './retention.js';
 /**
  * @typedef {object} Section
  * @property {Child} content
- * @property {() => Promise<unknown>} update asks a server, and brings content up to date
+ * @property {() => Promise<unknown>} update fetches from a server and refreshes content
  * @property {number} [everyMs]
  */
 
-/** @type {Map<string, {title: string, make(): Section}>} by the name in the address */
+/**
+ * The sections, keyed by their name in the URL.
+ * @type {Map<string, {title: string, make(): Section}>}
+ */
 const SECTIONS = new Map([
   ['accounts', { title: 'Accounts', make: accountsSection }],
   ['invites', { title: 'Invites', make: invitesSection }],
@@ -54,11 +58,14 @@ addRefusals({
 
 const links = [...SECTIONS].map(([name, { title }]) => el('a', { href: `#/admin/${name}` }, title));
 const tabs = el('nav.tabs', { ariaLabel: 'Sections' }, links);
-const sheet = el('section.sheet', { tabIndex: 0 }); // so that the keyboard can scroll it
+const sheet = el('section.sheet', { tabIndex: 0 }); // focusable, so that the keyboard can scroll it
 let wake = () => {};
 let focusedID = '';
 
-/** @param {string} name @param {AbortSignal} signal ends the updates */
+/**
+ * @param {string} name
+ * @param {AbortSignal} signal stops the polling
+ */
 export async function showSection(name, signal) {
   const chosen = SECTIONS.get(name);
   if (!chosen) return location.replace(links[0].hash);
@@ -68,7 +75,7 @@ export async function showSection(name, signal) {
   for (const link of links) link.ariaCurrent = link.hash === location.hash ? 'page' : null;
   for (const link of links) link.hidden = link.hash.endsWith('usergroups') && !supports('userGroups');
   if (!tabs.isConnected) fill($('admin-body'), tabs, sheet);
-  // the section has the number too
+  // Show the number of open reports on the Reports tab too.
   erasing().then(
     ({ reportsBadge }) => tabs.querySelector('[href$=reports]')?.append(reportsBadge),
     () => {},
@@ -100,7 +107,8 @@ sheet.addEventListener('focusin', (event) => {
   focusedID = /** @type {Element} */ (event.target).id;
 });
 
-// All changes are made in dialogs. The row that has opened one may have been drawn anew or removed meanwhile.
+// All changes are made in dialogs, so refresh when one closes. Also restore the focus, because the row that opened the
+// dialog may have been re-rendered or removed.
 theDialog().addEventListener('close', () => {
   wake();
   if (sheet.isConnected && !theDialog().open && !$('app').contains(document.activeElement))
@@ -111,4 +119,5 @@ on('online', () => wake());
 on('zoneChanged', () => wake());
 on('erased', () => wake());
 on('userGroupsChanged', () => wake());
-on('push', ({ message }) => (message?.unsent || message?.author === 0) && wake()); // 0: the line about a report
+// Refresh when a message is deleted, or when the servers (author 0) announce a report.
+on('push', ({ message }) => (message?.unsent || message?.author === 0) && wake());

@@ -1,4 +1,4 @@
-// A bot's last refusal, and the events that it has never acknowledged.
+// Renders a bot's diagnostics: its last API error, and the events that were dropped because it never acknowledged them.
 
 import { el } from '../../lib/dom.js';
 

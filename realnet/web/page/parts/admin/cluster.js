@@ -1,4 +1,5 @@
-// Servers, files, backups and certificates, as parleyd status --json has them. This needs no majority.
+// The Cluster section, which shows the status of servers, files, backups and certificates from the same data as parleyd
+// status --json. It works without a quorum.
 
 /** @import { Section } from './admin.js' */
 import { el } from '../../lib/dom.js';
@@ -10,8 +11,8 @@ import { describeFiles } from './files.js';
 import { duration, showRows, tag } from './elements.js';
 
 /**
+ * A server's backup status. age_ms is -1 if there is no successful backup.
  * @typedef {{every_ms: number, age_ms: number, error?: string, notes?: string[]}} Backups
- *   age_ms is -1 if there is no good one
  */
 
 /** @typedef {{name: string, type: string, value: string, state: string}} DNSRecord */
@@ -20,10 +21,11 @@ import { duration, showRows, tag } from './elements.js';
  * @typedef {object} Certificate
  * @property {string} name
  * @property {string[] | null} [servers]
- * @property {number} [not_after_ms] 0: there is none yet
- * @property {number} [renew_at_ms] 0: it comes from a file, and somebody else renews it
+ * @property {number} [not_after_ms] the expiry time, or 0 if there is no certificate yet
+ * @property {number} [renew_at_ms] the renewal time, or 0 if the certificate is loaded from a file and renewed
+ *   externally
  * @property {boolean} [ordering]
- * @property {string} [error] of the last order
+ * @property {string} [error] the error from the last ACME order
  * @property {number} [retry_in_ms]
  */
 
@@ -85,8 +87,8 @@ import { duration, showRows, tag } from './elements.js';
  */
 
 /**
+ * A status row for one server, certificate or similar. bad is a short label for its problem, if it has one.
  * @typedef {{title: string, lines: (string | false | undefined)[], bad?: string | false}} Fact
- *   about one server, certificate or the like; bad is a word for what is wrong
  */
 
 /** @returns {Section} */
@@ -128,7 +130,10 @@ export function clusterSection() {
   return { content: [summary, details], update, everyMs: 2000 };
 }
 
-/** riskOf says what a healthy cluster can still lose. @param {Server[]} members */
+/**
+ * riskOf returns a warning if a healthy cluster has no backup, and otherwise an empty string.
+ * @param {Server[]} members
+ */
 function riskOf(members = []) {
   if (members.some((m) => m.backups && m.backups.age_ms >= 0)) return '';
   return members.length > 1
@@ -136,10 +141,13 @@ function riskOf(members = []) {
     : 'One server and no backup: if its disk fails, everything is lost';
 }
 
-/** @param {string} text a finding, which the server writes in lower case; server names stay that way */
+/** @param {string} text a finding, which the server writes in lower case. A leading server name isn't capitalised */
 const asSentence = (text) => `${/^n\d/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1)}.`;
 
-/** @type {Record<string, Cluster['verdict']>} by health, for a server that sends no verdict */
+/**
+ * The verdicts by health value, for an older server that sends no verdict.
+ * @type {Record<string, Cluster['verdict']>}
+ */
 const OLDER_VERDICTS = {
   ok: { state: 'healthy', summary: 'Healthy', findings: [] },
   degraded: { state: 'degraded', summary: 'Degraded: the cluster works, but needs attention', findings: [] },
@@ -325,7 +333,10 @@ function describeRecord({ name, type, value, state }) {
   };
 }
 
-/** withCode sets what stands between backticks as code. @param {string} text */
+/**
+ * withCode renders the text between backticks as code.
+ * @param {string} text
+ */
 const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? el('code', part) : part));
 
 /** @param {Fact} fact */

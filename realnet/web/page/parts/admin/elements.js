@@ -1,4 +1,4 @@
-// What the sections of the administration are built from: rows, lists with a search, durations, and secret links.
+// Shared building blocks of the administration UI: rows, searchable lists, durations and secret links.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { base64 } from '../../lib/bytes.js';
@@ -17,13 +17,13 @@ import {
 import { fold } from '../../lib/fold.js';
 import { count } from '../../lib/numbers.js';
 
-const STEP = 100; // rows that a list shows at first, and adds for More
+const STEP = 100; // the rows shown initially, and added by each click on More
 
 /** @param {string} text @param {boolean} [bad] */
 export const tag = (text, bad) => el(bad ? 'span.tag.bad' : 'span.tag', text);
 
 /**
- * row opens a dialog. Its id lets it keep the focus when it is drawn anew.
+ * row renders a list row that opens a dialog. Its ID lets it keep the focus when it is re-rendered.
  * @param {string} id
  * @param {() => unknown} open
  * @param {{before?: Child, title: Child, text: Child, after?: Child}} parts
@@ -39,7 +39,7 @@ export function row(id, open, { before, title, text, after }) {
 }
 
 /**
- * showRows draws only those rows anew whose items have changed.
+ * showRows updates a list, re-rendering only the rows whose items have changed.
  * @template T
  * @param {Element} list
  * @param {T[]} items
@@ -48,22 +48,23 @@ export function row(id, open, { before, title, text, after }) {
 export const showRows = (list, items, render) => reconcile(list, items, (item) => JSON.stringify(item), render);
 
 /**
- * setText leaves an unchanged text alone, so that a screen reader does not repeat it.
+ * setText sets a node's text only if it has changed, so that a screen reader doesn't repeat it.
  * @param {Element} node
  * @param {string} text
  */
 export const setText = (node, text) => node.textContent === text || fill(node, text);
 
 /**
- * searchList shows what a server lists in pages. It reads only as many pages as it needs to fill the screen.
+ * searchList renders a searchable list from a paginated query. It fetches only as many pages as it needs for the
+ * displayed rows.
  * @template T
  * @template C
  * @param {object} source
- * @param {string} source.label of the search field
+ * @param {string} source.label the search field's label
  * @param {(cursor?: C) => Promise<{items: T[], next?: C}>} source.page
- * @param {(item: T) => string[]} source.words in which the search looks: the name, then words that count whole, or from
- *   four letters on
- * @param {(found: T[]) => string} source.summary of all that was found
+ * @param {(item: T) => string[]} source.words the text to search: first the name, then keywords that must match in full
+ *   or by a prefix of at least four letters
+ * @param {(found: T[]) => string} source.summary summarises the matching items
  * @param {(item: T) => Element} source.render
  * @param {(a: T, b: T) => number} [source.order]
  */
@@ -71,7 +72,10 @@ export function searchList({ label, page, words, summary, render, order }) {
   const status = el('p.hint', { role: 'status' });
   const list = el('ul.entries');
   const more = Object.assign(button('More', showMore), { hidden: true });
-  /** @type {ReturnType<typeof page>[]} the pages that were asked for since the last update */
+  /**
+   * The pages requested since the last update.
+   * @type {ReturnType<typeof page>[]}
+   */
   let pages = [];
   let typed = '';
   let wanted = STEP;
@@ -125,14 +129,17 @@ export function searchList({ label, page, words, summary, render, order }) {
   };
 }
 
-/** duration is rounded, and has one unit. @param {number} ms */
+/**
+ * duration formats a duration, rounded to a single unit.
+ * @param {number} ms
+ */
 export function duration(ms) {
   const minutes = Math.round(ms / 60000);
   if (minutes < 60) return ms < 59500 ? count(Math.round(ms / 1000), 'second') : count(minutes, 'minute');
   return minutes < 48 * 60 ? count(Math.round(minutes / 60), 'hour') : count(Math.round(minutes / 1440), 'day');
 }
 
-// drawCode makes the secret of a link. Servers get only its hash.
+// drawCode generates the random secret for a link, and its hash. Only the hash is sent to the servers.
 export async function drawCode() {
   const bytes = crypto.getRandomValues(new Uint8Array(16));
   const hash = base64(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes)));

@@ -1,4 +1,4 @@
-// Invites by email, and the email addresses of other accounts.
+// Sends invites by email, and manages other accounts' email addresses.
 
 import { button, confirm, el, formDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
@@ -9,7 +9,7 @@ import { signingIn } from '../../chat/on_demand.js';
 import { nanoseconds } from './elements.js';
 
 /**
- * addressesIn reads a list as it is pasted from a spreadsheet or a mail program, such as "Ada <ada@example.com>, …".
+ * addressesIn parses a list of addresses pasted from a spreadsheet or email client, such as "Ada <ada@example.com>, …".
  * @param {string} text
  */
 function addressesIn(text) {
@@ -44,7 +44,11 @@ export function showEmailInvite(options) {
   list.focus();
 }
 
-/** offerPersonalInvite is for an unclaimed account. @param {Received.Account} account @param {number} days */
+/**
+ * offerPersonalInvite returns a button that emails a personal invite for an unclaimed account.
+ * @param {Received.Account} account
+ * @param {number} days
+ */
 export function offerPersonalInvite({ name, uid }, days) {
   async function show() {
     const hint = `Check it carefully, because the recipient can take over this account. The link expires in ${days} days.`;

@@ -1,5 +1,5 @@
-// Deleting a room, and erasing an account.
-// A server first says what would go, and the administrator types the name again.
+// The dialogs for deleting a room and erasing an account. Each shows the server's preview of what would be erased, and
+// the administrator confirms by typing the name.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { dialog, el, field, form, formDialog, offerCancel, thisDialog, toast } from '../../lib/dom.js';
@@ -16,7 +16,10 @@ export const filesIn = ({ files }) =>
   // eslint-disable-next-line safari/scripts -- bytes is a field of the answer
   files?.files ? `${count(files.files, 'file')} (${size(files.bytes)})` : 'no files';
 
-/** nameOfRoom is how a preview names a room: the id decides. @param {{id: number, name: string}} room */
+/**
+ * nameOfRoom returns the NAME:ID form by which a preview query identifies a room. The ID takes precedence.
+ * @param {{id: number, name: string}} room
+ */
 export const nameOfRoom = ({ id, name }) => `${name}:${id}`;
 
 /** @param {string} typed */
@@ -55,7 +58,10 @@ export async function deleteRoom(room) {
   });
 }
 
-/** @param {string} name @param {number} [uid] without it, the last deleted account of that name is meant */
+/**
+ * @param {string} name
+ * @param {number} [uid] the account's ID, or undefined for the most recently deleted account with that name
+ */
 export async function eraseAccount(name, uid) {
   const isShown = thisDialog();
   const reply = await askNow({ previewErasure: { kind: 'PREVIEW_KIND_ACCOUNT', name, deleted: !uid } });
@@ -83,7 +89,7 @@ export async function eraseAccount(name, uid) {
 }
 
 /**
- * askForDeleted asks for the name of an account that no list has.
+ * askForDeleted prompts for the name of a deleted account, because no list contains those accounts.
  * @param {string} verb
  * @param {string} text
  * @param {(name: string) => Promise<void>} next

@@ -1,30 +1,33 @@
-// What Cluster says about files: how much is stored, which server lacks what, what is lost, and the bucket.
-// It has no names of files, as administrators do not see into private rooms.
+// The attachment status in the Cluster section: total storage, missing copies per server, lost files and the bucket. It
+// shows no file names, because administrators can't read private rooms.
 
 /** @import { Fact, Server } from './cluster.js' */
 import { count, size } from '../../lib/numbers.js';
 
 /**
+ * The cluster-wide attachment status.
  * @typedef {object} Files of the cluster
  * @property {number} [stored]
  * @property {number} [stored_bytes]
  * @property {number} [in_bucket]
  * @property {number} [in_bucket_bytes]
  * @property {number} [lost]
- * @property {number} [given_up] those of the lost ones that an operator has declared lost
- * @property {string} [bucket] its URL
- * @property {boolean} [bucket_read_only] the cluster was restored, and the bucket is its ancestor's
- * @property {string} [change_waits] a sentence about a change of members
+ * @property {number} [given_up] how many of the lost files an operator has marked as lost
+ * @property {string} [bucket] the bucket's URL
+ * @property {boolean} [bucket_read_only] whether the cluster was restored and the bucket belongs to the original
+ *   cluster
+ * @property {string} [change_waits] a message that describes a blocked membership change
  */
 
 /**
+ * The status of one server's attachment copies.
  * @typedef {object} Copies of one server
  * @property {number} [held]
  * @property {number} [held_bytes]
  * @property {number} [lacking]
  * @property {number} [lacking_bytes]
  * @property {number} [damaged]
- * @property {boolean} [scanning] it has not listed its disk yet
+ * @property {boolean} [scanning] whether the server is still scanning its disk
  * @property {boolean} [no_room]
  * @property {string} [bucket_error]
  */

@@ -1,4 +1,5 @@
-// The webhooks of all rooms. Administrators can revoke or take over any; those who manage a room make them.
+// The Webhooks section, which lists the webhooks of all rooms. Administrators can revoke or take over any webhook, but
+// only a room's managers create them.
 
 /** @import { Section } from './admin.js' */
 import { el } from '../../lib/dom.js';

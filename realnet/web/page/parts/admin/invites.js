@@ -1,4 +1,4 @@
-// Invites: making one, and those that are open.
+// The Invites section, which creates invites and lists the active ones.
 
 /** @import { Section } from './admin.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -10,7 +10,10 @@ import { runNow } from '../../net/sender.js';
 import { drawCode, duration, nanoseconds, setText, showLink, showRows } from './elements.js';
 import { showEmailInvite } from './email.js';
 
-/** idOf is how the commands name an invite. @param {string} hash */
+/**
+ * idOf returns the short ID by which the command-line tools identify an invite.
+ * @param {string} hash
+ */
 const idOf = (hash) => [...atob(hash).slice(0, 4)].map((c) => c.charCodeAt(0).toString(16).padStart(2, '0')).join('');
 
 /** @param {Received.OpenInvite} invite */
@@ -72,7 +75,7 @@ export function showInvite() {
     form([people, options], 'Create a link', async ({ uses, days, role }) => {
       const isShown = thisDialog();
       const { code, hash } = await drawCode();
-      // a server of version 0.2 does not know the field guest
+      // Send guest only when it is set, because a 0.2 server doesn't know the field.
       const rights = role === 'guest' ? { guest: true } : { admin: role === 'admin' };
       await runNow({
         createInvite: { hash, uses: Number(uses), lifeNs: nanoseconds(Number(days) * 24), ...rights },
@@ -81,7 +84,8 @@ export function showInvite() {
           ? new Error(`${error.message} You can change this in Administration > Settings.`)
           : error;
       });
-      if (!isShown()) return; // the user has gone on, and nobody has the code
+      // The user has closed the dialog. The code is never shown, so the invite is unusable.
+      if (!isShown()) return;
       showLink(
         'Invite people',
         `${state.url}/join#${code}`,

@@ -1,4 +1,4 @@
-// A departure: one dialog shows what somebody leaves behind, and one command hands it over or ends it.
+// Offboarding. One dialog lists everything that a departing user owns, and one command transfers or revokes it.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -32,7 +32,7 @@ addRefusals({
 });
 
 /**
- * part is left out if it has no items.
+ * part renders one section of the dialog, or nothing if it has no items.
  * @param {string} title
  * @param {Child[]} items
  * @param {string} text
@@ -51,7 +51,10 @@ const part = (title, items, text, choice) =>
     choice,
   );
 
-/** @param {Received.RoomOverview} r @param {string} none what stands for no other owner */
+/**
+ * @param {Received.RoomOverview} r
+ * @param {string} none the text to show if the room has no other owner
+ */
 const renderRoom = (r, none) => [
   headingOf(r),
   el('small', r.private && ' · private', ` · ${r.owners.length ? `owned by ${r.owners.join(', ')}` : none}`),
@@ -66,7 +69,11 @@ const renderReminder = ({ id, room }) => [
   !id && el('small', ' · not posted yet, so it stays private and cannot be taken over'),
 ];
 
-/** renderUnattended lists what would otherwise stop without anyone noticing. @param {Received.Belongings} b @param {Child} [action] */
+/**
+ * renderUnattended lists the reminders and user groups that would otherwise stop working unnoticed.
+ * @param {Received.Belongings} b
+ * @param {Child} [action]
+ */
 const renderUnattended = (b, action) => [
   part(
     'Recurring reminders',
@@ -81,7 +88,7 @@ const renderUnattended = (b, action) => [
   ),
 ];
 
-/** @param {number} uid of who leaves */
+/** @param {number} uid the departing user's ID */
 function handoverField(uid) {
   const node = field(
     'Transfer to',
@@ -102,7 +109,7 @@ function handoverField(uid) {
 }
 
 /**
- * renderBotHooks asks for the webhooks of the bots whose tokens somebody got, or may have got.
+ * renderBotHooks fetches and lists the webhooks of the bots whose tokens the user received, or may have received.
  * @param {Received.Belongings} b
  */
 async function renderBotHooks(b) {
@@ -112,7 +119,7 @@ async function renderBotHooks(b) {
   const items = [];
   for (const [i, name] of bots.entries()) {
     const bot = await tryBelongings(name);
-    // the others are not asked, so that timeouts do not add up
+    // Stop at the first failure, so that timeouts don't add up.
     if (!bot) {
       items.push(`The webhooks of ${bots.slice(i).join(', ')} could not be listed.`);
       break;
@@ -177,15 +184,16 @@ function openLater() {
 }
 
 /**
- * showDone says what is left to do.
- * @param {Received.Belongings} b from before
+ * showDone shows the result of the offboarding and the remaining manual steps.
+ * @param {Received.Belongings} b what the user owned before the offboarding
  * @param {Sent.Offboard} did
  * @param {() => boolean} isShown
  */
 async function showDone(b, did, isShown) {
   const { stepsElsewhere, tryBelongings } = await directory();
   const after = await tryBelongings(b.name);
-  const botHooks = await renderBotHooks(b); // again, as the tokens worked while the question was open
+  // Fetch them again, because the tokens still worked while the confirmation dialog was open.
+  const botHooks = await renderBotHooks(b);
   if (!isShown()) return toast(`${b.name} was offboarded.`);
   dialog(
     `${b.name} was offboarded`,
@@ -216,7 +224,7 @@ async function showDone(b, did, isShown) {
       'To transfer these rooms to a person, offboard the bots too.',
     ),
     renderUnattended(b, b.reminders.some((r) => r.id) && supports('roomReminders') && button('Open Later', openLater)),
-    // the answer to the first attempt may have been lost
+    // The user may already have been offboarded by an earlier attempt whose response was lost.
     b.suspended &&
       !b.admin &&
       b.hooks.length === 0 &&
@@ -228,7 +236,10 @@ async function showDone(b, did, isShown) {
   );
 }
 
-/** @param {string} name @param {number} [uid] without it, a deleted account is meant */
+/**
+ * @param {string} name
+ * @param {number} [uid] the account's ID, or undefined for a deleted account
+ */
 export async function offboard(name, uid) {
   const isShown = thisDialog();
   const reply = await askNow({ listBelongings: { name } });
@@ -264,7 +275,8 @@ export async function offboard(name, uid) {
           await runNow({ offboard: command }, null, aboutMessage(reply));
           await back.close();
           if (b.admin) await dismissFromWarnings(name);
-          Promise.all([askAbout([name]), loadConversations()]).catch(() => {}); // or the next refresh does it
+          // On failure, the next refresh updates them.
+          Promise.all([askAbout([name]), loadConversations()]).catch(() => {});
           await showDone(b, command, isStillShown);
         };
         return to ? grant(to, 'Offboard', give) : give();
@@ -274,7 +286,7 @@ export async function offboard(name, uid) {
   );
   if (b.rooms.length > 0) $('handover').after(renderMembership(name, $('dialog').querySelector('[name=to]')));
   offerCancel();
-  $('dialog-title').focus(); // so that no key answers by accident
+  $('dialog-title').focus(); // so that a stray key press can't confirm
 }
 
 export const offboardDeleted = () =>

@@ -1,4 +1,4 @@
-// The record of actions: what administrators and operators did.
+// The Audit log section, which lists the actions of administrators and operators.
 
 /** @import { Section } from './admin.js' */
 import { button, el } from '../../lib/dom.js';
@@ -12,7 +12,10 @@ import { setText, showRows } from './elements.js';
 /** @param {number} before @param {number} [limit] */
 const page = async (before, limit) => (await askNow({ listActions: { before, limit } })).actions;
 
-/** inWords makes "for 7 days" of "for 168h0m0s". @param {string} text */
+/**
+ * inWords rewrites a Go duration in a log entry, such as "for 168h0m0s" to "for 7 days".
+ * @param {string} text
+ */
 const inWords = (text) =>
   text.replace(/(?<=for )(\d+)h0m0s\b/, (_, hours) =>
     hours % 24 ? count(Number(hours), 'hour') : count(hours / 24, 'day'),
@@ -23,7 +26,10 @@ export function recordSection() {
   const status = el('p.hint', { role: 'status' });
   const list = el('ul.entries.record');
   const more = Object.assign(button('Show older', showOlder), { hidden: true });
-  /** @type {Received.ActionList} the newest first, without gaps */
+  /**
+   * The displayed entries, newest first and without gaps.
+   * @type {Received.ActionList}
+   */
   let shown = { actions: [], next: 0 };
 
   function render() {
@@ -67,7 +73,7 @@ export function recordSection() {
   return { content: [el('div.buttons', button('Download as JSON', download)), status, list, more], update };
 }
 
-// download has all of the record, with the fields of chat.Action.
+// download saves the whole audit log as JSON, with the fields of chat.Action.
 async function download() {
   const all = [];
   let next = 0;

@@ -1,4 +1,5 @@
-// The messages that people have reported. Administrators see them wherever they stand, and remove or leave them.
+// The Reports section. Administrators can see a reported message from any conversation, and either remove it or dismiss
+// the report.
 
 /** @import { Section } from './admin.js' */
 import { button, confirm, el } from '../../lib/dom.js';
@@ -15,13 +16,16 @@ import { dayAndTime, renderText } from '../../chat/text.js';
 import { setText, showRows } from './elements.js';
 
 /**
+ * A reported message and all reports about it.
  * @typedef {{m: Received.Message & {name: string}, where: string, reports: Omit<Received.Report, 'hit'>[]}} Case
- *   a message, and all reports on it
  */
 
 /** @param {Received.Report[]} reports */
 function casesOf(reports) {
-  /** @type {Map<number, Case>} by the message's position */
+  /**
+   * The cases, keyed by the message's log index.
+   * @type {Map<number, Case>}
+   */
   const cases = new Map();
   for (const { hit, ...report } of reports) {
     const m = hit?.message;
@@ -45,7 +49,7 @@ export function reportsSection() {
     button('More', () => update(wanted + 1)),
     { hidden: true },
   );
-  let wanted = 1; // pages
+  let wanted = 1; // the number of pages to show
 
   async function update(pages = wanted) {
     wanted = pages;

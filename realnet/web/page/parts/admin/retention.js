@@ -1,4 +1,4 @@
-// For how long the cluster and single rooms keep messages.
+// The Retention section, which sets how long the cluster and individual rooms keep messages.
 
 /** @import { Section } from './admin.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -16,7 +16,7 @@ import { row, showRows } from './elements.js';
 
 const DAY_SEC = 86400;
 const MAX_DAYS = 36500;
-const FOREVER = -1; // a room's retention, whatever the cluster's is
+const FOREVER = -1; // a room's "keep everything", which overrides the cluster's policy
 
 /** @param {number} seconds */
 const shown = (seconds) => (seconds > 0 ? keptFor(seconds) : 'No limit');
@@ -99,7 +99,7 @@ function secondsOf(typed) {
   throw Object.assign(new Error(text), { field: 'days' });
 }
 
-/** @param {Room} [room] without it, the cluster's is meant */
+/** @param {Room} [room] the room, or undefined for the cluster's default policy */
 export async function chooseRetention(room) {
   const wasShown = thisDialog();
   const [
@@ -142,7 +142,11 @@ export async function chooseRetention(room) {
   );
 }
 
-/** @param {Room | undefined} room @param {number} seconds @param {number} inherited the cluster's */
+/**
+ * @param {Room | undefined} room
+ * @param {number} seconds
+ * @param {number} inherited the cluster's retention period
+ */
 async function confirmRetention(room, seconds, inherited) {
   const isShown = thisDialog();
   const reply = await preview(room, seconds);

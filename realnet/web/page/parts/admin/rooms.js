@@ -1,5 +1,5 @@
-// All rooms, also private and archived ones.
-// An administrator manages those that have no owner, and reads none without being a member.
+// The Rooms section, which lists all rooms, including private and archived ones. An administrator manages the rooms
+// that have no owner, but can't read a private room without being a member.
 
 /** @import { Section } from './admin.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -63,8 +63,8 @@ export function roomsSection() {
 }
 
 /**
- * renderClosed is for a private room that the administrator cannot see into.
- * It asks anew, as the room may just have got its owner.
+ * renderClosed renders a private room that the administrator has no access to. It refetches the room, because it may
+ * just have gained an owner.
  * @param {number} id
  */
 async function renderClosed(id) {
@@ -112,7 +112,7 @@ function showRoom(r) {
       conversations: [c],
       members,
     } = reply.listing;
-    if (part.isConnected) fill($('dialog-title'), titleOf(c)); // it may have been renamed
+    if (part.isConnected) fill($('dialog-title'), titleOf(c)); // the room may have been renamed
     const managers = hasOwner(members)
       ? 'This room is managed by its owners.'
       : 'This room has no owner, so administrators manage it.';

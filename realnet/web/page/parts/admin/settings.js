@@ -1,5 +1,5 @@
-// The settings. The server says which there are, with values and ranges, and decides about a change.
-// This file adds only words.
+// The Settings section. The server supplies the list of settings with their values and ranges, and validates changes.
+// This file adds only labels, descriptions and formatting.
 
 /** @import { Section } from './admin.js' */
 import { checkbox, dialog, el, field, formDialog, toast } from '../../lib/dom.js';
@@ -10,8 +10,8 @@ import { refreshPolicy } from '../../chat/signin.js';
 import { row, showRows } from './elements.js';
 
 /**
- * WORDS has a title and an explanation for each setting, in groups. TestPageExplainsEverySetting keeps it complete.
- * A setting of a later server is shown with that server's own words.
+ * WORDS contains a title and description for each setting, by group. TestPageExplainsEverySetting checks that it is
+ * complete. A setting from a newer server is shown with that server's description.
  * @type {Record<string, Record<string, string[] | undefined>>}
  */
 const WORDS = {
@@ -137,7 +137,10 @@ const WORDS = {
   },
 };
 
-/** @type {Record<string, string | undefined>} the words for a value, by NAME=VALUE */
+/**
+ * The display labels for setting values, keyed by NAME=VALUE.
+ * @type {Record<string, string | undefined>}
+ */
 const CHOICES = {
   'registration=open': 'Anyone',
   'registration=invite': 'Invited people',
@@ -165,24 +168,33 @@ const CHOICES = {
 /** @param {string} digits */
 const grouped = (digits) => BigInt(digits).toLocaleString();
 
-const IN_BYTES = ['max-body', 'daily-bytes']; // servers take only a number for these
+const IN_BYTES = ['max-body', 'daily-bytes']; // servers accept only a plain number for these
 /** @type {Record<string, string>} */
 const TIME_UNITS = { s: 'second', m: 'minute', h: 'hour', d: 'day' };
 
-/** inWords writes out the units of sizes and times: 12h is 12 hours. @param {string} text */
+/**
+ * inWords formats sizes and durations for display. For example, 12h becomes 12 hours.
+ * @param {string} text
+ */
 const inWords = (text) =>
   text
     .replace(/(\d+)([smhd])(?![a-z])/g, (_, n, unit) => `${count(Number(n), TIME_UNITS[unit])} `)
     .replace(/(\d)(([KMGT]i)?B)/g, '$1 $2')
     .replace(/ ( |$)/g, '$1');
 
-/** bytesIn gives the digits of a size such as 64 MiB, or nothing. @param {string} text */
+/**
+ * bytesIn converts a size such as 64 MiB to a byte count in digits, or returns an empty string for any other text.
+ * @param {string} text
+ */
 function bytesIn(text) {
   const [, n, unit] = text.toUpperCase().match(/^(\d+(?:\.\d+)?) *([KMGT])I?B$/) ?? [];
   return unit ? `${Math.round(Number(n) * 1024 ** ' KMGT'.indexOf(unit))}` : '';
 }
 
-/** withShortUnits reverses inWords: 12 hours is 12h. @param {string} text */
+/**
+ * withShortUnits reverses inWords. For example, 12 hours becomes 12h.
+ * @param {string} text
+ */
 const withShortUnits = (text) => text.replace(/(?:(s)econd|(m)inute|(h)our|(d)ay)s?| /g, '$1$2$3$4');
 
 /** secondsIn converts a duration such as 1m30s to seconds, or returns 0 for any other text. @param {string} text */
@@ -191,16 +203,23 @@ function secondsIn(text) {
   return [86400, 3600, 60, 1].reduce((sum, unit, i) => sum + unit * Number(parts[i + 1] ?? 0), 0);
 }
 
-/** asValue reads what describe has written, and gives it as servers take it. @param {Setting} s @param {string} typed */
+/**
+ * asValue converts a value from the display format of describe to the format that servers accept.
+ * @param {Setting} s
+ * @param {string} typed
+ */
 function asValue({ name, range, hasUnits }, typed) {
   if (IN_BYTES.includes(name) && bytesIn(typed)) return bytesIn(typed);
   if (name === 'lease' && secondsIn(typed)) return `${secondsIn(typed)}`; // servers accept only a number
   if (hasUnits) return withShortUnits(typed);
-  // as the page writes numbers
+  // Accept thousands separators, because the app displays numbers with them.
   return range && /^\d{1,3}([\s,.'’]\d{3})+$/.test(typed) ? typed.replace(/\D/g, '') : typed;
 }
 
-/** @param {Received.Setting} setting @param {boolean} unlimited send-rate is 0 */
+/**
+ * @param {Received.Setting} setting
+ * @param {boolean} unlimited whether send-rate is 0
+ */
 function describe({ name, value, allowed, meaning }, unlimited) {
   const group = Object.keys(WORDS).find((g) => Object.hasOwn(WORDS[g], name)) ?? 'Other';
   const [title, text] = WORDS[group][name] ?? [name, meaning];
@@ -210,7 +229,8 @@ function describe({ name, value, allowed, meaning }, unlimited) {
     .map((digits) => (IN_BYTES.includes(name) ? size(Number(digits)) : grouped(digits)))
     .join(' to ');
   const hasUnits = /\d[a-z]+ to \d/i.test(allowed);
-  const isRound = IN_BYTES.includes(name) && bytesIn(size(Number(value))) === value; // so saving it changes nothing
+  // Show a size with units only if it round-trips exactly, so that saving it unchanged keeps its value.
+  const isRound = IN_BYTES.includes(name) && bytesIn(size(Number(value))) === value;
   const written = hasUnits ? inWords(value) : isRound ? size(Number(value)) : value;
   return {
     name,

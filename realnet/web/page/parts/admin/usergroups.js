@@ -1,4 +1,4 @@
-// All user groups. Their cards, on which they are changed, are in parts/directory.
+// The User groups section. The dialogs for viewing and editing a group are in parts/directory.
 
 /** @import { Section } from './admin.js' */
 import { supports } from '../../lib/capabilities.js';

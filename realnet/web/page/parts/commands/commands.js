@@ -23,10 +23,10 @@ import { userGroupOf } from '../../chat/usergroups.js';
  * @property {string} name
  * @property {string} help
  * @property {(c: Conversation) => boolean} isOffered
- * @property {(words: string, c: Conversation) => Promise<unknown>} run gets the text after the name
+ * @property {(words: string, c: Conversation) => Promise<unknown>} run runs the command with the text after its name
  */
 
-const MAX_NAMED = 3; // people in a confirmation
+const MAX_NAMED = 3; // the most users that a confirmation names
 
 /** @type {SlashCommand[]} */
 const COMMANDS = [
@@ -55,8 +55,10 @@ const COMMANDS = [
 ];
 
 /**
- * commandOptions lists the commands that begin with some letters, and a way to send the text as it is.
- * @param {string} letters @param {Conversation} c
+ * commandOptions returns the autocomplete options for the commands that start with letters, plus an option to send the
+ * input as plain text.
+ * @param {string} letters
+ * @param {Conversation} c
  */
 export function commandOptions(letters, c) {
   const icon = () => el('span.hash.slash');
@@ -72,8 +74,10 @@ export function commandOptions(letters, c) {
 }
 
 /**
- * commandIn returns the action of a typed command, a message to send in its place, or null if it is not offered here.
- * @param {string} typed @param {Conversation} c
+ * commandIn returns the action of a typed command, a message to send instead, or null if the command isn't available in
+ * c.
+ * @param {string} typed
+ * @param {Conversation} c
  */
 export function commandIn(typed, c) {
   const [name] = typed.toLowerCase().split(/\s/, 1);
@@ -82,7 +86,8 @@ export function commandIn(typed, c) {
   if (!command) return null;
   if (name === '/call' && !words) return newCall();
   return () => {
-    fill($('toast')); // an earlier command's error would seem to be about this command
+    // Clear any earlier command's error, which would appear to be about this command.
+    fill($('toast'));
     return command.run(words, c).catch((/** @type {Error} */ error) => {
       throw new Error(`${error.message} To send this as a message, start it with a space.`);
     });
@@ -105,7 +110,11 @@ async function pause(words) {
   return toast(resumes ? 'Notifications resumed.' : `Notifications paused ${describeEnd(until)}.`);
 }
 
-/** endOfPause lists the choices for an ambiguous time, since it has no buttons to offer. @param {string} words */
+/**
+ * endOfPause parses the time at which a pause ends. The error for an ambiguous time lists the possible readings,
+ * because a slash command has no buttons to offer them.
+ * @param {string} words
+ */
 async function endOfPause(words) {
   const { understand } = await scheduling();
   try {
@@ -116,7 +125,10 @@ async function endOfPause(words) {
   }
 }
 
-/** accountNames is withAccountNames for a command, which stays in the composer if the user cancels. @param {string} words */
+/**
+ * accountNames is like withAccountNames, but throws if the user cancels, so that the command stays in the composer.
+ * @param {string} words
+ */
 async function accountNames(words) {
   if (state.online) await updateDirectory(askNow); // no event announces new accounts
   const text = await withAccountNames(words);

@@ -1,4 +1,4 @@
-// The dialog about one's own account.
+// The Settings dialog for the user's own account.
 
 import { supports } from '../../lib/capabilities.js';
 import {
@@ -33,8 +33,8 @@ import { renderStatusPresets } from './status_presets.js';
 const ended = new Promise((resolve) => on('ended', resolve));
 
 /**
- * askForProof prepares a command that only the account's owner may give.
- * Who signs in with a plain password types it into the form.
+ * askForProof prepares a command that requires reauthentication. A user who signs in with only a password enters it in
+ * the returned field. Any other user reauthenticates first.
  * @param {import('../signin/provider.js').Task} [task]
  * @returns {Promise<{field: import('../../lib/dom.js').Child, run: typeof runNow}>}
  */
@@ -127,7 +127,8 @@ export async function allowSeveralDevices() {
     );
   }
   const stillShown = thisDialog();
-  await run({ set: { name: 'login-policy', value: 'multi' } }); // after a sign-in, the page is not online yet
+  // Use run and not runNow, because the app isn't online yet right after sign-in.
+  await run({ set: { name: 'login-policy', value: 'multi' } });
   state.hello.policy.multiLogin = true;
   if (stillShown()) dialog('Multiple devices', el('p', 'Everyone can now be signed in on multiple devices.'));
 }
@@ -185,7 +186,7 @@ async function changePassword() {
 
 /**
  * @param {string} [why]
- * @param {() => void} [goOn] loads the next page
+ * @param {() => void} [goOn] navigates to the next page
  * @param {import('../signin/provider.js').Task} task
  */
 export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
@@ -226,7 +227,7 @@ export async function deleteAccount(why, goOn, task = { name: 'delete' }) {
   );
 }
 
-// signOut does not depend on a majority: without its cookie, nobody can use the device.
+// signOut works without a quorum, because deleting the cookie is enough to make the device's session unusable.
 async function signOut() {
   const logout = () =>
     runNow({ logout: {} }).catch((error) => {
@@ -248,12 +249,13 @@ async function signOut() {
 }
 
 /**
- * leave removes the account's secret and texts from the browser. The feed may end before the command is answered.
+ * leave waits for a sign-out or deletion command, then removes the account's cookie and texts from the browser. The
+ * feed may close before the command's reply arrives, so it waits for either.
  * @param {Promise<unknown>} command
  */
 async function leave(command, goOn = () => location.replace('/')) {
   await Promise.race([command, ended]);
-  // If this fails, the sign-in form does it.
+  // If this fails, the sign-in screen clears the notifications instead.
   await Promise.race([
     notifying()
       .then((loaded) => loaded.forgetDevice())
@@ -261,7 +263,7 @@ async function leave(command, goOn = () => location.replace('/')) {
     sleep(3000),
   ]);
   await request('DELETE', '/api/session');
-  await forgetOutbox().catch(() => {}); // the drafts must go anyway
+  await forgetOutbox().catch(() => {}); // the drafts must be deleted even if this fails
   forgetDrafts();
   goOn();
 }

@@ -1,4 +1,4 @@
-// Adding people and the members of user groups to a room.
+// Adds users, or the members of user groups, to a room.
 
 import { confirm, el, thisDialog } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
@@ -22,8 +22,9 @@ export function addPeople(room, members, showRoom, typed = []) {
   const inside = new Set(members.map((m) => m.name));
 
   /**
-   * add stops at the first error. Those who were not added stay selected, so that the user can retry.
-   * @param {string[]} names @param {Set<string>} selected
+   * add stops at the first error. Users who weren't added stay selected, so that the user can retry.
+   * @param {string[]} names
+   * @param {Set<string>} selected
    */
   async function add(names, selected) {
     const isShown = thisDialog();
@@ -57,8 +58,10 @@ export function addPeople(room, members, showRoom, typed = []) {
 }
 
 /**
- * admitAll is admit for several people. One question covers all guests and all reused account names.
- * @param {Received.Summary} room @param {string[]} names @param {() => Promise<unknown>} add
+ * admitAll is like admit, for several users. A single confirmation covers all guests and reused account names.
+ * @param {Received.Summary} room
+ * @param {string[]} names
+ * @param {() => Promise<unknown>} add
  */
 async function admitAll(room, names, add) {
   const isShown = thisDialog();

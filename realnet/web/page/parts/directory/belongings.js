@@ -1,4 +1,4 @@
-// What a change to an account means for its rooms, webhooks, bots and invites.
+// Describes how a change to an account affects its "belongings": the rooms, webhooks, bots and invites that it owns.
 
 import { supports } from '../../lib/capabilities.js';
 import { el, isolated } from '../../lib/dom.js';
@@ -15,12 +15,13 @@ const list = (names) =>
   names.slice(0, MOST_NAMES).join(', ') + (names.length > MOST_NAMES ? ` and ${names.length - MOST_NAMES} more` : '');
 
 /**
- * tryBelongings gives nothing if the server is older, or does not answer. No change must depend on it.
+ * tryBelongings fetches an account's belongings. It returns undefined if the server is too old or the request fails, so
+ * no change may depend on its result.
  * @param {string} name
  */
 export async function tryBelongings(name) {
   if (!supports('belongings')) return undefined;
-  // stepsElsewhere needs the policy.
+  // Also refresh the policy, which stepsElsewhere reads.
   const [reply] = await Promise.all([
     askNow({ listBelongings: { name } }).catch(() => undefined),
     state.online && !personOf(name)?.bot && refreshPolicy(),
@@ -29,7 +30,8 @@ export async function tryBelongings(name) {
 }
 
 /**
- * stepsElsewhere names what no change to the account can do.
+ * stepsElsewhere returns the manual follow-up steps that changing the account doesn't cover, such as removing the user
+ * at the identity provider.
  * @param {Received.Belongings} b
  * @param {boolean} shutsOut
  */

@@ -5,14 +5,15 @@ import { button, checkbox, el, field, formDialog, thisDialog, toast } from '../.
 import { aboutMessage, runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
 
-const [REPEAT_WINDOW, BACKLOG, EDIT_EVENTS, LEGACY_API, EVENTS, RETRY_FOREVER] = [1, 2, 3, 4, 5, 6]; // chat.BotOption
+// Values of chat.BotOption.
+const [REPEAT_WINDOW, BACKLOG, EDIT_EVENTS, LEGACY_API, EVENTS, RETRY_FOREVER] = [1, 2, 3, 4, 5, 6];
 const [LEGACY_MENTIONS, LEGACY_RETRIES] = [7, 8];
 
 /** @param {boolean} checked */
 const mentionsField = (checked) =>
   checkbox('As in Parley 0.5: @name mentions people even with parse=none or link_names=false', 'mentions', { checked });
 
-/** Slack's names with their meanings, in the order of the bits of a chat.EventSet. */
+/** Slack's event names and their descriptions, in the bit order of chat.EventSet. */
 const EVENT_NAMES = [
   ['message.channels', 'Messages in public rooms'],
   ['message.groups', 'Messages in private rooms'],
@@ -32,7 +33,10 @@ const eventChoices = (events) =>
     ),
   );
 
-/** @param {object} values of the form @returns {number} a chat.EventSet */
+/**
+ * @param {object} values the form's values
+ * @returns {number} a chat.EventSet
+ */
 function chosenEvents(values) {
   const events = EVENT_NAMES.reduce((sum, [name], bit) => (name in values ? sum + 2 ** bit : sum), 0);
   if (!events) throw new Error('Choose at least one event.');

@@ -1,4 +1,4 @@
-// A person's card, and the form for one's own.
+// A user's profile card, and the form for editing one's own profile.
 
 import { supports } from '../../lib/capabilities.js';
 import { directed } from '../../lib/direction.js';
@@ -32,7 +32,7 @@ import { goTo } from '../../chat/places.js';
 import { renderLine } from '../../chat/text.js';
 import { photoField } from './photo.js';
 
-/** The parts of a profile, in the order of their bits in SetProfile.parts. */
+/** The profile fields, in the bit order of SetProfile.parts. */
 const PARTS = /** @type {const} */ ([
   {
     name: 'displayName',
@@ -48,13 +48,19 @@ export const STATUS_PART = 4;
 let redraw = () => {};
 onPeople(() => redraw());
 
-/** writeTo opens the conversation with some accounts. @param {string[]} names */
+/**
+ * writeTo opens the DM or group DM with the named accounts.
+ * @param {string[]} names
+ */
 export function writeTo(names) {
   closeDialog();
   goTo(`#/to/${names.join()}`);
 }
 
-/** @param {string} name @param {() => unknown} [back] shows the list from which the card was opened */
+/**
+ * @param {string} name
+ * @param {() => unknown} [back] returns to the list from which the card was opened
+ */
 export function showCard(name, back) {
   const card = el('div.profile');
   const isMe = name.toLowerCase() === state.me.name.toLowerCase();
@@ -86,7 +92,10 @@ export function showCard(name, back) {
   );
 }
 
-/** @param {string} name @param {boolean} isMissing unless the directory has it: a server was asked */
+/**
+ * @param {string} name
+ * @param {boolean} isMissing whether a server has responded, so that a user who isn't in the directory doesn't exist
+ */
 function renderCard(name, isMissing) {
   const p = personOf(name);
   const facts = p
@@ -110,7 +119,8 @@ function renderCard(name, isMissing) {
   ];
 }
 
-// editProfile sends only the parts that were changed: another device may have set the others meanwhile.
+// editProfile shows the profile form. It sends only the changed fields, because another device may have changed the
+// others.
 export async function editProfile() {
   const isShown = thisDialog();
   const [end] = await Promise.all([
@@ -144,12 +154,12 @@ export async function editProfile() {
     async (values) => {
       const [displayName, title, status] = PARTS.map(({ name }) => oneLine(values[name]));
       let parts = PARTS.reduce((bits, { name }, i) => bits | (Number(values[name] !== (before?.[name] ?? '')) << i), 0);
-      // To set the status as a part of the profile takes its end away.
+      // Setting the status through setProfile clears its expiry, so a status with an expiry is saved separately.
       if (end && (parts & STATUS_PART || end.isChanged()))
         parts = (await end.save(status)) ? parts & ~STATUS_PART : parts | STATUS_PART;
       if (parts) await runIfSupported('profiles', { setProfile: { parts, displayName, title, status } });
       toast('Profile saved.');
-      askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it
+      askAbout([state.me.name]).catch(() => {}); // on failure, the next refresh updates the profile
     },
   );
 }

@@ -1,4 +1,4 @@
-// The dialogs with a list of people: the directory, and choosing one person or several.
+// The dialogs that list users: the directory, and the pickers for one or several users.
 
 import { supports } from '../../lib/capabilities.js';
 import { button, clearErrors, dialog, el, fill, showError } from '../../lib/dom.js';
@@ -10,9 +10,13 @@ import { showCard, writeTo } from './card.js';
 import { PeopleList, renderPerson } from './list.js';
 
 const MAX_OTHERS = 8;
-const MAX_GROUPS = 4; // typing finds the others
+const MAX_GROUPS = 4; // user groups shown at once; typing finds the others
 
-/** The id lets a row keep the focus when it is drawn anew. @param {string} name @param {() => unknown} action */
+/**
+ * personButton creates a user's row. Its ID lets it keep the focus when it is re-rendered.
+ * @param {string} name
+ * @param {() => unknown} action
+ */
 const personButton = (name, action) =>
   Object.assign(button(renderPerson(name), action, '.quiet'), { id: `person-${name}` });
 
@@ -45,13 +49,13 @@ export function chooseOne(title, leaveOut, take, hint = '') {
  * @typedef {object} Selection
  * @property {string} title
  * @property {(names: string[], selected: Set<string>) => unknown} take
- * @property {(n: number) => string} action labels the button for a number of selected people
+ * @property {(n: number) => string} action returns the button's label for a number of selected users
  * @property {(name: string) => string} tickLabel
  * @property {(name: string) => boolean} mayTick
  * @property {(name: string, n: number) => boolean} leaveOut
  * @property {string} help appears below the field
  * @property {string} [hint] appears above the field
- * @property {boolean} [isGroupDM] limits the number of people, and lists recent conversations first
+ * @property {boolean} [isGroupDM] whether to limit the number of users and list recent conversations first
  */
 
 export const chooseRecipients = () =>
@@ -69,7 +73,8 @@ export const chooseRecipients = () =>
   });
 
 /**
- * chooseSeveral takes one person with one click. Once someone is selected, a click selects instead.
+ * chooseSeveral shows a picker for one or more users. A click chooses a single user immediately, but once any user is
+ * selected, a click toggles the selection instead.
  * @param {Selection} selection
  */
 export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOut, help, hint, isGroupDM }) {
@@ -80,7 +85,7 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
     try {
       await take([...chosen], chosen);
     } finally {
-      draw(); // take deselects the people that it has finished with
+      draw(); // take deselects the users that it has processed
     }
   };
   const go = button('', submit, '.primary');
@@ -136,7 +141,10 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
     );
   }
 
-  /** toggle says whether it has changed anything. @param {string} name */
+  /**
+   * toggle selects or deselects a user, and reports whether the selection changed.
+   * @param {string} name
+   */
   function toggle(name) {
     clearErrors();
     if (isGroupDM && !chosen.has(name) && chosen.size === MAX_OTHERS) {
@@ -187,7 +195,7 @@ export function chooseSeveral({ title, take, action, tickLabel, mayTick, leaveOu
     if (chosen.size > 0) go.click();
   });
   list.input.addEventListener('input', drawGroups);
-  // the keyboards of phones name no keys
+  // Detect a comma through beforeinput, because on-screen keyboards don't report key names.
   list.input.addEventListener('beforeinput', (event) => {
     if (event.data !== ',' || !help) return;
     event.preventDefault();

@@ -1,4 +1,4 @@
-// Dialogs that clean up after somebody who made too many rooms or invitations.
+// Dialogs for cleaning up after a user who created too many rooms or added others to too many.
 
 import { supports } from '../../lib/capabilities.js';
 import { checkbox, el, field, formDialog, toast } from '../../lib/dom.js';
@@ -7,7 +7,7 @@ import { runNow } from '../../net/sender.js';
 import { loadConversations } from '../../chat/conversations.js';
 
 /**
- * repeat gives a command until it has nothing left to do, and adds up what it did.
+ * repeat runs a batched command until it has nothing left to do, and returns the totals.
  * @param {Command} command
  */
 async function repeat(command) {
@@ -49,7 +49,7 @@ export function cleanRooms() {
         ? 'Private rooms keep their members, and group DMs stay open. For a colleague who is leaving, use Offboard under Accounts.'
         : 'This cannot be undone.',
     ),
-    // no name would mean other rooms
+    // The name is required, because an empty name would select different rooms.
     field(
       'Created by',
       'name',

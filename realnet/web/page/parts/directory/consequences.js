@@ -1,5 +1,5 @@
-// What a change does beyond its name, for the dialog that asks.
-// A dialog opens at once, so what only a server knows is added later.
+// Describes the side effects of a change, for its confirmation dialog. The dialog opens immediately, so details that
+// need a server request are filled in later.
 
 import { supports } from '../../lib/capabilities.js';
 import { el, fill } from '../../lib/dom.js';
@@ -11,7 +11,7 @@ import { listed } from '../../chat/text.js';
 /** @param {() => Promise<string>} find */
 function later(find) {
   const node = el('b', { role: 'status' });
-  // the change itself reports a lost connection
+  // Errors are ignored, because the change itself reports a lost connection.
   if (supports('changePreviews'))
     find().then(
       (text) => fill(node, text),
@@ -37,7 +37,7 @@ export function afterLeaving(room) {
   ];
 }
 
-/** @param {Received.Summary} room that is to be archived */
+/** @param {Received.Summary} room the room that is about to be archived */
 export const stoppedHooks = (room) =>
   later(async () => {
     const names = (await askNow({ listHooks: { room: { id: room.id } } })).hooks.hooks.map((hook) => hook.name);
@@ -46,7 +46,7 @@ export const stoppedHooks = (room) =>
       : '';
   });
 
-/** @param {string} name of an account that is to get a new password */
+/** @param {string} name the account whose password is about to change */
 export const endedInvites = (name) =>
   state.me.admin &&
   el(

@@ -1,4 +1,5 @@
-// What somebody who is shut out or demoted could still use, and who gets their rooms.
+// Helpers for suspending, demoting or offboarding a user: how the user could regain access, and who takes over their
+// rooms.
 
 import { supports } from '../../lib/capabilities.js';
 import { checkbox, el, field, toast } from '../../lib/dom.js';
@@ -10,7 +11,8 @@ import { personOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
 
 /**
- * waysBack offers to end the open invites of others. close ends those that are ticked.
+ * waysBack lists the ways in which a user could rejoin, and offers to revoke other users' active invites. The returned
+ * close function revokes the selected ones.
  * @param {string} name
  */
 export async function waysBack(name) {
@@ -49,8 +51,9 @@ export const addressField = (b) =>
   );
 
 /**
- * renderMembership says in which rooms the account is that a field names, and follows that field.
- * @param {string} name of who leaves
+ * renderMembership shows which of a departing user's rooms the successor named in input is a member of. It updates as
+ * the input changes.
+ * @param {string} name the departing user's name
  * @param {HTMLInputElement | null} input
  */
 export function renderMembership(name, input) {
@@ -72,7 +75,8 @@ export function renderMembership(name, input) {
 }
 
 /**
- * dismissFromWarnings follows a demotion. It does below level 9 what the servers do from then on.
+ * dismissFromWarnings removes a demoted administrator from #parley. From feature level 9, the servers do this
+ * themselves.
  * @param {string} name
  */
 export async function dismissFromWarnings(name) {

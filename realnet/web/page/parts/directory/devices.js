@@ -1,4 +1,5 @@
-// The devices on which an account is signed in. Everybody ends their own, and administrators those of all.
+// Lists the devices on which an account is signed in. Users can sign out their own devices, and administrators can sign
+// out any.
 
 import { button, dialog, el, load, thisDialog } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
@@ -9,7 +10,7 @@ import { checkSame } from '../../chat/namesake.js';
 import { dateAndTime } from '../../chat/text.js';
 import { confirmRevocation } from './hold.js';
 
-const HOUR_MS = 3600000; // a server knows the time of the last use no better
+const HOUR_MS = 3600000; // the precision of a device's last-use time
 
 export function showDevices() {
   const part = el('div.parts');
@@ -25,7 +26,11 @@ function lastUse({ current, online, idleNs }) {
   return `Active about ${hours < 48 ? count(Math.round(hours), 'hour') : count(Math.round(hours / 24), 'day')} ago`;
 }
 
-/** @param {string} name @param {number} uid @param {() => unknown} showAgain after a change */
+/**
+ * @param {string} name
+ * @param {number} uid
+ * @param {() => unknown} showAgain reloads the list after a change
+ */
 export async function listDevices(name, uid, showAgain) {
   const isOwn = uid === state.me.uid;
   const whose = isOwn ? {} : { name };

@@ -1,4 +1,5 @@
-// The dialogs about people, programs, rooms and one's own account. chat/people.js loads this folder.
+// The entry point of the dialogs for users, bots, webhooks, rooms and the user's own account. chat/people.js loads this
+// folder.
 
 export { allowSeveralDevices, deleteAccount, showAccount } from './account.js';
 export { addPeople } from './adding.js';

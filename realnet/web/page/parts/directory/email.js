@@ -5,9 +5,10 @@ import { askNow } from '../../net/connection.js';
 import { runNow } from '../../net/sender.js';
 
 /**
- * reviewEmail follows a password change. It removes the address if the password was stolen, and otherwise names it.
+ * reviewEmail runs after a password change. It removes the account's email address if the password was stolen, and
+ * otherwise reminds the user of it.
  * @param {boolean} wasStolen
- * @returns {Promise<string>} a sentence about the result, if there is an address
+ * @returns {Promise<string>} a message that describes the result, or an empty string if there is no address
  */
 export async function reviewEmail(wasStolen) {
   if (!wasStolen && !state.hello.policy.mailResets) return '';

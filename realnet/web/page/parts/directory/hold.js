@@ -1,4 +1,4 @@
-// The offer to hold an account's scheduled messages, in dialogs that revoke a password, device or token.
+// The option to hold an account's scheduled messages for review, in dialogs that revoke a password, device or token.
 
 /** @import { Child, Classes } from '../../lib/dom.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -6,7 +6,10 @@ import { checkbox, el, formDialog, offerCancel, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 import { runNow } from '../../net/sender.js';
 
-/** holdField adds the form value "hold". @param {string} [more] a further sentence for the hint */
+/**
+ * holdField returns a checkbox with the form name "hold".
+ * @param {string} [more] an additional sentence for the hint
+ */
 export const holdField = (more = '') =>
   supports('holds') &&
   el(
@@ -16,9 +19,10 @@ export const holdField = (more = '') =>
   );
 
 /**
- * holdScheduled runs after the revocation, when an intruder can no longer schedule anything.
- * @param {string} name of the account
- * @returns {Promise<string>} a sentence about the result
+ * holdScheduled holds an account's scheduled messages. Call it after the revocation, when an intruder can no longer
+ * schedule anything.
+ * @param {string} name the account's name
+ * @returns {Promise<string>} a message that describes the result
  */
 export async function holdScheduled(name) {
   const { result } = await runNow({ holdScheduled: { name } }).catch((error) => {
@@ -28,7 +32,7 @@ export async function holdScheduled(name) {
 }
 
 /**
- * confirmRevocation is confirm with a holdField. Its action calls holdIfChosen once access is revoked.
+ * confirmRevocation is like confirm, with a holdField. Its action must call holdIfChosen once access is revoked.
  * @param {{name: string, title: string, text: Child, label: string, style?: Classes}} question
  * @param {(holdIfChosen: () => Promise<void>) => unknown} action
  */

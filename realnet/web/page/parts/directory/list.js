@@ -1,4 +1,4 @@
-// A list of people with a search field. It shows what the page knows at once, and then what a server says.
+// A searchable list of users. It shows the cached directory immediately, and updates when the server responds.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { button, el, field, fill, load, reconcile, textFields, thisDialog } from '../../lib/dom.js';
@@ -18,23 +18,31 @@ import {
 } from '../../chat/people.js';
 import { fold, renderPlain } from '../../chat/text.js';
 
-const STEP = 50; // rows that a list shows at first, and adds for More
+const STEP = 50; // the rows shown initially, and added by each click on More
 
 let redraw = () => {};
 onPeople(() => redraw());
 
 const { compare } = new Intl.Collator();
 
-/** byShownName is the order of every list of people. @param {string} a @param {string} b */
+/**
+ * byShownName is the comparator for all lists of users.
+ * @param {string} a
+ * @param {string} b
+ */
 export const byShownName = (a, b) => compare(shownName(a), shownName(b));
 
-/** fitOf is lower for a better fit, and -1 for none. @param {string} typed folded @param {string} name */
+/**
+ * fitOf ranks how well a user matches the search text. Lower is better, and -1 means no match.
+ * @param {string} typed the search text, normalised by fold
+ * @param {string} name
+ */
 function fitOf(typed, name) {
   const p = personOf(name);
   const [account, shown] = [name.toLowerCase(), fold(p?.displayName ?? '')];
   const role = p?.guest ? 'guest' : p?.admin ? 'administrator' : '';
   return [
-    !typed || account === typed, // a display name never comes before the account of that name
+    !typed || account === typed, // an exact account name ranks above any display name
     account.startsWith(typed) || shown.startsWith(typed),
     `${account} ${shown}`.split(/[\s._-]/).some((word) => word.startsWith(typed)),
     typed.split(/\s+/).every((word) => `${account} ${shown} ${fold(p?.title ?? '')}`.includes(word)),
@@ -43,7 +51,10 @@ function fitOf(typed, name) {
   ].indexOf(true);
 }
 
-/** renderPerson is the inside of a row. @param {string} name */
+/**
+ * renderPerson renders the contents of a user's row.
+ * @param {string} name
+ */
 export function renderPerson(name) {
   const p = personOf(name);
   const about = (p ? [p.title, p.status] : []).filter(Boolean).map((text, i) => [i > 0 && ' · ', renderPlain(text)]);
@@ -55,11 +66,11 @@ export function renderPerson(name) {
 
 /**
  * @typedef {object} Source
- * @property {string} label of the field
- * @property {(name: string) => Child} row its first control is what Enter in the field presses
- * @property {(name: string) => unknown} [stateOf] what else a row depends on
+ * @property {string} label the search field's label
+ * @property {(name: string) => Child} row renders a row. Enter in the search field clicks the first row's first button
+ * @property {(name: string) => unknown} [stateOf] returns any other state that a row's rendering depends on
  * @property {(name: string) => boolean} [leaveOut]
- * @property {boolean} [recentFirst] those with whom the user has written come first
+ * @property {boolean} [recentFirst] whether to list recent DM partners first
  */
 
 export class PeopleList {
@@ -69,7 +80,10 @@ export class PeopleList {
   #asking = el('div.asking');
   #more = button('More', () => this.#showMore());
   #wanted = STEP;
-  /** @type {string[]} names from the query that every server knows */
+  /**
+   * The names returned by the list query, which every server version supports.
+   * @type {string[]}
+   */
   #listed = [];
   /** @type {Promise<unknown>} */
   #loaded = Promise.resolve();
@@ -90,7 +104,7 @@ export class PeopleList {
     return fold(this.input.value.trim()).replace(/^@/, '');
   }
 
-  // start is called once the list is in the dialog.
+  // start loads the list. Call it once the list is in the dialog.
   start() {
     redraw = () => this.element.isConnected && this.draw();
     this.draw();
@@ -110,7 +124,8 @@ export class PeopleList {
     });
   }
 
-  // askForPrefix finds those whom the directory in memory lacks, such as new accounts in a long one.
+  // askForPrefix queries the server for users that the cached directory may be missing, such as new accounts in a large
+  // directory.
   async #askForPrefix() {
     const prefix = this.typed;
     if (isDirectoryShort()) return;
@@ -170,8 +185,8 @@ export class PeopleList {
   }
 
   /**
-   * first waits for the server, so that the result does not depend on how fast the user types.
-   * Without a text, nobody is first.
+   * first returns the best match, or undefined if the search text is empty. It waits for the server, so that the result
+   * doesn't depend on typing speed.
    */
   async first() {
     const [{ typed }, isShown] = [this, thisDialog()];
@@ -182,12 +197,16 @@ export class PeopleList {
   /** @param {KeyboardEvent} event */
   async #key(event) {
     if (event.isComposing || event.defaultPrevented || !['Enter', 'ArrowDown'].includes(event.key)) return;
-    event.preventDefault(); // or Enter also presses the button that gets the focus back
+    // Otherwise Enter would also press the button that regains the focus.
+    event.preventDefault();
     if (event.key === 'ArrowDown') this.#rows.querySelector('button')?.focus();
     else if (await this.first()) this.#rows.querySelector('button')?.click();
   }
 
-  /** move follows Up and Down, and keeps to the column. @param {KeyboardEvent} event */
+  /**
+   * move handles the Up and Down keys, keeping the focus in the same column.
+   * @param {KeyboardEvent} event
+   */
   #move(event) {
     const control = /** @type {HTMLElement} */ (event.target);
     const row = control.closest('li');

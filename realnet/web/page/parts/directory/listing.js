@@ -1,4 +1,4 @@
-// How a conversation stands in the user's list: with a star, or closed.
+// The controls for starring a conversation, or closing it to hide it from the sidebar.
 
 import { supports } from '../../lib/capabilities.js';
 import { button, checkbox, closeDialog, el, inputOf, showError, toast } from '../../lib/dom.js';
@@ -27,7 +27,8 @@ export function listChoice(c) {
 }
 
 /**
- * closeConversation leaves an open conversation for one without unread messages, so that nothing is marked as read.
+ * closeConversation hides a conversation from the sidebar. If it is open, the app switches to one without unread
+ * messages, so that nothing is marked as read.
  * @param {Received.Summary} c
  */
 export function closeConversation(c) {

@@ -1,4 +1,5 @@
-// Sets and removes one's own photo. A change holds at once, whether or not the rest of the profile is saved.
+// Sets and removes the user's profile photo. A change takes effect immediately, even if the rest of the profile isn't
+// saved.
 
 import { button, clearErrors, el, fill, showError } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
@@ -9,7 +10,8 @@ import { askAbout, avatarOf, personOf, runIfSupported } from '../../chat/people.
 const HINT = 'PNG, JPEG, GIF or WebP. Your photo is cropped to a square.';
 
 /**
- * @type {AbortController | null} of the last upload, which a later choice replaces. It goes on when the dialog closes
+ * Cancels the latest upload when the user makes another change. Closing the dialog doesn't cancel it.
+ * @type {AbortController | null}
  */
 let upload = null;
 
@@ -44,7 +46,7 @@ export function photoField() {
     clearErrors();
     try {
       await action(signal);
-      await askAbout([state.me.name], askNow).catch(() => {}); // or the next refresh shows it
+      await askAbout([state.me.name], askNow).catch(() => {}); // on failure, the next refresh updates the photo
       if (!signal.aborted) draw(done);
     } catch (error) {
       if (signal.aborted) return;

@@ -1,4 +1,5 @@
-// Webhooks and bots. The page draws each token and sends only its hash, so a token can be shown only once.
+// The dialogs for webhooks and bots. The browser generates each token and sends only its hash, so a token can be shown
+// only once.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { base64, utf8 } from '../../lib/bytes.js';
@@ -43,7 +44,7 @@ addRefusals({
   },
 });
 
-// drawToken follows trust.NewToken.
+// drawToken generates a random token in the format of trust.NewToken, and its hash.
 async function drawToken() {
   const token = Array.from(
     crypto.getRandomValues(new Uint8Array(32)),
@@ -58,7 +59,7 @@ const urlOf = (token) => `${state.url}/hooks/${token}`;
 /**
  * @param {string} label
  * @param {string} text
- * @param {Element} shown is selected if the browser refuses
+ * @param {Element} shown the element to select if the browser blocks copying
  * @param {import('../../lib/dom.js').Classes} [style]
  */
 function copyButton(label, text, shown, style) {
@@ -79,7 +80,7 @@ function copyButton(label, text, shown, style) {
 }
 
 /**
- * showSecret has a command that posts a message with the secret.
+ * showSecret shows a new token or webhook URL, with a sample curl command that posts a message.
  * @param {string} title
  * @param {{
  *   label: 'URL' | 'Token',
@@ -146,8 +147,9 @@ export function showHooks(room) {
 
 /**
  * @param {Received.Hook} hook
- * @param {{index: number}} listed the answer that had it: after a restore its id may be another's
- * @param {() => unknown} [showAgain] the list of one room. Without it, the row names the room
+ * @param {{index: number}} listed the response that listed the webhook, whose log index guards against its ID being
+ *   reused after a restore
+ * @param {() => unknown} [showAgain] reloads a single room's list. If it is omitted, the row includes the room's name
  */
 export function renderHook(hook, listed, showAgain) {
   const { id, name, roomName, maker, date, lastDate } = hook;
@@ -201,7 +203,7 @@ function showURL(name, room, token, done) {
 }
 
 /**
- * takeHook also gives one's own webhook a new URL.
+ * takeHook takes over another user's webhook, or replaces the URL of the user's own.
  * @param {Received.Hook} hook
  * @param {{index: number}} listed
  * @param {() => unknown} done
@@ -256,7 +258,7 @@ function createHook(room) {
 }
 
 /**
- * giveToken draws a bot's token, and shows it once the cluster has its hash.
+ * giveToken generates a bot token, and shows it once the cluster has stored its hash.
  * @param {string} name
  * @param {(hash: string) => Promise<unknown>} give
  */
@@ -289,14 +291,18 @@ export function createBot() {
     form(fields, 'Create bot', async (values) => {
       const name = values.name.trim();
       await giveToken(name, (hash) => runIfSupported('bots', { createBot: { name, hash } }));
-      askAbout([name]).catch(() => {}); // or the next refresh does it
+      askAbout([name]).catch(() => {}); // on failure, the next refresh adds the bot
     }),
   );
 }
 
-/** renderTokenActions is for administrators. @param {Received.Account} bot @returns {Child} */
+/**
+ * renderTokenActions renders an administrator's buttons for replacing or revoking a bot's token.
+ * @param {Received.Account} bot
+ * @returns {Child}
+ */
 export function renderTokenActions({ name, uid, hasToken }) {
-  /** @param {string} [hash] without it, the bot has no token */
+  /** @param {string} [hash] the new token's hash, or undefined to revoke the token */
   const set = (hash) => checkSame(name, uid).then(() => runNow({ setBotToken: { name, hash } }));
   const effect =
     `${hasToken ? 'The current token will stop working, and the bot will be signed out.' : 'The token lets an app sign in as this bot.'} ` +

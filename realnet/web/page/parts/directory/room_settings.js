@@ -1,5 +1,5 @@
-// A room's name, its old names, who writes and joins, who reads its history, how long it keeps that, its webhooks, and
-// bringing it back from the archive.
+// A room's settings: its current and former names, posting permissions, automatic joining, history sharing, retention,
+// webhooks and unarchiving.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -24,8 +24,8 @@ export const roomNameField = (value = '') =>
   field('Name', 'name', { maxLength: 161, value }, supports('longRoomNames') ? RULE : NAME_RULE);
 
 /**
- * explainName throws a refusal of a name in better words.
- * Servers below feature level 7 refuse a good name without saying why.
+ * explainName returns an error handler that rethrows a rejected room name with a clearer message. Servers below feature
+ * level 7 reject a valid long name without saying why.
  * @param {string} name
  * @returns {(error: Error & {code?: string}) => never}
  */
@@ -46,7 +46,7 @@ const setting = (title, text, control) =>
   el('div.setting', el('p', el('b', title), ' ', el('span.hint', text)), control);
 
 /**
- * renderRetention tells what is in force in a conversation.
+ * renderRetention shows a conversation's effective retention policy.
  * @param {{retentionSec: number}} c
  * @param {Child} [control]
  */
@@ -61,7 +61,8 @@ export const renderRetention = ({ retentionSec }, control) =>
   );
 
 /**
- * renderErasure has a room's retention, and for administrators what changes it or deletes the room.
+ * renderErasure shows a room's retention policy. For administrators, it adds buttons to change the policy or delete the
+ * room.
  * @param {{id: number, name: string, archived: boolean, retentionSec: number}} c
  */
 export function renderErasure(c) {
@@ -82,7 +83,7 @@ export function renderErasure(c) {
 }
 
 /**
- * renderOptions shows an option if it is on, or the user can change it.
+ * renderOptions shows each room option that is enabled or that the user can change.
  * @param {Received.Summary} c
  * @param {boolean} manages
  * @param {() => unknown} showAgain

@@ -1,5 +1,5 @@
-// Dialogs about conversations: finding rooms, and the details of one.
-// Each opens at once, and none waits for a connection: the user may be writing by the time that it is back.
+// The dialogs for browsing rooms and for a conversation's details. Each opens immediately instead of waiting for a
+// connection, because a dialog that appeared later could interrupt the user's typing.
 
 /** @import { Alerts, Conversation } from '../../chat/conversations.js' */
 /** @import { Op } from '../../chat/rooms.js' */
@@ -47,7 +47,10 @@ const topicField = (value = '') => field('Topic (optional)', 'topic', { required
 const cardButton = (name) =>
   button([avatarOf(name, true), el('span.name', nameOf(name, true)), statusOf(name)], () => showCard(name), '.quiet');
 
-/** fetchMembers also asks about new accounts, whose display names decide their place. @param {number} id */
+/**
+ * fetchMembers fetches a room's members. It also fetches unknown profiles, because the list is sorted by display name.
+ * @param {number} id
+ */
 async function fetchMembers(id) {
   const { listing } = await askNow({ listMembers: { room: { id } } });
   const unknown = listing.members.map((m) => m.name).filter((name) => !personOf(name));
@@ -55,10 +58,13 @@ async function fetchMembers(id) {
   return listing;
 }
 
-const MAX_UNKNOWN = 90; // three queries
+const MAX_UNKNOWN = 90; // three queries' worth of names
 const ROOMS_AT_ONCE = 100;
 
-/** plain leaves out case, accents, and what stands between the words of a room's name. @param {string} text */
+/**
+ * plain normalises text for filtering, by removing case, accents and the separators in a room name.
+ * @param {string} text
+ */
 const plain = (text) => fold(text).replace(/[#._-]/g, ' ');
 
 /** @param {Received.Summary} c */
@@ -82,7 +88,8 @@ const renderListed = (c) =>
 export const browseRooms = () => listRooms(false);
 
 /**
- * listRooms fetches all rooms, so that its filter also finds those that it does not show yet.
+ * listRooms shows the room browser. It fetches all rooms, so that the filter also finds those that aren't displayed
+ * yet.
  * @param {boolean} archived
  * @returns {Promise<void>}
  */
@@ -179,7 +186,7 @@ const ALERTS = {
   mute: ['Mute', 'No notifications. Mentions still show a badge in your sidebar.'],
 };
 
-let showAlerts = () => {}; // in the last dialog that has the choice
+let showAlerts = () => {}; // updates the notification options in the latest dialog
 on('counted', () => showAlerts());
 
 /** @param {Received.Summary} c */
@@ -211,7 +218,7 @@ function alertChoice(c) {
 }
 
 /**
- * @param {Received.Summary} room as the page knows it, which is shown until a server answers
+ * @param {Received.Summary} room the cached summary, which is shown until a server responds
  * @returns {Promise<void>}
  */
 function roomDetails(room) {
@@ -223,7 +230,7 @@ function roomDetails(room) {
     const listing = await fetchMembers(room.id);
     const [c] = listing.conversations;
     fill(topic, renderLine(c.topic));
-    if (topic.isConnected) fill($('dialog-title'), titleOf(c)); // it may have been renamed
+    if (topic.isConnected) fill($('dialog-title'), titleOf(c)); // the room may have been renamed
     return renderRoom(listing, () => roomDetails(c));
   });
 }
@@ -256,14 +263,17 @@ function groupDetails(c) {
   });
 }
 
-/** hasOwner leaves out suspended owners, as servers do. @param {Received.RoomMember[]} members */
+/**
+ * hasOwner reports whether a room has an owner. Like the servers, it ignores suspended owners.
+ * @param {Received.RoomMember[]} members
+ */
 export const hasOwner = (members) =>
   members.some((m) => m.owner && !(m.suspended && supports('suspendedOwnersIgnored')));
 
 /**
  * renderRoom shows a room's actions, settings and members.
  * @param {Received.Listing} listing
- * @param {() => unknown} showAgain after a change
+ * @param {() => unknown} showAgain reloads the dialog after a change
  */
 export function renderRoom(listing, showAgain) {
   const {

@@ -19,7 +19,12 @@ const PRESETS = [
   ['🌴 On holiday'],
 ];
 
-/** Either command replaces the previous status and its expiry. @param {string} status @param {number} [due] */
+/**
+ * setStatus sets the user's status, with an optional expiry time. Either command replaces both the previous status and
+ * its expiry.
+ * @param {string} status
+ * @param {number} [due]
+ */
 export async function setStatus(status, due) {
   const isShown = thisDialog();
   await runNow(
@@ -29,7 +34,7 @@ export async function setStatus(status, due) {
   );
   if (isShown()) closeDialog();
   toast(status ? ['Status set to “', renderPlain(status), '”.'] : 'Status cleared.');
-  askAbout([state.me.name]).catch(() => {}); // or the next refresh shows it
+  askAbout([state.me.name]).catch(() => {}); // on failure, the next refresh updates the status
 }
 
 /** renderStatusPresets shows the current status, followed by the buttons. */

@@ -1,4 +1,4 @@
-// The list of user groups, and the card of one. Who may change a group does so on its card.
+// The list of user groups and each group's card. Users with permission edit a group from its card.
 
 /** @import { Child } from '../../lib/dom.js' */
 /** @import { Refusal } from '../../net/refusals.js' */
@@ -48,7 +48,10 @@ addRefusals({
     `A user group can have up to ${limitOf(reply)} ${reply.result?.label?.includes('managers') ? 'managers' : 'members'}.`,
 });
 
-/** @type {Record<string, string | undefined>} codes that mean something more exact here */
+/**
+ * More specific messages for some error codes when they concern a user group.
+ * @type {Record<string, string | undefined>}
+ */
 const CAUSES = {
   E_BAD_NAME:
     'That name is not valid. Check the requirements below the field. The names here, channel, everyone, parley and system are reserved.',
@@ -62,8 +65,11 @@ let drawAgain = () => {};
 on('userGroups', () => drawAgain());
 
 /**
- * follow draws a part of the present dialog at once, when a server has answered, and after each change.
- * @param {HTMLElement} asking @param {(isRead: boolean) => void} draw isRead: the groups were read since the dialog opened
+ * follow calls draw immediately, once the server has responded, and after each change to the user groups while the
+ * current dialog is open.
+ * @param {HTMLElement} asking
+ * @param {(isRead: boolean) => void} draw renders the content. isRead is true once the groups have been fetched since
+ *   the dialog opened
  */
 function follow(asking, draw) {
   const isShown = thisDialog();
@@ -79,8 +85,10 @@ function follow(asking, draw) {
 }
 
 /**
- * showFollowing shows a dialog about one user group, and follows it through a rename.
- * @param {string} title @param {number} id @param {(group: UserGroup) => Child} render
+ * showFollowing shows a dialog for one user group and keeps it up to date, even across a rename.
+ * @param {string} title
+ * @param {number} id
+ * @param {(group: UserGroup) => Child} render
  */
 function showFollowing(title, id, render) {
   const part = el('div.parts');
@@ -93,20 +101,27 @@ function showFollowing(title, id, render) {
   });
 }
 
-/** change gives the group's id. @param {Op} op @param {Sent.ChangeUserGroup} fields */
+/**
+ * change runs a user group command and returns the group's ID.
+ * @param {Op} op
+ * @param {Sent.ChangeUserGroup} fields
+ */
 async function change(op, fields) {
-  // After a restore, the id may be that of another group.
+  // aboutMessage guards against a restore, after which the ID may belong to another group.
   const about = fields.id ? aboutMessage(state) : undefined;
   const reply = await runNow({ changeUserGroup: { op: `USER_GROUP_OP_${op}`, ...fields } }, null, about).catch(
     (/** @type {Refusal} */ error) => {
       throw Object.assign(error, { message: CAUSES[error.code] ?? error.message });
     },
   );
-  await readUserGroups(askNow).catch(() => {}); // or the next connection shows it
+  await readUserGroups(askNow).catch(() => {}); // on failure, the next connection refetches them
   return reply.result?.seq ?? 0;
 }
 
-/** thenShow returns to the card after an action, unless the user has left. @param {() => Promise<number>} action */
+/**
+ * thenShow runs an action and then returns to the group's card, unless the user has closed the dialog.
+ * @param {() => Promise<number>} action
+ */
 async function thenShow(action) {
   const isShown = thisDialog();
   const id = await action();
@@ -116,7 +131,10 @@ async function thenShow(action) {
 /** @param {Received.UserGroupMember[]} people */
 const namesOf = (people) => people.map((p) => p.name);
 
-/** describeUserGroup is its line in a list. @param {UserGroup} group */
+/**
+ * describeUserGroup returns the subtitle of a group's row in the list.
+ * @param {UserGroup} group
+ */
 const describeUserGroup = (group) => [
   count(group.members.length, 'member'),
   group.description && [' · ', el('bdi', group.description)],
@@ -167,7 +185,11 @@ export function showUserGroups() {
 /** @param {number} id @returns {Promise<void>} */
 export const showUserGroup = (id) => showFollowing('User group', id, renderUserGroup);
 
-/** An id lets a control keep the focus when it is drawn anew. @param {string} label @param {() => unknown} action */
+/**
+ * control creates a button with an ID, which lets it keep the focus when it is re-rendered.
+ * @param {string} label
+ * @param {() => unknown} action
+ */
 const control = (label, action) =>
   Object.assign(button(label, action), { id: `usergroup-${label.replaceAll(' ', '-')}` });
 
@@ -256,7 +278,10 @@ const addSomebody = (title, present, add) =>
     (name) => grant(name, title, () => thenShow(() => add(name))),
   );
 
-/** replaceMembers takes one step, so that no mention meets half a change. @param {UserGroup} group */
+/**
+ * replaceMembers replaces all members in one command, so that a mention never sees a partial change.
+ * @param {UserGroup} group
+ */
 function replaceMembers({ id, name, members }) {
   const value = namesOf(members).join(', ');
   const hint = 'Enter account names, separated by commas. They replace all current members.';
@@ -301,7 +326,10 @@ function renderManagers(group) {
   ];
 }
 
-/** editUserGroup creates one, or sends what was changed of one. @param {UserGroup} [group] */
+/**
+ * editUserGroup shows the form that creates a user group or edits an existing one. It sends only the changed fields.
+ * @param {UserGroup} [group]
+ */
 export function editUserGroup(group) {
   formDialog(
     group ? `Change @${group.name}` : 'Create a user group',

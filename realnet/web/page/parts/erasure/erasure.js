@@ -1,11 +1,11 @@
-// Keeps the page free of what was erased. chat/on_demand.js loads this folder, once the page runs.
+// Removes erased content from the web app. chat/on_demand.js loads this folder after startup.
 //
-// One message that is edited, taken back or removed comes as an event. What goes in bulk does not: old messages, a
-// room, an account's messages. The page asks for that after each connect and when a server says so, and emits erased
-// for the parts that hold copies.
+// The feed has an event for each individual message that is edited, deleted or removed, but not for bulk erasures of
+// expired messages, a room or an account's messages. The app queries those after each connect and whenever a server
+// signals an erasure, and then emits "erased" for the modules that hold copies.
 //
-//   stored.js   the copies in the browser's storage
-//   reports.js  reporting and removing a message, and the number of open reports
+//   stored.js    the copies in browser storage
+//   reports.js   reporting and removing a message, and the count of open reports
 
 /** @import { EventPush, IsErased } from '../../lib/state.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -18,9 +18,9 @@ import './stored.js';
 
 export { remove, report, reportsBadge, showOpenReports } from './reports.js';
 
-let after = state.resumedIndex || state.firstIndex; // the page holds nothing that was erased up to here
+let after = state.resumedIndex || state.firstIndex; // all erasures up to this log index have been applied
 let turn = Promise.resolve();
-let isWaiting = false; // a question is queued, and has not been sent
+let isWaiting = false; // whether a query is queued but not yet sent
 let areSummariesStale = false;
 
 /** @param {Received.ErasedList} list @returns {IsErased} */
@@ -42,12 +42,13 @@ async function dropErased() {
   }
   if (state.takesBackAlways !== unsendAlways) {
     state.takesBackAlways = unsendAlways;
-    if (state.open) emit('changed', state.open); // its messages have other actions
+    // Redraw the messages, because their available actions depend on this setting.
+    if (state.open) emit('changed', state.open);
   }
   if (conversations.length + rooms.length + accounts.length === 0) return;
   areSummariesStale = true;
   emit('erased', matcher(erased), accounts.length > 0);
-  // If this fails, the next refresh does it.
+  // If this fails, the next refresh updates the directory.
   askAbout(
     everybody()
       .filter((p) => accounts.includes(p.uid))
@@ -55,7 +56,8 @@ async function dropErased() {
   ).catch(() => {});
 }
 
-// The summaries have the first numbers, the retention and the counts. No server pushes them for an erasure.
+// readSummaries refetches the summaries, whose first sequence numbers, retention and counts an erasure can change.
+// Servers don't push them in that case.
 async function readSummaries() {
   await loadConversations();
   const c = state.open;
@@ -63,8 +65,8 @@ async function readSummaries() {
 }
 
 /**
- * catchUp asks one question at a time, and one for all that come meanwhile.
- * A failure waits for the next push or connect.
+ * catchUp fetches and applies new erasures. It runs one query at a time and coalesces the calls that arrive meanwhile.
+ * After a failure, the next push or connect retries.
  */
 function catchUp() {
   if (isWaiting) return;
@@ -79,7 +81,11 @@ function catchUp() {
     .catch(() => {});
 }
 
-/** tellRemoved finds out why first: members are also removed from a room that is deleted. @param {EventPush} push */
+/**
+ * tellRemoved tells the user that they were removed from a room. It first checks whether the room was deleted, which
+ * also removes its members.
+ * @param {EventPush} push
+ */
 export async function tellRemoved({ room, event }) {
   const title = titleOf({ name: room });
   const reply = supports('erasure') && (await ask({ listErased: { after: event.index - 1 } }).catch(() => null));
@@ -90,14 +96,15 @@ export async function tellRemoved({ room, event }) {
   );
 }
 
-// An import deletes the empty #general, and puts another in its place. Who has the old one open gets the new one.
+// followGeneral switches to the new #general if the open one was replaced. An import deletes the empty #general and
+// creates another.
 function followGeneral() {
   const general =
     state.open?.gone && state.open.name === '#general' && joined().find((c) => c.name === '#general' && !c.archived);
   if (general) location.replace(linkTo(general.id));
 }
 
-/** heard is for the event erasing. main.js passes it on, as it may come before this file. */
+/** heard handles the "erasing" event. main.js forwards the event, because it may fire before this file has loaded. */
 export function heard() {
   areSummariesStale = true;
   catchUp();
@@ -107,7 +114,8 @@ on('listed', catchUp);
 on('upgraded', catchUp);
 on('changed', followGeneral);
 
-// What a screen reader was told, and what the last dialog has shown, still stands in the document.
+// dropUnseen clears the screen reader announcements and the closed dialog, which are still in the document and may
+// contain erased text.
 function dropUnseen() {
   fill($('spoken'));
   if (!theDialog().open) fill(theDialog());
@@ -116,11 +124,12 @@ function dropUnseen() {
 on('erased', dropUnseen);
 on('push', ({ event }) => event.kind === 'EVENT_KIND_EDIT' && dropUnseen());
 
-// A closed dialog keeps its content, where the next person at this screen could find a secret.
+// Clear any secrets when the dialog closes. A closed dialog keeps its content, where the next person at this screen
+// could find them.
 theDialog().addEventListener('close', () => {
   if (theDialog().open) return;
   if (theDialog().querySelector('code.secret, .recovery, input[readonly], [type=password]')) fill(theDialog());
-  theDialog().querySelector('.quote')?.remove(); // its message may have gone meanwhile
+  theDialog().querySelector('.quote')?.remove(); // the quoted message may have been erased meanwhile
 });
 
 catchUp();

@@ -1,4 +1,4 @@
-// Reporting and removing a message, and the number of open reports that administrators see.
+// The dialogs for reporting and removing a message, and the badge that shows administrators the number of open reports.
 
 /** @import { Text } from '../../chat/attachments.js' */
 import { utf8 } from '../../lib/bytes.js';
@@ -11,12 +11,13 @@ import { renderBrief } from '../../chat/attachments.js';
 import { nameOf, oneLine } from '../../chat/people.js';
 
 /**
+ * A message to report or remove. name is its author's name.
  * @typedef {Text & {conversation: number, seq: number, index: number, name: string}} Subject
- *   a message. name: of its author
  */
 
 const MAX_REASON = 500; // bytes
-const COUNT_MS = 60000; // no event tells that another administrator has closed a report
+// The polling interval. No event announces that another administrator has closed a report.
+const COUNT_MS = 60000;
 
 /** @param {Subject} m */
 const renderSubject = (m) => el('p.quote.moderated', el('b', nameOf(m.name)), ' ', renderBrief(m, '…'));
@@ -64,8 +65,8 @@ export function remove(m) {
 
 const newBadge = () => el('span.badge.mention.reported', { hidden: true });
 const menuBadge = $('administration').appendChild(newBadge());
-export const reportsBadge = newBadge(); // parts/admin/admin.js gives it its place
-let isCounted = false; // the badges are those of an administrator
+export const reportsBadge = newBadge(); // added to the document by parts/admin/admin.js
+let isCounted = false; // whether the badges currently show an administrator's count
 
 /** @param {number} open */
 export function showOpenReports(open) {
@@ -78,7 +79,8 @@ export function showOpenReports(open) {
   $('open-menu').classList.toggle('reported', open > 0);
 }
 
-// countReports asks for a page behind all reports, which has only their number. After a failure the old one stays.
+// countReports updates the badges by requesting an empty page after the last report, which contains only the count.
+// After a failure, the old count remains.
 function countReports() {
   isCounted = state.me.admin && supports('erasure');
   if (!isCounted) showOpenReports(0);
@@ -91,7 +93,9 @@ function countReports() {
 
 on('listed', countReports);
 on('erased', countReports);
-on('counted', () => isCounted !== (state.me.admin && supports('erasure')) && countReports()); // the role has changed
-on('push', ({ message }) => (message?.author === 0 || message?.removedBy) && countReports()); // 0: the line in #parley
+// The user's role has changed.
+on('counted', () => isCounted !== (state.me.admin && supports('erasure')) && countReports());
+// Recount when a message is removed, or when the servers (author 0) announce a report in #parley.
+on('push', ({ message }) => (message?.author === 0 || message?.removedBy) && countReports());
 setInterval(() => document.hidden || countReports(), COUNT_MS);
 countReports();

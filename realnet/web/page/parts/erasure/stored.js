@@ -1,7 +1,6 @@
-// The copies of messages in the browser's storage: the receipts of the outbox, and the messages that
-// drafts edit.
-// They outlast the page, and a closed page gets no events. So they are also compared with what a server has.
-// What the user has written and not sent stays.
+// Removes erased text from the copies of messages in browser storage: the outbox's receipts, and the messages that
+// drafts are editing. These copies persist while the app is closed and receives no events, so they are also checked
+// against the server. The user's own unsent text is kept.
 
 /** @import { Message } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
@@ -16,12 +15,17 @@ import { pushedMessage, threadMessages } from '../../chat/conversations.js';
 import { encodeTargets, fetchAgain, hasID } from '../../chat/drafts.js';
 import { panes } from '../../chat/routes.js';
 
-const PAGE = 20; // messages in an answer, which may cover several receipts
-const PAUSE_MS = 100; // between questions, so that the user's own go first
-const RECHECK_MS = 600000; // a shorter break has its events in the feed
-const UNNUMBERED_MS = 7 * 86400000; // a receipt of an earlier version cannot be compared, and is kept this long
+const PAGE = 20; // messages per query; one page may cover several receipts
+const PAUSE_MS = 100; // the pause between queries, so that the user's requests go first
+// The minimum interval between full checks. After a shorter disconnection, the feed delivers the missed events.
+const RECHECK_MS = 600000;
+// A receipt from an earlier version has no sequence number and can't be checked, so it expires after this time.
+const UNNUMBERED_MS = 7 * 86400000;
 
-/** @type {Receipt[]} as they were at the last change */
+/**
+ * The outbox's receipts as of its last change.
+ * @type {Receipt[]}
+ */
 let receipts = [];
 let checkedAt = -Infinity;
 
@@ -29,7 +33,7 @@ let checkedAt = -Infinity;
 const isGone = (error) => error instanceof Refusal && /^E_(NO_SUCH_(ROOM|MESSAGE|USER)|NOT_MEMBER)$/.test(error.code);
 
 /**
- * read gives messages from seq on, and none if the account may not see the conversation.
+ * read returns messages starting at seq, or none if the account has no access to the conversation.
  * @param {number} conversation
  * @param {number} seq
  * @param {number} limit
@@ -51,7 +55,7 @@ const dropReceipts = (isErased) =>
   });
 
 /**
- * isReplaced says that m is the message of a receipt, and has another text by now.
+ * isReplaced reports whether m is a receipt's message and has been edited or deleted since.
  * @param {Receipt} r
  * @param {Message} m
  */
@@ -59,11 +63,12 @@ const isReplaced = (r, m) =>
   m.edited > r.index && (r.seq ? r.conversation === m.conversation && r.seq === m.seq : r.index === m.index);
 
 /**
- * checkReceipts leaves a receipt whose message was lost in a restore or a rollback: the outbox offers that text again.
- * @param {number} [only] a conversation
+ * checkReceipts deletes the receipts of messages that were edited or erased. It keeps a receipt whose message was lost
+ * in a restore or rollback, because the outbox offers to resend that text.
+ * @param {number} [only] the ID of a single conversation to check
  */
 async function checkReceipts(only) {
-  await update(() => {}); // so that receipts is that of the stored box
+  await update(() => {}); // refreshes receipts from the stored outbox
   await dropReceipts((r) => !r.seq && Date.now() - r.added > UNNUMBERED_MS);
   /** @type {Message[]} */
   let page = [];
@@ -78,7 +83,7 @@ async function checkReceipts(only) {
 }
 
 /**
- * targets gives what the stored drafts name, by the name that it is stored under.
+ * targets returns the reply and edit targets of the stored drafts, with their storage names.
  * @returns {[string, Omit<Draft, 'text'>][]}
  */
 function targets() {
@@ -89,8 +94,8 @@ function targets() {
 }
 
 /**
- * revise puts today's text of a message into the drafts that edit it.
- * Without one they name it still, so that the composer tells the user when the draft is opened.
+ * revise updates the drafts that edit a message with its current text. If the message is gone, they keep a reference
+ * without text, so that the composer can tell the user when the draft is opened.
  * @param {Message} old
  * @param {Message | undefined} today
  */
@@ -108,7 +113,11 @@ function revise(old, today) {
 
 const editedMessages = () => targets().flatMap(([, { edit }]) => edit?.message ?? []);
 
-/** present gives what has become of a draft's message, or of its text of the outbox. @param {Message} old */
+/**
+ * present returns the current version of the message that a draft edits, which may still be in the outbox. It returns
+ * undefined if the message is gone.
+ * @param {Message} old
+ */
 async function present(old) {
   if (old.pending)
     return fetchAgain(old.conversation, old).catch((error) => (isGone(error) ? undefined : Promise.reject(error)));
@@ -124,7 +133,7 @@ async function checkTargets() {
   }
 }
 
-// A check that fails is made again with the next connection.
+// checkAll checks the drafts and, if they are due, the receipts. A failed check is retried on the next connection.
 function checkAll() {
   if (!supports('erasure')) return;
   const isDue = performance.now() - checkedAt > RECHECK_MS;
@@ -158,6 +167,6 @@ on('push', (push) => {
     });
 });
 
-// Up to version 0.4, a draft was stored with the text that it quotes.
+// Versions up to 0.4 stored a draft with the text that it quotes, so strip that text.
 for (const [name, all] of targets()) if (all.replyTo?.body) store(name, encodeTargets(all));
 checkAll();

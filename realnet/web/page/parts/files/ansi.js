@@ -1,23 +1,32 @@
-// A log from a terminal has escape sequences (ECMA-48). The page shows their colours and bold type, and drops the others.
-// Backgrounds are dropped too, and each colour becomes one of six hues, so that the text is legible in both schemes.
+// Renders the ANSI escape sequences (ECMA-48) in terminal logs. Foreground colours and bold are shown, and all other
+// sequences, including backgrounds, are dropped. Each colour maps to one of six hues, so that the text is legible in
+// both the light and dark themes.
 
 import { el } from '../../lib/dom.js';
 
-const MAX_SPANS = 5000; // the rest has no colours
-// A control sequence with its parameters and its final byte, a string such as a link or a title, or any other.
+const MAX_SPANS = 5000; // text beyond this many spans is unstyled
+// SEQUENCE matches a control sequence (capturing its parameters and final byte), an OSC string such as a link or title,
+// or any other escape sequence.
 // eslint-disable-next-line no-control-regex
 const SEQUENCE = /\x1b(?:\[([0-?]*)[ -/]*([@-~]|$)|\][^\x07\x1b\n]*\x07?|[ -/]*[0-~]?)/;
 
-/** hueOf has the bits 1 for red, 2 for green and 4 for blue, as the codes 30 to 37 have. @param {number[]} rgb */
+/**
+ * hueOf maps an RGB colour to a hue with the bits 1 for red, 2 for green and 4 for blue, as in codes 30 to 37.
+ * @param {number[]} rgb
+ */
 const hueOf = (rgb) => rgb.reduce((bits, part, i) => bits | (part > 0.6 * Math.max(...rgb) ? 1 << i : 0), 0);
 
-/** @param {number} n of the 256 colours: 16 basic ones, a cube of 6 × 6 × 6, and greys */
+/** @param {number} n an index in the 256-colour palette: 16 basic colours, a 6 × 6 × 6 cube, and greys */
 const hueOfNumber = (n) =>
   n < 16 ? n % 8 : n < 232 ? hueOf([36, 6, 1].map((unit) => Math.floor((n - 16) / unit) % 6)) : 0;
 
 /** @typedef {{hue: number, bold: boolean}} Style */
 
-/** styleAfter follows the parameters of a sequence that ends in m. @param {Style} style @param {string} parameters */
+/**
+ * styleAfter applies the parameters of an SGR sequence (one that ends in m) to a style.
+ * @param {Style} style
+ * @param {string} parameters
+ */
 function styleAfter({ hue, bold }, parameters) {
   const codes = parameters.replace('2::', '2:').split(/[;:]/).map(Number);
   while (codes.length > 0) {
@@ -31,9 +40,12 @@ function styleAfter({ hue, bold }, parameters) {
   return { hue, bold };
 }
 
-/** renderColours gives a text without sequences as one string. @param {string} text */
+/**
+ * renderColours converts text with escape sequences to nodes. Text without any is returned as a single string.
+ * @param {string} text
+ */
 export function renderColours(text) {
-  const pieces = text.split(SEQUENCE); // texts, with two groups between them
+  const pieces = text.split(SEQUENCE); // text pieces, separated by the two capture groups
   /** @type {(Node | string)[]} */
   const nodes = [];
   let style = { hue: 0, bold: false };

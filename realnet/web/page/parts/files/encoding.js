@@ -1,14 +1,15 @@
-// Guesses the encoding of a text that is not Unicode, as Excel still saves CSV. Browsers have all the decoders, but no
-// script can reach their detectors. Each decoder reads a sample, and the reading that is least surprising wins: surprise
-// counts, in bits, how unusual each character is in the languages of that encoding.
+// Guesses the encoding of non-Unicode text, such as CSV files from Excel. Browsers have all the decoders but don't
+// expose their detectors to scripts. Each candidate decodes a sample, and the result with the lowest "surprise" wins.
+// Surprise measures, in bits, how unusual each character is in that encoding's languages.
 
 const SAMPLE_BYTES = 1000;
-const OWN_LANGUAGE_BITS = 10; // so the browser's language decides where a text is too short to tell
+// A bonus for the browser's language, which decides when a text is too short to classify.
+const OWN_LANGUAGE_BITS = 10;
 
 /**
- * ENCODINGS has a name for people, the languages of browsers that suggest it, and the usual characters of each of its
- * languages. A range of two hex bytes stands for all characters that begin with these bytes. rarity is the surprise of
- * meeting the encoding at all. Ties go to the earlier row.
+ * ENCODINGS lists each encoding's display name, the browser languages that suggest it, and the common characters of
+ * each of its languages. A range of two hex bytes means all characters with those lead bytes. rarity is a penalty in
+ * bits for an uncommon encoding. Ties go to the earlier row.
  * @type {Record<string, [name: string, languages: string, usual: string, rarity?: number]>}
  */
 export const ENCODINGS = {
@@ -38,10 +39,15 @@ export const ENCODINGS = {
   'euc-jp': ['Japanese', '', 'a4-a5 b0-cf', 12],
 };
 
-/** @param {string} encoding @param {string} usual one alphabet, or ranges of bytes @returns {Map<string, number>} bits */
+/**
+ * @param {string} encoding
+ * @param {string} usual one alphabet, or ranges of lead bytes
+ * @returns {Map<string, number>} the surprise in bits of each common character
+ */
 function bitsOfUsual(encoding, usual) {
   const bits = new Map();
-  const firstTrail = /euc|gbk/.test(encoding) ? 0xa1 : 0x40; // below it are the rare characters of later extensions
+  // Lower trail bytes encode the rare characters of later extensions.
+  const firstTrail = /euc|gbk/.test(encoding) ? 0xa1 : 0x40;
   for (const part of usual.split(' ')) {
     const [first, last] = part.split('-').map((hex) => parseInt(hex, 16));
     const pairs = [];
@@ -55,16 +61,20 @@ function bitsOfUsual(encoding, usual) {
   return bits;
 }
 
-/** @type {[RegExp, number][]} what words seldom have, and its bits */
+/**
+ * Patterns that rarely occur in real words, each with its penalty in bits.
+ * @type {[RegExp, number][]}
+ */
 const ODDITIES = [
   [/[\ufffd\p{Cc}\p{Co}](?<!\n)/gu, 20],
   [/\p{Ll}\p{Lu}/gu, 8],
-  [/[a-z](?=[\u0370-\u0eff])|[\u0370-\u0eff](?=[a-z])/gi, 12], // two alphabets
+  [/[a-z](?=[\u0370-\u0eff])|[\u0370-\u0eff](?=[a-z])/gi, 12], // mixed alphabets
   [/\p{L}[\p{S}\p{No}\p{Po}](?<![\0-\x7f\u3000-\uffef])|[\p{S}\p{No}](?<![\0-\x7f°])\p{L}/gu, 6],
-  [/[À-ž](?=[À-ž])/g, 3], // a Latin word has more plain letters
+  [/[À-ž](?=[À-ž])/g, 3], // consecutive accented letters
   [/\p{Lu}(?<![A-Z])/gu, 1],
-  [/(?<![ก-ฮ\p{M}])\p{M}|[ךםןףץς](?=\p{L})/gu, 10], // a mark without its letter, or a final letter inside a word
-  [/\n(?=\p{L}\n)[\0-\u0eff]/gu, 4], // a letter alone
+  // A combining mark without a base letter, or a word-final letter inside a word.
+  [/(?<![ก-ฮ\p{M}])\p{M}|[ךםןףץς](?=\p{L})/gu, 10],
+  [/\n(?=\p{L}\n)[\0-\u0eff]/gu, 4], // a one-letter word
 ];
 
 /** @param {string} text @param {Map<string, number>} usual */
@@ -81,16 +91,23 @@ function surprise(text, usual) {
   );
 }
 
-/** sampleOf gives each word with a byte beyond ASCII once, in a line of its own. @param {Uint8Array} bytes */
+/**
+ * sampleOf returns the distinct words that contain a non-ASCII byte, one per line.
+ * @param {Uint8Array} bytes
+ */
 function sampleOf(bytes) {
   const words = Array.from(bytes, (byte) => String.fromCharCode(byte))
     .join('')
-    .split(/[\0-?]+/); // none of these is half a character
+    .split(/[\0-?]+/); // none of these bytes is part of a multibyte character
   const sample = ['', ...new Set(words.filter((word) => /[\x80-\xff]/.test(word))), ''].join('\n');
   return Uint8Array.from(sample.slice(0, SAMPLE_BYTES), (c) => c.charCodeAt(0));
 }
 
-/** guessEncoding gives a key of ENCODINGS. @param {Uint8Array} bytes @param {readonly string[]} languages of the reader */
+/**
+ * guessEncoding returns the key in ENCODINGS of the most likely encoding.
+ * @param {Uint8Array} bytes
+ * @param {readonly string[]} languages the user's preferred languages
+ */
 export function guessEncoding(bytes, languages) {
   const sample = sampleOf(bytes);
   const readings = Object.entries(ENCODINGS).map(([encoding, [, tags, usual, rarity = 0]]) => {

@@ -1,5 +1,5 @@
-// Fills the boxes that chat/attachments.js has laid out: pictures, players, and cards.
-// Also shows photos, and the rows of a list of files.
+// Renders attachments as images, media players or cards, in the placeholders that chat/attachments.js has laid out. It
+// also renders profile photos and the rows of a file list.
 
 /** @import { Child } from '../../lib/dom.js' */
 /** @import { IsErased } from '../../lib/state.js' */
@@ -14,8 +14,9 @@ import { pictureButton } from './viewer.js';
 
 export { downloadLink, saveFile } from './source.js';
 
-const PREVIEW_PX = 800; // a server's previews are no larger
-const MAX_ANIMATION = 8 << 20; // bytes of a GIF that moves in the conversation. A larger one moves in the large view
+const PREVIEW_PX = 800; // the maximum dimension of a server-generated preview
+// The largest GIF, in bytes, that animates inline. A larger one animates only in the viewer.
+const MAX_ANIMATION = 8 << 20;
 const NO_PICTURE = 'No preview available';
 
 const ICONS = {
@@ -26,20 +27,29 @@ const ICONS = {
   problem: 'M10 3l8 14H2zM10 8.5v4M10 14.7v.1',
 };
 
-/** @type {Map<string, HTMLElement>} the lists that are shown, by their message and files */
+/**
+ * The displayed attachment lists, keyed by message and files.
+ * @type {Map<string, HTMLElement>}
+ */
 const lists = new Map();
-/** @type {Set<() => unknown>} what is tried again with the next connection */
+/**
+ * The failed loads to retry on the next connection.
+ * @type {Set<() => unknown>}
+ */
 const retries = new Set();
-/** @type {Map<string, Parameters<IsErased>[0]>} by key, the message of each file that this tab has shown */
+/**
+ * Maps the key of each file that this tab has displayed to its message.
+ * @type {Map<string, Parameters<IsErased>[0]>}
+ */
 const messages = new Map();
 let sweeping = 0;
 
 /**
- * showFiles fills list, or gives the one that the row had before it was drawn again.
- * A browser lets a player play on if it is back in the document before the script ends.
+ * showFiles fills list, or returns the row's previous list if the row is being re-rendered. Reusing it keeps media
+ * playing, because a browser continues playback if the element is back in the document before the script ends.
  * @param {HTMLElement} list
  * @param {Shared} m
- * @param {string} id of the message's element
+ * @param {string} id the ID of the message's element
  */
 export function showFiles(list, m, id) {
   const key = id + JSON.stringify(m.files);
@@ -59,14 +69,14 @@ export function showFiles(list, m, id) {
  * @param {HTMLElement} box
  * @param {Received.File} f
  * @param {Shared} m
- * @param {string} id of its control, which then keeps the focus
+ * @param {string} id the ID prefix of the file's controls, which lets them keep the focus
  */
 function showFile(box, f, m, id) {
   const kind = kindOf(f);
   /** @param {Child[]} content */
   function show(...content) {
     const hadFocus = box.contains(document.activeElement);
-    // a report shows files outside a timeline
+    // In a report, files are shown outside a timeline, so there is no article.
     const isSelected = box.closest('article')?.contains(document.activeElement) ?? true;
     /** @type {NodeListOf<HTMLElement>} */
     const controls = fill(box, content).querySelectorAll('a, button, audio, video');
@@ -86,8 +96,8 @@ function showFile(box, f, m, id) {
     retries.add(retry);
     return show(button(describe(f, 'problem', 'Could not load. Try again'), retry, '.file'));
   }
-  // A browser decodes large pictures for which a server has no memory or time.
-  // A small one without a preview is damaged.
+  // If the preview of a large image fails, load the original, because a browser can decode images for which the server
+  // lacks the memory or time. A small image without a preview is corrupt.
   /** @param {string} path */
   function showPicture(path) {
     const isLast = path === f.key || Math.max(f.width, f.height) <= PREVIEW_PX;
@@ -114,13 +124,16 @@ function previewOf(f) {
   return moves && !matchMedia('(prefers-reduced-motion)').matches ? f.key : `${f.key}/preview`;
 }
 
-/** whyNoPicture is for a card where the user expects a picture. @param {Received.File} f */
+/**
+ * whyNoPicture returns the note for an image file that is shown as a card without a preview.
+ * @param {Received.File} f
+ */
 function whyNoPicture(f) {
   if (f.width && f.type.startsWith('image/')) return 'Too large to preview';
   return /\.(png|jpe?g|gif|webp)$/i.test(f.name) ? NO_PICTURE : '';
 }
 
-// A player asks its server for nothing until it is in sight.
+// A media player requests nothing from the server until it scrolls into view.
 const inSight = new IntersectionObserver((entries) => {
   for (const { target, isIntersecting } of entries) {
     if (!isIntersecting) continue;
@@ -133,7 +146,8 @@ const inSight = new IntersectionObserver((entries) => {
 function renderPlayer(f, kind) {
   const player = el(kind, { controls: true, preload: 'none', ariaLabel: f.name });
   player.toggleAttribute('playsinline', kind === 'video');
-  player.onclick = (event) => event.stopPropagation(); // on a phone, a tap on a message opens its actions
+  // On a phone, a tap on the message would otherwise open its actions.
+  player.onclick = (event) => event.stopPropagation();
   player.onplay = () => {
     for (const other of /** @type {NodeListOf<HTMLMediaElement>} */ (document.querySelectorAll('audio, video')))
       if (other !== player) other.pause();
@@ -142,7 +156,10 @@ function renderPlayer(f, kind) {
   return player;
 }
 
-/** factsOf repeats the end of the name, which a long one loses. @param {Received.File} f */
+/**
+ * factsOf returns a file's extension and size. The extension is repeated here because a long name is truncated.
+ * @param {Received.File} f
+ */
 const factsOf = (f) =>
   [f.name.match(/.\.([a-z0-9]{1,8})$/i)?.[1].toUpperCase(), size(f.size)].filter(Boolean).join(' · ');
 
@@ -187,10 +204,10 @@ const renderMissing = (f, code) =>
   );
 
 /**
- * renderListed is a row in the list of a conversation's files.
+ * renderListed renders a row in a conversation's file list.
  * @param {Received.File} f
- * @param {Partial<HTMLAnchorElement>} link to its message
- * @param {Child} origin who has sent it, and when
+ * @param {Partial<HTMLAnchorElement>} link the link to the file's message
+ * @param {Child} origin the sender and date
  */
 export function renderListed(f, link, origin) {
   const [tile, words] = describe(f, f.lost ? 'problem' : iconOf(f), [f.lost ? 'Lost' : size(f.size), ' · ', origin]);
@@ -198,14 +215,21 @@ export function renderListed(f, link, origin) {
   return el('li', el(f.lost ? 'a.file.missing' : 'a.file', link, tile, words), !f.lost && downloadButton(f));
 }
 
-/** fetchCopy is for sending a file again, in another message. @param {Received.File} f */
+/**
+ * fetchCopy downloads an attachment so that it can be sent again in another message.
+ * @param {Received.File} f
+ */
 export const fetchCopy = async (f) => new File([await readBeginning(f, f.size)], f.name, { type: f.type });
 
-/** showPhoto covers the letter of an avatar. @param {HTMLElement} avatar @param {string} key */
+/**
+ * showPhoto replaces an avatar's initial with a photo.
+ * @param {HTMLElement} avatar
+ * @param {string} key
+ */
 export const showPhoto = (avatar, key) => cover(avatar, `${key}/preview?square`);
 
 /**
- * cover lets a picture take the place of a letter or an icon, once it has arrived.
+ * cover replaces a node's letter or icon with an image once the image has loaded.
  * @param {HTMLElement} node
  * @param {string} path
  */
@@ -219,7 +243,7 @@ function cover(node, path) {
   };
   node.querySelector('img')?.remove();
   node.append(load());
-  // the browser has it, so the letter need not flash
+  // Show a cached image immediately, so that the letter doesn't flash.
   if (image.complete && image.naturalWidth) image.classList.add('arrived');
 }
 

@@ -1,7 +1,7 @@
-// Where the bytes of a file come from: the server that the page uses, and the next one if that fails.
+// Fetches attachments from the current server, with failover to another.
 //
-// An image or a player does not say why it has failed.
-// So the page asks for the same address itself, and reads the answer.
+// An image or media element doesn't report why it failed to load, so after an error the app fetches the same URL itself
+// and inspects the response.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { confirm, el, isolated, toast } from '../../lib/dom.js';
@@ -11,27 +11,40 @@ import { explain } from '../../net/refusals.js';
 import { chosenServer, findServer } from '../../net/servers.js';
 
 /** @typedef {HTMLImageElement | HTMLMediaElement} Target */
-/** @typedef {{parts: BlobPart[], size: number, wanted: number}} Bytes the beginning of a file, as far as it has come */
+/**
+ * A partial download: the start of a file, as far as it has been received.
+ * @typedef {{parts: BlobPart[], size: number, wanted: number}} Bytes
+ */
 
 export const DOWNLOAD = 'M10 3v10M6 9.5l4 4 4-4M4 17h12';
 
-const ATTEMPTS = 3; // in a row that bring no bytes
-// The page holds a download up to this size in memory, so that it can go on at another server.
+const ATTEMPTS = 3; // consecutive attempts without progress before giving up
+// A download up to this size is buffered in memory, so that it can resume on another server.
 const MAX_HELD = 128 << 20;
 const PROGRESS_MS = 3000;
-// a server may have to fetch the file first. The watch on the socket notices a frozen one much sooner
+// The timeout is long because the server may have to fetch the file first. The socket's failure detector notices a
+// frozen server much sooner.
 const ANSWER_MS = 60000;
 
 /**
- * @type {WeakMap<Element, {path: string, repeated: boolean}>} repeated: it has failed once at a server
- *   that has the file
+ * The file that each element loads. repeated means that it has already failed once on a server that has the file.
+ * @type {WeakMap<Element, {path: string, repeated: boolean}>}
  */
 const sources = new WeakMap();
-/** @type {Set<AbortController>} the open requests of ask */
+/**
+ * The requests that ask has in flight.
+ * @type {Set<AbortController>}
+ */
 const asking = new Set();
-/** @type {Set<string>} the addresses that images and players have had, which the browser may have in its cache */
+/**
+ * The URLs that images and players have loaded, which may be in the browser's cache.
+ * @type {Set<string>}
+ */
 const fetched = new Set();
-/** @type {Promise<unknown> | null} one search serves all the pictures that have failed */
+/**
+ * The running server search, which all failed loads share.
+ * @type {Promise<unknown> | null}
+ */
 let leaving = null;
 
 /** @type {Record<string, string | undefined>} */
@@ -42,7 +55,7 @@ const TEXTS = {
   E_OFFLINE: 'The file cannot be loaded because no server is responding. Try again later.',
 };
 
-// Unavailable says why no server has sent a file.
+// Unavailable is the error for a file that no server could send.
 export class Unavailable extends Error {
   /** @param {{code: string, why?: string}} refusal */
   constructor(refusal) {
@@ -55,16 +68,20 @@ export class Unavailable extends Error {
   }
 }
 
-/** @param {string} path behind /api/files/ */
+/** @param {string} path the path after /api/files/ */
 const urlOf = (path) => `${chosenServer().address}/api/files/${path}`;
 
-/** isFinal says that no other server would send the file either. @param {string} code */
+/**
+ * isFinal reports whether an error is permanent, so that no other server would send the file either.
+ * @param {string} code
+ */
 export const isFinal = (code) => code === 'E_FILE_LOST' || code === 'E_NO_SUCH_FILE';
 
 /**
- * ask gives a server's refusal, or null if it has the bytes. With 415 it has them, but can make no preview.
+ * ask requests a file and returns the server's error, or null if the server has the file. Status 415 means that it has
+ * the file but can't generate a preview.
  * @param {string} url
- * @param {Bytes} [bytes] gets those that it lacks. They leave no copy in the browser's cache
+ * @param {Bytes} [bytes] a partial download to complete. The response bypasses the browser's cache
  */
 async function ask(url, bytes) {
   const stop = new AbortController();
@@ -100,8 +117,9 @@ async function ask(url, bytes) {
 }
 
 /**
- * reach gives the address at which a server sends a file now, or throws Unavailable.
- * @param {string} path @param {Bytes} [bytes] to fetch on the way
+ * reach returns a URL that currently serves a file, failing over if necessary. It throws Unavailable if no server does.
+ * @param {string} path
+ * @param {Bytes} [bytes] a partial download to complete at the same time
  */
 async function reach(path, bytes) {
   let most = 0;
@@ -115,47 +133,55 @@ async function reach(path, bytes) {
       attempt = 1;
     }
     if (isFinal(refusal.code) || refusal.code === 'E_BUCKET' || attempt === ATTEMPTS) throw new Unavailable(refusal);
-    await awaitFailover().catch(() => {}); // a server may have the file all the same
+    await awaitFailover().catch(() => {}); // even in an outage, a server may have the file
     if (urlOf(path) === url && state.connection === connection && refusal.status !== 429)
       await (leaving ??= findServer(true).finally(() => {
         leaving = null;
       }));
-    if (urlOf(path) === url) await sleep(1000 * attempt); // a proxy may choose another server by then
+    if (urlOf(path) === url) await sleep(1000 * attempt); // gives a proxy time to switch servers
   }
 }
 
-/** @param {Received.File} f @param {number} most bytes */
+/**
+ * @param {Received.File} f
+ * @param {number} most the maximum number of bytes to read
+ */
 export async function readBeginning(f, most) {
   const bytes = { parts: [], size: 0, wanted: Math.min(f.size, most) };
   await reach(f.key, bytes);
   return new Uint8Array(await new Blob(bytes.parts).slice(0, most).arrayBuffer());
 }
 
-/** point gives a node its address. A player goes on where it was. @param {Target} node @param {string} url */
+/**
+ * point sets a node's source URL. A player resumes at the same position.
+ * @param {Target} node
+ * @param {string} url
+ */
 function point(node, url, playing = node instanceof HTMLMediaElement && !node.paused) {
   const place = node instanceof HTMLMediaElement && { currentTime: node.currentTime, playbackRate: node.playbackRate };
   node.src = url;
   fetched.add(url);
   if (place && place.currentTime) Object.assign(node, place);
-  if (playing && node instanceof HTMLMediaElement) node.play().catch(() => {}); // the user can start it again
+  // On failure, the user can restart playback.
+  if (playing && node instanceof HTMLMediaElement) node.play().catch(() => {});
 }
 
 /**
- * loadInto lets an image or a player show a file.
+ * loadInto loads a file into an image or media element, with failover.
  * @template {Target} T
  * @param {T} node
  * @param {string} path
- * @param {(code: string) => unknown} failed is called if no server helps.
- *   Without a code the bytes are there, but cannot be shown
+ * @param {(code: string) => unknown} failed called if no server can serve the file. An empty code means that the file
+ *   exists but can't be displayed
  */
 export function loadInto(node, path, failed) {
   const source = { path, repeated: false };
   sources.set(node, source);
-  node.crossOrigin = 'use-credentials'; // other servers of the cluster answer only requests with CORS
+  node.crossOrigin = 'use-credentials'; // the cluster's other servers accept only CORS requests
   node.onerror = async () => {
     const [before, playing] = [node.src, node instanceof HTMLMediaElement && !node.paused];
     const found = await reach(path).catch((/** @type {Unavailable} */ error) => error);
-    if (node.src !== before) return; // it has followed the page to another server meanwhile
+    if (node.src !== before) return; // the node has switched servers meanwhile
     if (found instanceof Unavailable) return void failed(found.code);
     if (found === before && source.repeated) return void failed('');
     source.repeated = found === before;
@@ -166,8 +192,8 @@ export function loadInto(node, path, failed) {
   return node;
 }
 
-// In an installed page, iOS covers the app with a download's preview, which has no way back.
-// Its share sheet can save files too.
+// mustShare reports whether files must be saved through the share sheet. In an installed app, iOS covers the app with a
+// download preview that can't be closed.
 const mustShare = () => Reflect.get(navigator, 'standalone') && 'share' in navigator;
 
 /** @param {string} path @param {Received.File} f */
@@ -178,11 +204,14 @@ async function download(path, { name, type, size }) {
     toast(`Downloading ${isolated(name)}: ${Math.floor((100 * bytes.size) / size)}%. Keep this tab open.`);
   const telling = setInterval(tell, PROGRESS_MS);
   await reach(path, bytes).finally(() => clearInterval(telling));
-  // for another type, a browser may change the name
+  // Use a generic type, because a browser may change the file name to match any other.
   await saveFile(new File(bytes.parts, name, { type: mustShare() ? type : 'application/octet-stream' }));
 }
 
-/** saveFile gives the user a file that the page has in memory. @param {File} file */
+/**
+ * saveFile saves an in-memory file to the user's device.
+ * @param {File} file
+ */
 export async function saveFile(file) {
   if (mustShare()) {
     const share = () =>
@@ -190,7 +219,7 @@ export async function saveFile(file) {
         if (error.name !== 'AbortError')
           throw new Error('This device cannot save the file from here. Open Parley in Safari and download it there.');
       });
-    // a tap counts only for a moment
+    // Sharing requires a recent tap. If that has expired, ask for another.
     return share().catch(() => confirm('Your file is ready', el('bdi', file.name), 'Save or share', share, '.primary'));
   }
   const href = URL.createObjectURL(file);
@@ -199,15 +228,15 @@ export async function saveFile(file) {
 }
 
 /**
- * downloadLink does not let the browser follow it.
- * That would save a refusal, or show it in place of the page, and could not go on at another server.
+ * downloadLink creates a link that downloads a file through script. If the browser followed the link, it would save an
+ * error response or navigate to it, and couldn't resume on another server.
  * @param {Received.File} f
  * @param {Child[]} content
  */
 export function downloadLink(f, ...content) {
   const path = `${f.key}?download`;
   const link = el('a', { href: urlOf(path), download: f.name }, content);
-  // for the browser's own menu
+  // Keep href current for the browser's context menu.
   link.onpointerenter = link.onfocus = () => {
     link.href = urlOf(path);
   };
@@ -215,7 +244,7 @@ export function downloadLink(f, ...content) {
     event.preventDefault();
     if (link.ariaBusy) return;
     link.ariaBusy = 'true';
-    link.classList.add('uploading'); // for chat/update.js
+    link.classList.add('uploading'); // stops chat/update.js from reloading the tab
     await download(path, f).finally(() => {
       link.ariaBusy = null;
       link.classList.remove('uploading');
@@ -225,8 +254,8 @@ export function downloadLink(f, ...content) {
 }
 
 /**
- * evict is for a file that is erased.
- * A page cannot delete from the browser's cache, but a server's refusal replaces what is there.
+ * evict removes an erased file from the browser's HTTP cache. A script can't delete cache entries, so it refetches the
+ * URL, and the server's error response replaces the entry.
  * @param {string} key
  */
 export function evict(key) {
@@ -237,7 +266,7 @@ export function evict(key) {
   }
 }
 
-// A frozen server causes no error. When the page has left it, all that is not loaded yet follows.
+// A frozen server causes no load error, so after a failover, move everything that hasn't loaded to the new server.
 on('online', () => {
   for (const stop of asking) stop.abort();
   for (const node of /** @type {NodeListOf<Target>} */ (document.querySelectorAll('img, audio, video'))) {

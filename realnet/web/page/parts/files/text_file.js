@@ -1,4 +1,5 @@
-// A text file opens below its card. Its characters become text nodes, so HTML, SVG and Markdown stay as written.
+// Shows a text attachment inline below its card. The content becomes text nodes, so HTML, SVG and Markdown are
+// displayed as source.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { button, el, fill, icon } from '../../lib/dom.js';
@@ -9,7 +10,8 @@ import { readBeginning } from './source.js';
 
 const MAX_BYTES = 256 << 10;
 
-// Servers know the types of pictures, audio and video only. So the name decides what is offered, and then the bytes.
+// Servers detect only image, audio and video types. The file extension therefore decides whether a text preview is
+// offered, and the content is checked when it opens.
 const ENDINGS = [
   'txt text log out err md markdown rst adoc org tex bib csv tsv json jsonl ndjson ipynb xml svg htm html xhtml css scss',
   'yaml yml toml ini cfg conf config env properties lock mod sum service tf hcl nix proto graphql sql diff patch',
@@ -17,24 +19,34 @@ const ENDINGS = [
   'js mjs cjs jsx ts tsx vue svelte ex exs erl hs ml clj el vim pem crt pub asc eml ics vcf srt vtt po example',
 ].flatMap((line) => line.split(' '));
 
-/** mayBeText is also true of Makefile, .profile and app.log.1. @param {Received.File} f */
+/**
+ * mayBeText reports whether a file's name suggests text. That includes names such as Makefile, .profile and app.log.1.
+ * @param {Received.File} f
+ */
 export function mayBeText({ name, type }) {
   const ending = name.replace(/\.[\d-]+$/, '').match(/.\.([^.]+)$/)?.[1];
   return !type.startsWith('image/') && (!ending || ENDINGS.includes(ending.toLowerCase()));
 }
 
-/** certainEncoding is empty if the bytes do not say what they are. @param {Uint8Array} bytes */
+/**
+ * certainEncoding returns the encoding if the bytes identify it unambiguously, and otherwise an empty string.
+ * @param {Uint8Array} bytes
+ */
 function certainEncoding(bytes) {
   const marked = { '255,254': 'utf-16le', '254,255': 'utf-16be', '239,187': 'utf-8' }[bytes.slice(0, 2).join()];
   if (marked) return marked;
   const text = new TextDecoder().decode(bytes, { stream: bytes.length === MAX_BYTES });
   if (text.includes('\x1b$B')) return 'iso-2022-jp';
-  // A log may have a few damaged characters. Other encodings form valid ones only by chance.
+  // Tolerate a few invalid sequences, as in a corrupt log. Other encodings form valid UTF-8 only by chance.
   const [valid, invalid] = [/[\x80-\ufffc]/g, /\ufffd/g].map((pattern) => text.match(pattern)?.length ?? 0);
   return valid >= 3 * invalid ? 'utf-8' : '';
 }
 
-/** renderChoice lets the reader correct a guess. @param {string} guess @param {(encoding: string) => unknown} show */
+/**
+ * renderChoice renders a menu in which the user can correct a guessed encoding.
+ * @param {string} guess
+ * @param {(encoding: string) => unknown} show
+ */
 function renderChoice(guess, show) {
   const options = Object.entries(ENCODINGS).map(([value, [name]]) => el('option', { value }, `${name} (${value})`));
   const select = el(
@@ -64,13 +76,18 @@ async function renderContent(f) {
     !certain && renderChoice(encoding, show),
     isCut && el('small', `Showing the first ${size(MAX_BYTES)} of ${size(f.size)}. Download the file to see the rest.`),
   );
-  // These keys would select another message, and a tap would open the actions.
+  // Stop propagation, because the arrow keys would select another message and a tap would open the action sheet.
   content.onkeydown = (event) => void (/^Arrow/.test(event.key) && !event.altKey && event.stopPropagation());
   content.onclick = (event) => event.stopPropagation();
   return content;
 }
 
-/** renderTextFile is a card that opens and closes. @param {Received.File} f @param {Child} words @param {Child} download */
+/**
+ * renderTextFile renders a card that expands to show a text file.
+ * @param {Received.File} f
+ * @param {Child} words
+ * @param {Child} download
+ */
 export function renderTextFile(f, words, download) {
   const toggle = button([el('span.unseen', 'Show '), words, icon('m5 8 5 5 5-5')], openOrClose, '.file');
   const card = el('div.text-card', toggle, download);
@@ -79,7 +96,8 @@ export function renderTextFile(f, words, download) {
     if (content) content.remove();
     else card.after(await renderContent(f));
     toggle.ariaExpanded = `${!content}`;
-    // by then a list that follows its end has done so, which may have pushed the card off the screen
+    // Scroll after the next frame, because a timeline that follows its end may by then have pushed the card off the
+    // screen.
     requestAnimationFrame(() => setTimeout(() => card.parentElement?.scrollIntoView({ block: 'nearest' })));
   }
   toggle.ariaExpanded = 'false';

@@ -1,4 +1,4 @@
-// The large view of a picture. It goes through all pictures of the timeline from which it was opened.
+// The full-size image viewer. It can step through all images in the timeline from which it was opened.
 
 /** @import { Shared } from '../../chat/attachments.js' */
 import {
@@ -26,12 +26,23 @@ import { DOWNLOAD, Unavailable, downloadLink, loadInto } from './source.js';
 const SWIPE_PX = 50;
 const ZOOM = 'M14.5 9a5.5 5.5 0 1 1-11 0 5.5 5.5 0 0 1 11 0M13 13l4 4M6.5 9h5M9 6.5v5';
 
-/** @type {WeakMap<Element, Picture>} by its button */
+/**
+ * Maps each preview button to its image.
+ * @type {WeakMap<Element, Picture>}
+ */
 const pictures = new WeakMap();
-/** @type {Viewer | null} the one that was opened last */
+/**
+ * The most recently opened viewer.
+ * @type {Viewer | null}
+ */
 let viewer = null;
 
-/** pictureButton opens the large view. @param {Received.File} f @param {Shared} m @param {HTMLImageElement} preview */
+/**
+ * pictureButton wraps a preview in a button that opens the viewer.
+ * @param {Received.File} f
+ * @param {Shared} m
+ * @param {HTMLImageElement} preview
+ */
 export function pictureButton(f, m, preview) {
   const picture = { f, m };
   const node = el('button.file-picture', { title: f.name, ariaLabel: f.name, ariaHasPopup: 'dialog' }, preview);
@@ -51,7 +62,8 @@ const control = (label, lines, onclick) =>
   el('button.file-action', { ariaLabel: label, title: label, onclick }, icon(lines));
 
 class Viewer {
-  #stage = el('section.stage', { tabIndex: 0, ariaLabel: 'Image' }); // the keys scroll it while it is enlarged
+  // The stage is focusable, so that the arrow keys can scroll a zoomed image.
+  #stage = el('section.stage', { tabIndex: 0, ariaLabel: 'Image' });
   #facts = el('p.hint');
   #position = el('span.position', { role: 'status' });
   #previous = control('Previous image', 'm12 4-6 6 6 6', () => this.#step(-1));
@@ -124,7 +136,8 @@ class Viewer {
     this.#showPosition();
   }
 
-  // The buttons at the ends are not disabled, as they would lose the focus.
+  // showPosition updates the position label and buttons. At either end it uses aria-disabled, because a disabled button
+  // would lose the focus.
   #showPosition() {
     const [i, { length }] = [this.#all.indexOf(this.#shown), this.#all];
     fill(this.#position, `${i + 1} of ${length}`, el('bdi.unseen', `: ${this.#shown.f.name}`));
@@ -140,7 +153,7 @@ class Viewer {
   }
 
   /**
-   * setZoom keeps the point that was clicked under the pointer.
+   * setZoom switches between fitted and actual size, keeping the clicked point under the pointer.
    * @param {boolean} zoomed
    * @param {{clientX: number, clientY: number}} [at]
    */
@@ -158,7 +171,8 @@ class Viewer {
     stage.scrollTo(toLeft, toTop);
   }
 
-  // While the picture is enlarged, by the page or by two fingers, a finger moves it instead.
+  // listenForSwipes makes a horizontal swipe change the image. While the image is zoomed, in the viewer or by pinching,
+  // a swipe pans it instead.
   #listenForSwipes() {
     /** @type {PointerEvent | null} */
     let from = null;
@@ -184,7 +198,10 @@ class Viewer {
     event.preventDefault();
   }
 
-  /** drop is for pictures that the user may not see any more. @param {(m: Shared) => boolean} isGone */
+  /**
+   * drop removes the images that the user may no longer see, and closes the viewer if one is displayed.
+   * @param {(m: Shared) => boolean} isGone
+   */
   drop(isGone) {
     if (!this.#isOpen()) return;
     this.#all = this.#all.filter(({ m }) => !isGone(m));

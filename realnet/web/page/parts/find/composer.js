@@ -1,5 +1,5 @@
-// The list that opens in a composer after @, # and :, and after a / at its start.
-// It follows the text and not the keys, of which on-screen keyboards tell nothing.
+// The composer's autocomplete list, which opens after @, # and :, and after a leading /. It tracks the text instead of
+// key events, which on-screen keyboards don't report reliably.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Option } from './list.js' */
@@ -13,12 +13,13 @@ import { Directory, EXACT } from './names.js';
 
 /** @typedef {{sign: string, part: string, start: number}} Begun */
 
-// Input methods write the signs in full width.
-// A colon must begin a word, or each "10:30" and "note:" would open a list.
+// BEGUN matches a partly typed name, including the full-width trigger characters that input methods produce. A colon
+// must start a word, or every "10:30" and "note:" would open the list.
 const BEGUN = /(?:(?<![A-Za-z0-9])[@＠]|(?<![\w&/#])[#＃]|(?<![^\s([])[:：])[\p{L}\p{M}\p{N}_.+-]{0,80}$/u;
 
 /**
- * displayNameIn gives the end of a line if a display name begins so, as in "@Nora Qu" or "@O'Br".
+ * displayNameIn returns the end of a line if it is an @ followed by the start of a display name, as in "@Nora Qu" or
+ * "@O'Br".
  * @param {string} line
  */
 function displayNameIn(line) {
@@ -28,7 +29,7 @@ function displayNameIn(line) {
 }
 
 /**
- * begunIn gives the name that ends at the caret. There is none in code or in a link.
+ * begunIn returns the partly typed name that ends at the caret. It returns null inside code or a link.
  * @param {HTMLTextAreaElement} input
  * @returns {Begun | null}
  */
@@ -52,13 +53,16 @@ export class Suggestions {
   #conversation;
   #takesCommands;
   #list;
-  /** @type {Begun | null} null while the list is closed */
+  /**
+   * The name being completed, or null while the list is closed.
+   * @type {Begun | null}
+   */
   #begun = null;
   /** @type {Directory | null} */
   #directory = null;
   /** @type {Promise<void> | null} */
   #finding = null;
-  #dismissed = -1; // where the name starts whose list the user has closed
+  #dismissed = -1; // the offset of the name whose list the user dismissed
   #isComposing = false;
 
   /** @param {HTMLTextAreaElement} input @param {() => Conversation} conversation @param {() => boolean} takesCommands */
@@ -75,7 +79,7 @@ export class Suggestions {
     input.addEventListener('compositionend', () => {
       this.#isComposing = false;
     });
-    // the Enter of an on-screen keyboard
+    // An on-screen keyboard reports Enter only through beforeinput.
     input.addEventListener('beforeinput', (event) => {
       if (event.inputType === 'insertLineBreak' && event.cancelable && this.#enter()) event.preventDefault();
     });
@@ -91,7 +95,10 @@ export class Suggestions {
     this.#list.close();
   }
 
-  /** takes says whether the list has used a key. @param {KeyboardEvent} event */
+  /**
+   * takes handles a key press and reports whether the list consumed it.
+   * @param {KeyboardEvent} event
+   */
   takes(event) {
     const { key } = event;
     const start = this.#begun?.start ?? -1;
@@ -108,7 +115,7 @@ export class Suggestions {
     return wasShown;
   }
 
-  // tab takes an option. If there is none yet, it waits for those that are on their way.
+  // tab accepts the active or first option. If there is none yet, it waits for the options that are loading.
   tab() {
     const { value } = this.#input;
     const takeFirst = () => this.#input.value === value && this.#take(this.#list.active ?? this.#list.options[0]);
@@ -118,8 +125,8 @@ export class Suggestions {
     return Boolean(coming);
   }
 
-  // enter leaves the key to the composer if the name is already complete, so that "thanks @bob" is sent immediately.
-  // If the list offers several people, the user is choosing between them instead.
+  // enter handles the Enter key. It leaves the key to the composer if the name is already complete, so that "thanks
+  // @bob" is sent immediately. If the list offers several users, Enter chooses between them instead.
   #enter() {
     const { active, options } = this.#list;
     const typed = this.#begun && this.#input.value.slice(this.#begun.start, this.#input.selectionEnd);
@@ -133,7 +140,8 @@ export class Suggestions {
   #take(option) {
     const begun = begunIn(this.#input);
     if (option && begun) complete(this.#input, begun.start, option.text, this.#isComposing);
-    if (option) this.close(); // "@nora " also begins a display name
+    // Close explicitly, because a completed "@nora " may also be the start of a display name.
+    if (option) this.close();
     return Boolean(option && begun);
   }
 
@@ -158,18 +166,18 @@ export class Suggestions {
     const exact = names.find((n) => n.fit === EXACT);
     const shown = names.filter((n, i) => n === exact || i < (exact && names.indexOf(exact) >= ROWS ? ROWS - 1 : ROWS));
     const options = shown.map((n) => ({ ...n, href: undefined, unread: 0 }));
-    // so that Enter sends "fixed in #2" and "thanks @nora "
+    // Don't preselect an option after digits or a space, so that Enter sends "fixed in #2" and "thanks @nora ".
     const likely = /^\d+$| $/.test(begun.part) ? undefined : options.find((o) => !o.weak);
     this.#show(begun.sign === '@' ? 'People' : 'Rooms', options, exact ? options[shown.indexOf(exact)] : likely);
   }
 
-  // showCommands makes none active before the first letter, so that Enter sends a lone slash.
+  // showCommands lists slash commands. None is preselected before the first letter, so that Enter sends a lone slash.
   /** @param {string} part */
   #showCommands(part) {
     /** @type {Promise<void>} */
     const finding = (this.#finding = commanding()
       .then((loaded) => loaded.commandOptions(part, this.#conversation()))
-      .catch(() => []) // the next key tries again
+      .catch(() => []) // retried at the next keystroke
       .then((options) => {
         if (this.#finding !== finding) return;
         this.#finding = null;
@@ -177,7 +185,7 @@ export class Suggestions {
       }));
   }
 
-  // showEmoji makes none active before the second character, so that Enter sends ":D" and "voici :".
+  // showEmoji lists emoji. None is preselected before the second character, so that Enter sends ":D" and "voici :".
   /** @param {string} part */
   #showEmoji(part) {
     const name = part.normalize('NFKC').toLowerCase();
@@ -204,8 +212,8 @@ export class Suggestions {
     this.#list.show(name, options, usual);
   }
 
-  // fit keeps the list on the part of the screen that a keyboard leaves.
-  // In Threads there may be more room below the field.
+  // fit keeps the list within the area above an on-screen keyboard. In Threads, it opens downwards if there is more
+  // room below the field.
   #fit() {
     const { element } = this.#list;
     const { offsetTop = 0, height = innerHeight } = visualViewport ?? {};
@@ -224,7 +232,7 @@ const usualEmoji = async () =>
   ).flat();
 
 /**
- * findEmoji searches as the picker does. Without a connection it may find none.
+ * findEmoji searches emoji in the same way as the picker. It may return nothing while offline.
  * @param {string} part
  * @param {number} limit
  */

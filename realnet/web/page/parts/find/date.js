@@ -1,4 +1,4 @@
-// Jumping to a date in a conversation or a thread.
+// Jumps to a date in a conversation or thread.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -9,10 +9,14 @@ import { goTo, linkToThread } from '../../chat/places.js';
 import { firstOf, spanQuery } from '../../chat/span.js';
 import { day } from '../../chat/text.js';
 
-const PROBES = 8; // questions at once, so a million messages take seven round trips
-const MAX_PAGES = 20; // of one day's search
+// The number of parallel queries per round, so that searching a million messages takes seven round trips.
+const PROBES = 8;
+const MAX_PAGES = 20; // the page limit when searching one day
 
-/** midnight is the beginning of a date's day, or of so many days later. @param {number} date */
+/**
+ * midnight returns the start of a date's local day, offset by days.
+ * @param {number} date
+ */
 function midnight(date, days = 0) {
   const d = new Date(date);
   d.setDate(d.getDate() + days);
@@ -22,7 +26,11 @@ function midnight(date, days = 0) {
 /** @param {number} date */
 const asFieldValue = (date) => new Date(date - new Date(date).getTimezoneOffset() * 60000).toISOString().slice(0, 10);
 
-/** @param {Conversation} c @param {number} root of a thread, or 0 @param {number} shown the date that is in sight */
+/**
+ * @param {Conversation} c
+ * @param {number} root the thread's root, or 0
+ * @param {number} shown the date that is currently on screen
+ */
 export function offerDates(c, root, shown) {
   const daysAgo = (/** @type {number} */ days) => () => jump(c, root, midnight(Date.now(), -days));
   dialog(
@@ -40,7 +48,11 @@ export function offerDates(c, root, shown) {
   );
 }
 
-/** @param {Conversation} c @param {number} root @param {number} since the beginning of a day */
+/**
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {number} since the start of the target day
+ */
 async function jump(c, root, since) {
   const isShown = thisDialog();
   const near = await firstSince(c, root, since);
@@ -56,9 +68,11 @@ async function jump(c, root, since) {
 }
 
 /**
- * firstSince gives the first message from a date on, or else the last one. Dates rise with the numbers, so it narrows
- * a range of numbers down.
- * @param {Conversation} c @param {number} root @param {number} since
+ * firstSince returns the first message dated since or later, or else the last message. Dates increase with sequence
+ * numbers, so it does a k-ary search over sequence numbers.
+ * @param {Conversation} c
+ * @param {number} root
+ * @param {number} since
  */
 async function firstSince(c, root, since) {
   /** @param {number} after */
@@ -66,7 +80,7 @@ async function firstSince(c, root, since) {
     const { thread } = await askNow(spanQuery(c.id, root, { after, limit: 1 }));
     return { after, m: thread.messages.find((m) => m.seq > after) };
   }
-  // All messages up to low are earlier, and none after high is.
+  // Invariant: all messages up to low are earlier than since, and no message after high is.
   let [low, high] = [firstOf(c, root) - 1, c.last];
   let earlier, later;
   while (low < high) {
@@ -83,15 +97,18 @@ async function firstSince(c, root, since) {
 }
 
 /**
- * searchDay finds a day that is out of order: a later import puts old messages behind new ones.
- * @param {Conversation} c @param {number} since
+ * searchDay uses the search index to find a day that is out of order, because an import can append old messages after
+ * newer ones.
+ * @param {Conversation} c
+ * @param {number} since
  */
 async function searchDay(c, since) {
   if (!supports('searchFilters') || since <= 0) return undefined;
   const search = { in: `#room:${c.id}`, since, until: midnight(since, 1), limit: 100, before: 0 };
   let first;
   for (let page = 0; page === 0 || (search.before && page < MAX_PAGES); page++) {
-    const reply = await askNow({ search }).catch(() => null); // without an index, the nearest message must do
+    // If search fails, the caller falls back to the nearest message.
+    const reply = await askNow({ search }).catch(() => null);
     first = reply?.found.hits.findLast((hit) => hit.message?.placement !== 'PLACEMENT_THREAD')?.message ?? first;
     search.before = reply?.found.next ?? 0;
   }

@@ -1,5 +1,5 @@
-// What chat/on_demand.js loads to find things: the switcher with its search, the composer's lists, a date, and
-// a conversation to forward to.
+// The entry point for search, the quick switcher, composer autocomplete, jumping to a date and forwarding.
+// chat/on_demand.js loads this folder.
 
 export { Suggestions } from './composer.js';
 export { offerDates } from './date.js';

@@ -1,5 +1,6 @@
-// Forwarding sends a link to a message, with a comment. It copies no text, so rights and erasure hold for the message.
-// For those who cannot read it, the user may choose to send a copy instead: a message of their own.
+// Forwarding sends a link to a message, with a comment. It copies no text, so access rules and erasure still apply to
+// the message. If some recipients can't read the original, the user can send a copy instead, as a new message of their
+// own.
 
 /** @import { Conversation, Message } from '../../chat/conversations.js' */
 /** @import { Audience } from './audience.js' */
@@ -49,14 +50,14 @@ import { audienceFor } from './audience.js';
 import { OptionList } from './list.js';
 import { Directory, byFit } from './names.js';
 
-const MAX_COPIED = 128 << 20; // bytes: a copy holds its files in memory
-const OFFERED = 5; // names; the comment stays in sight below them
-const MAX_FILES = 10; // chat.MaxFiles
+const MAX_COPIED = 128 << 20; // the byte limit on copied files, which are held in memory
+const OFFERED = 5; // suggestions shown; few enough to keep the comment visible
+const MAX_FILES = 10; // matches chat.MaxFiles
 
 /** @param {Conversation} c */
 const takesMessages = (c) => isWritable(c) && !c.repliesOnly;
 
-// Recipient is a field in which the user chooses a conversation. A typed name counts only once it is chosen.
+// Recipient is the field for choosing a destination. A typed name takes effect only once it is selected from the list.
 class Recipient {
   name = '';
   #field = field('To', 'to', { role: 'combobox', placeholder: 'Room, person or group DM', maxLength: 300 });
@@ -67,7 +68,7 @@ class Recipient {
   element = el('div', this.#field, this.#list.element, this.#note);
   #changed;
 
-  /** @param {() => unknown} changed is called when a name is chosen, and when it is typed over */
+  /** @param {() => unknown} changed called when a name is selected, and when the user edits it */
   constructor(changed) {
     this.#changed = changed;
     this.#input.oninput = () => {
@@ -121,10 +122,17 @@ class Recipient {
 /** @type {Audience} */
 const UNKNOWN = { text: 'Could not check who can read this message.', missing: 'some' };
 
-/** @type {Forwarding | null} the one that was opened last */
+/**
+ * The most recently opened forwarding dialog.
+ * @type {Forwarding | null}
+ */
 let forwarding = null;
 
-/** offerForward passes on the original of a forward that has nothing of its own. @param {Row} row */
+/**
+ * offerForward opens the forwarding dialog. If the message is itself a forward without a comment, it forwards the
+ * original.
+ * @param {Row} row
+ */
 export function offerForward(row) {
   const [{ m, hash, isForward } = {}] = row.linked;
   const isBare = m?.body && isForward && !/\s/.test(row.body.trim());
@@ -143,14 +151,20 @@ class Forwarding {
     () => this.#submit(false),
   );
   #forward = /** @type {HTMLButtonElement} */ (this.#form.lastChild);
-  /** @type {Promise<void> | undefined} it ends when the audience of the chosen recipient is shown */
+  /**
+   * Resolves when the audience for the selected recipient is displayed.
+   * @type {Promise<void> | undefined}
+   */
   #looking;
   /** @type {Audience | undefined} */
   #audience;
   #m;
   #hash;
 
-  /** @param {Row | Message} m @param {string} hash its place */
+  /**
+   * @param {Row | Message} m
+   * @param {string} hash the message's URL fragment
+   */
   constructor(m, hash) {
     this.#m = m;
     this.#hash = hash;
@@ -172,7 +186,10 @@ class Forwarding {
 
   #show = () => dialog('Forward this message', this.#form);
 
-  /** follow takes an edit or an erasure, so that neither is undone by a copy. @param {(m: Row | Message) => Row | Message} change */
+  /**
+   * follow applies an edit or erasure to the message, so that a copy can't bring back the old text.
+   * @param {(m: Row | Message) => Row | Message} change
+   */
   follow(change) {
     const m = change(this.#m);
     if (m === this.#m && this.#preview.firstChild) return;
@@ -211,7 +228,8 @@ class Forwarding {
       .then((audience) => void (name === this.#to.name && this.#showAudience(audience)));
   }
 
-  // readAgain is for changes of which no event has told, as in a room that one has not joined.
+  // readAgain refetches the message, to catch changes for which no event was sent, as in a room that the user hasn't
+  // joined.
   async #readAgain() {
     const { conversation, seq, index } = this.#m;
     const { thread } = await askNow({ history: { conversation, after: seq - 1, limit: 1 } });
@@ -234,7 +252,7 @@ class Forwarding {
     const comment = await withAccountNames(this.#comment.value.trim());
     const isWanted = comment !== null && (await mayPost(c, comment));
     if (!$('app').isConnected) return; // the browser was signed out meanwhile
-    if (!isShown()) this.#show(); // a question has taken the dialog's place
+    if (!isShown()) this.#show(); // a confirmation prompt replaced this dialog
     if (!isWanted) return;
     const isStillShown = thisDialog();
     if (isCopy && !outage()) await this.#readAgain();
@@ -256,7 +274,10 @@ on('push', (push) => {
 on('erased', (isErased) => forwarding?.follow((m) => (isErased(m) ? { ...m, body: '' } : m)));
 on('changed', (c) => c.gone && forwarding?.follow((m) => (m.conversation === c.id ? { ...m, body: '' } : m)));
 
-/** fetchCopies leaves out the files that no server has. @param {Row | Message} m */
+/**
+ * fetchCopies downloads a message's attachments, skipping lost ones.
+ * @param {Row | Message} m
+ */
 function fetchCopies(m) {
   const files = filesOf(m).filter((f) => !f.lost);
   if (files.reduce((sum, f) => sum + f.size, 0) > MAX_COPIED)
@@ -275,14 +296,17 @@ const bodyOf = (words, files) =>
 const excessOf = (body) => utf8(body).length - state.hello.policy.maxBody;
 
 /**
- * withCopy puts the text of m below a comment. Its names get a wide ＠, so that nobody is mentioned a second time.
- * @param {string} comment @param {Row | Message} m @param {File[]} files a text that does not fit is added to these
+ * withCopy returns a comment followed by a copy of m's text. Mentions in the copy get a full-width ＠, so that no one is
+ * notified again.
+ * @param {string} comment
+ * @param {Row | Message} m
+ * @param {File[]} files the attachments. If the text is too long, it is appended here as a file
  */
 function withCopy(comment, m, files) {
   const text = textOf(m);
-  const author = labelOf(m.name).replace(/[[\]`*_~]+/g, ' '); // else a display name could become a link
+  const author = labelOf(m.name).replace(/[[\]`*_~]+/g, ' '); // strip markup, or a display name could become a link
   const lead = `${comment}\n> _Copy of a message from ${author.trim()}, ${shortDay(m.date)}_`.trim();
-  const isQuotable = blocksOf(text).every(({ kind }) => kind === 'text'); // a quote holds no code, list or table
+  const isQuotable = blocksOf(text).every(({ kind }) => kind === 'text'); // a quote can't contain code, lists or tables
   let whole = `${lead}\n${text && isQuotable ? text.replace(/^/gm, '> ') : text}`.trim();
   if (excessOf(bodyOf(whole.replaceAll('@', '＠'), files)) > 0 && files.length < MAX_FILES) {
     files.push(new File([text], 'message.txt'));
@@ -292,7 +316,12 @@ function withCopy(comment, m, files) {
   return whole.replace(/@/g, (at, i) => (i >= comment.length && ats.includes(i) ? '＠' : at));
 }
 
-/** @param {Conversation} c @param {string} words @param {string} comment the user's own part of them @param {File[]} files */
+/**
+ * @param {Conversation} c
+ * @param {string} words
+ * @param {string} comment the part of words that the user wrote
+ * @param {File[]} files
+ */
 async function send(c, words, comment, files) {
   const text = bodyOf(words, files);
   if (excessOf(text) > 0) throw new Error(`The comment is ${count(excessOf(text), 'byte')} too long.`);

@@ -1,16 +1,17 @@
-// A list of options for a text field. The focus stays in the field, which names the active option to screen readers.
+// An autocomplete list for a text field. The focus stays in the field, which exposes the active option to screen
+// readers through aria-activedescendant.
 
 import { el, fill, reconcile } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
 
 /**
  * @typedef {object} Option
- * @property {string} text what it stands for in a text, with its sign. No two options of a list have the same
+ * @property {string} text the text that the option inserts, including its @, # or :. It is unique within a list
  * @property {string} label
  * @property {() => Element} icon
  * @property {string} [note]
  * @property {number} [unread]
- * @property {boolean} [weak] it fits too little to be active unless the user moves there
+ * @property {boolean} [weak] whether the match is too poor for the option to be preselected
  * @property {string} [href]
  */
 
@@ -25,9 +26,12 @@ export class OptionList {
 
   /** @type {Option[]} */
   options = [];
-  /** @type {Option | undefined} the one that Enter takes */
+  /**
+   * The option that Enter accepts.
+   * @type {Option | undefined}
+   */
   active;
-  #moved = false; // the user has chosen active
+  #moved = false; // whether the user selected the active option with the arrow keys
   #input;
   #take;
 
@@ -39,12 +43,13 @@ export class OptionList {
       'aria-controls',
       this.#box.id,
     );
-    this.#box.onmousedown = (event) => event.preventDefault(); // the field keeps the focus, and a phone its keyboard
+    // Keep the focus in the field, so that a phone's keyboard stays open.
+    this.#box.onmousedown = (event) => event.preventDefault();
     this.close();
   }
 
   /**
-   * show makes usual the active option, unless the user has moved to one.
+   * show displays options and makes usual the active one, unless the user has selected another.
    * @param {string} name
    * @param {Option[]} options
    * @param {Option} [usual]
@@ -70,12 +75,15 @@ export class OptionList {
     this.show('Suggestions', []);
   }
 
-  // typed forgets where the user has moved.
+  // typed resets the user's arrow-key selection after the text has changed.
   typed() {
     this.#moved = false;
   }
 
-  /** move follows Up and Down, and says whether the key was one of them. @param {KeyboardEvent} event */
+  /**
+   * move handles the Up and Down keys, and reports whether it consumed the key.
+   * @param {KeyboardEvent} event
+   */
   move({ key }) {
     const step = this.options.length > 0 && { ArrowUp: -1, ArrowDown: 1 }[key];
     if (!step) return false;
@@ -88,7 +96,10 @@ export class OptionList {
     return true;
   }
 
-  /** click also follows the option's link. @param {Option} option */
+  /**
+   * click simulates a click on an option, which also follows its link.
+   * @param {Option} option
+   */
   click(option) {
     /** @type {HTMLElement} */ (this.#box.children[this.options.indexOf(option)]).click();
   }
@@ -128,15 +139,17 @@ export class OptionList {
 }
 
 /**
- * complete puts a word and a space in the place of what stands between start and the caret.
- * @param {HTMLInputElement | HTMLTextAreaElement} input @param {number} start @param {string} word
+ * complete replaces the text between start and the caret with a word and a space.
+ * @param {HTMLInputElement | HTMLTextAreaElement} input
+ * @param {number} start
+ * @param {string} word
  */
 export function complete(input, start, word, isComposing = false) {
   const caret = input.selectionEnd ?? start;
   const end = input.value[caret] === ' ' ? caret + 1 : caret;
   input.focus();
   input.setSelectionRange(start, end);
-  if (!isComposing && document.execCommand('insertText', false, `${word} `)) return; // only this way can it be undone
-  input.setRangeText(`${word} `, start, end, 'end'); // it also ends an input method's composition
+  if (!isComposing && document.execCommand('insertText', false, `${word} `)) return; // only execCommand supports undo
+  input.setRangeText(`${word} `, start, end, 'end'); // also ends an IME composition
   input.dispatchEvent(new Event('input', { bubbles: true }));
 }

@@ -1,5 +1,5 @@
-// The people, groups and rooms that fit what is typed.
-// What the page knows comes at once, also without a connection; a server adds the rest.
+// Finds the users, group DMs and rooms that match typed text. Cached results are returned immediately, even offline,
+// and the server's results are added when they arrive.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Option } from './list.js' */
@@ -16,27 +16,36 @@ import { allUserGroups } from '../../chat/usergroups.js';
 import { countOf } from '../../chat/waiting.js';
 
 /**
+ * An autocomplete option with its ranking keys. near marks a member of the current conversation, or one of the user's
+ * own conversations.
  * @typedef {Option & {href: string, fit: number, near: boolean, lastIndex: number}} Name
- *   near: a member, or a conversation of the user's
  */
 /** @template T @typedef {{items: T[], more: boolean}} Page */
 
 export const EXACT = 0;
 const BEGINNING = 1;
-const PART = 2; // the beginning of a later part, as in dev-ops
+const PART = 2; // matches the start of a later word, such as ops in dev-ops
 const INSIDE = 3;
 const NONE = 4;
 
-const PAGE = 500; // names that are asked for at once. If there are more, the server is also asked for each beginning
-const NAMED_MEMBERS = 4; // of a user group, in its row
-const WAIT_MS = 2000; // so long a key waits for the server
+// The number of names per query. If there are more, the server is also queried for each typed prefix.
+const PAGE = 500;
+const NAMED_MEMBERS = 4; // members listed in a user group's row
+const WAIT_MS = 2000; // how long a key press waits for the server's results
 
 const BROADCASTS = { here: 'members who are online', channel: 'all members', everyone: 'all members' };
 
-/** @type {Map<string, Page<unknown>>} the last answers that depend on no typed text */
+/**
+ * The latest responses to queries that don't depend on the typed text.
+ * @type {Map<string, Page<unknown>>}
+ */
 const known = new Map();
 
-/** fitOf says how well the best of somebody's names fits. @param {string} typed @param {string[]} names */
+/**
+ * fitOf returns how well the best of several names matches the typed text, from EXACT to NONE.
+ * @param {string} typed
+ * @param {string[]} names
+ */
 function fitOf(typed, ...names) {
   const part = fold(typed);
   return Math.min(
@@ -48,7 +57,7 @@ function fitOf(typed, ...names) {
   );
 }
 
-/** @param {string} name of an account */
+/** @param {string} name an account name */
 const calledOf = (name) => personOf(name)?.displayName || name;
 
 /** @param {Name} a @param {Name} b */
@@ -79,7 +88,11 @@ const roomOption = (c, fit) => ({
   lastIndex: c.lastIndex,
 });
 
-/** broadcasts stand behind the members whose names fit as well. @param {string} typed @param {Conversation} c */
+/**
+ * broadcasts returns the options @here, @channel and @everyone. They rank after members who match equally well.
+ * @param {string} typed
+ * @param {Conversation} c
+ */
 const broadcasts = (typed, c) =>
   Object.entries(supports('broadcasts') && (isRoom(c) || c.group) ? BROADCASTS : {})
     .map(([name, note], i) => ({
@@ -103,7 +116,10 @@ function whoIsMeant(members) {
   return members.length > 0 ? `${size}: ${labels.join(', ')}` : size;
 }
 
-/** userGroupOptions stand behind those members too. @param {string} typed */
+/**
+ * userGroupOptions returns the options for user groups. They rank after members who match equally well.
+ * @param {string} typed
+ */
 const userGroupOptions = (typed) =>
   allUserGroups().map(({ name, description, members }) => ({
     text: `@${name.toLowerCase()}`,
@@ -117,9 +133,12 @@ const userGroupOptions = (typed) =>
     lastIndex: -1.5,
   }));
 
-// A Directory lives while a list is open, and asks each question once.
+// A Directory supplies the options for one open list, and sends each query at most once.
 export class Directory {
-  /** @type {Map<string, Page<unknown>>} the answers for beginnings */
+  /**
+   * The responses to queries for a typed prefix.
+   * @type {Map<string, Page<unknown>>}
+   */
   #answers = new Map();
   /** @type {Set<string>} */
   #asked = new Set();
@@ -127,7 +146,7 @@ export class Directory {
   #pending = new Set();
   #changed;
 
-  /** @param {() => unknown} changed is called when there is more to show */
+  /** @param {() => unknown} changed called when more results have arrived */
   constructor(changed) {
     this.#changed = changed;
   }
@@ -142,15 +161,16 @@ export class Directory {
   }
 
   /**
-   * people has the members of c first. Without c, those come first with whom the user has a conversation.
-   * @param {string} typed @param {Conversation} [c]
+   * people returns the matching users, with the members of c first. Without c, the user's DM partners come first.
+   * @param {string} typed
+   * @param {Conversation} [c]
    */
   people(typed, c) {
     const accounts = this.#list('people', typed, async (prefix) => {
       const { page } = await askNow({ list: { prefix, limit: PAGE } });
       return { items: page.names, more: page.more };
     });
-    // no event tells of new ones
+    // Refresh the directory, because no event announces new accounts or display names.
     this.#ask(this.#answers, 'display names', () => updateDirectory(askNow).then(() => ({ items: [], more: false })));
     const partners = new Map(
       joined()
@@ -163,7 +183,7 @@ export class Directory {
       ...[...names].map((name) => {
         const [partner, isMe, label] = [partners.get(name), name === state.me.name, calledOf(name)];
         const isAbsent = members && !members.has(name);
-        // in a text only an account's name is whole
+        // In a message, only an account name counts as an exact match.
         const fit = Math.min(fitOf(typed, name), Math.max(fitOf(typed, label), c ? BEGINNING : EXACT));
         return {
           text: `@${name}`,
@@ -183,7 +203,10 @@ export class Directory {
     ]);
   }
 
-  /** groups gives those of the user's in which each typed word fits somebody. @param {string} typed */
+  /**
+   * groups returns the user's group DMs in which every typed word matches a member.
+   * @param {string} typed
+   */
   groups(typed) {
     return best(
       joined()
@@ -204,7 +227,10 @@ export class Directory {
     );
   }
 
-  /** rooms has the user's own first. @param {string} typed without # */
+  /**
+   * rooms returns the matching rooms, with joined rooms first.
+   * @param {string} typed the typed name, without #
+   */
   rooms(typed) {
     const listed = this.#list('rooms', typed, async (prefix) => {
       const before =
@@ -213,7 +239,7 @@ export class Directory {
       const { listing } = await askNow({ listRooms: { after: before, limit: prefix ? 20 : PAGE } });
       return { items: listing.conversations, more: listing.more };
     });
-    // the user may have left since
+    // Take membership from joined and not from the cached response, because the user may have left since.
     const others = listed.filter((c) => !c.private).map((c) => ({ ...c, member: false }));
     const byID = new Map([...others, ...joined().filter(isRoom)].map((c) => [c.id, c]));
     const rooms = best(
@@ -228,7 +254,8 @@ export class Directory {
   }
 
   /**
-   * formerly gives the room that an old name leads to. No list has these names, so it must be whole.
+   * formerly returns the room that a former name redirects to. Former names can't be listed, so the name must be
+   * complete.
    * @param {string} typed
    */
   #formerly(typed) {
@@ -261,7 +288,7 @@ export class Directory {
   }
 
   /**
-   * ask gives the answer that is at hand.
+   * ask returns the cached response for key, and starts fetching it if this Directory hasn't yet.
    * @template T
    * @param {typeof known} answers
    * @param {string} key
@@ -270,7 +297,7 @@ export class Directory {
   #ask(answers, key, fetch) {
     if (!this.#asked.has(key) && !outage()) {
       this.#asked.add(key);
-      // a list makes do with what it has
+      // Errors are ignored, and the list shows the results that it has.
       /** @type {Promise<unknown>} */
       const asking = fetch()
         .then(

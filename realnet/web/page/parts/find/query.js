@@ -1,4 +1,4 @@
-// From what is typed into the search to a query that the server in use understands.
+// Converts search input into a query that the connected server supports.
 
 import { utf8 } from '../../lib/bytes.js';
 import { supports } from '../../lib/capabilities.js';
@@ -9,7 +9,8 @@ import { everybody, personOf } from '../../chat/people.js';
 import { listed } from '../../chat/text.js';
 import { directoryOf, typedNames, withAccount } from '../../chat/typed_names.js';
 
-// These spare most searches a request. realnet/internal/words has the rules.
+// These patterns detect filters, so that most searches need no request to parse them. realnet/internal/words has the
+// exact rules.
 const BASIC_FILTER = /(from|in|before|after)[:：]/i;
 const NEWER_FILTER = /(^|\s)[-−－]?(on|during|has|is|hasmy|to|with|creator|type)[:：]/i;
 
@@ -22,7 +23,11 @@ const olderServer = () =>
 /** @param {Sent.Search} query */
 const excludes = ({ words = '' }) => /(^|\s)[-−－][^\s>-]/.test(words.replace(/"[^"]*"/g, '""'));
 
-/** displayNamesIn leaves out what may be the name of a deleted account. @param {string} text */
+/**
+ * displayNamesIn returns the typed display names in a text. It skips anything shaped like an account name, which may be
+ * a deleted account's.
+ * @param {string} text
+ */
 const displayNamesIn = (text) => typedNames(text, everybody()).filter(({ typed }) => !/^@[\w.-]+$/.test(typed));
 
 /** withAccounts turns from:Nora Quist and @Nora Quist into from:@nq and @nq. @param {string} text */
@@ -34,7 +39,10 @@ function withAccounts(text) {
   return displayNamesIn(signed).reduceRight(withAccount, signed);
 }
 
-/** aliasesOf lets a display name find the mentions that show it. Their text has the account's name. */
+/**
+ * aliasesOf returns account name aliases for the display names in a query. A mention is displayed with the display name
+ * but stored with the account name, so a search wouldn't otherwise find it.
+ */
 function aliasesOf(words = '') {
   const called = directoryOf(everybody());
   return words
@@ -54,7 +62,7 @@ export async function readQuery(typed) {
   const isNew = NEWER_FILTER.test(words);
   if (!isNew && !BASIC_FILTER.test(words)) return { words };
   if (isNew ? !supports('moreSearchFilters') : !supports('searchFilters')) throw olderServer();
-  // The server's days are in UTC, and become the browser's here.
+  // The server resolves dates in UTC, so shift now into local time and convert the results back.
   const now = Date.now() - new Date().getTimezoneOffset() * 60000;
   const answer = await request('POST', '/api/filters', { words, now, forgiving: true });
   const { search } = answer;
@@ -64,7 +72,10 @@ export async function readQuery(typed) {
   return { ...search, since: local(search.since), until: local(search.until) };
 }
 
-/** accountCalled gives any name back that is no display name, nor a word of one. */
+/**
+ * accountCalled returns the account name for a display name or one word of it, and any other name unchanged. It throws
+ * if the name is ambiguous.
+ */
 function accountCalled(name = '') {
   const fits = personOf(name) || name[0] === '#' ? [] : directoryOf(everybody())(name);
   if (fits.length > 1)
@@ -75,7 +86,10 @@ function accountCalled(name = '') {
 const isDeletedPartner = (name = '') =>
   joined().some((c) => c.name.toLowerCase() === `${name.toLowerCase()} (deleted)`);
 
-/** checkServer refuses where the server would ignore a part of the query. @param {Sent.Search} query */
+/**
+ * checkServer throws if the connected server would silently ignore part of the query.
+ * @param {Sent.Search} query
+ */
 function checkServer(query) {
   if (!supports('searchFilters') && (query.from || query.since || query.until)) throw olderServer();
   if (!supports('moreSearchFilters') && (query.with || query.without || excludes(query))) throw olderServer();
@@ -83,7 +97,8 @@ function checkServer(query) {
 }
 
 /**
- * askFor tries a name as it was typed first, because the directory lacks deleted accounts and webhooks.
+ * askFor runs a search. It tries names as typed before resolving them as display names, because the directory doesn't
+ * contain deleted accounts or webhooks.
  * @param {Sent.Search} query
  */
 export async function askFor(query) {
@@ -105,11 +120,15 @@ export async function askFor(query) {
     if (JSON.stringify(again) === JSON.stringify(search)) throw error;
     return askNow({ search: again });
   });
-  checkServer(query); // another one may have answered
+  checkServer(query); // a different server may have responded after a failover
   return reply;
 }
 
-/** adviceOn says why a search may have missed something. @param {Sent.Search} query @param {number} hits */
+/**
+ * adviceOn returns a hint on why a search may have missed results.
+ * @param {Sent.Search} query
+ * @param {number} hits
+ */
 export function adviceOn(query, hits) {
   if (!supports('forgivingSearch'))
     return ' This server runs an older version of Parley that only matches whole words.';

@@ -1,4 +1,4 @@
-// Searching, and the hits.
+// Runs message searches and renders their results.
 
 /** @import { Values } from '../../lib/dom.js' */
 import { directed } from '../../lib/direction.js';
@@ -20,24 +20,33 @@ import { awaitEmoji, inStyle, shownSpans } from '../../chat/text.js';
 import { adviceOn, askFor, readQuery } from './query.js';
 
 const SNIPPET = 240; // characters
-const MATCHES_MS = 1500; // so long hits wait for their highlights
+const MATCHES_MS = 1500; // how long results wait for their highlight ranges
 
-// The results stay while the dialog is closed, so that the user can go through them one by one, also
-// without a connection.
+// The result elements persist while the dialog is closed, so that the user can visit the results one by one, even
+// offline.
 const status = el('p.hint', { role: 'status' });
 const hits = el('ul.rows.hits', { onkeydown: moveFocus });
 const more = el('div.buttons');
 const onlyHere = el('div.only-here');
 const results = el('div.parts.results', status, hits, more);
-/** @type {Sent.Search} the last one that was asked for; answers to others are dropped */
+/**
+ * The most recent query. Responses to earlier ones are discarded.
+ * @type {Sent.Search}
+ */
 let newest = {};
-/** @type {HTMLElement | null} the hit that the user has followed */
+/**
+ * The result that the user last opened.
+ * @type {HTMLElement | null}
+ */
 let followed = null;
-let typed = ''; // what newest was made of
-let place = ''; // the conversation to which the checkbox has narrowed it
-/** @type {WeakMap<Element, Received.Message>} by its row in hits */
+let typed = ''; // the input that newest was parsed from
+let place = ''; // the conversation that the checkbox restricts the search to
+/**
+ * Maps each row in hits to its message.
+ * @type {WeakMap<Element, Received.Message>}
+ */
 const messages = new WeakMap();
-// how many the page has heard of. Hits that have waited for their highlights meanwhile are asked for again
+// The number of erasures seen. If it changes while results are waiting for their highlights, they are fetched again.
 let erasures = 0;
 
 export const lastWords = () => typed;
@@ -50,7 +59,7 @@ function offerOnlyHere() {
   fill(onlyHere, here && checkbox(`Only in ${where}`, 'in', { value: here, checked: place === here }));
 }
 
-// searchParts gives what the dialog shows of the search.
+// searchParts returns the search elements to show in the dialog.
 export function searchParts() {
   if (place && place !== openName()) clearResults();
   setTimeout(() => {
@@ -61,10 +70,10 @@ export function searchParts() {
   return { onlyHere, results };
 }
 
-// A ticked box stays, because it says where the hits are from.
+// Update the checkbox for the new conversation, unless it is ticked and so describes the current results.
 on('opened', () => onlyHere.querySelector(':checked') || offerOnlyHere());
 
-/** @param {Values} values of the dialog's form */
+/** @param {Values} values the values of the dialog's form */
 export async function search({ words, in: here = '' }) {
   if (!state.online) await awaitFailover();
   clearResults();
@@ -76,7 +85,8 @@ export async function search({ words, in: here = '' }) {
   if (box instanceof HTMLInputElement && !place) box.checked = false;
   const name = query.in || here;
   await load({ ...query, in: name }).catch((error) => {
-    // The servers know the conversation with a deleted account only by its id, which they read behind a room's name.
+    // Servers can identify a DM with a deleted account only by its ID, which they accept after a room name, as in
+    // #direct:ID.
     const bare = name.replace(/^@/, '').toLowerCase();
     const meant = query.in
       ? joined().findLast((c) => c.name.toLowerCase().replace(' (deleted)', '') === bare)
@@ -127,7 +137,10 @@ async function load(query) {
   if (hadFocus) (hits.children[known]?.querySelector('a') ?? more.querySelector('button'))?.focus();
 }
 
-/** moveFocus lets Up and Down go through the field and the hits. @param {KeyboardEvent} event */
+/**
+ * moveFocus lets the Up and Down keys move between the search field and the results.
+ * @param {KeyboardEvent} event
+ */
 export function moveFocus(event) {
   const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
   if (!step || event.isComposing || event.altKey || event.shiftKey || event.ctrlKey || event.metaKey) return;
@@ -159,8 +172,9 @@ function showEdited(m) {
 }
 
 /**
- * recheckHits is for edits of which no event has told: the page was offline, or the user has not joined the room.
- * @param {{id: number}[]} except these conversations
+ * recheckHits refetches the results to catch edits for which no event arrived, because the app was offline or the user
+ * hasn't joined the room.
+ * @param {{id: number}[]} except the conversations to skip
  */
 async function recheckHits(except = []) {
   for (const row of [...hits.children]) {
@@ -171,7 +185,7 @@ async function recheckHits(except = []) {
   }
 }
 
-// The results show no text that was changed or taken back, or that the account may not see any more.
+// Keep the results free of text that was edited or deleted, or that the account may no longer see.
 on('push', (push) => {
   const m = push.event.kind === 'EVENT_KIND_EDIT' && pushedMessage(push);
   if (m) showEdited(m);
@@ -194,8 +208,8 @@ on('erased', (isErased) => {
 });
 
 /**
- * findMatches asks the server where the words stand in each text, because only it has the rules.
- * Hits are shown without, too.
+ * findMatches asks the server for the ranges to highlight in each text, because only the server has the matching rules.
+ * On failure it returns none, and the results are shown without highlights.
  * @param {string} words
  * @param {string[]} texts
  * @returns {Promise<[number, number][][]>}
@@ -213,14 +227,17 @@ async function findMatches(words, texts) {
   }
 }
 
-/** textOfHit marks what the servers wrote, so that it is shown without ids. @param {Received.Hit} hit */
+/**
+ * textOfHit returns a result's message. It marks one that the servers wrote, so that textOf displays it without IDs.
+ * @param {Received.Hit} hit
+ */
 function textOfHit({ in: where, message }) {
   if (!message) return { body: '' };
   return !message.author && where === state.me.name ? { ...message, name: REMINDER_AUTHOR } : message;
 }
 
 /**
- * asShown is a message without its marks, in which the matches are sought.
+ * asShown returns a message's text as displayed, without markup. Highlight ranges refer to this text.
  * @param {import('../../chat/attachments.js').Text} m
  */
 function asShown(m) {
@@ -247,7 +264,7 @@ function renderHit(hit, shown, matches) {
 }
 
 /**
- * renderFound shows a part of the text, and the names of the files.
+ * renderFound renders a highlighted snippet of a message and the names of its attachments.
  * @param {ReturnType<typeof asShown>} shown
  * @param {[number, number][]} matches
  */
@@ -257,7 +274,7 @@ function renderFound({ spans, text, names }, matches) {
   const first = matches.find(([start]) => start < text.length)?.[0] ?? 0;
   const from = betweenCharacters(text.length > SNIPPET ? Math.max(0, first - SNIPPET / 4) : 0);
   const to = Math.min(betweenCharacters(from + SNIPPET), text.length);
-  let line = text ? text.length + 1 : 0; // where the next file's line begins in the body
+  let line = text ? text.length + 1 : 0; // the offset of the next attachment's line in the body
   const clips = names.map((name) => {
     const at = line + '[file: '.length;
     line += withFiles('', [name]).length + 1;
@@ -280,9 +297,9 @@ function renderFound({ spans, text, names }, matches) {
 }
 
 /**
- * marked highlights the matches within a part of a body.
+ * marked highlights the matches within part of a message body.
  * @param {string} part
- * @param {number} at where it begins
+ * @param {number} at the part's offset in the body
  * @param {[number, number][]} matches
  */
 function marked(part, at, matches) {

@@ -1,6 +1,5 @@
-// The field of the search dialog.
-// It jumps to a room, a person or a group, completes from: and in:, and leaves all else to the search.
-// A search moves the field and its results into the panel.
+// The quick switcher in the search dialog. It jumps to a room, user or group DM, autocompletes from: and in:, and
+// treats any other input as a search. A search moves the field and its results into the side panel.
 
 /** @import { Option } from './list.js' */
 import { clearErrors, el, textFields } from '../../lib/dom.js';
@@ -14,9 +13,10 @@ const JUMP = /^\s*([@#＠＃]?)([^:"*]*?)\s*$/;
 const FILTER = /(?<=(?:^|\s)[-−－]?)(from|in)[:：]([@#＠＃]?)([^\s"]*)$/i;
 
 /**
- * startSwitcher takes over a form that chat/on_demand.js has opened, and gives what stands below it.
+ * startSwitcher takes over the form that chat/on_demand.js has opened, and returns the results element to show below
+ * it.
  * @param {HTMLFormElement} form
- * @param {{edited: boolean, entered: boolean}} meanwhile what the user has done while this file was loaded
+ * @param {{edited: boolean, entered: boolean}} meanwhile what the user did while this file was loading
  */
 export function startSwitcher(form, meanwhile) {
   const [input] = textFields(form);
@@ -24,8 +24,9 @@ export function startSwitcher(form, meanwhile) {
   const list = new OptionList(input, take);
   const directory = new Directory(() => isOffering && offer());
   const { onlyHere, results } = searchParts();
-  let isOffering = meanwhile.edited || !input.value; // else the dialog shows the last search
-  let hasResults = false; // then a bare word and Enter search again, and only a # or an @ jumps
+  let isOffering = meanwhile.edited || !input.value; // false while the dialog shows the last search's results
+  // Once there are results, Enter on a plain word searches again, and only a # or @ prefix jumps.
+  let hasResults = false;
 
   /** @param {string} sign @param {string} part */
   const names = (sign, part, withGroups = true) =>
@@ -77,7 +78,7 @@ export function startSwitcher(form, meanwhile) {
   function leaveForJump() {
     input.value = lastWords();
     remember('search', input.value);
-    setTimeout(showResults); // the browser has yet to follow the option's link
+    setTimeout(showResults); // deferred until the browser has followed the option's link
   }
 
   function moveToPanel() {
@@ -85,7 +86,8 @@ export function startSwitcher(form, meanwhile) {
     showPanel('Search', form.parentElement ?? form);
   }
 
-  // enter does not depend on how fast the user types: a server may know a name that fits better.
+  // enter handles the Enter key. It first waits for the server, which may know a better match, so that the result
+  // doesn't depend on typing speed.
   async function enter() {
     const { value } = input;
     const part = isOffering && value.match(JUMP)?.[2];

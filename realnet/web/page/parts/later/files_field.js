@@ -1,4 +1,4 @@
-// The files of a scheduled message, in the form that changes it.
+// The attachments field in the form for editing a scheduled message.
 
 /** @import { Item } from './items.js' */
 import { button, checkbox, el, fill, theDialog } from '../../lib/dom.js';
@@ -9,7 +9,10 @@ export class FilesField {
   #rows = el('div');
   #status = el('small', { role: 'status' });
   #input = el('input', { type: 'file', multiple: true, hidden: true, ariaLabel: 'Files' });
-  /** @type {[Received.File, HTMLElement][]} those that the message has, with their rows */
+  /**
+   * The message's existing attachments, with their rows.
+   * @type {[Received.File, HTMLElement][]}
+   */
   #stored;
   /** @type {[File, HTMLElement][]} */
   #chosen = [];
@@ -35,7 +38,7 @@ export class FilesField {
   names = () => [...ticked(this.#stored), ...ticked(this.#chosen)].map((file) => file.name);
 
   /**
-   * save uploads the new files, and gives all to a command. Closing the dialog ends the upload.
+   * save uploads the new files and then calls run with all attachments. Closing the dialog cancels the upload.
    * @param {(files: Received.File[]) => Promise<unknown>} run
    */
   async save(run) {

@@ -1,4 +1,4 @@
-// The dialogs that make and change what is scheduled.
+// The dialogs for creating and editing scheduled messages and reminders.
 
 /** @import { Child } from '../../lib/dom.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
@@ -21,18 +21,21 @@ import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, run
 import { SentMeanwhile } from './sent_meanwhile.js';
 import { TimeField, dueText, presetsOf, whenOf } from './time_field.js';
 
-const MAX_REMINDER = 4000; // maxReminder in core/chat
-const [TEXT_PART, TIME_PART] = [1, 2]; // chat.ScheduledParts
+const MAX_REMINDER = 4000; // matches maxReminder in core/chat
+const [TEXT_PART, TIME_PART] = [1, 2]; // bits of chat.ScheduledParts
 
 const SEND_TIMES = ['In 1 hour', 'Tomorrow', 'Next Monday'];
 const REMINDER_TIMES = ['In 20 minutes', 'In 1 hour', 'In 3 hours', 'Tomorrow', 'Next Monday'];
 
-// ending gives what ends the next dialog. In a narrow window that takes the place of the list, and so returns to it.
+// ending returns the function that closes the next dialog. In a narrow window that dialog replaces the Later list, so
+// closing it reopens the list.
 export const ending = () => (document.querySelector('dialog[open] .later-panel') ? showLater : closeDialog);
 
 /**
- * askTime is a menu of usual times, with a field for any other.
- * @param {string} title @param {string[]} presets @param {string} label of the field's button
+ * askTime shows a dialog with preset times and a field for a custom time.
+ * @param {string} title
+ * @param {string[]} presets
+ * @param {string} label the label of the custom time's submit button
  * @param {(when: When) => unknown} choose
  * @param {{above?: Child, below?: Child, mayRepeat?: boolean, initial?: When}} more
  */
@@ -59,7 +62,8 @@ export const askSendTime = (choose, above) =>
   askTime('Send later', SEND_TIMES, 'Schedule', ({ due }) => choose(due), { above });
 
 /**
- * scheduleAgain is for a text of the outbox that the cluster has not scheduled. Its time may have passed.
+ * scheduleAgain retries an outbox message that the cluster failed to schedule. It asks for a time again, because the
+ * original one may have passed.
  * @param {Line} failed
  */
 export function scheduleAgain({ id, command }) {
@@ -89,9 +93,11 @@ export function scheduleAgain({ id, command }) {
 }
 
 /**
- * postReminder puts a reminder into the outbox. Until the cluster has accepted it, it stands in its conversation.
- * @param {When} when @param {Sent.Schedule} fields @param {Conversation} [room] without one, it is for the user
- * @param {{index: number}} [m] the message that it is about
+ * postReminder queues a reminder in the outbox. It appears as pending in its conversation until the cluster accepts it.
+ * @param {When} when
+ * @param {Sent.Schedule} fields
+ * @param {Conversation} [room] the conversation to remind, or undefined for the user's own reminder
+ * @param {{index: number}} [m] the message that the reminder is about
  */
 export async function postReminder({ due, repeat }, fields, room, m) {
   /** @type {Sent.Schedule} */
@@ -133,8 +139,11 @@ export const putOff = (item) =>
   });
 
 /**
- * agree asks before an operation that cannot be undone.
- * @param {Item} item @param {'CANCEL' | 'SEND_NOW'} op @param {string} label @param {string} consequence
+ * agree asks for confirmation before deleting a scheduled item or sending it immediately.
+ * @param {Item} item
+ * @param {'CANCEL' | 'SEND_NOW'} op
+ * @param {string} label
+ * @param {string} consequence
  */
 export function agree(item, op, label, consequence) {
   const end = ending();
@@ -157,7 +166,10 @@ export function agree(item, op, label, consequence) {
 export const textField = (label, value, required) =>
   el('label.field', label, el('textarea.reminder-text', { name: 'text', rows: 3, dir: 'auto', value, required }));
 
-/** @param {string} body @param {boolean} isOwn it is that of a reminder for oneself */
+/**
+ * @param {string} body
+ * @param {boolean} isOwn whether body is the text of a reminder for the user, which has a lower limit
+ */
 export function checkSize(body, isOwn) {
   const most = Math.min(state.hello.policy.maxBody, isOwn ? MAX_REMINDER : Infinity);
   const { length } = utf8(body);
@@ -166,8 +178,12 @@ export function checkSize(body, isOwn) {
 }
 
 /**
- * asOthersRead asks what a composer asks about a text, and then shows the form again. It gives null if the user cancels.
- * @param {string} typed @param {Conversation | undefined} c @param {() => void} showAgain @param {string} [earlier]
+ * asOthersRead runs the composer's mention checks on a text and then shows the form again. It returns the text with
+ * account names, or null if the user cancels.
+ * @param {string} typed
+ * @param {Conversation | undefined} c
+ * @param {() => void} showAgain
+ * @param {string} [earlier]
  */
 export async function asOthersRead(typed, c, showAgain, earlier) {
   const isShown = thisDialog();
@@ -179,8 +195,10 @@ export async function asOthersRead(typed, c, showAgain, earlier) {
 }
 
 /**
- * change sends only the part that was changed, because another device may have changed the other.
- * @param {Item} item @param {Conversation} [c]
+ * change shows the form for editing a scheduled item. It sends only the changed part, text or time, because another
+ * device may have changed the other.
+ * @param {Item} item
+ * @param {Conversation} [c]
  */
 export function change(item, c) {
   const end = ending();
@@ -239,7 +257,7 @@ export function change(item, c) {
   node.querySelector('textarea')?.focus();
 }
 
-/** statusEndField is for the form of one's profile. */
+/** statusEndField returns the status expiry field for the profile form. */
 export async function statusEndField() {
   await readItems(askNow);
   const time = new TimeField('Clear status after', {
@@ -250,7 +268,10 @@ export async function statusEndField() {
   return {
     element: time.element,
     isChanged: time.isChanged,
-    /** save says whether it has set the status, which it does only with an end. @param {string} status */
+    /**
+     * save sets the status if it has an expiry time, and reports whether it did.
+     * @param {string} status
+     */
     async save(status) {
       const due = status && time.value().due;
       if (due) await runNow({ schedule: { kind: 'SCHEDULED_KIND_STATUS_END', due, body: status } });
@@ -259,6 +280,9 @@ export async function statusEndField() {
   };
 }
 
-/** resume releases a held item at the time for which it was scheduled. @param {Item} item */
+/**
+ * resume releases a held item, to be sent at its originally scheduled time.
+ * @param {Item} item
+ */
 export const resume = ({ id, lastDue, repeat }) =>
   runOn([id], { changeScheduled: { id, parts: TIME_PART, due: lastDue, repeat: repeat ?? undefined } });

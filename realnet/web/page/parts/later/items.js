@@ -1,5 +1,5 @@
-// The account's scheduled messages, reminders and end of its status, as the cluster has last listed them.
-// Only the tab's memory has them. The cluster says when they change, and the page then asks again.
+// Caches the account's scheduled items: messages, reminders and the status expiry. They are kept only in memory, and
+// are refetched when the cluster signals a change.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -14,22 +14,34 @@ import { dueText, whenOf, whenText } from './time_field.js';
 /** @typedef {Received.Scheduled} Item */
 
 const PAGE = 500;
-const PAUSE_MS = 300; // between two readings, however many items are sent at once
+const PAUSE_MS = 300; // the pause between refetches, which coalesces a burst of changes
 
-/** @type {Item[] | null} null: no server has answered yet */
+/**
+ * The cached items, or null until a server has responded.
+ * @type {Item[] | null}
+ */
 let items = null;
-let itemsIndex = 0; // the position in the log at which the reading of items began
+let itemsIndex = 0; // the log index at which the fetch of items began
 /** @type {(() => unknown)[]} */
 const listeners = [];
-/** @type {'idle' | 'reading' | 'outdated'} outdated: something has changed during the reading */
+/**
+ * The state of refreshItems. "outdated" means that something changed during the fetch.
+ * @type {'idle' | 'reading' | 'outdated'}
+ */
 let phase = 'idle';
-/** @type {Set<string> | null} the receipts of the outbox at its last change */
+/**
+ * The IDs of the outbox's receipts as of its last change.
+ * @type {Set<string> | null}
+ */
 let knownReceipts = null;
 
-/** onItems adds a listener for a new list. @param {() => unknown} listener */
+/**
+ * onItems registers a listener that is called after each fetch of the list.
+ * @param {() => unknown} listener
+ */
 export const onItems = (listener) => listeners.push(listener);
 
-/** allItems are in the order of their times. Those without one come first. */
+/** allItems returns the items sorted by due time, with those that have none first. */
 export const allItems = () => items ?? [];
 
 /** @param {Item} item */
@@ -44,10 +56,18 @@ export const isOwnReminder = (item) => item.kind === 'SCHEDULED_KIND_REMINDER' &
 /** @param {Item} item */
 export const hasReminded = (item) => item.state === 'SCHEDULED_STATE_REMINDED';
 
-/** isStuck says that an item was not sent at its time, and waits for its writer. @param {Item} item */
+/**
+ * isStuck reports whether an item failed or was held, and is waiting for its author to act.
+ * @param {Item} item
+ */
 export const isStuck = (item) => item.state === 'SCHEDULED_STATE_FAILED' || item.state === 'SCHEDULED_STATE_HELD';
 
-/** isFor says whether an item goes to c. A group has no id before its first message. @param {Item} item @param {Conversation} c */
+/**
+ * isFor reports whether an item is addressed to c. A group DM has no ID before its first message, so it is then matched
+ * by its members.
+ * @param {Item} item
+ * @param {Conversation} c
+ */
 export function isFor({ to, toUid }, c) {
   const target = { name: to };
   if (!to || isRoom(target) !== isRoom(c) || isGroup(target) !== isGroup(c)) return false;
@@ -55,7 +75,10 @@ export function isFor({ to, toUid }, c) {
   return toUid ? toUid === c.id : !c.archived && othersIn(target).sort().join() === othersIn(c).sort().join();
 }
 
-/** readItems reads the whole list. @param {typeof ask} query */
+/**
+ * readItems fetches the whole list.
+ * @param {typeof ask} query
+ */
 export async function readItems(query) {
   /** @type {Item[]} */
   const all = [];
@@ -67,7 +90,8 @@ export async function readItems(query) {
     ({ more } = reply.scheduled);
   }
   if (index < itemsIndex) return;
-  // No event tells of a new status. If this fails, the next refresh of people shows it.
+  // Refresh the user's profile when the status expiry changes, because no event announces a new status. If this fails,
+  // the next directory refresh shows it.
   if (allItems().find(isStatusEnd)?.id !== all.find(isStatusEnd)?.id) askAbout([state.me.name]).catch(() => {});
   items = all.sort((a, b) => a.due - b.due);
   itemsIndex = index;
@@ -76,8 +100,9 @@ export async function readItems(query) {
 
 export const hasItems = () => items !== null;
 
-// dropReceipts forgets the texts that wait no more: nothing would tell the browser if their messages were erased.
-// A receipt that was lost in a restore or a rollback stays, because the outbox offers its text again.
+// dropReceipts deletes the outbox receipts of items that are no longer scheduled, because the browser would never learn
+// if their messages were erased. A receipt that was lost in a restore or rollback is kept, because the outbox offers to
+// resend its text.
 async function dropReceipts() {
   for (const { id, command, epoch, index, check } of (await readBox()).receipts) {
     if (!command?.schedule || index > itemsIndex) continue;
@@ -96,7 +121,7 @@ export async function refreshItems() {
   if (isReading) return;
   while (phase === 'outdated') {
     phase = 'reading';
-    // If this fails, the next change or connection asks again.
+    // If this fails, the next change or connection retries.
     await readItems(ask)
       .then(dropReceipts)
       .catch(() => {});
@@ -106,9 +131,10 @@ export async function refreshItems() {
 }
 
 /**
- * runOn is for a command that names an item, and perhaps files.
- * Their ids are positions in the log, which a restore may give to others.
- * @param {number[]} ids @param {Command} command
+ * runOn runs a command that refers to an item and possibly to attachments. Their IDs are log indexes, which a restore
+ * may reassign, so the command is guarded with aboutMessage.
+ * @param {number[]} ids
+ * @param {Command} command
  */
 export const runOn = (ids, command) =>
   runNow(command, null, aboutMessage({ index: Math.max(...ids) })).finally(refreshItems);
@@ -117,7 +143,10 @@ export const runOn = (ids, command) =>
 export const manage = (item, op, due) =>
   runOn([item.id], { manageScheduled: { id: item.id, op: `SCHEDULED_OP_${op}`, due } });
 
-/** tellScheduled is for what the cluster has accepted. @param {Sent.Schedule} schedule */
+/**
+ * tellScheduled shows a toast for an item that the cluster has accepted.
+ * @param {Sent.Schedule} schedule
+ */
 function tellScheduled(schedule) {
   const when = whenOf(schedule);
   const reminder = schedule.to?.startsWith('#') ? `The reminder for ${schedule.to} is set` : 'The reminder is set';
@@ -130,7 +159,7 @@ on('outbox', ({ receipts }) => {
   knownReceipts = new Set(receipts.map((r) => r.id));
   if (!schedule) return;
   tellScheduled(schedule);
-  refreshItems(); // it may have been sent before its answer came
+  refreshItems(); // the item may have been sent before its reply arrived
 });
 on('notifyChanged', refreshItems);
 on('upgraded', refreshItems);

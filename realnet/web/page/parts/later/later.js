@@ -1,15 +1,15 @@
-// Sending later, reminders, and the end of a status. This file starts once the page runs.
+// The entry point for scheduled messages, reminders and status expiry. It is loaded after startup.
 //
-//   times.js, time_field.js   reading and showing times
-//   time_words.js             the vocabulary of times
-//   reminder_line.js          finding the time in a typed reminder
-//   items.js                  what the cluster has scheduled for the account
-//   forms.js, files_field.js  the dialogs
-//   new_reminder.js           the form for a reminder, and /remind
-//   sent_meanwhile.js         editing a message that was sent while its form was open
-//   list.js                   the list Later, and the buttons at a reminder
-//   room_reminders.js         the reminders of the rooms that the user manages
-//   send_later.js             what composers get
+//   times.js, time_field.js    parsing and formatting times
+//   time_words.js              the vocabulary of times
+//   reminder_line.js           finding the time in a typed reminder
+//   items.js                   the account's scheduled items
+//   forms.js, files_field.js   the dialogs
+//   new_reminder.js            the reminder form, and /remind
+//   sent_meanwhile.js          editing a message that was sent while its form was open
+//   list.js                    the Later list, and the buttons on a reminder
+//   room_reminders.js          the reminders of the rooms that the user manages
+//   send_later.js              the composer's scheduling controls
 
 import { on, state } from '../../lib/state.js';
 import { panes } from '../../chat/routes.js';

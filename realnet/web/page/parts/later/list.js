@@ -1,4 +1,4 @@
-// The list Later, its count in the sidebar, and the buttons at a reminder that has come.
+// Renders the Later list, its count in the sidebar, and the buttons below a delivered reminder.
 
 /** @import { Child } from '../../lib/dom.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
@@ -37,10 +37,13 @@ import { newReminder } from './new_reminder.js';
 import { maySkip, readRoomReminders, roomReminders, skip } from './room_reminders.js';
 import { dueText, repeatText } from './time_field.js';
 
-const ROWS = 50; // so many are added at a time
+const ROWS = 50; // the rows shown initially, and added by each "Show more"
 const DRAW_MS = 50;
 
-/** @type {Record<string, string | undefined>} where the usual words for a code would not fit a later time */
+/**
+ * Messages for the error codes whose usual wording doesn't suit a past scheduled send.
+ * @type {Record<string, string | undefined>}
+ */
 const CAUSES = {
   E_SUSPENDED: 'Your account was suspended or signed out by your SSO provider at the time.',
   E_NO_SUCH_USER: 'A recipient’s account was deleted.',
@@ -49,7 +52,8 @@ const CAUSES = {
   E_FILE_LOST: 'One of its files is lost.',
 };
 
-// The page fetches a reminder's message as it fetches a linked one, so it shows only what the user may read now.
+// The message that a reminder is about is fetched like a linked message, so it is shown only if the user can still read
+// it.
 const linked = new LinkedMessages(drawSoon);
 const rows = el('ul.later');
 const below = el('div');
@@ -59,11 +63,16 @@ let drawTimer = 0;
 /** @param {Item} item */
 const conversationOf = (item) => joined().find((c) => isFor(item, c));
 
-/** @typedef {{about?: {id: number, name: string} | null, aboutSeq?: number}} Subject what a reminder is about */
+/**
+ * The conversation and message that a reminder is about.
+ * @typedef {{about?: {id: number, name: string} | null, aboutSeq?: number}} Subject
+ */
 
 /**
- * subjectIn reads a reminder's own words. The list forgets it once it is done, or has come again.
- * @param {string} lead such as "Reminder about message 12 in #ops" @returns {Subject}
+ * subjectIn parses the subject from a delivered reminder's text. The list no longer has it once the reminder is done or
+ * has fired again.
+ * @param {string} lead the start of the text, such as "Reminder about message 12 in #ops"
+ * @returns {Subject}
  */
 function subjectIn(lead) {
   const [, seq, name] = lead.match(/^Reminder about message (\d+) (?:in|with) (.+)/) ?? [];
@@ -71,7 +80,10 @@ function subjectIn(lead) {
   return about ? { about, aboutSeq: Number(seq) } : {};
 }
 
-/** aboutOf gives the message that a reminder is about, once it has arrived. @param {Subject} subject */
+/**
+ * aboutOf returns the message that a reminder is about, once it has loaded.
+ * @param {Subject} subject
+ */
 const aboutOf = ({ about, aboutSeq }) =>
   about?.name ? linked.of(wholeLink(linkTo(about.id, aboutSeq))).at(0) : undefined;
 
@@ -101,10 +113,16 @@ function renderTarget(item) {
   ];
 }
 
-/** isInReview follows chat.ReviewLabel. @param {Item} item */
+/**
+ * isInReview reports whether an item is held for review. The label matches chat.ReviewLabel.
+ * @param {Item} item
+ */
 const isInReview = (item) => item.state === 'SCHEDULED_STATE_HELD' && item.label === 'review';
 
-/** troubleOf says what has not gone as planned. @param {Item} item */
+/**
+ * troubleOf describes why an item was held, failed or was sent late. It returns an empty string otherwise.
+ * @param {Item} item
+ */
 function troubleOf(item) {
   const { state: outcome, cause, label, due, lastDue, repeat } = item;
   if (isInReview(item))
@@ -158,7 +176,7 @@ function renderItem(item) {
   if (files.length > 0)
     fileViews().then(
       ({ downloadLink }) => item.files.forEach((f, i) => f.lost || fill(files[i], downloadLink(f, renderClip(f.name)))),
-      () => {}, // the names stand
+      () => {}, // on failure, the names are shown without links
     );
   return el(
     isStuck(item) ? 'li.stuck' : hasReminded(item) ? 'li.reminded' : 'li',
@@ -173,10 +191,16 @@ function renderItem(item) {
   );
 }
 
-/** keyOf has all that the drawing of an item depends on. @param {Item} item */
+/**
+ * keyOf returns a key that covers everything an item's rendering depends on.
+ * @param {Item} item
+ */
 const keyOf = (item) => JSON.stringify([item, aboutOf(item), conversationOf(item)?.name, state.zoneChanges]);
 
-/** rank puts first what waits for the user. @param {Item} item */
+/**
+ * rank sorts the items that need the user's attention first.
+ * @param {Item} item
+ */
 const rank = (item) => (isStuck(item) ? 0 : hasReminded(item) ? 1 : 2);
 
 function drawList() {
@@ -198,7 +222,10 @@ function drawList() {
   );
 }
 
-/** showList gives the content of the panel. Without a connection it has what the tab has heard last. @returns {Promise<Child>} */
+/**
+ * showList returns the content of the Later panel. While offline, it shows the cached items.
+ * @returns {Promise<Child>}
+ */
 export async function showList() {
   if (!hasItems()) await readItems(askNow);
   limit = ROWS;
@@ -209,7 +236,7 @@ export async function showList() {
 }
 
 /**
- * drawAtMessage fills the place that chat/row.js leaves below a reminder, or below a notice about what was scheduled.
+ * drawAtMessage fills the placeholder that chat/row.js leaves below a reminder or a notice about a scheduled item.
  * @param {HTMLElement} node
  */
 export function drawAtMessage(node) {
@@ -221,7 +248,8 @@ export function drawAtMessage(node) {
   else {
     const subject = subjectIn(lead);
     const about = aboutOf(subject);
-    // A message that is newer than the reminder is of a conversation that has taken the name since.
+    // Ignore a message that is newer than the reminder, because it belongs to another conversation that has since taken
+    // the name.
     const found = about && (about.m?.index ?? 0) < Number(index) ? [about] : [];
     reconcile(node, found, JSON.stringify, () => el('div', renderAbout(subject)));
   }
@@ -255,11 +283,12 @@ function draw() {
   atMessages.forEach(drawAtMessage);
   drawCount();
   if (isOnScreen(rows)) return drawList();
-  fill(rows); // Back may show the list again, so it must not keep a text that is gone
+  // Clear the hidden list, because Back may show it again and it must not retain deleted text.
+  fill(rows);
   if (atMessages.length === 0) linked.clear();
 }
 
-// drawSoon draws once for many answers: each reminder in a conversation asks for its message.
+// drawSoon coalesces redraws, because each reminder in a conversation fetches its message separately.
 function drawSoon() {
   drawTimer ||= setTimeout(() => {
     drawTimer = 0;

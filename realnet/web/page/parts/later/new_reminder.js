@@ -1,4 +1,4 @@
-// Setting a reminder, from the form or from a line such as "/remind me to water the plants in 2 hours".
+// Creates a reminder from the form, or from a command such as "/remind me to water the plants in 2 hours".
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 import { dialog, el, form, showError } from '../../lib/dom.js';
@@ -16,13 +16,20 @@ const HINT = 'Enter a time here, or in the text: â€œwater the plants in 2 hoursâ
 /** @param {string} line */
 const withoutCommand = (line) => line.replace(/^\s*\/remind(?!\S)/i, '').trim();
 
-/** splitRecipient finds a leading "me", "#room" or "@name". to is empty for "me". @param {string} line */
+/**
+ * splitRecipient splits off a leading "me", "#room" or "@name". to is empty for "me".
+ * @param {string} line
+ */
 function splitRecipient(line) {
   const [, name = '', rest = ''] = withoutCommand(line).match(/^(?:(me|[#@]\S+)(?:\s+|$))?([\s\S]*)$/i) ?? [];
   return { name, to: /^me$/i.test(name) ? '' : name, rest };
 }
 
-/** partsOf throws unless it finds a text and a time, although that time may still be refused. @param {string} line */
+/**
+ * partsOf splits a line into recipient, time and text. It throws unless it finds both a text and a time, although that
+ * time may still be invalid.
+ * @param {string} line
+ */
 function partsOf(line) {
   const { to, rest } = splitRecipient(line);
   const context = hereAndNow();
@@ -35,8 +42,8 @@ function partsOf(line) {
 }
 
 /**
- * parseReminder reads a whole line, with or without /remind. to is "#room", "@name", or empty for the user.
- * It throws an Error whose message shows a form that works.
+ * parseReminder parses a whole line, with or without /remind. to is "#room", "@name", or empty for the user. On failure
+ * it throws an Error whose message includes a valid example.
  * @param {string} line
  */
 export function parseReminder(line) {
@@ -55,9 +62,13 @@ class ReminderForm {
     el('option', 'Only me'),
     this.#targets.map((c) => el('option', titleOf(c))),
   );
-  /** @type {string | null} a name that followed the recipient and so belongs to the text; null: none was moved */
+  /**
+   * A name that followed the recipient and is therefore part of the text. It is null until a recipient has been moved
+   * out of the text.
+   * @type {string | null}
+   */
   #keptName = null;
-  #isRecipientUnknown = false; // the user has been asked to correct the name
+  #isRecipientUnknown = false; // whether the user has been asked to correct the recipient
   #text;
   #time;
   #node;
@@ -78,13 +89,13 @@ class ReminderForm {
     this.#text.focus();
   }
 
-  // line is the text in a form that parseReminder reads correctly.
+  // line returns the text, prefixed with "me" if parseReminder would otherwise take its first word for the recipient.
   #line() {
     const { value } = this.#text;
     return splitRecipient(value).name === this.#keptName ? `me ${value}` : value;
   }
 
-  // preview says what will be set if the user enters no separate time.
+  // preview describes the reminder that will be set if the user enters no separate time.
   #preview() {
     try {
       const { to, text, ...when } = parseReminder(this.#line());
@@ -106,10 +117,11 @@ class ReminderForm {
     this.#keptName = splitRecipient(rest).name;
   }
 
-  // moveTime does the same for the time.
+  // moveTime moves the time from the text into its own field.
   #moveTime() {
     const line = this.#line();
-    // partsOf throws if there is no time, and the form then shows the text without the "to" of "me to call Bob".
+    // Strip the "to" of "me to call Bob" first, because partsOf throws if there is no time, and the form then shows the
+    // text.
     if (this.#keptName !== null) this.#text.value = this.#text.value.replace(/^to\s+/, '');
     const { at, text } = partsOf(line);
     this.#text.value = text;
@@ -127,7 +139,7 @@ class ReminderForm {
     return this.#targets.push(c);
   }
 
-  // submit says whether the reminder was set.
+  // submit sets the reminder and reports whether it did.
   async submit() {
     if (this.#time.isEmpty() || this.#isRecipientUnknown) await this.#moveRecipient();
     if (this.#time.isEmpty()) this.#moveTime();
@@ -146,7 +158,11 @@ class ReminderForm {
 
 export const newReminder = () => new ReminderForm('').show();
 
-/** remind sets the reminder of a typed line. If that fails, it opens the form, so the line is never lost. @param {string} line */
+/**
+ * remind sets a reminder from a typed line. If that fails, it opens the form with the line, so that the text is never
+ * lost.
+ * @param {string} line
+ */
 export async function remind(line) {
   const typed = withoutCommand(line);
   if (typed === 'list') return showLater();

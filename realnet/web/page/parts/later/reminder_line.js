@@ -1,5 +1,5 @@
-// Separates the time of a typed reminder from its text. It follows cut.go and split.go in cmd/parley/internal/when,
-// which explain the patterns.
+// Splits a typed reminder into its time and its text. It mirrors cut.go and split.go in cmd/parley/internal/when, which
+// explain the patterns.
 
 /** @import { Context, Reading } from './times.js' */
 import { pattern } from './time_words.js';
@@ -18,8 +18,8 @@ const PART_OF_TIME = pattern(
   /^(?:utc|gmt|[bij]st|[ce]es?t|msk|ae[sd]t|[ecmp][sd]t)$/,
 );
 
-// These see the words of a line with ‸ before the word in question. The time extends to the end of the match, except
-// for a group at its end.
+// CONTINUATION matches words that continue a time. It is applied to a line with ‸ inserted before the current word. The
+// time extends to the end of the match, excluding a trailing capture group.
 const CONTINUATION = pattern(
   /^ (?:on |at )?‸(?:OFTEN|each|weekends|midday|@CLOCK|@\d\d?|NUMBER (?:[ap]m|o['’]?clock)) /,
   / ‸OFTEN (to |(?:at|on|starting) (?:(?:at|on|from|in|the|next|this) )*(?:DAY|MONTH|CLOCK|NUMBER|LONG|first|last|\d\S*|DAY-DAY) )/,
@@ -56,7 +56,7 @@ const CONTINUATION = pattern(
   / (?:@?CLOCK|(?:at |@)\d\d?|at NUMBER|PART|tonight) (?:.* )?‸\(?(?:ZONE(?: time)?|OFFSET|REGION\/\S+)\)? /,
   /^ (?:at )?CLOCK ‸[-–—∙·] (?:DAY|DATE) /,
 );
-// These apply only while the time has no time of day.
+// CLOCK_CONTINUATION is like CONTINUATION, but applies only while no time of day has been found.
 const CLOCK_CONTINUATION = pattern(
   / ‸(?:after|before|by|from|between|until|till|about|[-–—]) (?:CLOCK|\d\d? (?:RANGE|and) \d\S*) /,
   / ‸(?:midday|lunchtime|eod|cob|(?:by )?end of (?:the )?day|(?:early|late) (?:in the )?PART) /,
@@ -66,7 +66,8 @@ const CLOCK_CONTINUATION = pattern(
 const PLACE_TIME = pattern(/‸(PLACE) time /);
 const HAS_CLOCK = pattern(/ (?:@?CLOCK|at (?:\d\d?|NUMBER)|AMOUNT(?:HOURS|minutes?|mins?|m)|\d+h\d+m) /);
 
-// These begin the text, although their first words could continue a time: "7:00 wake time" is not in Pacific/Wake.
+// TEXT matches phrases that start the text even though their first words could continue a time. For example, "7:00 wake
+// time" isn't in Pacific/Wake.
 const TEXT = pattern(
   /‸(?:wake|easter|christmas|reunion|midway|north|south|west|act|yap) time /,
   /‸PLACE time (?:track(?:ing|er)|sheets?|off|zones?|reports?|logs?|entry|entries|management|series|slots?|limits?) /,
@@ -76,18 +77,21 @@ const TEXT = pattern(
   /^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+ ‸(?:earlier|before|after) /,
   /(?:^ in (?:AMOUNT(?:HOURS|minutes?|mins?|m) ?)+| (?:today|tomorrow) (?:at )?CLOCK) (?:on |in )?‸(?:NUMBER UNIT|weekends|DAY(?:[-–—/&]DAY)+|(?:work ?|working |business )days) /,
 );
-// Such a word begins the text, as in "9:00 Central station", unless the next words suggest that it is a zone.
+// ZONE_WORD matches a zone name that is taken as the start of the text, as in "9:00 Central station", unless AFTER_ZONE
+// also matches.
 const ZONE_WORD = pattern(/‸(?:eastern|central|mountain|pacific) \S/);
 const AFTER_ZONE = pattern(
   /‸\S+ (?:time|standard|daylight|CLAUSE|(?:at |on |@|next |this )?(?:CLOCK|DAY|DATE)|at \d\d?|every|each|OFTEN|meeting|stand-?up) /,
 );
 
-// The end of such a time may be the beginning of the text: "2pm PT call", "5pm on the 3rd floor".
+// These patterns match a time whose last words may instead start the text, as in "2pm PT call" or "5pm on the 3rd
+// floor".
 const ZONE_OR_TEXT = pattern(/ (?:[cmp]t|eastern|central|mountain|pacific) $/);
 const DAY_OR_TEXT = pattern(/ the NTH $/);
 const HAS_MONTH = pattern(/ (?:MONTH|REPEAT) /);
 const DELAY_PART = pattern(/(\d+ *|\ban? +)(UNIT)(?![a-z])/g);
-// These endings are certain only before some texts: "9:00 Berlin time call Bob", but not "9:00 Berlin time capsule".
+// WEAK_END matches an ending that belongs to the time only if CLEAR_END also matches, as in "9:00 Berlin time call Bob"
+// but not "9:00 Berlin time capsule".
 const WEAK_END = pattern(
   / (?:CLOCK|at \d\d?) (?:(?:NEAR|WEEKDAY) )?(?:PLACE time|OFTEN|weekends|(?:work ?|working |business )days) $/,
 );
@@ -99,14 +103,15 @@ const CLEAR_END = pattern(
 );
 
 const ADJECTIVE = pattern(/^ OFTEN $/);
-// The first word of such a time belongs to the text: "turn it on tomorrow", "rest for a week".
+// These patterns match a candidate time whose first word belongs to the text, as in "turn it on tomorrow" or "rest for
+// a week".
 const BAD_START = pattern(
   /^ (?:and|of|&|\+|the (?:DAY|MONTH|CLOCK|OFTEN|next|every|at|on|in)) /,
   /^ (?:on|at|in) (?:on|at|in|every|each|next|this|NEAR|OFTEN) /,
 );
 const BARE_DELAY = pattern(/^ (?:half )?AMOUNT(?:and a half )?UNIT(?:\b|\d)/);
 
-// A text before a time may contain the rest of that time, or another time.
+// ANOTHER_TIME matches a text that may contain the start of the time that follows it, or a second time.
 const ANOTHER_TIME = pattern(
   / (?:NEAR|(?:on|next|this|last) (?:DAY|DATE)|(?:next|this|last) (?:LONG|PART)|in the PART) /,
   / (?:(?:at|around) CLOCK|@ ?CLOCK|in (?:\S+ ){1,3}LONG|in (?:half )?AMOUNT(?:UNIT)|on the NTH of) /,
@@ -127,18 +132,26 @@ const REPEAT_MENTION = pattern(/^ OFTEN /);
 const LAST_NUMBER = pattern(/ (?:\d\d?|20\d\d) $/);
 const CLEAR_START = pattern(/^ (?:every|each|on|in (?:\d\S*|NUMBER|an?|half)|at (?:\d\S*|NUMBER|noon)) /);
 
-/** @typedef {{at: string, text: string, doubt?: Error}} Split doubt: why the split is uncertain */
+/**
+ * A line split into a time and a text. doubt is an error that explains why the split is uncertain.
+ * @typedef {{at: string, text: string, doubt?: Error}} Split
+ */
 
-/** plain returns the words of a text as the patterns expect them. @param {string} text */
+/**
+ * plain normalises a text into the lower-case, space-separated words that the patterns expect.
+ * @param {string} text
+ */
 const plain = (text) =>
   ` ${(text.toLowerCase().match(WORD) ?? []).map((word) => word.replace(/([^.:;!])[.:;!]+$/, '$1')).join(' ')} `
     .replace(/([ap])\.m/g, '$1m')
     .replace(/‸/g, '^');
 
 /**
- * continuation is the number of words from words[i] on that continue the time before them. It is -1 if the text
- * begins there, even with a word that is usually part of a time.
- * @param {string[]} words @param {number} i @param {Context} context
+ * continuation returns how many words from words[i] on continue the preceding time. It returns -1 if the text starts at
+ * words[i], even if that word is usually part of a time.
+ * @param {string[]} words
+ * @param {number} i
+ * @param {Context} context
  */
 function continuation(words, i, context) {
   const before = ['', ...words.slice(0, i), ''].join(' ');
@@ -153,9 +166,11 @@ function continuation(words, i, context) {
 }
 
 /**
- * cutFirst splits a line into the time that it begins with and the text. The time ends at a -- in the first line, or
- * else with the last word that can belong to one, so a mistake in the time never becomes text.
- * @param {string} line @param {Context} context @returns {Split}
+ * cutFirst splits a line into its leading time and the text. The time ends at a -- in the first line, or else with the
+ * last word that can belong to a time, so a mistyped time never becomes text.
+ * @param {string} line
+ * @param {Context} context
+ * @returns {Split}
  */
 function cutFirst(line, context) {
   const separated = line.match(SEPARATOR);
@@ -175,7 +190,11 @@ function cutFirst(line, context) {
   return { at: line.slice(0, end).trim(), text: line.slice(end).replace(/^,?\s?/, '') };
 }
 
-/** isOutOfOrder finds "in 1h 2 days left" and "in 20 minutes a second look". @param {string} delay */
+/**
+ * isOutOfOrder reports whether a delay's last part probably belongs to the text, as in "in 1h 2 days left" or "in 20
+ * minutes a second look".
+ * @param {string} delay
+ */
 function isOutOfOrder(delay) {
   const parts = [...delay.matchAll(DELAY_PART)];
   const ranks = parts.map(([, , unit]) => 'smhdwMy'.indexOf(unit.startsWith('mo') ? 'M' : unit[0]));
@@ -200,8 +219,10 @@ function startsInText(at) {
 }
 
 /**
- * isUncertainAfter says whether a text may contain part of the time after it.
- * @param {string} text @param {string} at @param {Reading} reading
+ * isUncertainAfter reports whether a text may contain part of the time that follows it.
+ * @param {string} text
+ * @param {string} at
+ * @param {Reading} reading
  */
 function isUncertainAfter(text, at, { reader, time }) {
   const words = plain(text);
@@ -212,8 +233,11 @@ function isUncertainAfter(text, at, { reader, time }) {
 }
 
 /**
- * cutLast finds the longest time at the end of a line. If there is none, it prefers one with a specific error.
- * @param {string} whole @param {Context} context @returns {Split | undefined}
+ * cutLast splits off the longest valid time at the end of a line. If there is none, it prefers a candidate that has a
+ * specific error.
+ * @param {string} whole
+ * @param {Context} context
+ * @returns {Split | undefined}
  */
 function cutLast(whole, context) {
   const line = whole.replace(/^\s*(to\s+)?/i, '');
@@ -236,14 +260,17 @@ function cutLast(whole, context) {
 }
 
 /**
- * splitReminder finds the time before or after the text. If the line has no time, parseTime refuses at.
- * @param {string} line @param {Context} context @returns {Split}
+ * splitReminder finds the time before or after the text. If the line has no time, the returned at is one that parseTime
+ * rejects.
+ * @param {string} line
+ * @param {Context} context
+ * @returns {Split}
  */
 export function splitReminder(line, context) {
   const first = cutFirst(line, context);
   if (!first.text || SEPARATOR.test(line)) return first;
   const { reader, error } = readTime(first.at, context);
-  // as in "weekly report on friday"
+  // The leading words may not be the whole time, as in "weekly report on friday".
   const isIncomplete = ADJECTIVE.test(plain(first.at)) || (reader.impliesDay && DAY_MENTION.test(plain(first.text)));
   const doubtful = { ...first, doubt: uncertain(first.at) };
   if (error?.cause !== 'unknown' && !isIncomplete) return mayHoldText(first) ? doubtful : first;

@@ -1,5 +1,5 @@
-// Other people's recurring reminders in the rooms that the user manages, and skipping an occurrence.
-// The servers list no text. It is read from the last posted message, so it follows edits, deletions and permissions.
+// Lists other users' recurring reminders in the rooms that the user manages, and skips occurrences. The servers don't
+// list a reminder's text. It is read from the last posted message, so it respects edits, deletions and permissions.
 
 /** @import { Item } from './items.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -27,7 +27,7 @@ let readings = 0;
 
 export const roomReminders = el('section.room-reminders', { hidden: true }, el('h2', 'Room reminders'), failure, rows);
 
-/** readRoomReminders runs whenever the list is shown, because no event announces changes. */
+/** readRoomReminders fetches the reminders. It runs whenever the list is shown, because no event announces changes. */
 export async function readRoomReminders() {
   const reading = ++readings;
   fill(rows); // the texts may have been deleted while the list was closed
@@ -49,7 +49,11 @@ export async function readRoomReminders() {
   draw();
 }
 
-/** postedText is empty until it has loaded, and if the user cannot read it. @param {Item} item */
+/**
+ * postedText returns the text of a reminder's last posted message. It is empty until that has loaded, or if the user
+ * can't read it.
+ * @param {Item} item
+ */
 function postedText({ sentIn, sentSeq }) {
   const m = sentSeq ? posted.of(wholeLink(linkTo(sentIn, sentSeq)), 1).at(0)?.m : undefined;
   return m?.body.replace(/^Reminder: /, '') ?? '';
@@ -59,7 +63,10 @@ function postedText({ sentIn, sentSeq }) {
 const manage = ({ id, to }, op, fields) =>
   runOn([id], { manageReminder: { id, op: `REMINDER_OP_${op}`, room: to, ...fields } }).finally(readRoomReminders);
 
-/** maySkip is true for the user's own reminders too. @param {Item} item */
+/**
+ * maySkip reports whether an item's next occurrence can be skipped. It also applies to the user's own reminders.
+ * @param {Item} item
+ */
 export const maySkip = (item) => supports('roomReminders') && Boolean(item.repeat) && item.due > 0;
 
 /** @param {Item} item */
@@ -126,7 +133,8 @@ function draw() {
   if (!isOnScreen(roomReminders)) posted.clear();
   reconcile(
     rows,
-    isOnScreen(roomReminders) ? reminders : [], // Back may show the list again, so it must not keep a deleted text
+    // Clear the hidden list, because Back may show it again and it must not retain deleted text.
+    isOnScreen(roomReminders) ? reminders : [],
     (item) => JSON.stringify([item, postedText(item), state.zoneChanges]),
     renderReminder,
   );

@@ -1,4 +1,5 @@
-// What a composer gets: the button at Send, and a line that says what is scheduled for its conversation or thread.
+// The composer's scheduling controls: the button next to Send, and a status line for the items scheduled in its
+// conversation or thread.
 
 /** @import { Composer } from '../../chat/composer.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
@@ -75,7 +76,8 @@ export class SendLater {
     }
     const place = () => [this.#conversation.name, this.#root].join();
     const before = place();
-    // The composer may have questions of its own, and their dialog must not hear this one close.
+    // Submit only after this dialog's close event, because the composer may open a confirmation dialog that must not
+    // receive that event.
     const submit = (/** @type {number} */ due) => {
       this.#composer.offerFocus();
       if (place() === before && !this.#draft.edit) this.#composer.submit(due).catch(showError);

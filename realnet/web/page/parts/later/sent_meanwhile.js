@@ -12,9 +12,12 @@ import { threadMessages } from '../../chat/conversations.js';
 import { clock } from '../../chat/text.js';
 import { allItems, isMessage, onItems } from './items.js';
 
-const LATEST = 200; // how many messages are searched
+const LATEST = 200; // the number of recent messages to search
 
-/** @type {SentMeanwhile | undefined} that of the latest form */
+/**
+ * The instance for the most recently opened form.
+ * @type {SentMeanwhile | undefined}
+ */
 let current;
 
 onItems(() => current?.check());
@@ -38,7 +41,7 @@ export class SentMeanwhile {
   /** @param {string} text */
   #asSent = (text) => (isMessage(this.#item) ? text : `Reminder: ${text}`);
 
-  // check looks for the message once the item has left the list. If that fails, Save looks again.
+  // check looks for the sent message once the item has left the scheduled list. If that fails, Save looks again.
   check() {
     const waits = allItems().some(({ id, body }) => id === this.#item.id && body);
     if (!waits && this.notice.closest('dialog[open]')) this.#find().catch(() => {});
@@ -61,7 +64,11 @@ export class SentMeanwhile {
     for (const part of this.#others) part.remove();
   }
 
-  /** explain shows the offer to edit if a change came too late. Otherwise it throws. @param {Error} error */
+  /**
+   * explain handles an error from saving. If the item was already sent, it offers to edit the sent message, and
+   * otherwise it throws.
+   * @param {Error} error
+   */
   async explain(error) {
     if (!(error instanceof Refusal && error.code === 'E_GONE')) throw error;
     await this.#find();

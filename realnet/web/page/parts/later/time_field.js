@@ -1,4 +1,4 @@
-// Choosing a time: a field that says what it has understood, and buttons for usual times.
+// The time picker: a free-text field that previews the parsed time, and buttons for preset times.
 
 /** @import { Context, Zone } from './times.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -10,7 +10,7 @@ import { EVERY_DAY, WORK_DAYS, parseTime, readTime, readingsOf } from './times.j
 
 /** @typedef {{due: number, repeat?: Received.Repeat | null}} When */
 
-const MAX_AHEAD_MS = 366 * 86400000; // maxAheadMs in core/chat
+const MAX_AHEAD_MS = 366 * 86400000; // matches maxAheadMs in core/chat
 const TICK_MS = 1000;
 const EXAMPLES = [
   'in 1 hour',
@@ -25,11 +25,16 @@ const zone = () => new Intl.DateTimeFormat().resolvedOptions().timeZone;
 /** @param {number} date */
 const offsetAt = (date) => -new Date(date).getTimezoneOffset() * 60000;
 
-/** findZone is undefined if the browser does not know the zone. @param {string} name @returns {Zone | undefined} */
+/**
+ * findZone looks up a time zone by name. It returns undefined if the browser doesn't know the zone.
+ * @param {string} name
+ * @returns {Zone | undefined}
+ */
 function findZone(name) {
   try {
     const format = new Intl.DateTimeFormat('en', { timeZone: name, timeZoneName: 'longOffset' });
-    const { timeZone } = format.resolvedOptions(); // it corrects the case of a name, but may prefer an older name
+    // The resolved name has the correct case, but may be an older alias.
+    const { timeZone } = format.resolvedOptions();
     return {
       name: timeZone.toLowerCase() === name.toLowerCase() ? timeZone : name,
       offsetAt(date) {
@@ -42,10 +47,16 @@ function findZone(name) {
   }
 }
 
-/** hereAndNow is for a time that is typed now, in the browser's zone. @returns {Context} */
+/**
+ * hereAndNow returns the parsing context for the current time in the browser's time zone.
+ * @returns {Context}
+ */
 export const hereAndNow = () => ({ now: Date.now(), zone: { name: zone(), offsetAt }, findZone });
 
-/** wallTime is "2027-03-01 09:00", in the browser's zone. @param {number} date */
+/**
+ * wallTime formats a date as "2027-03-01 09:00" in the browser's time zone.
+ * @param {number} date
+ */
 const wallTime = (date) => new Date(date + offsetAt(date)).toISOString().slice(0, 16).replace('T', ' ');
 
 /** @type {Intl.DateTimeFormatOptions} */
@@ -54,14 +65,20 @@ const withoutYear = dateFormat(WITHOUT_YEAR);
 const withYear = dateFormat({ ...WITHOUT_YEAR, year: 'numeric' });
 const wallClock = dateFormat({ timeStyle: 'short', timeZone: 'UTC' });
 
-/** dueText names the weekday, and the year unless it is this one. @param {number} date */
+/**
+ * dueText formats a date with its weekday, and with its year unless that is the current one.
+ * @param {number} date
+ */
 export const dueText = (date) =>
   (new Date(date).getFullYear() === new Date().getFullYear() ? withoutYear : withYear)(date);
 
 /** @param {number} days */
 const namesOf = (days) => WEEKDAYS.filter((_, i) => days & (1 << i));
 
-/** daysText is what follows "every". parseTime can read it. @param {Received.Repeat} repeat */
+/**
+ * daysText returns the part of a recurrence that follows "every", in a form that parseTime accepts.
+ * @param {Received.Repeat} repeat
+ */
 function daysText({ days, monthDay, interval, phase }) {
   const isYearly = interval === 12 && new Date(Date.UTC(2000, phase, monthDay)).getUTCDate() === monthDay;
   if (isYearly) return `year on ${monthDay} ${MONTHS[phase]}`;
@@ -72,11 +89,17 @@ function daysText({ days, monthDay, interval, phase }) {
   return days === EVERY_DAY ? 'day' : days === WORK_DAYS ? 'weekday' : namesOf(days).join(', ');
 }
 
-/** repeatText is "Every weekday at 09:00 (Europe/Berlin)". @param {Received.Repeat} repeat */
+/**
+ * repeatText describes a recurrence, such as "Every weekday at 09:00 (Europe/Berlin)".
+ * @param {Received.Repeat} repeat
+ */
 export const repeatText = (repeat) =>
   `Every ${daysText(repeat)} at ${wallClock(repeat.minute * 60000)} (${repeat.zone})`;
 
-/** whenText is all that a user must know of a time before agreeing to it. @param {When} when */
+/**
+ * whenText fully describes a time or recurrence, so that the user can confirm it.
+ * @param {When} when
+ */
 export function whenText({ due, repeat }) {
   const local = repeat?.zone === zone() ? withYear(due) : `${withYear(due)} (${zone()})`;
   return repeat ? `${repeatText(repeat)}, next on ${local}` : local;
@@ -85,21 +108,27 @@ export function whenText({ due, repeat }) {
 /** @param {Sent.Schedule} schedule @returns {When} */
 export const whenOf = ({ due, repeat }) => ({ due: Number(due), repeat: /** @type {Received.Repeat} */ (repeat) });
 
-/** asTyped is a text that parseTime reads as this time. @param {When} when */
+/**
+ * asTyped returns a text that parseTime parses as this time.
+ * @param {When} when
+ */
 function asTyped({ due, repeat }) {
   if (!repeat) return due ? wallTime(due) : '';
   return `every ${daysText(repeat)} ${new Date(repeat.minute * 60000).toISOString().slice(11, 16)}`;
 }
 
 /**
+ * Options for parsing a time. isEnd makes "today" mean the end of the day. ifEmpty allows an empty field, and is the
+ * hint that explains what it means.
  * @typedef {{mayRepeat?: boolean, initial?: When, isEnd?: boolean, ifEmpty?: string | (() => string)}} Options
- *   isEnd: "today" means the end of the day; ifEmpty: what an empty field means, if it may be empty
  */
 
 /**
- * understand throws an Error, which has readings if the user must choose between morning and afternoon.
- * A repeat that is being changed keeps its zone, unless the text names another.
- * @param {string} typed @param {Options} options @returns {When}
+ * understand parses a typed time, or throws an Error. The Error has readings if the user must choose between am and pm.
+ * A recurrence that is being edited keeps its time zone, unless the text names another.
+ * @param {string} typed
+ * @param {Options} options
+ * @returns {When}
  */
 export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
   const text = isEnd && /^(today|end of (today|day|the day))$/i.test(typed.trim()) ? 'midnight' : typed;
@@ -122,7 +151,10 @@ export function understand(typed, { mayRepeat, initial, isEnd } = {}) {
   return { due, repeat };
 }
 
-/** nextOccurrence is the first one that is after both the item's next time and now. @param {When} item */
+/**
+ * nextOccurrence returns the first occurrence that is later than both the item's due time and now.
+ * @param {When} item
+ */
 export function nextOccurrence(item) {
   const there = findZone(item.repeat?.zone ?? '');
   if (!there) throw new Error('This browser does not know the time zone of this reminder.');
@@ -130,8 +162,10 @@ export function nextOccurrence(item) {
 }
 
 /**
- * keepCurrent draws now, and again as long as node is shown, because "in 20 minutes" moves with the clock.
- * @param {Element} node @param {() => void} draw
+ * keepCurrent calls draw now and then every second while node is shown, because a relative time such as "in 20 minutes"
+ * keeps changing.
+ * @param {Element} node
+ * @param {() => void} draw
  */
 function keepCurrent(node, draw) {
   const timer = setInterval(() => (node.closest('dialog[open]') ? draw() : clearInterval(timer)), TICK_MS);
@@ -150,7 +184,10 @@ export class TimeField {
   #options;
   #firstText;
   #timer = 0;
-  /** @type {When | (Error & {readings?: string[]}) | null} what the user is shown. null: the field is empty */
+  /**
+   * The parsed time or error that is displayed, or null if the field is empty.
+   * @type {When | (Error & {readings?: string[]}) | null}
+   */
   #shown = null;
 
   /** @param {string} label @param {Options} options */
@@ -163,23 +200,25 @@ export class TimeField {
     this.#input.setAttribute('aria-describedby', 'understood');
     this.#input.oninput = () => this.#read();
     this.#picker.oninput = () => this.type(this.#picker.value.replace('T', ' '));
-    this.#picker.setAttribute('form', ''); // one that is half filled must not stop the form
+    // Detach the picker from the form, so that a partly filled one can't block submission.
+    this.#picker.setAttribute('form', '');
     this.element = el('div.when', el('div', typed, this.#picker), this.#understood, this.#readings);
     this.watch();
   }
 
-  // watch must be called again if the field is shown later than it was made.
+  // watch starts the live preview. Call it again if the field is shown later than it was created.
   watch() {
     clearInterval(this.#timer);
     this.#timer = keepCurrent(this.element, this.refresh);
   }
 
-  // isChanged is false while the field has the time that it began with. That may be of another zone, or have seconds.
+  // isChanged reports whether the user has edited the text. Until then the initial time is used as is, because it may
+  // have seconds or another time zone.
   isChanged = () => this.#input.value !== this.#firstText;
 
   refresh = () => this.#read();
 
-  // examples are buttons that fill in the field, so that people learn how to write a repeat.
+  // examples returns buttons that fill in the field, to show users how to write a recurrence.
   examples = () =>
     el(
       'div.buttons.examples',
@@ -215,16 +254,21 @@ export class TimeField {
     this.#updatePicker();
   }
 
-  // updatePicker keeps the picker from showing another time than the one that counts. It cannot show a repeat.
+  // updatePicker keeps the native date picker in sync with the parsed time. It is cleared for a recurrence, which it
+  // can't show.
   #updatePicker() {
     const when = this.#shown instanceof Error ? null : this.#shown;
     const value = when && !when.repeat ? wallTime(when.due).replace(' ', 'T') : '';
-    const hasPicked = this.#picker.value.replace('T', ' ') === this.#input.value; // perhaps a time that is refused
+    const hasPicked = this.#picker.value.replace('T', ' ') === this.#input.value; // the picked time may be invalid
     if (!hasPicked && this.#picker.value !== value && document.activeElement !== this.#picker)
       this.#picker.value = value;
   }
 
-  /** value gives the time that the user is shown, or throws why there is none. An empty field gives the date 0. @returns {When} */
+  /**
+   * value returns the displayed time, or throws an error that explains why there is none. An optional field that is
+   * empty returns due 0.
+   * @returns {When}
+   */
   value() {
     const shown = this.#shown ?? (this.#options.ifEmpty ? { due: 0 } : new Error('Enter a time.'));
     if ('readings' in shown) throw new Error('Choose one of the suggested times, or add “am” or “pm”.');
@@ -234,8 +278,9 @@ export class TimeField {
 }
 
 /**
- * presetsOf gives a button for each usual time, which says what that means now.
- * @param {string[]} texts @param {(when: When) => unknown} choose
+ * presetsOf renders a button for each preset, labelled with the time that it currently resolves to.
+ * @param {string[]} texts
+ * @param {(when: When) => unknown} choose
  */
 export function presetsOf(texts, choose) {
   const rows = texts.map((text) => {

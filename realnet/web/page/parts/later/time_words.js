@@ -1,5 +1,5 @@
-// The vocabulary of typed times, and the rules that rewrite everyday phrases into the few forms that times.js reads.
-// cmd/parley/internal/when has the same patterns, and its tests compare the two parsers.
+// The vocabulary of typed times, and the rules that rewrite everyday phrases into the few canonical forms that times.js
+// parses. cmd/parley/internal/when has the same patterns, and its tests compare the two parsers.
 
 export const WEEKDAYS = 'Sunday Monday Tuesday Wednesday Thursday Friday Saturday'.split(' ');
 export const MONTHS = 'January February March April May June July August September October November December'.split(
@@ -22,19 +22,27 @@ const NUMBER_WORDS = Object.fromEntries([
 ]);
 
 /**
- * named is the index of the name that begins with word, or -1. Three letters tell all days and all months apart.
- * @param {string[]} names @param {string} word
+ * named returns the index of the name that starts with word, or -1. It requires three letters, which are enough to
+ * distinguish all weekdays and months.
+ * @param {string[]} names
+ * @param {string} word
  */
 export const named = (names, word) =>
   names.findIndex((name) => word.length >= 3 && name.toLowerCase().startsWith(word));
 
-/** abbreviations matches what named accepts. @param {string[]} names */
+/**
+ * abbreviations returns a pattern for all the prefixes that named accepts.
+ * @param {string[]} names
+ */
 const abbreviations = (names) =>
   new RegExp(
     names.flatMap((name) => [...name.slice(2)].map((_, i) => name.toLowerCase().slice(0, name.length - i))).join('|'),
   );
 
-/** @type {Record<string, RegExp>} the names that a pattern can use in capital letters */
+/**
+ * Named subpatterns, which other patterns reference in capital letters.
+ * @type {Record<string, RegExp>}
+ */
 export const TERMS = {
   WEEKDAY: abbreviations(WEEKDAYS),
   MONTH: abbreviations(MONTHS),
@@ -66,7 +74,10 @@ export const TERMS = {
 /** @param {string} source @returns {string} */
 export const expand = (source) => source.replace(/[A-Z]{3,}/g, (name) => `(?:${expand(TERMS[name].source)})`);
 
-/** pattern matches any of the sources. @param {RegExp[]} sources */
+/**
+ * pattern combines sources into one alternation and expands the TERMS in them.
+ * @param {RegExp[]} sources
+ */
 export const pattern = (...sources) =>
   new RegExp(expand(sources.map(({ source }) => source).join('|')), sources[0].flags);
 
@@ -76,7 +87,7 @@ const rule = (from, to) => ({ from: new RegExp(expand(from.source), 'g'), to });
 /** @param {{from: RegExp, to: string}[]} rules @param {string} text */
 const applyRules = (rules, text) => rules.reduce((result, { from, to }) => result.replace(from, to), text);
 
-// These come before the number words are replaced.
+// SPELLINGS are the rewrite rules that run before number words are replaced with digits.
 const SPELLINGS = [
   rule(/^ (\d{4}-\d\d-\d\d)t ?/, ' $1 '),
   rule(/([ap])\.m\b\.?/, '$1m'),
@@ -92,7 +103,7 @@ const SPELLINGS = [
   rule(/ (NUMBER) (fifteen|thirty|forty-five) /, ' $1:$2 '),
 ];
 
-// These see a text with a space at each end, in which numbers are digits.
+// PHRASES are the rewrite rules that run after number words are replaced. Their input has a space at each end.
 const PHRASES = [
   rule(/ (?:at )?(\d\d?) o['’]? ?clock /, ' at $1 '),
   rule(/ (\d\d?)\.?(\d\d) ?([ap]m) /, ' $1:$2$3 '),
@@ -142,8 +153,9 @@ const NUMBER_WORD = pattern(/\bNUMBER\b/g);
 const NUMERIC_DATE = / (?:(on|every) (\d\d?)\/(\d\d?)|(\d\d?)[/.-](\d\d?)[/.-](\d{4})) /g;
 
 /**
- * spellDate names the month of a date such as 25/12/2027, if the order of day and month cannot matter.
- * @param {(string | undefined)[]} parts of NUMERIC_DATE
+ * spellDate rewrites a numeric date such as 25/12/2027 with its month's name, if the order of day and month is
+ * unambiguous.
+ * @param {(string | undefined)[]} parts a match of NUMERIC_DATE
  */
 function spellDate(...[date = '', lead = '', a, b, c, d, year = '']) {
   const [month, day] = [Number(a ?? c), Number(b ?? d)].sort((x, y) => x - y);
@@ -151,7 +163,10 @@ function spellDate(...[date = '', lead = '', a, b, c, d, year = '']) {
   return ` ${lead} ${day} ${MONTHS[month - 1].toLowerCase()} ${year} `;
 }
 
-/** normalize returns a text in lower case with a space at each end. @param {string} text */
+/**
+ * normalize applies the rewrite rules. The result is in lower case, with a space at each end.
+ * @param {string} text
+ */
 export const normalize = (text) =>
   applyRules(
     PHRASES,
@@ -160,7 +175,10 @@ export const normalize = (text) =>
       .replace(NUMERIC_DATE, spellDate),
   );
 
-/** reorder takes a text without its time of day, and drops its fillers. @param {string} text */
+/**
+ * reorder drops filler words and puts the rest in canonical order. Its input has no time of day.
+ * @param {string} text
+ */
 export const reorder = (text) =>
   applyRules(
     WORD_ORDERS,
@@ -170,8 +188,8 @@ export const reorder = (text) =>
       .join(' '),
   );
 
-// Each zone with the words that name it. A word that is only right in summer or in winter has its offset in hours.
-// CST and IST are missing because each is in use on several continents.
+// ZONE_WORDS lists each time zone with its aliases. An alias that is valid only in summer or winter includes its offset
+// in hours. CST and IST are omitted because each is used on several continents.
 export const ZONE_WORDS = [
   'UTC utc gmt',
   'America/New_York et eastern est=-5 edt=-4',

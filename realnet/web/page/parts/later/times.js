@@ -1,29 +1,40 @@
-// Reads the times that people type, such as "in 20 minutes" or "every mon 9:00". It ignores no word that it does not
-// know. The terminal has the same grammar in cmd/parley/internal/when, whose tests compare the two.
+// Parses natural-language times, such as "in 20 minutes" or "every mon 9:00". An unknown word is always an error and is
+// never skipped. The terminal client has the same grammar in cmd/parley/internal/when, whose tests compare the two.
 //
-// A wall time is what a clock in the user's zone shows, as if that were UTC. So each of its days has 24 hours.
+// A "wall time" is the local clock reading in the user's zone, represented as if it were UTC, so every day has 24
+// hours.
 
 import { MONTHS, TERMS, WEEKDAYS, ZONE_WORDS, named, normalize, pattern, reorder } from './time_words.js';
 
-/** @typedef {(date: number) => number} OffsetAt by how many ms a zone is ahead of UTC at a date */
-/** @typedef {{name: string, offsetAt: OffsetAt}} Zone name: empty for a fixed offset */
 /**
- * @typedef {{now: number, zone: Zone, findZone: (name: string) => Zone | undefined, was?: Received.Repeat | null}} Context
- *   was: the item that is being changed stays in the same weeks or months, unless the text says when to start
+ * A function that returns a zone's offset from UTC at a date, in milliseconds.
+ * @typedef {(date: number) => number} OffsetAt
  */
-/** @typedef {{due: number, repeat?: Received.Repeat}} Time due: the instant, which for a repeat is the first one */
+/**
+ * A time zone. name is empty for a fixed offset.
+ * @typedef {{name: string, offsetAt: OffsetAt}} Zone
+ */
+/**
+ * The context for parsing. was is the recurrence being edited, which keeps its weeks or months unless the text gives a
+ * start date.
+ * @typedef {{now: number, zone: Zone, findZone: (name: string) => Zone | undefined, was?: Received.Repeat | null}} Context
+ */
+/**
+ * A parsed time. due is the instant, or the first occurrence of a recurrence.
+ * @typedef {{due: number, repeat?: Received.Repeat}} Time
+ */
 /** @typedef {{reader: Reader, time?: Time, error?: Error}} Reading */
 
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60000, 3600000, 86400000];
 const MAX_LENGTH = 200;
-const FIRST_PLAIN_HOUR = 7; // nobody can tell whether "at 3" is at night
-const LONGEST_LEAP_GAP = 8; // years
-const MOST_APART = { week: 52, month: 12 }; // chat.MaxWeeksApart and chat.MaxMonthsApart
+const FIRST_PLAIN_HOUR = 7; // a bare hour below this, as in "at 3", could be am or pm
+const LONGEST_LEAP_GAP = 8; // the most years between two leap days
+const MOST_APART = { week: 52, month: 12 }; // match chat.MaxWeeksApart and chat.MaxMonthsApart
 
 export const EVERY_DAY = 127;
 export const WORK_DAYS = 62;
 
-// The hour that each word means by itself, and the first and last hour that can go with it.
+// The default hour of each part of the day, followed by the first and last hours that it can be combined with.
 /** @type {Record<string, number[]>} */
 const PARTS_OF_DAY = { morning: [9, 0, 11], afternoon: [15, 12, 18], evening: [18, 16, 23], night: [20, 18, 23] };
 
@@ -41,7 +52,8 @@ const WEEKDAY_RANGE = pattern(/^WEEKDAY-WEEKDAY\b/);
 const PART_OF_DAY = pattern(/ in the (PART) /);
 const ON_THE_NTH = pattern(/ on the NTH /);
 const NEAR_DAY = pattern(/\b(?:NEAR|this PART)\b/i);
-// A zone is never the first word. The groups are an IANA name, a place before "time", and an abbreviation.
+// ZONE matches a time zone, which is never the first word. It captures an IANA name, a place before "time", or an
+// abbreviation.
 const ZONE = pattern(/ (?:in )?\(?(?:(REGION\/[a-z_/-]+)|OFFSET|(PLACE) time|(ZONE))\)? /i);
 const EARLY_HOUR =
   /(?:^|[\s,@])[1-6]:\d\d\b|(?:\bat\s+|\baround\s+|@\s*)(?:[1-6](?::\d\d)?|one|two|three|four|five|six)\b/i;
@@ -61,15 +73,22 @@ const unknown = (examples = EXAMPLES) => refusal('unknown', `That time was not u
 /** @param {number} wall */
 const weekdayOf = (wall) => new Date(wall).getUTCDay();
 
-/** dayOfMonth gives a month's last day if it is too short. @param {number} wall @param {number} months later @param {number} n */
+/**
+ * dayOfMonth returns day n of a month, or the month's last day if it is too short.
+ * @param {number} wall
+ * @param {number} months the number of months after wall
+ * @param {number} n
+ */
 function dayOfMonth(wall, months, n) {
   const [year, month] = [new Date(wall).getUTCFullYear(), new Date(wall).getUTCMonth() + months];
   return Math.min(Date.UTC(year, month, n), Date.UTC(year, month + 1, 0));
 }
 
 /**
- * instantOf gives the first of two instants with this wall time. If the clocks skip it, that is the end of the gap.
- * @param {number} wall @param {OffsetAt} offsetAt
+ * instantOf converts a wall time to an instant. If a daylight saving change repeats the time, it returns the earlier
+ * instant. If a change skips the time, it returns the end of the gap.
+ * @param {number} wall
+ * @param {OffsetAt} offsetAt
  */
 function instantOf(wall, offsetAt) {
   let [late, early] = [wall - offsetAt(wall - DAY), wall - offsetAt(wall + DAY)];
@@ -83,7 +102,7 @@ function instantOf(wall, offsetAt) {
   return late;
 }
 
-/** @param {string[]} parts of INSTANT */
+/** @param {string[]} parts a match of INSTANT */
 function readInstant([, date, clock, fraction = '0', sign, hours = '0', minutes = '0']) {
   const wall = Date.parse(`${date}T${clock}Z`);
   const exists = !isNaN(wall) && new Date(wall).toISOString().startsWith(`${date}T${clock}`);
@@ -93,8 +112,9 @@ function readInstant([, date, clock, fraction = '0', sign, hours = '0', minutes 
 }
 
 /**
- * readClock gives the ms since midnight.
- * @param {string[]} parts of CLOCK @param {number[]} [partOfDay]
+ * readClock returns a time of day in milliseconds since midnight.
+ * @param {string[]} parts a match of CLOCK
+ * @param {number[]} [partOfDay]
  */
 function readClock([, hours, minutes, seconds, half], partOfDay) {
   const [h, m, s] = [hours, minutes ?? 0, seconds ?? 0].map(Number);
@@ -110,8 +130,11 @@ function readClock([, hours, minutes, seconds, half], partOfDay) {
 }
 
 /**
- * zoneNamed finds a zone by one of ZONE_WORDS, its IANA name or its city. hours is the offset that the name implies.
- * @param {string} name @param {Context} context @returns {(Zone & {hours?: string}) | undefined}
+ * zoneNamed finds a time zone by an alias in ZONE_WORDS, its IANA name or its city. hours is the offset that the alias
+ * implies.
+ * @param {string} name
+ * @param {Context} context
+ * @returns {(Zone & {hours?: string}) | undefined}
  */
 export function zoneNamed(name, { findZone }) {
   const lower = name.toLowerCase();
@@ -128,24 +151,33 @@ export function zoneNamed(name, { findZone }) {
   return candidates.map((candidate) => findZone(candidate)).find(Boolean);
 }
 
-/** fixedZone is undefined if no place has such an offset. @param {string[]} parts @returns {Zone | undefined} */
+/**
+ * fixedZone returns a zone with a fixed offset, or undefined if the offset is out of range.
+ * @param {string[]} parts
+ * @returns {Zone | undefined}
+ */
 function fixedZone([, sign, hours, minutes = '0']) {
   const offset = Number(`${sign}1`) * (Number(hours) * HOUR + Number(minutes) * MINUTE);
   return Number(hours) > 14 || Number(minutes) > 59 ? undefined : { name: '', offsetAt: () => offset };
 }
 
-/** phaseOf follows chat.Repeat.Including. @param {Received.Repeat} repeat @param {number} day */
+/**
+ * phaseOf returns the phase at which a recurrence includes day. It mirrors chat.Repeat.Including.
+ * @param {Received.Repeat} repeat
+ * @param {number} day
+ */
 function phaseOf({ monthDay, interval }, day) {
   const month = (new Date(day).getUTCFullYear() - 1970) * 12 + new Date(day).getUTCMonth();
   return (monthDay ? month : Math.floor((day / DAY + 3) / 7)) % (interval || 1);
 }
 
-// A Reader reads one text, and then knows which parts the text had.
+// A Reader parses one text and records which components it contained.
 class Reader {
   clock = 9 * HOUR;
   hasClock = false;
-  hasDay = false; // the text has more than a time of day
-  impliesDay = false; // it is a repeat such as "every month", which takes its day from today
+  hasDay = false; // whether the text has more than a time of day
+  // Whether the text is a recurrence such as "every month", which takes its day from today.
+  impliesDay = false;
   isOnTheNth = false; // a bare "15th" is a date only after "on the"
 
   /** @param {Context} context */
@@ -164,7 +196,10 @@ class Reader {
     return this.wall - (this.wall % DAY);
   }
 
-  /** @param {string} typed with single spaces and without commas @returns {Time} */
+  /**
+   * @param {string} typed the text, with single spaces and no commas
+   * @returns {Time}
+   */
   read(typed) {
     const instant = typed.toLowerCase().match(INSTANT);
     if (instant) {
@@ -186,7 +221,10 @@ class Reader {
     return { due: this.delay(text.replace(/^in /, '')) ?? this.on(this.day(isMidnight ? 'tomorrow' : text)) };
   }
 
-  /** takeZone returns the text without its time zone, in which the rest is then read. @param {string} text */
+  /**
+   * takeZone removes the time zone from the text and uses it for parsing the rest.
+   * @param {string} text
+   */
   takeZone(text) {
     const [whole, name, place, abbreviation] = `${text} `.match(ZONE) ?? [];
     if (!whole) return text;
@@ -202,7 +240,10 @@ class Reader {
     return `${text} `.replace(whole, ' ').trim();
   }
 
-  /** takeClock returns the text without its first time of day. @param {string} words */
+  /**
+   * takeClock parses the first time of day and returns the text without it.
+   * @param {string} words
+   */
   takeClock(words) {
     const partOfDay = PARTS_OF_DAY[words.match(PART_OF_DAY)?.[1] ?? ''];
     const text = words.replace(PART_OF_DAY, ' ').replace(' noon ', ' 12:00 ').replace(' midnight ', ' 0:00 ');
@@ -213,7 +254,10 @@ class Reader {
     return text.replace(CLOCK, ' ');
   }
 
-  /** check throws if a time has passed, or does not fit its zone. @param {Time} time */
+  /**
+   * check throws if a time is in the past or is inconsistent with its time zone.
+   * @param {Time} time
+   */
   check({ due, repeat }) {
     const { name, hours, offsetAt } = this.zone;
     if (this.zone !== this.context.zone && !this.hasClock)
@@ -228,13 +272,17 @@ class Reader {
     if (due <= this.now) throw refusal('past', 'That time has passed. Name a later one, such as “tomorrow 9:00”.');
   }
 
-  /** on is the instant of the time of day. @param {number} day */
+  /**
+   * on returns the instant of the parsed time of day on a given day.
+   * @param {number} day
+   */
   on(day) {
     return instantOf(day + this.clock, this.zone.offsetAt);
   }
 
   /**
-   * delay reads "1h30m" or "2 weeks". Days and months keep the time of day, even if the clocks change meanwhile.
+   * delay parses a duration such as "1h30m" or "2 weeks". Days and months keep the time of day, even across a daylight
+   * saving change.
    * @param {string} text
    */
   delay(text) {
@@ -252,7 +300,10 @@ class Reader {
     return elapsed + (day === this.today ? this.now : instantOf(day + this.wall - this.today, this.zone.offsetAt));
   }
 
-  /** day reads all that names one day. @param {string} text */
+  /**
+   * day parses any expression that names a single day.
+   * @param {string} text
+   */
   day(text) {
     const near = ['yesterday', 'today', 'tomorrow', 'day after tomorrow'].indexOf(
       text || (this.hasClock ? 'today' : ''),
@@ -275,7 +326,10 @@ class Reader {
     return day;
   }
 
-  /** weekday reads "friday", "this friday" or "friday next week". @param {string[]} parts of WEEKDAY */
+  /**
+   * weekday parses "friday", "this friday" or "friday next week".
+   * @param {string[]} parts a match of WEEKDAY
+   */
   weekday([, which, name, week]) {
     const [today, wanted] = [weekdayOf(this.today), named(WEEKDAYS, name)];
     if (week && !(today && wanted))
@@ -285,15 +339,20 @@ class Reader {
     return this.today + ((wanted - today + 7) % 7 || (mayBeToday ? 0 : 7)) * DAY;
   }
 
-  /** nextMonthDay finds the first such day of a month that has not passed. @param {number} n */
+  /**
+   * nextMonthDay returns the first date from today on that is day n of its month.
+   * @param {number} n
+   */
   nextMonthDay(n) {
     if (n < 1 || n > 31) throw impossible('day of a month');
     for (let day = this.today; ; day += DAY) if (new Date(day).getUTCDate() === n) return day;
   }
 
   /**
-   * date takes the first year in which the day has not passed, if it is given none.
-   * @param {string | undefined} year @param {number} month from 0 @param {number} n
+   * date returns a calendar date. Without a year, it uses the first year in which the date isn't in the past.
+   * @param {string | undefined} year
+   * @param {number} month zero-based
+   * @param {number} n
    */
   date(year, month, n) {
     const first = year ? Number(year) : new Date(this.today).getUTCFullYear();
@@ -305,7 +364,11 @@ class Reader {
     throw impossible('date');
   }
 
-  /** repeat reads what follows "every". @param {string} text @returns {Time} */
+  /**
+   * repeat parses a recurrence: the text that follows "every".
+   * @param {string} text
+   * @returns {Time}
+   */
   repeat(text) {
     const [, days = text, startText] = text.match(/^(.*?) starting (.*)$/) ?? [];
     const start = startText ? this.day(startText) : this.today;
@@ -314,13 +377,18 @@ class Reader {
     const repeat = { ...cycle, zone: this.zone.name, minute: this.clock / MINUTE, phase: 0 };
     const { was } = this.context;
     const keepsCycle = was?.interval === repeat.interval && !was.monthDay === !repeat.monthDay;
-    // Otherwise the first matching day decides which weeks or months count.
+    // An edited recurrence keeps its phase. Otherwise the first matching day determines which weeks or months are
+    // included.
     if (keepsCycle && !startText && !anchor) repeat.phase = was.phase;
     else repeat.phase = phaseOf(repeat, anchor || this.nextDay({ ...repeat, interval: 0 }, start));
     return { due: this.on(this.nextDay(repeat, start)), repeat };
   }
 
-  /** nextDay is the day of the first occurrence that lies ahead. @param {Received.Repeat} repeat @param {number} start */
+  /**
+   * nextDay returns the day of the first future occurrence on or after start.
+   * @param {Received.Repeat} repeat
+   * @param {number} start
+   */
   nextDay(repeat, start) {
     const { days, monthDay, phase } = repeat;
     for (let day = Math.max(start, this.today); ; day += DAY) {
@@ -330,8 +398,9 @@ class Reader {
   }
 
   /**
-   * cycle reads the days and the interval of a repeat. If the text implies one of its dates, anchor is that date.
-   * @param {string} text @param {number} start
+   * cycle parses the days and interval of a recurrence. If the text implies one of its dates, anchor is that date.
+   * @param {string} text
+   * @param {number} start
    */
   cycle(text, start) {
     const [, count = '1', period, rest] = text.match(/^(?:(\d\d?) )?(week|month|year)s?(?: (.*))?$/) ?? [
@@ -360,7 +429,11 @@ class Reader {
   }
 }
 
-/** daysNamed gives 0 unless it knows every word. A range such as fri-mon may include the weekend. @param {string} text */
+/**
+ * daysNamed returns the bit set of the named weekdays, or 0 if any word is unknown. A range such as fri-mon may wrap
+ * around the weekend.
+ * @param {string} text
+ */
 function daysNamed(text) {
   let days = 0;
   for (const word of text.split(' ')) {
@@ -376,8 +449,10 @@ function daysNamed(text) {
 }
 
 /**
- * readTime returns an Error with a cause if the text means no time that lies ahead.
- * @param {string} typed @param {Context} context @returns {Reading}
+ * readTime parses a time. If the text isn't a valid future time, the result contains an Error with a cause.
+ * @param {string} typed
+ * @param {Context} context
+ * @returns {Reading}
  */
 export function readTime(typed, context) {
   const reader = new Reader(context);
@@ -395,7 +470,11 @@ export function readTime(typed, context) {
   }
 }
 
-/** parseTime is readTime, but throws its error. @param {string} typed @param {Context} context */
+/**
+ * parseTime is like readTime, but throws the error.
+ * @param {string} typed
+ * @param {Context} context
+ */
 export function parseTime(typed, context) {
   const { time, error } = readTime(typed, context);
   if (error || !time) throw error;
@@ -403,8 +482,10 @@ export function parseTime(typed, context) {
 }
 
 /**
- * readingsOf returns a text such as "friday at 4:30" with am and with pm, if it has an early hour that could be either.
- * @param {string} typed @param {Context} context
+ * readingsOf returns the am and pm variants of a text with an ambiguous early hour, such as "friday at 4:30". It
+ * returns none for any other text.
+ * @param {string} typed
+ * @param {Context} context
  */
 export function readingsOf(typed, context) {
   if (!EARLY_HOUR.test(typed)) return [];

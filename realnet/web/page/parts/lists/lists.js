@@ -1,5 +1,5 @@
-// The lists of messages: the user's mentions and saved messages, and the pins and files of a conversation.
-// chat/activity_lists.js opens them in the panel.
+// The message lists: the user's mentions and saved messages, and a conversation's pins and files.
+// chat/activity_lists.js opens them in the side panel.
 
 /** @import { Child } from '../../lib/dom.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
@@ -27,7 +27,10 @@ export { ThreadsView } from './threads.js';
 
 const SAVED_PAGE = 20;
 
-/** @type {{part: HTMLElement, id: number, kindFor(c: Conversation): Kind} | null} the last list of a conversation */
+/**
+ * The most recently opened list that belongs to a conversation.
+ * @type {{part: HTMLElement, id: number, kindFor(c: Conversation): Kind} | null}
+ */
 let ofConversation = null;
 
 /** @param {Sent.ListMessages} query @returns {Kind['fetch']} */
@@ -36,7 +39,10 @@ const pages = (query) => async (before) => (await askNow({ listMessages: { ...qu
 /** @param {Item} item */
 const hasText = ({ m }) => !m.unsent;
 
-/** @param {Received.Summary[]} rooms as they were before the list was read @param {Item[]} items */
+/**
+ * @param {Received.Summary[]} rooms the summaries from before the list was fetched
+ * @param {Item[]} items
+ */
 function unlistedMentions(rooms, items) {
   const names = rooms
     .filter((c) => c.mentions > items.filter(({ m }) => m.conversation === c.id && m.seq > c.read).length)
@@ -50,7 +56,10 @@ function unlistedMentions(rooms, items) {
 
 /** @param {HTMLElement} part */
 export function showMentions(part) {
-  /** @type {Set<number>} These stay first once they are read, so that no row moves under the pointer. */
+  /**
+   * The mentions that were unread when listed. They stay at the top once read, so that no row moves under the pointer.
+   * @type {Set<number>}
+   */
   const wereNew = new Set();
   let rooms = joined();
   return showList(part, {
@@ -72,7 +81,7 @@ export function showMentions(part) {
 }
 
 /**
- * fetchSaved forgets a message that is gone, or that the account may no longer read.
+ * fetchSaved fetches a saved message. It unsaves a message that is gone or that the account can no longer read.
  * @param {import('../../chat/choices.js').Reference} saved
  * @returns {Promise<Received.Hit[]>}
  */
@@ -85,7 +94,7 @@ async function fetchSaved(saved) {
   const t = reply?.thread;
   const m = t && threadMessages(t).find(({ seq, unsent }) => seq === saved.seq && !unsent);
   if (t && m) return [{ message: m, author: m.name, in: t.room || (t.memberA === state.me.uid ? t.nameB : t.nameA) }];
-  setSaved(saved, false).catch(() => {}); // the next list tries again
+  setSaved(saved, false).catch(() => {}); // retried the next time the list opens
   return [];
 }
 
@@ -111,12 +120,16 @@ export function showSaved(part) {
   });
 }
 
-/** removal is a button that takes its row off the list. @param {string} label @param {() => Promise<unknown>} remove */
+/**
+ * removal creates a button that removes its row from the list.
+ * @param {string} label
+ * @param {() => Promise<unknown>} remove
+ */
 const removal = (label, remove) =>
   button(
     label,
     () => {
-      focusTitle(); // the button goes away
+      focusTitle(); // move the focus, because the button is about to disappear
       remove().catch(showError);
     },
     '.quiet',
@@ -129,12 +142,13 @@ function showOfConversation(part, kindFor) {
   return showList(part, kindFor(state.open));
 }
 
-// Pins and files are those of the conversation beside them.
+// The pin and file lists follow the open conversation.
 on('opened', () => {
   if (!ofConversation || !isOnScreen(ofConversation.part) || ofConversation.id === state.open?.id) return;
   if (!state.open?.id) return closePanel();
   const { part, kindFor } = ofConversation;
-  const own = el('div.parts'); // a late answer for the last conversation must not land in it
+  // Use a new element, so that a late response for the previous conversation can't fill it.
+  const own = el('div.parts');
   part.replaceWith(own);
   load(own, async () => showOfConversation(own, kindFor));
 });
@@ -172,7 +186,12 @@ export async function showFiles(place) {
   }));
 }
 
-/** @param {Item} item @param {string} href @param {Child} below the text @param {Child} [beside] the link */
+/**
+ * @param {Item} item
+ * @param {string} href
+ * @param {Child} below the content below the text
+ * @param {Child} [beside] the content next to the link
+ */
 const renderItem = ({ hit, m }, href, below, beside) =>
   el(
     'li',

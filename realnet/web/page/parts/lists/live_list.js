@@ -1,5 +1,5 @@
-// A list of messages that may stay open for hours. It gains new messages, and shows no text that was changed or taken
-// back, or that the account may not see any more.
+// A message list that stays up to date while it is open. It adds new messages, and never keeps text that was edited or
+// deleted, or that the account can no longer see.
 
 /** @import { IsErased } from '../../lib/state.js' */
 /** @import { Reference } from '../../chat/choices.js' */
@@ -11,22 +11,30 @@ import { joined, pushedMessage } from '../../chat/conversations.js';
 import { isOnScreen } from '../../chat/panel.js';
 import { isUnseen } from '../../chat/waiting.js';
 
-/** @typedef {{hit: Received.Hit, m: Received.Message, part?: number}} Item part: which of its files a row shows */
 /**
+ * A row in a list. part is the index of the attachment that it shows.
+ * @typedef {{hit: Received.Hit, m: Received.Message, part?: number}} Item
+ */
+/**
+ * Kind defines one kind of list, such as mentions or pins.
  * @typedef {object} Kind
  * @property {(before: number) => Promise<{hits: Received.Hit[], next: number}>} fetch
- * @property {(items: Item[]) => Item[]} choose those that are shown, in their order
+ * @property {(items: Item[]) => Item[]} choose filters and sorts the items for display
  * @property {(item: Item) => Element} render
  * @property {string} empty
- * @property {(items: Item[]) => string} [lacks] says what the whole list does not have
- * @property {(m: Received.Message) => boolean} [mayHave] a new or edited message may belong to the list
- * @property {(m: Reference) => boolean} [has] a message belongs to it, by its activity or the user's choice
+ * @property {(items: Item[]) => string} [lacks] returns a note on what the complete list is missing
+ * @property {(m: Received.Message) => boolean} [mayHave] reports whether a new or edited message may belong in the list
+ * @property {(m: Reference) => boolean} [has] reports whether a message belongs in the list because of its activity or
+ *   a preference
  */
 
-const PAUSE_MS = 1000; // between two readings, however busy the rooms are
+const PAUSE_MS = 1000; // the minimum pause between refreshes
 const POLL_MS = 30000;
 
-/** @type {LiveList | null} the one that was opened last */
+/**
+ * The most recently opened list.
+ * @type {LiveList | null}
+ */
 let latest = null;
 
 const shown = () => (latest && isOnScreen(latest.part) ? latest : null);
@@ -41,22 +49,35 @@ class LiveList {
   #older = button('Show older', () => this.#extend());
   #more = el('div.buttons');
   elements = [this.#rows, this.#hint, this.#more];
-  #pages = 0; // that were read
+  #pages = 0; // the number of pages loaded
   #next = 0;
-  #lacking = ''; // as of the last page: what leaves the list later is not missing from it
-  /** @type {Promise<unknown>} one reading follows the other */
+  // The note from kind.lacks as of the last fetch. An item that is removed later doesn't count as missing.
+  #lacking = '';
+  /**
+   * A promise chain that runs one fetch at a time.
+   * @type {Promise<unknown>}
+   */
   #reading = Promise.resolve();
-  #isDue = false; // a reading of all pages waits
-  /** @type {((items: Item[]) => Item[])[] | null} the changes that the answers of the present reading may lack */
+  #isDue = false; // whether a full refresh is queued
+  /**
+   * The changes made during the current fetch, to reapply because its responses may predate them.
+   * @type {((items: Item[]) => Item[])[] | null}
+   */
   #missed = null;
 
-  /** @param {HTMLElement} part in which it stands @param {Kind} kind */
+  /**
+   * @param {HTMLElement} part the element that contains the list
+   * @param {Kind} kind
+   */
   constructor(part, kind) {
     this.part = part;
     this.kind = kind;
   }
 
-  /** read adds a page, or reads all pages again. It gives what it has read. @param {boolean} again */
+  /**
+   * read fetches the next page, or all pages if again is true. It returns the fetched items.
+   * @param {boolean} again
+   */
   read(again) {
     const done = this.#reading.then(() => this.#read(again));
     this.#reading = done
@@ -79,7 +100,8 @@ class LiveList {
       const found = await this.kind.fetch(next);
       items.push(...found.hits.flatMap((hit) => (hit.message ? { hit, m: hit.message } : [])));
       [pages, next] = [pages + 1, found.next];
-    } while (next && (pages < this.#pages || items.length === 0)); // a page has only what the user may read now
+      // A page may be empty, because it contains only messages that the user can still read.
+    } while (next && (pages < this.#pages || items.length === 0));
     for (const change of this.#missed) items = change(items);
     [this.#pages, this.#next] = [pages, next];
     this.items = [...new Map([...(again ? [] : this.items), ...items].map((item) => [item.m.index, item])).values()];
@@ -91,7 +113,7 @@ class LiveList {
   refresh() {
     if (this.#isDue) return;
     this.#isDue = true;
-    this.read(true).catch(() => {}); // the next connection tries again
+    this.read(true).catch(() => {}); // retried on the next connection
   }
 
   async #extend() {
@@ -131,7 +153,10 @@ class LiveList {
     );
   }
 
-  /** touched is for a message that may have come to belong to the list, or ceased to. @param {Reference} m */
+  /**
+   * touched updates the list for a message that may have entered or left it.
+   * @param {Reference} m
+   */
   touched(m) {
     if (this.items.some((item) => isSame(item.m, m))) this.render();
     else if (this.kind.has?.(m)) this.refresh();
@@ -141,7 +166,11 @@ class LiveList {
 /** @param {Reference} a @param {Reference} b */
 const isSame = (a, b) => a.conversation === b.conversation && a.seq === b.seq;
 
-/** showList gives a list with its first page. @param {HTMLElement} part @param {Kind} kind */
+/**
+ * showList creates a list, loads its first page and returns its elements.
+ * @param {HTMLElement} part
+ * @param {Kind} kind
+ */
 export async function showList(part, kind) {
   if (!isOnScreen(part)) return null;
   const list = (latest = new LiveList(part, kind));
@@ -178,7 +207,7 @@ on(
 );
 on('erased', (isErased) => latest?.drop(isErased));
 
-// A room that one has not joined sends no events.
+// Poll if the list has messages from rooms that the user hasn't joined, because those rooms send no events.
 setInterval(() => {
   const heard = new Set(joined().map((c) => c.id));
   if (!document.hidden && shown()?.items.some(({ m }) => !heard.has(m.conversation))) shown()?.refresh();

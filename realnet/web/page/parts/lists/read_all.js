@@ -1,4 +1,4 @@
-// Marking everything as read.
+// Marks one conversation or all conversations as read.
 
 /** @import { Sign } from '../../chat/signs.js' */
 import { confirm, speak, toast } from '../../lib/dom.js';
@@ -9,7 +9,7 @@ import { activityOf } from '../../chat/activity.js';
 import { acceptRoom, signs } from '../../chat/waiting.js';
 
 /**
- * prepareMarks returns a function that marks a conversation and its threads as read, up to the present messages.
+ * prepareMarks returns a function that marks a conversation and its threads as read, up to the messages that exist now.
  * @param {Sign} sign
  */
 function prepareMarks(sign) {
@@ -28,7 +28,8 @@ function prepareMarks(sign) {
 /** @param {Sign} sign */
 export const markAsRead = (sign) => prepareMarks(sign)();
 
-// offerReadAll marks what waits now. A message that arrives while the question is open stays unread.
+// offerReadAll asks for confirmation and marks everything as read. A message that arrives while the dialog is open
+// stays unread.
 export function offerReadAll() {
   const waiting = [...signs.conversations.values()].filter((s) => s.waits || s.threads.length > 0);
   if (waiting.length === 0) return toast('No unread messages.');

@@ -1,6 +1,5 @@
-// The view Threads: a card for each followed thread, with its new replies.
-// It takes the place of a conversation; chat/routes.js opens it.
-// One composer moves to the card in which the user answers.
+// The Threads view, which has a card for each followed thread with its new replies. chat/routes.js opens it in place of
+// a conversation. A single composer moves to the card in which the user is replying.
 
 /** @import { Message } from '../../chat/conversations.js' */
 import { $, button, el, fill, reconcile, showError, theDialog } from '../../lib/dom.js';
@@ -26,10 +25,11 @@ import { timeOf, when } from '../../chat/text.js';
 import { streamKey } from '../../chat/unread.js';
 import { followedThreads, newReplies, signs } from '../../chat/waiting.js';
 
-const CARDS = 15; // of threads without news, so many are added at a time
-const REPLIES = 30; // a card leaves further ones to the thread's pane
+const CARDS = 15; // cards added at a time for threads without unread replies
+const REPLIES = 30; // replies per card; the rest are in the thread pane
 const LOOK_MS = 700;
-const ACTIONS = ['react', 'markUnread', 'forward', 'copyLink', 'copyText', 'save', 'unsave', 'remind']; // the others are in the pane
+// The message actions that a card offers. The others are available in the thread pane.
+const ACTIONS = ['react', 'markUnread', 'forward', 'copyLink', 'copyText', 'save', 'unsave', 'remind'];
 
 class Card {
   /** @type {Message | undefined} */
@@ -50,15 +50,18 @@ class Card {
   });
   footer = el('footer');
   element = el('li.followed', { hidden: true }, this.#head, this.#list, this.#more, this.pending.element, this.footer);
-  #after; // it shows the replies after this number
-  #read; // the mark when the card was made. What was new then stays marked as new
+  #after; // the card shows the replies after this sequence number
+  // The read mark when the card was created. Replies that were unread then stay labelled as new.
+  #read;
   #marked = 0;
   #loads = 0;
   #linked;
 
   /**
-   * @param {number} conversation @param {number} seq of the root
-   * @param {LinkedMessages} linked @param {(card: Card) => void} answer
+   * @param {number} conversation
+   * @param {number} seq the root's sequence number
+   * @param {LinkedMessages} linked
+   * @param {(card: Card) => void} answer
    */
   constructor(conversation, seq, linked, answer) {
     this.#linked = linked;
@@ -81,7 +84,7 @@ class Card {
 
   async load() {
     const mine = ++this.#loads;
-    // This can fail, because it may be erased.
+    // This can fail, because the thread may have been erased.
     const reply = await ask({
       history: { conversation: this.conversation, root: this.seq, after: this.#after, limit: REPLIES },
     }).catch(() => null);
@@ -164,12 +167,15 @@ class Card {
   /** @param {number} seq */
   #markUnread(seq) {
     const m = this.replies.find((reply) => reply.seq === seq);
-    this.#marked = Infinity; // looking at the card no longer moves the mark
+    this.#marked = Infinity; // stops viewing the card from advancing the read mark
     this.#read = Math.min(this.#read, seq - 1);
     return m && markUnread(m, this.seq);
   }
 
-  /** markRead moves the thread's mark to the last reply in sight. @param {DOMRect} sight */
+  /**
+   * markRead advances the thread's read mark to the last visible reply.
+   * @param {DOMRect} sight
+   */
   markRead({ top, bottom }) {
     const inSight = this.replies.filter((m) => {
       const box = document.getElementById(`reply${m.index}`)?.getBoundingClientRect();
@@ -199,11 +205,17 @@ export class ThreadsView {
     this.#list,
     this.#end,
   );
-  /** @type {Card[]} They keep their order while the view is open, so that nothing moves when it is read. */
+  /**
+   * The cards keep their order while the view is open, so that nothing moves when a thread is read.
+   * @type {Card[]}
+   */
   #cards = [];
-  /** @type {Card | undefined} the one with the composer */
+  /**
+   * The card that contains the composer.
+   * @type {Card | undefined}
+   */
   #active;
-  #visit = 0; // counts the beginnings, so that a late answer is dropped
+  #visit = 0; // a generation counter, for discarding late responses
   #isReady = false;
   #linked = new LinkedMessages(() => this.#cards.forEach((card) => card.render()));
   composer = new Composer({
@@ -216,7 +228,7 @@ export class ThreadsView {
 
   constructor() {
     $('writing').before(this.#element);
-    $('threads').addEventListener('click', () => this.isShown() && this.#begin()); // what is new comes first again
+    $('threads').addEventListener('click', () => this.isShown() && this.#begin()); // re-sorts unread threads to the top
     on('counted', () => this.#isReady && this.#update());
     on(
       'push',
@@ -234,7 +246,7 @@ export class ThreadsView {
 
   isShown = () => !this.#element.hidden;
 
-  // show is also called by each new connection.
+  // show opens the view. It does nothing if the view is already open, because every reconnect calls it again.
   async show() {
     if (this.isShown()) return;
     this.#element.hidden = false;
@@ -263,13 +275,14 @@ export class ThreadsView {
     await this.#extend([], 0).catch(showError);
     if (visit !== this.#visit || !this.#cards[0]?.first || document.activeElement !== this.#element) return;
     this.#answer(this.#cards[0]);
-    this.#element.focus(); // the arrow keys scroll, and a letter goes to the composer
+    // With the list focused, the arrow keys scroll and a typed letter still goes to the composer.
+    this.#element.focus();
     this.#element.scrollTop = 0;
   }
 
   /**
-   * @param {Received.Message[]} roots that were listed and have no card yet
-   * @param {number} next where the servers' list goes on
+   * @param {Received.Message[]} roots the roots that were fetched but have no card yet
+   * @param {number} next the cursor for the next page of threads
    */
   async #extend(roots, next) {
     const visit = this.#visit;
@@ -281,7 +294,7 @@ export class ThreadsView {
     this.#cards.push(...added);
     this.#isReady = true;
     this.#update();
-    // from the top, so that none is in sight only for a moment
+    // Load the cards from the top, so that none is briefly visible before being pushed down.
     for (const card of added) if (visit === this.#visit) await card.load();
     if (visit !== this.#visit) return;
     if (this.#end.contains(document.activeElement)) (added[0]?.element.querySelector('a') ?? this.#element).focus();
@@ -307,14 +320,17 @@ export class ThreadsView {
       );
   }
 
-  /** @param {number} conversation @param {number[]} numbers of messages */
+  /**
+   * @param {number} conversation
+   * @param {number[]} numbers the sequence numbers of messages
+   */
   #cardsWith(conversation, ...numbers) {
     return this.#cards.filter(
       (card) => card.conversation === conversation && [card, ...card.replies].some((m) => numbers.includes(m.seq)),
     );
   }
 
-  // update puts further threads with news at the top, and drops those of conversations that the user has left.
+  // update adds threads with new replies at the top, and drops the threads of conversations that the user has left.
   #update() {
     const added = this.#cardsFor(
       [...signs.conversations.values()].flatMap(({ c, threads }) =>

@@ -1,11 +1,11 @@
-// The account's settings for notifications. The cluster has them from feature level 7 on, and says when they change.
+// The account's notification settings. From feature level 7, the cluster stores them and signals changes.
 //
-// alertsOf in chat/conversations.js reads the choice for a conversation from the browser's storage, so it
-// needs no connection:
+// alertsOf in chat/conversations.js reads a conversation's notification level from localStorage, so that it works
+// offline. The keys are:
 //
-//   level ID            a copy of the account's choice
-//   alerts ID, all ID   the browser's own choice, below level 7.
-//                       A page of version 0.2 knows only the first, and cannot take 'all' there
+//   - "level ID" is a copy of the account's setting.
+//   - "alerts ID" and "all ID" are the browser's own setting, below feature level 7. Version 0.2 knows only the first
+//     key and doesn't accept 'all' in it.
 
 /** @import { Alerts } from '../../chat/conversations.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -30,18 +30,25 @@ const PARTS = { pause: 1, quiet: 2, text: 4 };
 const DEFAULTS = { pausedUntil: 0, quietFrom: 0, quietTo: 0, quietDays: 0, zone: '', offsetMin: 0, hideText: false };
 const TICK_MS = 15000;
 
-/** @type {Received.NotifyState | null} what the cluster has said last. null: nothing yet, or it is below level 7 */
+/**
+ * The latest state from the cluster, or null if none has arrived or the feature level is below 7.
+ * @type {Received.NotifyState | null}
+ */
 let account = null;
 /** @type {Promise<void>} */
 let reading = Promise.resolve();
 let isCarrying = false;
-/** @type {Map<number, {alerts: Alerts}>} this tab's choices that are on their way to the cluster */
+/**
+ * This tab's optimistic changes, which the cluster hasn't confirmed yet.
+ * @type {Map<number, {alerts: Alerts}>}
+ */
 const wishes = new Map();
 /** @type {(() => unknown)[]} */
 const listeners = [];
 
 /**
- * onSettings adds a listener for what is shown of the settings. Time changes that too.
+ * onSettings registers a listener for changes to the settings. It is also called periodically, because pauses and quiet
+ * hours depend on the time.
  * @param {() => unknown} listener
  */
 export const onSettings = (listener) => listeners.push(listener);
@@ -52,7 +59,7 @@ export const notifyState = () => account;
 
 export const settings = () => account?.settings ?? DEFAULTS;
 
-// whenFresh returns when the page has the settings as they were after the last change that it has heard of.
+// whenFresh waits until the cached settings include the last change that the app has been notified of.
 export async function whenFresh() {
   for (let awaited; awaited !== reading;) await (awaited = reading);
 }
@@ -76,7 +83,10 @@ async function read() {
   );
 }
 
-/** storedIDs lists the conversations that have an entry of a kind. @param {string} kind */
+/**
+ * storedIDs returns the IDs of the conversations that have a stored key of the given kind.
+ * @param {string} kind
+ */
 function storedIDs(kind) {
   const prefix = `${accountKey()}/${kind} `;
   return Object.keys(localStorage)
@@ -103,8 +113,8 @@ function storeOwn(id, alerts) {
   store(`all ${id}`, alerts === 'all' ? alerts : '');
 }
 
-// carryOver gives the browser's own choices to the account, where that has none.
-// It deletes each, so none is carried twice.
+// carryOver migrates the browser's own notification levels to the account, unless it already has one for that
+// conversation. It deletes each local value, so that none is migrated twice.
 async function carryOver() {
   if (isCarrying) return;
   isCarrying = true;
@@ -121,14 +131,18 @@ async function carryOver() {
       recount();
     }
   } catch (error) {
-    // after a refusal the choice stays the browser's, until the next attempt
+    // If the server rejects the change, the local value remains until the next attempt.
     if (!(error instanceof Refusal)) throw error;
   } finally {
     isCarrying = false;
   }
 }
 
-/** setAlerts shows a choice at once, also without a connection. @param {number} id @param {Alerts} alerts */
+/**
+ * setAlerts sets a conversation's notification level. The change takes effect immediately, even while offline.
+ * @param {number} id
+ * @param {Alerts} alerts
+ */
 export async function setAlerts(id, alerts) {
   const isShared = supports('notificationSettings');
   storeOwn(id, isShared ? '' : alerts);
@@ -153,7 +167,10 @@ export async function changeSettings(part, values) {
 
 export const isPaused = () => settings().pausedUntil > Date.now();
 
-/** localTime gives the weekday, from 0 for Sunday, and the minute of the day. @param {Received.NotifySettings} s */
+/**
+ * localTime returns the current weekday (0 is Sunday) and minute of the day in the settings' time zone.
+ * @param {Received.NotifySettings} s
+ */
 function localTime({ zone, offsetMin }) {
   const date = new Date();
   try {
@@ -166,13 +183,13 @@ function localTime({ zone, offsetMin }) {
       hours * 60 + minutes,
     ];
   } catch {
-    // this browser does not know the zone
+    // This browser doesn't know the zone, so use the stored offset.
     date.setTime(date.getTime() + offsetMin * 60000);
     return [date.getUTCDay(), date.getUTCHours() * 60 + date.getUTCMinutes()];
   }
 }
 
-// isSilent says whether a pause or quiet hours hold, as NotifySettings.Silent in core/chat does.
+// isSilent reports whether a pause or quiet hours are in effect. It mirrors NotifySettings.Silent in core/chat.
 export function isSilent() {
   const { quietFrom: from, quietTo: to, quietDays } = settings();
   if (isPaused() || (from === to && !quietDays)) return isPaused();

@@ -1,8 +1,8 @@
-// Whether this browser notifies, and its subscription to Web Push.
+// Manages this browser's notification setting and its Web Push subscription.
 //
-// The browser and the cluster each hold the subscription, and either can lose it. reconcile makes them agree. It runs
-// in one tab at a time, and repairs only a few times an hour, so nothing that goes on breaking a subscription can cause
-// a loop.
+// Both the browser and the cluster store the subscription, and either can lose it. reconcile brings them back into
+// agreement. It runs in one tab at a time and makes only a few repairs per hour, so a subscription that keeps breaking
+// can't cause a loop.
 
 import { base64 } from '../../lib/bytes.js';
 import { supports } from '../../lib/capabilities.js';
@@ -13,16 +13,18 @@ import { runNow } from '../../net/sender.js';
 import { notifyState, refresh, settingsChanged, whenFresh } from './account.js';
 
 /**
+ * The state of the browser's single subscription, shared by all tabs and accounts.
  * @typedef {object} Memory what all tabs know of the browser's one subscription, whichever account has made it
- * @property {string} [endpoint] the last one that a cluster has accepted
- * @property {string} [device] from which it did
- * @property {number} [epoch] in which it did
- * @property {number[]} [repairs] the dates of the last attempts to subscribe that no click has asked for
+ * @property {string} [endpoint] the last endpoint that a cluster accepted
+ * @property {string} [device] the device that registered endpoint
+ * @property {number} [epoch] the cluster's epoch at that time
+ * @property {number[]} [repairs] the times of recent automatic attempts to subscribe
  * @property {string} [failure] why the last attempt failed
  */
 
-const MEMORY = 'web push'; // in localStorage
-const WAIT_MS = 15000; // without a connection to its push service, Chromium never answers
+const MEMORY = 'web push'; // a localStorage key
+// The timeout for push operations. Chromium never responds if it can't reach its push service.
+const WAIT_MS = 15000;
 const REPAIRS_PER_HOUR = 3;
 const NO_SERVICE =
   'Your browser cannot reach its push service. The service may be turned off in the browser’s settings or blocked by your network.';
@@ -31,10 +33,13 @@ const NO_WORKER =
 const NO_SERVER = 'The servers are not responding.';
 
 const workers = /** @type {ServiceWorkerContainer | undefined} */ (navigator.serviceWorker);
-/** @type {ServiceWorkerRegistration | undefined} set once the worker runs */
+/**
+ * The service worker's registration, set once the worker is active.
+ * @type {ServiceWorkerRegistration | undefined}
+ */
 let registration;
 let isQueued = false;
-let isOver = false; // the device is signed out
+let isOver = false; // whether the device has been signed out
 
 export const workerRegistration = () => registration;
 
@@ -51,18 +56,20 @@ export const failure = () => memory().failure ?? '';
 
 export const permission = () => window.Notification?.permission;
 
-// choice is 'on' with Web Push, 'page' without, or 'off'. Empty is like 'page', but the user has not said so.
+// choice returns the user's setting: 'on' for Web Push, 'page' for notifications only while the app is open, or 'off'.
+// An empty string means that the user hasn't chosen, and behaves like 'page'.
 export const choice = () => stored('notify');
 
 export const isOn = () => permission() === 'granted' && choice() !== 'off';
 
-// hasWebPush says that the cluster notifies this device, so the page must not.
+// hasWebPush reports whether the cluster pushes notifications to this device, in which case the tab must not show its
+// own.
 export function hasWebPush() {
   const account = notifyState();
   return Boolean(account?.endpoint && !account.off && !account.unconfirmed);
 }
 
-// obstacle says why this device cannot subscribe, whatever its user does here.
+// obstacle returns the reason why this device can't use Web Push at all, or an empty string.
 export function obstacle() {
   if (!supports('notificationSettings'))
     return 'To enable notifications while Parley is closed, an operator must upgrade the servers and run parleyd upgrade.';
@@ -72,8 +79,11 @@ export function obstacle() {
 }
 
 /**
- * inTime gives up on work after WAIT_MS. The time in which the user looks at the browser's question does not count.
- * @template T @param {Promise<T>} work @param {string} why
+ * inTime rejects with the message why if work takes longer than WAIT_MS. If asks is set, time spent at the browser's
+ * permission prompt doesn't count.
+ * @template T
+ * @param {Promise<T>} work
+ * @param {string} why
  */
 async function inTime(work, why, asks = false) {
   let isDone = false;
@@ -90,14 +100,17 @@ async function inTime(work, why, asks = false) {
 /** @param {ArrayBuffer | null} bytes */
 const encoded = (bytes) => base64(new Uint8Array(bytes ?? new ArrayBuffer(0)));
 
-/** @param {string} key in base64url */
+/** @param {string} key a base64url-encoded key */
 const keyBytes = (key) => Uint8Array.from(atob(key.replaceAll('-', '+').replaceAll('_', '/')), (c) => c.charCodeAt(0));
 
 /** @param {PushSubscription} subscription @param {string} key */
 const isMadeFor = ({ options }, key) =>
   !options.applicationServerKey || encoded(options.applicationServerKey) === base64(keyBytes(key));
 
-/** serverKey has the cluster make its key, if it has none yet. @returns {Promise<string>} */
+/**
+ * serverKey returns the cluster's VAPID public key, and asks the cluster to generate one if it has none.
+ * @returns {Promise<string>}
+ */
 async function serverKey(tries = 10) {
   try {
     return notifyState()?.serverKey || ((await runNow({ askPushKey: {} })).result?.label ?? '');
@@ -108,8 +121,8 @@ async function serverKey(tries = 10) {
   }
 }
 
-// prepare is called when a button that turns notifications on is shown.
-// Its click can then subscribe without waiting for a server.
+// prepare fetches the server key when a button for turning on notifications is shown, so that the click can subscribe
+// without waiting for a server.
 export async function prepare() {
   await whenFresh();
   if (notifyState()?.serverKey === '' && !obstacle() && permission() && permission() !== 'denied')
@@ -129,7 +142,7 @@ function subscribeBrowser(manager, key) {
       );
     });
   return inTime(subscribing, NO_SERVICE, true).catch((error) => {
-    subscribing.then(reconcileSoon, () => {}); // it may still succeed
+    subscribing.then(reconcileSoon, () => {}); // the subscription may still succeed after the timeout
     throw error;
   });
 }
@@ -137,8 +150,8 @@ function subscribeBrowser(manager, key) {
 /** @param {PushSubscription | null | undefined} subscription */
 const unsubscribeBrowser = async (subscription) => subscription && inTime(subscription.unsubscribe(), NO_SERVICE);
 
-// countRepair refuses one attempt too many to get a new subscription.
-// A click on Turn on, and signing out, begin the count anew.
+// countRepair records an automatic attempt to resubscribe, and throws if the hourly limit has been reached. Clicking
+// Turn on or signing out resets the count.
 function countRepair() {
   const recent = (memory().repairs ?? []).filter((date) => Math.abs(Date.now() - date) < 3600000);
   if (recent.length >= REPAIRS_PER_HOUR)
@@ -146,20 +159,24 @@ function countRepair() {
   memorize({ repairs: [...recent, Date.now()] });
 }
 
-/** @param {boolean} asked by a click @param {string} [gone] an endpoint that its push service no longer knows */
+/**
+ * @param {boolean} asked whether the user requested this with a click
+ * @param {string} [gone] an endpoint that the push service reported as expired
+ */
 async function reconcile(asked, gone) {
   if (isOver || !workers || !window.PushManager) return;
   const wanted = choice() === 'on' && permission() === 'granted';
-  if (wanted && !supports('notificationSettings')) return; // this server may only be catching up
+  if (wanted && !supports('notificationSettings')) return; // this server may just be lagging
   const manager = (wanted ? await inTime(workers.ready, NO_WORKER) : registration)?.pushManager;
   const held = manager && (await inTime(manager.getSubscription(), NO_SERVICE));
   if (!manager || (!wanted && !held && !memory().endpoint)) return;
-  // another tab may just have changed it
+  // Fetch the cluster's state afresh, because another tab may just have changed it.
   const cluster = supports('notificationSettings') ? (await askNow({ showNotify: {} })).notify : null;
   if (wanted && cluster) return cluster.off || keepSubscribed(manager, held, cluster, asked, gone);
 
   const isOurs = cluster?.endpoint && [held?.endpoint, memory().endpoint].includes(cluster.endpoint);
-  if (isOurs && held && isOn() && !choice()) return store('notify', 'on'); // the storage has lost the choice
+  // The subscription exists but localStorage has lost the setting, so restore it.
+  if (isOurs && held && isOn() && !choice()) return store('notify', 'on');
   if (isOurs) await inTime(runNow({ unsubscribe: {} }), NO_SERVER);
   await unsubscribeBrowser(held);
   memorize({ endpoint: '' });
@@ -179,17 +196,19 @@ async function keepSubscribed(manager, held, cluster, asked, gone) {
   if (fitting?.endpoint === cluster.endpoint)
     return memorize({ endpoint: cluster.endpoint, device, epoch, failure: '' });
   const known = memory();
-  // A subscription that the cluster had once is gone at the push service, or may still get what was sent
-  // to another account.
+  // Don't reuse a subscription that was registered before. It has either expired at the push service, or may still
+  // receive pushes meant for another account.
   const usable = fitting?.endpoint === known.endpoint ? null : fitting;
-  // A page on another port of this host is the same device, with a subscription of its own. The later one stays.
+  // The app on another port of this host is the same device but has its own subscription. The more recent subscription
+  // wins.
   if (!asked && fitting && !usable && cluster.endpoint && known.device === device && known.epoch === epoch) return;
   try {
     if (!usable && !asked) countRepair();
     if (!usable) await unsubscribeBrowser(held);
     await subscribeCluster(usable ?? (await subscribeBrowser(manager, key)), key);
   } catch (error) {
-    // Now the page has to notify. Not before: a Subscribe takes over the messages that wait, and this drops them.
+    // Unsubscribe so that the tab shows notifications itself. This happens only after a failure, because a Subscribe
+    // inherits the queued messages while an Unsubscribe drops them.
     if (cluster.endpoint) await inTime(runNow({ unsubscribe: {} }), NO_SERVER);
     throw error;
   }
@@ -204,7 +223,10 @@ async function subscribeCluster(subscription, key) {
   memorize({ endpoint, device: state.device, epoch: state.hello.epoch, failure: '' });
 }
 
-/** inTurn waits for the other tabs. @param {() => Promise<unknown>} work */
+/**
+ * inTurn runs work under a lock that all tabs share.
+ * @param {() => Promise<unknown>} work
+ */
 const inTurn = (work) => navigator.locks?.request(MEMORY, work) ?? work();
 
 /** @param {Error} error */
@@ -215,16 +237,17 @@ function reconcileSoon() {
   isQueued = true;
   inTurn(async () => {
     isQueued = false;
-    // Without a connection, the next one does it.
+    // While offline, the next connection reconciles instead.
     if (state.online) await reconcile(false).catch((error) => state.online && noteFailure(error));
   });
 }
 
-// turnOn must be called by a click, with nothing awaited before it: Safari asks for permission only then.
-// It returns when the device has Web Push, or failure says why not.
+// turnOn enables notifications. It must be called from a click with no await before it, because Safari prompts for
+// permission only then. When it returns, either the device has Web Push or failure gives the reason.
 export async function turnOn() {
   const before = choice();
-  store('notify', 'on'); // before the subscription exists, or another tab would end it
+  // Store the setting before subscribing, or another tab would cancel the subscription.
+  store('notify', 'on');
   memorize({ failure: '', repairs: [] });
   const isReady = !obstacle() && registration && notifyState()?.serverKey;
   const asking =
@@ -238,14 +261,14 @@ export async function turnOn() {
     settingsChanged();
     throw new Error('Your browser has not allowed notifications.');
   }
-  // that is a subscription with another key, which reconcile replaces
+  // InvalidStateError means that a subscription with another key exists, which reconcile replaces.
   if (error && error.name !== 'InvalidStateError') noteFailure(error);
   else await inTurn(() => reconcile(true).catch(noteFailure));
   if (state.online) await refresh();
 }
 
-// replaceSubscription is for a test that the push service has answered with "gone".
-// Only a real message makes the cluster end it.
+// replaceSubscription resubscribes after the push service reported the subscription as gone during a test. The cluster
+// drops a subscription only when a real message fails.
 export async function replaceSubscription() {
   const gone = notifyState()?.endpoint;
   await inTurn(() => reconcile(true, gone).catch(noteFailure));
@@ -253,26 +276,28 @@ export async function replaceSubscription() {
 }
 
 /**
- * endWebPush works without a connection too. The cluster then hears of it from the next one, or from the push service.
+ * endWebPush turns off Web Push. It also works offline, in which case the cluster finds out on the next connection or
+ * from the push service.
  * @param {'page' | 'off'} rest
  */
 export async function endWebPush(rest) {
   store('notify', rest);
   memorize({ failure: '' });
   await inTurn(async () => {
-    if (choice() === 'on') return; // again, while this waited
+    if (choice() === 'on') return; // the user turned it on again while this waited for the lock
     await unsubscribeBrowser(await registration?.pushManager?.getSubscription()).catch(() => {});
     if (state.online && notifyState()?.endpoint) await inTime(runNow({ unsubscribe: {} }), NO_SERVER);
   });
   if (state.online) await refresh();
 }
 
-// forgetDevice is for signing out.
-// Without a majority the cluster still has the device, and only this keeps its messages away.
+// forgetDevice cancels the browser's subscription at sign-out. If the cluster had no quorum, it still has the device,
+// and only this stops its pushes.
 export async function forgetDevice() {
   isOver = true;
   const { device, endpoint } = memory();
-  if (endpoint && device !== state.device) return; // this tab has slept while somebody else signed in
+  // Another user signed in while this tab was suspended, so the subscription is theirs.
+  if (endpoint && device !== state.device) return;
   memorize({ failure: '', repairs: [] });
   await (await (await workers?.getRegistration())?.pushManager?.getSubscription())?.unsubscribe();
 }
@@ -292,5 +317,6 @@ navigator.permissions?.query({ name: 'notifications' }).then(
 );
 addEventListener('storage', ({ key }) => (key === MEMORY || key?.endsWith('/notify')) && settingsChanged());
 for (const event of /** @type {const} */ (['online', 'upgraded', 'notifyChanged'])) on(event, reconcileSoon);
-on('ended', () => forgetDevice().catch(() => {})); // the cluster sends nothing to an ended device anyway
+// A failure is harmless, because the cluster doesn't push to a signed-out device.
+on('ended', () => forgetDevice().catch(() => {}));
 reconcileSoon();

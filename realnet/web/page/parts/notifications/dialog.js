@@ -1,4 +1,5 @@
-// The dialog Notifications, the offer after a first message, and the sign of a pause in the sidebar.
+// The Notifications dialog, the offer to turn on notifications after a first message, and the sidebar's pause
+// indicator.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -53,17 +54,24 @@ const MORNING = 8; // the hour at which a pause until tomorrow ends
 const ANSWER = 'Allow notifications in your browser’s prompt, which may appear next to the address bar.';
 const BELL_OFF = 'M8 4.4A4.5 4.5 0 0 1 14.5 8.5V11M13 14H4l1.5-2.5v-3q0-1 .4-1.9M8.5 16.5h3M3.5 3.5l13 13';
 
-// Safari on an iPhone or iPad has notifications only for pages on the Home Screen.
+// Safari on an iPhone or iPad supports notifications only for apps on the Home Screen.
 const needsHomeScreen = () => !permission() && Reflect.get(navigator, 'standalone') === false;
 
-/** @type {(() => void)[]} each draws a part of the dialog, if that has changed */
+/**
+ * Functions that each re-render one part of the dialog if its state has changed.
+ * @type {(() => void)[]}
+ */
 let parts = [];
-let untaken = ''; // why the push service has not taken the last test
-let actions = 0; // on this device, so that only the last one reports
+let untaken = ''; // why the push service rejected the last test notification
+let actions = 0; // counts device actions, so that only the latest shows its result
 
 /**
- * part is drawn anew when what it describes changes, and only then: the user may be typing in it.
- * @template T @param {HTMLElement} node @param {() => T} describe @param {(facts: T) => Child} render
+ * part renders a part of the dialog, and re-renders it only when the result of describe changes, because the user may
+ * be typing in it.
+ * @template T
+ * @param {HTMLElement} node
+ * @param {() => T} describe
+ * @param {(facts: T) => Child} render
  */
 function part(node, describe, render) {
   let shown = '';
@@ -84,7 +92,7 @@ function part(node, describe, render) {
 const section = (id, title, ...content) => el('section.notify', { id: `notify-${id}` }, el('h3', title), content);
 
 /**
- * named lets a button keep the focus when its part is drawn anew.
+ * named gives a button an ID, which lets it keep the focus when its part is re-rendered.
  * @param {string} id
  * @param {HTMLButtonElement} control
  */
@@ -135,7 +143,7 @@ export function showNotifications() {
         ]
       : el('p.hint', 'Pausing, quiet hours and hiding message previews also require upgraded servers.'),
   );
-  $('dialog-title').focus(); // not a field of the quiet hours, far below
+  $('dialog-title').focus(); // instead of a quiet hours field far below
   if (email) load(email, async () => (await signingIn()).renderEmailNotifications());
   prepare();
 }
@@ -188,7 +196,7 @@ function describeButtons() {
 
 /** @param {ReturnType<typeof describeButtons>} facts @param {HTMLElement} tested */
 function renderButtons(facts, tested) {
-  /** @param {() => Promise<string | void>} action gives what the line below says */
+  /** @param {() => Promise<string | void>} action returns the status text to show below the buttons */
   const reporting = (action) => async () => {
     const mine = ++actions;
     fill(tested, permission() === 'default' && ANSWER);
@@ -222,12 +230,12 @@ function renderButtons(facts, tested) {
   ];
 }
 
-// turnOnAndTest finds out at once if the servers cannot reach the push service: a device with a subscription does not
-// notify by itself.
+// turnOnAndTest turns on notifications and sends a test, to detect immediately if the servers can't reach the push
+// service. A subscribed device doesn't show notifications of its own, so it would otherwise stay silent.
 async function turnOnAndTest() {
   untaken = '';
   await turnOn();
-  return hasWebPush() ? sendTest().catch(() => '') : ''; // describeDevice has the failure that matters
+  return hasWebPush() ? sendTest().catch(() => '') : ''; // describeDevice reports any relevant failure
 }
 
 async function sendTest() {
@@ -247,18 +255,19 @@ async function sendTest() {
   return `Test notification sent. ${advice}`;
 }
 
-// describePause is empty if there is none.
+// describePause describes the end of the current pause, or returns an empty string if there is none.
 const describePause = () => (isPaused() ? describeEnd(settings().pausedUntil) : '');
 
 /** describeEnd says when a pause ends, as in "until 5:30 PM". @param {number} until */
 export function describeEnd(until) {
-  if (until >= Math.min(PAUSED_FOR_EVER, 8.64e15)) return 'until you resume'; // no Date is later
+  // The latest time that a Date can represent.
+  if (until >= Math.min(PAUSED_FOR_EVER, 8.64e15)) return 'until you resume';
   const isOn = (/** @type {number} */ days) =>
     new Date(until).toDateString() === new Date(new Date().setHours(24 * days)).toDateString();
   return `until ${isOn(0) ? clock(until) : isOn(1) ? `tomorrow, ${clock(until)}` : dateAndTime(until)}`;
 }
 
-// nextMorning takes the small hours for the evening before.
+// nextMorning returns the next MORNING hour. Before 4:00, that is later on the same day.
 const nextMorning = () => new Date().setHours(new Date().getHours() < 4 ? MORNING : 24 + MORNING, 0, 0, 0);
 
 /** @param {string} until */
@@ -311,13 +320,13 @@ const here = () => ({ zone: ownZone(), offsetMin: -new Date().getTimezoneOffset(
 let changing = Promise.resolve();
 
 /**
- * changeQuiet makes one change after the other, because a command has the hours and all days.
+ * changeQuiet applies changes one at a time, because each command replaces the hours and all days.
  * @param {(present: Received.NotifySettings) => Sent.NotifySettings} change
  */
 const changeQuiet = (change) =>
   (changing = changing.catch(() => {}).then(() => changeSettings('quiet', { ...settings(), ...change(settings()) })));
 
-const NO_DAYS = 128; // chat.NoQuietDays
+const NO_DAYS = 128; // matches chat.NoQuietDays
 
 /** @param {number} day 0 is Sunday */
 function renderDay(day) {
@@ -376,7 +385,7 @@ function renderHours([quietFrom, quietTo]) {
   return [box, hours];
 }
 
-/** @param {string} time such as 22:30 */
+/** @param {string} time a time of day such as 22:30 */
 const minutesOf = (time) => Number(time.slice(0, 2)) * 60 + Number(time.slice(3, 5));
 
 /** @param {boolean} checked */
@@ -388,7 +397,11 @@ function renderHideText(checked) {
   });
 }
 
-/** toggled puts a checkbox back if its change fails. @param {Event} event @param {Promise<void>} change */
+/**
+ * toggled reverts a checkbox if its change fails.
+ * @param {Event} event
+ * @param {Promise<void>} change
+ */
 function toggled(event, change) {
   const box = inputOf(event);
   return change.catch((error) => {
@@ -431,10 +444,10 @@ async function acceptOffer() {
   store('offered', 'yes');
   if (needsHomeScreen()) return explainOffer();
   if (permission() === 'default') offer.querySelector('p')?.replaceChildren(ANSWER);
-  await turnOnAndTest().catch(() => {}); // the line below says that they are off
+  await turnOnAndTest().catch(() => {}); // the notice below reports that notifications are off
   fill(offer);
   if (hasWebPush() && !untaken) return toast('Notifications are on. You can pause them or turn them off in Settings.');
-  // No dialog opens by itself: the user may be writing by now.
+  // Show a notice instead of opening a dialog, because the user may be typing by now.
   fill(
     offer,
     el(
@@ -454,7 +467,7 @@ function explainOffer() {
   showNotifications();
 }
 
-// Somebody who has just sent a message waits for an answer.
+// Offer notifications right after the user sends a message, when they are likely to be waiting for a reply.
 on('outbox', async (box) => {
   if (
     offer.firstChild ||

@@ -1,7 +1,8 @@
-// Which messages the page itself notifies of, on a device without Web Push.
-// The rule is that of NotifyLevel.Notifies in core/chat.
-// Messages that come while the page has no connection, or during a pause, form a gap.
-// What is still unread of them is notified afterwards.
+// Decides which messages the tab itself shows notifications for, on a device without Web Push. The rule mirrors
+// NotifyLevel.Notifies in core/chat.
+//
+// Messages that arrive while the app is offline or notifications are paused form a "gap". When the gap ends, the user
+// is notified about those that are still unread.
 
 /** @import { Conversation, Message } from '../../chat/conversations.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -23,15 +24,19 @@ import { ring } from './ring.js';
 import { show, threadActivity } from './shown.js';
 import { chime, isSoundOn, silence } from './sound.js';
 
-const LOOK_BACK = 50; // messages of a conversation that are read after a gap
-const MAX_CONVERSATIONS = 5; // the others share one notification
+const LOOK_BACK = 50; // messages fetched per conversation after a gap
+const MAX_CONVERSATIONS = 5; // any further conversations share one notification
 const MAX_SEEN = 1000;
 
-let heard = state.index; // the position in the log up to which the page has looked at new messages, but for the gap
-// where the gap begins; 0: there is none. What came before the page was opened is only counted
+let heard = state.index; // the log index up to which messages are processed, except for a gap
+// The log index after which the gap starts, or 0 if there is none. Messages from before the app was opened only count
+// as unread and don't notify.
 let gapAfter = state.firstIndex;
-let isListed = true; // the summaries are those of this connection
-/** @type {Set<number>} the positions of the last messages that the page has looked at */
+let isListed = true; // whether the summaries were fetched on the current connection
+/**
+ * The log indexes of the most recently processed messages.
+ * @type {Set<number>}
+ */
 const seen = new Set();
 
 const isPagesTurn = () => isOn() && !hasWebPush();
@@ -42,7 +47,11 @@ const isWanted = (id) => isPagesTurn() && alertsOf(id) !== 'mute';
 /** @param {number} id */
 const isOpen = (id) => isPresent() && document.hasFocus() && state.open?.id === id;
 
-/** In a narrow window a thread covers its conversation. @param {Message} m */
+/**
+ * isInSight reports whether the user can see where m appears. In a narrow window, an open thread covers its
+ * conversation.
+ * @param {Message} m
+ */
 const isInSight = (m) =>
   isOpen(m.conversation) &&
   ((state.thread > 0 && state.thread === rootOf(m)) || (isShownIn(0, m) && panes.timeline.isInSight()));
@@ -59,8 +68,9 @@ function isFirstSight({ index }) {
 }
 
 /**
- * worthTelling returns those messages of a conversation that deserve a notification. It returns none of them twice.
- * @param {{id: number, name: string}} c @param {Message[]} messages
+ * worthTelling returns the messages of a conversation that warrant a notification. It never returns a message twice.
+ * @param {{id: number, name: string}} c
+ * @param {Message[]} messages
  */
 async function worthTelling(c, messages) {
   const fresh = messages.filter(
@@ -70,22 +80,22 @@ async function worthTelling(c, messages) {
   const doubtful = fresh.filter((m) => levelOf(c) === 'mentions' || m.placement === 'PLACEMENT_THREAD');
   const personal = [...(await mentioning(c, doubtful)), ...(await followed(doubtful))];
   const wanted = fresh.filter((m) => !doubtful.includes(m) || personal.includes(m));
-  // their direct messages do not arrive
+  // Filter out blocked users in shared conversations only, because their DMs aren't delivered at all.
   const blocked = wanted.length > 0 && isShared(c) ? (await ask({ listBlocked: {} })).page.names : [];
   await awaitEmoji(wanted.at(-1)?.body ?? '');
   return wanted.filter((m) => !blocked.includes(m.name));
 }
 
 /**
- * mentioning gives the messages that mention the user. An older server does not say so with each, but its list of
- * mentions tells whom `@here` has reached, and whom a reply quotes.
+ * mentioning returns the messages that mention the user. An older server doesn't flag each message, so for `@here` and
+ * quoted replies this function consults the server's list of mentions.
  * @param {{id: number, name: string}} c
  * @param {Message[]} messages
  */
 async function mentioning(c, messages) {
   const isUnsure = (/** @type {Message} */ m) =>
     !isTold(m) && supports('broadcasts') && (broadcastIn(m.body) ?? (m.replyTo && !rootOf(m) && 'here')) === 'here';
-  // 0: a warning of the servers
+  // Author 0 marks a warning from the servers, which always counts.
   const named = messages.filter(
     (m) => m.author === 0 || mentionsReader(m, state.me, supports('broadcasts') && isShared(c) && !isUnsure(m)),
   );
@@ -99,7 +109,10 @@ async function mentioning(c, messages) {
   return [...named, ...others.filter((m) => reply && reply.found.hits.some((hit) => hit.message?.index === m.index))];
 }
 
-/** followed gives the unread replies in threads that the user follows. @param {Message[]} messages */
+/**
+ * followed returns the unread replies in threads that the user follows.
+ * @param {Message[]} messages
+ */
 async function followed(messages) {
   const replies = [];
   for (const m of messages.filter(rootOf)) {
@@ -109,7 +122,11 @@ async function followed(messages) {
   return replies;
 }
 
-/** notify leaves a browser that cannot show notifications to the test in the dialog. @type {typeof show} */
+/**
+ * notify is like show, but ignores errors. The test button in the dialog reports if the browser can't show
+ * notifications.
+ * @type {typeof show}
+ */
 const notify = (...values) => show(...values).catch(() => {});
 
 /** @param {Message} m */
@@ -122,7 +139,10 @@ const subjectOf = (m) => ({
 /** @param {Message} m */
 const textOf = (m) => (settings().hideText ? 'New message' : plainText(summaryOf(m)));
 
-/** @param {Message} m @param {string} room or group */
+/**
+ * @param {Message} m
+ * @param {string} room the name of the room or group DM, or empty for a DM
+ */
 function showMessage(m, room) {
   const place = room && ` in ${titleOf({ name: room })}`;
   notify(
@@ -135,8 +155,8 @@ function showMessage(m, room) {
 }
 
 /**
- * tellMissed notifies of the unread messages of c that the feed has not brought one by one.
- * It says whether there were any.
+ * tellMissed shows a notification for the unread messages in c that the feed didn't deliver individually. It reports
+ * whether there were any.
  * @param {Conversation} c
  * @param {(m: Message) => boolean} isMissed
  */
@@ -174,8 +194,8 @@ async function tellMissed(c, isMissed) {
   return true;
 }
 
-// closeGap goes by the summaries and not by the feed: another tab may have acknowledged the events, or another device
-// read the messages.
+// closeGap notifies about the messages in the gap. It uses the summaries instead of the feed, because another tab may
+// have acknowledged the events or another device may have read the messages.
 async function closeGap() {
   await whenFresh();
   if (!gapAfter || !isListed || (isSilent() && isPagesTurn())) return;

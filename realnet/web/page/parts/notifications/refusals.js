@@ -1,8 +1,11 @@
-// What the refusals about notifications mean to people.
+// User-facing messages for the error codes of notification commands.
 
 import { addRefusals } from '../../net/refusals.js';
 
-/** @type {Record<string, string | undefined>} what is wrong with a subscription, by the label of its refusal */
+/**
+ * Describes what is wrong with a subscription, keyed by the error's label.
+ * @type {Record<string, string | undefined>}
+ */
 const SUBSCRIPTION = {
   'endpoint': 'address does not belong to a push service',
   'keys': 'keys are not valid',

@@ -1,4 +1,4 @@
-// An incoming call in a DM. Every tab shows it, and sound.js lets one of them ring.
+// Shows an incoming call in a DM. Every tab shows the banner, and sound.js lets one tab play the ringtone.
 
 /** @import { Message } from '../../chat/conversations.js' */
 import { $, button, el, fill } from '../../lib/dom.js';
@@ -46,7 +46,10 @@ function answer() {
 /** @param {Message} m */
 const mayRing = (m) => !isSilent() && alertsOf(m.conversation) !== 'mute';
 
-/** ring says whether a new message in a DM is a call that rings. @param {Message} m */
+/**
+ * ring starts ringing if a new DM is a call that should ring, and reports whether it did.
+ * @param {Message} m
+ */
 export function ring(m) {
   const link = callLinkIn(m.body);
   if (!link || m.author === state.me.uid || !mayRing(m)) return false;
@@ -69,7 +72,7 @@ export function ring(m) {
 
 tabs.onmessage = ({ data }) => data === ringing?.index && stop();
 
-// from the banner, or from the message's card
+// A click on Join, in the banner or on the message's card, answers the call.
 addEventListener('click', ({ target }) => {
   const link = /** @type {Element} */ (target).closest('a.join');
   if (ringing && link?.getAttribute('href') === callLinkIn(ringing.body)) answer();

@@ -1,5 +1,5 @@
-// Showing the page's own notifications, and closing those and the pushed ones when their messages are read.
-// Also the icon's number.
+// Shows the tab's own notifications, and closes both those and pushed ones when their messages are read. It also
+// updates the app icon's badge.
 
 import { supports } from '../../lib/capabilities.js';
 import { on, state } from '../../lib/state.js';
@@ -15,17 +15,21 @@ import { notifyState } from './account.js';
 import { workerRegistration } from './device.js';
 
 /**
+ * The newest message that a notification represents. root is set if the message appears only in that thread.
  * @typedef {{conversation?: number, seq?: number, root?: number}} Subject
- *   the newest message that a notification stands for. root: only that thread shows it
  */
 
-const CLOSE_MS = 200; // changes within this time are looked at together
+const CLOSE_MS = 200; // changes within this time are handled in one batch
 
-/** @type {Map<Notification, Subject>} those that this tab has made without the worker */
+/**
+ * The notifications that this tab created without the service worker.
+ * @type {Map<Notification, Subject>}
+ */
 const own = new Map();
 let closeTimer = 0;
 
-// allShown goes by the tag where a browser has dropped the data of a push.
+// allShown returns all visible notifications with their subjects. If the browser dropped a push's data, the
+// conversation is taken from its tag.
 async function allShown() {
   const pushed =
     (await workerRegistration()
@@ -43,8 +47,9 @@ function close(notification) {
 }
 
 /**
- * show replaces the earlier notifications of a conversation. The tag is the same in all tabs, so that only one is
- * shown. It is not that of the conversation: a notification that replaces another by its tag makes no sound.
+ * show displays a notification and closes the conversation's earlier ones. The tag is the same in all tabs, so that
+ * only one copy appears. It identifies the message and not the conversation, because a notification that replaces
+ * another by tag makes no sound.
  * @param {string} title
  * @param {string} text
  * @param {string} tag
@@ -64,7 +69,7 @@ export async function show(title, text, tag, subject = {}, link = undefined) {
       close(notification);
     };
   } catch {
-    // a phone
+    // On a phone, the Notification constructor throws, so use the service worker.
     const registration = workerRegistration();
     if (!registration)
       throw new Error(
@@ -83,7 +88,7 @@ export async function show(title, text, tag, subject = {}, link = undefined) {
 }
 
 /**
- * threadActivity gives the activity of a thread as it was at its reply seq, or later.
+ * threadActivity returns a thread's activity, refetching it if the cached version predates reply seq.
  * @param {number} conversation
  * @param {number} root
  * @param {number} seq
@@ -99,7 +104,7 @@ export async function threadActivity(conversation, root, seq) {
 /** @param {Subject} subject */
 async function isRead({ conversation, seq, root }) {
   const c = joined().find(({ id }) => id === conversation);
-  if (!c) return false; // its summary may still be on its way
+  if (!c) return false; // the conversation's summary may not have arrived yet
   if (!seq) return c.unread === 0;
   const thread = root ? await threadActivity(c.id, root, seq) : null;
   return seq <= (thread?.following ? thread.read : c.read);
@@ -122,22 +127,22 @@ async function closeAll(matches) {
   for (const [notification, subject] of await allShown()) if (matches(subject)) close(notification);
 }
 
-// closeErased asks a server: a notification does not name its author's account, and the page may have been closed when
-// the message went.
+// closeErased closes the notifications of erased messages. It asks the server, because a notification doesn't record
+// its author's account and the app may have been closed during the erasure.
 async function closeErased() {
   for (const [notification, { conversation, seq }] of supports('erasure') ? await allShown() : []) {
     if (!conversation || !seq) continue;
-    // This can fail, because the room may be deleted.
+    // This can fail, because the room may have been deleted.
     const reply = await ask({ history: { conversation, after: seq - 1, limit: 1 } }).catch(() => null);
     if (!reply?.thread.messages.some((m) => m.seq === seq && !m.unsent)) close(notification);
   }
 }
 
-// Without a connection, pushes may have brought a newer number.
+// countOnIcon updates the badge only while online, because pushes may otherwise have set a newer count.
 const countOnIcon = () => state.online && showBadge(signs.badge);
 
-// A reply that is seen in its thread needs no notification.
-// The thread's pane tells the cluster so only if it was unread for a follower.
+// Close the notification for a reply once it is seen in its thread, and tell the cluster so that it isn't pushed. The
+// thread pane does that only for unread replies in a followed thread.
 on('seen', (replies) => {
   closeAll(({ conversation, seq }) => replies.some((m) => m.conversation === conversation && m.seq === seq));
   const c = joined().find(({ id }) => id === replies[0].conversation);
@@ -152,14 +157,14 @@ on('seen', (replies) => {
       !takeActivity({ conversation: c.id, seq: m.replyTo }).following,
   );
   for (const m of new Map(unmarked.map((reply) => [reply.replyTo, reply])).values()) {
-    // If this fails, the reply is pushed.
+    // If this fails, the user just gets a push for the reply.
     run({ markThread: { in: { id: m.conversation }, root: m.replyTo, seq: m.seq } }, null, aboutMessage(m)).catch(
       () => {},
     );
   }
 });
 
-// An edit erases the text that a notification shows, too.
+// Close a notification when its message is deleted or edited, because an edit also erases the old text.
 on(
   'push',
   ({ event, message: m }) =>

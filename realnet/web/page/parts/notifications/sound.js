@@ -25,19 +25,23 @@ let idleTimer = 0;
 
 export const isSoundOn = () => Boolean(stored('sound'));
 
-/** setSound plays a sample when it turns the sound on. @param {boolean} isOn */
+/**
+ * setSound stores the sound setting, and plays a sample when it is turned on.
+ * @param {boolean} isOn
+ */
 export async function setSound(isOn) {
   store('sound', isOn ? 'on' : '');
   if (isOn && (await mayPlay())) play(CHIME);
 }
 
-// mayPlay also suspends the audio device a little later, to save power.
+// mayPlay resumes the audio context and reports whether sound is allowed. It suspends the context again after 5 s, to
+// save power.
 async function mayPlay() {
   if (!window.AudioContext || navigator.userActivation?.hasBeenActive === false) return false;
   const context = (audio ??= new AudioContext());
   clearTimeout(idleTimer);
   idleTimer = setTimeout(() => context.suspend(), 5000);
-  await Promise.race([context.resume().catch(() => {}), sleep(2000)]); // it never settles if sound is blocked
+  await Promise.race([context.resume().catch(() => {}), sleep(2000)]); // resume never settles if sound is blocked
   return context.state === 'running';
 }
 
@@ -56,8 +60,10 @@ function play(tune) {
 }
 
 /**
- * claim resolves to true in at most one tab for each name, until the time has passed.
- * @param {string | number} name @param {number} ms @returns {Promise<boolean>}
+ * claim acquires a cross-tab lock on name for ms milliseconds, and resolves to false if the lock is already held.
+ * @param {string | number} name
+ * @param {number} ms
+ * @returns {Promise<boolean>}
  */
 const claim = (name, ms) =>
   new Promise((answer) => {
@@ -69,7 +75,10 @@ const claim = (name, ms) =>
       .catch(() => answer(false));
   });
 
-/** silence keeps the other tabs quiet about a message that the user is looking at. @param {{index: number}} m */
+/**
+ * silence stops other tabs from playing a sound for a message that the user is looking at.
+ * @param {{index: number}} m
+ */
 export const silence = (m) => isSoundOn() && claim(m.index, CLAIM_MS);
 
 /** chime plays the notification sound, if it is turned on. @param {{index: number}} m */
@@ -79,7 +88,11 @@ export async function chime(m) {
   if ((await mayPlay()) && (await claim(m.index, CLAIM_MS)) && (await claim('burst', PAUSE_MS))) play(CHIME);
 }
 
-/** playRingtone repeats it for as long as a call rings. @param {{index: number}} m @param {() => boolean} isRinging */
+/**
+ * playRingtone plays the ringtone repeatedly for as long as a call rings.
+ * @param {{index: number}} m
+ * @param {() => boolean} isRinging
+ */
 export async function playRingtone(m, isRinging) {
   if (!(await mayPlay()) || !(await claim(`call ${m.index}`, CLAIM_MS))) return;
   while ((await mayPlay()) && isRinging()) {

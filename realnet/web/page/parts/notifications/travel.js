@@ -1,5 +1,5 @@
-// Quiet hours keep their time zone, so after a journey they would silence a part of the working day.
-// The page offers to move them.
+// Offers to move quiet hours to the device's time zone. They keep the zone in which they were set, so after travel they
+// could silence part of the working day.
 
 import { $, button, el, fill } from '../../lib/dom.js';
 import { on, store, stored } from '../../lib/state.js';

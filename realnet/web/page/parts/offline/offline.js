@@ -1,8 +1,9 @@
-// Stores what the page needs to start without a connection: who is signed in, the list, and people's names.
-// Erasure cannot reach a closed page, so this has no message, topic, title or status.
+// Stores the "last visit", which is the state needed to start offline: the signed-in user, the conversation list and
+// users' names. It contains no messages, topics, titles or statuses, because an erasure can't reach the storage of a
+// closed app.
 //
-// A page that resumes a visit is like a tab that has lost its connection at the stored position in the log. So it
-// notices a sign-out, a restore or a rollback in the same way.
+// A tab that resumes a visit behaves like one that lost its connection at the stored log position, so it detects a
+// sign-out, restore or rollback in the same way.
 
 import { LAST_VISIT, emit, forgetVisit, on, state } from '../../lib/state.js';
 import { knownDevice } from '../../net/servers.js';
@@ -12,13 +13,13 @@ import { confirmed } from '../../chat/drafts.js';
 import { everybody, isDirectoryShort, onPeople, othersIn, restorePeople } from '../../chat/people.js';
 import { allUserGroups, takeUserGroups } from '../../chat/usergroups.js';
 
-const FORMAT = 1; // a page ignores a visit in any other format
+const FORMAT = 1; // a stored visit in any other format is ignored
 const SAVE_MS = 5000;
 const MAX_IN_USER_GROUPS = 2000;
 
 let timer = 0;
 
-// Of a long directory, only the people in the list are stored.
+// describePeople returns the users to store. For a large directory, it includes only those in the sidebar.
 function describePeople() {
   const listed = new Set([state.me.name, ...joined().flatMap(othersIn)]);
   return everybody()
@@ -28,7 +29,8 @@ function describePeople() {
     });
 }
 
-// User groups are stored so that their names are not taken for people's. Many would fill the storage.
+// describeUserGroups returns the user groups to store, so that their names aren't mistaken for users' names. It returns
+// none if they would take too much space.
 function describeUserGroups() {
   const all = allUserGroups().map((group) => ({ ...group, description: '' }));
   return all.reduce((size, group) => size + 1 + group.members.length, 0) <= MAX_IN_USER_GROUPS ? all : [];
@@ -41,7 +43,7 @@ function describeVisit() {
     session: { me, hello, device, url },
     index,
     check,
-    // most fields are 0 or false
+    // Omit empty fields to save space, because most are 0 or false.
     conversations: joined().map((c) =>
       Object.fromEntries(Object.entries(c).filter(([key, value]) => value && key !== 'topic')),
     ),
@@ -54,7 +56,9 @@ function describeVisit() {
   };
 }
 
-/** @returns {ReturnType<typeof describeVisit> | null} the stored visit, unless it is of another device or epoch */
+/**
+ * @returns {ReturnType<typeof describeVisit> | null} the stored visit, or null if it belongs to another device or epoch
+ */
 function storedVisit() {
   try {
     const visit = JSON.parse(localStorage.getItem(LAST_VISIT) ?? '');
@@ -62,7 +66,7 @@ function storedVisit() {
     const fits = device === knownDevice() && hello.epoch === (state.hello.epoch ?? hello.epoch);
     return visit.format === FORMAT && fits ? visit : null;
   } catch {
-    return null; // there is none, or it is damaged
+    return null; // the visit is missing or corrupt
   }
 }
 
@@ -70,7 +74,7 @@ function save() {
   clearTimeout(timer);
   timer = 0;
   if (!state.hasList || state.device !== knownDevice()) return;
-  // A tab without a connection must not bring back a visit that was forgotten, or replace a later one.
+  // An offline tab must not recreate a deleted visit or overwrite a newer one.
   if (!state.online && (storedVisit()?.index ?? Infinity) > state.index) return;
   try {
     localStorage.setItem(LAST_VISIT, JSON.stringify(describeVisit()));
@@ -83,7 +87,7 @@ function saveSoon() {
   timer ||= setTimeout(save, SAVE_MS);
 }
 
-// restoreVisit says whether there was one.
+// restoreVisit loads the stored visit into the app's state, and reports whether there was one.
 export function restoreVisit() {
   const visit = storedVisit();
   if (!visit || (state.device && state.device !== visit.session.device)) return false;
@@ -103,10 +107,10 @@ export function restoreVisit() {
 
 on('listed', saveSoon);
 on('counted', saveSoon);
-on('typed', saveSoon); // the draft may quote another message now
+on('typed', saveSoon); // the draft may now quote a different message
 on('userGroups', saveSoon);
 onPeople(saveSoon);
-// A phone may end a hidden page without another event.
+// Save when the tab is hidden, because a phone may kill it without any further event.
 document.addEventListener('visibilitychange', () => document.hidden && timer && save());
 addEventListener('pagehide', () => timer && save());
 save();

@@ -1,13 +1,19 @@
-// The names of custom emoji. These functions follow internal/emojiname, and TestPageAgrees there compares the two.
+// Normalises custom emoji names. These functions mirror internal/emojiname, where TestPageAgrees compares the two.
 
-/** typedEmojiName is what somebody means by a word such as :Party:. @param {string} word */
+/**
+ * typedEmojiName returns the canonical name for a typed word such as :Party:.
+ * @param {string} word
+ */
 export const typedEmojiName = (word) =>
   word
     .replace(/^:+|:+$/g, '')
     .toLowerCase()
     .normalize();
 
-/** emojiNameOfFile makes party_parrot_v2 of "Party Parrot.v2.GIF". @param {string} file */
+/**
+ * emojiNameOfFile derives an emoji name from a file name, such as party_parrot_v2 from "Party Parrot.v2.GIF".
+ * @param {string} file
+ */
 export function emojiNameOfFile(file) {
   const typed = typedEmojiName(file);
   const stem = typed.replace(/(\.(a?png|gif|jpe?g|webp))+$|\.[^.]*$/, '');

@@ -1,4 +1,4 @@
-// The dialog in which people see, add and remove the team's own emoji.
+// The dialog for viewing, adding and removing the team's custom emoji.
 
 import { button, confirm, dialog, el, field, fill, form, load, thisDialog, toast } from '../../lib/dom.js';
 import { count } from '../../lib/numbers.js';
@@ -13,7 +13,7 @@ import { askForEmoji, renderAnyEmoji } from './team.js';
 const MAX_ROWS = 50;
 const RULE = 'PNG, GIF, JPEG or WebP. Images over 256 KiB or 1024×1024 pixels are resized and lose any animation.';
 const HIDDEN = /^\.|^(thumbs\.db|desktop\.ini)$/i;
-// The refusals that are about one file. Any other would meet the next file too.
+// The error codes that concern a single file. Any other error would also affect the remaining files.
 const ABOUT_FILE = ['E_BAD_EMOJI_NAME', 'E_EMOJI_TAKEN', 'E_BAD_FILE', 'E_EMPTY', 'E_TOO_LARGE'];
 
 /** @param {string} why */
@@ -34,10 +34,11 @@ addRefusals({
 const refusal = (code, text) => Object.assign(new Error(text), { code });
 
 /**
- * addEmoji says whether the emoji is new. One that is there with the same picture is left as it is.
+ * addEmoji uploads a custom emoji and reports whether it is new. An existing emoji with the same image is left
+ * unchanged.
  * @param {string} name
  * @param {File} file
- * @param {Map<string, string>} keys of the files of all emoji, by name. It gets the new one
+ * @param {Map<string, string>} keys the file keys of all emoji by name, to which the new one is added
  * @param {AbortSignal} [signal]
  */
 async function addEmoji(name, file, keys, signal) {
@@ -60,7 +61,11 @@ async function addEmoji(name, file, keys, signal) {
 /** @param {Received.CustomEmoji[]} list */
 const keysOf = (list) => new Map(list.map((e) => [e.name, e.file?.key ?? '']));
 
-/** askForName is for a single picture. @param {File} file @param {Received.CustomEmoji[]} list */
+/**
+ * askForName prompts for the name of a single new emoji.
+ * @param {File} file
+ * @param {Received.CustomEmoji[]} list
+ */
 function askForName(file, list) {
   const value = emojiNameOfFile(file.name);
   const hint = 'Use lower-case letters, digits, _ and -. People type the name between colons.';
@@ -80,12 +85,16 @@ function askForName(file, list) {
   );
 }
 
-/** @type {HTMLElement | null} the report on the files that are being added. That goes on when the dialog closes */
+/**
+ * The progress report of the running bulk upload, which continues if the dialog closes.
+ * @type {HTMLElement | null}
+ */
 let running = null;
 
 /**
- * addAll names the emoji by their files, and goes on after a file that is refused.
- * @param {File[]} chosen @param {Received.CustomEmoji[]} list
+ * addAll adds an emoji for each file, named after the file. It continues after a file is rejected.
+ * @param {File[]} chosen
+ * @param {Received.CustomEmoji[]} list
  */
 async function addAll(chosen, list) {
   const visible = chosen.filter(
@@ -105,7 +114,7 @@ async function addAll(chosen, list) {
   const report = el('div.parts.team-emoji', status, bar, refused, buttons);
   running = report;
   dialog('Add emoji', report);
-  document.documentElement.classList.add('uploading'); // for chat/update.js
+  document.documentElement.classList.add('uploading'); // stops chat/update.js from reloading the tab
   const keys = keysOf(list);
   const totals = { added: 0, unchanged: 0, refused: 0 };
   let end = nested > 0 ? ` Skipped ${count(nested, 'file')} in subfolders.` : '';
@@ -179,7 +188,10 @@ function renderRow({ name, by, mayRemove }) {
   );
 }
 
-/** renderList shows few rows at a time, so that few pictures are fetched. @param {Received.CustomEmoji[]} list */
+/**
+ * renderList renders the searchable emoji list. It limits the number of rows, so that few images are fetched.
+ * @param {Received.CustomEmoji[]} list
+ */
 function renderList(list, typed = '') {
   const rows = el('ul.rows');
   const rest = el('p.hint', { role: 'status' });
@@ -199,7 +211,7 @@ function renderList(list, typed = '') {
   return [el('label.field', `Search ${list.length} emoji`, filter), rows, rest];
 }
 
-/** @param {string} [added] the name of an emoji that is to be in sight */
+/** @param {string} [added] the name of a newly added emoji that must be visible */
 export function showTeamEmoji(added = '') {
   if (running) return dialog('Add emoji', running);
   const part = el('div.parts.team-emoji');

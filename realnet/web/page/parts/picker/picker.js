@@ -1,4 +1,4 @@
-// The dialog in which the user picks an emoji. It stands beside its button, and is a sheet on phones.
+// The emoji picker. It opens next to its button, or as a bottom sheet on phones.
 
 /** @import { Category, Entry } from './table.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -13,13 +13,16 @@ import { renderAnyEmoji } from './team.js';
 
 export { loadCategories, renderAnyEmoji, search, showTeamEmoji };
 
-const COLUMNS = 8; // as in picker.css
+const COLUMNS = 8; // matches picker.css
 const MAX_FOUND = 200;
 const TONES = ['Default', 'Light', 'Medium light', 'Medium', 'Medium dark', 'Dark'];
 
 const tone = () => Number(stored('skin tone'));
 
-/** @param {DOMRect | undefined} from the button that opens it @param {(emoji: string) => unknown} take */
+/**
+ * @param {DOMRect | undefined} from the bounds of the button that opens the picker
+ * @param {(emoji: string) => unknown} take
+ */
 export function showPicker(from, take, title = 'Add a reaction') {
   const picker = new Picker((emoji) => {
     closeDialog();
@@ -58,7 +61,7 @@ class Picker {
     this.#status,
   );
 
-  // A custom emoji gets its picture when it comes into sight, because there may be thousands.
+  // Custom emoji images load lazily as they scroll into view, because there may be thousands.
   #inSight = new IntersectionObserver(
     (changes) => {
       for (const { target } of changes.filter((change) => change.isIntersecting)) {
@@ -70,7 +73,10 @@ class Picker {
   );
   /** @type {Category[]} */
   #categories = [];
-  /** @type {Omit<Category, 'sign'>[]} the sections that are still to be drawn; all at once would hold up a phone */
+  /**
+   * The sections that have yet to be rendered. Rendering them all at once would stall a phone.
+   * @type {Omit<Category, 'sign'>[]}
+   */
   #undrawn = [];
   /** @type {Promise<unknown> | undefined} */
   #loading;
@@ -96,12 +102,12 @@ class Picker {
   }
 
   start() {
-    if (!isTouchScreen()) this.#input.focus(); // a keyboard would cover the emoji
+    if (!isTouchScreen()) this.#input.focus(); // an on-screen keyboard would cover the emoji
     this.#render();
     this.#load();
   }
 
-  // Without the table the recent emoji still work, and so does one from the keyboard.
+  // load fetches the emoji table. If that fails, recent emoji and those typed on the keyboard still work.
   #load() {
     clearErrors();
     this.#loading = loadCategories().then(
@@ -150,7 +156,10 @@ class Picker {
     if (focused >= 0) this.#focus(cells[focused]);
   }
 
-  /** draw adds some sections now, and the others one by one. @param {number} sections */
+  /**
+   * draw renders some sections now, and the rest one at a time in the background.
+   * @param {number} sections
+   */
   #draw(sections) {
     const undrawn = this.#undrawn;
     this.#grid.append(
@@ -167,7 +176,7 @@ class Picker {
 
   /** @param {HTMLButtonElement | null | undefined} cell */
   #show(cell) {
-    if (cell === null) return; // between two cells
+    if (cell === null) return; // the pointer is between two cells
     fill(this.#preview, cell && [el('span', renderAnyEmoji(cell.value)), el('span.name', cell.title)]);
   }
 
@@ -193,7 +202,10 @@ class Picker {
     });
   }
 
-  /** focus keeps one stop of Tab in the grid. @param {Element | null | undefined} cell */
+  /**
+   * focus focuses a cell and makes it the grid's only tab stop.
+   * @param {Element | null | undefined} cell
+   */
   #focus(cell) {
     if (!(cell instanceof HTMLElement)) return;
     this.#grid.querySelector('[tabindex="0"]')?.setAttribute('tabindex', '-1');
@@ -206,9 +218,9 @@ class Picker {
   async #keyInField(event) {
     if (event.isComposing || !['ArrowDown', 'Enter', 'Escape'].includes(event.key)) return;
     event.preventDefault();
-    if (event.key === 'Escape') return closeDialog(); // a search field would only empty itself
+    if (event.key === 'Escape') return closeDialog(); // by default, a search field would only clear itself
     if (event.key === 'ArrowDown') return this.#focus(this.#cells()[0]);
-    if (this.#input.value) await this.#loading; // Enter does not depend on how fast the user types
+    if (this.#input.value) await this.#loading; // so that the result doesn't depend on typing speed
     if (this.element.offsetParent) this.#cells()[0]?.click();
   }
 
@@ -224,7 +236,7 @@ class Picker {
     const { key } = event;
     const cell = cellOf(event);
     if (!cell || event.altKey || event.ctrlKey || event.metaKey) return;
-    if (/^\S$|^Backspace$/u.test(key)) return this.#input.focus(); // which then gets the key
+    if (/^\S$|^Backspace$/u.test(key)) return this.#input.focus(); // the search field then receives the key
     this.#draw(Infinity);
     const rows = [...this.#grid.querySelectorAll('section > div')].flatMap(({ children }) =>
       Array.from({ length: Math.ceil(children.length / COLUMNS) }, (_, i) =>

@@ -1,17 +1,20 @@
-// The emoji that the picker offers: their categories, their skin tones, and the search.
+// The picker's emoji data: categories, skin tones and search.
 //
-// The server's table has names alone. The order is Unicode's, which browsers know as the collation "emoji".
-// In it each category is one run.
+// The server's table contains only names. The order comes from the browser's "emoji" collation, which is Unicode's
+// order and keeps each category contiguous.
 
 import { sleep } from '../../lib/state.js';
 import { recentEmoji } from '../../chat/activity.js';
 import { byName, loadEmoji } from '../../chat/emoji.js';
 import { teamEmojiNames } from './team.js';
 
-/** @typedef {{emoji: string, names: string[]}} Entry the shortest name first */
+/**
+ * An emoji with its names, shortest first.
+ * @typedef {{emoji: string, names: string[]}} Entry
+ */
 /** @typedef {{title: string, sign: string, entries: Entry[]}} Category */
 
-// Each has its title, its first emoji, and the one that stands for it.
+// Each category's title, first emoji and tab icon.
 const CATEGORIES = [
   ['Smileys', '😀', '😀'],
   ['People', '👋', '👋'],
@@ -23,7 +26,7 @@ const CATEGORIES = [
   ['Symbols', '🏧', '🔣'],
   ['Flags', '🏁', '🏁'],
 ];
-// of other emoji: tones, the letters of flags, hair
+// PARTS matches the components of other emoji: skin tones, regional indicators and hair.
 const PARTS = /^[\p{Emoji_Modifier}\p{Regional_Indicator}\u{1f9b0}-\u{1f9b3}]\ufe0f?$/u;
 const PERSON = /\p{Emoji_Modifier_Base}/gu;
 const WITHOUT_TONES = /^[👪👯🤼]/u;
@@ -32,10 +35,13 @@ const PICTURE = /^[^\s\p{L}]*[\p{Extended_Pictographic}\p{Regional_Indicator}][^
 /** @type {Category[]} */
 let categories = [];
 
-/** @type {Map<string, string[]>} by bare emoji */
+/**
+ * The search keywords, keyed by emoji without modifiers.
+ * @type {Map<string, string[]>}
+ */
 let keywords = new Map();
 
-// loadKeywords never fails: without keywords the search goes by names, and the next one tries again.
+// loadKeywords never rejects. On failure, search uses only names, and the next load retries.
 async function loadKeywords() {
   const text = await fetch('/emoji-keywords.txt')
     .then((answer) => (answer.ok ? answer.text() : ''))
@@ -53,10 +59,13 @@ async function loadKeywords() {
 /** @type {Promise<void> | null} */
 let loading = null;
 
-/** @type {Category[]} one for the team's own emoji, if it has any. An entry's emoji is :name: */
+/**
+ * The category for the team's custom emoji, if it has any. Each entry's emoji is :name:.
+ * @type {Category[]}
+ */
 let ofTeam = [];
 
-// loadCategories throws if the table cannot be fetched.
+// loadCategories returns the standard and custom categories. It throws if the emoji table can't be fetched.
 export async function loadCategories() {
   const [standard, names] = await Promise.all([loadStandard(), Promise.race([teamEmojiNames(), sleep(3000)])]);
   const entries = (names ?? []).map((name) => ({ emoji: `:${name}:`, names: [name] }));
@@ -76,7 +85,7 @@ async function loadStandard() {
   if (collator.resolvedOptions().collation !== 'emoji')
     return (categories = [{ title: 'All emoji', sign: '😀', entries }]);
   categories = CATEGORIES.map(([title, , sign]) => ({ title, sign, entries: [] }));
-  // what is newer than the browser sorts before or behind all others
+  // Emoji that are newer than the browser sort before or after all others, so they are put under Symbols.
   for (const entry of entries) {
     const i = CATEGORIES.findLastIndex(([, first]) => collator.compare(first, entry.emoji) <= 0);
     const isStray = i < 0 || (i === CATEGORIES.length - 1 && !/^[\p{Regional_Indicator}🏁🚩🎌🏴🏳]/u.test(entry.emoji));
@@ -86,7 +95,7 @@ async function loadStandard() {
 }
 
 /**
- * withTone changes only what shows one person.
+ * withTone applies a skin tone to an emoji that shows exactly one person, and returns any other unchanged.
  * @param {string} emoji
  * @param {number} tone 0, or 2 to 6 as in :skin-tone-2:
  */
@@ -99,7 +108,11 @@ export function withTone(emoji, tone) {
 /** @param {string} emoji */
 const bare = (emoji) => emoji.replace(/\ufe0f|\p{Emoji_Modifier}/gu, '');
 
-/** entryOf also takes an emoji that has a tone, or is not in the table. @param {string} emoji @returns {Entry} */
+/**
+ * entryOf returns the entry for an emoji, even one that has a skin tone or isn't in the table.
+ * @param {string} emoji
+ * @returns {Entry}
+ */
 export function entryOf(emoji) {
   if (emoji[0] === ':') return { emoji, names: [emoji.slice(1, -1)] };
   const key = bare(emoji);
@@ -111,7 +124,7 @@ export function entryOf(emoji) {
 }
 
 /**
- * search finds the emoji whose names and keywords have all words, the best first. An emoji that is typed finds itself.
+ * search returns the emoji whose names and keywords match all typed words, best first. A typed emoji matches itself.
  * @param {string} typed
  * @param {number} tone
  */
@@ -126,8 +139,8 @@ export function search(typed, tone) {
   const usual = recentEmoji().map(bare);
 
   /**
-   * Whole words come before parts of words.
-   * Among them the usual emoji lead, and then Unicode's order, which begins with faces.
+   * rank scores a match, where lower is better. Whole-word matches come before partial ones. Among those, recent emoji
+   * come first, followed by Unicode's order, which starts with faces.
    * @param {Entry} entry
    */
   function rank({ emoji, names }) {
@@ -156,7 +169,7 @@ export function search(typed, tone) {
  */
 const teamFirst = ({ emoji }, rank) => (emoji[0] === ':' && rank < 300 ? rank / 300 : rank);
 
-// allEmoji gives the names of each emoji. It is empty until the table has arrived.
+// allEmoji returns the names of each emoji. It is empty until the table has loaded.
 function allEmoji() {
   /** @type {Map<string, string[]>} */
   const all = new Map();

@@ -1,4 +1,4 @@
-// The list of the team's own emoji.
+// Fetches the list of the team's custom emoji.
 
 import { el } from '../../lib/dom.js';
 import { askNow } from '../../net/connection.js';
@@ -21,7 +21,8 @@ export async function askForEmoji() {
 /** @type {{version: string, names: Promise<string[]>} | null} */
 let asked = null;
 
-// teamEmojiNames asks once for each version of the list. It never fails: without an answer there are no names.
+// teamEmojiNames returns the custom emoji names, fetching them once per version of the list. It never rejects, and
+// returns no names if the request fails.
 export function teamEmojiNames() {
   if (!emojiVersion()) return Promise.resolve([]);
   if (asked?.version !== emojiVersion()) {
@@ -37,5 +38,8 @@ export function teamEmojiNames() {
   return asked.names;
 }
 
-/** renderAnyEmoji takes a standard emoji, or :name: of a custom one. @param {string} emoji */
+/**
+ * renderAnyEmoji renders a standard emoji, or a custom one given as :name:.
+ * @param {string} emoji
+ */
 export const renderAnyEmoji = (emoji) => (emoji[0] === ':' ? asCustom(el('span', emoji), emoji.slice(1, -1)) : emoji);

@@ -1,4 +1,4 @@
-// The sidebar's menus, for a conversation and for a section.
+// The sidebar's context menus for conversations and sections.
 
 /** @import { Section } from '../../chat/sections.js' */
 /** @import { Sign } from '../../chat/signs.js' */
@@ -49,7 +49,9 @@ addRefusals({
 
 /**
  * showMenu shows actions next to an element of the sidebar, and returns the focus to that element afterwards.
- * @param {string} id of the element @param {string} title @param {Entry[]} entries
+ * @param {string} id the element's ID
+ * @param {string} title
+ * @param {Entry[]} entries
  */
 function showMenu(id, title, entries) {
   const refocus = () => document.getElementById(id)?.focus({ preventScroll: true });
@@ -57,7 +59,7 @@ function showMenu(id, title, entries) {
     if (!entry) return [];
     const run = async () => {
       closeDialog();
-      // The event comes later, and must not reach the listeners of a dialog that the action opens.
+      // Wait for the asynchronous close event, which must not reach the listeners of a dialog that the action opens.
       await new Promise((done) => theDialog().addEventListener('close', done, { once: true }));
       refocus();
       return entry[1]();
@@ -71,7 +73,7 @@ function showMenu(id, title, entries) {
   if (!isTouchScreen()) buttons[0]?.focus();
 }
 
-/** @param {number} id of a conversation */
+/** @param {number} id the conversation's ID */
 export function showConversationMenu(id) {
   const sign = signs.conversations.get(id);
   if (!sign) return;
@@ -88,7 +90,10 @@ export function showConversationMenu(id) {
   ]);
 }
 
-/** focusSection takes the focus from a row that is about to disappear. @param {Sign['c']} c */
+/**
+ * focusSection moves the focus to a row's section heading, because the row is about to disappear.
+ * @param {Sign['c']} c
+ */
 function focusSection(c) {
   const list = document.getElementById(`c${c.id}`)?.closest('ul');
   document.getElementById(`fold-${list?.id}`)?.focus({ preventScroll: true });
@@ -104,7 +109,7 @@ async function closeRow(c) {
 /** @param {Sign['c']} c */
 async function offerLeaving(c) {
   const { afterLeaving } = await directory();
-  focusSection(c); // the dialog returns the focus there
+  focusSection(c); // so that closing the dialog returns the focus there
   confirm(`Leave ${titleOf(c)}?`, afterLeaving(c), 'Leave', () => changeRoom('LEAVE', c));
 }
 
@@ -125,9 +130,10 @@ function showDestinations(sign) {
 }
 
 /**
- * place runs a change that may move a conversation. It also removes the star, which would keep the conversation under
- * Starred. If the sidebar is full, a conversation that the user has left gives up its place.
- * @param {Sent.ChangeSidebar} change @param {string} name of the section
+ * place runs a change that may move a conversation to a section. It also removes the star, which would keep the
+ * conversation under Starred. If the sidebar is full, it evicts a conversation that the user has left and retries.
+ * @param {Sent.ChangeSidebar} change
+ * @param {string} name the section's name
  */
 async function place(change, name) {
   await changeSidebar(change, runNow).catch(async (error) => {
@@ -144,7 +150,7 @@ async function place(change, name) {
 
 const nameField = (value = '') => field('Section name', 'name', { value, maxLength: 80, autocapitalize: 'sentences' });
 
-/** @param {number} conversation is moved into it, unless it is 0 */
+/** @param {number} conversation the ID of a conversation to move into the new section, or 0 */
 function offerNewSection(conversation) {
   formDialog('New section', nameField(), 'Create', ({ name }) =>
     place({ op: 'SIDEBAR_OP_CREATE', name: name.trim(), before: ROOMS, conversation }, name),
@@ -152,7 +158,7 @@ function offerNewSection(conversation) {
   if (conversation) refocusOnClose(() => document.getElementById(`c${conversation}`)?.focus());
 }
 
-/** @param {number} id of a section */
+/** @param {number} id the section's ID */
 export function showSectionMenu(id) {
   const visible = allSections().filter((section) => section.id !== STARRED || !$('starred-heading').hidden);
   const at = visible.findIndex((section) => section.id === id);

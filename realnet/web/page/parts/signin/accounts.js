@@ -1,4 +1,5 @@
-// For administrators: how each account signs in, and help for somebody who cannot.
+// The administrator's view of each account's authentication methods ("ways"), and the actions for a user who is locked
+// out.
 
 /** @import { Task } from './provider.js' */
 import { button, confirm, el, toast } from '../../lib/dom.js';
@@ -11,7 +12,10 @@ import { providerName } from './provider.js';
 
 /** @typedef {Received.Account} Account */
 
-/** waysOf is empty for an account with only a password. @param {Account} a */
+/**
+ * waysOf describes an account's authentication methods. It returns an empty string for an account with only a password.
+ * @param {Account} a
+ */
 export const waysOf = (a) =>
   [
     a.linked && `SSO${a.outsideRules ? ' outside the allowed domains and groups' : ''}`,
@@ -24,7 +28,10 @@ export const waysOf = (a) =>
 /** @param {Account} a */
 const isActive = (a) => !a.bot && !a.unclaimed && !a.suspended;
 
-/** wordsOf is for the search among accounts. @param {Account} a */
+/**
+ * wordsOf returns the keywords by which the account search matches an account's authentication methods.
+ * @param {Account} a
+ */
 export const wordsOf = (a) =>
   Object.entries({
     linked: a.linked,
@@ -37,7 +44,11 @@ export const wordsOf = (a) =>
     'not confirmed': a.inDoubt,
   }).flatMap(([word, holds]) => (holds ? [word] : []));
 
-/** countWays says nothing in a team that uses only passwords. @param {Account[]} all */
+/**
+ * countWays summarises the accounts by authentication method. It returns an empty string for a team that uses only
+ * passwords.
+ * @param {Account[]} all
+ */
 export function countWays(all) {
   const { providerPage, factorRequired } = state.hello.policy;
   if (!providerPage && !factorRequired && !all.some(waysOf)) return '';
@@ -120,9 +131,9 @@ export async function helpWithLostPhone(name, uid) {
   confirm(`Reset 2FA for ${name}?`, text, 'Sign out and reset', async () => {
     await checkSame(name, uid);
     const signOut = () => runNow({ endDevices: { name, all: true } });
-    await signOut(); // or the phone could add a factor again
+    await signOut(); // first, so that the lost phone can't add a new factor
     await runFresh({ resetFactors: { name } }, null, task);
-    await signOut(); // its passkey has worked until now
+    await signOut(); // again, because its passkey worked until the reset
     toast(`${name} was signed out, and their 2FA was reset.`);
   });
 }

@@ -1,12 +1,12 @@
-// What the cards and dialogs of this folder are built from.
+// Shared building blocks of the sign-in screens and dialogs.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { base64 } from '../../lib/bytes.js';
 import { button, dialog, el, field, fill } from '../../lib/dom.js';
 
 /**
+ * A function that shows a screen: showCard before sign-in, or showDialog after it.
  * @typedef {(title: string, text: Child, ...content: Child[]) => void} Screen
- *   showCard before a sign-in, showDialog after it
  */
 /** @typedef {Required<Pick<Sent.Call, 'way' | 'proof'>>} Proof */
 
@@ -20,7 +20,7 @@ export const textButton = (label, action) => el('p.hint', button(label, action, 
 export const row = (title, text, ...actions) => el('li', el('p', el('b', title), ' ', el('small', text)), actions);
 
 /**
- * action has a short label, and tells a screen reader the rest.
+ * action creates a button with a short label. rest completes the label for screen readers.
  * @param {string} label
  * @param {string} rest
  * @param {() => unknown} run
@@ -50,21 +50,28 @@ export const base64url = (bytes) =>
 /** @param {string} text @param {string} separator */
 export const inFours = (text, separator) => text.replace(/.{4}(?=.)/g, `$&${separator}`);
 
-// randomCode has 80 bits, as XXXX-XXXX-XXXX-XXXX in base32.
+// randomCode returns 80 random bits in base32, formatted as XXXX-XXXX-XXXX-XXXX.
 export const randomCode = () =>
   inFours(Array.from(randomBytes(16), (b) => 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'[b % 32]).join(''), '-');
 
-/** plainCode leaves the letters and digits of what was typed or pasted. @param {string} typed */
+/**
+ * plainCode strips everything but letters and digits from a typed or pasted code.
+ * @param {string} typed
+ */
 export const plainCode = (typed) => typed.normalize('NFKC').replace(/[^a-z0-9]/gi, '');
 
-/** codeError selects the form's field for a code. @param {string} message */
+/**
+ * codeError returns an error that makes the form select its code field.
+ * @param {string} message
+ */
 export const codeError = (message) => Object.assign(new Error(message), { field: 'code' });
 
 /** @param {Child} [hint] */
 export const digitsField = (hint) =>
   field('Code', 'code', { autocomplete: 'one-time-code', inputMode: 'numeric', maxLength: 64 }, hint);
 
-// codeField takes both kinds of code. Its button is for phones, whose keyboard for digits has no letters.
+// codeField returns a field for an authenticator or recovery code. Its button switches to the recovery code field,
+// because a phone's numeric keyboard has no letters.
 export function codeField(hasApp = true) {
   const recovery = field(
     'Recovery code',
@@ -82,7 +89,12 @@ export function codeField(hasApp = true) {
   return node;
 }
 
-/** codeProof refuses a slip, which the servers would count as a guess. @param {string} typed @returns {Proof} */
+/**
+ * codeProof converts a typed code to a proof. It rejects a malformed code locally, because the servers would count it
+ * as a failed guess.
+ * @param {string} typed
+ * @returns {Proof}
+ */
 export function codeProof(typed) {
   const proof = plainCode(typed);
   if (/^\d{6}$/.test(proof)) return { way: 'WAY_CODE', proof };

@@ -55,18 +55,22 @@ function renderAddresses({ address, pending, fromSso }) {
   ];
 }
 
-// A link may open in a browser that is not signed in, and signing in there can sign this one out.
+// The link can also be pasted, because it may open in a browser that isn't signed in, and signing in there could sign
+// this one out.
 const renderPasteForm = () =>
   form(field('Or paste the link here', 'link'), 'Confirm address', ({ link }) => confirmAddress(readCode(link)), '');
 
-// The link usually opens in another tab, while this tab still shows the address as unconfirmed.
+// Refresh the dialog once the address is confirmed, because the link usually opens in another tab.
 on('notifyChanged', async () => {
   const isWaiting = () => document.querySelector('dialog[open] .addresses + form');
   const email = isWaiting() && (await askEmail().catch(() => null));
   if (email && !email.pending && isWaiting()) showEmail();
 });
 
-/** thenShowEmail returns to the overview, unless the user has left meanwhile. @param {Promise<unknown>} change */
+/**
+ * thenShowEmail waits for a change and returns to the overview, unless the user has closed the dialog.
+ * @param {Promise<unknown>} change
+ */
 async function thenShowEmail(change) {
   const isShown = thisDialog();
   await change;
@@ -74,7 +78,8 @@ async function thenShowEmail(change) {
 }
 
 async function editAddress(value = '') {
-  if (state.me.linked) await needFreshProof({ name: 'email' }); // SSO leaves the page, which would lose the address
+  // Reauthenticate first, because the SSO redirect would lose a typed address.
+  if (state.me.linked) await needFreshProof({ name: 'email' });
   dialog(
     'Set your email address',
     form(addressField(value, 'We will email you a link to confirm it.'), 'Send link', ({ address }) =>

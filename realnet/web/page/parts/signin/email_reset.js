@@ -1,4 +1,4 @@
-// Requesting a password reset link by email. The response doesn't reveal whether the account exists.
+// Requests a password reset link by email. The response doesn't reveal whether the account exists.
 
 /** @import { Child } from '../../lib/dom.js' */
 import { field, form } from '../../lib/dom.js';
@@ -6,7 +6,7 @@ import { request } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { showCard } from '../../chat/signin.js';
 
-/** @param {Child} otherHelp for users who get no email */
+/** @param {Child} otherHelp the help to show to users who receive no email */
 export function showResetRequest(otherHelp) {
   const who = field('Account name or email address', 'name', {
     autocomplete: 'username',

@@ -1,5 +1,5 @@
-// Setting up an authenticator app or a passkey, and showing recovery codes.
-// A sign-in does it on cards, and Settings in dialogs.
+// 2FA enrolment: setting up an authenticator app or a passkey, and showing recovery codes. It runs on the sign-in
+// screen or in a Settings dialog.
 
 /** @import { Proof, Screen } from './elements.js' */
 import { button, el, field, form, icon, thisDialog } from '../../lib/dom.js';
@@ -13,9 +13,9 @@ import { createPasskey } from './passkey.js';
 /**
  * @typedef {object} Enrolment
  * @property {Screen} show
- * @property {string} name of the account
- * @property {Received.Factor[]} factors that it has
- * @property {string[]} [recovery] new recovery codes, which the first factor needs
+ * @property {string} name the account's name
+ * @property {Received.Factor[]} factors the account's existing factors
+ * @property {string[]} [recovery] new recovery codes, which are required with the first factor
  * @property {(proof: Proof) => Promise<unknown>} send
  * @property {() => unknown} back
  */
@@ -26,7 +26,7 @@ export const newRecoveryCodes = () => Array.from({ length: 10 }, randomCode);
 export const sendFactor = ({ send, recovery }, factor) =>
   send({ way: 'WAY_NEW_FACTOR', proof: JSON.stringify({ ...factor, recovery }) });
 
-/** @param {boolean[][]} rows true is dark */
+/** @param {boolean[][]} rows the QR code's modules, where true is dark */
 function renderQR(rows) {
   const svg = icon(rows.flatMap((row, y) => row.map((dark, x) => (dark ? `M${x} ${y}h1v1h-1z` : ''))).join(''));
   svg.setAttribute('viewBox', `0 0 ${rows.length} ${rows.length}`);
@@ -83,7 +83,8 @@ export function showRecoveryCodes({ show, name, recovery = [] }, done) {
     href: `data:text/plain;charset=utf-8,${encodeURIComponent(text)}`,
     download: `parley-recovery-${name}-${location.hostname}.txt`,
   });
-  const canDownload = !Reflect.get(navigator, 'standalone'); // on iOS a download would cover an installed page for good
+  // In an installed app on iOS, a download preview would cover the app with no way back.
+  const canDownload = !Reflect.get(navigator, 'standalone');
   show(
     'Save your recovery codes',
     'If you lose your phone or passkey, you can sign in with your password and one of these codes. Each works once. Store them somewhere safe, because they will not be shown again.',

@@ -1,4 +1,4 @@
-// Asking somebody who is signed in to confirm that it is them. The servers accept such a proof for ten minutes.
+// Reauthentication for sensitive actions. The servers accept such a "fresh proof" for ten minutes.
 
 /** @import { Passwords } from '../../net/sender.js' */
 /** @import { Task } from './provider.js' */
@@ -11,13 +11,14 @@ import { codeField, codeProof, showDialog } from './elements.js';
 import { passkeyProof, whyNoPasskeys } from './passkey.js';
 import { leaveForProvider, providerName } from './provider.js';
 
-const FRESH_MS = 10 * 60000; // chat.freshNs
+const FRESH_MS = 10 * 60000; // matches chat.freshNs
 const TITLE = 'Confirm your identity';
 
 export const noteProof = () => localStorage.setItem(PROVED, `${Date.now()}`);
 export const forgetProof = () => localStorage.setItem(PROVED, '0');
 
-// askForWays also brings state.me up to date, because another device may have linked the account.
+// askForWays fetches the account's 2FA factors. It also refreshes state.me, because another device may have linked the
+// account to SSO.
 export async function askForWays() {
   const [
     {
@@ -72,9 +73,10 @@ function showProofs(factors, task, proved) {
 }
 
 /**
- * needFreshProof takes the place of the present dialog until there is a proof. If the user closes it, or leaves for the
- * provider, it never returns. The date of the last proof only spares a question: the servers decide.
- * @param {Task} task what to open after the provider
+ * needFreshProof replaces the current dialog until the user has reauthenticated. It never resolves if the user closes
+ * the dialog or is redirected to the identity provider. The stored time of the last proof only avoids a needless
+ * prompt, and the servers still enforce the limit.
+ * @param {Task} task the dialog to open after returning from the identity provider
  */
 export async function needFreshProof(task = { name: 'ways' }) {
   if (Math.abs(Date.now() - Number(localStorage.getItem(PROVED))) < FRESH_MS) return;
@@ -86,7 +88,7 @@ export async function needFreshProof(task = { name: 'ways' }) {
 }
 
 /**
- * runFresh is runNow for a command that needs a fresh proof.
+ * runFresh is like runNow, but reauthenticates and retries if the command requires a fresh proof.
  * @param {Command} command
  * @param {Passwords | null} [secrets]
  * @param {Task} [task]

@@ -1,7 +1,8 @@
-// A forgotten password, and choosing a new one with a reset link: /reset#NAME.CODE.
-// A personal invite is such a link for an account without a password, and has /welcome behind it.
-// That changes only the words. A link that was requested by email ends in /email, and can't be used with SSO.
-// An operator's rescue link, /rescue#NAME.CODE, signs in without any other proof.
+// The screens for a forgotten password and for links that sign a user in.
+//
+// A reset link is /reset#NAME.CODE. A personal invite is a reset link for an account without a password and ends in
+// /welcome, which changes only the wording. A link that was requested by email ends in /email and can't be used with
+// SSO. An operator's rescue link, /rescue#NAME.CODE, signs in without any other credential.
 
 /** @import { Flow } from '../../chat/signin.js' */
 import { el, field, fill, form, isolated } from '../../lib/dom.js';
@@ -48,7 +49,7 @@ function showWhomToAsk(showLogin) {
   );
 }
 
-// readLink allows for what mail programs add behind a link.
+// readLink parses the link in the URL, ignoring any characters that an email client appended.
 function readLink() {
   addEventListener('hashchange', () => location.reload()); // another link was pasted
   const [, name, code, suffix] =
@@ -74,7 +75,7 @@ const wayOut = (signedInAs) => textButton(signedInAs ? `Continue as ${signedInAs
 const replaces = (signedInAs, name) =>
   signedInAs && signedInAs.toLowerCase() !== name.toLowerCase() && ` This signs ${signedInAs} out of this browser.`;
 
-/** @param {string} signedInAs the name of the account that the browser has now, if any */
+/** @param {string} signedInAs the name of the account that is currently signed in, if any */
 export function resetPassword(signedInAs) {
   const link = readLink();
   if (!link)
@@ -100,7 +101,7 @@ export function resetPassword(signedInAs) {
     async refused(error, { password }) {
       if (error.code !== 'E_NO_SUCH_RESET') throw error;
       const useless = () => Promise.reject(new Error(whyUseless(link)));
-      // An attempt may have used the link. Then the new password works.
+      // An earlier attempt whose response was lost may have used up the link, in which case the new password works.
       return this.inDoubt
         ? openDevice({ login: { name, label, takeover: true }, password }, this).catch(useless)
         : useless();
@@ -135,7 +136,10 @@ export function resetPassword(signedInAs) {
   showFirst();
 }
 
-/** rescue waits for a click, because mail programs open links to scan them. @param {string} signedInAs */
+/**
+ * rescue shows the screen for a rescue link. It waits for a click, because mail scanners open links.
+ * @param {string} signedInAs
+ */
 export function rescue(signedInAs) {
   const link = readLink();
   if (!link)

@@ -1,4 +1,4 @@
-// The card on which somebody whom the provider admits confirms the name of a new account.
+// The screen on which a new SSO user confirms their account name.
 
 import { button, el, field, form, showError, textFields } from '../../lib/dom.js';
 import { state, teamName } from '../../lib/state.js';
@@ -13,10 +13,10 @@ export const howToReachOldAccount = () =>
 
 /**
  * @typedef {object} Naming
- * @property {string} proposal a free name, or none
- * @property {string} [refused] the name that the person has tried
+ * @property {string} proposal an available name, or an empty string
+ * @property {string} [refused] the name that the user tried, which was taken
  * @property {(name: string) => Promise<unknown>} create
- * @property {() => unknown} useAnother account at the provider
+ * @property {() => unknown} useAnother signs in with a different account at the identity provider
  * @property {() => unknown} leave
  */
 

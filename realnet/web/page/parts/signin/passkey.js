@@ -1,4 +1,5 @@
-// The browser's side of passkeys (WebAuthn). A passkey belongs to the page's host, which is the default of both calls.
+// The browser's side of passkeys (WebAuthn). A passkey is bound to the app's host name, which is the default relying
+// party ID of both calls.
 
 /** @import { Proof } from './elements.js' */
 import { state, teamName } from '../../lib/state.js';
@@ -7,9 +8,9 @@ import { Refusal } from '../../net/refusals.js';
 import { base64url, randomBytes } from './elements.js';
 
 const ALGORITHMS = [-7, -8, -257]; // ES256, EdDSA, RS256
-const TIMEOUT_MS = 300000; // half the life of a challenge
+const TIMEOUT_MS = 300000; // half of a challenge's lifetime
 
-// whyNoPasskeys is empty where they work.
+// whyNoPasskeys returns the reason why passkeys can't be used here, or an empty string.
 export function whyNoPasskeys() {
   if (!window.PublicKeyCredential) return 'This browser does not support passkeys.';
   return /^[\d.]+$|:/.test(location.hostname)
@@ -32,9 +33,9 @@ const descriptors = (factors) =>
   factors.filter((f) => f.passkey).map((f) => ({ type: 'public-key', id: fromBase64(f.credential ?? '') }));
 
 /**
- * encoded is PublicKeyCredential.toJSON, which Safari 16.4 lacks.
+ * encoded awaits a credential and serialises it like PublicKeyCredential.toJSON, which Safari 16.4 lacks.
  * @param {Promise<Credential | null>} asking
- * @param {string[]} fields of the response
+ * @param {string[]} fields the response fields to include
  */
 async function encoded(asking, fields) {
   const { id, type, response } = /** @type {PublicKeyCredential} */ (
@@ -57,7 +58,10 @@ async function encoded(asking, fields) {
   };
 }
 
-/** @param {string} name of the account @param {Received.Factor[]} factors that it has */
+/**
+ * @param {string} name the account's name
+ * @param {Received.Factor[]} factors the account's existing factors
+ */
 export async function createPasskey(name, factors) {
   return encoded(
     navigator.credentials.create({
@@ -75,7 +79,10 @@ export async function createPasskey(name, factors) {
   );
 }
 
-/** @param {Received.Factor[]} factors none: any passkey of this site @returns {Promise<Proof>} */
+/**
+ * @param {Received.Factor[]} factors the allowed passkeys, or none to allow any passkey for this site
+ * @returns {Promise<Proof>}
+ */
 export async function passkeyProof(factors = []) {
   const assertion = await encoded(
     navigator.credentials.get({

@@ -1,4 +1,5 @@
-// Leaving for the company's provider, by OpenID Connect with PKCE. provider_return.js takes the answer.
+// Redirects to the SSO identity provider, using OpenID Connect with PKCE. A "trip" is one redirect there and back.
+// provider_return.js handles the response.
 
 import { utf8 } from '../../lib/bytes.js';
 import { el, theDialog } from '../../lib/dom.js';
@@ -9,33 +10,38 @@ import { showCard } from '../../chat/signin.js';
 import { base64url, randomBytes, showDialog, textButton } from './elements.js';
 
 /**
+ * The task of deleting an account to free its SSO identity. address may contain an invite, so it must stay in this tab,
+ * like Trip.from.
  * @typedef {{name: 'give up', why: string, address: string}} GiveUp
- *   address may hold an invite, so it must stay in this tab, like a trip's from
  */
 /**
+ * The dialog to return to after the redirect.
  * @typedef {{name: 'approve' | 'delete' | 'email' | 'single password' | 'ways'} | {name: 'lost phone' | 'unlink',
- *   account: string, uid: number} | GiveUp} Task a dialog to return to
+ *   account: string, uid: number} | GiveUp} Task
  */
 
 /**
+ * Purpose describes why the app redirects to the identity provider.
  * @typedef {object} Purpose why the page leaves
- * @property {Sent.SignIn} [signIn] to open a device
+ * @property {Sent.SignIn} [signIn] set to sign in a new device
  * @property {string} [invited] the account that a personal invite names
- * @property {Task} [task] or to give a proof on the device that is signed in
- * @property {boolean} [links] that proof links the account
- * @property {boolean} [fresh] the provider is to ask who signs in, even if it knows the browser
- * @property {boolean} [repeated] the code of the first trip was spent without an answer
+ * @property {Task} [task] set to reauthenticate a device that is already signed in
+ * @property {boolean} [links] whether the proof links the account to SSO
+ * @property {boolean} [fresh] whether the provider must prompt for credentials even if it has a session
+ * @property {boolean} [repeated] whether this is a retry, after the first code was used up without a response
  */
 /**
+ * The state of one redirect. from is the URL that the app had before it.
  * @typedef {Purpose & {state: string, verifier: string, device: string, from: string}} Trip
- *   from: the address that the page had
  */
 
-export const TRIP = 'provider trip'; // in sessionStorage, so only this tab can finish it
-const USED = 'provider used'; // in localStorage, once a company account was signed in here
+export const TRIP = 'provider trip'; // a sessionStorage key, so that only this tab can finish the trip
+// The localStorage key that is set once an SSO account has signed in with this browser.
+const USED = 'provider used';
 
 /**
- * noteUnlinked tells the next sign-in card that this browser's person has an account with a password.
+ * noteUnlinked records for the next sign-in screen whether this browser's user has a password account. role is empty
+ * for an SSO account.
  * @param {'' | 'guest' | 'member'} role
  */
 export function noteUnlinked(role) {
@@ -47,12 +53,13 @@ export const lastUnlinked = () => localStorage.getItem('unlinked');
 
 export const providerName = () => state.hello.policy.providerName || 'your company';
 
-// The provider's session outlasts ours, however that has ended. The person at the screen may be another one by now.
+// providerKnowsBrowser reports whether the browser may still have a session at the identity provider. That session
+// outlives Parley's, and a different user may be at the screen by now.
 export const providerKnowsBrowser = () => Boolean(localStorage.getItem(USED)) || lastUnlinked() === '';
 
 /**
- * withSignOutLink adds a link to an element, if the provider has a page for signing out. It asks only this origin,
- * because the provider returns here, and the cookie of the answer is needed then.
+ * withSignOutLink appends a link to the provider's sign-out page, if it has one. It sends the request only to this
+ * origin, because the provider redirects back here and the response's cookie is needed then.
  * @param {HTMLElement} node
  */
 export function withSignOutLink(node) {
@@ -69,7 +76,7 @@ export function withSignOutLink(node) {
 export async function leaveForProvider(purpose) {
   const from = purpose.from ?? location.pathname + location.search + location.hash;
   const { providerPage } = state.hello.policy;
-  // the provider returns only there, where this origin's storage cannot be read
+  // The provider redirects only to providerPage, which can't read this origin's storage.
   if (providerPage && providerPage !== location.origin) {
     return (theDialog().open ? showDialog : showCard)(
       'Open Parley at its main address',
@@ -78,7 +85,7 @@ export async function leaveForProvider(purpose) {
       !theDialog().open && textButton('Back', () => location.reload()),
     );
   }
-  // An approval needs a fresh proof, which would otherwise take a second trip.
+  // Approving a terminal needs a fresh proof, which would otherwise take a second redirect.
   const fresh = purpose.fresh ?? (providerKnowsBrowser() || from.startsWith('/approve'));
   /** @type {Trip} */
   const trip = {

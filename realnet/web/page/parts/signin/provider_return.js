@@ -1,4 +1,5 @@
-// The provider's answer at /signin. The page checks its state, and passes the code and the verifier to any server.
+// Handles the identity provider's redirect to /signin. The app verifies the state parameter, and passes the code and
+// PKCE verifier to any server.
 
 /** @import { Flow } from '../../chat/signin.js' */
 /** @import { Proof } from './elements.js' */
@@ -18,7 +19,8 @@ const answer = new URLSearchParams(location.search);
 
 export const isTrial = () => Boolean(answer.get('state')?.startsWith('test-'));
 
-// showTrial leaves the code alone. Only the command that began the trial has its verifier.
+// showTrial shows the result of parleyd sso test. It doesn't redeem the code, because only that command has the
+// verifier.
 export function showTrial() {
   showCard(
     'This is a test sign-in',
@@ -34,8 +36,8 @@ export function showTrial() {
 
 export const isSignOut = () => Boolean(answer.get('state')?.startsWith('out.'));
 
-// continueSignOut leaves the code to the server, so that no script sees an ID token. If the server cannot send the
-// browser on, it returns here with an outcome.
+// continueSignOut forwards the code to the server, so that no script sees an ID token. If the server can't redirect to
+// the provider's sign-out page, it returns here with an outcome parameter.
 export function continueSignOut() {
   const outcome = answer.get('outcome');
   const back = textButton('Back to Parley', () => location.replace('/'));
@@ -51,8 +53,8 @@ export function continueSignOut() {
 }
 
 /**
- * takeTrip gives the trip that the address answers, once.
- * An answer to any other might sign this browser in as a stranger.
+ * takeTrip returns and deletes the stored trip if the URL's state parameter matches it. Accepting any other response
+ * could sign this browser in to an attacker's account.
  */
 export function takeTrip() {
   /** @type {Trip | null} */
@@ -72,8 +74,8 @@ function proofOf({ verifier }, more) {
 }
 
 /**
- * repeatOnce is for a code that was spent without an answer, as when a leader dies.
- * The provider knows the browser by now.
+ * repeatOnce returns an error handler that repeats the redirect once if the code was used up without a response, as
+ * when the leader fails. The provider has a session by then, so it needn't prompt again.
  * @param {Trip} trip
  * @returns {(error: Refusal) => Promise<unknown>}
  */
@@ -82,7 +84,10 @@ const repeatOnce = (trip) => (error) =>
     ? leaveForProvider({ ...trip, repeated: true })
     : Promise.reject(error);
 
-/** @type {(() => Promise<unknown>) | null} what the address has asked for, and needs a connection */
+/**
+ * The action that the URL requested, which is deferred until the app is online.
+ * @type {(() => Promise<unknown>) | null}
+ */
 let waiting = null;
 
 /** @param {() => Promise<unknown>} action */
@@ -95,7 +100,10 @@ on('listed', () => {
   waiting = null;
 });
 
-/** giveUpAccount offers to delete this account, which frees the company account for the other. @param {GiveUp} task */
+/**
+ * giveUpAccount offers to delete this account, which frees its SSO identity for linking to another account.
+ * @param {GiveUp} task
+ */
 export async function giveUpAccount(task) {
   function goOn() {
     localStorage.removeItem('name');
@@ -106,7 +114,7 @@ export async function giveUpAccount(task) {
 }
 
 /**
- * greet speaks up if the person may have expected another account.
+ * greet shows a notice if the user may have expected a different account, and otherwise enters the app.
  * @param {Trip} trip
  * @param {Received.Reply} reply
  * @param {() => void} enter
@@ -126,7 +134,8 @@ function greet({ invited, from, signIn }, { result }, enter) {
     enter();
   };
   noteUnlinked('');
-  // An older leader does not ask for the name, and somebody may have taken it at the last moment.
+  // The new account's name may differ from the requested one, because an older leader doesn't ask for a name or it was
+  // taken at the last moment.
   if (result?.sent && name !== signIn?.name) {
     showCard(
       `Welcome to ${teamName()}`,
@@ -149,7 +158,8 @@ function greet({ invited, from, signIn }, { result }, enter) {
 }
 
 /**
- * finishSignIn gives the address at which the page goes on, with a new device or without.
+ * finishSignIn completes an SSO sign-in. It resolves to the URL at which the app continues, whether or not the sign-in
+ * succeeded.
  * @param {Trip | null} trip
  * @returns {Promise<string>}
  */
@@ -170,7 +180,7 @@ export const finishSignIn = (trip) =>
 /**
  * @param {Trip} trip
  * @param {(address: string) => void} goOn
- * @param {boolean} kept the leader has spent the code, and waits for a name
+ * @param {boolean} kept whether the leader has already redeemed the code and is waiting for an account name
  * @returns {Promise<unknown>}
  */
 function attemptSignIn(trip, goOn, kept = false) {
@@ -184,7 +194,7 @@ function attemptSignIn(trip, goOn, kept = false) {
   /** @type {Flow} */
   const flow = {
     back,
-    again: () => beginAgain(false), // the provider has just accepted the person
+    again: () => beginAgain(false), // no new prompt, as the provider has just accepted the user
     done: (reply) => greet(trip, reply, enter),
     askForName(proposal) {
       noteUnlinked('');
@@ -218,7 +228,7 @@ function attemptSignIn(trip, goOn, kept = false) {
 }
 
 /**
- * finishProof links the account or confirms its owner, and then calls resume.
+ * finishProof links the account to SSO or reauthenticates the user, and then calls resume.
  * @param {Trip} trip
  * @param {() => Promise<unknown>} resume
  */
@@ -249,7 +259,11 @@ export async function finishProof(trip, resume) {
     });
 }
 
-/** adviceAfter is for refusals that another try alone would meet again. @param {string} code @param {Trip} trip */
+/**
+ * adviceAfter returns advice for errors that a simple retry wouldn't fix.
+ * @param {string} code
+ * @param {Trip} trip
+ */
 function adviceAfter(code, { links }) {
   if (links && code === 'E_OTHER_IDENTITY')
     return `If you chose “Continue with ${providerName()}” before, you created a second account. Sign in to it in a private window, delete it in Settings and try again.`;

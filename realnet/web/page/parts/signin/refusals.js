@@ -1,10 +1,13 @@
-// What the refusals of proofs mean to people.
+// User-facing messages for authentication error codes.
 
 import { count } from '../../lib/numbers.js';
 import { addRefusals } from '../../net/refusals.js';
 import { providerName } from './provider.js';
 
-/** @type {Record<string, string | undefined>} by the label of E_NOT_ADMITTED */
+/**
+ * The reasons for E_NOT_ADMITTED, keyed by the error's label.
+ * @type {Record<string, string | undefined>}
+ */
 const REASONS = {
   unverified: 'Its email address is not verified or does not belong to the company.',
   'groups-omitted':

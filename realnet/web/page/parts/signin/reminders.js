@@ -1,5 +1,5 @@
-// The line above the text field that says what the user should still do about their account.
-// It shows the most urgent thing.
+// The banner above the composer that shows the most urgent outstanding task for the user's account, such as setting up
+// 2FA.
 
 import { button, el, fill } from '../../lib/dom.js';
 import { state, store, stored, teamName } from '../../lib/state.js';
@@ -56,7 +56,7 @@ function mostUrgent() {
 
 export function remindOfSignIn() {
   const notice = document.getElementById('notice');
-  if (!notice) return; // signed out
+  if (!notice) return; // the user has signed out
   noteUnlinked(state.me.linked ? '' : state.me.guest ? 'guest' : 'member');
   const [text, ...buttons] = mostUrgent();
   if (!text) return line.remove();

@@ -1,4 +1,4 @@
-// All ways to sign in beyond a plain password: the company's provider, codes, passkeys and links.
+// The entry point for all authentication methods other than a plain password: SSO, one-time codes, passkeys and links.
 // chat/on_demand.js loads this folder.
 
 /** @import { SignIn } from '../../net/servers.js' */
@@ -31,7 +31,10 @@ export { remindOfSignIn } from './reminders.js';
 export { showChoice, showStep, signInWithPasskey } from './steps.js';
 export { showWays } from './ways.js';
 
-/** resume opens the dialog for which the page has left. @param {Task} task */
+/**
+ * resume reopens the dialog that redirected to the identity provider.
+ * @param {Task} task
+ */
 async function resume(task) {
   if ('account' in task) return (task.name === 'unlink' ? confirmUnlink : helpWithLostPhone)(task.account, task.uid);
   if (task.name === 'give up') return giveUpAccount(task);
@@ -41,8 +44,8 @@ async function resume(task) {
 }
 
 /**
- * openPath is for a page that was opened at /reset, /rescue, /approve, /email or /signin.
- * It gives true if the session or the path has changed.
+ * openPath handles the paths /reset, /rescue, /approve, /email and /signin. It returns true if the session or the path
+ * has changed.
  * @param {SignIn} session
  * @returns {Promise<boolean>}
  */
@@ -63,7 +66,8 @@ export async function openPath(session) {
     whenOnline(() => offerConfirmation(link));
     return false;
   }
-  // These cards end by loading the page anew, so that nothing of another account stays on it.
+  // These promises never resolve. Their screens finish by reloading the app, so that no data from another account
+  // remains.
   if (path !== '/signin') return new Promise(() => (path === '/reset' ? resetPassword : rescue)(signedInAs));
   if (isTrial()) return new Promise(showTrial);
   if (isSignOut()) return new Promise(continueSignOut);

@@ -1,4 +1,4 @@
-// The cards around the form for a password: the choice of a way before it, and the second factor after it.
+// The sign-in screens around the password form: the choice of method before it, and 2FA after it.
 
 /** @import { Child } from '../../lib/dom.js' */
 /** @import { SignInReply } from '../../net/servers.js' */
@@ -15,7 +15,7 @@ import { mayHavePasskey, passkeyProof, whyNoPasskeys } from './passkey.js';
 import { lastUnlinked, leaveForProvider, providerKnowsBrowser, providerName, withSignOutLink } from './provider.js';
 
 /**
- * showChoice is the first card of a team with company sign-in.
+ * showChoice shows the first sign-in screen for a team with SSO.
  * @param {string} title
  * @param {Child} text
  * @param {() => Purpose} purpose
@@ -54,7 +54,7 @@ export function showChoice(title, text, purpose, usePassword, ...more) {
   );
 }
 
-// renderAdvice is for those to whom the provider's button is the wrong one.
+// renderAdvice returns a hint for users who should not use the SSO button.
 function renderAdvice() {
   const { providerRequired } = state.hello.policy;
   if (location.pathname === '/join')
@@ -84,7 +84,7 @@ export async function signInWithPasskey({ back, done }) {
 /**
  * @param {Sent.Call} call
  * @param {Flow} flow
- * @param {string[]} hosts of the account's passkeys, if it has no app
+ * @param {string[]} hosts the hosts of the account's passkeys, or none if it has an authenticator app
  */
 function askForCode(call, flow, hosts) {
   const { contact } = state.hello.policy;
@@ -117,7 +117,8 @@ function askForCode(call, flow, hosts) {
 }
 
 /**
- * askToEnrol repeats the call with a new factor. One entry then stores that, and opens the device.
+ * askToEnrol has the user set up a second factor and repeats the sign-in call with it. A single log entry then stores
+ * the factor and signs in the device.
  * @param {Sent.Call} call
  * @param {Flow} flow
  */
@@ -129,7 +130,7 @@ function askToEnrol(call, flow) {
     done(reply, last) {
       const enter = () => flow.done(reply, last);
       if (last.way === 'WAY_NEW_FACTOR') return showRecoveryCodes(enrolment, enter);
-      // An answer was lost, or another tab was faster. So the servers may not have these codes.
+      // A response was lost or another tab enrolled first, so the servers may not have these recovery codes.
       showCard(
         'Generate new recovery codes',
         'Setup was interrupted before your codes were shown. Generate new ones in Settings > Sign-in methods.',
@@ -156,7 +157,7 @@ function askToEnrol(call, flow) {
 }
 
 /**
- * showStep goes on after a password that was not enough.
+ * showStep shows the next screen when a password alone wasn't enough.
  * @param {SignInReply} reply
  * @param {Sent.Call} call
  * @param {Flow} flow

@@ -1,4 +1,4 @@
-// Letting a program sign in that can use neither the provider nor a passkey.
+// Signs in a client that can't use SSO or a passkey, by approving its code or creating a single-use password.
 
 import { base64, utf8 } from '../../lib/bytes.js';
 import { button, closeDialog, el, field, form, thisDialog } from '../../lib/dom.js';
@@ -11,13 +11,14 @@ const oneDevice = () =>
   !state.hello.policy.multiLogin &&
   el('p.hint', 'This team allows one device at a time, so the terminal will replace this browser’s session.');
 
-// checkWay refuses early, because no proof would be enough.
+// checkWay throws early if the account must first link SSO or set up 2FA, because no reauthentication would be enough.
 function checkWay() {
   if (state.me.mustLink || state.me.mustEnrol)
     throw new Refusal(state.me.mustLink ? 'E_LINK_NEEDED' : 'E_FACTOR_NEEDED');
 }
 
-// approveTerminal never takes the code from an address, so a link alone cannot trick anybody into approving.
+// approveTerminal prompts for a terminal's code. It never takes the code from the URL, so a link alone can't trick a
+// user into approving.
 export async function approveTerminal() {
   checkWay();
   await needFreshProof({ name: 'approve' });

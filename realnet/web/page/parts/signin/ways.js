@@ -1,4 +1,4 @@
-// Settings, Signing in: the ways into one's own account.
+// Settings > Sign-in methods: the authentication methods of the user's own account.
 
 /** @import { Enrolment } from './enrol.js' */
 import { confirm, dialog, el, form, load, thisDialog } from '../../lib/dom.js';
@@ -135,7 +135,7 @@ function newEnrolment(factors, withCodes) {
       await runFresh({ addFactor: {} }, proof);
       state.me.mustEnrol = false;
       remind();
-      // even if the dialog was closed, as this is the only copy
+      // Show the recovery codes even if the dialog was closed, because this is the only copy.
       if (withCodes) showRecoveryCodes(enrolment, showWays);
       else if (isShown()) showWays();
     },

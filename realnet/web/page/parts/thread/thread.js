@@ -1,4 +1,4 @@
-// The pane of a thread: its root and its replies, a composer, and following. chat/routes.js opens and closes it.
+// The thread pane: a thread's root and replies, a composer and the Follow button. chat/routes.js opens and closes it.
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 import { $, button, el, fill, reconcile, speak } from '../../lib/dom.js';
@@ -25,9 +25,10 @@ export class ThreadPane {
 
   #conversation = NO_CONVERSATION;
   #root = 0;
-  #opener = 0; // the number of the conversation's message that had the focus
+  // The sequence number of the conversation's message that had the focus when the thread opened.
+  #opener = 0;
 
-  /** @param {() => void} close is what the user's closing does. It ends in hide */
+  /** @param {() => void} close called when the user closes the pane. It eventually calls hide */
   constructor(close) {
     this.close = close;
     const closer = el('button.icon.close', { ariaLabel: 'Close thread', onclick: close });
@@ -57,7 +58,7 @@ export class ThreadPane {
   /**
    * @param {Conversation} c
    * @param {number} root
-   * @param {number | undefined} seq of a reply to go to
+   * @param {number | undefined} seq the reply to scroll to
    * @param {string} visit
    */
   async show(c, root, seq, visit) {
@@ -79,13 +80,13 @@ export class ThreadPane {
     }
   }
 
-  // hide tells whether the focus has to go somewhere else now, and where it came from.
+  // hide closes the pane. It returns the message that opened it, and whether the caller must move the focus.
   hide() {
     const hadFocus = $('thread').contains(document.activeElement) || document.activeElement === document.body;
     [this.#conversation, this.#root] = [NO_CONVERSATION, 0];
     this.#timeline.show(NO_CONVERSATION);
     $('thread').hidden = true;
-    fill(this.#subject); // it would not hear that its message is erased
+    fill(this.#subject); // a hidden pane wouldn't learn that its message was erased
     this.composer.show(NO_CONVERSATION);
     return { opener: this.#opener, hadFocus };
   }
@@ -96,11 +97,11 @@ export class ThreadPane {
     const [c, root] = [this.#conversation, this.#root];
     if (!root) return;
     const m = this.#timeline.held(root);
-    // a reply begins no thread of its own
+    // A reply can't be a thread's root, so redirect to the thread that contains it.
     if (m && rootOf(m)) return location.replace(linkToThread(c.id, rootOf(m), root));
     noteRoot(m);
     fill(this.#title, 'Thread ', el('span', audienceOf(c)));
-    // In a long thread the root is out of sight, and this line leads to it.
+    // The subject line links to the root, which is off screen in a long thread.
     const subject = m ? [[linkToThread(c.id, root, root), labelOf(m.name), summaryOf(m) || whyNoText(m)]] : [];
     reconcile(this.#subject, subject, String, ([href, name, text]) =>
       el('a', { href, title: 'Go to the first message' }, el('span', `${name}: `), renderPlain(text)),

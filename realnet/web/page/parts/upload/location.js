@@ -1,16 +1,15 @@
-// Removes from a photo or a video where it was taken.
+// Strips location metadata from photos and videos.
 //
-// The bytes that tell it are overwritten where they stand. Nothing is encoded anew and nothing moves, so pixels,
-// orientation and colours stay, and so do the offsets by which HEIC, gain maps and motion photos find their parts.
-// Those parts have metadata of their own, so all of a photo is searched for the beginnings of Exif, XMP, IPTC and MP4
-// metadata.
+// The metadata is overwritten in place. Nothing is re-encoded or moved, which preserves pixels, orientation and
+// colours, and also the offsets by which HEIC, gain maps and motion photos locate their parts. Those parts have their
+// own metadata, so the whole of a photo is scanned for Exif, XMP, IPTC and MP4 signatures.
 
-const MAX_BYTES = 128 << 20; // that are read at once
+const MAX_BYTES = 128 << 20; // the most that is read into memory at once
 const MAX_XMP = 1 << 20;
 const MAX_BOXES = 1000;
 const SPACE = 0x20;
 
-const decoder = new TextDecoder('latin1'); // one character for each byte
+const decoder = new TextDecoder('latin1'); // decodes each byte to one character
 
 /** @param {Uint8Array} bytes @param {number} at @param {number} length */
 const textAt = (bytes, at, length) => decoder.decode(bytes.subarray(at, at + length));
@@ -22,7 +21,11 @@ const viewOf = (bytes) => new DataView(bytes.buffer, bytes.byteOffset, bytes.len
 const read = async (blob, from, to) =>
   new Uint8Array(await blob.slice(from, Math.min(to, from + MAX_BYTES)).arrayBuffer());
 
-/** positions lists where a text stands. @param {Uint8Array} bytes @param {string} text */
+/**
+ * positions returns the offsets at which text occurs in bytes.
+ * @param {Uint8Array} bytes
+ * @param {string} text
+ */
 function positions(bytes, text) {
   const codes = [...text].map((c) => c.charCodeAt(0));
   const found = [];
@@ -32,19 +35,20 @@ function positions(bytes, text) {
   return found;
 }
 
-// ---- Exif (CIPA DC-008) is a TIFF file, whose first directory points to one for GPS.
+// ---- Exif (CIPA DC-008) is a TIFF structure whose first directory points to a GPS directory.
 
 const GPS_POINTER = 0x8825;
 const LAST_GPS_TAG = 31;
 const TYPE_BYTES = [0, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8];
 
 /**
- * eraseGPS leaves an empty directory. Like all erasers it says whether it has changed anything.
+ * eraseGPS empties the GPS directory. Like all the erase functions, it reports whether it changed anything.
  * @param {Uint8Array} bytes
  * @param {number} at
  */
 function eraseGPS(bytes, at) {
-  const isSegment = bytes[at - 10] === 0xff && bytes[at - 9] === 0xe1; // of a JPEG: no wrong offset may reach beyond it
+  // In a JPEG, stay within the APP1 segment, so that a bad offset can't overwrite data beyond it.
+  const isSegment = bytes[at - 10] === 0xff && bytes[at - 9] === 0xe1;
   const tiff = bytes.subarray(at, isSegment ? at - 8 + viewOf(bytes).getUint16(at - 8) : undefined);
   if (tiff.length < 8) return false;
   const view = viewOf(tiff);
@@ -69,7 +73,7 @@ function eraseGPS(bytes, at) {
       ({ tag, type, count }) => tag === GPS_POINTER && [4, 13].includes(type) && count === 1,
     )?.value ?? 0;
   const entries = directory(start);
-  if (!entries.some(({ tag }) => tag > 0 && tag <= LAST_GPS_TAG)) return false; // tag 0 is only a version
+  if (!entries.some(({ tag }) => tag > 0 && tag <= LAST_GPS_TAG)) return false; // tag 0 is only the version
   for (const { type, count, value } of entries) {
     const size = TYPE_BYTES[type] * count;
     if (size > 4 && size <= 4096 && value >= 8) tiff.fill(0, value, value + size);
@@ -78,8 +82,8 @@ function eraseGPS(bytes, at) {
   return true;
 }
 
-// ---- XMP is XML, so spaces can take the place of a property.
-// A JPEG may cut it into segments, whose headers have the bytes 0 and 255.
+// ---- XMP is XML, so a property can be overwritten with spaces. A JPEG may split it into segments, whose headers
+// contain the bytes 0 and 255.
 
 const PLACE = String.raw`[\w-]{1,32}:(?:GPS\w*|Gps\w*|Latitude|Longt?itude|\w{0,16}Altitude|City|State|Country\w*|Location\w*|Sublocation)`;
 const PROPERTY = new RegExp(
@@ -95,12 +99,13 @@ function eraseXMP(bytes, at) {
   return found.length > 0;
 }
 
-// ---- IPTC is a list of numbered texts, in a resource of Photoshop's or in a TIFF file.
+// ---- IPTC is a list of numbered text fields, stored in a Photoshop resource or a TIFF file.
 
 const IPTC_PLACES = [26, 27, 90, 92, 95, 100, 101];
 
 /**
- * eraseResource skips a resource's header, which has a name of even length.
+ * eraseResource erases the IPTC data in a Photoshop resource. It skips the header, whose name is padded to an even
+ * length.
  * @param {Uint8Array} bytes
  * @param {number} at
  */
@@ -118,12 +123,15 @@ function eraseIPTC(bytes, at) {
   return erased;
 }
 
-// ---- MP4 and QuickTime are trees of boxes (ISO/IEC 14496-12).
-// Android writes the box ©xyz, and Apple an item with a key of its own.
+// ---- MP4 and QuickTime files are trees of boxes (ISO/IEC 14496-12). Android stores the location in a ©xyz box, and
+// Apple in a keyed metadata item.
 
 /** @typedef {{name: string, whole: Uint8Array, content: Uint8Array}} MovieBox */
 
-/** boxesIn ends at the first one that is malformed. @param {Uint8Array} bytes */
+/**
+ * boxesIn parses a sequence of boxes, stopping at the first malformed one.
+ * @param {Uint8Array} bytes
+ */
 function boxesIn(bytes) {
   /** @type {MovieBox[]} */
   const boxes = [];
@@ -139,9 +147,13 @@ function boxesIn(bytes) {
   return boxes;
 }
 
-/** eraseItems blanks the items of a meta box that tell a place, and renames their keys. @param {Uint8Array} meta */
+/**
+ * eraseItems blanks the location items of a meta box and renames their keys.
+ * @param {Uint8Array} meta
+ */
 function eraseItems(meta) {
-  const boxes = boxesIn(meta.subarray(meta.subarray(0, 4).some(Boolean) ? 0 : 4)); // only MP4 has a version first
+  // MP4 has a version field first, QuickTime doesn't.
+  const boxes = boxesIn(meta.subarray(meta.subarray(0, 4).some(Boolean) ? 0 : 4));
   const inside = (/** @type {string} */ name, skip = 0) =>
     boxesIn(boxes.find((box) => box.name === name)?.content.subarray(skip) ?? new Uint8Array());
   const keys = inside('keys', 8);
@@ -173,7 +185,7 @@ function eraseInMovie(bytes, at) {
   return Boolean(movie) && eraseInBox(movie);
 }
 
-// ---- Files.
+// ---- Whole files.
 
 /** @type {[beginning: string, eraser: (bytes: Uint8Array, at: number) => boolean][]} */
 const METADATA = [
@@ -200,13 +212,16 @@ function crc32(bytes) {
 }
 
 /**
- * eraseInPNG also blanks the copies that ImageMagick makes of metadata: a text for each tag, and whole
- * profiles, compressed.
+ * eraseInPNG erases the location in a PNG's metadata chunks. It also blanks ImageMagick's copies of the metadata: a
+ * text chunk per tag, and whole compressed profiles.
  * @param {Uint8Array} bytes
  */
 function eraseInPNG(bytes) {
   const view = viewOf(bytes);
-  /** @type {Uint8Array[]} each with its type, and without length and checksum */
+  /**
+   * The chunks, each with its type but without its length and CRC.
+   * @type {Uint8Array[]}
+   */
   const chunks = [];
   let at = 8;
   while (at + 12 <= bytes.length) {
@@ -219,14 +234,14 @@ function eraseInPNG(bytes) {
   const changed = beginning(/^(eXIf|iTXt|tEXt)/).filter(erase);
   if (changed.length + beginning(/^(tEXt|zTXt|iTXt)exif:GPS/).length === 0) return false;
   const copies = beginning(/^(tEXt|zTXt|iTXt)(exif:GPS|Raw profile type (exif|APP1|iptc|8bim|xmp))/);
-  // a private type, which readers pass over
+  // Change them to a private chunk type, which decoders skip.
   for (const chunk of copies) chunk.fill(0).set(new TextEncoder().encode('skIp'));
   for (const chunk of [...changed, ...copies]) view.setUint32(chunk.byteOffset + chunk.length, crc32(chunk));
   return true;
 }
 
 /**
- * metadataOfMovie gives the places of the boxes that can have metadata. They may stand behind gigabytes of video.
+ * metadataOfMovie returns the byte ranges of the boxes that can contain metadata, which may follow gigabytes of video.
  * @param {Blob} blob
  */
 async function metadataOfMovie(blob) {
@@ -243,8 +258,10 @@ async function metadataOfMovie(blob) {
 }
 
 /**
- * withoutLocation gives the file itself if it has found nothing to remove. It goes by the bytes, not by the name.
- * @param {Blob} blob @returns {Promise<Blob>}
+ * withoutLocation returns a file without its location metadata, or the same Blob if it has none. It detects the format
+ * from the content and not from the name.
+ * @param {Blob} blob
+ * @returns {Promise<Blob>}
  */
 export async function withoutLocation(blob) {
   const head = textAt(await read(blob, 0, 12), 0, 12);

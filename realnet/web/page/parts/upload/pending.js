@@ -1,6 +1,6 @@
-// Messages that the user has sent before their files were stored. The outbox holds them, and this file moves them on.
-// Every tab does so. Each move is a change of the box that finds nothing to do the second time, so a
-// message is sent once.
+// Handles messages that the user sent before their attachments finished uploading. The outbox holds them, and this
+// module releases or fails them. Every tab does this, but each transition is idempotent, so a message is sent only
+// once.
 
 /** @import { Uploaded } from './store.js' */
 import { el, isolated } from '../../lib/dom.js';
@@ -12,22 +12,31 @@ import { keptIDs } from './store.js';
 import { idOf } from './transfer.js';
 import { redrawTiles, renderTile } from './tray.js';
 
-const ROUNDS = 2; // so often files are uploaded again before the user is asked
+const ROUNDS = 2; // automatic re-uploads before the user is asked
 const SWEEP_MS = 10000;
 
-/** @type {Box | null} as it was at the last change */
+/**
+ * The outbox as of its last change.
+ * @type {Box | null}
+ */
 let box = null;
-/** @type {Set<string>} the versions of lines for whose files this tab waits */
+/**
+ * The versionOf keys of the messages whose uploads this tab is waiting for.
+ * @type {Set<string>}
+ */
 const awaited = new Set();
 
 /** @param {Line[]} lines */
 const idsIn = (lines) => lines.flatMap((line) => line.files ?? []).map((f) => f.id);
 
-/** versionOf changes when other files, or other uploads of them, are needed. @param {Line} line */
+/**
+ * versionOf returns a key that changes when a message needs different attachments or a new round of uploads.
+ * @param {Line} line
+ */
 const versionOf = (line) => [line.id, line.round, idsIn([line])].join();
 
 /**
- * move takes a line out of those that are held, unless it has changed.
+ * move removes a message from the held list and passes it to place, unless it has changed meanwhile.
  * @param {Line} line
  * @param {(box: Box, line: Line) => void} place
  */
@@ -38,14 +47,15 @@ const move = (line, place) =>
   });
 
 /**
- * release lets the outbox send a line. The body has the names that the server has given the files.
+ * release queues a held message for sending. Its body uses the file names that the server assigned.
  * @param {Line} line
  * @param {Uploaded[]} uploads
  */
 const release = (line, uploads) =>
   move(line, (b, held) => {
     const files = uploads.map((u) => u.file);
-    held.history = [...new Set(uploads.map((u) => u.history))].join(); // several are never the present one
+    // A mix of histories never equals the current one, which forces a new round of uploads.
+    held.history = [...new Set(uploads.map((u) => u.history))].join();
     const body = withFiles(
       held.words ?? '',
       files.map((f) => f.name),
@@ -81,12 +91,16 @@ function follow(now) {
   if (needed.length > 0) redrawTiles();
 }
 
-/** changeable gives a line whose files can still be removed. @param {Box | null} b @param {string} id */
+/**
+ * changeable returns an outbox message if its attachments can still be removed.
+ * @param {Box | null} b
+ * @param {string} id
+ */
 const changeable = (b, id) => b?.held.concat(b.failed).find((line) => line.id === id);
 
 /**
- * removeFile takes one file out of a message, and with the last of its content the message itself.
- * @param {string} id of the line
+ * removeFile removes one attachment from an unsent message, and deletes the message if that leaves it empty.
+ * @param {string} id the message's outbox ID
  * @param {Attached} file
  */
 const removeFile = (id, file) =>
@@ -103,7 +117,7 @@ const removeFile = (id, file) =>
   });
 
 /**
- * showFiles puts the tiles of a pending message's files below its text.
+ * showFiles renders the tiles of a pending message's attachments below its text.
  * @param {HTMLElement} text
  * @param {Line} line
  */
@@ -124,7 +138,7 @@ export async function showFiles(text, { id, code, files = [] }) {
   list.after(el('p.hint', 'Attach the missing files to a new message. Remove them here to send the rest.'));
 }
 
-/** @returns {Attached[]} the files of all drafts, which chat/drafts.js stores with their targets */
+/** @returns {Attached[]} the attachments of all drafts, which chat/drafts.js stores with their targets */
 const inDrafts = () =>
   Object.keys(localStorage)
     .filter((key) => key.startsWith(`${accountKey()}/target `))
@@ -137,8 +151,8 @@ async function unneeded() {
 }
 
 /**
- * sweep forgets files that nothing names.
- * It looks twice, because a file is in neither place on its way from a draft to the outbox.
+ * sweep deletes the stored files that no draft or message refers to. It checks twice, because a file is briefly in
+ * neither place while moving from a draft to the outbox.
  */
 async function sweep() {
   const first = await unneeded();
@@ -147,10 +161,10 @@ async function sweep() {
   for (const id of await unneeded()) if (first.includes(id)) forget(id);
 }
 
-// resume goes on with what the last page has left.
+// resume continues the uploads left over from the previous page load.
 export function resume() {
   on('outbox', follow);
   for (const f of inDrafts()) uploadOf(f).start();
-  // it reads the box, and so calls follow. If the storage fails, the offer to reload says so
+  // sweep reads the outbox, which also triggers follow. If the storage fails, the reload banner reports it.
   return sweep().catch(() => {});
 }

@@ -1,6 +1,6 @@
-// Pictures that the page draws by itself: thumbnails, profile photos and resized emoji.
+// Image processing in the browser: thumbnails, profile photos and resized emoji.
 
-const MAX_PIXELS = 52e6; // as at servers
+const MAX_PIXELS = 52e6; // the same limit as on the servers
 const MAX_EMOJI_BYTES = 256 << 10;
 const MAX_EMOJI_SIDE = 1024;
 const SHRUNK_SIDE = 128;
@@ -9,8 +9,11 @@ const SHRUNK_SIDE = 128;
 export const mayBePicture = ({ type }) => /^image\/(png|jpeg|gif|webp|avif|heic|heif|bmp)$/.test(type);
 
 /**
- * withImage decodes an image for use. A browser knows the size of an image before it decodes it.
- * @template T @param {Blob} blob @param {(image: HTMLImageElement) => T} use
+ * withImage decodes an image and passes it to use. It checks the dimensions first, which a browser knows before
+ * decoding.
+ * @template T
+ * @param {Blob} blob
+ * @param {(image: HTMLImageElement) => T} use
  */
 async function withImage(blob, use) {
   const image = new Image();
@@ -25,14 +28,19 @@ async function withImage(blob, use) {
     const { naturalWidth: width, naturalHeight: height } = image;
     if (width * height > MAX_PIXELS)
       throw new Error(`An image can have up to ${MAX_PIXELS / 1e6} million pixels. Choose a smaller one.`);
-    await image.decode().catch(() => {}); // otherwise drawing decodes it, and the page waits
+    // Decode asynchronously, because drawing would otherwise decode on the main thread.
+    await image.decode().catch(() => {});
     return await use(image);
   } finally {
     URL.revokeObjectURL(image.src);
   }
 }
 
-/** drawSquare draws the upright middle of a picture. @param {Blob} blob @param {number} side in pixels, at most */
+/**
+ * drawSquare returns a canvas with the central square of an image, in its correct orientation.
+ * @param {Blob} blob
+ * @param {number} side the maximum side length in pixels
+ */
 export const drawSquare = (blob, side) =>
   withImage(blob, (image) => {
     const { naturalWidth: width, naturalHeight: height } = image;
@@ -64,7 +72,11 @@ export const shrinkEmoji = (blob) =>
     pen.imageSmoothingQuality = 'high';
     pen.drawImage(image, 0, 0, canvas.width, canvas.height);
     return /** @type {Blob | null} */ (await new Promise((resolve) => canvas.toBlob(resolve))) ?? blob;
-  }).catch((error) => (blob.size > MAX_EMOJI_BYTES ? Promise.reject(error) : blob)); // the server explains the problem
+    // If a small file can't be decoded, upload it anyway and let the server explain the problem.
+  }).catch((error) => (blob.size > MAX_EMOJI_BYTES ? Promise.reject(error) : blob));
 
-/** drawThumbnail gives null for what it cannot draw. @param {Blob} blob */
+/**
+ * drawThumbnail returns a thumbnail, or null if the image can't be decoded.
+ * @param {Blob} blob
+ */
 export const drawThumbnail = (blob) => drawSquare(blob, 192).catch(() => null);

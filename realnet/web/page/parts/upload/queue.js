@@ -1,7 +1,8 @@
-// The way of an attached file: its location is removed, the browser keeps a copy, and one tab uploads it.
+// The upload pipeline: an attachment's location metadata is stripped, the browser stores a copy, and one tab uploads
+// it.
 //
-// Every tab wants every file uploaded, so nothing depends on the one in which it was attached.
-// A lock for each file makes them take turns, and the next one finds the answer in store.js.
+// Every tab tries to upload every file, so the upload doesn't depend on the tab in which it was attached. A lock per
+// file makes the tabs take turns, and later tabs find the result in store.js.
 
 /** @import { Stored, Uploaded } from './store.js' */
 /** @import { Watcher } from './transfer.js' */
@@ -13,7 +14,7 @@ import { drawThumbnail } from './picture.js';
 import { erase, read, write } from './store.js';
 import { UNREADABLE, idOf, newKey, transfer } from './transfer.js';
 
-// An upload that nobody has started is 'kept' or 'gone', as the browser still has its file or not.
+// An upload that hasn't been started is 'kept' if the browser still has its file, and otherwise 'gone'.
 /**
  * @typedef {{
  *   phase: 'waiting' | 'sending' | 'stored' | 'refused' | 'kept' | 'gone',
@@ -25,16 +26,22 @@ import { UNREADABLE, idOf, newKey, transfer } from './transfer.js';
 const MAX_COPY = 256 << 20; // bytes
 
 const tabs = new BroadcastChannel('uploads');
-/** @type {Map<string, Upload>} by id */
+/**
+ * The uploads by attachment ID.
+ * @type {Map<string, Upload>}
+ */
 const uploads = new Map();
 /** @type {(() => void)[]} */
 const listeners = [];
 
-/** onUploads calls a listener when the status of any upload has changed. @param {() => void} listener */
+/**
+ * onUploads registers a listener that is called when any upload's status changes.
+ * @param {() => void} listener
+ */
 export const onUploads = (listener) => listeners.push(listener);
 
 function changed() {
-  // for chat/update.js
+  // The class stops chat/update.js from reloading the tab.
   document.body.classList.toggle(
     'uploading',
     [...uploads.values()].some((u) => u.isAtRisk() || u.status.phase === 'sending'),
@@ -42,7 +49,10 @@ function changed() {
   for (const listener of listeners) listener();
 }
 
-/** limited gives a function that runs at most n tasks at once, in the order of their arrival. @param {number} n */
+/**
+ * limited returns a function that runs at most n tasks concurrently, in FIFO order.
+ * @param {number} n
+ */
 function limited(n) {
   /** @type {((value: null) => void)[]} */
   const waiting = [];
@@ -59,12 +69,13 @@ function limited(n) {
   };
 }
 
-const reading = limited(1); // a photo is in memory meanwhile
+const reading = limited(1); // one at a time, because the whole photo is in memory
 const drawing = limited(1);
 const sending = limited(2); // a browser opens only six connections to a server
 
 /**
- * copyOf is needed because a private window would store only the path of a file. A large one might not fit into memory.
+ * copyOf copies a file's contents, because a private window would otherwise store only its path. It skips a large file,
+ * which might not fit in memory.
  * @param {Blob} blob
  */
 const copyOf = (blob) =>
@@ -72,8 +83,8 @@ const copyOf = (blob) =>
     ? blob
     : new Response(blob.stream(), { headers: { 'Content-Type': blob.type } }).blob().catch(() => blob);
 
-// A file's id is a position in the log, so a restore or a rollback gives it to another file.
-// It counts only in its own history.
+// currentHistory returns the outbox's Outbox.historyOf. A file's ID is a log index, which a restore or rollback
+// reassigns, so it is valid only within the history in which it was uploaded.
 async function currentHistory() {
   let history = '';
   await update((box) => {
@@ -83,19 +94,25 @@ async function currentHistory() {
 }
 
 /**
- * uploadBlob is transfer, after which the outbox hears of a rollback that takes the file.
- * @param {Blob} blob @param {string} name @param {string} key @param {Watcher} watcher @returns {Promise<Uploaded>}
+ * uploadBlob uploads a file with transfer, and advances the outbox's anchor so that it detects a rollback that loses
+ * the file.
+ * @param {Blob} blob
+ * @param {string} name
+ * @param {string} key
+ * @param {Watcher} watcher
+ * @returns {Promise<Uploaded>}
  */
 export async function uploadBlob(blob, name, key, watcher) {
   const history = await currentHistory();
   const file = await transfer(blob, name, key, watcher);
-  await ask({ whoami: {} }); // its answer moves the page's position behind the file
+  await ask({ whoami: {} }); // the response advances the tab's log position past the file
   await update((box) => Outbox.rely(box, { ...position(), connection: state.connection }));
   return { file, history };
 }
 
 /**
- * runOnFile gives a command that names a file, unless its id may mean another one.
+ * runOnFile runs a command that refers to an uploaded file. It throws if a restore or rollback may have reassigned the
+ * file's ID.
  * @param {'dropFile' | 'setPhoto' | 'addEmoji'} verb
  * @param {Uploaded} uploaded
  */
@@ -111,18 +128,28 @@ export async function runOnFile(verb, { file, history }) {
   return run(command, null, aboutMessage({ index: named.file }));
 }
 
-/** dropFile may fail: the file may have expired, or a message may name it. @param {Uploaded} uploaded */
+/**
+ * dropFile deletes an unused upload. It ignores errors, because the file may have expired or a message may refer to it.
+ * @param {Uploaded} uploaded
+ */
 export const dropFile = (uploaded) => runOnFile('dropFile', uploaded).catch(() => {});
 
 class Upload {
   /** @type {Status} */
   status = { phase: 'waiting' };
   hadLocation = false;
-  isUnkept = false; // the browser's storage has refused the bytes, so only this tab has them
+  // Whether the browser failed to store the file, so that only this tab has it.
+  isUnkept = false;
   ending = new AbortController();
-  /** @type {Blob | undefined} as the user gave it, until it is prepared */
+  /**
+   * The file as the user supplied it, until it has been prepared.
+   * @type {Blob | undefined}
+   */
   #original;
-  /** @type {Blob | undefined} what is sent */
+  /**
+   * The file to upload, without its location metadata.
+   * @type {Blob | undefined}
+   */
   #prepared;
   /** @type {Stored | undefined} */
   #stored;
@@ -137,7 +164,7 @@ class Upload {
     this.#original = original;
   }
 
-  // isAtRisk says that closing this tab would lose the file.
+  // isAtRisk reports whether closing this tab would lose the file.
   isAtRisk = () => ['waiting', 'sending'].includes(this.status.phase) && (this.isUnkept || Boolean(this.#original));
 
   thumbnail() {
@@ -148,8 +175,8 @@ class Upload {
   }
 
   /**
-   * stored gives the file that the cluster has, from this round or a later one.
-   * It uploads it if need be, also after a refusal.
+   * stored returns the result of an upload from the given round or a later one. It uploads the file if necessary, even
+   * after an earlier rejection.
    */
   async stored(round = 0) {
     while (!this.#stored || this.#stored.round < round) {
@@ -159,14 +186,14 @@ class Upload {
     return this.#stored;
   }
 
-  // look finds the status of an upload that nobody has started, such as that of a failed message.
+  // look determines the status of an upload that hasn't been started, such as one in a failed message.
   async look() {
     const { id } = this.attached;
     const kept = this.#original ?? this.#prepared ?? (await read('bytes', id)) ?? (await read('stored', id));
     if (!this.#running && this.status.phase === 'waiting') this.#report({ phase: kept ? 'kept' : 'gone' });
   }
 
-  // start is for a caller that only looks at the status.
+  // start begins the upload without waiting for it. Errors appear only in status.
   start = () => void this.stored().catch(() => {});
 
   /** @param {number} round @returns {Promise<Stored>} */
@@ -187,7 +214,8 @@ class Upload {
   }
 
   /**
-   * store runs under the lock. Each round has a key of its own, as the last one may name a file that cannot be used.
+   * store uploads the file, and must be called with its lock held. Each round uses its own idempotency key, because the
+   * previous key may map to an unusable file.
    * @param {number} round
    */
   async #store(round) {
@@ -196,7 +224,7 @@ class Upload {
     if (old && old.round >= round && old.history === (await currentHistory())) return old;
     const bytes = (this.#prepared ??= this.#original ? await reading(() => this.#prepare()) : await read('bytes', id));
     if (!bytes) throw new Error('This browser no longer has the file. Remove it and attach it again.');
-    if (old) await dropFile(old); // it would count for the quota
+    if (old) await dropFile(old); // the old upload would count towards the quota
     const uploaded = await sending(() =>
       uploadBlob(bytes, name, `${BigInt(id) + BigInt(round)}`, {
         signal: this.ending.signal,
@@ -208,7 +236,8 @@ class Upload {
     return { round, ...uploaded };
   }
 
-  // prepare gives the browser's copy, which stays the same if the user changes the file.
+  // prepare strips the location metadata and returns the browser's stored copy, which is unaffected if the user changes
+  // the original file.
   async #prepare() {
     this.ending.signal.throwIfAborted();
     const { id } = this.attached;
@@ -227,7 +256,10 @@ class Upload {
     changed();
   }
 
-  /** heard takes the status from the tab that has the lock. @param {Status} status */
+  /**
+   * heard applies a status update from the tab that holds the lock.
+   * @param {Status} status
+   */
   heard(status) {
     if (!this.#running || status.phase === 'refused') return;
     this.status = status;
@@ -242,7 +274,11 @@ export function uploadOf(attached, original) {
   return upload;
 }
 
-/** attach begins to upload a file. @param {File} file @returns {Attached} */
+/**
+ * attach starts uploading a file and returns its descriptor.
+ * @param {File} file
+ * @returns {Attached}
+ */
 export function attach(file) {
   const attached = { id: newKey(), name: file.name, size: file.size, type: file.type };
   uploadOf(attached, file).start();
@@ -257,7 +293,8 @@ function end(id) {
 }
 
 /**
- * forget ends an upload in all tabs. It removes the file from the browser, and unless it was sent, from the cluster.
+ * forget cancels an upload in all tabs and deletes the browser's copy. It also deletes the file from the cluster,
+ * unless it was sent.
  * @param {string} id
  */
 export function forget(id, wasSent = false) {
@@ -272,6 +309,7 @@ export function forget(id, wasSent = false) {
 
 tabs.onmessage = ({ data: { id, status } }) => (status ? uploads.get(id)?.heard(status) : end(id));
 on('ended', () => [...uploads.keys()].forEach(end));
-// Where the browser does not ask, the tile later says that the file must be attached again.
+// Warn before closing a tab that would lose a file. If the browser shows no prompt, the tile later asks the user to
+// attach the file again.
 // eslint-disable-next-line safari/scripts -- an iPhone does not ask
 addEventListener('beforeunload', (event) => [...uploads.values()].some((u) => u.isAtRisk()) && event.preventDefault());

@@ -1,27 +1,32 @@
-// What the browser keeps of the files that the user has attached, until their message is sent.
-// All tabs of an account share it.
+// Stores attachments in IndexedDB until their message is sent. All of an account's tabs share the database.
 
 import { accountKey } from '../../lib/state.js';
 
 /**
+ * The cluster's response to an upload. See WithFiles for history.
  * @typedef {{file: Received.File, history: string}} Uploaded
- *   what the cluster has answered to an upload. See WithFiles for history
  */
-/** @typedef {Uploaded & {round: number}} Stored see WithFiles for round */
-/** @typedef {{bytes: Blob, stored: Stored}} Tables by the id of an Attached. Some private windows store no bytes */
+/**
+ * A completed upload. See WithFiles for round.
+ * @typedef {Uploaded & {round: number}} Stored
+ */
+/**
+ * The object stores, keyed by Attached.id. Some private windows can't store bytes.
+ * @typedef {{bytes: Blob, stored: Stored}} Tables
+ */
 
 /** @type {(keyof Tables)[]} */
 const TABLES = ['bytes', 'stored'];
 
 /** @type {Promise<IDBDatabase> | null} */
 let database = null;
-let isDeleted = false; // the user has signed out, and nothing may make the database anew
+let isDeleted = false; // set at sign-out, after which the database must not be recreated
 
 /** @returns {Promise<IDBDatabase>} */
 function openDatabase() {
   return new Promise((resolve, reject) => {
     if (isDeleted) throw new Error('This browser was signed out.');
-    const opening = indexedDB.open(accountKey()); // forgetOutbox deletes it
+    const opening = indexedDB.open(accountKey()); // deleted by forgetOutbox
     opening.onupgradeneeded = () => TABLES.forEach((table) => opening.result.createObjectStore(table));
     opening.onerror = () => reject(opening.error);
     opening.onsuccess = () => {
@@ -60,13 +65,14 @@ async function transact(table, mode, use, mayRepeat = true) {
       () => {},
     );
     database = null;
-    if (mayRepeat) return transact(table, mode, use, false); // iOS ends connections in the background, without an event
+    // Retry once, because iOS closes database connections in the background without an event.
+    if (mayRepeat) return transact(table, mode, use, false);
     throw error;
   }
 }
 
 /**
- * read gives undefined also if the storage fails.
+ * read returns a stored value, or undefined if it is missing or the storage fails.
  * @template {keyof Tables} T
  * @param {T} table
  * @param {string} id
@@ -75,7 +81,7 @@ async function transact(table, mode, use, mayRepeat = true) {
 export const read = (table, id) => transact(table, 'readonly', (rows) => rows.get(id)).catch(() => undefined);
 
 /**
- * write says whether the browser has taken the value.
+ * write stores a value and reports whether it succeeded.
  * @template {keyof Tables} T
  * @param {T} table
  * @param {string} id

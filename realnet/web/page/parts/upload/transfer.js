@@ -1,5 +1,4 @@
-// Sends the bytes of one file to a server, and to another one if that fails.
-// It also has the words for what servers refuse.
+// Uploads one file over HTTP, with retries and failover. It also contains the messages for upload errors.
 
 import { sleep, state } from '../../lib/state.js';
 import { explain } from '../../net/refusals.js';
@@ -8,15 +7,18 @@ import { chosenServer, findServer } from '../../net/servers.js';
 /** @typedef {{code: string, label?: string, why?: string}} Refused */
 /** @typedef {{signal?: AbortSignal, onprogress?(fraction: number): void, onwait?(why: string): void, forEmoji?: boolean}} Watcher */
 
-// so long a server may be silent once the page's socket has left it. A slow line also makes the socket leave
+// The stall timeout once the socket has failed over to another server. The upload isn't aborted at once, because a slow
+// connection can also cause a failover.
 const LEFT_MS = 2000;
-const SILENT_MS = 60000; // and so long otherwise
-const BYTES_PER_MS = 1000; // after the last byte the servers copy the file, and get more time for that
-const MAX_BREAKS = 5; // in a row, while the socket stays connected. Then it is not a server that has failed
-const MAX_WASTED = 4; // uploads of the whole file that end with "try again"
+const SILENT_MS = 60000; // the stall timeout otherwise
+// After the last byte, the timeout is extended at this rate while the servers replicate the file.
+const BYTES_PER_MS = 1000;
+// The limit on consecutive failures while the socket stays connected, in which case the cause isn't a failed server.
+const MAX_BREAKS = 5;
+const MAX_WASTED = 4; // the limit on complete uploads that end in a retryable error
 
 /**
- * LIMITS has the words for each limit that a refusal can name. # is its value.
+ * LIMITS contains the error message for each upload limit. # is replaced with the limit's value.
  * @type {Record<string, string | undefined>}
  */
 const LIMITS = {
@@ -45,19 +47,22 @@ export function explainUpload({ code, label = '', why = '' }) {
 
 export const UNREADABLE = 'Your browser cannot read this file. It may have been moved or changed. Attach it again.';
 
-/** idOf gives the number by which commands name a file. @param {Received.File} file */
+/**
+ * idOf returns the numeric ID by which commands refer to a file.
+ * @param {Received.File} file
+ */
 export const idOf = ({ key }) => parseInt(key, 10);
 
-// newKey names an upload. A server that gets the same key again answers with the same file.
+// newKey returns a random idempotency key for an upload. A server responds to a repeated key with the same file.
 export const newKey = () => `${crypto.getRandomValues(new BigUint64Array(1))[0] / 2n + 1n}`;
 
 /**
- * post makes one request. Its status is 0 if no server has answered.
- * Only XMLHttpRequest tells of progress in all browsers.
+ * post sends one request. The status is 0 if no server responded. It uses XMLHttpRequest, the only API that reports
+ * upload progress in all browsers.
  * @param {string} address
  * @param {string} path
  * @param {Blob | null} body
- * @param {number} tries before this one. Each doubles the patience
+ * @param {number} tries the number of earlier attempts, each of which doubles the timeout
  * @param {Watcher} watcher
  * @returns {Promise<{status: number, isWhole: boolean, answer: (Received.File & Partial<Refused>) | null}>}
  */
@@ -70,7 +75,7 @@ function post(address, path, body, tries, { signal, onprogress }) {
     const patience = (hasLeft ? LEFT_MS : SILENT_MS) + (Number(isWhole) * (body?.size ?? 0)) / BYTES_PER_MS;
     if (performance.now() - heard > patience * 2 ** Math.min(tries, 4)) request.abort();
   }, 500);
-  // a whole file is stored anyway, and only its id lets the page remove it
+  // Don't abort a complete upload. The server stores it anyway, and the app needs its ID to delete it.
   const cancel = () => isWhole || request.abort();
   signal?.addEventListener('abort', cancel);
   if (body) {
@@ -87,13 +92,14 @@ function post(address, path, body, tries, { signal, onprogress }) {
     };
     request.open('POST', address + path);
     Object.assign(request, { withCredentials: true, responseType: 'json' });
-    // without a type: servers go by the bytes, and allow no such header from another server's page
+    // slice drops the Content-Type. Servers detect the type from the content, and don't allow that header in a
+    // cross-origin request.
     request.send(body?.slice());
   });
 }
 
 /**
- * attempt asks before it sends a byte.
+ * attempt makes one upload attempt. It first asks whether the server will accept the file, before sending any of it.
  * @param {string} address
  * @param {Blob} blob
  * @param {string} name
@@ -116,8 +122,8 @@ async function attempt(address, blob, name, key, tries, watcher) {
 }
 
 /**
- * transfer returns when the cluster has stored a file, however long the connection is away.
- * Its errors have a sentence for the user.
+ * transfer uploads a file and resolves once the cluster has stored it, however long the app is offline. Its errors have
+ * user-facing messages.
  * @param {Blob} blob
  * @param {string} name
  * @param {string} key
@@ -126,7 +132,7 @@ async function attempt(address, blob, name, key, tries, watcher) {
  */
 export async function transfer(blob, name, key, watcher) {
   const { signal, onwait } = watcher;
-  const unable = new Set(); // the servers that have no room, or do not reach the bucket
+  const unable = new Set(); // the servers that are out of space or can't reach the bucket
   for (let tries = 0, breaks = 0, wasted = 0; ; tries++) {
     if (!state.online) onwait?.('Waiting for a connection');
     while (!state.online && !signal?.aborted) await sleep(100);
@@ -166,7 +172,7 @@ export async function transfer(blob, name, key, watcher) {
     breaks = isBreak ? breaks + 1 : 0;
     if (breaks === MAX_BREAKS)
       throw new Error('The upload keeps failing. Your connection may be too slow, or a proxy may limit file sizes.');
-    // this one chats, but takes no file
+    // The socket works but uploads keep failing, so look for another server.
     if (tries % 2 === 1 && state.online && state.connection === connection) await findServer(true, signal);
   }
 }

@@ -1,4 +1,4 @@
-// The files of a draft, above the text field: choosing them, their tiles, and why one cannot be sent.
+// The attachment tray above the text field: the file picker, a tile for each of the draft's files, and upload errors.
 
 /** @import { Composer } from '../../chat/composer.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
@@ -17,11 +17,14 @@ import { mayBePicture } from './picture.js';
 import { attach, forget, onUploads, uploadOf } from './queue.js';
 import { explainUpload } from './transfer.js';
 
-export const MAX_FILES = 10; // chat.MaxFiles
+export const MAX_FILES = 10; // matches chat.MaxFiles
 export const TOO_MANY = `A message can have up to ${MAX_FILES} files.`;
 const FOLDER = 'Folders cannot be attached. Attach the individual files or a ZIP archive instead.';
 
-/** @type {WeakMap<Element, () => void>} what brings a tile up to date */
+/**
+ * The function that re-renders each tile.
+ * @type {WeakMap<Element, () => void>}
+ */
 const drawers = new WeakMap();
 
 export const redrawTiles = () => document.querySelectorAll('.tile').forEach((tile) => drawers.get(tile)?.());
@@ -40,8 +43,9 @@ function describe({ status: { phase, fraction = 0, why }, attached }) {
 }
 
 /**
- * renderTile shows a picture as a thumbnail, and any other file by its name.
- * @param {Attached} attached @param {() => unknown} remove
+ * renderTile renders an attachment's tile, with a thumbnail for an image and the name for any other file.
+ * @param {Attached} attached
+ * @param {() => unknown} remove
  */
 export function renderTile(attached, remove, canRemove = () => true) {
   const upload = uploadOf(attached);
@@ -71,7 +75,8 @@ export function renderTile(attached, remove, canRemove = () => true) {
     tile.classList.add('thumbnail');
     upload.thumbnail().then((picture) => {
       if (!picture) return tile.classList.remove('thumbnail');
-      const copy = el('canvas', { width: picture.width, height: picture.height }); // another tile may show it too
+      // A copy, because another tile may show the same canvas.
+      const copy = el('canvas', { width: picture.width, height: picture.height });
       copy.getContext('2d')?.drawImage(picture, 0, 0);
       fill(face, copy);
     });
@@ -82,7 +87,10 @@ export function renderTile(attached, remove, canRemove = () => true) {
 /** @param {File} file */
 const isTooLarge = (file) => state.hello.maxFile > 0 && file.size > state.hello.maxFile;
 
-/** whyNot is what the page can tell without asking a server. @param {File} file */
+/**
+ * whyNot returns the reason why a file can't be attached, as far as is known without asking a server, or false.
+ * @param {File} file
+ */
 export function whyNot(file) {
   if (file.size === 0) return explainUpload({ code: 'E_EMPTY' });
   return (
@@ -95,8 +103,8 @@ export function whyNot(file) {
 const inWords = (names) =>
   listed([...names.slice(0, 3).map(isolated), ...(names.length > 3 ? [`${names.length - 3} more`] : [])]);
 
-// A Tray belongs to one composer.
-// The draft has its files, so they stay with their conversation, and all tabs show them.
+// A Tray shows the attachments of one composer. They are stored in the draft, so they stay with their conversation and
+// appear in all tabs.
 export class Tray {
   #list = el('ul.tiles', { ariaLabel: 'Attached files' });
   #problems = el('div.problems', { role: 'alert' });
@@ -111,7 +119,10 @@ export class Tray {
   #root = 0;
   /** @type {Draft} */
   #draft = { text: '' };
-  /** @type {string[]} why some of the files that were given last are not attached */
+  /**
+   * The error messages for files that the last add rejected.
+   * @type {string[]}
+   */
   #turnedAway = [];
 
   /** @param {Composer} composer */
@@ -145,7 +156,7 @@ export class Tray {
     this.#renderRemarks();
   }
 
-  // whyClosed says why no file can be attached here now.
+  // whyClosed returns the reason why files can't be attached right now, or an empty string.
   whyClosed() {
     if (this.#form.hidden || !this.#conversation.name) return 'You cannot post here.';
     if (!supports('uploads')) return `Files cannot be sent. ${explain('E_OLDER_SERVER')}`;
@@ -159,22 +170,25 @@ export class Tray {
   }
 
   /**
-   * add attaches files, and begins to upload them.
+   * add attaches files and starts uploading them.
    * @param {File[]} files
-   * @param {File[]} folders those of them that are folders
+   * @param {File[]} folders the entries of files that are folders
    */
   async add(files, folders = []) {
     if (files.length === 0 || !this.#mayAdd()) return;
     const [c, root] = [this.#conversation, this.#root];
     this.#composer.offerFocus();
-    // an operator may have raised the limit since the page connected
+    // Refetch the size limit, because an operator may have raised it since the app connected.
     if (state.online && files.some(isTooLarge)) {
       const session = await request('GET', '/api/session').catch(() => null);
       state.hello.maxFile = session?.hello.maxFile ?? state.hello.maxFile;
     }
     const draft = loadDraft(c, root);
     const all = [...(draft.files ?? [])];
-    /** @type {Map<string, string[]>} names, by the reason */
+    /**
+     * The names of the rejected files, grouped by reason.
+     * @type {Map<string, string[]>}
+     */
     const refused = new Map();
     for (const file of files) {
       const why = folders.includes(file)
@@ -191,7 +205,7 @@ export class Tray {
     this.#list.lastElementChild?.scrollIntoView({ block: 'nearest' });
   }
 
-  // blocksSending says that the draft cannot be sent as it is, and tells the user why.
+  // blocksSending reports whether the attachments prevent sending the draft, and shows the reason if so.
   blocksSending() {
     if (this.#draft.edit) return false;
     const uploads = this.#uploads();
@@ -199,7 +213,7 @@ export class Tray {
     const why =
       refused.length > 0
         ? `Not sent: ${inWords(refused)} could not be uploaded. Try again, or remove ${refused.length > 1 ? 'them' : 'it'}.`
-        : uploads.length > MAX_FILES && `${TOO_MANY} Remove some.`; // two drafts were joined
+        : uploads.length > MAX_FILES && `${TOO_MANY} Remove some.`; // possible after two drafts were merged
     if (why) toast(why);
     else this.#turnedAway = [];
     return Boolean(why);

@@ -1,6 +1,6 @@
-// Sending files. This file starts once the page runs: it gives each composer a tray, and takes what the
-// user pastes or drops.
-// tray.js shows a draft's files, queue.js uploads them, and pending.js lets their message go when they are stored.
+// The entry point for uploads, loaded after startup. It adds a tray to each composer and handles pasted and dropped
+// files. tray.js shows a draft's attachments, queue.js uploads them, and pending.js releases their message once they
+// are stored.
 
 /** @import { Watcher } from './transfer.js' */
 import { supports } from '../../lib/capabilities.js';
@@ -23,11 +23,13 @@ export { shrinkEmoji } from './picture.js';
 export { attach } from './queue.js';
 
 const PHOTO_PX = 512;
-const DRAG_MS = 1000; // a browser repeats dragover more often. Not every end of a drag has an event
+// The drop zone is hidden after this long without a dragover event, because a drag can end without any event.
+const DRAG_MS = 1000;
 
 const dropZone = el('div.drop-zone', { ariaHidden: 'true' });
 let dragTimer = 0;
-let isOwnDrag = false; // of a picture in this page, which a browser also offers as a file
+// Whether an image inside the app is being dragged, which the browser also offers as a file.
+let isOwnDrag = false;
 
 function addTrays() {
   for (const [composer, isShown] of /** @type {const} */ ([
@@ -41,7 +43,10 @@ function addTrays() {
   }
 }
 
-/** paneAt is where a file goes that is given to target. @param {EventTarget | null} target */
+/**
+ * paneAt returns the pane that should receive a file pasted or dropped on target.
+ * @param {EventTarget | null} target
+ */
 function paneAt(target) {
   const answering = panes.threads?.composer;
   if (answering?.element.isConnected && answering.tray && !theDialog().open)
@@ -54,7 +59,10 @@ function paneAt(target) {
   );
 }
 
-/** filesIn must be called during the event. @param {DataTransfer} data */
+/**
+ * filesIn extracts the files and folders from a paste or drop. It must be called synchronously during the event.
+ * @param {DataTransfer} data
+ */
 function filesIn(data) {
   const items = [...data.items].flatMap((item) => {
     const file = item.getAsFile();
@@ -66,7 +74,10 @@ function filesIn(data) {
   };
 }
 
-/** dated names a screenshot by the local time, as browsers call every one image.png. @param {File} file */
+/**
+ * dated renames a pasted screenshot after the local time, because browsers name them all image.png.
+ * @param {File} file
+ */
 function dated(file) {
   const [, extension] = file.name.match(/^image(\.\w+)$/) ?? [];
   const now = new Date(Date.now() - new Date().getTimezoneOffset() * 60000).toISOString();
@@ -78,8 +89,9 @@ function dated(file) {
 }
 
 /**
- * isCopiedText says which was meant, if a clipboard has both a text and a file. Office programs add a picture to a
- * text. Browsers add the address to a picture, and file managers the name to a file.
+ * isCopiedText reports whether the user meant the text when the clipboard has both text and a file. Office programs add
+ * an image to copied text, while browsers add the URL to a copied image and file managers add the name to a copied
+ * file.
  * @param {DataTransfer} data
  */
 function isCopiedText(data) {
@@ -87,7 +99,7 @@ function isCopiedText(data) {
   if (!text) return false;
   const scheme = text.match(/^(https?:|file:|blob:|data:)\S+$/i)?.[1];
   if (html) return !scheme || !/<img\b/i.test(html) || html.replace(/<[^<>]*>/g, '').includes(scheme);
-  // a browser gives this name to a picture that was no file
+  // Browsers use this name for image data that didn't come from a file.
   const isDrawn = [...data.files].every(({ name }) => name === 'image.png');
   return isDrawn && (data.types.includes('text/rtf') || !(scheme || /\.(png|jpe?g|gif|webp|heic|tiff?)$/i.test(text)));
 }
@@ -103,7 +115,8 @@ function pasted(event) {
 }
 
 /**
- * carriesFiles also keeps the browser from opening a dropped file in the place of the page.
+ * carriesFiles reports whether a drag contains files. If so, it also stops the browser from navigating to a dropped
+ * file.
  * @param {DragEvent} event
  */
 function carriesFiles(event) {
@@ -136,8 +149,8 @@ function dropped(event) {
 }
 
 /**
- * setPhoto makes the middle of a picture the user's photo. It is drawn anew, so it has no metadata.
- * Errors have a sentence for the user.
+ * setPhoto crops an image to a square and sets it as the user's photo. Re-encoding removes all metadata. Its errors
+ * have user-facing messages.
  * @param {Blob} picture
  * @param {Watcher} watcher
  */
@@ -151,15 +164,23 @@ export async function setPhoto(picture, watcher = {}) {
   await uploadFor('setPhoto', small, 'photo.jpg', watcher);
 }
 
-/** uploadEmoji makes a custom emoji. @param {string} name @param {Blob} picture @param {AbortSignal} [signal] */
+/**
+ * uploadEmoji creates a custom emoji from an image.
+ * @param {string} name
+ * @param {Blob} picture
+ * @param {AbortSignal} [signal]
+ */
 export async function uploadEmoji(name, picture, signal) {
   await awaitFailover();
   await uploadFor('addEmoji', picture, name, { signal, forEmoji: true });
 }
 
 /**
- * uploadMore uploads further files of a message for a command, and leaves none behind if that fails.
- * @param {Received.File[]} kept @param {File[]} added @param {AbortSignal} signal
+ * uploadMore uploads additional attachments and calls run with all of the message's files. It deletes the new uploads
+ * if anything fails.
+ * @param {Received.File[]} kept
+ * @param {File[]} added
+ * @param {AbortSignal} signal
  * @param {(files: Received.File[]) => Promise<unknown>} run
  */
 export async function uploadMore(kept, added, signal, run) {
@@ -182,8 +203,11 @@ export async function uploadMore(kept, added, signal, run) {
 }
 
 /**
- * uploadFor uploads a file for a command, and leaves none behind if that fails.
- * @param {'setPhoto' | 'addEmoji'} verb @param {Blob} blob @param {string} name @param {Watcher} watcher
+ * uploadFor uploads a file and runs a command on it. It deletes the upload if the command fails.
+ * @param {'setPhoto' | 'addEmoji'} verb
+ * @param {Blob} blob
+ * @param {string} name
+ * @param {Watcher} watcher
  */
 async function uploadFor(verb, blob, name, watcher) {
   const uploaded = await uploadBlob(blob, name, newKey(), watcher);
@@ -204,7 +228,7 @@ addEventListener('dragleave', ({ relatedTarget }) => relatedTarget || dropZone.r
 addEventListener('dragstart', () => {
   isOwnDrag = true;
 });
-// a node that is drawn anew gets no dragend
+// Also reset on pointermove, because a node that was re-rendered during the drag gets no dragend.
 for (const type of ['dragend', 'pointermove'])
   addEventListener(type, () => {
     isOwnDrag = false;

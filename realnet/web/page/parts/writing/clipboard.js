@@ -1,9 +1,10 @@
-// Turns what another program has copied into the marks of a message. The content policy lets no string become elements,
-// not even in a DOMParser. So this file reads the tags itself, and its result is only ever text in a field.
+// Converts pasted HTML to message markup. The Content Security Policy forbids turning strings into elements, even with
+// DOMParser, so this file tokenises the HTML itself. Its result is only ever used as text in a field.
 
 import { closesStyle, opensStyle } from '../../chat/style_edges.js';
 
 /**
+ * The formatting state inside an element.
  * @typedef {{
  *   tag: string,
  *   marks: string,
@@ -14,9 +15,12 @@ import { closesStyle, opensStyle } from '../../chat/style_edges.js';
  *   cell: boolean,
  *   quote: boolean,
  *   list?: {depth: number, next: number},
- * }} Context what holds within an element
+ * }} Context
  */
-/** @typedef {{text: string, marks?: string, href?: string, code?: boolean}} Run without marks, it stands for a tag */
+/**
+ * A run of text with uniform formatting. A run without marks is structure generated from a tag, such as a line break.
+ * @typedef {{text: string, marks?: string, href?: string, code?: boolean}} Run
+ */
 
 const MAX_HTML = 4e6; // characters
 const MAX_DEPTH = 200;
@@ -36,7 +40,11 @@ const attribute = (attributes, name) =>
     attributes.match(`\\s(?:${name}|${name.toUpperCase()})=(?:"([^"]*)|'([^']*)|(\\S*))`)?.slice(1).join('') ?? '',
   );
 
-/** labelled writes a link with a text. @param {string} text @param {string} url */
+/**
+ * labelled returns the markup for a link with a label.
+ * @param {string} text
+ * @param {string} url
+ */
 export const labelled = (text, url) =>
   `[${text.replaceAll('[', '(').replaceAll(']', ')')}](${url.replace(/[ ()<>"`]/g, (c) => `%${c.charCodeAt(0).toString(16)}`)})`;
 
@@ -70,16 +78,16 @@ function enter(outer, tag, attributes) {
 }
 
 /**
- * runsOf gives the pieces of text that each have one look.
+ * runsOf splits HTML into runs of uniformly formatted text.
  * @param {string} html
- * @param {boolean} hasTable otherwise tables are only layout
+ * @param {boolean} hasTable whether to convert tables. Otherwise they are treated as layout only
  */
 function runsOf(html, hasTable) {
   /** @type {Run[]} */
   const runs = [];
   /** @type {Context[]} */
   const open = [{ tag: '', marks: '', href: '', code: false, spaces: false, skip: false, cell: false, quote: false }];
-  let [gap, marker, rows, columns] = ['', '', 0, 0]; // gap and marker wait for the next text
+  let [gap, marker, rows, columns] = ['', '', 0, 0]; // gap and marker are emitted before the next text
 
   /** @param {string} text @param {Context} context */
   function write(text, { marks, href, code, spaces, skip, cell, quote }) {
@@ -99,7 +107,7 @@ function runsOf(html, hasTable) {
     const { list } = context;
     if (!tag && !token.startsWith('<!--')) write(decode(token), context);
     if (!tag) continue;
-    // an emoji
+    // An image is kept only if its alt text is an emoji.
     if (tag === 'img')
       write(attribute(attributes, 'alt').match(/^(:[\p{L}\p{M}\p{N}_+'-]+:|[^ -~]+)$/u)?.[0] ?? '', context);
     if (tag === 'br' && context.code) write('\n', { ...context, spaces: true });
@@ -107,7 +115,7 @@ function runsOf(html, hasTable) {
       write(runs.at(-1)?.text.endsWith('\n') ? '' : '\n', context);
     else if (tag === 'br' || tag === 'table') gap += '\n';
     else if (/^(p|div|li|[ou]l|h\d|tr|td|d[dt]|pre|blockquote)$/.test(tag)) gap ||= '\n';
-    if (closes && /^(li|h[1-6])$/.test(tag)) marker = ''; // an empty one must not mark the next text
+    if (closes && /^(li|h[1-6])$/.test(tag)) marker = ''; // an empty item's marker must not apply to the next text
     if (tag === 'li' && !closes) {
       marker = '    '.repeat(list?.depth ?? 0) + (list?.next ? `${list.next}. ` : '- ');
       if (list?.next) list.next++;
@@ -131,7 +139,8 @@ function runsOf(html, hasTable) {
 }
 
 /**
- * withMarks leaves out a style that begins or ends within a word, where its marks would show.
+ * withMarks returns a run as markup. It omits a style that starts or ends inside a word, where the delimiters would be
+ * shown literally.
  * @param {Run} run
  * @param {number} i
  * @param {Run[]} runs
@@ -151,11 +160,11 @@ function withMarks({ text, marks = '', href, code }, i, runs) {
       ? `\`${words}\``
       : words;
   const [left, right] = [before || runs[i - 1]?.text || '', after || runs[i + 1]?.text || ''];
-  // one tilde may read as a range or a tone
+  // Use two tildes where a single one would be read as a range or a tone marker.
   if (marks === '~' && !opensStyle(`\n${left}`, '~', `${inner}~${right}`)) marks = '~~';
   const outer = marks === '~~' ? marks : marks.slice(0, 1);
   const marked = marks + inner + [...marks].reverse().join('');
-  // the marks of two neighbours would run together
+  // The delimiters of adjacent runs must not merge.
   const touches = /\S/.test(left.slice(-1)) && [...marks].some((mark) => runs[i - 1].marks?.includes(mark));
   const fits =
     !inner.includes('\n') &&
@@ -166,7 +175,7 @@ function withMarks({ text, marks = '', href, code }, i, runs) {
 }
 
 /**
- * hasLettersOf says whether text has all letters and digits of other, in their order.
+ * hasLettersOf reports whether the letters and digits of other are a subsequence of text.
  * @param {string} text
  * @param {string} other
  */
@@ -177,7 +186,8 @@ function hasLettersOf(text, other) {
 }
 
 /**
- * pastedText gives plain itself unless html says more. If the two disagree, plain wins, and gets the addresses.
+ * pastedText returns the text to insert for a paste. It uses plain unless html adds formatting. If the two disagree, it
+ * uses plain followed by the URLs of html's links.
  * @param {string} plain
  * @param {string} html
  */
@@ -194,7 +204,7 @@ export function pastedText(plain, html) {
     return plain;
   const text = runs.map(withMarks).join('').replace(/^· +/gm, '- ').trim();
   const hasEntities = /&\w+;/.test(text) && !/&\w+;/.test(plain);
-  // Words that only html has were hidden from the user. The name of an emoji stands for a picture.
+  // Words that appear only in html were hidden from the user. Emoji names are exempt, because they represent images.
   const hasHidden = !hasLettersOf(
     plain,
     written
@@ -202,7 +212,7 @@ export function pastedText(plain, html) {
       .join(' ')
       .replace(/:[\p{L}\p{M}\p{N}_+'-]+:/gu, ''),
   );
-  // their neighbours would move to other columns
+  // Merged cells would shift their neighbours into the wrong columns.
   const hasMergedCells = hasTable && /\s(col|row)span=["']?([2-9]|1\d)/i.test(html);
   return hasLettersOf(text, plain) && !hasEntities && !hasHidden && !hasMergedCells
     ? text

@@ -1,4 +1,4 @@
-// The sheet of help: formatting and keys.
+// The help dialog for formatting and keyboard shortcuts.
 
 import { supports } from '../../lib/capabilities.js';
 import { dialog, el } from '../../lib/dom.js';

@@ -34,7 +34,11 @@ function selectedIn(range, node) {
   return part.toString();
 }
 
-/** htmlOf keeps the list around the selected items, and omits the controls between messages. @param {Range} range */
+/**
+ * htmlOf returns the selection as HTML. It keeps the list element around selected items, and omits the controls between
+ * messages.
+ * @param {Range} range
+ */
 function htmlOf(range) {
   const copy = range.cloneContents();
   const parent = /** @type {Element} */ (range.commonAncestorContainer);
@@ -43,7 +47,7 @@ function htmlOf(range) {
   return el('div', parent.matches('ol, ul') ? el(parent.matches('ol') ? 'ol' : 'ul', copy) : copy).innerHTML;
 }
 
-// Browsers draw list markers outside the text, and don't copy them.
+// Add list markers to copied text, because browsers draw them outside the text and don't copy them.
 addEventListener('copy', (event) => {
   const selection = getSelection();
   if (!selection?.rangeCount || !event.clipboardData || document.activeElement?.matches('input, textarea')) return;
@@ -54,7 +58,7 @@ addEventListener('copy', (event) => {
   const isWithinOne = items.length === 1 && selectedIn(range, items[0]) === range.toString();
   if (items.length === 0 || isWithinOne) return;
   event.clipboardData.setData('text/html', htmlOf(range));
-  // A marker in the first item would be in front of the selection.
+  // A marker inserted in the first item would fall outside the selection, so it is prepended separately.
   const first = items[0].contains(range.startContainer) && items.shift();
   const markers = items.map((item) => item.insertBefore(new Text(markerOf(item)), item.firstChild));
   event.clipboardData.setData('text/plain', (first ? markerOf(first) : '') + selection.toString());

@@ -10,7 +10,7 @@ theDialog().addEventListener('input', ({ target }) => {
   if (form) editedForms.add(form);
 });
 
-// The cancel event would not do, because browsers ignore preventDefault on a second Escape.
+// Intercept keydown instead of the cancel event, because browsers ignore preventDefault on cancel for a second Escape.
 addEventListener('keydown', (event) => {
   if (event.key !== 'Escape' || event.isComposing || event.defaultPrevented || !theDialog().open) return;
   const fields = [...theDialog().querySelectorAll('textarea')];

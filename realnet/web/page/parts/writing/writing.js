@@ -1,4 +1,4 @@
-// Help with writing in any composer: the keys for formatting, and pasting. This file starts once the page runs.
+// Editing aids for every composer: formatting shortcuts and rich-text paste. This file is loaded after startup.
 
 import { $, theDialog, typeInto } from '../../lib/dom.js';
 import { latinKey } from '../../chat/keys.js';
@@ -15,7 +15,7 @@ export { showHelp };
 const fieldOf = ({ target }) => (target instanceof HTMLTextAreaElement && target.closest('.composer') ? target : null);
 
 /**
- * replace selects the new text, without so many characters at each end.
+ * replace replaces a range of the field and selects the new text, except for margin characters at each end.
  * @param {HTMLTextAreaElement} input
  * @param {number} start
  * @param {number} end
@@ -27,7 +27,8 @@ function replace(input, start, end, text, margin = 0) {
 }
 
 /**
- * endStyle steps over the mark that the same key has put behind the caret. Behind a space, that would end no style.
+ * endStyle moves the caret past the closing delimiter that the same shortcut inserted. A delimiter after a space
+ * wouldn't close the style, so it is first moved before any trailing spaces.
  * @param {HTMLTextAreaElement} input
  * @param {string} mark
  */
@@ -40,9 +41,9 @@ function endStyle(input, mark) {
 }
 
 /**
- * restOfWord counts by how much a selection must grow on one side, so that a mark can stand there.
+ * restOfWord returns how far a selection must grow on one side to reach a position where a delimiter is valid.
  * @param {string} mark
- * @param {string[]} outside the characters on that side, the nearest first
+ * @param {string[]} outside the characters on that side, nearest first
  * @param {string} inside the selected character next to them
  */
 function restOfWord(mark, outside, inside = '') {
@@ -52,7 +53,8 @@ function restOfWord(mark, outside, inside = '') {
 }
 
 /**
- * toggleStyle takes whole words, and each line by itself, because a style holds only so.
+ * toggleStyle adds or removes a style on the selection. It extends to whole words and treats each line separately,
+ * because the markup requires that.
  * @param {HTMLTextAreaElement} input
  * @param {string} mark
  */
@@ -68,7 +70,8 @@ function toggleStyle(input, mark) {
   end += restOfWord(mark, [...value.slice(end)], selected.at(-1));
   if (/[@#]/.test(value[start - 1] ?? '')) start--;
   const [before, twice] = [`\n${value.slice(0, start)}`, mark + mark];
-  // One mark may read as a range, a product or a tone: 3日~10時, 好的~谢谢~.
+  // The delimiter is doubled where a single one would be read as a range, a product or a tone marker, as in 3日~10時 or
+  // 好的~谢谢~.
   const chosen = value.slice(start, end);
   const opensWith = (/** @type {string} */ m) => opensStyle(before, m, chosen.replace(/$/m, m) + value.slice(end));
   const needsTwo = !opensWith(mark) && opensWith(twice);
@@ -110,24 +113,31 @@ function toggleLines(input, marker) {
   if (lines.length > 1) input.selectionStart = start;
 }
 
-/** link leaves the caret where the text or the address is missing. @param {HTMLTextAreaElement} input */
+/**
+ * link inserts link markup and puts the caret where the label or URL is missing.
+ * @param {HTMLTextAreaElement} input
+ */
 function link(input) {
   const text = input.value.slice(input.selectionStart, input.selectionEnd);
   typeInto(input, labelled(text, ''));
   input.selectionEnd -= text ? 1 : 3;
 }
 
-/** shortcutOf names what was pressed with Ctrl, such as "Shift+X". @param {KeyboardEvent} event */
+/**
+ * shortcutOf returns the key combination that was pressed with Ctrl or ⌘, such as "Shift+X".
+ * @param {KeyboardEvent} event
+ */
 function shortcutOf(event) {
   const { key, code, shiftKey, altKey } = event;
   if (!(isApple ? event.metaKey : event.ctrlKey)) return '';
-  // Windows reports AltGr as Ctrl+Alt. It types signs, and Latin letters such as Ć.
+  // Windows reports AltGr as Ctrl+Alt, so ignore combinations that type a symbol or a Latin letter such as Ć.
   if (altKey && !isApple && !/^(c|(?!\p{sc=Latin})\p{L})$/iu.test(key)) return '';
   return (altKey ? 'Alt+' : '') + (shiftKey ? 'Shift+' : '') + (code.match(/^Digit(.)/)?.[1] ?? latinKey(event));
 }
 
 /**
- * isSlash also goes by the key's place on a US keyboard, unless the browser needs that key: Ctrl+- zooms out.
+ * isSlash reports whether a key is / or is in its position on a US keyboard, unless the browser needs that key, as with
+ * Ctrl+- for zooming out.
  * @param {KeyboardEvent} event
  */
 const isSlash = ({ key, code, shiftKey }) => key === '/' || (code === 'Slash' && !shiftKey && !/^[\w+=-]$/.test(key));
@@ -141,7 +151,7 @@ addEventListener('keydown', (event) => {
   else if (input && marker) toggleLines(input, marker);
   else if (input && name === 'Shift+U') link(input);
   else if (input && name === 'Alt+Shift+C') codeBlock(input);
-  // last, because many keyboards have the slash on Shift+7
+  // Check for help last, because many keyboard layouts have the slash on Shift+7.
   else if (event.key === 'F1' || (name && isSlash(event))) showHelp();
   else return;
   event.preventDefault();
@@ -153,7 +163,7 @@ addEventListener('beforeinput', (event) => {
   if (input && continueList(input)) event.preventDefault();
 });
 
-// parts/upload takes the files of a paste.
+// Handle pasted text. parts/upload handles pasted files.
 addEventListener('paste', (event) => {
   const [input, data] = [fieldOf(event), event.clipboardData];
   const plain = data?.getData('text/plain');
@@ -162,7 +172,7 @@ addEventListener('paste', (event) => {
   const selected = input.value.slice(input.selectionStart, input.selectionEnd);
   const isAddress = /^https?:\/\/\S+$/.test(plain);
   if (data.types.includes('Files') && (isAddress || !html)) return;
-  // Office programs have line breaks and bullets of their own.
+  // Normalise the special line breaks and bullets that Office programs use.
   const text =
     isAddress && selected.trim() && !/\n|:\/\//.test(selected)
       ? labelled(selected, plain)
