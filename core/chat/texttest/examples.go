@@ -4,14 +4,16 @@ package texttest
 
 import "strings"
 
-// Example is a message. Shown is its text as a reader sees it; empty means as typed. There ⟦x text⟧ is b bold, i
-// italic, s struck, c code, a an address, n a name. A quote's lines begin with "│ ", and a code block's with " ".
+// Example is a message and its expected rendering. Typed is the input. Shown is the rendered text, or empty if that
+// equals Typed. In Shown, ⟦x text⟧ marks a span with the styles x: b for bold, i for italic, s for strikethrough, c for
+// code, a for a link and n for a user or room name. Lines of a quote begin with "│ ", and lines of a code block are
+// indented.
 type Example struct {
 	Typed, Shown string
-	Mentioned    string // which of ada, bob and eve, with spaces between them
+	Mentioned    string // the mentioned names from People, separated by spaces
 }
 
-// Want is what a reader sees.
+// Want returns the expected rendering.
 func (e Example) Want() string {
 	if e.Shown == "" {
 		return e.Typed
@@ -19,15 +21,15 @@ func (e Example) Want() string {
 	return e.Shown
 }
 
-// Mentions says whether the example mentions one of People.
+// Mentions reports whether the example mentions name, which must be one of People.
 func (e Example) Mentions(name string) bool { return strings.Contains(e.Mentioned, name) }
 
-// People are the accounts whose mentions the table lists.
+// People lists the account names that Example.Mentioned can contain.
 var People = []string{"ada", "bob", "eve"}
 
-// All is the table.
+// All contains every example.
 var All = append([]Example{
-	// Styles begin and end at the edges of words, in one line.
+	// Styles begin and end at word boundaries, and don't span lines.
 	{"*bold* **bold** _italic_ ~struck~ ~~struck~~", "⟦b bold⟧ ⟦b bold⟧ ⟦i italic⟧ ⟦s struck⟧ ⟦s struck⟧", ""},
 	{"(*two words*), “_so_”—***both***!", "(⟦b two words⟧), “⟦i so⟧”—⟦bi both⟧!", ""},
 	{"*a _b ~c~_ d*", "⟦b a ⟧⟦bi b ⟧⟦bis c⟧⟦b  d⟧", ""},
@@ -39,7 +41,8 @@ var All = append([]Example{
 	{`count(*), sum(*), "*" or "*", f(*args, **kwargs)`, "", ""},
 	{"*one\ntwo* **** ~5 to ~10", "", ""},
 
-	// In writing without spaces, they begin and end at any character. Ranges, products and names of files stay.
+	// In scripts without spaces, styles can begin and end at any character. Ranges, multiplications and file names are
+	// left unchanged.
 	{"会議は~月曜~火曜に*必ず*開き_ます_よ", "会議は⟦s 月曜⟧火曜に⟦b 必ず⟧開き⟦i ます⟧よ", ""},
 	{"这是**重点**内容，API*文档*v2 𠮷*API*𠮷", "这是⟦b 重点⟧内容，API⟦b 文档⟧v2 𠮷⟦b API⟧𠮷", ""},
 	{"*회의*는 ที่*สำคัญ*มาก は*「これ」*と*_それ_*を", "⟦b 회의⟧는 ที่⟦b สำคัญ⟧มาก は⟦b 「これ」⟧と⟦bi それ⟧を", ""},
@@ -55,7 +58,7 @@ var All = append([]Example{
 	{"これは~~間違い~~。 ~取消~", "これは⟦s 間違い⟧。 ⟦s 取消⟧", ""},
 	{"3個*2箱*4円 資料_最終_版.pdf user_名前_id", "", ""},
 
-	// Code.
+	// Inline code and code blocks.
 	{"run `a *b* :tada: #c` or ``d``", "run ⟦c a *b* :tada: #c⟧ or ⟦c d⟧", ""},
 	{"*see `x`*", "⟦b see ⟧⟦bc x⟧", ""},
 	{"a ` b\nc ` d `` e ``` f", "", ""},
@@ -72,7 +75,7 @@ var All = append([]Example{
 	{"> one\n>\n>*two*\nthree", "│ one\n│ \n│ ⟦b two⟧\nthree", ""},
 	{"-5 °C\n1.5 kg\n2026. A year\n>= 3\n>5\n>_<\n\nend", "", ""},
 
-	// Links show where they lead, and have a safe scheme.
+	// A link always displays its URL, and must have a safe scheme.
 	{"see [the plan](https://a.example/A_(b)).", "see the plan (⟦a https://a.example/A_(b)⟧).", ""},
 	{"[https://bank.example](http://evil.example)", "https://bank.example (⟦a http://evil.example⟧)", ""},
 	{"*[write](mailto:ada@a.example)*", "⟦b write (⟧⟦ba mailto:ada@a.example⟧⟦b )⟧", ""},
@@ -83,7 +86,7 @@ var All = append([]Example{
 		"⟦ba https://a.example/_x_/*y*/:tada:/#z⟧ ⟦ia www.a.example/x⟧", ""},
 	{"<b>x</b> <img src=x onerror=alert(1)> &amp; ![x]()", "", ""},
 
-	// Rooms and emoji.
+	// Room names and emoji shortcodes.
 	{"はい:了解::tada: :o'clock::tada: :Ü::tada:", "はい:了解:🎉 :o'clock:🎉 :Ü::tada:", ""},
 	{"in #ops, (#2026-plan).", "in ⟦n #ops⟧, (⟦n #2026-plan⟧).", ""},
 	{"#123 C#sharp &#x41; a/#b # c #-d", "", ""},
@@ -116,7 +119,8 @@ var All = append([]Example{
 	{"[a ` b](http://a) @ada ` [@bob](mailto:)", "a ` b (⟦a http://a⟧) ⟦n @ada⟧ ` [⟦n @bob⟧](mailto:)", "ada bob"},
 }, endsOfLinks()...)
 
-// endsOfLinks show that a link ends where a reader thinks that it ends.
+// linkBoundaryExamples returns examples which check that a bare URL ends where a reader would expect, for example
+// before punctuation.
 func endsOfLinks() (list []Example) {
 	for _, text := range []string{
 		"⟦https://a.example/x⟧.", "⟦https://a.example/x⟧?!", "⟦https://a.example/x⟧…", "⟦Https://a.example⟧'s page",
@@ -140,7 +144,7 @@ func endsOfLinks() (list []Example) {
 	return list
 }
 
-// Hard gives texts of about size bytes that would take a careless parser quadratic time.
+// Hard returns texts of about size bytes on which a naive parser would take quadratic time.
 func Hard(size int) map[string]string {
 	texts := map[string]string{}
 	for name, unit := range map[string]string{
