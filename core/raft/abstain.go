@@ -16,7 +16,7 @@ package raft
 // abstention is the state behind the Abstain input.
 type abstention struct {
 	on      bool
-	skipped bool // an election timeout expired in the meantime
+	skipped bool // an election timeout expired during the abstention
 }
 
 // abstain starts or ends an abstention. A skipped campaign starts promptly, in the usual order of ranks.

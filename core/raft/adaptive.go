@@ -35,18 +35,19 @@ import (
 // None of this affects safety. Elections, commits and reads depend on terms, durable votes and quorums, and this
 // package has no leader lease. A wrong estimate can only cause an unnecessary election or delay a necessary one.
 
-// In election timeouts:
+// Upper bounds of the adaptive timeouts, in multiples of the election timeout Config.Base.
 const (
 	longestCampaign   = 40
 	longestQuorumWait = 32
 	longestReadWait   = 64
-	longestSaveWait   = 75 // a leader's, if no other voter has saved the entries either
+	// longestSaveWait is how long a leader waits for its own save if no other voter has saved the entries either.
+	longestSaveWait = 75
 )
 
 // peakMemory is how long a slow period affects timeouts after it has ended.
 const peakMemory = 50 * time.Second
 
-// peak is the longest recent duration of something. It decays linearly to zero within peakMemory.
+// peak is the longest recent measurement of a delay. Its value decays linearly to zero within peakMemory.
 type peak struct{ took, at time.Duration }
 
 func (p peak) value(now time.Duration) time.Duration {
@@ -62,14 +63,14 @@ func (p *peak) note(now, took time.Duration) {
 // stopwatch measures the latency of one request at a time.
 type stopwatch struct {
 	peak
-	request uint64 // an index or the id of a read; 0: stopped
+	request uint64 // the log index or read ID being timed; 0 if the stopwatch is stopped
 	since   time.Duration
 	latest  time.Duration // the last measurement
 	partial bool          // the running measurement omits a silence, so it is only a lower bound
 }
 
-// estimate is the latency to expect. One fast request ends a slow period. The factor allows for a save that has to wait
-// for the previous save.
+// estimate returns the latency to expect. A single fast request ends a slow period. The factor of two allows for a save
+// that has to wait for the previous save.
 func (s *stopwatch) estimate(now time.Duration) time.Duration { return min(s.value(now), 2*s.latest) }
 
 func (s *stopwatch) start(now time.Duration, request uint64) {
@@ -96,12 +97,13 @@ func (s *stopwatch) hash(h *hasher) {
 	h.bools(s.partial)
 }
 
-// delays are a server's measurements. They stay zero without Config.Adaptive.
+// delays holds the latencies that a server has measured for its adaptive timeouts. They stay zero without
+// Config.Adaptive.
 type delays struct {
-	votedAt  time.Duration // when this server last sent its vote, or asked for votes
-	roundEnd time.Duration // the earliest time at which it gives up that election
-	rounds   pace          // of election rounds that failed, and of responses to vote requests
-	quorum   peak          // of waits for a quorum, including those that expired
+	votedAt  time.Duration // when this server last sent its vote or requested votes
+	roundEnd time.Duration // the earliest time at which this server abandons that election
+	rounds   pace          // durations of failed election rounds, and latencies of responses to vote requests
+	quorum   peak          // the longest recent wait for a quorum, including waits that expired
 	reads    stopwatch
 	stalls   stalls
 	lag      lag
@@ -113,7 +115,8 @@ func (m *Machine) voteSent() {
 		return
 	}
 	round := m.shortestRound()
-	if m.role == Candidate { // the voters have yet to save, and their disks may be as slow as this one
+	// The voters still have to save their votes, and their disks may be as slow as this server's.
+	if m.role == Candidate {
 		round = max(round, min(2*m.lately(&m.disk.pace), longestCampaign*m.cfg.Base))
 	}
 	m.delays.votedAt = m.now
@@ -124,14 +127,14 @@ func (m *Machine) voteSent() {
 // awaitsWinner reports whether this server has voted in an election whose result it does not know.
 func (m *Machine) awaitsWinner() bool { return m.cfg.Adaptive && m.hard.Vote != 0 && m.termLeader == 0 }
 
-// isVoting reports whether it is too early to give up the election in which this server has voted.
+// isVoting reports whether it is too early to abandon the election in which this server has voted.
 func (m *Machine) isVoting() bool {
 	return m.awaitsWinner() && (!m.voteSaved() || m.now < m.delays.roundEnd)
 }
 
-// withholdsPreVote reports whether a server that asks for a pre-vote must ask again later. When elections keep failing,
-// the last candidate waits until its voters have had their turn: without Config.Adaptive it may always time out before
-// their votes arrive.
+// withholdsPreVote reports whether this server must withhold its pre-vote from a server for now. When elections keep
+// failing, the previous candidate has to wait until its voters have had a chance to campaign. If that candidate runs
+// without Config.Adaptive, it may always time out before their votes arrive.
 func (m *Machine) withholdsPreVote(from ID) bool {
 	keepsFailing := m.awaitsWinner() && from == m.hard.Vote && m.lately(&m.delays.rounds) >= m.cfg.Base
 	return m.isVoting() || (keepsFailing && m.now < m.delays.roundEnd+2*m.shortestRound())
@@ -145,7 +148,8 @@ func (m *Machine) backOff() {
 	}
 }
 
-// timeVote measures a response to this candidate. It is all that a new leader knows about the round-trip time.
+// timeVote measures the latency of a response to this candidate's vote request. A new leader has no other measurement
+// of the round-trip time.
 func (m *Machine) timeVote(msg *Message) {
 	if m.cfg.Adaptive && m.role == Candidate && msg.Term == m.hard.Term && m.election.votes != 0 {
 		took := min(m.now-m.delays.votedAt, mostPatience*m.cfg.Base)
@@ -175,7 +179,8 @@ func (m *Machine) timeFirstResponse(p *peer) {
 	if m.now-wonAt > longestRoundTrip && m.quorumHeard() == wonAt {
 		l.waited = true
 	}
-	isRecent := m.now-wonAt < longestQuorumWait*m.cfg.Base // a later first response ends an outage
+	// A first response that arrives later than this indicates the end of an outage, not a long round trip.
+	isRecent := m.now-wonAt < longestQuorumWait*m.cfg.Base
 	if l.waited && isRecent && m.votedBy(p.id) && p.heard == wonAt {
 		l.remote = true
 	}
@@ -195,13 +200,14 @@ func (m *Machine) handOverIfRemote(out *Output) {
 	}
 }
 
-// grownQuorumWait is a lower bound of quorumPatience.
+// grownQuorumWait returns a lower bound for the leader's quorum timeout (quorumPatience), based on recent waits.
 func (m *Machine) grownQuorumWait() time.Duration {
 	return min(3*m.delays.quorum.value(m.now), longestQuorumWait*m.cfg.Base)
 }
 
-// slowDiskQuorumWait is another lower bound. An election takes several saves, so on slow disks it costs much more than
-// waiting for a retransmission. The bound lapses a few seconds after the last write.
+// slowDiskQuorumWait returns a lower bound for the leader's quorum timeout, based on disk latency. An election takes
+// several saves, so on slow disks it costs much more than waiting for a retransmission. The bound expires a few seconds
+// after the last write.
 func (m *Machine) slowDiskQuorumWait() time.Duration {
 	if !m.cfg.Adaptive {
 		return 0
@@ -216,8 +222,8 @@ func (m *Machine) timeAppend(p *peer, entries []Entry) {
 	}
 }
 
-// timeAck ends that measurement. A slow peer still responds to heartbeats, so a long silence means that
-// it was unreachable.
+// timeAck ends the measurement that timeAppend started. A slow peer still responds to heartbeats, so a long silence
+// means that the peer was unreachable, and is excluded from its latency.
 func (m *Machine) timeAck(p *peer, msg *Message) {
 	silence := m.now - p.heard
 	if p.match == 0 && silence < longestQuorumWait*m.cfg.Base { // a peer cannot respond until it has saved the new term
@@ -236,13 +242,14 @@ func (m *Machine) timeAck(p *peer, msg *Message) {
 	}
 }
 
-// transferWait is how long a successor has to catch up, and then again to start its campaign.
+// transferWait returns how long the target of a leadership transfer has to catch up. The target then has the same time
+// again to start its campaign.
 func (m *Machine) transferWait(to ID) time.Duration {
 	return min(max(m.cfg.Base, 2*m.peer(to).latency.estimate(m.now)), longestSaveWait*m.cfg.Base)
 }
 
-// watchCampaign follows a TimeoutNow to a slow successor with a read round. Only a successor that
-// declines echoes the round.
+// watchCampaign opens a read round after sending TimeoutNow to a slow transfer target. The target echoes the round only
+// if it declines to campaign, which lets the leader abort the transfer early.
 func (m *Machine) watchCampaign() {
 	l := &m.leading
 	l.transfer.since = m.now
@@ -272,13 +279,14 @@ func (m *Machine) reportCampaign(heartbeat *Message, out *Output) {
 	}
 }
 
-// tooSlowToSucceed reports whether the pending Save is late, even for a disk that is always slow.
+// tooSlowToSucceed reports whether this server's disk is too slow for it to take over as leader. That is the case if
+// the pending Save is overdue, even allowing for a disk that is always slow.
 func (m *Machine) tooSlowToSucceed() bool {
 	isUsual := m.cfg.Adaptive && m.now-m.disk.since < 2*m.lately(&m.disk.pace)
 	return m.diskHung() && !isUsual
 }
 
-// isSlow reports whether another voter would take over much sooner than p.
+// isSlow reports whether p saves entries so slowly that another voter could take over as leader much sooner.
 func (m *Machine) isSlow(p *peer) bool {
 	latency := p.latency.estimate(m.now)
 	return latency > m.cfg.Base/2 && slices.ContainsFunc(m.leading.peers, func(o peer) bool {
@@ -287,7 +295,8 @@ func (m *Machine) isSlow(p *peer) bool {
 	})
 }
 
-// outpacedAt is when the leader's pending Save has taken so long that p would be the better leader.
+// outpacedAt returns the time at which the leader's pending Save will have taken so long that p would be a better
+// leader.
 func (m *Machine) outpacedAt(p *peer) time.Duration {
 	if p.match <= m.disk.saved || p.full || !m.Members().Votes(p.id) {
 		return never
@@ -295,7 +304,7 @@ func (m *Machine) outpacedAt(p *peer) time.Duration {
 	return m.disk.since + 3*p.latency.estimate(m.now)
 }
 
-// firstOutpacedAt is the earliest time at which a leader's pending Save may count as hung.
+// firstOutpacedAt returns the earliest time at which a leader's pending Save may count as hung.
 func (m *Machine) firstOutpacedAt() time.Duration {
 	if !m.cfg.Adaptive {
 		return m.disk.since
@@ -307,7 +316,8 @@ func (m *Machine) firstOutpacedAt() time.Duration {
 	return at
 }
 
-// fasterHeir chooses a successor among the voters that have outpaced this leader. It returns 0 if there is none.
+// fasterHeir chooses a leadership transfer target among the voters whose disks are much faster than this leader's. It
+// returns 0 if there is none.
 func (m *Machine) fasterHeir() ID {
 	if !m.cfg.Adaptive {
 		return 0
@@ -321,7 +331,7 @@ func (m *Machine) fasterHeir() ID {
 	return m.heir(faster)
 }
 
-// timeReads ends the measurement of a read that is among grants.
+// timeReads ends the measurement of read latency if the read being timed is among grants.
 func (m *Machine) timeReads(grants []Grant) {
 	s := &m.delays.reads
 	for _, g := range grants {
@@ -343,7 +353,8 @@ func (m *Machine) ignoreOutage(silence time.Duration) {
 	}
 }
 
-// ReadWait is how long a caller should wait for a read index, judging by recent reads. It is 0 without Config.Adaptive.
+// ReadWait returns how long a caller should wait for a read index, based on recent reads. It returns 0 without
+// Config.Adaptive.
 func (m *Machine) ReadWait() time.Duration {
 	return min(3*m.delays.reads.estimate(m.now), longestReadWait*m.cfg.Base)
 }

@@ -27,11 +27,11 @@ import "slices"
 // A server's own configuration may be out of date, so it grants votes and acknowledges entries even if that
 // configuration does not list it or the sender as a voter. Only the candidate or leader decides which responses count.
 
-// Members is the configuration in force: the last one in the log.
+// Members returns the active configuration, which is the last one in the log, whether or not it is committed.
 func (m *Machine) Members() *Members { return m.configs[len(m.configs)-1] }
 
-// MembersAt is the configuration as of an entry. It is exact for all that this Machine has handed out,
-// installed or begun with.
+// MembersAt returns the configuration that was active at a log index. The result is exact for every index that this
+// Machine has delivered, installed from a snapshot or started from.
 func (m *Machine) MembersAt(index Index) *Members {
 	i := len(m.configs) - 1
 	for i > 0 && m.configs[i].Index > index {
@@ -40,7 +40,8 @@ func (m *Machine) MembersAt(index Index) *Members {
 	return m.configs[i]
 }
 
-// CommittedMembers is the newest configuration that is known to be committed. So is each that has a successor.
+// CommittedMembers returns the newest configuration that is known to be committed. A configuration that is followed by
+// another one is always committed.
 func (m *Machine) CommittedMembers() *Members {
 	if n := len(m.configs); n > 1 && m.configs[n-1].Index > m.hard.Commit {
 		return m.configs[n-2]
@@ -50,7 +51,8 @@ func (m *Machine) CommittedMembers() *Members {
 
 func (m *Machine) alone() bool { return m.Members().Alone(m.cfg.ID) }
 
-// appendEntry puts e behind the last entry. A configuration in it must be readable.
+// appendEntry appends e to the log and activates its configuration, if it has one. The caller must have checked that
+// the configuration can be decoded.
 func (m *Machine) appendEntry(e *Entry) {
 	m.log.append(*e)
 	if e.Kind == Configuration && e.Index > m.Members().Index {
@@ -59,21 +61,22 @@ func (m *Machine) appendEntry(e *Entry) {
 	}
 }
 
-// cutConfigs goes back to the configuration before an entry.
+// cutConfigs discards the configurations at or after the index from, which reverts to the configuration before it.
 func (m *Machine) cutConfigs(from Index) {
 	for m.Members().Index >= from {
 		m.setConfigs(m.configs[:len(m.configs)-1])
 	}
 }
 
-// installConfig takes the configuration of a snapshot, unless the log has brought it already.
+// installConfig activates the configuration of a snapshot, unless the log already contains that one or a newer one.
 func (m *Machine) installConfig(c *Members) {
 	if c != nil && c.Index > m.Members().Index {
 		m.setConfigs(append(slices.Clip(m.configs), c))
 	}
 }
 
-// setConfigs puts the last of them in force. A leader keeps what it knows of those who stay.
+// setConfigs replaces the list of configurations and activates the last one. A leader keeps the replication progress of
+// the servers that remain members.
 func (m *Machine) setConfigs(configs []*Members) {
 	m.configs = configs
 	m.heirs = 0
@@ -93,7 +96,7 @@ func (m *Machine) setConfigs(configs []*Members) {
 	m.leading.peers = peers
 }
 
-// change appends the first entry of a change, or says why not.
+// change appends the first entry of a membership change, or returns the reason for rejecting the change.
 func (m *Machine) change(to *Members) Placed {
 	from := m.Members()
 	switch {
@@ -117,13 +120,15 @@ func (m *Machine) change(to *Members) Placed {
 	return Placed{First: m.log.last.Index, Term: m.hard.Term}
 }
 
-// mayChange says that no other configuration can come into force behind this leader's back: its own is committed, and
-// so is an entry of its term (https://groups.google.com/g/raft-dev/c/t4xj6dJTP6E).
+// mayChange reports whether this leader may append a configuration. Its current configuration and an entry of its own
+// term must both be committed, so that no configuration unknown to it can still take effect
+// (https://groups.google.com/g/raft-dev/c/t4xj6dJTP6E).
 func (m *Machine) mayChange() bool {
 	return m.hard.Commit >= m.leading.first && m.hard.Commit >= m.Members().Index
 }
 
-// Answers says that a member has just answered this leader, follows its log, and has room for more.
+// Answers reports whether a member has recently responded to this leader, is replicating its log, and has disk space
+// for more entries.
 func (m *Machine) Answers(id ID) bool {
 	if id == m.cfg.ID {
 		return true
@@ -133,7 +138,8 @@ func (m *Machine) Answers(id ID) bool {
 	return followsLog && !p.full
 }
 
-// towards is the configuration that follows c on the way to another.
+// nextTowards returns the configuration that follows c in a change to the configuration to. The result is a joint
+// configuration if the voters differ.
 func (c *Members) towards(to *Members) *Members {
 	next := to.Clone()
 	next.Old = nil
@@ -149,7 +155,7 @@ func (c *Members) towards(to *Members) *Members {
 	return next
 }
 
-// final is the configuration that follows a joint one.
+// final returns the configuration that follows the joint configuration c.
 func (c *Members) final() *Members {
 	next := c.Clone()
 	next.Old = nil
@@ -162,7 +168,8 @@ func (m *Machine) putConfig(c *Members) {
 	m.put(Configuration, c.Encode())
 }
 
-// leaveJoint ends a change, whoever began it. An unfit leader does not: those who go may have the only good state.
+// leaveJoint completes a membership change, regardless of which leader began it. A leader whose state is not trusted
+// (unfit) waits, because the departing servers may have the only correct state.
 func (m *Machine) leaveJoint(out *Output) {
 	c := m.Members()
 	l := &m.leading
@@ -171,10 +178,11 @@ func (m *Machine) leaveJoint(out *Output) {
 	case !c.Joint() || !m.mayChange() || mustWait:
 	case slices.Contains(c.Voters, m.cfg.ID):
 		m.putConfig(c.final())
-		m.advanceCommit() // fewer may be needed now
+		m.advanceCommit() // the final configuration may need fewer acknowledgements
 	case m.now >= l.leaveAt:
 		if heir := m.heir(c.Voters); heir != 0 {
-			l.leaveAt = m.now + 4*m.cfg.Base // if it fails, proposals get their turn
+			// Wait between attempts, so that proposals are accepted for a while if the transfer fails.
+			l.leaveAt = m.now + 4*m.cfg.Base
 			m.transfer(heir, out)
 		}
 	}

@@ -21,35 +21,39 @@ import "time"
 // a read waits for a round that was opened after the read arrived, whatever the reason for opening it. Heartbeats are
 // exempt from the window and repeat the current round, so a lost receipt cannot block replication permanently.
 
-// flow is a leader's knowledge of the link to one peer. Each probe resets it.
+// flow is a leader's flow control state for the link to one peer. It is reset whenever the leader probes the peer's
+// log.
 type flow struct {
-	rate     uint64        // bytes per second; 0: not measured
-	ratedAt  time.Duration // when rate was last measured
-	fastest  time.Duration // the lowest latency of a receipt, which approximates the round trip
-	grown    time.Duration // the round trip, if receipts suggest that it has grown since then
-	received Index         // entries up to here have left the link
+	rate    uint64        // bytes per second; 0 if not measured
+	ratedAt time.Duration // when rate was last measured
+	// minRoundTrip is the lowest latency of any receipt, which approximates the round-trip time.
+	fastest time.Duration
+	// grownRoundTrip is the current round-trip time, if receipts suggest that it has grown beyond minRoundTrip.
+	grown    time.Duration
+	received Index // entries up to this index have reached the peer
 	receipts [receiptsPerWindow]receipt
-	awaited  int // the receipts in use, oldest first
+	awaited  int // number of outstanding receipts, which are stored oldest first
 }
 
-// receipt is a read round whose echo shows that entries have arrived.
+// receipt is a read round that was opened with an append. The peer's echo of the round shows that the entries up to
+// last have arrived.
 type receipt struct {
 	round  uint64
 	last   Index
 	sentAt time.Duration
-	bytes  uint64 // in transit at that time
-	rate   uint64 // assumed at that time
+	bytes  uint64 // bytes in transit at sentAt
+	rate   uint64 // the estimated rate at sentAt
 }
 
 const (
 	receiptsPerWindow = 4
 
-	lowestRate  = 64 << 10 // two peers behind an uplink of 1 Mbit/s
+	lowestRate  = 64 << 10 // bytes per second, as for two peers sharing a 1 Mbit/s uplink
 	highestRate = 1 << 30
 
 	messageTime      = 100 * time.Millisecond // how long one append may occupy the link
 	queueTime        = 400 * time.Millisecond // how long a full window may delay a heartbeat to a nearby peer
-	longestRoundTrip = 2 * time.Second        // a slower receipt was held up by something other than distance
+	longestRoundTrip = 2 * time.Second        // a slower receipt was delayed by something other than distance
 	longestGrowth    = time.Second            // the longest supported round trip
 	rateLifetime     = 5 * time.Second
 )
@@ -65,8 +69,8 @@ func (f *flow) expireRate(now time.Duration) {
 	}
 }
 
-// receiptThreshold is how much data in transit needs a receipt. It drops before the rate expires, so that steady
-// traffic keeps the rate measured.
+// receiptThreshold returns how many bytes must be in transit before the leader requests a receipt. The threshold drops
+// before the rate expires, so that steady traffic keeps the rate measured.
 func (f *flow) receiptThreshold(now time.Duration) uint64 {
 	if now-f.ratedAt > rateLifetime/2 {
 		return uint64(lowestRate * messageTime / time.Second)
@@ -74,16 +78,17 @@ func (f *flow) receiptThreshold(now time.Duration) uint64 {
 	return f.bytesIn(messageTime)
 }
 
-// window exceeds one round trip of data, so that a higher rate can be discovered.
+// window returns the limit for bytes in transit. It exceeds one round trip of data, so that a higher rate can be
+// discovered.
 //
-// A link that is thinner than lowestRate also looks as if its round trip had grown. The grown round trip is therefore
-// multiplied by the measured rate, which keeps the queue on such a link short.
+// A link that is slower than lowestRate also looks as if its round-trip time had grown. The grown round-trip time is
+// therefore multiplied by the measured rate, which keeps the queue on such a link short.
 func (f *flow) window() uint64 {
 	distant := f.rate * uint64(f.grown*3/2+queueTime) / uint64(time.Second)
 	return max(f.bytesIn(f.fastest*3/2+queueTime), distant)
 }
 
-// appendSize is the size limit of the next append to p.
+// appendSize returns the size limit of the next append to p.
 func (m *Machine) appendSize(p *peer) int {
 	if !m.cfg.Adaptive {
 		return m.cfg.MaxAppendBytes
@@ -91,7 +96,7 @@ func (m *Machine) appendSize(p *peer) int {
 	return min(m.cfg.MaxAppendBytes, int(p.flow.bytesIn(messageTime)))
 }
 
-// inTransit is the size of the entries up to last that p is not known to have received.
+// inTransit returns the size of the entries up to last that p is not known to have received.
 func (m *Machine) inTransit(p *peer, last Index) uint64 {
 	return m.log.bytes(max(p.match, p.flow.received), last)
 }
@@ -114,8 +119,8 @@ func (m *Machine) requestReceipt(p *peer, last Index) {
 	}
 }
 
-// noteEcho takes the receipts up to a round. The rate at most doubles per round trip, because traffic shapers let a
-// short burst pass at full speed.
+// noteEcho completes the receipts up to the echoed round, and updates the estimates of rate and round-trip time. The
+// rate at most doubles per round trip, because traffic shapers let a short burst pass at full speed.
 func (f *flow) noteEcho(now time.Duration, round uint64) {
 	for f.awaited > 0 && f.receipts[0].round <= round {
 		r := f.receipts[0]
@@ -126,7 +131,8 @@ func (f *flow) noteEcho(now time.Duration, round uint64) {
 			f.fastest = min(took, longestRoundTrip)
 		}
 		f.grown = min(f.grown, took)
-		if r.rate <= lowestRate { // attribute to distance whatever the lowest rate doesn't explain
+		// Any delay that the lowest rate doesn't explain is attributed to distance.
+		if r.rate <= lowestRate {
 			sending := time.Duration(r.bytes) * time.Second / lowestRate
 			f.grown = max(f.grown, min(took-sending, longestGrowth))
 		}

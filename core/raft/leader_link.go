@@ -17,16 +17,16 @@ import "time"
 //
 // Both mechanisms affect only liveness. The cost of a wrong guess is a slower failover or an unnecessary reconnection.
 
-// stalls are gaps in a leader's heartbeats that exceed the longest patience. One gap is an outage. Repeated gaps on a
-// link that is never steady are TCP retransmissions, and suspecting the leader each time would disconnect this
-// follower's clients.
+// heartbeatGaps records the gaps in a leader's heartbeats that exceed the longest follower timeout. One gap is an
+// outage. Repeated gaps on a link that is never steady are TCP retransmissions, and suspecting the leader each time
+// would disconnect this follower's clients.
 type stalls struct {
 	peak
 	count    int
-	steadyAt time.Duration // the stalls are forgotten then, unless another heartbeat is late
+	steadyAt time.Duration // when the gaps are forgotten, unless another heartbeat is late
 }
 
-// timeHeartbeat takes the silence before an append.
+// timeHeartbeat measures the silence that preceded an append or heartbeat from the leader.
 func (m *Machine) timeHeartbeat(from ID) {
 	silence := m.now - m.election.heard
 	m.ignoreOutage(silence)
@@ -42,14 +42,15 @@ func (m *Machine) timeHeartbeat(from ID) {
 		s.count++
 		s.note(m.now, min(silence, longestQuorumWait*m.cfg.Base))
 	}
-	if s.count > 1 { // noteSilence ignores stalls
+	// noteSilence ignores gaps this long, so record repeated gaps here.
+	if s.count > 1 {
 		m.note(&m.silence, min(silence, mostPatience*m.cfg.Base))
 	}
 }
 
-// lag is a period in which a follower has committed nothing, although its leader is ahead.
+// commitLag is a period in which a follower has committed nothing, although its leader's commit index is ahead.
 type lag struct {
-	term   Term // 0: the follower has caught up
+	term   Term // 0 if the follower has caught up
 	commit Index
 	since  time.Duration
 }
@@ -65,15 +66,15 @@ func (m *Machine) timeLag(msg *Message) {
 	}
 }
 
-// Stuck reports whether this follower hears its leader but does not get the committed entries, for example because its
-// responses are lost.
+// Stuck reports whether this follower receives its leader's heartbeats but not the committed entries, for example
+// because its responses are lost.
 func (m *Machine) Stuck() bool {
 	l := &m.delays.lag
 	lasts := l.term != 0 && l.term == m.hard.Term && l.commit == m.hard.Commit
 	return lasts && m.election.heard >= l.since+mostPatience*m.cfg.Base
 }
 
-// leaderPatience is how long a follower waits for a heartbeat.
+// leaderPatience returns how long a follower waits for a heartbeat before it suspects the leader.
 func (m *Machine) leaderPatience() time.Duration {
 	wait := m.patience(&m.silence)
 	if s := &m.delays.stalls; s.count > 1 && m.now < s.steadyAt {

@@ -6,33 +6,36 @@ import (
 	"slices"
 )
 
-// Members is a configuration of the cluster (Raft dissertation §4). Once it is given to a Machine, or given out by one,
-// nobody changes it. Consensus looks at the ids only; the rest is agreed on along with them.
+// Members is a cluster configuration (Raft dissertation §4). It is immutable once it has been passed to a Machine or
+// returned by one. Consensus uses only the server IDs, and merely replicates the other fields.
 type Members struct {
-	Index   Index    // of the entry that holds it; 0: the cluster began with it
-	Level   uint8    // the feature level that it puts in force; 0: these are the founders
-	Next    ID       // of the next server that joins: an id is never used twice
-	Voters  []ID     // sorted
-	Old     []ID     // in the joint state: the voters before. Each half needs its majority
-	Servers []Server // all members, by id. Those in neither half are learners
+	Index  Index // index of the configuration's log entry; 0 for the initial configuration
+	Level  uint8 // feature level that the configuration activates; 0 for the initial configuration
+	Next   ID    // ID for the next server that joins; IDs are never reused
+	Voters []ID  // sorted
+	// Old holds the previous voters in a joint configuration. A quorum then needs a majority of Voters and a majority
+	// of Old.
+	Old []ID
+	// Servers lists all members, sorted by ID. A member that is in neither Voters nor Old is a learner.
+	Servers []Server
 	Tickets []Ticket
 }
 
-// Server is a member.
+// Server is a member of the cluster, either a voter or a learner.
 type Server struct {
 	ID        ID
-	Address   string // empty: a founder that has not announced itself
-	Key       Key    // zero: the same
-	InsteadOf ID     // a learner takes the place of this voter; 0: of none
+	Address   string // empty for an initial member that has not announced itself yet
+	Key       Key    // zero for an initial member that has not announced itself yet
+	InsteadOf ID     // the voter that this learner will replace, or 0
 }
 
-// Key names a server's public key.
+// Key identifies a server's public key.
 type Key [18]byte
 
-// Ticket lets new servers join.
+// Ticket is a join token that lets a limited number of new servers join until it expires.
 type Ticket struct {
-	Hash      [32]byte // SHA-256 of its code
-	UntilMs   int64    // Unix time
+	Hash      [32]byte // SHA-256 of the ticket's secret code
+	UntilMs   int64    // expiry in Unix milliseconds
 	InsteadOf ID
 	Uses      uint8
 	UsedBy    []Key
@@ -46,7 +49,7 @@ const (
 	MaxAddress = 300 // bytes
 )
 
-// Founders is the configuration that a cluster of these voters begins with.
+// Founders returns the initial configuration of a cluster with the given voters.
 func Founders(voters []ID) *Members {
 	c := &Members{Voters: slices.Clone(voters)}
 	for _, id := range voters {
@@ -56,10 +59,10 @@ func Founders(voters []ID) *Members {
 	return c
 }
 
-// Joint says that the voters are changing.
+// Joint reports whether c is a joint configuration, which means that the voters are changing.
 func (c *Members) Joint() bool { return len(c.Old) > 0 }
 
-// Place is the position of a member in Servers, or -1.
+// Place returns the position of a member in Servers, or -1 if id is not a member.
 func (c *Members) Place(id ID) int {
 	for i := range c.Servers {
 		if c.Servers[i].ID == id {
@@ -69,7 +72,7 @@ func (c *Members) Place(id ID) int {
 	return -1
 }
 
-// Server finds a member; the zero Server is none.
+// Server returns the member with the given ID, or the zero Server if there is none.
 func (c *Members) Server(id ID) Server {
 	if i := c.Place(id); i >= 0 {
 		return c.Servers[i]
@@ -77,7 +80,7 @@ func (c *Members) Server(id ID) Server {
 	return Server{}
 }
 
-// IDs are those of all members.
+// IDs returns the IDs of all members.
 func (c *Members) IDs() []ID {
 	ids := make([]ID, len(c.Servers))
 	for i := range c.Servers {
@@ -86,21 +89,22 @@ func (c *Members) IDs() []ID {
 	return ids
 }
 
-// Has says that id is a member.
+// Has reports whether id is a member.
 func (c *Members) Has(id ID) bool { return c.Place(id) >= 0 }
 
-// Votes says that id is a voter of either half.
+// Votes reports whether id is one of the new or old voters.
 func (c *Members) Votes(id ID) bool {
 	return slices.Contains(c.Voters, id) || slices.Contains(c.Old, id)
 }
 
-// Removed says that id is no member and never will be, provided that c is committed.
+// Removed reports whether id has been removed from the cluster. If c is committed, id can never be a member again.
 func (c *Members) Removed(id ID) bool { return id < c.Next && !c.Has(id) }
 
-// Alone says that id is the only voter.
+// Alone reports whether id is the only voter.
 func (c *Members) Alone(id ID) bool { return len(c.Voters) == 1 && c.Voters[0] == id && !c.Joint() }
 
-// Quorum says that those who agree are a majority of each half.
+// Quorum reports whether agrees is true for a majority of the voters. A joint configuration also needs a majority of
+// the old voters.
 func (c *Members) Quorum(agrees func(ID) bool) bool {
 	return majority(c.Voters, agrees) && (!c.Joint() || majority(c.Old, agrees))
 }
@@ -115,7 +119,7 @@ func majority(half []ID, agrees func(ID) bool) bool {
 	return 2*n > len(half)
 }
 
-// Clone is a copy that may be changed.
+// Clone returns a deep copy that the caller may modify.
 func (c *Members) Clone() *Members {
 	d := *c
 	d.Voters = slices.Clone(c.Voters)
@@ -128,7 +132,7 @@ func (c *Members) Clone() *Members {
 	return &d
 }
 
-// Check says why c cannot be a configuration.
+// Check returns an error if c is not a valid configuration.
 func (c *Members) Check() error {
 	switch {
 	case len(c.Voters) < 1 || max(len(c.Voters), len(c.Old)) > MaxVoters:
@@ -152,7 +156,7 @@ func (c *Members) Check() error {
 	return nil
 }
 
-// String shows who votes and who learns.
+// String lists the voters and learners.
 func (c *Members) String() string {
 	text := fmt.Sprintf("voters %v", c.Voters)
 	if c.Joint() {

@@ -7,9 +7,9 @@ import (
 	"fmt"
 )
 
-// Encode gives the bytes that log, store and wire have of a configuration; of nil there are none. The first is the
-// level, as in a command. The other fields follow in their order: numbers are uvarints, lists and texts stand behind
-// their length.
+// Encode returns the encoding of a configuration that is used in the log, in the store and on the wire. It returns nil
+// if c is nil. As in a command, the first byte is the feature level. The other fields follow in declaration order.
+// Numbers are uvarints, and lists and strings are prefixed with their length.
 func (c *Members) Encode() []byte {
 	if c == nil {
 		return nil
@@ -41,7 +41,7 @@ func appendNumbers[N ~int | ~uint64](b []byte, numbers ...N) []byte {
 	return b
 }
 
-// DecodeMembers reads what Encode wrote.
+// DecodeMembers decodes and validates the output of Encode. It returns nil for empty input.
 func DecodeMembers(b []byte) (*Members, error) {
 	if len(b) == 0 {
 		return nil, nil
@@ -69,7 +69,7 @@ func DecodeMembers(b []byte) (*Members, error) {
 	return c, nil
 }
 
-// MembersOf reads an entry of the kind Configuration.
+// MembersOf decodes the configuration in an entry of kind Configuration.
 func MembersOf(e *Entry) (*Members, error) {
 	c, err := DecodeMembers(e.Data)
 	if err == nil && (c == nil || c.Index != e.Index) {
@@ -78,7 +78,8 @@ func MembersOf(e *Entry) (*Members, error) {
 	return c, err
 }
 
-// fields reads zeros beyond its end. Whether all was there shows when the result is encoded again.
+// fieldReader decodes the fields of a configuration, and returns zeros past the end of its input. DecodeMembers detects
+// truncated input by encoding the result again and comparing the bytes.
 type fields []byte
 
 func (r *fields) number() uint64 {

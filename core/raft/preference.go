@@ -17,21 +17,26 @@ import "time"
 // that has just failed is skipped, unless it voted for the winner. And after a handover, a server does not try again
 // for preferEvery election timeouts, unless it has seen a lower voter lead in the meantime.
 
-// preference is what a server remembers for that.
+// preference is a server's state for leader preference.
 type preference struct {
-	last  ID            // the leader that it heard last
-	until time.Duration // as a leader: it hands over until then; 0: it stays
-	again time.Duration // not before then: a lower voter that cannot win must not disturb again and again
+	// lastLeader is the leader from which this server most recently received a message.
+	last ID
+	// until is the end of the period in which this leader hands over to a lower voter. It is 0 if the leader stays.
+	until time.Duration
+	// again is the earliest time for another handover. It keeps a lower voter that cannot win from disrupting the
+	// cluster repeatedly.
+	again time.Duration
 }
 
-// In election timeouts:
+// Time limits for leader preference, in multiples of the election timeout Config.Base.
 const (
 	preferWithin = 2
 	preferEvery  = 50
 	justDeposed  = 2 * mostPatience
 )
 
-// heard notes who leads. If that is a lower voter, handing over works.
+// heard records the current leader. If the leader has a lower ID than this server, handovers evidently work, so the
+// backoff is reset.
 func (p *preference) heard(leader, self ID) {
 	p.last = leader
 	if leader < self {
@@ -39,7 +44,8 @@ func (p *preference) heard(leader, self ID) {
 	}
 }
 
-// beginPreference is for a candidate that has won. One that was chosen by its predecessor stays.
+// beginPreference starts the handover period after this server has won an election. A leader that was chosen by a
+// leadership transfer does not hand over.
 func (m *Machine) beginPreference() {
 	p := &m.preference
 	p.until = 0
@@ -52,8 +58,8 @@ func (m *Machine) beginPreference() {
 	}
 }
 
-// prefer hands over to the lowest voter, but not back to the leader that has just failed. At first it
-// waits for the very lowest.
+// prefer transfers leadership to the lowest responsive voter, except to the leader that has just failed. During the
+// first election timeout, it waits for the lowest voter instead of settling for a higher one.
 func (m *Machine) prefer(out *Output) {
 	p := &m.preference
 	if m.now >= p.until || m.leading.transfer.to != 0 {

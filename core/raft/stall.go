@@ -13,7 +13,7 @@ package raft
 // This is safe because Raft already tolerates lost messages and leaders that step down. The pending Save is neither
 // abandoned nor assumed to be complete, and the votes and acknowledgements that depend on it still wait for Saved.
 
-// stallChanged takes the word of whoever watches the disk.
+// stallChanged handles the caller's report that the disk has stalled or recovered.
 func (m *Machine) stallChanged(stalled bool, out *Output) {
 	if stalled == m.stalled {
 		return
@@ -25,6 +25,6 @@ func (m *Machine) stallChanged(stalled bool, out *Output) {
 	m.follow(m.hard.Term, 0, out)
 	m.election.contact = false
 	if !stalled {
-		m.election.at = m.now + m.laterRound() // a leader has that long to be heard
+		m.election.at = m.now + m.laterRound() // give the current leader time to contact this server
 	}
 }
