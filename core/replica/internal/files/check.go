@@ -9,8 +9,8 @@ import (
 
 const (
 	recheckAfter = 5 * time.Second
-	maxDoublings = 3         // of recheckAfter
-	scrubRate    = 256 << 10 // bytes a second
+	maxDoublings = 3
+	scrubRate    = 256 << 10 // bytes per second
 )
 
 // Damaged notes that a reader has found a copy corrupt or missing. The copy does not count until it passes a check.
@@ -26,7 +26,7 @@ func (fs *State) Damaged(h Host, key chat.FileKey) {
 	}
 }
 
-// suspect has a copy checked soon.
+// queueCheck schedules an urgent check of a copy.
 func (fs *State) suspect(key chat.FileKey) {
 	fs.lookAt = 0
 	if !slices.Contains(fs.suspects, key) {
@@ -39,7 +39,7 @@ func (fs *State) awaitsCheck(key chat.FileKey) bool {
 	return slices.Contains(fs.suspects, key) || slices.Contains(fs.unreadable, key)
 }
 
-// checkCopies hashes those that readers have complained of, and slowly all others.
+// checkCopies verifies the checksums of suspect copies promptly, and scrubs all other copies slowly in the background.
 func (fs *State) checkCopies(h Host) {
 	if len(fs.suspects) == 0 && len(fs.unreadable) > 0 && h.Now() >= fs.recheckAt {
 		fs.suspects = fs.unreadable
@@ -71,10 +71,11 @@ func (fs *State) checkCopy(h Host, key chat.FileKey, urgent bool) {
 	}
 }
 
-// copyChecked takes what a job has found out about the copy that it read.
+// copyChecked updates the state of a copy from the result of a job that has read it.
 func (fs *State) copyChecked(h Host, j *fileJob, failure FileFailure) {
 	c := fs.copyOf(j.Key)
-	// the error may pass, and the scrubber takes days
+	// A read error may be transient, and the scrubber would take days to return to this copy, so schedule another
+	// check.
 	if c != nil && failure == FileFailed && !slices.Contains(fs.unreadable, j.Key) {
 		fs.unreadable = append(fs.unreadable, j.Key)
 		fs.recheckAt = h.Now() + recheckAfter<<fs.rechecks
@@ -86,7 +87,7 @@ func (fs *State) copyChecked(h Host, j *fileJob, failure FileFailure) {
 	case c == nil:
 		return
 	case c.damaged && (j.doubted || (failure != 0 && slices.Contains(fs.suspects, j.Key))):
-		// News has overtaken this job, and another check follows.
+		// A newer report about this copy has made the job's result obsolete, and another check will follow.
 		return
 	case failure == 0 && !c.damaged && c.size == j.Size, failure != 0 && failure != FileMissing && c.damaged:
 		return
@@ -94,7 +95,7 @@ func (fs *State) copyChecked(h Host, j *fileJob, failure FileFailure) {
 		fs.putCopy(fileCopy{j.Key, j.Size, false})
 	case failure == FileMissing:
 		fs.dropCopy(j.Key)
-	default: // a copy that cannot be read is of as little use as a wrong one
+	default: // an unreadable copy is treated as corrupt
 		c.damaged = true
 	}
 	fs.copyChanged(h, j.Key)
