@@ -47,7 +47,7 @@ type MailDone struct {
 // Outcome is the result of a delivery attempt.
 type Outcome uint8
 
-// The outcomes, which package replica documents.
+// The outcomes of a delivery attempt. Package replica documents each one.
 const (
 	Accepted Outcome = iota + 1
 	Bounced
@@ -61,7 +61,7 @@ const (
 type Status struct {
 	On          bool
 	Unconfirmed bool // the cluster was restored, and sends nothing until chat.ConfirmRestore
-	Waiting     int  // queued emails
+	Waiting     int  // number of queued emails
 
 	Accepted, Bounced, Failed uint64
 

@@ -14,20 +14,22 @@ import (
 // Mailer decides which emails to attempt, and when. Its state is not persisted, and its zero value is ready to use.
 type Mailer struct {
 	lastID uint64
-	open   []request // that the shell has not responded to
+	open   []request // requests that the shell has not responded to yet
 
 	accepted, bounced, failed uint64
 
 	leading
 }
 
-// leading is the state that only a leader needs.
+// leaderState is the state that only a leader needs.
 type leading struct {
-	attempts map[chat.LetterID]attempt // of emails that are still queued; looked up only
-	ready    []chat.LetterID           // from the last scan. Its elements are never modified
+	// attempts holds the retry state of queued emails. It is never iterated, so map order can't affect determinism.
+	attempts map[chat.LetterID]attempt
+	// ready lists the emails to attempt, as of the last scan. Its elements are never modified, so clones can share it.
+	ready    []chat.LetterID
 	scanAt   time.Duration
-	sendAt   time.Duration // when to continue with ready
-	proposed uint64        // position of the last chat.Mailed
+	sendAt   time.Duration // when to continue sending the emails in ready
+	proposed uint64        // log index of the last proposed chat.Mailed
 
 	relay  chat.MailRelay // the configuration to which the backoffs apply
 	outage backoff
@@ -43,13 +45,13 @@ type request struct {
 
 // attempt is what this leader knows about a queued email.
 type attempt struct {
-	final    Outcome       // 0: it still has to be sent
-	giveUpAt time.Duration // 0: it was never Rejected
+	final    Outcome       // 0 if the email still has to be sent
+	giveUpAt time.Duration // when a Rejected email is dropped; 0 if it was never Rejected
 	backoff
 }
 
 type backoff struct {
-	failures int // consecutive
+	failures int // number of consecutive failures
 	retryAt  time.Duration
 }
 
@@ -63,13 +65,14 @@ const (
 	MaxOpen = 8
 
 	scanEvery = time.Second
-	scanSoon  = 20 * time.Millisecond // after a Wake, so that a burst of entries shares one scan
+	// wakeDelay is the time from a Wake to the scan, which lets a burst of entries share one scan.
+	scanSoon = 20 * time.Millisecond
 
 	longestOutageWait = time.Minute
 	longestLetterWait = 10 * time.Minute
 	retryRejectedFor  = 2 * time.Hour
 
-	// maxChecked limits the emails that one step examines, because the chat waits for the step.
+	// maxCheckedPerStep limits the emails that one step examines, because a long step delays chat messages.
 	maxChecked = 256
 )
 
@@ -113,7 +116,8 @@ func (m *Mailer) scan(h Host) (progress chat.Mailed) {
 	m.attempts = map[chat.LetterID]attempt{}
 	m.scanAt = h.Now() + scanEvery
 	m.ready = nil
-	var retries []chat.LetterID // go last, so that an email that always fails cannot block the others
+	// Retries go last, so that an email that always fails cannot block the others.
+	var retries []chat.LetterID
 	for _, id := range mail.Queued() {
 		a, attempted := previous[id]
 		if !attempted || (reconfigured && a.final == 0) {
@@ -128,7 +132,7 @@ func (m *Mailer) scan(h Host) (progress chat.Mailed) {
 		}
 	}
 	if len(m.ready) == 0 && len(progress.Done) == len(m.attempts) && !m.streak.gaveUp {
-		m.streak = streak{} // nothing is waiting
+		m.streak = streak{} // no email is waiting, so the failures are over
 	}
 	slices.SortStableFunc(retries, func(a, b chat.LetterID) int {
 		return cmp.Compare(previous[a].retryAt, previous[b].retryAt)
@@ -140,7 +144,7 @@ func (m *Mailer) scan(h Host) (progress chat.Mailed) {
 	return progress
 }
 
-// send starts as many of the listed emails as it may.
+// send starts attempts for the emails in ready, up to the concurrency limit.
 func (m *Mailer) send(h Host) {
 	m.sendAt = part.Never
 	limit := MaxOpen
@@ -190,7 +194,7 @@ func (m *Mailer) Done(now time.Duration, in MailDone) {
 	kind := m.open[i].kind
 	m.open = slices.Delete(m.open, i, i+1)
 	m.count(now, id, in)
-	if m.attempts == nil { // deposed in the meantime
+	if m.attempts == nil { // this replica lost leadership during the attempt
 		return
 	}
 	a := m.attempts[id]
@@ -215,7 +219,7 @@ func (m *Mailer) Done(now time.Duration, in MailDone) {
 		}
 	}
 	if a.final == Dropped && kind == chat.InviteMail {
-		a.final = Bounced // so that the next import invites the account again
+		a.final = Bounced // lets the next import invite the account again
 	}
 	m.attempts[id] = a
 	m.sendAt = now

@@ -7,12 +7,12 @@ import (
 	"parley/core/chat"
 )
 
-// streak describes the failures since the last success.
+// failureStreak describes the delivery failures since the last success.
 type streak struct {
-	reason      string // of the last failure; empty: there is none
+	reason      string // reason for the last failure; empty if there was none
 	first, last time.Duration
-	letter      chat.LetterID // that failed first
-	isGeneral   bool          // the relay itself has failed, or two different emails have
+	letter      chat.LetterID // the email that failed first
+	isGeneral   bool          // the relay itself has failed, or two different emails have failed
 	gaveUp      bool          // a Rejected email was dropped
 }
 
@@ -28,7 +28,7 @@ func (s *streak) add(now time.Duration, id chat.LetterID, in MailDone) {
 	s.reason = cmp.Or(in.Why, "unknown error")
 }
 
-// isRecent becomes false when the emails that failed are no longer being retried.
+// isRecent reports whether the last failure is recent enough that the failed emails may still be retried.
 func (s *streak) isRecent(now time.Duration) bool {
 	return s.reason != "" && now-s.last < 2*longestLetterWait
 }
