@@ -7,19 +7,22 @@ import (
 	"parley/core/chat"
 )
 
-// What a notification says, and what the leader must know for that: texts from the store, and the local time.
+// This file builds the content of notifications. For that, the leader needs message texts from the store and each
+// user's local time.
 
 const (
-	// A device gets one summary if more conversations than maxSingle are due, or several of which one has waited for
-	// lateAfter delays.
+	// A device gets a single summary if alerts are due in more than maxSeparateConversations conversations. It also
+	// gets one if alerts are due in several conversations and the oldest has waited summaryAfterDelays times the
+	// notification delay.
 	maxSingle = 3
 	lateAfter = 30
 
-	maxNotifiedText = 4000 // bytes; no payload holds more
-	maxTexts        = 256  // that are kept, and that are fetched at once
+	maxNotifiedText = 4000 // in bytes; no push payload can hold more
+	maxTexts        = 256  // also limits the texts that are fetched at once
 )
 
-// contentOf says what to send for the alerts that are due. It is not complete while the text has to be fetched.
+// contentOf returns the notification for the alerts that are due. complete is false if the message's text has to be
+// fetched first.
 func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content, complete bool) {
 	var conversations []chat.ConversationID
 	for _, alert := range due {
@@ -38,7 +41,7 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 		Messages: len(due), Conversations: 1,
 		Room: h.Chat().RoomName(alert.Conversation), Author: h.Chat().AuthorLabel(alert.Author),
 	}
-	if alert.Author == 0 && c.Room == "" { // a reminder, or news of a scheduled message
+	if alert.Author == 0 && c.Room == "" { // a reminder, or a notice about a scheduled message
 		c.Author = "Parley"
 	}
 	if alert.Reasons.InThread {
@@ -53,10 +56,10 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 	return c, ok
 }
 
-// messageTexts are those that the leader has fetched for notifications. An entry that edits a message removes its text.
+// textCache holds the message texts that the leader has fetched for notifications. Editing a message evicts its text.
 type messageTexts struct {
-	list   []messageText // the oldest first
-	wanted []chat.Alert  // in this round
+	list   []messageText // oldest first
+	wanted []chat.Alert  // alerts whose texts were not cached in this round
 }
 
 type messageText struct {
@@ -65,7 +68,7 @@ type messageText struct {
 	body    string
 }
 
-// get gives the text of an alert's message, or notes that it is wanted.
+// get returns the cached text of an alert's message. On a miss, it adds the alert to the list of texts to fetch.
 func (t *messageTexts) get(alert *chat.Alert) (messageText, bool) {
 	if i := slices.IndexFunc(t.list, func(text messageText) bool { return text.message == alert.Message }); i >= 0 {
 		return t.list[i], true
@@ -84,7 +87,7 @@ func (t *messageTexts) forget(edited *chat.Message) {
 	}
 }
 
-// fetchTexts asks the store for the texts that this round has missed.
+// fetchTexts asks the store for the texts that were not cached in this round.
 func (n *Notifier) fetchTexts(h Host) {
 	t := &n.texts
 	if h.Chat().AlertCount() == 0 {
@@ -105,7 +108,8 @@ func (n *Notifier) TextFetched(alert *chat.Alert, msg *chat.Message) {
 	t.list = slices.Delete(t.list, 0, max(len(t.list)-maxTexts, 0))
 }
 
-// IsSilent says whether an account's alerts have to wait: for the end of a pause or of quiet hours, or for the clock.
+// IsSilent reports whether an account's alerts must wait, because notifications are paused, the account is in quiet
+// hours, or the clock has to be read first.
 func IsSilent(h Host, uid chat.UID) bool {
 	settings := h.Chat().NotifySettings(uid)
 	if settings.PausedUntil == 0 && !settings.HasQuietHours() {

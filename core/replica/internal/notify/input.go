@@ -12,12 +12,12 @@ import (
 type NotificationDone struct {
 	ID         uint64
 	Outcome    NotificationOutcome
-	RetryAfter time.Duration // that the service has asked for; 0: none
-	Why        string        // for people. It never has the endpoint's path
+	RetryAfter time.Duration // the delay that the service has requested, or 0
+	Why        string        // human-readable reason; never contains the endpoint's path
 }
 
-// Notification asks the shell for one request to a push service. The shell begins it at once, because rights were
-// checked just now. It gives up after Timeout. Trying again is left to the replica.
+// Notification asks the shell for one request to a push service. The shell must start the request immediately, because
+// permissions were only just checked, and must abort it after Timeout. Only the replica retries.
 type Notification struct {
 	ID      uint64
 	Account chat.UID
@@ -28,13 +28,14 @@ type Notification struct {
 	PublicKey, Auth string
 	Page            string
 	Key             chat.PushKey
-	Trusted         bool // the operator has named the host, so its address may be private
-	Short           bool // the service has refused a longer one
+	Trusted         bool // the operator has allowed the host, so it may have a private address
+	Short           bool // use a short payload, because the service has rejected a longer one
 
 	Content Content
 }
 
-// Timeout is how long the shell waits for the push service. Somebody waits for a test.
+// Timeout returns how long the shell waits for the push service. It is shorter for a test, because a user is waiting
+// for the result.
 func (n *Notification) Timeout() time.Duration {
 	if n.Content.Kind == OfTest {
 		return 3 * time.Second
@@ -42,11 +43,11 @@ func (n *Notification) Timeout() time.Duration {
 	return 10 * time.Second
 }
 
-// Content is what a notification tells.
+// Content is the payload of a notification.
 type Content struct {
 	Kind ContentKind
 
-	// The newest message that it stands for. A summary has only Index.
+	// The following fields describe the newest message that the notification covers. A summary sets only Index.
 	Conversation chat.ConversationID
 	Seq          uint64
 	Root         uint64 // 0 unless the message is shown only in its thread
@@ -54,52 +55,52 @@ type Content struct {
 	Date         int64  // 0 if the text is hidden
 	Room         string // the name of the room or group; empty in a direct conversation
 	Author       string // see chat.State.AuthorLabel
-	Text         string // its beginning; empty if it is hidden
+	Text         string // the start of the message; empty if the text is hidden
 
-	Messages, Conversations int // how many it stands for
+	Messages, Conversations int // how many of each the notification covers
 	Badge                   uint64
 }
 
-// ContentKind says what a notification is of.
+// ContentKind is the type of a notification.
 type ContentKind uint8
 
 // The kinds of Content.
 const (
 	OfMessage ContentKind = iota + 1
-	OfSummary             // of several conversations
+	OfSummary             // summarises several conversations
 	OfTest
 )
 
-// NotificationOutcome says how a request to a push service has ended.
+// NotificationOutcome is the result of a request to a push service.
 type NotificationOutcome uint8
 
-// The outcomes.
+// The possible results of a request to a push service.
 const (
 	Accepted NotificationOutcome = iota + 1
-	Gone                         // the subscription is of no use any more
+	Gone                         // the subscription is no longer valid
 	TooLong
-	Failed // for any other reason. The service may have taken it all the same
+	Failed // any other error; the service may still have accepted the request
 )
 
-// WebPushStatus is what a replica knows of Web Push.
+// WebPushStatus describes the state of Web Push on one replica.
 type WebPushStatus struct {
 	Off         bool
 	Unconfirmed bool // the cluster was restored, and sends nothing until chat.ConfirmRestore
-	Waiting     int  // alerts of all accounts
+	Waiting     int  // number of pending alerts across all accounts
 	Services    []ServiceStatus
 }
 
-// ServiceStatus is about one push service. All but Subscriptions is what this replica has met in this
-// life, mostly as the leader.
+// ServiceStatus describes one push service. Except for Subscriptions, its fields cover only the requests that this
+// replica has made since it started, mostly as the leader.
 type ServiceStatus struct {
 	Name          string
 	Subscriptions int
 
 	Accepted, Gone, Failed uint64
 
-	// FailingFor is the time from the first to the last of the failures since the last success. Failure is the last
-	// reason. Both are zero again once nothing has failed for a while. FailingFor is also zero if only one of several
-	// accounts at the service has failed.
+	// FailingFor is the time from the first to the last failure since the last success, and Failure is the last reason.
+	// Both are reset once nothing has failed for a while. FailingFor is also zero if only one of several accounts at
+	// the service has had failures.
 	FailingFor time.Duration
 	Failure    string
 }

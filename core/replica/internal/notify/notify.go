@@ -12,81 +12,87 @@ import (
 
 // Notifier decides which notifications to send, and when. Its state is not persisted.
 type Notifier struct {
-	holdCalls time.Duration // replica.Config.HoldCalls
+	holdCalls time.Duration // see replica.Config.HoldCalls
 
 	spare    chat.PushKey
 	lastID   uint64
-	requests []request // that are out, by id
-	services []service // by name
+	requests []request // open requests, sorted by ID
+	services []service // sorted by name
 
-	// The rest is the leader's.
+	// The remaining state is used only by the leader.
 	leading
 }
 
 type leading struct {
-	targets    []target // by subscription
+	targets    []target // sorted by subscription ID
 	texts      messageTexts
-	confirming bool          // a read index is asked for
-	leadsUntil time.Duration // by the last one that was granted
+	confirming bool          // a read index has been requested to renew the lease
+	leadsUntil time.Duration // end of the lease from the last granted read index
 	lookAt     time.Duration
 	commitAt   time.Duration
-	next       chat.UID // where the next round begins, so that everybody has a turn at a busy service
+	// nextAccount is where the next round starts, so that all accounts get a turn at a busy service.
+	next chat.UID
 }
 
 // New returns a Notifier whose leadership lease lasts twice holdCalls.
 func New(holdCalls time.Duration) Notifier { return Notifier{holdCalls: holdCalls} }
 
-// request is a Notification that is out.
+// request is a Notification that the shell has not responded to yet.
 type request struct {
 	id           uint64
 	service      string
 	account      chat.UID
 	subscription uint64
-	conversation chat.ConversationID // 0: a summary, or a test
+	conversation chat.ConversationID // 0 for a summary or a test
 	message      uint64
 	short        bool
-	testers      []Tester // the calls that wait for a test
+	testers      []Tester // the calls that are waiting for the result of a test
 }
 
-// target is how far the leader is with one subscription.
+// subscriptionState is the leader's delivery progress for one subscription.
 type target struct {
 	account      chat.UID
 	subscription uint64
-	through      uint64   // ahead of Subscription.Through until that is committed
-	handed       []handed // behind through
-	gone         bool
+	// through is the position up to which alerts have been handled. It is ahead of Subscription.Through until it is
+	// committed.
+	through uint64
+	handed  []handed // alerts after through that the service has already accepted
+	gone    bool
 
-	request  uint64 // that is out; 0: none
-	failures int    // in a row
+	request  uint64 // ID of the open request, or 0
+	failures int    // number of consecutive failures
 	short    bool
-	sendAt   time.Duration // nothing is sent before
+	sendAt   time.Duration // earliest time for the next request
 }
 
-// handed says that the service has accepted a conversation's alerts up to a message. Older alerts of other
-// conversations may still wait.
+// acceptedAlerts records that the service has accepted a conversation's alerts up to a message. Older alerts of other
+// conversations may still be pending.
 type handed struct {
 	conversation chat.ConversationID
 	message      uint64
 }
 
 const (
-	lookEvery   = 250 * time.Millisecond // at the alerts, while there are any
-	lookAgain   = 10 * time.Millisecond  // after an answer. A round looks at all subscribers, so answers share one
+	lookEvery = 250 * time.Millisecond // interval between rounds while there are alerts
+	// roundDelay is the time from a response to the next round. A round examines all subscribers, so several responses
+	// should share one.
+	lookAgain   = 10 * time.Millisecond
 	commitEvery = time.Second
 
-	sendEvery    = time.Second // to one device, and the first pause after a failure
+	// sendEvery is the minimum interval between notifications to one device, and the first backoff after a failure.
+	sendEvery    = time.Second
 	longestRetry = 5 * time.Minute
-	longestWish  = time.Hour // of a service's Retry-After
+	longestWish  = time.Hour // upper bound for a service's Retry-After
 
-	// maxRequests bounds those that are out to one service. A dead service holds no more, and takes none
-	// from the others.
+	// maxRequests limits the open requests per service, so that an unresponsive service ties up no more than that and
+	// doesn't affect the others.
 	maxRequests = 128
-	// maxInRound bounds those that begin together. Encrypting a burst of them would keep other people's
-	// messages waiting.
+	// maxStartsPerRound limits the requests that one round starts per service, because encrypting a burst of
+	// notifications would delay chat messages.
 	maxInRound = 8
 )
 
-// notifies says that this replica is the one to send.
+// isSender reports whether this replica is responsible for sending notifications.
 func notifies(h Host) bool {
 	return h.Decides() && !h.Chat().WebPush().Off && !IsUnconfirmed(h)
 }
@@ -107,7 +113,8 @@ func (n *Notifier) Deadline(h Host) time.Duration {
 
 func (n *Notifier) soon(at time.Duration) { n.lookAt = min(n.lookAt, at) }
 
-// nextRound is when to go on with notifications that are due. They yield to broadcasts, which need the same processors.
+// nextRound returns when to continue with the notifications that are due. The delay is longer during a broadcast, which
+// competes for the same CPUs.
 func nextRound(h Host) time.Duration {
 	if h.Broadcasting() {
 		return h.Now() + 5*lookAgain
@@ -141,7 +148,8 @@ func (n *Notifier) Tend(h Host) {
 	n.commitNotified(h)
 }
 
-// serveSubscription sends the next notification to a device, if there is one and nothing is in the way.
+// serveSubscription sends the next notification to a device, if one is due and no limit, backoff or quiet period
+// prevents it.
 func (n *Notifier) serveSubscription(h Host, uid chat.UID, sub *chat.Subscription, silent bool) {
 	alerts := h.Chat().Alerts(uid)
 	if alerts[len(alerts)-1].Message <= sub.Through {
@@ -171,7 +179,7 @@ func compareTarget(t target, subscription uint64) int {
 	return cmp.Compare(t.subscription, subscription)
 }
 
-// target finds or makes the one of a subscription.
+// findOrAddState returns the leader's state for a subscription, and creates it if necessary.
 func (n *Notifier) target(uid chat.UID, sub *chat.Subscription) *target {
 	i, found := slices.BinarySearchFunc(n.targets, sub.ID, compareTarget)
 	if !found {
@@ -182,8 +190,9 @@ func (n *Notifier) target(uid chat.UID, sub *chat.Subscription) *target {
 	return t
 }
 
-// dueAlerts lists what is to be sent to a device now, the oldest first. It moves t.through up to the first alert that
-// needs sending. With onlyFirst it stops there: a round must not go through all that waits for a dead service.
+// dueAlerts returns the alerts to send to a device now, oldest first. It advances t.through to just before the first
+// alert that needs sending. With onlyFirst it stops at that alert, so that a round doesn't scan the whole backlog of an
+// unavailable service.
 func dueAlerts(h Host, t *target, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
 	now := h.ClusterNow()
 	delay := h.Chat().WebPush().DelayNs()
@@ -207,8 +216,9 @@ func (t *target) hasHanded(alert *chat.Alert) bool {
 	})
 }
 
-// HoldsLease says that a majority has lately taken this replica for the leader. A leader that is cut off has an old
-// state: it might send to a device that has ended. It asks again before the last answer is too old.
+// HoldsLease reports whether a majority has recently confirmed this replica as the leader, and requests a renewal
+// before the lease expires. Without the lease, a partitioned leader with stale state could notify a device that has
+// been signed out.
 func (n *Notifier) HoldsLease(h Host) bool {
 	if !n.confirming && h.Now()+n.holdCalls >= n.leadsUntil {
 		n.confirming = true
@@ -267,7 +277,7 @@ func (n *Notifier) Done(h Host, in NotificationDone) []Tester {
 	return r.testers
 }
 
-// take notes what has come of a target's request.
+// recordResult updates the subscription's progress and backoff from the result of its request.
 func (t *target) take(r *request, in *NotificationDone, now time.Duration) {
 	t.request = 0
 	switch in.Outcome {
@@ -289,7 +299,8 @@ func (t *target) take(r *request, in *NotificationDone, now time.Duration) {
 	}
 }
 
-// commitNotified proposes the positions that have moved, and forgets the targets that have nothing left to remember.
+// commitNotified proposes the positions that have advanced, and discards the state of subscriptions that are idle or
+// deleted.
 func (n *Notifier) commitNotified(h Host) {
 	if h.Now() < n.commitAt {
 		return

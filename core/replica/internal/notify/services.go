@@ -8,24 +8,24 @@ import (
 	"parley/core/chat"
 )
 
-// service is what a replica has met at one push service.
+// serviceStats counts this replica's requests to one push service, and their results.
 type service struct {
 	name                   string
-	out                    int // requests
-	begun                  int // in this round
+	out                    int
+	begun                  int
 	accepted, gone, failed uint64
 
-	// The failures since the last success. There are none if failure is empty.
+	// The following fields describe the failures since the last success. There were none if failure is empty.
 	failure           string
 	first, lastFailed time.Duration
-	account           chat.UID // whose they all were; 0: of several accounts
+	account           chat.UID // the account that had all the failures; 0 if several accounts did
 }
 
-// failureEnds is the time without a failure after which a service no longer counts as failing. A service that does fail
-// is tried sooner.
+// failureExpiry is the time without a failure after which a service no longer counts as failing. It exceeds the longest
+// backoff, so a service that keeps failing is retried before then.
 const failureEnds = 2 * longestRetry
 
-// service finds or makes one.
+// findOrAddService returns the statistics of a service, and creates them if necessary.
 func (n *Notifier) service(name string) *service {
 	i, found := slices.BinarySearchFunc(n.services, name, func(s service, name string) int {
 		return cmp.Compare(s.name, name)
@@ -71,7 +71,7 @@ func (n *Notifier) Status(h Host) WebPushStatus {
 			}
 		}
 		if status.Services == nil {
-			status.Services = make([]ServiceStatus, 0, 4) // about as many as there are makers of browsers
+			status.Services = make([]ServiceStatus, 0, 4) // about one service per browser vendor
 		}
 		i, _ := slices.BinarySearchFunc(status.Services, name, func(s ServiceStatus, name string) int {
 			return cmp.Compare(s.Name, name)
@@ -94,7 +94,7 @@ func (n *Notifier) Status(h Host) WebPushStatus {
 			l := line(sub.Service.Name)
 			l.Subscriptions++
 			onlyAnother := func(s service) bool { return s.name == l.Name && s.account != 0 && s.account != uid }
-			// one person's bad endpoint is no outage
+			// One account's broken endpoint is not an outage of the service.
 			if l.FailingFor > 0 && slices.ContainsFunc(n.services, onlyAnother) {
 				l.FailingFor = 0
 			}
