@@ -26,18 +26,18 @@ type Host interface {
 // Config contains the settings that are fixed while a replica runs.
 type Config struct {
 	ID       raft.ID
-	Base     time.Duration // as in raft.Config
-	Adaptive bool          // as in raft.Config
+	Base     time.Duration // see raft.Config.Adaptive
+	Adaptive bool          // see raft.Config.Base
 }
 
-// Clock is everything that a replica knows about dates and time zones. Its slices are never modified in place, so
-// copying a Clock clones it.
+// Clock holds a replica's cached dates and time zones. Its slices are never modified in place, so copying a Clock
+// clones it.
 type Clock struct {
 	cfg Config
 
-	wanted clockNeeds // of the next ClockQuery
-	asked  clockNeeds // of the one that is out …
-	out    bool       // … if one is
+	wanted clockNeeds // what the next ClockQuery must cover
+	asked  clockNeeds // what the open ClockQuery covers
+	out    bool
 
 	leaderClock
 }
@@ -49,34 +49,35 @@ type leaderClock struct {
 	pace  roundPace
 	local localTimes
 
-	rules       []ZoneOffset // without Rules: the shell does not know the zone
+	rules       []ZoneOffset // cached zones; Rules is nil if the shell does not know the zone
 	rulesAround int64
 
 	round clockRound
 }
 
-// clockNeeds says who waits for a ClockQuery.
+// queryNeeds lists the zones and the leaders' requests that are waiting for a ClockQuery.
 type clockNeeds struct {
 	local  []string // zones for LocalTime, sorted
-	rules  []string // zones for Zone, …
-	around int64    // … around this date
+	rules  []string // zones for Zone
+	around int64    // the date around which the zones' rules are needed
 	askers []asker
 }
 
-// asker is a leader that waits for this replica's date. It may be this replica.
+// dateRequest is a leader's pending request for this replica's date. The leader may be this replica.
 type asker struct {
 	leader raft.ID
 	round  uint64
 }
 
-// roundPace adapts the life of rounds to slow links, with raft.Config.Adaptive.
+// roundTiming adapts the lifetime of rounds to slow links. It is used only with raft.Config.Adaptive.
 type roundPace struct {
-	life time.Duration // of the current round, if that is longer than usual
-	took time.Duration // until a quorum had responded; 0: none has
-	late bool          // a response missed its round
+	life time.Duration // lifetime of the current round, if it is longer than the default
+	took time.Duration // time until a quorum had responded; 0 if none has yet
+	late bool          // a response arrived after its round had expired
 }
 
-// nextPace is the pace of the following round. Only late responses lengthen a round, because silence may be an outage.
+// nextTiming returns the timing for the next round. Only late responses lengthen a round, because missing responses may
+// indicate an outage.
 func (c *Clock) nextPace() roundPace {
 	p := c.pace
 	switch {
@@ -90,18 +91,18 @@ func (c *Clock) nextPace() roundPace {
 	return roundPace{life: min(p.life, longestRound)}
 }
 
-// localTimes is the last answer for the notifier.
+// localTimeCache holds the last clock reading for LocalTime.
 type localTimes struct {
 	read     ClockRead
 	readAt   time.Duration
-	covered  []string // the zones that it was asked for; nil: there is no answer yet
-	needed   []string // since the last EndLocalTimes …
-	outdated bool     // … and whether the answer was too old, or lacked one of them
+	covered  []string // the zones that the reading was requested for; nil before the first reading
+	needed   []string // the zones passed to LocalTime since the last EndLocalTimes
+	outdated bool     // the reading was too old, or did not cover one of the needed zones
 }
 
-// clockRound has the answers to one question.
+// clockRound collects the voters' responses to one request for their dates.
 type clockRound struct {
-	id      uint64 // the term, and a count. 0: there was no round yet
+	id      uint64 // the term in the high 32 bits, plus a counter; 0 before the first round
 	began   time.Duration
 	answers []clockAnswer
 }
@@ -112,19 +113,21 @@ type clockAnswer struct {
 }
 
 const (
-	// clockGoodFor is how long the leader goes without a new reading. Within that time it notices summer time, and
-	// clocks that were set.
+	// readingLifetime is the longest time for which the leader relies on a clock reading. It bounds the delay in
+	// noticing a daylight saving change or a clock adjustment.
 	clockGoodFor = 10 * time.Second
 
-	roundWait   = 100 * time.Millisecond // for the last voters, whose clocks may be the right ones
-	minRoundGap = 20 * time.Millisecond  // the shortest time between two rounds
+	// roundWait is how long a round waits for the remaining voters, whose clocks may be the correct ones.
+	roundWait   = 100 * time.Millisecond
+	minRoundGap = 20 * time.Millisecond // the shortest time between two rounds
 
-	longestRound = 8 * time.Second // a round trip of a second, with retransmissions
+	longestRound = 8 * time.Second // allows for a one-second round trip with retransmissions
 
-	maxKnownZones = 1024 // more than there are
+	maxKnownZones = 1024 // more than the number of existing time zones
 )
 
-// roundLife is how long the answers of a round count, from its beginning. A longer election timeout means slow links.
+// roundLifetime returns how long the responses of a round count, measured from its start. It grows with the election
+// timeout, because a long timeout indicates slow links.
 func (c *Clock) roundLife() time.Duration { return max(time.Second, c.cfg.Base, c.pace.life) }
 
 // Ask returns the next query for the shell, or nil if nothing is needed or a query is already open.
@@ -225,7 +228,8 @@ func (c *Clock) Zone(name string, date int64) (rules *ZoneRules, known bool) {
 	}
 	if len(w.rules) > 0 {
 		w.around = date
-		if isNear && c.rules != nil { // so the answer can be added to the others
+		// Query around the same date as before, so that the result can be added to the cached rules.
+		if isNear && c.rules != nil {
 			w.around = c.rulesAround
 		}
 	}
@@ -289,7 +293,7 @@ func (r *clockRound) hasReached(voter raft.ID, date int64) bool {
 	return slices.ContainsFunc(r.answers, func(a clockAnswer) bool { return a.from == voter && a.date >= date })
 }
 
-// agreed returns the highest date that a quorum has answered, or 0.
+// quorumDate returns the highest date that the clocks of a quorum have reached in this round, or 0.
 func (r *clockRound) agreed(members *raft.Members) (date int64) {
 	for _, a := range r.answers {
 		if a.date > date && members.Quorum(func(id raft.ID) bool { return r.hasReached(id, a.date) }) {
@@ -350,7 +354,8 @@ func (c *Clock) NextRoundAt(h Host, date int64) time.Duration {
 		return r.began + max(until(agreed), minRoundGap)
 	}
 	wait := max(until(agreed), roundWait)
-	for _, a := range r.answers { // with the missing voters, this clock may be in the majority
+	// If the missing voters responded, this clock could be part of the majority, so ask again when it reaches the date.
+	for _, a := range r.answers {
 		wait = min(wait, max(until(min(a.date, date)), c.roundLife()))
 	}
 	return r.began + wait

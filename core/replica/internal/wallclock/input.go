@@ -1,13 +1,14 @@
 package wallclock
 
-// ClockQuery asks the shell for the wall clock, and about some time zones. One is out at a time.
+// ClockQuery asks the shell for the wall clock time and the offsets of some time zones. Only one query is open at a
+// time.
 type ClockQuery struct {
 	Zones  []string
-	Around int64 // if it is not 0, the answer also has the zones' Rules around this date
+	Around int64 // if not 0, the response must include the zones' Rules around this date
 }
 
-// ZonesBeforeMs and ZonesAfterMs say how far ZoneRules must reach from ClockQuery.Around.
-// That covers a yearly repetition.
+// ZonesBeforeMs and ZonesAfterMs specify how far ZoneRules must extend before and after ClockQuery.Around. The range
+// covers a schedule that repeats yearly.
 const (
 	ZonesBeforeMs int64 = 3 * dayMs
 	ZonesAfterMs  int64 = 375 * dayMs
@@ -15,26 +16,26 @@ const (
 	dayMs = 24 * 3600 * 1000
 )
 
-// ClockRead answers a ClockQuery. Zones that the shell does not know are left out.
+// ClockRead is the response to a ClockQuery. It omits the zones that the shell does not know.
 type ClockRead struct {
 	Date    int64 // Unix milliseconds
 	Offsets []ZoneOffset
 }
 
-// ZoneOffset says how many minutes a time zone is east of UTC now.
+// ZoneOffset is the current offset of a time zone, in minutes east of UTC.
 type ZoneOffset struct {
 	Zone    string
 	Minutes int
 
-	Rules *ZoneRules // nil without ClockQuery.Around
+	Rules *ZoneRules // nil unless ClockQuery.Around is set
 }
 
-// ZoneRules has the offsets of a zone over some time.
+// ZoneRules lists the UTC offsets of a time zone over a period.
 type ZoneRules struct {
-	Spans []ZoneSpan // at least one, in order. The first also stands for all dates before it
+	Spans []ZoneSpan // non-empty and sorted; the first span also covers all earlier dates
 }
 
-// ZoneSpan says how many seconds a zone is east of UTC from a date on.
+// ZoneSpan is a zone's offset, in seconds east of UTC, starting at the date From.
 type ZoneSpan struct {
 	From    int64
 	Seconds int
@@ -50,9 +51,9 @@ func OffsetSec(z *ZoneRules, date int64) int {
 	return z.Spans[i].Seconds
 }
 
-// ClockMessage is the leader's question for a voter's wall clock, or the answer.
+// ClockMessage is the leader's request for a voter's wall clock time, or the voter's response.
 type ClockMessage struct {
 	Round  uint64
-	Date   int64 // in an answer: read after the question came
+	Date   int64 // in a response, the time that was read after the request arrived
 	Answer bool
 }
