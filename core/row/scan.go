@@ -6,8 +6,9 @@ import (
 	"parley/core/checksum"
 )
 
-// Scan is Decode for callers that read millions of rows: it accepts the same bytes, but overwrites r.Values instead of
-// allocating. Keys are copied. Other texts and blobs are whatever text returns for their part of b.
+// Scan is a faster Decode for callers that read millions of rows. It accepts the same bytes, but overwrites r.Values
+// instead of allocating. Key columns are copied. Every other string or blob column is set to the result of calling text
+// with its bytes in b.
 func (r Row) Scan(b []byte, text func([]byte) string) (rest []byte, ok bool) {
 	for i := range r.Table.Columns {
 		v := &r.Values[i]
@@ -35,7 +36,8 @@ func (r Row) Scan(b []byte, text func([]byte) string) (rest []byte, ok bool) {
 	return b, true
 }
 
-// AddEncoded is Add for the canonical bytes of a row of t. It overwrites buf and returns it for the next call.
+// AddEncoded is like Add, but takes the canonical encoding of a row of t. It uses buf as scratch space and returns it
+// for reuse.
 func (d *Digest) AddEncoded(t *Table, encoded, buf []byte) []byte {
 	buf = append(Row{Table: t}.appendNamed(buf[:0]), encoded...)
 	d.AddHash(checksum.Of(buf))
