@@ -17,21 +17,23 @@ package session
 // process may have sent that very command. To preserve order, the client sends new commands one at a time until a
 // response shows that the outbox is current, so a later command cannot overtake one that needs a new number.
 
-// probeNumber is so high that no device gets there. A Void under it changes nothing: the answer is E_SEQ_GAP, with the
-// number that is free.
+// probeNumber is a command number that no device ever reaches. A Void with this number changes nothing, and the cluster
+// responds with E_SEQ_GAP and the device's next free number.
 const probeNumber = 1 << 62
 
-// Current tells whether the outbox was seen to know all numbers of the device that the cluster knows.
+// Current reports whether the client has confirmed that its outbox accounts for all of the device's command numbers
+// that the cluster has seen.
 func (c *Client) Current() bool { return c.current }
 
-// usedBefore tells whether an answer shows that the number belongs to a command of which this outbox knows nothing. A
-// number that was recovered may have been this very command's, so there the answer stands.
+// usedBefore reports whether a response shows that n's number was already used by a command that this outbox doesn't
+// know. It returns false for a number that was loaded from the outbox, because the response may then be about this very
+// command.
 func (n *number) usedBefore(r Reply) bool {
 	if !n.fresh || n.Void || n.voidFrom != 0 {
 		return false
 	}
 	switch {
-	case r.Code == string(SeqReused): // and so no attempt has run, or will
+	case r.Code == string(SeqReused): // no attempt of this command was applied, and none can be
 		return true
 	case r.Code == string(Window), r.Earlier:
 		return n.clean()
@@ -39,7 +41,7 @@ func (n *number) usedBefore(r Reply) bool {
 	return false
 }
 
-// takeBack has a command wait for another number, as its own was used already.
+// takeBack resets a command whose number was already used, and makes it wait for a new number.
 func (c *Client) takeBack(i int) {
 	n := &c.numbers[i]
 	n.open = nil
@@ -52,7 +54,7 @@ func (c *Client) takeBack(i int) {
 	c.fallBehind(n.DSeq)
 }
 
-// fallBehind asks which number is free, for all from this one on.
+// fallBehind marks the outbox as stale from dseq on, and queues a probe for the next free number.
 func (c *Client) fallBehind(dseq uint64) {
 	if c.behind == 0 {
 		c.behind = dseq
@@ -61,7 +63,8 @@ func (c *Client) fallBehind(dseq uint64) {
 	}
 }
 
-// probed takes in which number is free, or that the device has none any more.
+// probed handles the response to a probe. It renumbers the affected commands from the next free number, unless the
+// response shows that the device can no longer send commands.
 func (c *Client) probed(from int, r Reply, out *ClientOutput) {
 	if c.crossing == probing {
 		c.cross(from, r, out)

@@ -32,32 +32,32 @@ import (
 // without renumbering them, and the outbox stays in the old history. Servers of a superseded epoch (see Supersedes) are
 // skipped as if they were down.
 
-// An Anchor names an entry of the log that a device has seen, with a check of the log up to there. Servers make and
-// judge checks; to a device they are opaque. The zero value names nothing.
+// An Anchor identifies a log entry that a device has seen, by its index and a checksum of the log up to that index.
+// Servers compute and verify the checksum, which is opaque to the device. The zero value identifies no entry.
 type Anchor struct{ Index, Check uint64 }
 
-// History is what a device knows of the history that it follows, beside its position.
+// History is the device's record of the cluster history that it follows, apart from its log position.
 type History struct {
-	Anchor     Anchor // the newest one that it got
-	Crossings  uint64 // how often it has gone on with another history
-	Left       uint64 // the epoch that it left last
-	FalseEpoch bool   // its epoch lay in the future when it first met it
+	Anchor     Anchor // the newest anchor that the device has received
+	Crossings  uint64 // how often the device has switched to another history
+	Left       uint64 // the epoch that the device most recently left
+	FalseEpoch bool   // the current epoch was a future date when the device first saw it
 }
 
-// crossing is how far a client is on its way to the history of Client.foreign.
+// crossing is the state of a client's switch to a new history, whose position is Client.foreign.
 type crossing uint8
 
 const (
 	notCrossing crossing = iota
-	probing              // step 1
+	probing              // waiting for the response to the probe (step 1 above)
 	noDevice             // the cluster has no open session for this device
 )
 
-// History gives what the client knows of the history that it follows.
+// History returns the client's record of the cluster history that it follows.
 func (c *Client) History() History { return c.history }
 
-// Shown gives the position and the anchor that requests show. Without a check, an anchor still finds a
-// log that is too short.
+// Shown returns the position and the anchor to send with requests. An anchor without a checksum still lets a server
+// detect that its log is too short.
 func (c *Client) Shown() (Pos, Anchor) {
 	switch {
 	case c.crossing != notCrossing:
@@ -68,13 +68,13 @@ func (c *Client) Shown() (Pos, Anchor) {
 	return c.pos, c.history.Anchor
 }
 
-// FeedPos gives the position with which a feed attaches. After a rollback it gives the old one until the crossing is
-// saved, so a cluster with a shorter log refuses the feed. Otherwise a crash could bring the old position back, and the
-// feed would repeat events.
+// FeedPos returns the position with which a feed attaches. After a rollback it returns the old position until the
+// switch to the new history is saved, so that a cluster with a shorter log rejects the feed. Otherwise a crash could
+// restore the old position, and the feed would repeat events.
 func (c *Client) FeedPos() Pos {
 	switch lost := c.outbox.lost; {
 	case c.crossing == noDevice && c.foreign.Epoch == c.pos.Epoch:
-		// no Save will come: let the cluster say that it lacks the device
+		// No Save will follow, so attach at the new position and let the cluster report that the device is unknown.
 		return c.foreign
 	case lost.Epoch == c.pos.Epoch && lost.After(c.pos):
 		return lost
@@ -82,15 +82,15 @@ func (c *Client) FeedPos() Pos {
 	return c.pos
 }
 
-// bypassedAnchor reports whether a reply may be of another history than the anchor. A connection leads to one history,
-// and a server judges the anchor that an attempt shows. But nobody has compared the replies of two servers to attempts
-// that were under way together. If a rollback lay between them and the client took both, it would keep one anchor, and
-// might never learn of the loss.
+// bypassedAnchor reports whether a response may come from a different history than the client's anchor. Each connection
+// leads to one history, and a server verifies the anchor that an attempt carries. However, nothing compares the
+// responses of two servers to concurrent attempts. If a rollback happened between those responses and the client
+// accepted both, it would keep only one anchor and might never detect the loss.
 func (c *Client) bypassedAnchor(from int, r Reply) bool {
 	return r.Check != 0 && from != c.anchorServer && r.ID <= c.anchorAttempt
 }
 
-// repeat has the request of a reply sent again, unless a newer attempt has left already.
+// repeat schedules a retry of the request that r responds to, unless a newer attempt has already been sent.
 func (c *Client) repeat(r Reply) {
 	if i := c.find(r.DSeq); i >= 0 && c.numbers[i].flying() && c.numbers[i].newest == r.ID {
 		c.numbers[i].due = true
@@ -102,14 +102,15 @@ func (c *Client) repeat(r Reply) {
 	}
 }
 
-// saw takes in the position and the check of a reply.
+// saw updates the client's position and anchor from a response.
 func (c *Client) saw(from int, r Reply) {
 	switch {
 	case r.Code == otherHistory, c.crossing != notCrossing && r.Pos.After(c.foreign):
 		c.foreign = r.Pos
 	case c.crossing != notCrossing:
 	case c.pos.Epoch != 0 && r.Pos.Epoch != c.pos.Epoch:
-		// only Resume leads there. Servers say E_BUSY before they compare epochs
+		// Ignore a position from another epoch, because only Resume may switch epochs. Such a response can get here
+		// because servers return E_BUSY before they compare epochs.
 	default:
 		if r.Pos.Epoch > c.pos.Epoch {
 			c.enter(r.Pos)
@@ -124,7 +125,7 @@ func (c *Client) saw(from int, r Reply) {
 	}
 }
 
-// enter makes pos the client's position, in a history of which it knows nothing else.
+// enter sets the client's position to pos in a new history, and clears the anchor.
 func (c *Client) enter(pos Pos) {
 	if pos.Epoch != c.pos.Epoch {
 		c.history.Left = c.pos.Epoch
@@ -141,9 +142,9 @@ func (c *Client) inFuture(epoch uint64) bool {
 	return c.cfg.Date != 0 && epoch > uint64(c.cfg.Date+(c.now-c.born+clockSlack).Milliseconds())
 }
 
-// Supersedes tells whether the cluster of epoch a has taken the place of that of epoch b. An epoch is the date of a
-// restore, so the higher one wins. But a server's clock may be wrong, so a device leaves an epoch that lay in its
-// future for any other restore, and does not return.
+// Supersedes reports whether the cluster of epoch a has replaced the cluster of epoch b. An epoch is the date of a
+// restore, so the higher epoch normally wins. However, a server's clock may be wrong. If an epoch was a future date
+// when the device saw it, any other restore supersedes it, and the device does not return to it.
 func (c *Client) Supersedes(a, b uint64) bool {
 	h := &c.history
 	isFalse := func(e uint64) bool {
@@ -157,8 +158,8 @@ func (c *Client) Supersedes(a, b uint64) bool {
 	return a > b || (isFalse(b) && !isFalse(a))
 }
 
-// otherHistory takes in a reply from another history, or to an attempt of another history. It reports
-// whether r was one.
+// otherHistory handles a response that comes from another history, or that belongs to an attempt made in a history
+// which the client has left. It reports whether it has handled r.
 func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	shown, _ := c.Shown()
 	late := r.ID <= c.parted
@@ -170,10 +171,12 @@ func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	if wentBack && c.stopped != otherHistory && c.crossing != probing {
 		out.Notes = append(out.Notes, ClientNote{Kind: WentBack})
 	}
-	if wentBack && !c.cfg.FollowRestore && r.DSeq == 0 { // a command stops the client when it is turned away
+	// A command needs no halt here, because the handling of its rejection stops the client.
+	if wentBack && !c.cfg.FollowRestore && r.DSeq == 0 {
 		c.halt(otherHistory, out)
 	}
-	// after Resume it may find a second rollback
+	// Without FollowRestore, the caller handles the response, unless the probe after a Resume has found a second
+	// rollback.
 	if !late && !c.cfg.FollowRestore && (!wentBack || c.crossing != probing) {
 		return false
 	}
@@ -192,7 +195,7 @@ func (c *Client) otherHistory(from int, r Reply, out *ClientOutput) bool {
 	return true
 }
 
-// part is step 1, towards the history that stands at pos.
+// part starts the switch to the history at pos by queuing a probe (step 1 above).
 func (c *Client) part(pos Pos) {
 	c.crossing = probing
 	c.foreign = pos
@@ -202,7 +205,7 @@ func (c *Client) part(pos Pos) {
 		ask{probe: true, due: true, deadline: Never})
 }
 
-// cross takes in the cluster's answer to the probe.
+// switchEpoch handles the response to the probe and completes the switch to the new history (steps 2 and 3 above).
 func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 	c.found(from, out)
 	free := r.Expected
@@ -241,11 +244,12 @@ func (c *Client) cross(from int, r Reply, out *ClientOutput) {
 	out.Notes = append(out.Notes, ClientNote{Kind: Restored})
 }
 
-// renumber moves the numbers that the cluster has not decided to free and those behind it. What was answered in the
-// old history is dropped: it is lost. After a rollback, a repeat of such a command may still be on its way, with an
-// anchor that holds. So a Void takes its number. Only the first MaxAhead numbers can have such repeats.
+// renumber assigns new numbers, starting at free, to the pending commands that the new history has not decided.
+// Commands that the old history had completed are lost, and are dropped. After a rollback, a retry of such a command
+// may still be in the network with a valid anchor, so a Void takes its number. Only the first MaxAhead numbers can have
+// such retries.
 func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
-	safe := free // the first number that no such repeat can take
+	safe := free // the first number that no delayed retry can take
 	if rollback {
 		safe = min(c.next, free+MaxAhead)
 	}
@@ -284,9 +288,12 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 	c.voidUpTo(safe, true)
 }
 
-// keepNumber gives Voids the numbers before n, if the new history may still take an attempt of n. That is one of the
-// same epoch which left before any lost number was answered, so its anchor may hold. It is at most a window ahead. Of
-// attempts that are not listed, such as those before a restart, only that distance is known.
+// keepNumber reports whether n must keep its number because the new history may still accept one of its attempts. If
+// so, it fills the numbers before n with Voids.
+//
+// Such an attempt is from the same epoch and was sent before any of the lost commands completed, so its anchor may
+// still be valid. Its number is less than MaxAhead above free. For attempts that are not listed individually, such as
+// those before a restart, only that distance can be checked.
 func (c *Client) keepNumber(n *number, free uint64, rollback bool) (kept bool) {
 	unlisted := rollback && n.maybe && n.DSeq < free+MaxAhead
 	if !unlisted && !slices.ContainsFunc(n.open, func(a attempt) bool {
@@ -298,20 +305,21 @@ func (c *Client) keepNumber(n *number, free uint64, rollback bool) (kept bool) {
 	return true
 }
 
-// voidUpTo gives Voids the free numbers below end.
+// fillWithVoids assigns a Void to each unused number below end.
 func (c *Client) voidUpTo(end uint64, persist bool) {
 	for ; c.next < end; c.next++ {
 		c.numbers = append(c.numbers, c.newVoid(c.next, persist))
 	}
 }
 
-// newVoid makes a Void for a number that another command may have taken.
+// newVoid returns a Void for a number that another command may already have used.
 func (c *Client) newVoid(dseq uint64, persist bool) number {
 	return number{Line: Line{DSeq: dseq, Void: true, Command: c.cfg.Void}, deadline: Never, persist: persist,
 		dirty: persist, maybe: true}
 }
 
-// outdate says that a command is given up, once the outbox no longer has it. It says so also if nobody waits.
+// abandon queues the outcome for a command that is not carried over to the new history. The outcome is reported once
+// the command has been removed from the outbox, even if no caller is waiting for it.
 func (c *Client) outdate(n *number, mayRun bool) {
 	o := n.outcome(Reply{Class: NotApplied, Code: string(Outdated), Pos: c.pos})
 	if mayRun {

@@ -15,13 +15,13 @@ import "time"
 // frozen server does not delay failover from the others. Without ClientConfig.Adaptive it stays zero.
 type slowness struct {
 	doublings int
-	until     time.Duration // later attempts get the usual timeout again
+	until     time.Duration // attempts sent after this time use the normal timeout again
 }
 
 const (
 	// maxDoublings turns the default of 2 s into 16 s. A longer wait is unnecessary, because a late reply still counts.
 	maxDoublings = 3
-	// slownessLasts is how long a timeout or a slow reply affects later attempts.
+	// slownessLasts is how long a timeout or a slow response affects later attempts.
 	slownessLasts = 30 * time.Second
 )
 
@@ -37,7 +37,7 @@ func (c *Client) silentAt(sent time.Duration) time.Duration {
 	return sent + c.cfg.Silence<<c.route.servers[c.route.server].slow.doublingsAt(sent)
 }
 
-// growSilence doubles the timeout of the current server, at which an attempt has timed out.
+// growSilence doubles the timeout for the current server after an attempt has timed out there.
 func (c *Client) growSilence() {
 	if c.cfg.Adaptive {
 		s := &c.route.servers[c.route.server].slow
@@ -45,7 +45,8 @@ func (c *Client) growSilence() {
 	}
 }
 
-// shrinkSilence halves a server's timeout as often as it still leaves twice the time that a command took.
+// shrinkSilence halves a server's timeout for as long as the result is at least twice the latency of the command that
+// has just completed.
 func (c *Client) shrinkSilence(server int, sent time.Duration) {
 	s := &c.route.servers[server].slow
 	doublings := s.doublingsAt(sent)

@@ -30,7 +30,7 @@ func (n *number) markWithdrawn() {
 // needsSecret reports whether the next attempt needs the command's secret. A Void needs none.
 func (l *Line) needsSecret() bool { return l.Secret && !l.Withdrawn }
 
-// retriable reports whether a Retry may wait for the number's outcome.
+// retriable reports whether a Retry input may wait for this command's outcome.
 func (n *number) retriable() bool {
 	isUnawaited := !n.settled && n.id == 0 && n.void == 0
 	return isUnawaited && !n.Void && (n.voidFrom == 0 || n.Withdrawn)
