@@ -7,63 +7,66 @@ import (
 	"parley/core/replica"
 )
 
-// Input is one thing that a server finds out.
+// Input is an event that the shell passes to Machine.Step.
 type Input interface{ isInput() }
 
-// Proof is what a successor has shown, with what this server knows of it. The shell has checked its signatures.
+// Proof is a successor's claim to replace a cluster, together with this server's knowledge of the signer. The shell has
+// already verified the signatures.
 type Proof struct {
-	Of, By string  // the ids of the cluster that it says to replace, and of its own
-	Signer raft.ID // the server of whose data it was made
+	// Of is the ID of the cluster that the successor claims to replace, and By is the successor's own cluster ID.
+	Of, By string
+	Signer raft.ID // the old member from whose data the successor was created
 
-	// InPlace is how far the signer's store had come when its own directory was recovered. Nil: it was
-	// made of a backup or a copy.
+	// InPlace is the progress of the signer's store at the time when its own data directory was recovered. It is nil if
+	// the successor was created from a backup or a copy.
 	InPlace *replica.Kept
 
-	Member   bool         // the signer is one, with the key that has signed
-	Seen     replica.Seen // of the signer's store
-	AtMember bool         // the successor answers at the address of a member
+	Member   bool         // the signer is a member, and has signed with its own key
+	Seen     replica.Seen // the progress of the signer's store that this server has seen
+	AtMember bool         // the successor responds at a member's address
 }
 
-// Status is what a server tells a member that asks who is at its address.
+// Status is a server's response to a member that probes its address.
 type Status struct {
-	Running bool // it knows a leader
-	Checked bool // its check at the start is over
+	Running bool // the server knows a leader
+	Checked bool // the server has finished its startup check
 }
 
-// Answer is that of a member to a poll. A member whose version does not know the question has no objection.
+// Answer is a member's response to a poll. A member whose version doesn't support polls does not object.
 type Answer struct {
 	Member  raft.ID
 	Objects bool
 }
 
-// The inputs.
+// The types that implement Input.
 type (
-	// Tick says that time has passed. The first one begins the check at the start.
+	// Tick reports that time has passed. The first Tick starts the startup check.
 	Tick struct {
-		Peers int  // the other members
-		Known bool // this server has ever had a link with one of them
+		Peers int  // number of other members
+		Known bool // this server has been connected to one of the peers at some time
 	}
 
-	// Leader says whether the replica knows a leader.
+	// Leader reports whether the replica knows a leader.
 	Leader struct{ Known bool }
 
 	// Dialed reports how long a member's address took to accept or refuse a connection.
 	Dialed struct{ RoundTrip time.Duration }
 
-	// Met says who is at a member's address. If that is a successor, Shown and its poll come first.
+	// Met is the result of probing a member's address. If a successor responded there, the shell must deliver Shown and
+	// the result of its poll first.
 	Met struct {
 		Member  raft.ID
-		Present bool // the member itself has answered
+		Present bool // the member itself responded
 		Status  Status
 	}
 
-	// Shown is a proof from a successor, or from a member that it has stopped.
+	// Shown delivers a proof, either from the successor or from a member that has stopped because of the proof.
 	Shown Proof
 
-	// Asked is the poll of a member that is about to stop for a proof.
+	// Asked delivers the poll of a member that is about to stop because of a proof.
 	Asked Proof
 
-	// Polled ends a poll, with the answers that have come in time.
+	// Polled ends a poll, and contains the responses that arrived in time.
 	Polled struct {
 		Poll    uint64
 		Answers []Answer
@@ -78,14 +81,22 @@ func (Shown) isInput()  {}
 func (Asked) isInput()  {}
 func (Polled) isInput() {}
 
-// Output is what a step asks of the shell. Step overwrites it.
+// Output lists the actions that the shell must perform after a step. Step overwrites it.
 type Output struct {
-	Look  bool // after Tick: give a Met for each member without a link, and a Leader once the server has begun
-	Begin bool // the check at the start has found no successor, so the server may make links
+	// Look is set after Tick. It asks the shell to probe each unconnected member and to deliver a Met for it. Once the
+	// server has started, the shell also delivers a Leader.
+	Look bool
+	// Begin means that the startup check has found no successor, so the server may connect to its peers.
+	Begin bool
 
-	Dismiss bool   // add the proof's By to Config.Dismissed, durably and before any answer
-	Objects bool   // the answer to Asked
-	Poll    uint64 // after Shown, unless 0: ask all other members about the proof, and give a Polled with this number
-	// after Polled: store the proof, end the server, never start it again, and show the proof to the other members
+	// Dismiss asks the shell to add the proof's By to Config.Dismissed, and to persist that before it responds.
+	Dismiss bool
+	// Objects is the response to Asked. It is true if this server objects to the shutdown.
+	Objects bool
+	// Poll may be set after Shown. If it is not 0, the shell must ask all other members about the proof, and then
+	// deliver a Polled with this ID.
+	Poll uint64
+	// Stop may be set after Polled. The shell must store the proof, shut the server down permanently, and pass the
+	// proof on to the other members.
 	Stop bool
 }

@@ -36,49 +36,50 @@ import (
 // agreeing, because the old members are usually gone. Old servers that cannot reach the successor keep running, and so
 // does an old cluster that still has a leader when a successor from a backup appears.
 
-// CallEvery is how often a successor must call an old server that does not answer, so that the check at
-// its start meets a call.
+// CallEvery is how often a successor must call an old server that does not respond, so that a call arrives during that
+// server's startup check.
 const CallEvery = awaitCall / 3
 
 const (
-	// At its start a server waits so long for the call of a successor, if a member is missing and no
-	// other has waited already …
+	// successorCallWait is how long a starting server waits for a successor's call if a member is missing and no other
+	// member has finished its own startup check.
 	awaitCall = time.Second
-	// … and at most so long for an address that does not answer.
+	// startupCheckTimeout limits how long the startup check waits for an address that does not respond.
 	checkWithin = 2 * time.Second
-	// On a slow network, both waits grow to callRoundTrips round trips, up to longestCall. A call takes three, and a
-	// successor may first have to finish a failed call.
+	// On a slow network, successorCallWait and startupCheckTimeout grow to callRoundTrips round trips, up to
+	// maxCallWait. A call takes three round trips, and a successor may first have to finish a failed call.
 	callRoundTrips = 5
 	longestCall    = 6 * time.Second
 
-	lookEvery      = time.Second      // after that check
-	electionWithin = 10 * time.Second // a cluster without a leader may be in an ordinary election for so long
+	lookEvery = time.Second // interval between probes after the startup check
+	// electionWithin is how long a cluster without a leader is assumed to be holding an ordinary election.
+	electionWithin = 10 * time.Second
 )
 
-// Config is what a server starts with.
+// Config contains the settings with which a server starts.
 type Config struct {
 	Cluster   string
 	Self      raft.ID
-	Dismissed []string // clusters that it has taken for drills
+	Dismissed []string // IDs of the clusters that this server has classified as test restores
 }
 
-// Machine is one old server, in one life.
+// Machine is the state of successor detection in one run of a server.
 type Machine struct {
 	cfg    Config
 	phase  phase
-	began  time.Duration // the check at the start
+	began  time.Duration
 	lookAt time.Duration
-	tick   Tick  // the last one
-	met    []Met // the last of each member
+	tick   Tick
+	met    []Met // the latest probe result for each member
 
-	roundTrip time.Duration // the longest of any Dialed
+	roundTrip time.Duration // the longest round trip that Dialed has reported
 
 	hasLeader     bool
-	electingUntil time.Duration // 0: it has known no leader in this life
+	electingUntil time.Duration // 0 if the server has not known a leader since it started
 
-	polls    []poll // the open ones, oldest first
+	polls    []poll // open polls, oldest first
 	lastPoll uint64
-	awaited  uint64 // the last poll that began during the check
+	awaited  uint64 // ID of the last poll that began during the startup check
 }
 
 type phase uint8
@@ -86,29 +87,29 @@ type phase uint8
 const (
 	starting phase = iota // before the first Tick
 	checking
-	deciding // the check is over but for its polls
+	deciding // the startup check is only waiting for its polls
 	serving
 	stopped
 )
 
 type poll struct {
 	id        uint64
-	recovered raft.ID // the member that is gone if the proof is true; 0: none
+	recovered raft.ID // the member that the proof claims was recovered in place, or 0
 }
 
-// New makes the machine of a server that has not stopped for good.
+// New returns the Machine for a server that has not been shut down permanently.
 func New(cfg Config) *Machine {
 	cfg.Dismissed = slices.Clone(cfg.Dismissed)
 	return &Machine{cfg: cfg}
 }
 
-// Deadline is when the next Tick is due.
+// Deadline returns the time at which the next Tick is due.
 func (m *Machine) Deadline() time.Duration { return m.lookAt }
 
-// Status is for the Met of other members.
+// Status returns this server's response to other members' probes.
 func (m *Machine) Status() Status { return Status{Running: m.hasLeader, Checked: m.phase == serving} }
 
-// Step takes one input. It never blocks and never fails.
+// Step handles one input. It never blocks and never fails.
 func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	*out = Output{}
 	switch in := in.(type) {
@@ -174,17 +175,20 @@ func (m *Machine) checkIsOver(waited time.Duration) bool {
 	return !m.tick.Known || running || waited >= max(checkWithin, call) || heardEnough
 }
 
-// wouldStop judges a proof. One that is not dismissed is judged anew when it comes again.
+// wouldStop reports whether a proof is grounds for shutting down. A proof that is not dismissed is evaluated again each
+// time it arrives.
 //
-// A member that was recovered in its own directory has left the cluster, so its word counts from anywhere. Anybody can
-// try out a backup or a copy. That counts only if it has taken a member's address, and the old cluster does not run.
+// A member whose own data directory was recovered has left the cluster, so its proof counts from any address. In
+// contrast, anyone can test a backup or a copy. Such a proof counts only if the successor has taken over a member's
+// address and the old cluster is not running.
 func (m *Machine) wouldStop(now time.Duration, p Proof, out *Output) bool {
 	switch {
 	case p.Of != m.cfg.Cluster || !p.Member || slices.Contains(m.cfg.Dismissed, p.By):
-	case p.InPlace != nil && p.Signer == m.cfg.Self: // of a clone of this server's disk
+	case p.InPlace != nil && p.Signer == m.cfg.Self:
+		// This server is still running, so the recovered directory was a clone of its disk.
 		m.dismiss(p, out)
 	case p.InPlace != nil && p.InPlace.Forgot(m.cfg.Self, &p.Seen, nil) == "":
-		// else the signer has lived on, and it was a clone
+		// This server has not seen the signer progress beyond the recovered state, which would indicate a clone.
 		return true
 	case !p.AtMember:
 	case m.hasLeader:
@@ -210,8 +214,8 @@ func (m *Machine) beginPoll(p Proof, out *Output) {
 	out.Poll = next.id
 }
 
-// endPoll takes silence for consent. Any answer of a member that is said to be recovered is an objection,
-// whatever its version.
+// endPoll stops the server unless a member has objected. A member that did not respond counts as agreeing. Any response
+// from the member that was supposedly recovered is an objection, even if its version doesn't support polls.
 func (m *Machine) endPoll(in Polled, out *Output) {
 	i := slices.IndexFunc(m.polls, func(p poll) bool { return p.id == in.Poll })
 	if i < 0 {
