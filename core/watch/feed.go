@@ -30,38 +30,39 @@ import (
 // are not events have no numbers and are not replayed. After a reconnection, the client tells the reader to fetch that
 // state again.
 
-// attachTimeout is how long a server may take to grant a feed before another is asked. The shell leaves a silent server
-// much sooner (see Move), so this may be long enough for any line. It doubles after as many timeouts as there are
-// servers, until a feed is granted.
+// attachTimeout is how long a server has to grant a subscription before the client tries another server. The shell
+// leaves an unresponsive server much sooner (see Move), so this timeout can be long enough for any connection. It
+// doubles after as many timeouts as there are servers, until a subscription is granted.
 const (
 	attachTimeout      = 10 * time.Second
 	maxAttachDoublings = 2
 )
 
-// BackOff is how long a client waits after it has asked all servers in vain so many times, which is at least once.
+// BackOff returns how long a client waits after it has tried all servers without success the given number of times.
+// rounds must be at least 1.
 func BackOff(rounds int) time.Duration {
 	return min(50*time.Millisecond<<min(rounds-1, 5), time.Second)
 }
 
-// watched is one feed.
+// feedState is the client's state for one feed.
 type watched struct {
 	name uint64
 	from From
 
 	Subscription
-	tries    int           // servers that were left since the last grant
+	tries    int           // servers tried since the last grant
 	timeouts int           // how many of those tries timed out
-	deadline time.Duration // of the grant, or of the pause
+	deadline time.Duration // when the attach times out or the backoff ends
 
-	begun  bool // it was granted in this epoch, so reader stands where the feed does
+	begun  bool // the feed was granted in this epoch, so reader has a valid cursor
 	reader feed.Reader
 	skips  feed.Skips
 	acked  uint64
-	marks  []chat.Mark // the highest that was acknowledged of each conversation
+	marks  []chat.Mark // the highest acknowledged position in each conversation
 
-	pos     replica.Pos // the highest seen, in the epoch of reader
+	pos     replica.Pos // the highest log position seen in the reader's epoch
 	anchor  session.Anchor
-	crossed bool // it has followed a restore
+	crossed bool // the feed has moved to the epoch of a restored cluster
 }
 
 func (m *Machine) start(in Start, out *Output) {
@@ -71,7 +72,8 @@ func (m *Machine) start(in Start, out *Output) {
 	f.pos.Epoch = in.From.Epoch
 	m.feeds = append(m.feeds, f)
 	if !f.from.Cursor {
-		f.skips.Shown(f.from.After) // a skipped event must not acknowledge those before the beginning
+		// The acknowledgement for a skipped event must not cover the events before the start of the feed.
+		f.skips.Shown(f.from.After)
 		f.anchor = f.from.Anchor
 	}
 	if m.cfg.FollowRestore && m.Outdated(f.pos.Epoch) {
@@ -81,7 +83,7 @@ func (m *Machine) start(in Start, out *Output) {
 	m.attach(f, out)
 }
 
-// attach asks f.Server for the feed, from where the reader stands.
+// attach asks f.Server for a new subscription that starts at the reader's cursor.
 func (m *Machine) attach(f *watched, out *Output) {
 	m.lastSub++
 	f.Sub = m.lastSub
@@ -99,7 +101,7 @@ func (m *Machine) attach(f *watched, out *Output) {
 	out.Attaches = append(out.Attaches, a)
 }
 
-// lacksCursor says that the cluster has yet to say where the feed begins.
+// lacksCursor reports whether the feed is still waiting for the cluster to supply its starting cursor.
 func (f *watched) lacksCursor() bool { return f.from.Cursor && !f.begun }
 
 func (m *Machine) attached(f *watched, a replica.Attached, out *Output) {
@@ -124,11 +126,11 @@ func (m *Machine) attached(f *watched, a replica.Attached, out *Output) {
 		f.note(Note{Kind: Began, Attached: &a}, out)
 	}
 	if f.acked > 0 {
-		f.sendAck(false, out) // the last one may have been lost with the last server
+		f.sendAck(false, out) // the previous server may have failed before the last ack arrived
 	}
 }
 
-// resumed tells the reader to ask for the news that it may have missed: servers repeat only events.
+// notifyResumed tells the reader to fetch the state that it may have missed, because servers replay only events.
 func (f *watched) resumed(a *replica.Attached, out *Output) {
 	f.note(Note{Kind: Resumed, Attached: a}, out)
 	if f.from.Reads {
@@ -140,7 +142,8 @@ func (f *watched) resumed(a *replica.Attached, out *Output) {
 	}
 }
 
-// push drops an event that was seen before. An unknown push that is no event looks like event 0, so it is dropped too.
+// handlePush delivers a push to the reader, and drops duplicate events. A push of an unknown type that is not an event
+// looks like event 0, so it is dropped too.
 func (m *Machine) push(f *watched, p *replica.Push, out *Output) {
 	if !p.IsEvent() {
 		m.saw(p.Pos)
@@ -158,7 +161,8 @@ func (m *Machine) push(f *watched, p *replica.Push, out *Output) {
 	}
 }
 
-// deliver gives a new event to the reader. If its kind is unknown and the reader has named no level, it is skipped.
+// deliver passes a new event to the reader. An event of an unknown kind is skipped, unless the reader has specified a
+// feature level.
 func (f *watched) deliver(p *replica.Push, out *Output) {
 	if p.Event.Kind != 0 || f.from.Level != 0 {
 		f.skips.Shown(p.Event.N)
@@ -173,10 +177,10 @@ func (f *watched) deliver(p *replica.Push, out *Output) {
 }
 
 func (f *watched) ack(in Ack, out *Output) {
-	if in.Epoch != 0 && in.Epoch != max(f.pos.Epoch, 1) { // the reader has yet to notice the restore
+	if in.Epoch != 0 && in.Epoch != max(f.pos.Epoch, 1) { // the reader has not noticed the restore yet
 		return
 	}
-	if f.crossed && in.N > f.reader.Cursor { // it is for events of the older epoch
+	if f.crossed && in.N > f.reader.Cursor { // the ack is for events of the previous epoch
 		return
 	}
 	for _, mark := range in.Marks {
@@ -198,7 +202,7 @@ func (f *watched) ack(in Ack, out *Output) {
 	}
 }
 
-// sendAck says all that is stored, so it may replace an acknowledgement that has not left yet.
+// sendAck sends a cumulative acknowledgement, which may replace an earlier one that has not been sent yet.
 func (f *watched) sendAck(now bool, out *Output) {
 	out.Acks = append(out.Acks,
 		replica.Ack{Conn: replica.Conn(f.Server), Sub: f.Sub, N: f.acked, Marks: slices.Clone(f.marks), Now: now})
@@ -223,7 +227,8 @@ func (m *Machine) closing(f *watched, c replica.Closing, out *Output) {
 	}
 }
 
-// tryNextServer asks it at once, or after a pause if all have been asked in vain.
+// tryNextServer moves the feed to the next server. It attaches immediately, or after a backoff if all servers have been
+// tried.
 func (m *Machine) tryNextServer(f *watched, why string, out *Output) {
 	f.detach(out)
 	f.note(Note{Kind: Left, Why: why}, out)

@@ -23,17 +23,18 @@ import (
 // reader that its stored events may no longer match. A feed without a cursor has nothing to invalidate and can try
 // again.
 
-// Pos is the highest position that the device has seen.
+// Pos returns the highest log position that the device has seen.
 func (m *Machine) Pos() replica.Pos { return m.pos }
 
-// Crossings counts how often the device has gone on with another history, as far as its outbox has saved that.
+// Crossings returns how often the device has switched to another history, counting only switches that its outbox has
+// saved.
 func (m *Machine) Crossings() uint64 { return m.crossings }
 
-// LastFed is the anchor for a reader that brings a cursor without one.
+// LastFed returns the most recent anchor of any feed. It is used for a reader that resumes with a cursor but no anchor.
 func (m *Machine) LastFed() session.Anchor { return m.lastFed }
 
-// AfterRollback gives what LastFed becomes when the outbox follows a rollback. Without a check it could pass for an
-// anchor of the new history, so it becomes one that is in no log.
+// AfterRollback returns the new value of LastFed after the outbox has followed a rollback. An anchor without a checksum
+// could be mistaken for an anchor of the new history, so it is replaced by one that matches no log.
 func AfterRollback(lastFed session.Anchor) session.Anchor {
 	if lastFed.Check == 0 {
 		return session.Anchor{Index: 1 << 62}
@@ -41,7 +42,7 @@ func AfterRollback(lastFed session.Anchor) session.Anchor {
 	return lastFed
 }
 
-// Outdated tells whether the device's epoch has superseded the given one.
+// Outdated reports whether the device's epoch has superseded the given one.
 func (m *Machine) Outdated(epoch uint64) bool {
 	return epoch != 0 && m.pos.Epoch != 0 && epoch != m.pos.Epoch && !m.cfg.Session().Supersedes(epoch, m.pos.Epoch)
 }
@@ -50,7 +51,8 @@ func replicaPos(p session.Pos) replica.Pos {
 	return replica.Pos{Epoch: p.Epoch, Index: raft.Index(p.Index)}
 }
 
-// saw raises the device's position. One that follows restores changes its epoch only with its outbox.
+// advancePos raises the device's position to p. With Config.FollowRestore, the device moves to a new epoch only when
+// its outbox does.
 func (m *Machine) saw(p replica.Pos) {
 	switch {
 	case p.Epoch == m.pos.Epoch:
@@ -61,7 +63,7 @@ func (m *Machine) saw(p replica.Pos) {
 	}
 }
 
-// saved follows the outbox, if that has reached another history.
+// outboxSaved moves the device and its feeds to a new history if the outbox has switched to one.
 func (m *Machine) saved(in Saved, out *Output) {
 	out.Crossed = in.Crossings > m.crossings || (m.cfg.FollowRestore && m.pos.Epoch != 0 && in.Pos.Epoch > m.pos.Epoch)
 	switch {
@@ -81,7 +83,8 @@ func (m *Machine) saved(in Saved, out *Output) {
 	}
 }
 
-// otherEpoch goes on after a server at pos has refused the feed because of its epoch.
+// handleOtherEpoch handles a server at pos that has rejected the feed because of its epoch. The feed follows the
+// server's epoch if that supersedes its own, and otherwise skips the server.
 func (m *Machine) otherEpoch(f *watched, pos replica.Pos, out *Output) {
 	if !m.cfg.Session().Supersedes(pos.Epoch, f.pos.Epoch) {
 		out.PassOver = true
@@ -92,7 +95,7 @@ func (m *Machine) otherEpoch(f *watched, pos replica.Pos, out *Output) {
 	m.cross(f, pos, out)
 }
 
-// cross has a feed begin again in the epoch of pos.
+// restartInEpoch discards a feed's cursor and acknowledgements, and restarts the feed in the epoch of pos.
 func (m *Machine) cross(f *watched, pos replica.Pos, out *Output) {
 	f.pos = pos
 	f.crossed = true
@@ -106,11 +109,12 @@ func (m *Machine) cross(f *watched, pos replica.Pos, out *Output) {
 	m.tryNextServer(f, "restored", out)
 }
 
-// wentBack takes in that the cluster lacks what a feed has shown. A feed that has a cursor ends, because the numbers of
-// its events have been given to others.
+// handleRollback handles a server's report that the feed's position or anchor is not in the cluster's log. A feed that
+// has a cursor ends, because the numbers of its events have been reassigned to other events.
 func (m *Machine) wentBack(f *watched, c *replica.Closing, out *Output) {
 	pos := m.cfg.Session().FeedPos()
-	m.pos.Index = min(m.pos.Index, raft.Index(pos.Index)) // the rest came from feeds
+	// Any position beyond the session's came from feeds, and may have been rolled back.
+	m.pos.Index = min(m.pos.Index, raft.Index(pos.Index))
 	out.Read = true
 	if m.cfg.FollowRestore && f.lacksCursor() {
 		f.pos = m.pos
@@ -120,7 +124,7 @@ func (m *Machine) wentBack(f *watched, c *replica.Closing, out *Output) {
 	m.end(f, c, out)
 }
 
-// shownAnchor is what a feed shows when it attaches.
+// attachAnchor returns the anchor that a feed sends when it attaches.
 func (m *Machine) shownAnchor(f *watched) session.Anchor {
 	pos, ofSession := m.cfg.Session().Shown()
 	switch {
@@ -136,7 +140,7 @@ func (m *Machine) shownAnchor(f *watched) session.Anchor {
 	return ofSession
 }
 
-// raiseAnchor takes in the check that came with a grant or an event.
+// raiseAnchor advances the feed's anchor to the position and checksum of a grant or an event.
 func (m *Machine) raiseAnchor(f *watched, pos replica.Pos, check uint64) {
 	if uint64(pos.Index) > f.anchor.Index && (check != 0 || f.anchor.Check == 0) {
 		m.setAnchor(f, session.Anchor{Index: uint64(pos.Index), Check: check})

@@ -7,10 +7,12 @@ import (
 	"parley/core/session"
 )
 
-// Input is one thing that happens to the feeds of a device. Servers are named by their place, as in session.Client.
+// Input is an event that affects the feeds of a device. As in session.Client, servers are identified by their index in
+// the server list.
 type Input interface{ isInput() }
 
-// From says where a feed begins, and what its reader knows. WatchFrom in realnet/client describes the fields.
+// From specifies where a feed starts and which events its reader understands. WatchFrom in realnet/client describes the
+// fields.
 type From struct {
 	Cursor bool
 	After  uint64
@@ -22,10 +24,10 @@ type From struct {
 	Live   bool
 }
 
-// What a reader does.
+// Inputs from the reader.
 type (
-	// Start begins a feed, and asks Server for it first. The shell chooses its name, which no other
-	// running feed may have.
+	// Start starts a feed, and tries Server first. The shell chooses the ID Feed, which must be unique among the
+	// running feeds.
 	Start struct {
 		Feed   uint64
 		From   From
@@ -35,46 +37,47 @@ type (
 	// Stop ends a feed. No Note follows.
 	Stop struct{ Feed uint64 }
 
-	// Ack says that the reader has stored all events up to N, and the messages that Marks name.
+	// Ack reports that the reader has stored all events up to N, and the messages that Marks refers to.
 	Ack struct {
 		Feed, N uint64
 		Marks   []chat.Mark
-		Now     bool   // the reader waits until the cluster has decided that. No Note follows
-		Epoch   uint64 // of these events; 0: not known
+		Now     bool   // the reader waits for the cluster to commit the ack; no Note follows
+		Epoch   uint64 // epoch of the acknowledged events; 0 if unknown
 	}
 )
 
-// What a server says. It is ignored if its subscription has ended.
+// Inputs from a server. They are ignored if their subscription has ended.
 type (
 	// Attached grants a subscription.
 	Attached replica.Attached
-	// Push is an event, or news that is no event.
+	// Push is a numbered event, or an unnumbered update such as a typing indicator.
 	Push replica.Push
-	// Closing refuses or ends a subscription.
+	// Closing rejects or ends a subscription.
 	Closing replica.Closing
 )
 
-// What the shell notices.
+// Inputs from the shell.
 type (
-	// Tick says that time has passed.
+	// Tick reports that time has passed.
 	Tick struct{}
 
-	// ServerDown says that the connection to a server has ended, and with it all subscriptions there.
+	// ServerDown reports that the connection to a server has closed, which ends all subscriptions there.
 	ServerDown struct{ Server int }
 
-	// Move says that the shell has ended all subscriptions at a silent server, and knows one that answers.
+	// Move reports that the shell has ended all subscriptions at the unresponsive server From, and that server To is
+	// responding.
 	Move struct{ From, To int }
 
-	// Saw gives the position and the code of a reply to the device, or the position of an outbox that was loaded again.
+	// Saw reports the position and error code of a response to the device, or the position of a reloaded outbox.
 	Saw struct {
 		Pos  replica.Pos
 		Code string
 	}
 
-	// Saved says what the outbox durably holds now, through this process or another.
+	// Saved reports the durable state of the outbox, which this process or another one may have written.
 	Saved struct {
 		Pos       session.Pos
-		Crossings uint64 // as in session.History
+		Crossings uint64 // see session.History.Crossings
 	}
 )
 
@@ -90,46 +93,51 @@ func (Move) isInput()       {}
 func (Saw) isInput()        {}
 func (Saved) isInput()      {}
 
-// Output is what a step asks of the shell. Step empties it first, and uses its slices again.
+// Output lists the actions that the shell must perform after a step. Step clears it first, and reuses its slices.
 type Output struct {
-	// In these three, Conn is the server's place. The shell adds the device and its secret to an Attach.
+	// In Detaches, Attaches and Acks, Conn is the server's index. The shell adds the device ID and secret to each
+	// Attach.
 	Detaches []replica.Detach
 	Attaches []replica.Attach
 	Acks     []replica.Ack
 
 	Notes []Note
 
-	Read     bool // send any query through the session, so that it notices the other history too
-	PassOver bool // after Closing: end the connection, because that server's cluster was superseded
-	Crossed  bool // after Saved: the device has gone on with another history
+	// Read asks the shell to send any query through the session, so that the session also detects the new history.
+	Read bool
+	// PassOver may be set after Closing. It asks the shell to close the connection, because that server's cluster was
+	// superseded.
+	PassOver bool
+	// Crossed may be set after Saved. It means that the device has switched to another history.
+	Crossed bool
 }
 
-// Note is news of one feed, for its reader or for a recorder.
+// Note is a notification about one feed, for its reader or for a recorder.
 type Note struct {
 	Kind   NoteKind
 	Feed   uint64
 	Server int
-	Anchor session.Anchor // of all events so far. The reader stores it with its cursor
+	Anchor session.Anchor // covers all events so far; the reader stores it with its cursor
 
-	Attached *replica.Attached // Began, Resumed
-	Push     replica.Push      // Delivered, Skipped
-	N        uint64            // Acked
-	Why      string            // Left
-	Closing  *replica.Closing  // Limited; Ended, unless there is a Gap
-	Gap      *feed.Gap         // Ended
+	Attached *replica.Attached // set for Began and Resumed
+	Push     replica.Push      // set for Delivered and Skipped
+	N        uint64            // set for Acked
+	Why      string            // set for Left
+	Closing  *replica.Closing  // set for Limited, and for Ended unless Gap is set
+	Gap      *feed.Gap         // set for Ended if events were missing
 }
 
-// NoteKind says what a Note tells.
+// NoteKind is the type of a Note.
 type NoteKind uint8
 
 // The kinds of notes.
 const (
-	Began     NoteKind = iota + 1 // the feed is granted for the first time in this epoch
-	Resumed                       // it is granted again
-	Delivered                     // give Push to the reader
-	Skipped                       // Push is an event that the reader does not know
+	Began     NoteKind = iota + 1 // the subscription was granted for the first time in this epoch
+	Resumed                       // the subscription was granted again after an interruption
+	Delivered                     // the shell must pass Push to the reader
+	Skipped                       // Push is an event that the reader does not understand
 	Acked                         // all events up to N are stored or skipped
-	Limited                       // the server takes no more feeds of this account
-	Left                          // the feed has left its server, and goes on at another
-	Ended                         // for good
+	Limited                       // the server accepts no more feeds for this account
+	Left                          // the feed has left its server and continues at another
+	Ended                         // the feed has ended permanently
 )

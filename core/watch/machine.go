@@ -14,18 +14,18 @@ import (
 	"parley/core/session"
 )
 
-// Config is fixed for the life of a Machine.
+// Config contains the settings that are fixed for the lifetime of a Machine.
 type Config struct {
 	Servers       int
-	FollowRestore bool           // as in session.ClientConfig
-	LastFed       session.Anchor // what Machine.LastFed gave in the device's last life
+	FollowRestore bool           // see session.ClientConfig.FollowRestore
+	LastFed       session.Anchor // the result of Machine.LastFed before the client restarted
 
-	// Session gives the device's present machine for commands, which knows the history that the device
-	// follows. It is only read.
+	// Session returns the device's current session client, which tracks the history that the device follows. The
+	// Machine only reads from it.
 	Session func() *session.Client
 
-	// Backwards has feeds try the servers in falling order. Half of all devices do, so that the feeds of a server that
-	// fails do not all go to the same other one.
+	// Backwards makes feeds try the servers in descending order. Half of all devices set it, so that the feeds of a
+	// failed server don't all move to the same server.
 	Backwards bool
 }
 
@@ -36,18 +36,18 @@ type Machine struct {
 	feeds   []*watched
 	lastSub uint64
 
-	pos       replica.Pos    // the highest that the device has seen, in replies and in feeds
-	crossings uint64         // that the outbox has saved
-	lastFed   session.Anchor // of the feed that got something last, in the epoch of pos
+	pos       replica.Pos    // the highest position that the device has seen in responses and feeds
+	crossings uint64         // number of history switches that the outbox has saved
+	lastFed   session.Anchor // the most recently updated feed anchor in the epoch of pos
 }
 
-// New makes a machine without feeds. The session must have been made of its outbox just now.
+// New returns a Machine without feeds. The session must have just been created from its outbox.
 func New(cfg Config) *Machine {
 	s := cfg.Session()
 	return &Machine{cfg: cfg, pos: replicaPos(s.Pos()), crossings: s.History().Crossings, lastFed: cfg.LastFed}
 }
 
-// Step takes one input. It never blocks and never fails.
+// Step handles one input. It never blocks and never fails.
 func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	m.now = now
 	*out = Output{Detaches: out.Detaches[:0], Attaches: out.Attaches[:0], Acks: out.Acks[:0], Notes: out.Notes[:0]}
@@ -87,7 +87,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 			m.attach(f, out)
 		}
 	case Saw:
-		// else it is of a history that went back
+		// A WrongEpoch error within the same epoch indicates a rollback, so its position must be ignored.
 		if in.Code != string(replica.WrongEpoch) || in.Pos.Epoch != m.pos.Epoch {
 			m.saw(in.Pos)
 		}
@@ -96,7 +96,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	}
 }
 
-// Deadline is when a Tick is next worth a step, or session.Never.
+// Deadline returns the time at which the next Tick is due, or session.Never.
 func (m *Machine) Deadline() time.Duration {
 	at := session.Never
 	for _, f := range m.feeds {
@@ -105,14 +105,14 @@ func (m *Machine) Deadline() time.Duration {
 	return at
 }
 
-// Subscription is a feed's stay at one server.
+// Subscription is a feed's attachment to one server.
 type Subscription struct {
 	Server  int
-	Sub     uint64 // no two of a machine have the same; 0: the feed pauses or has ended
+	Sub     uint64 // unique within the Machine; 0 if the feed is backing off or has ended
 	Granted bool
 }
 
-// Subscription says where a feed is.
+// Subscription returns a feed's current subscription, or the zero value if the feed is not running.
 func (m *Machine) Subscription(feed uint64) Subscription {
 	if f := m.named(feed); f != nil {
 		return f.Subscription
@@ -135,7 +135,7 @@ func (m *Machine) find(is func(*watched) bool) *watched {
 	return nil
 }
 
-// dropSubscriptions forgets those at a server, and gives their feeds.
+// dropSubscriptions forgets the subscriptions at a server, and returns their feeds.
 func (m *Machine) dropSubscriptions(server int) (feeds []*watched) {
 	for _, f := range m.feeds {
 		if f.Sub != 0 && f.Server == server {
