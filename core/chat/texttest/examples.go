@@ -117,11 +117,11 @@ var All = append([]Example{
 	{"[@ada](https://a.example/(@bob))@eve", "@ada (⟦a https://a.example/(@bob)⟧)⟦n @eve⟧", "eve"},
 	{"[@ada] [@bob](x) [@eve](http://a b)", "[⟦n @ada⟧] [⟦n @bob⟧](x) [⟦n @eve⟧](⟦a http://a⟧ b)", "ada bob eve"},
 	{"[a ` b](http://a) @ada ` [@bob](mailto:)", "a ` b (⟦a http://a⟧) ⟦n @ada⟧ ` [⟦n @bob⟧](mailto:)", "ada bob"},
-}, endsOfLinks()...)
+}, linkBoundaryExamples()...)
 
 // linkBoundaryExamples returns examples which check that a bare URL ends where a reader would expect, for example
 // before punctuation.
-func endsOfLinks() (list []Example) {
+func linkBoundaryExamples() (list []Example) {
 	for _, text := range []string{
 		"⟦https://a.example/x⟧.", "⟦https://a.example/x⟧?!", "⟦https://a.example/x⟧…", "⟦Https://a.example⟧'s page",
 		"⟦www.a.example⟧, so",
