@@ -105,8 +105,8 @@ type delays struct {
 	rounds   pace          // durations of failed election rounds, and latencies of responses to vote requests
 	quorum   peak          // the longest recent wait for a quorum, including waits that expired
 	reads    stopwatch
-	stalls   stalls
-	lag      lag
+	gaps     heartbeatGaps
+	lag      commitLag
 }
 
 // voteSent starts the election round, which excludes the time that saving the vote took.
@@ -365,8 +365,8 @@ func (m *Machine) hashDelays(h *hasher) {
 	h.times(d.votedAt, d.roundEnd, d.rounds.longest, d.rounds.before, d.rounds.since, d.quorum.took, d.quorum.at)
 	d.reads.hash(h)
 	h.add(uint64(d.lag.term), uint64(d.lag.commit), uint64(d.lag.since))
-	h.add(uint64(d.stalls.count))
-	h.times(d.stalls.took, d.stalls.at, d.stalls.steadyAt)
+	h.add(uint64(d.gaps.count))
+	h.times(d.gaps.took, d.gaps.at, d.gaps.steadyAt)
 	h.bools(m.leading.transfer.declined, m.leading.remote, m.leading.waited)
 	h.add(m.leading.transfer.round, uint64(m.leading.transfer.since))
 	for i := range m.leading.peers {

@@ -109,14 +109,14 @@ func (m *Machine) change(to *Members) Placed {
 	case !m.roomy():
 		return Placed{Refused: NoRoom}
 	}
-	next := from.towards(to)
+	next := from.nextTowards(to)
 	switch {
 	case next.Check() != nil || next.Next < from.Next || slices.ContainsFunc(next.IDs(), from.Removed):
 		return Placed{Refused: BadChange}
 	case next.Joint() && !majority(next.Voters, m.Answers):
 		return Placed{Refused: NoMajority}
 	}
-	m.putConfig(next)
+	m.appendConfig(next)
 	return Placed{First: m.log.last.Index, Term: m.hard.Term}
 }
 
@@ -140,7 +140,7 @@ func (m *Machine) Answers(id ID) bool {
 
 // nextTowards returns the configuration that follows c in a change to the configuration to. The result is a joint
 // configuration if the voters differ.
-func (c *Members) towards(to *Members) *Members {
+func (c *Members) nextTowards(to *Members) *Members {
 	next := to.Clone()
 	next.Old = nil
 	if slices.Equal(c.Voters, to.Voters) {
@@ -163,7 +163,7 @@ func (c *Members) final() *Members {
 	return next
 }
 
-func (m *Machine) putConfig(c *Members) {
+func (m *Machine) appendConfig(c *Members) {
 	c.Index = m.log.last.Index + 1
 	m.put(Configuration, c.Encode())
 }
@@ -177,7 +177,7 @@ func (m *Machine) leaveJoint(out *Output) {
 	switch {
 	case !c.Joint() || !m.mayChange() || mustWait:
 	case slices.Contains(c.Voters, m.cfg.ID):
-		m.putConfig(c.final())
+		m.appendConfig(c.final())
 		m.advanceCommit() // the final configuration may need fewer acknowledgements
 	case m.now >= l.leaveAt:
 		if heir := m.heir(c.Voters); heir != 0 {

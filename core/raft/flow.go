@@ -24,15 +24,15 @@ import "time"
 // flow is a leader's flow control state for the link to one peer. It is reset whenever the leader probes the peer's
 // log.
 type flow struct {
-	rate    uint64        // bytes per second; 0 if not measured
-	ratedAt time.Duration // when rate was last measured
+	rate       uint64        // bytes per second; 0 if not measured
+	measuredAt time.Duration // when rate was last measured
 	// minRoundTrip is the lowest latency of any receipt, which approximates the round-trip time.
-	fastest time.Duration
+	minRoundTrip time.Duration
 	// grownRoundTrip is the current round-trip time, if receipts suggest that it has grown beyond minRoundTrip.
-	grown    time.Duration
-	received Index // entries up to this index have reached the peer
-	receipts [receiptsPerWindow]receipt
-	awaited  int // number of outstanding receipts, which are stored oldest first
+	grownRoundTrip time.Duration
+	received       Index // entries up to this index have reached the peer
+	receipts       [receiptsPerWindow]receipt
+	numReceipts    int // number of outstanding receipts, which are stored oldest first
 }
 
 // receipt is a read round that was opened with an append. The peer's echo of the round shows that the entries up to
@@ -51,11 +51,11 @@ const (
 	lowestRate  = 64 << 10 // bytes per second, as for two peers sharing a 1 Mbit/s uplink
 	highestRate = 1 << 30
 
-	messageTime      = 100 * time.Millisecond // how long one append may occupy the link
-	queueTime        = 400 * time.Millisecond // how long a full window may delay a heartbeat to a nearby peer
-	longestRoundTrip = 2 * time.Second        // a slower receipt was delayed by something other than distance
-	longestGrowth    = time.Second            // the longest supported round trip
-	rateLifetime     = 5 * time.Second
+	messageTime       = 100 * time.Millisecond // how long one append may occupy the link
+	queueTime         = 400 * time.Millisecond // how long a full window may delay a heartbeat to a nearby peer
+	longestRoundTrip  = 2 * time.Second        // a slower receipt was delayed by something other than distance
+	maxGrownRoundTrip = time.Second            // the longest supported round trip
+	rateLifetime      = 5 * time.Second
 )
 
 func (f *flow) bytesIn(d time.Duration) uint64 {
@@ -64,7 +64,7 @@ func (f *flow) bytesIn(d time.Duration) uint64 {
 
 // expireRate forgets a rate that no recent receipt has confirmed, because the link may have become slower since.
 func (f *flow) expireRate(now time.Duration) {
-	if now-f.ratedAt > rateLifetime {
+	if now-f.measuredAt > rateLifetime {
 		f.rate = 0
 	}
 }
@@ -72,7 +72,7 @@ func (f *flow) expireRate(now time.Duration) {
 // receiptThreshold returns how many bytes must be in transit before the leader requests a receipt. The threshold drops
 // before the rate expires, so that steady traffic keeps the rate measured.
 func (f *flow) receiptThreshold(now time.Duration) uint64 {
-	if now-f.ratedAt > rateLifetime/2 {
+	if now-f.measuredAt > rateLifetime/2 {
 		return uint64(lowestRate * messageTime / time.Second)
 	}
 	return f.bytesIn(messageTime)
@@ -84,8 +84,8 @@ func (f *flow) receiptThreshold(now time.Duration) uint64 {
 // A link that is slower than lowestRate also looks as if its round-trip time had grown. The grown round-trip time is
 // therefore multiplied by the measured rate, which keeps the queue on such a link short.
 func (f *flow) window() uint64 {
-	distant := f.rate * uint64(f.grown*3/2+queueTime) / uint64(time.Second)
-	return max(f.bytesIn(f.fastest*3/2+queueTime), distant)
+	distant := f.rate * uint64(f.grownRoundTrip*3/2+queueTime) / uint64(time.Second)
+	return max(f.bytesIn(f.minRoundTrip*3/2+queueTime), distant)
 }
 
 // appendSize returns the size limit of the next append to p.
@@ -110,41 +110,41 @@ func (m *Machine) requestReceipt(p *peer, last Index) {
 	f := &p.flow
 	bytes := m.inTransit(p, last)
 	switch {
-	case !m.cfg.Adaptive || f.awaited == len(f.receipts) || bytes < f.receiptThreshold(m.now):
-	case f.awaited > 0 && m.log.bytes(f.receipts[f.awaited-1].last, last) < f.window()/receiptsPerWindow:
+	case !m.cfg.Adaptive || f.numReceipts == len(f.receipts) || bytes < f.receiptThreshold(m.now):
+	case f.numReceipts > 0 && m.log.bytes(f.receipts[f.numReceipts-1].last, last) < f.window()/receiptsPerWindow:
 	default:
 		m.leading.round++
-		f.receipts[f.awaited] = receipt{m.leading.round, last, m.now, bytes, f.bytesIn(time.Second)}
-		f.awaited++
+		f.receipts[f.numReceipts] = receipt{m.leading.round, last, m.now, bytes, f.bytesIn(time.Second)}
+		f.numReceipts++
 	}
 }
 
 // noteEcho completes the receipts up to the echoed round, and updates the estimates of rate and round-trip time. The
 // rate at most doubles per round trip, because traffic shapers let a short burst pass at full speed.
 func (f *flow) noteEcho(now time.Duration, round uint64) {
-	for f.awaited > 0 && f.receipts[0].round <= round {
+	for f.numReceipts > 0 && f.receipts[0].round <= round {
 		r := f.receipts[0]
 		copy(f.receipts[:], f.receipts[1:])
-		f.awaited--
+		f.numReceipts--
 		took := max(now-r.sentAt, 1)
-		if f.fastest == 0 || took < f.fastest {
-			f.fastest = min(took, longestRoundTrip)
+		if f.minRoundTrip == 0 || took < f.minRoundTrip {
+			f.minRoundTrip = min(took, longestRoundTrip)
 		}
-		f.grown = min(f.grown, took)
+		f.grownRoundTrip = min(f.grownRoundTrip, took)
 		// Any delay that the lowest rate doesn't explain is attributed to distance.
 		if r.rate <= lowestRate {
 			sending := time.Duration(r.bytes) * time.Second / lowestRate
-			f.grown = max(f.grown, min(took-sending, longestGrowth))
+			f.grownRoundTrip = max(f.grownRoundTrip, min(took-sending, maxGrownRoundTrip))
 		}
 		f.received = r.last
-		f.ratedAt = now
+		f.measuredAt = now
 		f.rate = min(r.bytes*uint64(time.Second)/uint64(took), 2*r.rate, highestRate)
 	}
 }
 
 func (f *flow) hash(h *hasher) {
-	h.add(f.rate, uint64(f.ratedAt), uint64(f.fastest), uint64(f.grown), uint64(f.received))
-	for _, r := range f.receipts[:f.awaited] {
+	h.add(f.rate, uint64(f.measuredAt), uint64(f.minRoundTrip), uint64(f.grownRoundTrip), uint64(f.received))
+	for _, r := range f.receipts[:f.numReceipts] {
 		h.add(r.round, uint64(r.last), uint64(r.sentAt), r.bytes, r.rate)
 	}
 }

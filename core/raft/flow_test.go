@@ -7,7 +7,7 @@ import (
 )
 
 func TestWindowShrinksWhenTheRateIsStale(t *testing.T) {
-	f := flow{awaited: 1}
+	f := flow{numReceipts: 1}
 	initial := f.window()
 	f.receipts[0] = receipt{round: 1, sentAt: time.Minute, bytes: 1 << 20, rate: 8 << 20}
 	f.noteEcho(time.Minute+time.Millisecond, 1)
@@ -32,7 +32,7 @@ func TestSteadyTrafficKeepsItsWindow(t *testing.T) {
 		}
 		if inTransit >= f.receiptThreshold(now) {
 			f.receipts[0] = receipt{sentAt: now, bytes: inTransit, rate: f.rate}
-			f.awaited = 1
+			f.numReceipts = 1
 			f.noteEcho(now+roundTrip, 0)
 		}
 	}
@@ -73,7 +73,7 @@ func TestWindowStaysSmallOnAThinLink(t *testing.T) {
 			t.Fatalf("after %v, a full window delays a heartbeat by %v", now, took)
 		}
 		f.receipts[0] = receipt{sentAt: now, bytes: bytes, rate: f.bytesIn(time.Second)}
-		f.awaited = 1
+		f.numReceipts = 1
 		now += took
 		f.noteEcho(now, 0)
 	}

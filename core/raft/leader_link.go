@@ -20,7 +20,7 @@ import "time"
 // heartbeatGaps records the gaps in a leader's heartbeats that exceed the longest follower timeout. One gap is an
 // outage. Repeated gaps on a link that is never steady are TCP retransmissions, and suspecting the leader each time
 // would disconnect this follower's clients.
-type stalls struct {
+type heartbeatGaps struct {
 	peak
 	count    int
 	steadyAt time.Duration // when the gaps are forgotten, unless another heartbeat is late
@@ -30,12 +30,12 @@ type stalls struct {
 func (m *Machine) timeHeartbeat(from ID) {
 	silence := m.now - m.election.heard
 	m.ignoreOutage(silence)
-	s := &m.delays.stalls
+	s := &m.delays.gaps
 	if !m.cfg.Adaptive || from != m.termLeader || silence < m.cfg.Base {
 		return
 	}
 	if m.election.heard >= s.steadyAt {
-		*s = stalls{}
+		*s = heartbeatGaps{}
 	}
 	s.steadyAt = m.now + 2*paceWindow*m.cfg.Base
 	if silence >= mostPatience*m.cfg.Base {
@@ -49,7 +49,7 @@ func (m *Machine) timeHeartbeat(from ID) {
 }
 
 // commitLag is a period in which a follower has committed nothing, although its leader's commit index is ahead.
-type lag struct {
+type commitLag struct {
 	term   Term // 0 if the follower has caught up
 	commit Index
 	since  time.Duration
@@ -60,9 +60,9 @@ func (m *Machine) timeLag(msg *Message) {
 	switch l := &m.delays.lag; {
 	case !m.cfg.Adaptive || msg.Term != m.hard.Term:
 	case msg.Commit <= m.hard.Commit:
-		*l = lag{}
+		*l = commitLag{}
 	case l.term != m.hard.Term || l.commit != m.hard.Commit:
-		*l = lag{m.hard.Term, m.hard.Commit, m.now}
+		*l = commitLag{m.hard.Term, m.hard.Commit, m.now}
 	}
 }
 
@@ -77,7 +77,7 @@ func (m *Machine) Stuck() bool {
 // leaderPatience returns how long a follower waits for a heartbeat before it suspects the leader.
 func (m *Machine) leaderPatience() time.Duration {
 	wait := m.patience(&m.silence)
-	if s := &m.delays.stalls; s.count > 1 && m.now < s.steadyAt {
+	if s := &m.delays.gaps; s.count > 1 && m.now < s.steadyAt {
 		return max(wait, min(3*s.value(m.now), longestQuorumWait*m.cfg.Base))
 	}
 	return wait

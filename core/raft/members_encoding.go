@@ -46,7 +46,7 @@ func DecodeMembers(b []byte) (*Members, error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
-	r := fields(b[1:])
+	r := fieldReader(b[1:])
 	c := &Members{Level: b[0], Index: Index(r.number()), Next: ID(r.number()), Voters: r.ids(), Old: r.ids()}
 	for range r.length(MaxServers) {
 		c.Servers = append(c.Servers,
@@ -80,25 +80,25 @@ func MembersOf(e *Entry) (*Members, error) {
 
 // fieldReader decodes the fields of a configuration, and returns zeros past the end of its input. DecodeMembers detects
 // truncated input by encoding the result again and comparing the bytes.
-type fields []byte
+type fieldReader []byte
 
-func (r *fields) number() uint64 {
+func (r *fieldReader) number() uint64 {
 	n, size := binary.Uvarint(*r)
 	*r = (*r)[max(size, 0):]
 	return n
 }
 
-func (r *fields) length(most uint64) int { return int(min(r.number(), most)) }
+func (r *fieldReader) length(most uint64) int { return int(min(r.number(), most)) }
 
-func (r *fields) take(n int) []byte {
+func (r *fieldReader) take(n int) []byte {
 	b := make([]byte, n)
 	*r = (*r)[copy(b, *r):]
 	return b
 }
 
-func (r *fields) key() Key { return Key(r.take(len(Key{}))) }
+func (r *fieldReader) key() Key { return Key(r.take(len(Key{}))) }
 
-func (r *fields) ids() (ids []ID) {
+func (r *fieldReader) ids() (ids []ID) {
 	for range r.length(MaxVoters) {
 		ids = append(ids, ID(r.number()))
 	}

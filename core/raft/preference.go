@@ -19,7 +19,7 @@ import "time"
 
 // preference is a server's state for leader preference.
 type preference struct {
-	// lastLeader is the leader from which this server most recently received a message.
+	// last is the leader from which this server most recently received a message.
 	last ID
 	// until is the end of the period in which this leader hands over to a lower voter. It is 0 if the leader stays.
 	until time.Duration
@@ -30,9 +30,9 @@ type preference struct {
 
 // Time limits for leader preference, in multiples of the election timeout Config.Base.
 const (
-	preferWithin = 2
-	preferEvery  = 50
-	justDeposed  = 2 * mostPatience
+	preferWithin        = 2
+	preferEvery         = 50
+	skipFailedLeaderFor = 2 * mostPatience
 )
 
 // heard records the current leader. If the leader has a lower ID than this server, handovers evidently work, so the
@@ -53,7 +53,7 @@ func (m *Machine) beginPreference() {
 		return
 	}
 	p.until = m.now + preferWithin*m.cfg.Base
-	if m.votedBy(p.last) || m.now-m.election.heard >= justDeposed*m.cfg.Base {
+	if m.votedBy(p.last) || m.now-m.election.heard >= skipFailedLeaderFor*m.cfg.Base {
 		p.last = 0
 	}
 }
