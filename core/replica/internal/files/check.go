@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	recheckAfter = 5 * time.Second
-	maxDoublings = 3
-	scrubRate    = 256 << 10 // bytes per second
+	recheckAfter        = 5 * time.Second
+	maxRecheckDoublings = 3
+	scrubRate           = 256 << 10 // bytes per second
 )
 
 // Damaged notes that a reader has found a copy corrupt or missing. The copy does not count until it passes a check.
 // Like Found, Damaged may be called while the log is being repaired.
 func (fs *State) Damaged(h Host, key chat.FileKey) {
-	fs.suspect(key)
+	fs.queueCheck(key)
 	for i := range fs.jobs {
-		fs.jobs[i].doubted = fs.jobs[i].doubted || fs.jobs[i].Key == key
+		fs.jobs[i].reportedCorrupt = fs.jobs[i].reportedCorrupt || fs.jobs[i].Key == key
 	}
 	if c := fs.copyOf(key); c != nil && !c.damaged {
 		c.damaged = true
@@ -27,8 +27,8 @@ func (fs *State) Damaged(h Host, key chat.FileKey) {
 }
 
 // queueCheck schedules an urgent check of a copy.
-func (fs *State) suspect(key chat.FileKey) {
-	fs.lookAt = 0
+func (fs *State) queueCheck(key chat.FileKey) {
+	fs.tendAt = 0
 	if !slices.Contains(fs.suspects, key) {
 		fs.suspects = append(fs.suspects, key)
 	}
@@ -44,23 +44,23 @@ func (fs *State) checkCopies(h Host) {
 	if len(fs.suspects) == 0 && len(fs.unreadable) > 0 && h.Now() >= fs.recheckAt {
 		fs.suspects = fs.unreadable
 		fs.unreadable = nil
-		fs.rechecks = min(fs.rechecks+1, maxDoublings)
+		fs.rechecks = min(fs.rechecks+1, maxRecheckDoublings)
 	}
-	for len(fs.suspects) > 0 && fs.running(CheckFile, true) == 0 && !fs.busy(fs.suspects[0]) {
+	for len(fs.suspects) > 0 && fs.countJobs(CheckFile, true) == 0 && !fs.hasJobFor(fs.suspects[0]) {
 		fs.checkCopy(h, fs.suspects[0], true)
 		fs.suspects = fs.suspects[1:]
 	}
-	if len(fs.copies) == 0 || h.Now() < fs.scrubAt || fs.running(CheckFile, false) > 0 {
+	if len(fs.copies) == 0 || h.Now() < fs.scrubAt || fs.countJobs(CheckFile, false) > 0 {
 		return
 	}
-	i, found := slices.BinarySearchFunc(fs.copies, fs.scrubbed, compareCopy)
+	i, found := slices.BinarySearchFunc(fs.copies, fs.lastScrubbed, compareCopy)
 	if found {
 		i++
 	}
 	c := fs.copies[i%len(fs.copies)]
-	fs.scrubbed = c.key
+	fs.lastScrubbed = c.key
 	fs.scrubAt = h.Now() + max(fs.cfg.ScrubEvery/10, time.Duration(c.size/scrubRate)*time.Second)
-	if !fs.busy(c.key) {
+	if !fs.hasJobFor(c.key) {
 		fs.checkCopy(h, c.key, false)
 	}
 }
@@ -86,7 +86,7 @@ func (fs *State) copyChecked(h Host, j *fileJob, failure FileFailure) {
 	switch {
 	case c == nil:
 		return
-	case c.damaged && (j.doubted || (failure != 0 && slices.Contains(fs.suspects, j.Key))):
+	case c.damaged && (j.reportedCorrupt || (failure != 0 && slices.Contains(fs.suspects, j.Key))):
 		// A newer report about this copy has made the job's result obsolete, and another check will follow.
 		return
 	case failure == 0 && !c.damaged && c.size == j.Size, failure != 0 && failure != FileMissing && c.damaged:
