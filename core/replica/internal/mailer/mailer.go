@@ -13,16 +13,16 @@ import (
 
 // Mailer decides which emails to attempt, and when. Its state is not persisted, and its zero value is ready to use.
 type Mailer struct {
-	lastID uint64
-	open   []request // requests that the shell has not responded to yet
+	lastID   uint64
+	inFlight []request // requests that the shell has not responded to yet
 
 	accepted, bounced, failed uint64
 
-	leading
+	leaderState
 }
 
 // leaderState is the state that only a leader needs.
-type leading struct {
+type leaderState struct {
 	// attempts holds the retry state of queued emails. It is never iterated, so map order can't affect determinism.
 	attempts map[chat.LetterID]attempt
 	// ready lists the emails to attempt, as of the last scan. Its elements are never modified, so clones can share it.
@@ -34,7 +34,7 @@ type leading struct {
 	relay  chat.MailRelay // the configuration to which the backoffs apply
 	outage backoff
 
-	streak streak
+	streak failureStreak
 }
 
 type request struct {
@@ -66,14 +66,14 @@ const (
 
 	scanEvery = time.Second
 	// wakeDelay is the time from a Wake to the scan, which lets a burst of entries share one scan.
-	scanSoon = 20 * time.Millisecond
+	wakeDelay = 20 * time.Millisecond
 
-	longestOutageWait = time.Minute
-	longestLetterWait = 10 * time.Minute
-	retryRejectedFor  = 2 * time.Hour
+	maxOutageBackoff = time.Minute
+	maxEmailBackoff  = 10 * time.Minute
+	retryRejectedFor = 2 * time.Hour
 
 	// maxCheckedPerStep limits the emails that one step examines, because a long step delays chat messages.
-	maxChecked = 256
+	maxCheckedPerStep = 256
 )
 
 // Deadline returns the time at which Tend next has work.
@@ -86,7 +86,7 @@ func (m *Mailer) Deadline(h Host) time.Duration {
 }
 
 // Wake schedules a scan, because an email was queued or something that emails were waiting for has arrived.
-func (m *Mailer) Wake(now time.Duration) { m.scanAt = min(m.scanAt, now+scanSoon) }
+func (m *Mailer) Wake(now time.Duration) { m.scanAt = min(m.scanAt, now+wakeDelay) }
 
 // Tend scans the queue and starts attempts, if either is due.
 func (m *Mailer) Tend(h Host) {
@@ -132,7 +132,7 @@ func (m *Mailer) scan(h Host) (progress chat.Mailed) {
 		}
 	}
 	if len(m.ready) == 0 && len(progress.Done) == len(m.attempts) && !m.streak.gaveUp {
-		m.streak = streak{} // no email is waiting, so the failures are over
+		m.streak = failureStreak{} // no email is waiting, so the failures are over
 	}
 	slices.SortStableFunc(retries, func(a, b chat.LetterID) int {
 		return cmp.Compare(previous[a].retryAt, previous[b].retryAt)
@@ -151,8 +151,8 @@ func (m *Mailer) send(h Host) {
 	if m.outage.failures > 0 {
 		limit = 1
 	}
-	for checked := 0; len(m.ready) > 0 && len(m.open) < limit && h.Now() >= m.outage.retryAt; checked++ {
-		if checked == maxChecked {
+	for checked := 0; len(m.ready) > 0 && len(m.inFlight) < limit && h.Now() >= m.outage.retryAt; checked++ {
+		if checked == maxCheckedPerStep {
 			m.sendAt = h.Now() + time.Millisecond
 			return
 		}
@@ -166,7 +166,7 @@ func (m *Mailer) send(h Host) {
 
 func (m *Mailer) needsAttempt(id chat.LetterID, now time.Duration) bool {
 	a := m.attempts[id]
-	isOpen := slices.ContainsFunc(m.open, func(r request) bool { return r.letter == id })
+	isOpen := slices.ContainsFunc(m.inFlight, func(r request) bool { return r.letter == id })
 	return a.final == 0 && now >= a.retryAt && !isOpen
 }
 
@@ -179,21 +179,21 @@ func (m *Mailer) start(h Host, id chat.LetterID) {
 		m.ready = nil
 	default:
 		m.lastID++
-		m.open = append(m.open, request{m.lastID, id, letter.Kind})
+		m.inFlight = append(m.inFlight, request{m.lastID, id, letter.Kind})
 		h.Send(Mail{ID: m.lastID, Relay: h.Chat().Mail().Relay(), Team: h.Chat().TeamName(), Letter: letter})
 	}
 }
 
 // Done handles the result of a Mail.
 func (m *Mailer) Done(now time.Duration, in MailDone) {
-	i := slices.IndexFunc(m.open, func(r request) bool { return r.id == in.ID })
+	i := slices.IndexFunc(m.inFlight, func(r request) bool { return r.id == in.ID })
 	if i < 0 {
 		panic(fmt.Sprintf("replica: email %d is not open", in.ID))
 	}
-	id := m.open[i].letter
-	kind := m.open[i].kind
-	m.open = slices.Delete(m.open, i, i+1)
-	m.count(now, id, in)
+	id := m.inFlight[i].letter
+	kind := m.inFlight[i].kind
+	m.inFlight = slices.Delete(m.inFlight, i, i+1)
+	m.recordOutcome(now, id, in)
 	if m.attempts == nil { // this replica lost leadership during the attempt
 		return
 	}
@@ -210,12 +210,12 @@ func (m *Mailer) Done(now time.Duration, in MailDone) {
 		}
 		fallthrough
 	case Deferred:
-		a.fail(now, longestLetterWait)
+		a.fail(now, maxEmailBackoff)
 		m.outage = backoff{}
 	default:
-		a.fail(now, longestOutageWait)
+		a.fail(now, maxOutageBackoff)
 		if now >= m.outage.retryAt { // concurrent requests fail together, and count once
-			m.outage.fail(now, longestOutageWait)
+			m.outage.fail(now, maxOutageBackoff)
 		}
 	}
 	if a.final == Dropped && kind == chat.InviteMail {
@@ -225,11 +225,11 @@ func (m *Mailer) Done(now time.Duration, in MailDone) {
 	m.sendAt = now
 }
 
-func (m *Mailer) count(now time.Duration, id chat.LetterID, in MailDone) {
+func (m *Mailer) recordOutcome(now time.Duration, id chat.LetterID, in MailDone) {
 	switch in.Outcome {
 	case Accepted:
 		m.accepted++
-		m.streak = streak{}
+		m.streak = failureStreak{}
 	case Bounced:
 		m.bounced++
 	case Deferred, Rejected, Failed:
@@ -253,12 +253,12 @@ func (m *Mailer) Status(h Host) Status {
 }
 
 // Deposed discards the state that only a leader needs. Requests remain open until the shell responds to them.
-func (m *Mailer) Deposed() { m.leading = leading{} }
+func (m *Mailer) Deposed() { m.leaderState = leaderState{} }
 
 // Clone returns a copy that shares no mutable state with m.
 func (m *Mailer) Clone() Mailer {
 	c := *m
-	c.open = slices.Clone(m.open)
+	c.inFlight = slices.Clone(m.inFlight)
 	c.attempts = maps.Clone(m.attempts)
 	return c
 }
@@ -268,5 +268,5 @@ func (m *Mailer) Summary() string {
 	if m.lastID == 0 && m.attempts == nil {
 		return ""
 	}
-	return fmt.Sprint(m.lastID, m.open, len(m.attempts), m.ready, m.scanAt, m.sendAt, m.proposed, m.outage)
+	return fmt.Sprint(m.lastID, m.inFlight, len(m.attempts), m.ready, m.scanAt, m.sendAt, m.proposed, m.outage)
 }
