@@ -7,15 +7,15 @@ import (
 )
 
 // KeepSpare stores a random key from the shell, which ProposeKey can later propose as the cluster's push key.
-func (n *Notifier) KeepSpare(key chat.PushKey) { n.spare = key }
+func (n *Notifier) KeepSpare(key chat.PushKey) { n.spareKey = key }
 
 // NeedsKey reports whether the cluster has no push key yet and this replica can propose one.
 func (n *Notifier) NeedsKey(h Host) bool {
-	return notifies(h) && h.Chat().WebPush().Key == (chat.PushKey{}) && n.spare != (chat.PushKey{})
+	return isSender(h) && h.Chat().WebPush().Key == (chat.PushKey{}) && n.spareKey != (chat.PushKey{})
 }
 
 // ProposeKey proposes the spare key as the cluster's push key. NeedsKey must be true.
-func (n *Notifier) ProposeKey(h Host) { h.Propose(chat.SetPushKey{Key: n.spare, Epoch: h.Epoch()}) }
+func (n *Notifier) ProposeKey(h Host) { h.Propose(chat.SetPushKey{Key: n.spareKey, Epoch: h.Epoch()}) }
 
 // Tester identifies a call that is waiting for the result of a test notification.
 type Tester struct{ Conn, ID uint64 }
@@ -35,7 +35,9 @@ func (n *Notifier) JoinTest(sub *chat.Subscription, t Tester) bool {
 }
 
 // IsSaturated reports whether a push service has reached the limit for open requests.
-func (n *Notifier) IsSaturated(service string) bool { return n.service(service).out >= maxRequests }
+func (n *Notifier) IsSaturated(service string) bool {
+	return n.findOrAddService(service).inFlight >= maxRequests
+}
 
 // StartTest sends a test notification. Unlike alerts, tests are sent by any replica.
 func (n *Notifier) StartTest(h Host, uid chat.UID, sub *chat.Subscription, t Tester) {

@@ -14,11 +14,11 @@ const (
 	// A device gets a single summary if alerts are due in more than maxSeparateConversations conversations. It also
 	// gets one if alerts are due in several conversations and the oldest has waited summaryAfterDelays times the
 	// notification delay.
-	maxSingle = 3
-	lateAfter = 30
+	maxSeparateConversations = 3
+	summaryAfterDelays       = 30
 
 	maxNotifiedText = 4000 // in bytes; no push payload can hold more
-	maxTexts        = 256  // also limits the texts that are fetched at once
+	maxCachedTexts  = 256  // also limits the texts that are fetched at once
 )
 
 // contentOf returns the notification for the alerts that are due. complete is false if the message's text has to be
@@ -30,8 +30,8 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 			conversations = append(conversations, alert.Conversation)
 		}
 	}
-	late := h.ClusterNow()-due[0].Time >= lateAfter*h.Chat().WebPush().DelayNs()
-	if n := len(conversations); n > maxSingle || (n > 1 && late) {
+	late := h.ClusterNow()-due[0].Time >= summaryAfterDelays*h.Chat().WebPush().DelayNs()
+	if n := len(conversations); n > maxSeparateConversations || (n > 1 && late) {
 		return Content{Kind: OfSummary, Index: due[len(due)-1].Message, Messages: len(due), Conversations: n}, true
 	}
 	due = slices.DeleteFunc(due, func(alert *chat.Alert) bool { return alert.Conversation != conversations[0] })
@@ -57,33 +57,33 @@ func (n *Notifier) contentOf(h Host, uid chat.UID, due []*chat.Alert) (c Content
 }
 
 // textCache holds the message texts that the leader has fetched for notifications. Editing a message evicts its text.
-type messageTexts struct {
-	list   []messageText // oldest first
-	wanted []chat.Alert  // alerts whose texts were not cached in this round
+type textCache struct {
+	list   []cachedText // oldest first
+	wanted []chat.Alert // alerts whose texts were not cached in this round
 }
 
-type messageText struct {
+type cachedText struct {
 	message uint64
 	date    int64
 	body    string
 }
 
 // get returns the cached text of an alert's message. On a miss, it adds the alert to the list of texts to fetch.
-func (t *messageTexts) get(alert *chat.Alert) (messageText, bool) {
-	if i := slices.IndexFunc(t.list, func(text messageText) bool { return text.message == alert.Message }); i >= 0 {
+func (t *textCache) get(alert *chat.Alert) (cachedText, bool) {
+	if i := slices.IndexFunc(t.list, func(text cachedText) bool { return text.message == alert.Message }); i >= 0 {
 		return t.list[i], true
 	}
-	if len(t.wanted) < maxTexts && !slices.ContainsFunc(t.wanted, func(a chat.Alert) bool {
+	if len(t.wanted) < maxCachedTexts && !slices.ContainsFunc(t.wanted, func(a chat.Alert) bool {
 		return a.Message == alert.Message
 	}) {
 		t.wanted = append(t.wanted, *alert)
 	}
-	return messageText{}, false
+	return cachedText{}, false
 }
 
-func (t *messageTexts) forget(edited *chat.Message) {
+func (t *textCache) forget(edited *chat.Message) {
 	if edited != nil {
-		t.list = slices.DeleteFunc(t.list, func(text messageText) bool { return text.message == edited.Index })
+		t.list = slices.DeleteFunc(t.list, func(text cachedText) bool { return text.message == edited.Index })
 	}
 }
 
@@ -104,8 +104,8 @@ func (n *Notifier) fetchTexts(h Host) {
 func (n *Notifier) TextFetched(alert *chat.Alert, msg *chat.Message) {
 	t := &n.texts
 	body := strings.ToValidUTF8(msg.Body[:min(len(msg.Body), maxNotifiedText)], "")
-	t.list = append(t.list, messageText{alert.Message, msg.Date, strings.Clone(body)})
-	t.list = slices.Delete(t.list, 0, max(len(t.list)-maxTexts, 0))
+	t.list = append(t.list, cachedText{alert.Message, msg.Date, strings.Clone(body)})
+	t.list = slices.Delete(t.list, 0, max(len(t.list)-maxCachedTexts, 0))
 }
 
 // IsSilent reports whether an account's alerts must wait, because notifications are paused, the account is in quiet
@@ -120,4 +120,4 @@ func IsSilent(h Host, uid chat.UID) bool {
 }
 
 // Wake schedules a round immediately, because texts or local times that alerts were waiting for have arrived.
-func (n *Notifier) Wake() { n.lookAt = 0 }
+func (n *Notifier) Wake() { n.roundAt = 0 }

@@ -14,24 +14,24 @@ import (
 type Notifier struct {
 	holdCalls time.Duration // see replica.Config.HoldCalls
 
-	spare    chat.PushKey
+	spareKey chat.PushKey
 	lastID   uint64
-	requests []request // open requests, sorted by ID
-	services []service // sorted by name
+	requests []request      // open requests, sorted by ID
+	services []serviceStats // sorted by name
 
 	// The remaining state is used only by the leader.
-	leading
+	leaderState
 }
 
-type leading struct {
-	targets    []target // sorted by subscription ID
-	texts      messageTexts
+type leaderState struct {
+	subs       []subscriptionState // sorted by subscription ID
+	texts      textCache
 	confirming bool          // a read index has been requested to renew the lease
-	leadsUntil time.Duration // end of the lease from the last granted read index
-	lookAt     time.Duration
+	leaseUntil time.Duration // end of the lease from the last granted read index
+	roundAt    time.Duration
 	commitAt   time.Duration
 	// nextAccount is where the next round starts, so that all accounts get a turn at a busy service.
-	next chat.UID
+	nextAccount chat.UID
 }
 
 // New returns a Notifier whose leadership lease lasts twice holdCalls.
@@ -50,14 +50,14 @@ type request struct {
 }
 
 // subscriptionState is the leader's delivery progress for one subscription.
-type target struct {
+type subscriptionState struct {
 	account      chat.UID
 	subscription uint64
 	// through is the position up to which alerts have been handled. It is ahead of Subscription.Through until it is
 	// committed.
-	through uint64
-	handed  []handed // alerts after through that the service has already accepted
-	gone    bool
+	through  uint64
+	accepted []acceptedAlerts // alerts after through that the service has already accepted
+	gone     bool
 
 	request  uint64 // ID of the open request, or 0
 	failures int    // number of consecutive failures
@@ -67,33 +67,33 @@ type target struct {
 
 // acceptedAlerts records that the service has accepted a conversation's alerts up to a message. Older alerts of other
 // conversations may still be pending.
-type handed struct {
+type acceptedAlerts struct {
 	conversation chat.ConversationID
 	message      uint64
 }
 
 const (
-	lookEvery = 250 * time.Millisecond // interval between rounds while there are alerts
+	roundEvery = 250 * time.Millisecond // interval between rounds while there are alerts
 	// roundDelay is the time from a response to the next round. A round examines all subscribers, so several responses
 	// should share one.
-	lookAgain   = 10 * time.Millisecond
+	roundDelay  = 10 * time.Millisecond
 	commitEvery = time.Second
 
 	// sendEvery is the minimum interval between notifications to one device, and the first backoff after a failure.
-	sendEvery    = time.Second
-	longestRetry = 5 * time.Minute
-	longestWish  = time.Hour // upper bound for a service's Retry-After
+	sendEvery     = time.Second
+	maxBackoff    = 5 * time.Minute
+	maxRetryAfter = time.Hour // upper bound for a service's Retry-After
 
 	// maxRequests limits the open requests per service, so that an unresponsive service ties up no more than that and
 	// doesn't affect the others.
 	maxRequests = 128
 	// maxStartsPerRound limits the requests that one round starts per service, because encrypting a burst of
 	// notifications would delay chat messages.
-	maxInRound = 8
+	maxStartsPerRound = 8
 )
 
 // isSender reports whether this replica is responsible for sending notifications.
-func notifies(h Host) bool {
+func isSender(h Host) bool {
 	return h.Decides() && !h.Chat().WebPush().Off && !IsUnconfirmed(h)
 }
 
@@ -105,21 +105,21 @@ func IsUnconfirmed(h Host) bool {
 
 // Deadline returns the time at which Tend next has work.
 func (n *Notifier) Deadline(h Host) time.Duration {
-	if h.Chat().AlertCount()+len(n.targets) == 0 || !notifies(h) {
+	if h.Chat().AlertCount()+len(n.subs) == 0 || !isSender(h) {
 		return part.Never
 	}
-	return max(n.lookAt, h.Now())
+	return max(n.roundAt, h.Now())
 }
 
-func (n *Notifier) soon(at time.Duration) { n.lookAt = min(n.lookAt, at) }
+func (n *Notifier) runRoundBy(at time.Duration) { n.roundAt = min(n.roundAt, at) }
 
 // nextRound returns when to continue with the notifications that are due. The delay is longer during a broadcast, which
 // competes for the same CPUs.
 func nextRound(h Host) time.Duration {
 	if h.Broadcasting() {
-		return h.Now() + 5*lookAgain
+		return h.Now() + 5*roundDelay
 	}
-	return h.Now() + lookAgain
+	return h.Now() + roundDelay
 }
 
 // Tend runs a round through all subscriptions, if one is due.
@@ -128,12 +128,12 @@ func (n *Notifier) Tend(h Host) {
 	if now < n.Deadline(h) {
 		return
 	}
-	n.lookAt = now + lookEvery
+	n.roundAt = now + roundEvery
 	for i := range n.services {
-		n.services[i].begun = 0
+		n.services[i].startedInRound = 0
 	}
 	subscribers := h.Chat().Subscribers()
-	first, _ := slices.BinarySearch(subscribers, n.next)
+	first, _ := slices.BinarySearch(subscribers, n.nextAccount)
 	for _, uid := range slices.Concat(subscribers[first:], subscribers[:first]) {
 		if len(h.Chat().Alerts(uid)) == 0 {
 			continue
@@ -155,12 +155,12 @@ func (n *Notifier) serveSubscription(h Host, uid chat.UID, sub *chat.Subscriptio
 	if alerts[len(alerts)-1].Message <= sub.Through {
 		return
 	}
-	t := n.target(uid, sub)
+	t := n.findOrAddState(uid, sub)
 	if t.gone || t.request != 0 {
 		return
 	}
-	service := n.service(sub.Service.Name)
-	blocked := silent || h.Now() < t.sendAt || service.out >= maxRequests || service.begun == maxInRound
+	service := n.findOrAddService(sub.Service.Name)
+	blocked := silent || h.Now() < t.sendAt || service.inFlight >= maxRequests || service.startedInRound == maxStartsPerRound
 	due := dueAlerts(h, t, sub.Device, alerts, blocked)
 	if len(due) == 0 || blocked {
 		return
@@ -168,24 +168,24 @@ func (n *Notifier) serveSubscription(h Host, uid chat.UID, sub *chat.Subscriptio
 	content, complete := n.contentOf(h, uid, due)
 	if n.HoldsLease(h) && complete {
 		t.request = n.startNotification(h, uid, sub, content, t.short, nil)
-		n.next = uid + 1
-		if service.begun++; service.begun == maxInRound {
-			n.soon(nextRound(h))
+		n.nextAccount = uid + 1
+		if service.startedInRound++; service.startedInRound == maxStartsPerRound {
+			n.runRoundBy(nextRound(h))
 		}
 	}
 }
 
-func compareTarget(t target, subscription uint64) int {
+func compareSubscription(t subscriptionState, subscription uint64) int {
 	return cmp.Compare(t.subscription, subscription)
 }
 
 // findOrAddState returns the leader's state for a subscription, and creates it if necessary.
-func (n *Notifier) target(uid chat.UID, sub *chat.Subscription) *target {
-	i, found := slices.BinarySearchFunc(n.targets, sub.ID, compareTarget)
+func (n *Notifier) findOrAddState(uid chat.UID, sub *chat.Subscription) *subscriptionState {
+	i, found := slices.BinarySearchFunc(n.subs, sub.ID, compareSubscription)
 	if !found {
-		n.targets = slices.Insert(n.targets, i, target{account: uid, subscription: sub.ID})
+		n.subs = slices.Insert(n.subs, i, subscriptionState{account: uid, subscription: sub.ID})
 	}
-	t := &n.targets[i]
+	t := &n.subs[i]
 	t.through = max(t.through, sub.Through)
 	return t
 }
@@ -193,25 +193,25 @@ func (n *Notifier) target(uid chat.UID, sub *chat.Subscription) *target {
 // dueAlerts returns the alerts to send to a device now, oldest first. It advances t.through to just before the first
 // alert that needs sending. With onlyFirst it stops at that alert, so that a round doesn't scan the whole backlog of an
 // unavailable service.
-func dueAlerts(h Host, t *target, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
+func dueAlerts(h Host, t *subscriptionState, dev chat.DeviceID, alerts []chat.Alert, onlyFirst bool) (due []*chat.Alert) {
 	now := h.ClusterNow()
 	delay := h.Chat().WebPush().DelayNs()
 	i, _ := slices.BinarySearchFunc(alerts, t.through+1, func(a chat.Alert, message uint64) int {
 		return cmp.Compare(a.Message, message)
 	})
 	for ; i < len(alerts) && now-alerts[i].Time >= delay && !(onlyFirst && len(due) > 0); i++ {
-		if alert := &alerts[i]; !t.hasHanded(alert) && h.Chat().Notifies(dev, alert, now) {
+		if alert := &alerts[i]; !t.hasAccepted(alert) && h.Chat().Notifies(dev, alert, now) {
 			due = append(due, alert)
 		} else if len(due) == 0 {
 			t.through = alert.Message
 		}
 	}
-	t.handed = slices.DeleteFunc(t.handed, func(done handed) bool { return done.message <= t.through })
+	t.accepted = slices.DeleteFunc(t.accepted, func(done acceptedAlerts) bool { return done.message <= t.through })
 	return due
 }
 
-func (t *target) hasHanded(alert *chat.Alert) bool {
-	return slices.ContainsFunc(t.handed, func(done handed) bool {
+func (t *subscriptionState) hasAccepted(alert *chat.Alert) bool {
+	return slices.ContainsFunc(t.accepted, func(done acceptedAlerts) bool {
 		return done.conversation == alert.Conversation && alert.Message <= done.message
 	})
 }
@@ -220,19 +220,19 @@ func (t *target) hasHanded(alert *chat.Alert) bool {
 // before the lease expires. Without the lease, a partitioned leader with stale state could notify a device that has
 // been signed out.
 func (n *Notifier) HoldsLease(h Host) bool {
-	if !n.confirming && h.Now()+n.holdCalls >= n.leadsUntil {
+	if !n.confirming && h.Now()+n.holdCalls >= n.leaseUntil {
 		n.confirming = true
 		h.ConfirmLead()
 	}
-	return h.Now() < n.leadsUntil
+	return h.Now() < n.leaseUntil
 }
 
 // LeadConfirmed renews the lease after Host.ConfirmLead has succeeded. The lease starts when Raft was first asked.
 func (n *Notifier) LeadConfirmed(askedAt time.Duration) {
 	if n.confirming {
 		n.confirming = false
-		n.leadsUntil = askedAt + 2*n.holdCalls
-		n.lookAt = 0
+		n.leaseUntil = askedAt + 2*n.holdCalls
+		n.roundAt = 0
 	}
 }
 
@@ -243,7 +243,7 @@ func (n *Notifier) startNotification(
 	h Host, uid chat.UID, sub *chat.Subscription, content Content, short bool, testers []Tester,
 ) uint64 {
 	n.lastID++
-	n.service(sub.Service.Name).out++
+	n.findOrAddService(sub.Service.Name).inFlight++
 	n.requests = append(n.requests,
 		request{n.lastID, sub.Service.Name, uid, sub.ID, content.Conversation, content.Index, short, testers})
 	content.Badge = h.Chat().Badge(uid)
@@ -268,17 +268,17 @@ func (n *Notifier) Done(h Host, in NotificationDone) []Tester {
 	if in.Outcome == TooLong && r.short {
 		in.Outcome = Failed
 	}
-	n.service(r.service).count(r.account, &in, h.Now())
-	if i, found := slices.BinarySearchFunc(n.targets, r.subscription, compareTarget); found &&
-		n.targets[i].request == r.id {
-		n.targets[i].take(&r, &in, h.Now())
+	n.findOrAddService(r.service).recordOutcome(r.account, &in, h.Now())
+	if i, found := slices.BinarySearchFunc(n.subs, r.subscription, compareSubscription); found &&
+		n.subs[i].request == r.id {
+		n.subs[i].recordResult(&r, &in, h.Now())
 	}
-	n.soon(nextRound(h))
+	n.runRoundBy(nextRound(h))
 	return r.testers
 }
 
 // recordResult updates the subscription's progress and backoff from the result of its request.
-func (t *target) take(r *request, in *NotificationDone, now time.Duration) {
+func (t *subscriptionState) recordResult(r *request, in *NotificationDone, now time.Duration) {
 	t.request = 0
 	switch in.Outcome {
 	case Accepted:
@@ -287,14 +287,14 @@ func (t *target) take(r *request, in *NotificationDone, now time.Duration) {
 		if r.conversation == 0 {
 			t.through = max(t.through, r.message)
 		} else {
-			t.handed = append(t.handed, handed{r.conversation, r.message})
+			t.accepted = append(t.accepted, acceptedAlerts{r.conversation, r.message})
 		}
 	case Gone:
 		t.gone = true
 	case TooLong:
 		t.short = true
 	default:
-		t.sendAt = now + max(min(sendEvery<<min(t.failures, 16), longestRetry), min(in.RetryAfter, longestWish))
+		t.sendAt = now + max(min(sendEvery<<min(t.failures, 16), maxBackoff), min(in.RetryAfter, maxRetryAfter))
 		t.failures++
 	}
 }
@@ -306,7 +306,7 @@ func (n *Notifier) commitNotified(h Host) {
 		return
 	}
 	var items []chat.NotifiedItem
-	n.targets = slices.DeleteFunc(n.targets, func(t target) bool {
+	n.subs = slices.DeleteFunc(n.subs, func(t subscriptionState) bool {
 		list := h.Chat().Subscriptions(t.account)
 		alerts := h.Chat().Alerts(t.account)
 		i := slices.IndexFunc(list, func(sub chat.Subscription) bool { return sub.ID == t.subscription })
@@ -333,11 +333,11 @@ func (n *Notifier) Applied(outcome *chat.Outcome) {
 }
 
 // Installed discards all cached texts, because a snapshot may have edited or erased them.
-func (n *Notifier) Installed() { n.texts = messageTexts{} }
+func (n *Notifier) Installed() { n.texts = textCache{} }
 
 // Deposed discards the state that only a leader needs. Requests remain open until the shell responds to them.
 func (n *Notifier) Deposed() {
-	n.leading = leading{}
+	n.leaderState = leaderState{}
 	for i := range n.services {
 		n.services[i].failure = ""
 	}
@@ -348,9 +348,9 @@ func (n *Notifier) Clone() Notifier {
 	c := *n
 	c.requests = slices.Clone(n.requests)
 	c.services = slices.Clone(n.services)
-	c.targets = slices.Clone(n.targets)
-	for i := range c.targets {
-		c.targets[i].handed = slices.Clone(c.targets[i].handed)
+	c.subs = slices.Clone(n.subs)
+	for i := range c.subs {
+		c.subs[i].accepted = slices.Clone(c.subs[i].accepted)
 	}
 	c.texts.list = slices.Clone(n.texts.list)
 	c.texts.wanted = slices.Clone(n.texts.wanted)
@@ -359,8 +359,8 @@ func (n *Notifier) Clone() Notifier {
 
 // Summary describes the state for the replica's hash. It is empty until there has been something to send.
 func (n *Notifier) Summary() string {
-	if n.lastID == 0 && n.lookAt == 0 {
+	if n.lastID == 0 && n.roundAt == 0 {
 		return ""
 	}
-	return fmt.Sprint(n.lastID, len(n.requests), n.targets, n.lookAt, n.commitAt, n.leadsUntil, len(n.texts.list))
+	return fmt.Sprint(n.lastID, len(n.requests), n.subs, n.roundAt, n.commitAt, n.leaseUntil, len(n.texts.list))
 }

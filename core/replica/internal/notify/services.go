@@ -9,35 +9,35 @@ import (
 )
 
 // serviceStats counts this replica's requests to one push service, and their results.
-type service struct {
+type serviceStats struct {
 	name                   string
-	out                    int
-	begun                  int
+	inFlight               int
+	startedInRound         int
 	accepted, gone, failed uint64
 
 	// The following fields describe the failures since the last success. There were none if failure is empty.
-	failure           string
-	first, lastFailed time.Duration
-	account           chat.UID // the account that had all the failures; 0 if several accounts did
+	failure                 string
+	firstFailed, lastFailed time.Duration
+	account                 chat.UID // the account that had all the failures; 0 if several accounts did
 }
 
 // failureExpiry is the time without a failure after which a service no longer counts as failing. It exceeds the longest
 // backoff, so a service that keeps failing is retried before then.
-const failureEnds = 2 * longestRetry
+const failureExpiry = 2 * maxBackoff
 
 // findOrAddService returns the statistics of a service, and creates them if necessary.
-func (n *Notifier) service(name string) *service {
-	i, found := slices.BinarySearchFunc(n.services, name, func(s service, name string) int {
+func (n *Notifier) findOrAddService(name string) *serviceStats {
+	i, found := slices.BinarySearchFunc(n.services, name, func(s serviceStats, name string) int {
 		return cmp.Compare(s.name, name)
 	})
 	if !found {
-		n.services = slices.Insert(n.services, i, service{name: name})
+		n.services = slices.Insert(n.services, i, serviceStats{name: name})
 	}
 	return &n.services[i]
 }
 
-func (s *service) count(account chat.UID, in *NotificationDone, now time.Duration) {
-	s.out--
+func (s *serviceStats) recordOutcome(account chat.UID, in *NotificationDone, now time.Duration) {
+	s.inFlight--
 	switch in.Outcome {
 	case Accepted:
 		s.accepted++
@@ -46,7 +46,7 @@ func (s *service) count(account chat.UID, in *NotificationDone, now time.Duratio
 		s.gone++
 	case Failed:
 		if !s.isFailing(now) {
-			s.first = now
+			s.firstFailed = now
 			s.account = account
 		} else if account != s.account {
 			s.account = 0
@@ -57,8 +57,8 @@ func (s *service) count(account chat.UID, in *NotificationDone, now time.Duratio
 	}
 }
 
-func (s *service) isFailing(now time.Duration) bool {
-	return s.failure != "" && now-s.lastFailed < failureEnds
+func (s *serviceStats) isFailing(now time.Duration) bool {
+	return s.failure != "" && now-s.lastFailed < failureExpiry
 }
 
 // Status describes the waiting alerts and the results from each push service.
@@ -85,7 +85,7 @@ func (n *Notifier) Status(h Host) WebPushStatus {
 		l.Gone = s.gone
 		l.Failed = s.failed
 		if s.isFailing(h.Now()) {
-			l.FailingFor = s.lastFailed - s.first
+			l.FailingFor = s.lastFailed - s.firstFailed
 			l.Failure = s.failure
 		}
 	}
@@ -93,7 +93,7 @@ func (n *Notifier) Status(h Host) WebPushStatus {
 		for _, sub := range h.Chat().Subscriptions(uid) {
 			l := line(sub.Service.Name)
 			l.Subscriptions++
-			onlyAnother := func(s service) bool { return s.name == l.Name && s.account != 0 && s.account != uid }
+			onlyAnother := func(s serviceStats) bool { return s.name == l.Name && s.account != 0 && s.account != uid }
 			// One account's broken endpoint is not an outage of the service.
 			if l.FailingFor > 0 && slices.ContainsFunc(n.services, onlyAnother) {
 				l.FailingFor = 0
