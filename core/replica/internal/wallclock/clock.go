@@ -35,19 +35,19 @@ type Config struct {
 type Clock struct {
 	cfg Config
 
-	wanted clockNeeds // what the next ClockQuery must cover
-	asked  clockNeeds // what the open ClockQuery covers
-	out    bool
+	wanted    queryNeeds // what the next ClockQuery must cover
+	asked     queryNeeds // what the open ClockQuery covers
+	queryOpen bool
 
-	leaderClock
+	leaderState
 }
 
 // New returns a Clock that has not been read yet.
 func New(cfg Config) Clock { return Clock{cfg: cfg} }
 
-type leaderClock struct {
-	pace  roundPace
-	local localTimes
+type leaderState struct {
+	timing roundTiming
+	local  localTimeCache
 
 	rules       []ZoneOffset // cached zones; Rules is nil if the shell does not know the zone
 	rulesAround int64
@@ -56,43 +56,43 @@ type leaderClock struct {
 }
 
 // queryNeeds lists the zones and the leaders' requests that are waiting for a ClockQuery.
-type clockNeeds struct {
-	local  []string // zones for LocalTime, sorted
-	rules  []string // zones for Zone
-	around int64    // the date around which the zones' rules are needed
-	askers []asker
+type queryNeeds struct {
+	local    []string // zones for LocalTime, sorted
+	rules    []string // zones for Zone
+	around   int64    // the date around which the zones' rules are needed
+	requests []dateRequest
 }
 
 // dateRequest is a leader's pending request for this replica's date. The leader may be this replica.
-type asker struct {
+type dateRequest struct {
 	leader raft.ID
 	round  uint64
 }
 
 // roundTiming adapts the lifetime of rounds to slow links. It is used only with raft.Config.Adaptive.
-type roundPace struct {
-	life time.Duration // lifetime of the current round, if it is longer than the default
-	took time.Duration // time until a quorum had responded; 0 if none has yet
-	late bool          // a response arrived after its round had expired
+type roundTiming struct {
+	lifetime time.Duration // lifetime of the current round, if it is longer than the default
+	took     time.Duration // time until a quorum had responded; 0 if none has yet
+	late     bool          // a response arrived after its round had expired
 }
 
 // nextTiming returns the timing for the next round. Only late responses lengthen a round, because missing responses may
 // indicate an outage.
-func (c *Clock) nextPace() roundPace {
-	p := c.pace
+func (c *Clock) nextTiming() roundTiming {
+	p := c.timing
 	switch {
 	case !c.cfg.Adaptive:
-		return roundPace{}
+		return roundTiming{}
 	case p.took != 0:
-		p.life = 2 * p.took
+		p.lifetime = 2 * p.took
 	case p.late:
-		p.life = 2 * c.roundLife()
+		p.lifetime = 2 * c.roundLifetime()
 	}
-	return roundPace{life: min(p.life, longestRound)}
+	return roundTiming{lifetime: min(p.lifetime, longestRound)}
 }
 
 // localTimeCache holds the last clock reading for LocalTime.
-type localTimes struct {
+type localTimeCache struct {
 	read     ClockRead
 	readAt   time.Duration
 	covered  []string // the zones that the reading was requested for; nil before the first reading
@@ -115,7 +115,7 @@ type clockAnswer struct {
 const (
 	// readingLifetime is the longest time for which the leader relies on a clock reading. It bounds the delay in
 	// noticing a daylight saving change or a clock adjustment.
-	clockGoodFor = 10 * time.Second
+	readingLifetime = 10 * time.Second
 
 	// roundWait is how long a round waits for the remaining voters, whose clocks may be the correct ones.
 	roundWait   = 100 * time.Millisecond
@@ -128,37 +128,37 @@ const (
 
 // roundLifetime returns how long the responses of a round count, measured from its start. It grows with the election
 // timeout, because a long timeout indicates slow links.
-func (c *Clock) roundLife() time.Duration { return max(time.Second, c.cfg.Base, c.pace.life) }
+func (c *Clock) roundLifetime() time.Duration { return max(time.Second, c.cfg.Base, c.timing.lifetime) }
 
 // Ask returns the next query for the shell, or nil if nothing is needed or a query is already open.
 func (c *Clock) Ask() *ClockQuery {
 	w := &c.wanted
-	if c.out || len(w.local)+len(w.rules)+len(w.askers) == 0 {
+	if c.queryOpen || len(w.local)+len(w.rules)+len(w.requests) == 0 {
 		return nil
 	}
 	zones := slices.Concat(w.local, w.rules)
 	slices.Sort(zones)
 	query := &ClockQuery{Zones: slices.Compact(zones), Around: w.around}
 	c.asked = c.wanted
-	c.wanted = clockNeeds{}
-	c.out = true
+	c.wanted = queryNeeds{}
+	c.queryOpen = true
 	return query
 }
 
 // Read handles the shell's response to the open query.
 func (c *Clock) Read(h Host, in ClockRead) {
 	asked := c.asked
-	c.asked = clockNeeds{}
-	c.out = false
+	c.asked = queryNeeds{}
+	c.queryOpen = false
 	if asked.local != nil {
-		c.local = localTimes{read: in, readAt: h.Now(), covered: asked.local}
+		c.local = localTimeCache{read: in, readAt: h.Now(), covered: asked.local}
 		h.LocalTimesChanged()
 	}
 	if asked.rules != nil {
-		c.keepRules(asked, in)
+		c.cacheRules(asked, in)
 		h.DatesChanged()
 	}
-	for _, a := range asked.askers {
+	for _, a := range asked.requests {
 		answer := &ClockMessage{Round: a.round, Date: in.Date, Answer: true}
 		if a.leader == c.cfg.ID {
 			c.Hear(h, a.leader, answer)
@@ -182,7 +182,7 @@ func (c *Clock) LocalTime(h Host, zone string, fallback int) (date int64, offset
 	if i, found := slices.BinarySearch(l.needed, zone); !found {
 		l.needed = slices.Insert(slices.Clip(l.needed), i, zone)
 	}
-	if _, covered := slices.BinarySearch(l.covered, zone); !covered || h.Now()-l.readAt >= clockGoodFor {
+	if _, covered := slices.BinarySearch(l.covered, zone); !covered || h.Now()-l.readAt >= readingLifetime {
 		l.outdated = true
 		return 0, 0, false
 	}
@@ -206,7 +206,7 @@ func (c *Clock) EndLocalTimes() {
 func (c *Clock) ExtendLocalTimes(now time.Duration) {
 	if l := &c.local; l.outdated {
 		zones := slices.Concat(l.needed, c.wanted.local)
-		if now-l.readAt < clockGoodFor {
+		if now-l.readAt < readingLifetime {
 			zones = append(zones, l.covered...)
 		}
 		slices.Sort(zones)
@@ -236,7 +236,7 @@ func (c *Clock) Zone(name string, date int64) (rules *ZoneRules, known bool) {
 	return nil, false
 }
 
-func (c *Clock) keepRules(asked clockNeeds, in ClockRead) {
+func (c *Clock) cacheRules(asked queryNeeds, in ClockRead) {
 	if asked.around != c.rulesAround || len(c.rules) >= maxKnownZones {
 		c.rules = nil
 	}
@@ -249,7 +249,7 @@ func (c *Clock) keepRules(asked clockNeeds, in ClockRead) {
 
 // BeginRound asks all voters for their dates. The caller must be the leader of the term.
 func (c *Clock) BeginRound(h Host, term raft.Term) {
-	c.pace = c.nextPace()
+	c.timing = c.nextTiming()
 	c.round = clockRound{id: max(c.round.id, uint64(term)<<32) + 1, began: h.Now()}
 	self := c.cfg.ID
 	question := &ClockMessage{Round: c.round.id}
@@ -267,21 +267,21 @@ func (c *Clock) Hear(h Host, from raft.ID, msg *ClockMessage) {
 	r := &c.round
 	switch {
 	case !msg.Answer:
-		others := slices.DeleteFunc(slices.Clone(c.wanted.askers), func(a asker) bool {
+		others := slices.DeleteFunc(slices.Clone(c.wanted.requests), func(a dateRequest) bool {
 			return a.leader == from && a.round <= msg.Round
 		})
-		if !slices.ContainsFunc(others, func(a asker) bool { return a.leader == from }) {
-			c.wanted.askers = append(others, asker{from, msg.Round})
+		if !slices.ContainsFunc(others, func(a dateRequest) bool { return a.leader == from }) {
+			c.wanted.requests = append(others, dateRequest{from, msg.Round})
 		}
-	case msg.Round == r.id && h.Now() < r.began+c.roundLife() && !r.hasAnswered(from):
+	case msg.Round == r.id && h.Now() < r.began+c.roundLifetime() && !r.hasAnswered(from):
 		r.answers = append(slices.Clip(r.answers), clockAnswer{from, msg.Date})
-		if c.pace.took == 0 && h.Members().Quorum(r.hasAnswered) {
-			c.pace.took = max(h.Now()-r.began, 1)
-			c.pace.life = min(c.pace.life, 2*c.pace.took)
+		if c.timing.took == 0 && h.Members().Quorum(r.hasAnswered) {
+			c.timing.took = max(h.Now()-r.began, 1)
+			c.timing.lifetime = min(c.timing.lifetime, 2*c.timing.took)
 		}
 		h.DatesChanged()
 	case !r.hasAnswered(from):
-		c.pace.late = true
+		c.timing.late = true
 	}
 }
 
@@ -294,7 +294,7 @@ func (r *clockRound) hasReached(voter raft.ID, date int64) bool {
 }
 
 // quorumDate returns the highest date that the clocks of a quorum have reached in this round, or 0.
-func (r *clockRound) agreed(members *raft.Members) (date int64) {
+func (r *clockRound) quorumDate(members *raft.Members) (date int64) {
 	for _, a := range r.answers {
 		if a.date > date && members.Quorum(func(id raft.ID) bool { return r.hasReached(id, a.date) }) {
 			date = a.date
@@ -314,8 +314,8 @@ func (r *clockRound) isComplete(members *raft.Members) bool {
 func (c *Clock) MajorityDate(h Host) (date int64, usableIn time.Duration) {
 	r := &c.round
 	members := h.Members()
-	switch date = r.agreed(members); {
-	case date == 0 || h.Now() >= r.began+c.roundLife():
+	switch date = r.quorumDate(members); {
+	case date == 0 || h.Now() >= r.began+c.roundLifetime():
 		return date, part.Never
 	case r.isComplete(members):
 		return date, 0
@@ -342,36 +342,36 @@ func (c *Clock) NextRoundAt(h Host, date int64) time.Duration {
 	r := &c.round
 	members := h.Members()
 	until := func(from int64) time.Duration {
-		return time.Duration(min(date-from, clockGoodFor.Milliseconds())) * time.Millisecond
+		return time.Duration(min(date-from, readingLifetime.Milliseconds())) * time.Millisecond
 	}
-	agreed := r.agreed(members)
+	agreed := r.quorumDate(members)
 	switch {
 	case r.id == 0:
 		return h.Now()
 	case agreed == 0 || date == 0:
-		return r.began + c.roundLife()
+		return r.began + c.roundLifetime()
 	case r.isComplete(members):
 		return r.began + max(until(agreed), minRoundGap)
 	}
 	wait := max(until(agreed), roundWait)
 	// If the missing voters responded, this clock could be part of the majority, so ask again when it reaches the date.
 	for _, a := range r.answers {
-		wait = min(wait, max(until(min(a.date, date)), c.roundLife()))
+		wait = min(wait, max(until(min(a.date, date)), c.roundLifetime()))
 	}
 	return r.began + wait
 }
 
 // Deposed discards the state that only a leader needs. A query remains open until the shell responds to it.
 func (c *Clock) Deposed() {
-	c.leaderClock = leaderClock{}
-	c.wanted = clockNeeds{askers: c.wanted.askers}
-	c.asked = clockNeeds{askers: c.asked.askers}
+	c.leaderState = leaderState{}
+	c.wanted = queryNeeds{requests: c.wanted.requests}
+	c.asked = queryNeeds{requests: c.asked.requests}
 }
 
 // Summary describes the state for the replica's hash. It is empty unless a leader has asked for the majority's date.
 func (c *Clock) Summary() string {
-	if c.round.id == 0 && len(c.wanted.askers)+len(c.asked.askers) == 0 {
+	if c.round.id == 0 && len(c.wanted.requests)+len(c.asked.requests) == 0 {
 		return ""
 	}
-	return fmt.Sprint(c.wanted, c.asked, c.out, len(c.rules), c.rulesAround, c.round)
+	return fmt.Sprint(c.wanted, c.asked, c.queryOpen, len(c.rules), c.rulesAround, c.round)
 }
