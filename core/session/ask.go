@@ -12,7 +12,7 @@ type ask struct {
 	deadline time.Duration
 	attempts []uint64 // the last maxReadAttempts
 	due      bool
-	probe    bool          // asks which number is free: behind.go
+	probe    bool          // asks which number is free: stale_outbox.go
 	hold     time.Duration // not sent before
 	at       time.Duration // of the newest attempt
 }

@@ -35,7 +35,7 @@ type Client struct {
 	anchorServer  int    // whose reply gave history.Anchor
 	anchorAttempt uint64 // attempts up to this one left before that, so they showed an older anchor
 
-	// An outbox may come from a backup: behind.go.
+	// An outbox may come from a backup: stale_outbox.go.
 	current bool   // the cluster was seen to know no number above those of this outbox
 	behind  uint64 // this number was used already. Nothing is sent until it is known which are free; 0: none
 

@@ -14,7 +14,7 @@ import (
 //
 // With ClientConfig.FollowRestore, the client crosses to the new history in three steps:
 //
-//  1. It holds back all other requests and asks the cluster for the next free number, using the probe in behind.go.
+//  1. It holds back all other requests and asks the cluster for the next free number, using the probe in stale_outbox.go.
 //  2. Pending commands below that number were decided before the histories diverged. The client retries them under
 //     their existing numbers and receives the recorded results.
 //  3. It renumbers the remaining pending commands, starting at the free number. Commands that the old history had
@@ -206,7 +206,7 @@ func (c *Client) part(pos Pos) {
 }
 
 // switchEpoch handles the response to the probe and completes the switch to the new history (steps 2 and 3 above).
-func (c *Client) cross(from int, r Reply, out *ClientOutput) {
+func (c *Client) switchEpoch(from int, r Reply, out *ClientOutput) {
 	c.found(from, out)
 	free := r.Expected
 	rollback := c.foreign.Epoch == c.pos.Epoch
@@ -267,10 +267,10 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 			if n.settled {
 				continue
 			}
-			c.voidUpTo(min(n.DSeq, safe), n.persist)
+			c.fillWithVoids(min(n.DSeq, safe), n.persist)
 			mayRun := c.keepNumber(&n, free, rollback)
 			if bound := c.cfg.BoundToHistory; bound != nil && bound(n.Command) {
-				c.outdate(&n, mayRun)
+				c.abandon(&n, mayRun)
 				if !mayRun {
 					continue
 				}
@@ -285,7 +285,7 @@ func (c *Client) renumber(free uint64, rollback bool, out *ClientOutput) {
 		}
 		c.numbers = append(c.numbers, n)
 	}
-	c.voidUpTo(safe, true)
+	c.fillWithVoids(safe, true)
 }
 
 // keepNumber reports whether n must keep its number because the new history may still accept one of its attempts. If
@@ -301,12 +301,12 @@ func (c *Client) keepNumber(n *number, free uint64, rollback bool) (kept bool) {
 	}) {
 		return false
 	}
-	c.voidUpTo(n.DSeq, n.persist)
+	c.fillWithVoids(n.DSeq, n.persist)
 	return true
 }
 
 // fillWithVoids assigns a Void to each unused number below end.
-func (c *Client) voidUpTo(end uint64, persist bool) {
+func (c *Client) fillWithVoids(end uint64, persist bool) {
 	for ; c.next < end; c.next++ {
 		c.numbers = append(c.numbers, c.newVoid(c.next, persist))
 	}
@@ -320,7 +320,7 @@ func (c *Client) newVoid(dseq uint64, persist bool) number {
 
 // abandon queues the outcome for a command that is not carried over to the new history. The outcome is reported once
 // the command has been removed from the outbox, even if no caller is waiting for it.
-func (c *Client) outdate(n *number, mayRun bool) {
+func (c *Client) abandon(n *number, mayRun bool) {
 	o := n.outcome(Reply{Class: NotApplied, Code: string(Outdated), Pos: c.pos})
 	if mayRun {
 		o.Reply.Class = Unknown

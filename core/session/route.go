@@ -28,7 +28,7 @@ type server struct {
 // dispatch sends what is due, in the order of the numbers: duty 2. A number leaves only when the
 // outbox has it (duty 1), when all before it have left for the same server, and, if it must be
 // alone, when all before it have their answers (duty 3). So must the first new one of an old outbox
-// (behind.go).
+// (stale_outbox.go).
 func (c *Client) dispatch(out *ClientOutput) {
 	if c.route.pause > c.now {
 		return
