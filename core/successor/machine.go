@@ -38,20 +38,20 @@ import (
 
 // CallEvery is how often a successor must call an old server that does not respond, so that a call arrives during that
 // server's startup check.
-const CallEvery = awaitCall / 3
+const CallEvery = successorCallWait / 3
 
 const (
 	// successorCallWait is how long a starting server waits for a successor's call if a member is missing and no other
 	// member has finished its own startup check.
-	awaitCall = time.Second
+	successorCallWait = time.Second
 	// startupCheckTimeout limits how long the startup check waits for an address that does not respond.
-	checkWithin = 2 * time.Second
+	startupCheckTimeout = 2 * time.Second
 	// On a slow network, successorCallWait and startupCheckTimeout grow to callRoundTrips round trips, up to
 	// maxCallWait. A call takes three round trips, and a successor may first have to finish a failed call.
 	callRoundTrips = 5
-	longestCall    = 6 * time.Second
+	maxCallWait    = 6 * time.Second
 
-	lookEvery = time.Second // interval between probes after the startup check
+	probeEvery = time.Second // interval between probes after the startup check
 	// electionWithin is how long a cluster without a leader is assumed to be holding an ordinary election.
 	electionWithin = 10 * time.Second
 )
@@ -65,21 +65,21 @@ type Config struct {
 
 // Machine is the state of successor detection in one run of a server.
 type Machine struct {
-	cfg    Config
-	phase  phase
-	began  time.Duration
-	lookAt time.Duration
-	tick   Tick
-	met    []Met // the latest probe result for each member
+	cfg            Config
+	phase          phase
+	checkStartedAt time.Duration
+	probeAt        time.Duration
+	lastTick       Tick
+	probes         []Met // the latest probe result for each member
 
 	roundTrip time.Duration // the longest round trip that Dialed has reported
 
 	hasLeader     bool
 	electingUntil time.Duration // 0 if the server has not known a leader since it started
 
-	polls    []poll // open polls, oldest first
-	lastPoll uint64
-	awaited  uint64 // ID of the last poll that began during the startup check
+	polls           []poll // open polls, oldest first
+	lastPoll        uint64
+	lastStartupPoll uint64 // ID of the last poll that began during the startup check
 }
 
 type phase uint8
@@ -104,7 +104,7 @@ func New(cfg Config) *Machine {
 }
 
 // Deadline returns the time at which the next Tick is due.
-func (m *Machine) Deadline() time.Duration { return m.lookAt }
+func (m *Machine) Deadline() time.Duration { return m.probeAt }
 
 // Status returns this server's response to other members' probes.
 func (m *Machine) Status() Status { return Status{Running: m.hasLeader, Checked: m.phase == serving} }
@@ -116,12 +116,12 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	case Tick:
 		if m.phase == starting {
 			m.phase = checking
-			m.began = now
+			m.checkStartedAt = now
 		}
-		m.tick = in
-		out.Look = now >= m.lookAt
+		m.lastTick = in
+		out.Look = now >= m.probeAt
 		if out.Look {
-			m.lookAt = now + m.lookInterval()
+			m.probeAt = now + m.probeInterval()
 		}
 	case Leader:
 		m.hasLeader = in.Known
@@ -131,7 +131,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	case Dialed:
 		m.roundTrip = max(m.roundTrip, in.RoundTrip)
 	case Met:
-		m.met = append(slices.DeleteFunc(m.met, func(old Met) bool { return old.Member == in.Member }), in)
+		m.probes = append(slices.DeleteFunc(m.probes, func(old Met) bool { return old.Member == in.Member }), in)
 	case Shown:
 		if m.wouldStop(now, Proof(in), out) {
 			m.beginPoll(Proof(in), out)
@@ -141,38 +141,38 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	case Polled:
 		m.endPoll(in, out)
 	}
-	if m.phase == checking && m.checkIsOver(now-m.began) {
+	if m.phase == checking && m.checkIsOver(now-m.checkStartedAt) {
 		m.phase = deciding
-		m.awaited = m.lastPoll
+		m.lastStartupPoll = m.lastPoll
 	}
-	if m.phase == deciding && (len(m.polls) == 0 || m.polls[0].id > m.awaited) {
+	if m.phase == deciding && (len(m.polls) == 0 || m.polls[0].id > m.lastStartupPoll) {
 		m.phase = serving
 		out.Begin = true
 	}
 }
 
-func (m *Machine) lookInterval() time.Duration {
+func (m *Machine) probeInterval() time.Duration {
 	if m.phase < serving {
-		return awaitCall / 10
+		return successorCallWait / 10
 	}
-	return lookEvery
+	return probeEvery
 }
 
 func (m *Machine) checkIsOver(waited time.Duration) bool {
 	present := 0
 	running := false
 	checked := false
-	for _, met := range m.met {
+	for _, met := range m.probes {
 		if met.Present {
 			present++
 			running = running || met.Status.Running
 			checked = checked || met.Status.Checked
 		}
 	}
-	call := min(callRoundTrips*m.roundTrip, longestCall)
-	allAsked := len(m.met) >= m.tick.Peers
-	heardEnough := allAsked && (present == len(m.met) || checked || waited >= max(awaitCall, call))
-	return !m.tick.Known || running || waited >= max(checkWithin, call) || heardEnough
+	call := min(callRoundTrips*m.roundTrip, maxCallWait)
+	allAsked := len(m.probes) >= m.lastTick.Peers
+	heardEnough := allAsked && (present == len(m.probes) || checked || waited >= max(successorCallWait, call))
+	return !m.lastTick.Known || running || waited >= max(startupCheckTimeout, call) || heardEnough
 }
 
 // wouldStop reports whether a proof is grounds for shutting down. A proof that is not dismissed is evaluated again each

@@ -77,11 +77,11 @@ func TestStartWaitsForItsPolls(t *testing.T) {
 	shown := Shown{Member: true, AtMember: true}
 	step(m, 0, tick)
 	first := step(m, 0, shown).Poll
-	if step(m, checkWithin, tick).Begin {
+	if step(m, startupCheckTimeout, tick).Begin {
 		t.Error("it begins while it polls")
 	}
-	step(m, checkWithin, shown)
-	if got := step(m, checkWithin, Polled{first, []Answer{{Member: 2, Objects: true}}}); got != (Output{Begin: true}) {
+	step(m, startupCheckTimeout, shown)
+	if got := step(m, startupCheckTimeout, Polled{first, []Answer{{Member: 2, Objects: true}}}); got != (Output{Begin: true}) {
 		t.Errorf("after an objection: %+v", got)
 	}
 }
@@ -92,11 +92,11 @@ func TestStartupCheckFollowsTheRoundTrip(t *testing.T) {
 		refused         bool
 		roundTrip, want time.Duration
 	}{
-		{false, time.Millisecond, checkWithin},
-		{true, time.Millisecond, awaitCall},
+		{false, time.Millisecond, startupCheckTimeout},
+		{true, time.Millisecond, successorCallWait},
 		{false, time.Second, 5 * time.Second},
 		{true, time.Second, 5 * time.Second},
-		{false, 1900 * time.Millisecond, longestCall},
+		{false, 1900 * time.Millisecond, maxCallWait},
 	} {
 		m := New(Config{Self: 1})
 		tick := Tick{Peers: 1, Known: true}
