@@ -45,8 +45,8 @@ func BackOff(rounds int) time.Duration {
 }
 
 // feedState is the client's state for one feed.
-type watched struct {
-	name uint64
+type feedState struct {
+	id   uint64
 	from From
 
 	Subscription
@@ -60,13 +60,13 @@ type watched struct {
 	acked  uint64
 	marks  []chat.Mark // the highest acknowledged position in each conversation
 
-	pos     replica.Pos // the highest log position seen in the reader's epoch
-	anchor  session.Anchor
-	crossed bool // the feed has moved to the epoch of a restored cluster
+	pos             replica.Pos // the highest log position seen in the reader's epoch
+	anchor          session.Anchor
+	followedRestore bool // the feed has moved to the epoch of a restored cluster
 }
 
 func (m *Machine) start(in Start, out *Output) {
-	f := &watched{name: in.Feed, from: in.From}
+	f := &feedState{id: in.Feed, from: in.From}
 	f.Server = in.Server
 	f.reader.Cursor = in.From.After
 	f.pos.Epoch = in.From.Epoch
@@ -77,14 +77,14 @@ func (m *Machine) start(in Start, out *Output) {
 		f.anchor = f.from.Anchor
 	}
 	if m.cfg.FollowRestore && m.Outdated(f.pos.Epoch) {
-		m.cross(f, m.pos, out)
+		m.restartInEpoch(f, m.pos, out)
 		return
 	}
 	m.attach(f, out)
 }
 
 // attach asks f.Server for a new subscription that starts at the reader's cursor.
-func (m *Machine) attach(f *watched, out *Output) {
+func (m *Machine) attach(f *feedState, out *Output) {
 	m.lastSub++
 	f.Sub = m.lastSub
 	f.deadline = m.now + attachTimeout<<min(f.timeouts/m.cfg.Servers, maxAttachDoublings)
@@ -92,7 +92,7 @@ func (m *Machine) attach(f *watched, out *Output) {
 		f.pos = m.pos
 	}
 	a := replica.Attach{Conn: replica.Conn(f.Server), Sub: f.Sub, After: f.reader.Cursor, Pos: f.pos,
-		Anchor: m.shownAnchor(f),
+		Anchor: m.attachAnchor(f),
 		Rooms:  f.from.Rooms || f.from.Level >= chat.Rooms, Reads: f.from.Reads, Level: f.from.Level, Live: f.from.Live}
 	if f.lacksCursor() {
 		a.FromCursor = true
@@ -102,10 +102,10 @@ func (m *Machine) attach(f *watched, out *Output) {
 }
 
 // lacksCursor reports whether the feed is still waiting for the cluster to supply its starting cursor.
-func (f *watched) lacksCursor() bool { return f.from.Cursor && !f.begun }
+func (f *feedState) lacksCursor() bool { return f.from.Cursor && !f.begun }
 
-func (m *Machine) attached(f *watched, a replica.Attached, out *Output) {
-	m.saw(a.Pos)
+func (m *Machine) handleAttached(f *feedState, a replica.Attached, out *Output) {
+	m.advancePos(a.Pos)
 	f.pos = a.Pos
 	m.raiseAnchor(f, a.Pos, a.Check)
 	if f.lacksCursor() {
@@ -120,7 +120,7 @@ func (m *Machine) attached(f *watched, a replica.Attached, out *Output) {
 	f.timeouts = 0
 	f.deadline = session.Never
 	if f.begun {
-		f.resumed(&a, out)
+		f.notifyResumed(&a, out)
 	} else {
 		f.begun = true
 		f.note(Note{Kind: Began, Attached: &a}, out)
@@ -131,7 +131,7 @@ func (m *Machine) attached(f *watched, a replica.Attached, out *Output) {
 }
 
 // notifyResumed tells the reader to fetch the state that it may have missed, because servers replay only events.
-func (f *watched) resumed(a *replica.Attached, out *Output) {
+func (f *feedState) notifyResumed(a *replica.Attached, out *Output) {
 	f.note(Note{Kind: Resumed, Attached: a}, out)
 	if f.from.Reads {
 		f.note(Note{Kind: Delivered, Push: replica.Push{Pos: a.Pos, Read: &chat.Summary{}}}, out)
@@ -144,9 +144,9 @@ func (f *watched) resumed(a *replica.Attached, out *Output) {
 
 // handlePush delivers a push to the reader, and drops duplicate events. A push of an unknown type that is not an event
 // looks like event 0, so it is dropped too.
-func (m *Machine) push(f *watched, p *replica.Push, out *Output) {
+func (m *Machine) handlePush(f *feedState, p *replica.Push, out *Output) {
 	if !p.IsEvent() {
-		m.saw(p.Pos)
+		m.advancePos(p.Pos)
 		f.note(Note{Kind: Delivered, Push: *p}, out)
 		return
 	}
@@ -154,7 +154,7 @@ func (m *Machine) push(f *watched, p *replica.Push, out *Output) {
 	case err != nil:
 		m.endAtGap(f, p.Event.N, out)
 	case fresh:
-		m.saw(p.Pos)
+		m.advancePos(p.Pos)
 		f.pos.Index = max(f.pos.Index, p.Pos.Index)
 		m.raiseAnchor(f, p.Pos, p.Check)
 		f.deliver(p, out)
@@ -163,7 +163,7 @@ func (m *Machine) push(f *watched, p *replica.Push, out *Output) {
 
 // deliver passes a new event to the reader. An event of an unknown kind is skipped, unless the reader has specified a
 // feature level.
-func (f *watched) deliver(p *replica.Push, out *Output) {
+func (f *feedState) deliver(p *replica.Push, out *Output) {
 	if p.Event.Kind != 0 || f.from.Level != 0 {
 		f.skips.Shown(p.Event.N)
 		f.note(Note{Kind: Delivered, Push: *p}, out)
@@ -176,11 +176,11 @@ func (f *watched) deliver(p *replica.Push, out *Output) {
 	}
 }
 
-func (f *watched) ack(in Ack, out *Output) {
+func (f *feedState) ack(in Ack, out *Output) {
 	if in.Epoch != 0 && in.Epoch != max(f.pos.Epoch, 1) { // the reader has not noticed the restore yet
 		return
 	}
-	if f.crossed && in.N > f.reader.Cursor { // the ack is for events of the previous epoch
+	if f.followedRestore && in.N > f.reader.Cursor { // the ack is for events of the previous epoch
 		return
 	}
 	for _, mark := range in.Marks {
@@ -203,33 +203,33 @@ func (f *watched) ack(in Ack, out *Output) {
 }
 
 // sendAck sends a cumulative acknowledgement, which may replace an earlier one that has not been sent yet.
-func (f *watched) sendAck(now bool, out *Output) {
+func (f *feedState) sendAck(now bool, out *Output) {
 	out.Acks = append(out.Acks,
 		replica.Ack{Conn: replica.Conn(f.Server), Sub: f.Sub, N: f.acked, Marks: slices.Clone(f.marks), Now: now})
 }
 
-func (m *Machine) closing(f *watched, c replica.Closing, out *Output) {
+func (m *Machine) handleClosing(f *feedState, c replica.Closing, out *Output) {
 	f.Sub = 0
 	f.Granted = false
 	switch {
 	case c.WentBack:
-		m.wentBack(f, &c, out)
+		m.handleRollback(f, &c, out)
 	case c.Why == replica.OtherHistory && m.cfg.FollowRestore && f.pos.Epoch != 0 && c.Pos.Epoch != f.pos.Epoch:
-		m.otherEpoch(f, c.Pos, out)
+		m.handleOtherEpoch(f, c.Pos, out)
 	case c.Why == replica.Resume:
 		if c.By != "" {
 			f.note(Note{Kind: Limited, Closing: &c}, out)
 		}
 		m.tryNextServer(f, "resume", out)
 	default:
-		m.saw(c.Pos)
+		m.advancePos(c.Pos)
 		m.end(f, &c, out)
 	}
 }
 
 // tryNextServer moves the feed to the next server. It attaches immediately, or after a backoff if all servers have been
 // tried.
-func (m *Machine) tryNextServer(f *watched, why string, out *Output) {
+func (m *Machine) tryNextServer(f *feedState, why string, out *Output) {
 	f.detach(out)
 	f.note(Note{Kind: Left, Why: why}, out)
 	f.tries++
@@ -261,7 +261,7 @@ func (m *Machine) tick(out *Output) {
 	}
 }
 
-func (f *watched) detach(out *Output) {
+func (f *feedState) detach(out *Output) {
 	if f.Sub != 0 {
 		out.Detaches = append(out.Detaches, replica.Detach{Conn: replica.Conn(f.Server), Sub: f.Sub})
 	}
@@ -269,23 +269,23 @@ func (f *watched) detach(out *Output) {
 	f.Granted = false
 }
 
-func (m *Machine) end(f *watched, c *replica.Closing, out *Output) {
+func (m *Machine) end(f *feedState, c *replica.Closing, out *Output) {
 	m.remove(f, out)
 	f.note(Note{Kind: Ended, Closing: c}, out)
 }
 
-func (m *Machine) endAtGap(f *watched, got uint64, out *Output) {
+func (m *Machine) endAtGap(f *feedState, got uint64, out *Output) {
 	m.remove(f, out)
 	f.note(Note{Kind: Ended, Gap: &feed.Gap{Want: f.reader.Cursor + 1, Got: got}}, out)
 }
 
-func (m *Machine) remove(f *watched, out *Output) {
+func (m *Machine) remove(f *feedState, out *Output) {
 	f.detach(out)
-	m.feeds = slices.DeleteFunc(m.feeds, func(other *watched) bool { return other == f })
+	m.feeds = slices.DeleteFunc(m.feeds, func(other *feedState) bool { return other == f })
 }
 
-func (f *watched) note(n Note, out *Output) {
-	n.Feed = f.name
+func (f *feedState) note(n Note, out *Output) {
+	n.Feed = f.id
 	n.Server = f.Server
 	n.Anchor = f.anchor
 	out.Notes = append(out.Notes, n)

@@ -53,7 +53,7 @@ func replicaPos(p session.Pos) replica.Pos {
 
 // advancePos raises the device's position to p. With Config.FollowRestore, the device moves to a new epoch only when
 // its outbox does.
-func (m *Machine) saw(p replica.Pos) {
+func (m *Machine) advancePos(p replica.Pos) {
 	switch {
 	case p.Epoch == m.pos.Epoch:
 		m.pos.Index = max(m.pos.Index, p.Index)
@@ -64,7 +64,7 @@ func (m *Machine) saw(p replica.Pos) {
 }
 
 // outboxSaved moves the device and its feeds to a new history if the outbox has switched to one.
-func (m *Machine) saved(in Saved, out *Output) {
+func (m *Machine) outboxSaved(in Saved, out *Output) {
 	out.Crossed = in.Crossings > m.crossings || (m.cfg.FollowRestore && m.pos.Epoch != 0 && in.Pos.Epoch > m.pos.Epoch)
 	switch {
 	case !out.Crossed:
@@ -78,27 +78,27 @@ func (m *Machine) saved(in Saved, out *Output) {
 	m.crossings = in.Crossings
 	for _, f := range m.feeds {
 		if f.pos.Epoch != 0 && m.cfg.Session().Supersedes(m.pos.Epoch, f.pos.Epoch) {
-			m.cross(f, m.pos, out)
+			m.restartInEpoch(f, m.pos, out)
 		}
 	}
 }
 
 // handleOtherEpoch handles a server at pos that has rejected the feed because of its epoch. The feed follows the
 // server's epoch if that supersedes its own, and otherwise skips the server.
-func (m *Machine) otherEpoch(f *watched, pos replica.Pos, out *Output) {
+func (m *Machine) handleOtherEpoch(f *feedState, pos replica.Pos, out *Output) {
 	if !m.cfg.Session().Supersedes(pos.Epoch, f.pos.Epoch) {
 		out.PassOver = true
 		m.tryNextServer(f, "older epoch", out)
 		return
 	}
 	out.Read = true
-	m.cross(f, pos, out)
+	m.restartInEpoch(f, pos, out)
 }
 
 // restartInEpoch discards a feed's cursor and acknowledgements, and restarts the feed in the epoch of pos.
-func (m *Machine) cross(f *watched, pos replica.Pos, out *Output) {
+func (m *Machine) restartInEpoch(f *feedState, pos replica.Pos, out *Output) {
 	f.pos = pos
-	f.crossed = true
+	f.followedRestore = true
 	f.begun = false
 	f.from.Cursor = true
 	f.reader = feed.Reader{}
@@ -111,7 +111,7 @@ func (m *Machine) cross(f *watched, pos replica.Pos, out *Output) {
 
 // handleRollback handles a server's report that the feed's position or anchor is not in the cluster's log. A feed that
 // has a cursor ends, because the numbers of its events have been reassigned to other events.
-func (m *Machine) wentBack(f *watched, c *replica.Closing, out *Output) {
+func (m *Machine) handleRollback(f *feedState, c *replica.Closing, out *Output) {
 	pos := m.cfg.Session().FeedPos()
 	// Any position beyond the session's came from feeds, and may have been rolled back.
 	m.pos.Index = min(m.pos.Index, raft.Index(pos.Index))
@@ -125,7 +125,7 @@ func (m *Machine) wentBack(f *watched, c *replica.Closing, out *Output) {
 }
 
 // attachAnchor returns the anchor that a feed sends when it attaches.
-func (m *Machine) shownAnchor(f *watched) session.Anchor {
+func (m *Machine) attachAnchor(f *feedState) session.Anchor {
 	pos, ofSession := m.cfg.Session().Shown()
 	switch {
 	case f.anchor.Index != 0:
@@ -141,13 +141,13 @@ func (m *Machine) shownAnchor(f *watched) session.Anchor {
 }
 
 // raiseAnchor advances the feed's anchor to the position and checksum of a grant or an event.
-func (m *Machine) raiseAnchor(f *watched, pos replica.Pos, check uint64) {
+func (m *Machine) raiseAnchor(f *feedState, pos replica.Pos, check uint64) {
 	if uint64(pos.Index) > f.anchor.Index && (check != 0 || f.anchor.Check == 0) {
 		m.setAnchor(f, session.Anchor{Index: uint64(pos.Index), Check: check})
 	}
 }
 
-func (m *Machine) setAnchor(f *watched, a session.Anchor) {
+func (m *Machine) setAnchor(f *feedState, a session.Anchor) {
 	f.anchor = a
 	if f.pos.Epoch == m.pos.Epoch {
 		m.lastFed = a

@@ -33,7 +33,7 @@ type Config struct {
 type Machine struct {
 	cfg     Config
 	now     time.Duration
-	feeds   []*watched
+	feeds   []*feedState
 	lastSub uint64
 
 	pos       replica.Pos    // the highest position that the device has seen in responses and feeds
@@ -55,24 +55,24 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	case Start:
 		m.start(in, out)
 	case Stop:
-		if f := m.named(in.Feed); f != nil {
+		if f := m.feedByID(in.Feed); f != nil {
 			m.remove(f, out)
 		}
 	case Ack:
-		if f := m.named(in.Feed); f != nil {
+		if f := m.feedByID(in.Feed); f != nil {
 			f.ack(in, out)
 		}
 	case Attached:
-		if f := m.subscribed(in.Sub); f != nil {
-			m.attached(f, replica.Attached(in), out)
+		if f := m.feedBySub(in.Sub); f != nil {
+			m.handleAttached(f, replica.Attached(in), out)
 		}
 	case Push:
-		if f := m.subscribed(in.Sub); f != nil {
-			m.push(f, (*replica.Push)(&in), out)
+		if f := m.feedBySub(in.Sub); f != nil {
+			m.handlePush(f, (*replica.Push)(&in), out)
 		}
 	case Closing:
-		if f := m.subscribed(in.Sub); f != nil {
-			m.closing(f, replica.Closing(in), out)
+		if f := m.feedBySub(in.Sub); f != nil {
+			m.handleClosing(f, replica.Closing(in), out)
 		}
 	case Tick:
 		m.tick(out)
@@ -89,10 +89,10 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	case Saw:
 		// A WrongEpoch error within the same epoch indicates a rollback, so its position must be ignored.
 		if in.Code != string(replica.WrongEpoch) || in.Pos.Epoch != m.pos.Epoch {
-			m.saw(in.Pos)
+			m.advancePos(in.Pos)
 		}
 	case Saved:
-		m.saved(in, out)
+		m.outboxSaved(in, out)
 	}
 }
 
@@ -114,21 +114,21 @@ type Subscription struct {
 
 // Subscription returns a feed's current subscription, or the zero value if the feed is not running.
 func (m *Machine) Subscription(feed uint64) Subscription {
-	if f := m.named(feed); f != nil {
+	if f := m.feedByID(feed); f != nil {
 		return f.Subscription
 	}
 	return Subscription{}
 }
 
-func (m *Machine) named(name uint64) *watched {
-	return m.find(func(f *watched) bool { return f.name == name })
+func (m *Machine) feedByID(name uint64) *feedState {
+	return m.find(func(f *feedState) bool { return f.id == name })
 }
 
-func (m *Machine) subscribed(sub uint64) *watched {
-	return m.find(func(f *watched) bool { return f.Sub == sub && sub != 0 })
+func (m *Machine) feedBySub(sub uint64) *feedState {
+	return m.find(func(f *feedState) bool { return f.Sub == sub && sub != 0 })
 }
 
-func (m *Machine) find(is func(*watched) bool) *watched {
+func (m *Machine) find(is func(*feedState) bool) *feedState {
 	if i := slices.IndexFunc(m.feeds, is); i >= 0 {
 		return m.feeds[i]
 	}
@@ -136,7 +136,7 @@ func (m *Machine) find(is func(*watched) bool) *watched {
 }
 
 // dropSubscriptions forgets the subscriptions at a server, and returns their feeds.
-func (m *Machine) dropSubscriptions(server int) (feeds []*watched) {
+func (m *Machine) dropSubscriptions(server int) (feeds []*feedState) {
 	for _, f := range m.feeds {
 		if f.Sub != 0 && f.Server == server {
 			f.Sub = 0
