@@ -80,8 +80,8 @@ func (sp *spec) setClusterRetention(s *state, st *step) {
 	s.setSettings(next)
 }
 
-// recordPossiblyExpired updates r.overdue with the messages that the current retention period may have erased without
-// any response showing it. Call it before a step changes the retention.
+// recordPossiblyExpired updates r.maybeExpired with the messages that the current retention period may have erased
+// without any response showing it. Call it before a step changes the retention.
 func (r *room) recordPossiblyExpired(s *state, st *step) {
 	for m := r.last; r.effectiveRetention(s) != 0 && m.count() > r.maybeExpired; m = m.prev {
 		if r.mayExceedRetention(s, m, st.latest()) {

@@ -57,7 +57,8 @@ func (x *roomStep) execute() string {
 	}
 	switch code := x.find(); {
 	case code != "" && st.readsPage() && (st.roomID != 0 || code == codeNoSuchMessage):
-		// The page is empty for a catch-up that arrives too late, and for a conversation that has no messages yet.
+		// The page is empty for a read by ID of a conversation that the caller can't access, as in a catch-up after
+		// leaving a private room, and for a conversation that has no messages yet.
 		x.room = room{id: st.roomID}
 	case code != "":
 		return code

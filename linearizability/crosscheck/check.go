@@ -51,9 +51,9 @@ type Counts struct {
 	Steps   int `json:"steps"`   // model steps, counted as for Options.Budget
 
 	Sends        int `json:"sends"`         // acknowledged sends in the history
-	SendsChecked int `json:"sends_checked"` // successful message reads on objects that got a verdict
+	SendsChecked int `json:"sends_checked"` // acknowledged sends on objects that got a verdict
 	Pages        int `json:"pages"`         // successful message reads in the history
-	PagesChecked int `json:"pages_checked"` // acknowledged sends on objects that got a verdict
+	PagesChecked int `json:"pages_checked"` // successful message reads on objects that got a verdict
 }
 
 // Add adds the counts of another history.

@@ -113,7 +113,8 @@ type Bot struct {
 // process can have it open at a time.
 //
 // If the directory is already signed in, Open waits for the cluster for as long as ctx allows, and then sends any
-// commands left over from a previous run. If Config.Server is new and no server responds, Open fails without waiting.
+// commands left over from a previous run. If Config.Server is new and no server responds, Open instead fails within 10
+// seconds.
 func Open(ctx context.Context, dir string, cfg Config) (*Bot, error) {
 	d, err := openDirectory(dir)
 	if err != nil {

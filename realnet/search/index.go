@@ -74,7 +74,7 @@ type Index struct {
 	maxLag        raft.Index
 	gaps          backfill
 	rebuildStart  time.Time // when the start of a build was logged, or zero if none is running
-	erased        *erasures // the most recently read erasures, or nil since the file was opened
+	erased        *erasures // the most recently read erasures; nil until the first batch after the file is opened
 	// erasureVersions maps a part's first entry to the version of the erasures that has been applied to that part.
 	erasureVersions map[uint64]uint64
 }

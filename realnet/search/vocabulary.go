@@ -47,7 +47,8 @@ func (v *vocabulary) add(terms string) {
 
 func (v *vocabulary) isComplete() bool { return v.unloadedBelow.Load() == 0 }
 
-// mayHave reports whether any message may contain term. It never returns a false negative.
+// mayHave reports whether any message may contain term. It never returns a false negative for a term that starts with a
+// letter.
 func (v *vocabulary) mayHave(term string) bool {
 	if !v.isComplete() {
 		return true
@@ -85,7 +86,8 @@ func (f indexDB) readVocabulary() error {
 	return err
 }
 
-// eachTerm calls take for each term in the part, except the reader and author terms, which aren't words.
+// eachTerm calls take for each term in the part, except the reader, author and trait terms and those that start with a
+// digit. None of those has inflected forms.
 func (p *indexPart) eachTerm(tx *sql.Tx, take func(term string)) error {
 	if _, err := tx.Exec(p.sql("CREATE VIRTUAL TABLE temp.vocabulary USING fts5vocab(main, $part, row)")); err != nil {
 		return err

@@ -54,7 +54,7 @@ type Names struct {
 
 // Text converts the message to Parley's text, and returns "" if it has no visible content. The result is valid UTF-8 of
 // any length, without NUL characters or Slack tokens. Link previews are kept only if the message is from a bot or
-// webhook.
+// webhook, or has no text of its own.
 //
 // Where Slack treats @here, @channel or @everyone literally, they get a full-width ＠. Other literal names keep their @,
 // because Text doesn't know who will read the message. See TextAndLiterals.

@@ -60,9 +60,10 @@ func (s *Store) repack(ctx context.Context) error {
 	return nil
 }
 
-// isSparse samples the given number of pages at the start of the file, and reports whether they have enough unused
-// space to justify a rewrite. They don't if whole pages were freed and reused, as happens with retention. It may run
-// concurrently with a checkpoint, because a torn or unreadable page only makes the estimate less accurate.
+// isSparse reports whether a database with the given number of pages has enough unused space inside them to justify a
+// rewrite, judging by sampledPages evenly spaced pages. It doesn't if whole pages were freed and reused, as happens
+// with retention. isSparse may run concurrently with a checkpoint, because a torn or unreadable page only makes the
+// estimate less accurate.
 func (s *Store) isSparse(pages int64) bool {
 	b := make([]byte, usualPage)
 	empty := 0

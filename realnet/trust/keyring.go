@@ -79,8 +79,9 @@ func (r *Keyring) Keys() ClusterKeys {
 	return r.keys.clone()
 }
 
-// Unknown reports whether address is on another machine and no keys are known. No connection is made to such a server
-// until a user confirms its key.
+// Unknown reports whether address is on another machine and no keys are known. A client rejects such a server until a
+// user confirms its key, unless the client is configured as insecure or the server presents a certificate from a CA
+// that the system trusts.
 func (r *Keyring) Unknown(address string) bool {
 	return !hostport.IsLoopback(address) && len(r.Keys().Servers) == 0
 }

@@ -10,8 +10,8 @@ import (
 var pairs = [][2]string{{"from", "to"}, {"lo", "hi"}, {"i", "j"}, {"x", "y"}, {"width", "height"}, {"got", "want"}}
 
 // joinedAssignments returns the statements and declarations that assign several values at once. Two values may share a
-// line if they are swapped, if they are listed in pairs, or if they are in the header of a for, if or switch, which
-// allows only one statement.
+// line if they are swapped, if they are listed in pairs, or if they control a for loop or are declared in the header of
+// an if or switch, which allows only one statement.
 func joinedAssignments(root ast.Node) (found []ast.Node) {
 	ast.PreorderStack(root, nil, func(n ast.Node, parents []ast.Node) bool {
 		if isJoined(n, parents) {

@@ -19,8 +19,8 @@ const (
 	Prefix                 // the changes up to a random point in time survive
 	Sectors                // each sector, directory change and truncation survives at random
 	Torn                   // like Sectors, but some sectors are partly written or contain garbage
-	AllButOne              // exactly one sector survives
-	OnlyOne                // all sectors except one survive
+	AllButOne              // all sectors except one survive
+	OnlyOne                // exactly one sector survives
 	Losses                 // the number of Loss values
 )
 

@@ -217,8 +217,8 @@ func (m *Mirror) writeLosses(before *state) {
 	}
 }
 
-// undo updates the real file or directory at path. It currently matches node number was in the state before, and must
-// match node number is in the current state.
+// undo updates the real file or directory at path. was is the number of the node that it currently matches in the state
+// before, and is is the number of the node that it must match in the current state.
 func (m *Mirror) undo(before *state, was, is int, path string) error {
 	if is == noNode {
 		if was == noNode {

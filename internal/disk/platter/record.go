@@ -56,7 +56,8 @@ func (c Crash) String() string {
 func (c Crash) Spin() *Platter { return newPlatter(c.state.clone()) }
 
 // Crashes yields disk states that a power loss could leave at each point in the record. For each randomised kind of
-// Loss, it tries up to each samples if there are unsynced changes. States with the same Note are never duplicates.
+// Loss, it tries up to each samples if there are unsynced changes. It skips states that it has already yielded since
+// the last update to the Note.
 func (r *Record) Crashes(seed uint64, each int, yield func(Crash) bool) {
 	s := r.base.clone()
 	var known Note

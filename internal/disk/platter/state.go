@@ -23,9 +23,9 @@ type changeKind uint8
 const (
 	noted          changeKind = iota // an update to the Note, not a disk operation
 	madeFile                         // a file was created, but has no name yet
-	madeDir                          // a file's size was set
+	madeDir                          // a directory was created, but has no name yet
 	wrote                            // data was written to a file
-	truncated                        // a directory was created, but has no name yet
+	truncated                        // a file's size was set
 	entriesChanged                   // directory entries were added or removed
 	synced                           // a file was synced
 	dirSynced                        // a directory was synced

@@ -113,7 +113,7 @@ func (k *Keeper) orderNext(ctx context.Context, d *chat.Domain, now Situation) {
 		return
 	}
 	for _, name := range k.names() {
-		// Left open by an interrupted attempt.
+		// Close an order that an interrupted attempt of this server has left open.
 		if cert := d.Certificate(name); cert.Open && cert.Server == k.cluster.Self {
 			_, _ = k.cluster.Decide(ctx, chat.UpdateOrder{Name: name, Order: cert.Order, Away: true,
 				Error: "the order was interrupted. The servers try again"})

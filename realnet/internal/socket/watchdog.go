@@ -26,7 +26,7 @@ type Watchdog struct {
 	mu       sync.Mutex
 	timer    *time.Timer // nil after Stop
 	adaptive *Timeout    // nil if the timeout is fixed
-	// Floor is captured when Adapt is called, so that one outage that closes several connections doubles the timeout
+	// floor is captured when Adapt is called, so that one outage that closes several connections doubles the timeout
 	// only once.
 	floor          timeoutFloor
 	setsAckTimeout bool // whether the timeout also applies to TCP acknowledgements

@@ -166,8 +166,8 @@ func isAccent(r rune) bool {
 	return unicode.In(r, unicode.Cf, unicode.Variation_Selector)
 }
 
-// isEmoji reports whether r is an Extended_Pictographic character that category So alone doesn't identify. These are
-// the blocks that Unicode reserves for future emoji, and the emoji that are punctuation or have a decomposition.
+// isEmoji reports whether r is in an emoji block, including the code points reserved for future emoji, or is one of the
+// emoji that are punctuation or have a decomposition. Together with category So, this covers Extended_Pictographic.
 func isEmoji(r rune) bool {
 	const (
 		squaredLetters    = 0x1f100
