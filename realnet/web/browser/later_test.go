@@ -452,3 +452,21 @@ func TestHoldScheduledWithNewPassword(t *testing.T) {
 	ada.until(scheduledItems + "[0].due > Date.now()")
 	ada.seesNo(".trouble")
 }
+
+// A held recurring reminder whose time has passed resumes with its next occurrence.
+func TestResumeRecurringReminderAfterItsTime(t *testing.T) {
+	tier.Nightly(t, "page")
+	c := startCluster(t, 1)
+	ada := open(t, c.url).signUp("ada")
+	c.awaitLevel()
+	ada.until(`await (await importFile('net/sender.js')).run({ schedule: { kind: 'SCHEDULED_KIND_REMINDER',
+		body: 'stand-up', due: Date.now() + 5000, repeat: { zone: 'Asia/Tokyo', minute: 540, days: 127 } } })`)
+	c.give(chat.HoldScheduled{Name: "ada"})
+	ada.clickAmong("#later", "Later")
+	ada.sees(".trouble", "Held for review")
+	ada.until(scheduledItems + "[0].lastDue < Date.now()")
+	ada.pressAtItem("stand-up", "Resume")
+	ada.until(scheduledItems + "[0].due > Date.now()")
+	ada.is(scheduledItems + "[0].due % 86400000 === 0") // 9:00 in Tokyo
+	ada.seesNo(".trouble")
+}

@@ -60,7 +60,7 @@ var laterActions = []laterAction{
 	{"cancel", "", "Cancel a scheduled item so that it is never sent", []string{"delete", "remove"}, cancelScheduled},
 	{"put-off", " [TIME]", "Snooze a reminder until TIME, or for an hour", []string{"snooze"}, putOff},
 	{"done", "", "Mark a reminder as done; a recurring reminder continues", nil, markDone},
-	{"resume", "", "Release an item that is held for review, keeping its time", nil, resumeScheduled},
+	{"resume", "", "Release an item that is held for review, keeping its schedule", nil, resumeScheduled},
 	{"skip", "", "Skip the next occurrence of a recurring reminder", nil, skipOccurrence},
 	{"take", " [TEXT…]", "Take over a recurring reminder in a room you manage", []string{"take-over"}, takeOver},
 }

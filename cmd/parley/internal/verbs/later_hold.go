@@ -131,12 +131,24 @@ func resumeScheduled(
 		return nil, "", &problem.Error{Exit: exit.Data, Text: "that item is not held for review",
 			Hint: "parley later shows its state"}
 	}
-	due := time.UnixMilli(item.LastDue)
-	if due.Before(time.Now()) {
-		return nil, "", badTime("its scheduled time has passed",
-			fmt.Sprintf("choose a new time with parley later move %d TIME", item.ID))
+	due, err := resumeTime(item)
+	if err != nil {
+		return nil, "", err
 	}
-	setDue(item, when.Time{At: due})
+	setDue(item, due)
 	return chat.ChangeScheduled{ID: item.ID, Parts: chat.ScheduledTime, Due: item.Due, Repeat: item.Repeat},
 		item.StateWord(), nil
+}
+
+// resumeTime returns the time for which a held item was scheduled. If that has passed, a recurring reminder continues
+// with its next occurrence.
+func resumeTime(item *render.Scheduled) (when.Time, error) {
+	switch due := time.UnixMilli(item.LastDue); {
+	case due.After(time.Now()):
+		return when.Time{At: due}, nil
+	case item.Repeats():
+		return nextOccurrence(item)
+	}
+	return when.Time{}, badTime("its scheduled time has passed",
+		fmt.Sprintf("choose a new time with parley later move %d TIME", item.ID))
 }

@@ -19,7 +19,7 @@ import { mayPost, withAccountNames } from '../../chat/questions.js';
 import { FilesField } from './files_field.js';
 import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, runOn } from './items.js';
 import { SentMeanwhile } from './sent_meanwhile.js';
-import { TimeField, dueText, presetsOf, whenOf } from './time_field.js';
+import { TimeField, dueText, nextOccurrence, presetsOf, whenOf } from './time_field.js';
 
 const MAX_REMINDER = 4000; // matches maxReminder in core/chat
 const [TEXT_PART, TIME_PART] = [1, 2]; // bits of chat.ScheduledParts
@@ -281,8 +281,11 @@ export async function statusEndField() {
 }
 
 /**
- * resume releases a held item, to be sent at its originally scheduled time.
+ * resume releases a held item at its scheduled time. If that has passed, a recurring reminder continues with its next
+ * occurrence.
  * @param {Item} item
  */
-export const resume = ({ id, lastDue, repeat }) =>
-  runOn([id], { changeScheduled: { id, parts: TIME_PART, due: lastDue, repeat: repeat ?? undefined } });
+export function resume({ id, lastDue, repeat }) {
+  const due = repeat && lastDue <= Date.now() ? nextOccurrence({ due: lastDue, repeat }) : lastDue;
+  return runOn([id], { changeScheduled: { id, parts: TIME_PART, due, repeat: repeat ?? undefined } });
+}

@@ -155,7 +155,7 @@ function renderActions(item) {
       control(item, 'Done', () => manage(item, 'DONE')),
       control(item, 'Snooze', () => putOff(item)),
     ],
-    isInReview(item) && item.lastDue > Date.now() && control(item, 'Resume', () => resume(item)),
+    isInReview(item) && (item.repeat || item.lastDue > Date.now()) && control(item, 'Resume', () => resume(item)),
     !isOver && control(item, 'Change', () => change(item, conversationOf(item))),
     maySend &&
       control(item, 'Send now', () =>
