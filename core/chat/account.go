@@ -157,7 +157,7 @@ func (s *State) signup(at Stamp, dev DeviceID, c Signup, ev Evidence, out *Outco
 	a := s.newAccount(at, strings.Clone(c.Name), ev.Hash)
 	s.open(at, a, dev, c.Label)
 	if invited {
-		s.useInvite(ev.Invite, a)
+		s.useInvite(at, ev.Invite, a)
 	}
 	s.joinAsNewcomer(a)
 	s.repeatWarnings(x, a)

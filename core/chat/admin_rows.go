@@ -42,8 +42,8 @@ func (v *invite) row() row.Row {
 	return settingRow(v.name(), int64(bit(v.guests)<<62|v.admins<<32|v.uses))
 }
 
-// GenesisWithInvite is Genesis and the founding invite. The first who uses that becomes an administrator.
-// The settings must say InviteOnly.
+// GenesisWithInvite is Genesis and the founding invite. Its first user becomes an administrator, but from level
+// Oversight on only if the team has none who can sign in. The settings must say InviteOnly.
 func GenesisWithInvite(settings Settings, hash InviteHash) []row.Row {
 	first := invite{hash: hash, expires: FirstInviteLifeNs, uses: FirstInviteUses, admins: 1}
 	return genesis(settings, first.row())

@@ -33,6 +33,10 @@ type Belongings struct {
 	// EmptiedGroups are those UserGroups that have no other member. Only for administrators and operators.
 	EmptiedGroups []string
 	Reminders     []LeftReminder
+
+	// BotItems are the scheduled items that an Offboard without KeepTokens would hold for review. They include those of
+	// bots whose token is already revoked. Only for administrators and operators.
+	BotItems []BotItems
 }
 
 // maxBelongings bounds each list of Belongings.
@@ -89,6 +93,11 @@ func (s *State) Belongings(asker UID, name string, now int64) (*Belongings, Code
 	for _, left := range s.Schedules().leftBy(a, by) {
 		b.Reminders = appendBelonging(b, b.Reminders, left)
 	}
+	if seesAll && s.Level() >= Safeguards {
+		for _, items := range s.Schedules().botItemsOf(a) {
+			b.BotItems = appendBelonging(b, b.BotItems, items)
+		}
+	}
 	return b, OK
 }
 
@@ -135,5 +144,7 @@ func (s *State) isHumanAdmin(a *account) bool {
 
 // LacksAdministrator says that there are accounts, and that no person can sign in as an administrator.
 func (s *State) LacksAdministrator() bool {
-	return len(s.byKey) > 0 && !slices.ContainsFunc(s.byKey, s.administers)
+	return len(s.byKey) > 0 && !s.hasAdministrator()
 }
+
+func (s *State) hasAdministrator() bool { return slices.ContainsFunc(s.byKey, s.administers) }

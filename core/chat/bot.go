@@ -108,6 +108,9 @@ func (c SetBotToken) apply(s *State, x execution) {
 	default:
 		s.replaceToken(x, p, c.Hash)
 		x.out.Name = a.name
+		if p.hasToken() {
+			s.Schedules().announceHold(x.at, s.answerable(a), a, "they were scheduled with an earlier token")
+		}
 	}
 }
 

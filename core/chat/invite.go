@@ -89,7 +89,7 @@ type invite struct {
 	by      UID   // an administrator who is not suspended; 0: an operator
 	expires int64 // cluster time
 	uses    uint64
-	admins  uint64 // so many of the next uses make an administrator. Invariant: admins ≤ uses, 0 < uses.
+	admins  uint64 // so many of the next uses make an administrator, but see adminUses. Invariant: admins ≤ uses, 0 < uses.
 	guests  bool   // all uses make a guest
 }
 
@@ -138,13 +138,29 @@ func (s *State) hasAllInvites(by UID) bool {
 	return by != 0 && s.reached(limitInvites, count(s.invites, func(v invite) bool { return v.by == by }))
 }
 
-// useInvite counts the signup that has made a.
-func (s *State) useInvite(hash InviteHash, a *account) {
+// isFounding reports whether v came from GenesisWithInvite. Stored invites have no flag for this, but no command can
+// run at cluster time 0, when this invite's life began. The counts alone would not tell: once SSO users have claimed
+// imported accounts with all uses but one, they equal those of a single-use administrator invite.
+func (v *invite) isFounding() bool { return v.by == 0 && v.expires == FirstInviteLifeNs }
+
+// adminUses returns how many of an invite's next uses create an administrator under the rules of a level.
+func (s *State) adminUses(v *invite, level uint8) uint64 {
+	if level >= Oversight && v.admins == 1 && v.isFounding() && s.hasAdministrator() {
+		return 0
+	}
+	return v.admins
+}
+
+// useInvite counts the signup that has made a. The founding invite's administrator use is spent even if a becomes a
+// member, so that a widely shared invite cannot create an administrator later.
+func (s *State) useInvite(at Stamp, hash InviteHash, a *account) {
 	i := s.findInvite(hash)
 	v := &s.invites[i]
+	if s.adminUses(v, at.Level) > 0 {
+		s.setAdmin(a, true)
+	}
 	if v.admins > 0 {
 		v.admins--
-		s.setAdmin(a, true)
 	}
 	s.setGuest(a, v.guests)
 	s.countInvite(i)
@@ -197,7 +213,8 @@ func (s *State) Invites(now int64) (list []OpenInvite) {
 		if v.expires <= now {
 			continue
 		}
-		open := OpenInvite{Hash: v.hash, Uses: v.uses, Admins: v.admins, LeftNs: v.expires - now, Guests: v.guests}
+		open := OpenInvite{Hash: v.hash, Uses: v.uses, LeftNs: v.expires - now, Guests: v.guests}
+		open.Admins = s.adminUses(&v, s.Level())
 		if v.by != 0 {
 			open.By = s.byUID(v.by).name
 		}

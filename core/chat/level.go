@@ -40,9 +40,12 @@ const (
 	Everyday uint8 = 10
 	// Safeguards: older bots and webhooks keep their behaviour, and scheduled items can be held for review.
 	Safeguards uint8 = 11
+	// Oversight: a person is notified when a bot's scheduled items are held, and the founding invite creates an
+	// administrator only if the team has none.
+	Oversight uint8 = 12
 
 	// NewestLevel is the highest level that this program knows.
-	NewestLevel = Safeguards
+	NewestLevel = Oversight
 )
 
 // LevelOf is the level that a command needs: see Info.Level.

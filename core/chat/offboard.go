@@ -5,10 +5,11 @@ import "strings"
 // Offboard is a person's departure, in one entry. It suspends the account, and takes the role of an administrator from
 // it. So its devices, invites and reset links end. Its rooms and hooks go to somebody else, and the bots' tokens that
 // it got are revoked. It leaves its user groups. From level Safeguards on, the scheduled messages of those bots are
-// held for review, and Result.Discarded counts them.
+// held for review, and Result.Discarded counts them. From level Oversight on, To is notified of that hold, or the
+// administrators are if To is empty.
 //
-// It adds nobody to a room and makes no token, so it opens no private room. It writes no notice. A repeat changes
-// nothing, and one with another To hands over what is left. State.Belongings shows what it is about.
+// It adds nobody to a room and makes no token, so it opens no private room. It writes no notice into a room. A repeat
+// changes nothing, and one with another To hands over what is left. State.Belongings shows what it is about.
 type Offboard struct {
 	Name string
 	UID  UID // so that a repeated command spares a namesake. The account may be deleted
@@ -94,7 +95,7 @@ func (c Offboard) apply(s *State, x execution) {
 		}
 	}
 	if x.at.Level >= Safeguards && !c.KeepTokens {
-		x.out.Result.Discarded = s.Schedules().holdBotItems(a, x.out)
+		x.out.Result.Discarded = s.Schedules().holdBotItems(x, a, to)
 	}
 	s.dismissFromWarningRooms(x)
 	s.userGroups.dismiss(s, x.at, a, x.out)

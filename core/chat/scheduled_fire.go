@@ -81,6 +81,9 @@ func (c Fire) apply(s *State, x execution) {
 	case l.isHeld(found, c.Fork):
 		it.setState(Held)
 		it.noteUntold(a, Held)
+		if x.at.Level >= Oversight && a.program {
+			l.addNews(s.answerable(a), l.heading(&it, it.LastDue)+heldAfterRestore)
+		}
 		l.put(it, x.out)
 		return
 	default:
@@ -385,6 +388,8 @@ func (l Schedules) heading(it *item, due int64) string {
 	return text + time.UnixMilli(due).UTC().Format(", due 2006-01-02 15:04 UTC, ")
 }
 
+const heldAfterRestore = "is held: the servers were restored from a backup, so it may have been sent or cancelled already."
+
 func (l Schedules) describe(it *item) string {
 	text := l.heading(it, it.LastDue)
 	switch it.untold {
@@ -394,7 +399,7 @@ func (l Schedules) describe(it *item) string {
 		if it.Label == ReviewLabel {
 			return text + "is held for review, because someone else may have had access to your account."
 		}
-		return text + "is held: the servers were restored from a backup, so it may have been sent or cancelled already."
+		return text + heldAfterRestore
 	}
 	text += fmt.Sprintf("was not sent: %s (%s).",
 		causeInWords(it.Cause), strings.TrimSpace(string(it.Cause)+" "+it.Label))

@@ -1,6 +1,9 @@
 package chat
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // ReviewLabel is the Scheduled.Label of an item that is Held because somebody's access to the account was revoked. Such
 // an item has no Due, and its LastDue is the time for which it was scheduled.
@@ -37,6 +40,10 @@ func (c HoldScheduled) apply(s *State, x execution) {
 	if held > 0 && a.uid != x.by() {
 		x.out.Name = a.name
 	}
+	if held > 0 && a.program {
+		others := slices.DeleteFunc(s.answerable(a), func(holder *account) bool { return holder.uid == x.by() })
+		s.Schedules().announceHold(x.at, others, a, "someone else may have had access to the bot")
+	}
 }
 
 func (HoldScheduled) audit(out *Outcome) string {
@@ -67,11 +74,64 @@ func (l Schedules) holdForReview(a *account, out *Outcome) (held uint64) {
 
 // holdBotItems holds the items of the bots whose latest token went to a leaver, even if that token is already revoked.
 // Otherwise they would be sent once the bot has a new token.
-func (l Schedules) holdBotItems(leaver *account, out *Outcome) (held uint64) {
+func (l Schedules) holdBotItems(x execution, leaver, successor *account) (held uint64) {
 	for _, p := range l.s.programs.all {
-		if p.maker == leaver.uid && p.account != leaver {
-			held += l.holdForReview(p.account, out)
+		if !p.wasIssuedTo(leaver) {
+			continue
+		}
+		if n := l.holdForReview(p.account, x.out); n > 0 {
+			held += n
+			l.announceHold(x.at, l.s.successorOrAdmins(successor), p.account, "the holder of its token was offboarded")
 		}
 	}
 	return held
+}
+
+// wasIssuedTo is isHeldBy, except that the token may have been revoked since.
+func (p *program) wasIssuedTo(a *account) bool { return p.maker == a.uid && p.account != a }
+
+// successorOrAdmins returns who looks after a leaver's bots until they have new tokens. successor may be nil.
+func (s *State) successorOrAdmins(successor *account) (list []*account) {
+	if successor != nil {
+		return []*account{successor}
+	}
+	for _, a := range s.accounts {
+		if s.administers(a) && len(list) < maxToldManagers {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// announceHold notifies people if a bot has items that are held for review, because a bot never reads a notice.
+func (l Schedules) announceHold(at Stamp, to []*account, bot *account, why string) {
+	if at.Level < Oversight {
+		return
+	}
+	if held := count(l.agenda(bot.uid).items, (*item).isInReview); held > 0 {
+		l.addNews(to, fmt.Sprintf("Scheduled messages of the bot %s are held for review (%d in total), because %s. "+
+			"To resume or cancel them, sign in with the bot's token and run `parley later`.", bot.name, held, why))
+	}
+}
+
+func (it *item) isInReview() bool { return it.State == Held && it.Label == ReviewLabel }
+
+// BotItems counts a bot's scheduled messages and reminders that have a due time.
+type BotItems struct {
+	Bot   string
+	Items uint64
+}
+
+// botItemsOf lists what holdBotItems would hold.
+func (l Schedules) botItemsOf(leaver *account) (list []BotItems) {
+	sends := func(it *item) bool { return it.Kind != StatusEnd }
+	for _, p := range l.s.programs.all {
+		if !p.wasIssuedTo(leaver) {
+			continue
+		}
+		if n := count(l.agenda(p.account.uid).due, sends); n > 0 {
+			list = append(list, BotItems{p.account.name, uint64(n)})
+		}
+	}
+	return list
 }

@@ -52,3 +52,82 @@ func TestOffboardHoldsBotMessages(t *testing.T) {
 		equal(t, fmt.Sprintf("%+v", c), list[0].State, c.want)
 	}
 }
+
+// withBotItems has two scheduled messages of the bot digest, whose token lea holds.
+func withBotItems(t *testing.T, level uint8) *leaver {
+	w := withLeaver(t, level)
+	for range 2 {
+		w.must(dev("digest"), Schedule{Kind: ScheduledMessage, Due: w.at.Date + hourMs, To: "bob", Body: "bye"})
+	}
+	return w
+}
+
+// toldOfHold lists the people who receive a notice about the held items of withBotItems.
+func (w *leaver) toldOfHold() string {
+	var names []string
+	for _, name := range []string{"ada", "bob", "cy", "lea"} {
+		if strings.Contains(w.news(name), "of the bot digest are held for review (2 in total)") {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, " ")
+}
+
+// From level Oversight on, a person is notified when a bot's items are held, and so is whoever gets its next token.
+func TestHeldBotItemsAreAnnounced(t *testing.T) {
+	offboard := func(c Offboard) func(*leaver) {
+		return func(w *leaver) {
+			c.Name = "lea"
+			c.UID = w.lea
+			w.operated(c, OK)
+			w.operated(c, OK) // a retry
+		}
+	}
+	for _, c := range []struct {
+		name              string
+		level             uint8
+		hold              func(*leaver)
+		told, toldOfToken string
+	}{
+		{"successor", Oversight, offboard(Offboard{To: "bob"}), "bob", "cy"},
+		{"no successor", Oversight, offboard(Offboard{}), "cy", "cy"},
+		{"tokens kept", Oversight, offboard(Offboard{To: "bob", KeepTokens: true}), "", ""},
+		{"older level", Safeguards, offboard(Offboard{To: "bob"}), "", ""},
+		{"held by another", Oversight, func(w *leaver) { w.must(dev("cy"), HoldScheduled{"digest"}) }, "lea", "cy"},
+		{"held by the holder", Oversight, func(w *leaver) { w.must(dev("lea"), HoldScheduled{"digest"}) }, "", "cy"},
+	} {
+		w := withBotItems(t, c.level)
+		c.hold(w)
+		equal(t, c.name, w.toldOfHold(), c.told)
+		w.must(dev("cy"), SetBotToken{"digest", InviteHash{9}})
+		equal(t, c.name+", with a new token", w.toldOfHold(), c.toldOfToken)
+		w.must(dev("cy"), SetBotToken{Name: "digest"})
+		equal(t, c.name+", after a revocation", w.toldOfHold(), "")
+	}
+}
+
+// From level Oversight on, the holder of a bot's token learns that a restored cluster has held one of its items.
+func TestBotHolderLearnsOfAHoldAfterARestore(t *testing.T) {
+	for _, level := range []uint8{Safeguards, Oversight} {
+		w := withBotItems(t, level)
+		items, _ := w.s.ScheduledOf(w.uid("digest"), 0, 1)
+		fire := w.fireOf(w.uid("digest"), items[0].ID)
+		fire.Fork = w.at.Index
+		w.internal(fire)
+		equal(t, "notified", strings.Contains(w.news("lea"), "set by digest is held"), level == Oversight)
+	}
+}
+
+// Belongings predicts what an offboarding holds, even if the bot's token is already revoked.
+func TestBelongingsPredictTheHold(t *testing.T) {
+	for level, want := range map[uint8]string{Everyday: "[] 0", Safeguards: "[{digest 2}] 2"} {
+		w := withBotItems(t, level)
+		w.must(dev("digest"), Schedule{Kind: StatusEnd, Due: w.at.Date + hourMs, Body: "busy"})
+		w.must(dev("lea"), SetBotToken{Name: "digest"})
+		before, _ := w.s.Belongings(0, "lea", w.at.Time)
+		held := w.operated(Offboard{Name: "lea", UID: w.lea}, OK).Discarded
+		equal(t, "predicted and held", fmt.Sprint(before.BotItems, held), want)
+		after, _ := w.s.Belongings(0, "lea", w.at.Time)
+		equal(t, "left", len(after.BotItems), 0)
+	}
+}

@@ -181,7 +181,7 @@ func (s *State) admit(x execution, c SignIn, who admission) *account {
 			s.putProfile(a, p)
 		}
 		if who.invited {
-			s.useInvite(x.evidence.Invite, a)
+			s.useInvite(x.at, x.evidence.Invite, a)
 		}
 		s.joinAsNewcomer(a)
 		s.repeatWarnings(x, a)

@@ -90,7 +90,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.RefreshDone]():       {5, 5, 5, 5, 5, 5},
 	reflect.TypeFor[replica.Output]():            {18, 19, 20, 20, 24, 26, 26, 26},
 	reflect.TypeFor[chat.Offboard]():             {6, 6, 6, 6, 6, 6},
-	reflect.TypeFor[chat.Belongings]():           {16, 16, 16, 16, 16, 16, 18, 19},
+	reflect.TypeFor[chat.Belongings]():           {16, 16, 16, 16, 16, 16, 18, 19, 21},
 	reflect.TypeFor[replica.ListBelongings]():    {1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.ClockQuery]():        {1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.ZoneOffset]():        {2, 2, 2, 2, 2, 2, 2},

@@ -42,7 +42,7 @@ var allowances = allowanceTable{
 		{releases: "0.1 0.2", commands: strangersStatus, is: `^versions, free disk, erasure and reasons are hid.*\n`},
 	}},
 	{"status has gained notes for the operator below its table", []allowance{
-		{releases: "0.1 0.2 0.3 0.4 0.5 0.6", commands: "parleyd status", is: `^feature level \d+ is in force\. .*\n`},
+		{releases: "0.1 0.2 0.3 0.4 0.5 0.6 0.7", commands: "parleyd status", is: `^feature level \d+ is in force\. .*\n`},
 		{releases: "0.1 0.2", commands: "parleyd status", is: `^no server makes backups; .*\n`},
 		{releases: "0.1", commands: "parleyd status", is: `^administrators: none can sign in, .*\n`},
 		{releases: "0.1", commands: "parleyd status", is: `^keys: n1 .*\n`},

@@ -32,7 +32,7 @@ var storyAllowances = allowanceTable{
 			with: "text/plain"},
 	}},
 	{"a new cluster has the newest feature level, and the rows that this level keeps", []allowance{
-		{releases: "0.2 0.3 0.4 0.5 0.6", commands: "parleyd upgrade", both: `^feature level \d+`},
+		{releases: "0.2 0.3 0.4 0.5 0.6 0.7", commands: "parleyd upgrade", both: `^feature level \d+`},
 		{releases: "0.1", commands: backupRows, both: `^rows: setting \d+`},
 		{releases: "0.1", commands: backupRows, is: ` room 1, membership 1,`},
 		{releases: "0.1 0.2", commands: backupRows, is: ` stretch 1,`},

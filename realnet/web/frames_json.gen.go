@@ -724,6 +724,11 @@ func appendBelongingsJSON(b []byte, m *wire.Belongings) []byte {
 		b = append(appendLeftReminderJSON(b, v), ',')
 	}
 	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"botItems":[`...)
+	for _, v := range m.GetBotItems() {
+		b = append(appendBotItemsJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
 	return closeJSON(b, '}')
 }
 
@@ -1041,6 +1046,13 @@ func appendLeftReminderJSON(b []byte, m *wire.LeftReminder) []byte {
 	b = append(b, '{')
 	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
 	b = append(appendText(append(b, `"room":`...), m.GetRoom()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendBotItemsJSON(b []byte, m *wire.BotItems) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"bot":`...), m.GetBot()), ',')
+	b = append(strconv.AppendUint(append(b, `"items":`...), m.GetItems(), 10), ',')
 	return closeJSON(b, '}')
 }
 

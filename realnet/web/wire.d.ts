@@ -1535,11 +1535,17 @@ declare namespace Received {
     userGroups: Array<string>;
     emptiedGroups: Array<string>;
     reminders: Array<LeftReminder>;
+    botItems: Array<BotItems>;
   };
 
   type LeftReminder = {
     id: number;
     room: string;
+  };
+
+  type BotItems = {
+    bot: string;
+    items: number;
   };
 
   type ScheduledList = {

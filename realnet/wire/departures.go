@@ -63,6 +63,7 @@ func encodeBelongings(b *chat.Belongings) *Belongings {
 		ResetLinks: uint32(b.ResetLinks), Groups: uint32(b.Groups), Reports: uint32(b.Reports),
 		WithTo: clone(b.WithTo), WithoutTo: clone(b.WithoutTo), UserGroups: clone(b.UserGroups),
 		EmptiedGroups: clone(b.EmptiedGroups), Reminders: encodeLeftReminders(b.Reminders),
+		BotItems: encodeBotItems(b.BotItems),
 	}
 }
 
@@ -72,8 +73,9 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 	invites, badInvites := DecodeInvites(&InviteList{Open: w.GetInvites()})
 	devices, badDevices := decodeDevices(&DeviceList{Name: w.GetName(), Devices: w.GetDevices()})
 	reminders, badReminders := decodeEach("reminders", w.GetReminders(), decodeLeftReminder)
+	botItems, badBotItems := decodeEach("items of bots", w.GetBotItems(), decodeBotItems)
 	badNames := errors.Join(texts("rooms", w.GetWithTo()), texts("rooms", w.GetWithoutTo()),
-		texts("user groups", w.GetUserGroups()), texts("user groups", w.GetEmptiedGroups()), badReminders)
+		texts("user groups", w.GetUserGroups()), texts("user groups", w.GetEmptiedGroups()), badReminders, badBotItems)
 	return &chat.Belongings{
 			UID: chat.UID(w.GetUid()), Name: w.GetName(), Admin: w.GetAdmin(), LastAdmin: w.GetLastAdmin(),
 			Suspended: w.GetSuspended(), Deleted: w.GetDeleted(),
@@ -81,7 +83,18 @@ func decodeBelongings(w *Belongings) (*chat.Belongings, error) {
 			Bots: clone(w.GetBots()), OtherBots: clone(w.GetOtherBots()), More: w.GetMore(),
 			ResetLinks: limit(w.GetResetLinks()), Groups: limit(w.GetGroups()), Reports: limit(w.GetReports()),
 			WithTo: clone(w.GetWithTo()), WithoutTo: clone(w.GetWithoutTo()), UserGroups: clone(w.GetUserGroups()),
-			EmptiedGroups: clone(w.GetEmptiedGroups()), Reminders: reminders,
+			EmptiedGroups: clone(w.GetEmptiedGroups()), Reminders: reminders, BotItems: botItems,
 		}, errors.Join(badRooms, badHooks, badInvites, badDevices, badNames, texts("bots", w.GetBots()),
 			texts("bots", w.GetOtherBots()))
+}
+
+func encodeBotItems(list []chat.BotItems) (w []*BotItems) {
+	for _, b := range list {
+		w = append(w, &BotItems{Bot: b.Bot, Items: b.Items})
+	}
+	return w
+}
+
+func decodeBotItems(w *BotItems) (chat.BotItems, error) {
+	return chat.BotItems{Bot: w.GetBot(), Items: w.GetItems()}, text("bot", w.GetBot())
 }

@@ -21751,6 +21751,7 @@ type Belongings struct {
 	UserGroups    []string               `protobuf:"bytes,930,rep,name=user_groups,json=userGroups,proto3" json:"user_groups,omitempty"`          // of which it is a member or a manager
 	EmptiedGroups []string               `protobuf:"bytes,931,rep,name=emptied_groups,json=emptiedGroups,proto3" json:"emptied_groups,omitempty"` // of which it is the only member
 	Reminders     []*LeftReminder        `protobuf:"bytes,910,rep,name=reminders,proto3" json:"reminders,omitempty"`
+	BotItems      []*BotItems            `protobuf:"bytes,19,rep,name=bot_items,json=botItems,proto3" json:"bot_items,omitempty"` // which offboarding holds for review, unless the bots keep their tokens
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -21932,6 +21933,66 @@ func (x *Belongings) GetReminders() []*LeftReminder {
 	return nil
 }
 
+func (x *Belongings) GetBotItems() []*BotItems {
+	if x != nil {
+		return x.BotItems
+	}
+	return nil
+}
+
+// BotItems counts a bot's scheduled messages and reminders that have a due time.
+type BotItems struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Bot           string                 `protobuf:"bytes,1,opt,name=bot,proto3" json:"bot,omitempty"`
+	Items         uint64                 `protobuf:"varint,2,opt,name=items,proto3" json:"items,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BotItems) Reset() {
+	*x = BotItems{}
+	mi := &file_parley_proto_msgTypes[250]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BotItems) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BotItems) ProtoMessage() {}
+
+func (x *BotItems) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[250]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BotItems.ProtoReflect.Descriptor instead.
+func (*BotItems) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{250}
+}
+
+func (x *BotItems) GetBot() string {
+	if x != nil {
+		return x.Bot
+	}
+	return ""
+}
+
+func (x *BotItems) GetItems() uint64 {
+	if x != nil {
+		return x.Items
+	}
+	return 0
+}
+
 // LeftReminder is a recurring reminder in a room that stops when its author leaves.
 type LeftReminder struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -21943,7 +22004,7 @@ type LeftReminder struct {
 
 func (x *LeftReminder) Reset() {
 	*x = LeftReminder{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21955,7 +22016,7 @@ func (x *LeftReminder) String() string {
 func (*LeftReminder) ProtoMessage() {}
 
 func (x *LeftReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21968,7 +22029,7 @@ func (x *LeftReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftReminder.ProtoReflect.Descriptor instead.
 func (*LeftReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *LeftReminder) GetId() uint64 {
@@ -21996,7 +22057,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22008,7 +22069,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22021,7 +22082,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *CreateBot) GetName() string {
@@ -22048,7 +22109,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22060,7 +22121,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22073,7 +22134,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -22101,7 +22162,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22113,7 +22174,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22126,7 +22187,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{253}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -22162,7 +22223,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22174,7 +22235,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22187,7 +22248,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{254}
+	return file_parley_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -22232,7 +22293,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22244,7 +22305,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22257,7 +22318,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{255}
+	return file_parley_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -22306,7 +22367,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22318,7 +22379,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22331,7 +22392,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{256}
+	return file_parley_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -22356,7 +22417,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22368,7 +22429,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22381,7 +22442,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{257}
+	return file_parley_proto_rawDescGZIP(), []int{258}
 }
 
 type ImportSiteReply struct {
@@ -22393,7 +22454,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22405,7 +22466,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22418,7 +22479,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{258}
+	return file_parley_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -22438,7 +22499,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22450,7 +22511,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22463,7 +22524,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{259}
+	return file_parley_proto_rawDescGZIP(), []int{260}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -22489,7 +22550,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22501,7 +22562,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22514,7 +22575,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{260}
+	return file_parley_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -22533,7 +22594,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22545,7 +22606,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22558,7 +22619,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{261}
+	return file_parley_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -22581,7 +22642,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22593,7 +22654,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22606,7 +22667,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{262}
+	return file_parley_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -22648,7 +22709,7 @@ type MailRequest struct {
 
 func (x *MailRequest) Reset() {
 	*x = MailRequest{}
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22660,7 +22721,7 @@ func (x *MailRequest) String() string {
 func (*MailRequest) ProtoMessage() {}
 
 func (x *MailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22673,7 +22734,7 @@ func (x *MailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailRequest.ProtoReflect.Descriptor instead.
 func (*MailRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{263}
+	return file_parley_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *MailRequest) GetTestTo() string {
@@ -22709,7 +22770,7 @@ type MailReply struct {
 
 func (x *MailReply) Reset() {
 	*x = MailReply{}
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22721,7 +22782,7 @@ func (x *MailReply) String() string {
 func (*MailReply) ProtoMessage() {}
 
 func (x *MailReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22734,7 +22795,7 @@ func (x *MailReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailReply.ProtoReflect.Descriptor instead.
 func (*MailReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{264}
+	return file_parley_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *MailReply) GetRelay() []byte {
@@ -22777,7 +22838,7 @@ type MailTrial struct {
 
 func (x *MailTrial) Reset() {
 	*x = MailTrial{}
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[266]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22789,7 +22850,7 @@ func (x *MailTrial) String() string {
 func (*MailTrial) ProtoMessage() {}
 
 func (x *MailTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[266]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22802,7 +22863,7 @@ func (x *MailTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailTrial.ProtoReflect.Descriptor instead.
 func (*MailTrial) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{265}
+	return file_parley_proto_rawDescGZIP(), []int{266}
 }
 
 func (x *MailTrial) GetServer() uint64 {
@@ -22836,7 +22897,7 @@ type SetEmail struct {
 
 func (x *SetEmail) Reset() {
 	*x = SetEmail{}
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[267]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22848,7 +22909,7 @@ func (x *SetEmail) String() string {
 func (*SetEmail) ProtoMessage() {}
 
 func (x *SetEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[267]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22861,7 +22922,7 @@ func (x *SetEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmail.ProtoReflect.Descriptor instead.
 func (*SetEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{266}
+	return file_parley_proto_rawDescGZIP(), []int{267}
 }
 
 func (x *SetEmail) GetAddress() string {
@@ -22881,7 +22942,7 @@ type ConfirmEmail struct {
 
 func (x *ConfirmEmail) Reset() {
 	*x = ConfirmEmail{}
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[268]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22893,7 +22954,7 @@ func (x *ConfirmEmail) String() string {
 func (*ConfirmEmail) ProtoMessage() {}
 
 func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[268]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22906,7 +22967,7 @@ func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmEmail.ProtoReflect.Descriptor instead.
 func (*ConfirmEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{267}
+	return file_parley_proto_rawDescGZIP(), []int{268}
 }
 
 func (x *ConfirmEmail) GetHash() []byte {
@@ -22926,7 +22987,7 @@ type RemoveEmail struct {
 
 func (x *RemoveEmail) Reset() {
 	*x = RemoveEmail{}
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[269]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22938,7 +22999,7 @@ func (x *RemoveEmail) String() string {
 func (*RemoveEmail) ProtoMessage() {}
 
 func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[269]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22951,7 +23012,7 @@ func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmail.ProtoReflect.Descriptor instead.
 func (*RemoveEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{268}
+	return file_parley_proto_rawDescGZIP(), []int{269}
 }
 
 func (x *RemoveEmail) GetName() string {
@@ -22971,7 +23032,7 @@ type SetEmailNotify struct {
 
 func (x *SetEmailNotify) Reset() {
 	*x = SetEmailNotify{}
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[270]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22983,7 +23044,7 @@ func (x *SetEmailNotify) String() string {
 func (*SetEmailNotify) ProtoMessage() {}
 
 func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[270]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22996,7 +23057,7 @@ func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmailNotify.ProtoReflect.Descriptor instead.
 func (*SetEmailNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{269}
+	return file_parley_proto_rawDescGZIP(), []int{270}
 }
 
 func (x *SetEmailNotify) GetOn() bool {
@@ -23021,7 +23082,7 @@ type MailInvite struct {
 
 func (x *MailInvite) Reset() {
 	*x = MailInvite{}
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[271]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23033,7 +23094,7 @@ func (x *MailInvite) String() string {
 func (*MailInvite) ProtoMessage() {}
 
 func (x *MailInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[271]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23046,7 +23107,7 @@ func (x *MailInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailInvite.ProtoReflect.Descriptor instead.
 func (*MailInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{270}
+	return file_parley_proto_rawDescGZIP(), []int{271}
 }
 
 func (x *MailInvite) GetAddress() string {
@@ -23100,7 +23161,7 @@ type ShowEmail struct {
 
 func (x *ShowEmail) Reset() {
 	*x = ShowEmail{}
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[272]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23112,7 +23173,7 @@ func (x *ShowEmail) String() string {
 func (*ShowEmail) ProtoMessage() {}
 
 func (x *ShowEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[272]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23125,7 +23186,7 @@ func (x *ShowEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowEmail.ProtoReflect.Descriptor instead.
 func (*ShowEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{271}
+	return file_parley_proto_rawDescGZIP(), []int{272}
 }
 
 // EmailState is an account's address and its status. Push.notify_changed says when to ask again.
@@ -23144,7 +23205,7 @@ type EmailState struct {
 
 func (x *EmailState) Reset() {
 	*x = EmailState{}
-	mi := &file_parley_proto_msgTypes[272]
+	mi := &file_parley_proto_msgTypes[273]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23156,7 +23217,7 @@ func (x *EmailState) String() string {
 func (*EmailState) ProtoMessage() {}
 
 func (x *EmailState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[272]
+	mi := &file_parley_proto_msgTypes[273]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23169,7 +23230,7 @@ func (x *EmailState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmailState.ProtoReflect.Descriptor instead.
 func (*EmailState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{272}
+	return file_parley_proto_rawDescGZIP(), []int{273}
 }
 
 func (x *EmailState) GetAddress() string {
@@ -23237,7 +23298,7 @@ type MailStatus struct {
 
 func (x *MailStatus) Reset() {
 	*x = MailStatus{}
-	mi := &file_parley_proto_msgTypes[273]
+	mi := &file_parley_proto_msgTypes[274]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23249,7 +23310,7 @@ func (x *MailStatus) String() string {
 func (*MailStatus) ProtoMessage() {}
 
 func (x *MailStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[273]
+	mi := &file_parley_proto_msgTypes[274]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23262,7 +23323,7 @@ func (x *MailStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailStatus.ProtoReflect.Descriptor instead.
 func (*MailStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{273}
+	return file_parley_proto_rawDescGZIP(), []int{274}
 }
 
 func (x *MailStatus) GetUnconfirmed() bool {
@@ -25001,7 +25062,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x06refuse\x18\a \x01(\tR\x06refuse\"4\n" +
 	"\x0eListBelongings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\tR\x02to\"\xa7\x05\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\"\xd9\x05\n" +
 	"\n" +
 	"Belongings\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\x04R\x03uid\x12\x12\n" +
@@ -25030,7 +25091,11 @@ const file_parley_proto_rawDesc = "" +
 	"\vuser_groups\x18\xa2\a \x03(\tR\n" +
 	"userGroups\x12&\n" +
 	"\x0eemptied_groups\x18\xa3\a \x03(\tR\remptiedGroups\x126\n" +
-	"\treminders\x18\x8e\a \x03(\v2\x17.parley.v1.LeftReminderR\treminders\"2\n" +
+	"\treminders\x18\x8e\a \x03(\v2\x17.parley.v1.LeftReminderR\treminders\x120\n" +
+	"\tbot_items\x18\x13 \x03(\v2\x13.parley.v1.BotItemsR\bbotItems\"2\n" +
+	"\bBotItems\x12\x10\n" +
+	"\x03bot\x18\x01 \x01(\tR\x03bot\x12\x14\n" +
+	"\x05items\x18\x02 \x01(\x04R\x05items\"2\n" +
 	"\fLeftReminder\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04room\x18\x02 \x01(\tR\x04room\"3\n" +
@@ -25331,7 +25396,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 274)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 275)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -25603,30 +25668,31 @@ var file_parley_proto_goTypes = []any{
 	(*Offboard)(nil),             // 267: parley.v1.Offboard
 	(*ListBelongings)(nil),       // 268: parley.v1.ListBelongings
 	(*Belongings)(nil),           // 269: parley.v1.Belongings
-	(*LeftReminder)(nil),         // 270: parley.v1.LeftReminder
-	(*CreateBot)(nil),            // 271: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 272: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 273: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 274: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 275: parley.v1.GivenUp
-	(*Relay)(nil),                // 276: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 277: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 278: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 279: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 280: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 281: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 282: parley.v1.PostCounts
-	(*MailRequest)(nil),          // 283: parley.v1.MailRequest
-	(*MailReply)(nil),            // 284: parley.v1.MailReply
-	(*MailTrial)(nil),            // 285: parley.v1.MailTrial
-	(*SetEmail)(nil),             // 286: parley.v1.SetEmail
-	(*ConfirmEmail)(nil),         // 287: parley.v1.ConfirmEmail
-	(*RemoveEmail)(nil),          // 288: parley.v1.RemoveEmail
-	(*SetEmailNotify)(nil),       // 289: parley.v1.SetEmailNotify
-	(*MailInvite)(nil),           // 290: parley.v1.MailInvite
-	(*ShowEmail)(nil),            // 291: parley.v1.ShowEmail
-	(*EmailState)(nil),           // 292: parley.v1.EmailState
-	(*MailStatus)(nil),           // 293: parley.v1.MailStatus
+	(*BotItems)(nil),             // 270: parley.v1.BotItems
+	(*LeftReminder)(nil),         // 271: parley.v1.LeftReminder
+	(*CreateBot)(nil),            // 272: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 273: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 274: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 275: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 276: parley.v1.GivenUp
+	(*Relay)(nil),                // 277: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 278: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 279: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 280: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 281: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 282: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 283: parley.v1.PostCounts
+	(*MailRequest)(nil),          // 284: parley.v1.MailRequest
+	(*MailReply)(nil),            // 285: parley.v1.MailReply
+	(*MailTrial)(nil),            // 286: parley.v1.MailTrial
+	(*SetEmail)(nil),             // 287: parley.v1.SetEmail
+	(*ConfirmEmail)(nil),         // 288: parley.v1.ConfirmEmail
+	(*RemoveEmail)(nil),          // 289: parley.v1.RemoveEmail
+	(*SetEmailNotify)(nil),       // 290: parley.v1.SetEmailNotify
+	(*MailInvite)(nil),           // 291: parley.v1.MailInvite
+	(*ShowEmail)(nil),            // 292: parley.v1.ShowEmail
+	(*EmailState)(nil),           // 293: parley.v1.EmailState
+	(*MailStatus)(nil),           // 294: parley.v1.MailStatus
 }
 var file_parley_proto_depIdxs = []int32{
 	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -25655,14 +25721,14 @@ var file_parley_proto_depIdxs = []int32{
 	31,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	145, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
 	214, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	276, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	277, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
 	199, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
 	197, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
 	198, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
 	39,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	42,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	274, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	275, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	275, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	276, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
 	46,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 35: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
 	51,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
@@ -25764,9 +25830,9 @@ var file_parley_proto_depIdxs = []int32{
 	260, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
 	261, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
 	262, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	271, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	272, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	273, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	272, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	273, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	274, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
 	265, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
 	267, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
 	266, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
@@ -25780,12 +25846,12 @@ var file_parley_proto_depIdxs = []int32{
 	190, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
 	128, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
 	129, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	286, // 151: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
-	287, // 152: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
-	288, // 153: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
-	289, // 154: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
-	290, // 155: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
-	291, // 156: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
+	287, // 151: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
+	288, // 152: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
+	289, // 153: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
+	290, // 154: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
+	291, // 155: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
+	292, // 156: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
 	72,  // 157: parley.v1.FactorList.list:type_name -> parley.v1.Factor
 	2,   // 158: parley.v1.Send.placement:type_name -> parley.v1.Placement
 	87,  // 159: parley.v1.Found.hits:type_name -> parley.v1.Hit
@@ -25858,7 +25924,7 @@ var file_parley_proto_depIdxs = []int32{
 	194, // 226: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
 	130, // 227: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
 	203, // 228: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	292, // 229: parley.v1.Reply.email:type_name -> parley.v1.EmailState
+	293, // 229: parley.v1.Reply.email:type_name -> parley.v1.EmailState
 	162, // 230: parley.v1.Thread.messages:type_name -> parley.v1.Message
 	2,   // 231: parley.v1.Message.placement:type_name -> parley.v1.Placement
 	146, // 232: parley.v1.Message.activity:type_name -> parley.v1.Activity
@@ -25881,11 +25947,11 @@ var file_parley_proto_depIdxs = []int32{
 	174, // 249: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
 	216, // 250: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
 	239, // 251: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	293, // 252: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
+	294, // 252: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
 	196, // 253: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
 	259, // 254: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
 	86,  // 255: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
-	282, // 256: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	283, // 256: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
 	173, // 257: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
 	170, // 258: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
 	184, // 259: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
@@ -25948,81 +26014,82 @@ var file_parley_proto_depIdxs = []int32{
 	264, // 316: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
 	101, // 317: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
 	104, // 318: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	270, // 319: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	285, // 320: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
-	23,  // 321: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	28,  // 322: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	212, // 323: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	20,  // 324: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	283, // 325: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
-	21,  // 326: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	55,  // 327: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	167, // 328: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	208, // 329: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	210, // 330: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	178, // 331: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	179, // 332: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
-	37,  // 333: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	40,  // 334: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	99,  // 335: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	102, // 336: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	268, // 337: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	108, // 338: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	181, // 339: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	36,  // 340: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	30,  // 341: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	219, // 342: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	220, // 343: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	222, // 344: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	224, // 345: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	171, // 346: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	226, // 347: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	283, // 348: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
-	251, // 349: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	277, // 350: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	281, // 351: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	279, // 352: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	208, // 353: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	210, // 354: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	23,  // 355: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	29,  // 356: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	213, // 357: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	20,  // 358: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	285, // 359: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
-	22,  // 360: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	152, // 361: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	168, // 362: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	209, // 363: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	211, // 364: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	183, // 365: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	180, // 366: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
-	38,  // 367: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	41,  // 368: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	100, // 369: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	157, // 370: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	157, // 371: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	109, // 372: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	182, // 373: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	157, // 374: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	27,  // 375: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	217, // 376: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	221, // 377: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	223, // 378: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	225, // 379: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	172, // 380: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	227, // 381: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	284, // 382: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
-	157, // 383: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	278, // 384: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	157, // 385: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	280, // 386: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	209, // 387: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	211, // 388: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	355, // [355:389] is the sub-list for method output_type
-	321, // [321:355] is the sub-list for method input_type
-	321, // [321:321] is the sub-list for extension type_name
-	321, // [321:321] is the sub-list for extension extendee
-	0,   // [0:321] is the sub-list for field type_name
+	271, // 319: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	270, // 320: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
+	286, // 321: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
+	23,  // 322: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	28,  // 323: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	212, // 324: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	20,  // 325: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	284, // 326: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
+	21,  // 327: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	55,  // 328: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	167, // 329: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	208, // 330: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	210, // 331: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	178, // 332: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	179, // 333: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
+	37,  // 334: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	40,  // 335: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	99,  // 336: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	102, // 337: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	268, // 338: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	108, // 339: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	181, // 340: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	36,  // 341: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	30,  // 342: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	219, // 343: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	220, // 344: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	222, // 345: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	224, // 346: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	171, // 347: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	226, // 348: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	284, // 349: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
+	251, // 350: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	278, // 351: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	282, // 352: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	280, // 353: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	208, // 354: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	210, // 355: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	23,  // 356: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	29,  // 357: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	213, // 358: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	20,  // 359: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	286, // 360: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
+	22,  // 361: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	152, // 362: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	168, // 363: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	209, // 364: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	211, // 365: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	183, // 366: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	180, // 367: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
+	38,  // 368: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	41,  // 369: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	100, // 370: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	157, // 371: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	157, // 372: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	109, // 373: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	182, // 374: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	157, // 375: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	27,  // 376: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	217, // 377: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	221, // 378: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	223, // 379: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	225, // 380: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	172, // 381: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	227, // 382: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	285, // 383: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
+	157, // 384: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	279, // 385: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	157, // 386: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	281, // 387: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	209, // 388: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	211, // 389: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	356, // [356:390] is the sub-list for method output_type
+	322, // [322:356] is the sub-list for method input_type
+	322, // [322:322] is the sub-list for extension type_name
+	322, // [322:322] is the sub-list for extension extendee
+	0,   // [0:322] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -26167,7 +26234,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      20,
-			NumMessages:   274,
+			NumMessages:   275,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -338,7 +338,7 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 30, Belongings: &chat.Belongings{UID: 1, Name: "lea", Admin: true, LastAdmin: true, Suspended: true, Deleted: true, More: true,
 			Rooms: []chat.RoomOverview{{ID: 2}}, Hooks: []chat.Hook{{MakerSuspended: true}, {RoomArchived: true}}, Bots: []string{"a"}, OtherBots: []string{"b"},
 			Invites: []chat.OpenInvite{{Uses: 3}}, Devices: []chat.Device{{Label: "c"}}, ResetLinks: 4, Groups: 5, Reports: 6,
-			UserGroups: []string{"oncall"}}},
+			UserGroups: []string{"oncall"}, BotItems: []chat.BotItems{{Bot: "a", Items: 7}}}},
 		{ID: 93, UserGroups: &replica.UserGroupList{More: true, List: []chat.UserGroup{{MayChange: true}, {
 			ID: 1, Name: "oncall", Description: "a",
 			Members: []chat.UserGroupMember{{UID: 2, Name: "b", Suspended: true}}, Managers: []chat.UserGroupMember{{UID: 3, Name: "c"}},

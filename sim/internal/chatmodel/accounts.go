@@ -159,7 +159,7 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 	if invited {
 		m.observer.Met(coverage.InviteUsed)
 		v.uses.set(m.at.Index, v.uses.now()-1)
-		a.admin.set(m.at.Index, v.admin)
+		a.admin.set(m.at.Index, m.takeAdminUse(v))
 		a.guest.set(m.at.Index, v.guest)
 		if v.guest {
 			m.observer.Met(coverage.GuestSignedUp)
@@ -339,6 +339,40 @@ type invite struct {
 	guest   bool
 	expires int64        // cluster time
 	uses    past[uint64] // that are left; none once it has ended
+
+	awaitsFounder past[bool] // it is the founding invite, and has not created an account yet
+}
+
+// AddFoundingInvite adds the invite of chat.GenesisWithInvite. Call it before the first entry.
+func (m *Model) AddFoundingInvite(hash chat.InviteHash) {
+	v := &invite{hash: hash, expires: 7 * day}
+	v.uses.set(0, 10)
+	v.awaitsFounder.set(0, true)
+	m.invites = append(m.invites, v)
+}
+
+// adminUses is how many of an invite's next uses create an administrator, at a position and by the rules of a level.
+func (m *Model) adminUses(v *invite, pos uint64, level uint8) uint64 {
+	if !v.awaitsFounder.at(pos) {
+		return when(v.admin, v.uses.at(pos))
+	}
+	return when[uint64](level < chat.Oversight || len(m.administrators(pos)) == 0, 1)
+}
+
+// takeAdminUse reports whether the account that the entry creates with an invite is an administrator.
+func (m *Model) takeAdminUse(v *invite) bool {
+	isAdmin := m.adminUses(v, m.at.Index-1, m.at.Level) > 0
+	v.awaitsFounder.set(m.at.Index, false)
+	return isAdmin
+}
+
+// administrators lists the people who can sign in as an administrator at a position.
+func (m *Model) administrators(pos uint64) []*Account {
+	return filter(m.accounts, func(a *Account) bool {
+		isRemoved := m.isLinked(a, pos) && a.link.at(pos).removed
+		mayAct := a.has(pos) && !a.suspended.at(pos) && !m.Unclaimed(a, pos) && !isRemoved
+		return mayAct && a.admin.at(pos) && !a.IsProgram()
+	})
 }
 
 func (v *invite) open(pos uint64, time int64) bool { return v.uses.at(pos) > 0 && time < v.expires }

@@ -347,7 +347,7 @@ func (m *Model) warnsOf(date int64, viewer, other *Account, pos uint64) bool {
 // openInvites lists the invites at a position and a cluster time, those that end first at the front.
 func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 	for _, v := range filter(m.invites, func(v *invite) bool { return v.open(pos, time) }) {
-		open := chat.OpenInvite{Hash: v.hash, Uses: v.uses.at(pos), Admins: when(v.admin, v.uses.at(pos)),
+		open := chat.OpenInvite{Hash: v.hash, Uses: v.uses.at(pos), Admins: m.adminUses(v, pos, m.level.at(pos)),
 			LeftNs: v.expires - time, Guests: v.guest}
 		if v.by != nil {
 			open.By = v.by.Name

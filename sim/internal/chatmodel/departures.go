@@ -103,7 +103,13 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 	r := chat.Result{UID: a.UID}
 	for _, p := range when(m.at.Level >= chat.Safeguards && !c.KeepTokens, m.programs) {
 		if p.Maker() == a && p.Account != a {
-			r.Discarded += m.holdItems(p.Account, coverage.LeaversItemHeld)
+			held := m.holdItems(p.Account, coverage.LeaversItemHeld)
+			r.Discarded += held
+			heirs := []*Account{to}
+			if to == nil { // no world has more than ten
+				heirs = m.administrators(Now)
+			}
+			m.oweHold(when(held > 0, heirs), p.Account, coverage.LeaversHoldAnnounced)
 		}
 	}
 	return r
@@ -193,6 +199,14 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 		}
 	}
 	b.Reminders = m.leftReminders(a, by, pos)
+	for _, p := range when(admin && m.level.at(pos) >= chat.Safeguards, m.programs) {
+		n := count(m.itemsOf(p.Account, pos), func(it *Item) bool {
+			return it.At(pos).Due != 0 && it.Kind != chat.StatusEnd
+		})
+		if n > 0 && p.maker.at(pos) == a && p.Account != a {
+			b.BotItems = append(b.BotItems, chat.BotItems{Bot: p.Account.Name, Items: uint64(n)})
+		}
+	}
 	return answer{belongings: b}
 }
 

@@ -23,6 +23,8 @@ type log struct {
 	failure string
 
 	activity string // the last one that has changed
+
+	invite chat.InviteHash // comes with every command
 }
 
 func (l *log) Broken(_, text string) { l.failure = cmp.Or(l.failure, text) }
@@ -40,6 +42,7 @@ func (l *log) run(by chat.DeviceID, cmd chat.Command, spoil func(*chat.Outcome))
 	at := chat.Stamp{Index: l.last, Level: max(chat.Teams, l.state.Level())}
 	e := chatmodel.Entry{Stamp: at, Command: cmd, Numbered: by != chat.DeviceID{}, Device: by}
 	e.Evidence.Activity = l.activity
+	e.Evidence.Invite = l.invite
 	e.Show = l.state.Activity
 	var out chat.Outcome
 	e.Evidence.Message = &l.said

@@ -259,6 +259,7 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 		m.setToken(a.program, c.Hash)
 		if a.HasToken(Now) {
 			m.noteHolder(a.program)
+			m.oweHold(responsibleFor(a), a, coverage.BotHoldAnnounced)
 		}
 		m.resetPassword(a)
 		m.want.action = cmp.Or(when(a.program.hasToken(Now), "gave"), "revoked the token of") + " the bot " + a.Name

@@ -218,7 +218,7 @@ func (m *Model) addNewcomer(wish string, v *invite) *Account {
 	}
 	m.observer.Met(coverage.JoinedByProvider)
 	a := m.addAccount(name)
-	m.setRole(a, v.admin, v.guest)
+	m.setRole(a, m.takeAdminUse(v), v.guest)
 	m.joinAsNewcomer(a)
 	return a
 }

@@ -85,6 +85,9 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 		after.State = chat.Held
 		m.setTerms(it, after)
 		it.report(isHeld)
+		if m.at.Level >= chat.Oversight && it.Writer.IsProgram() {
+			m.owe(responsibleFor(it.Writer), it, it.title(), string(isHeld))
+		}
 		return r
 	default:
 		r = m.refuseLeaver(it.Writer)
@@ -156,7 +159,20 @@ func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
 	}
 	held := m.holdItems(a, coverage.ItemHeldForReview)
 	m.want.action = when(held > 0 && a != by, "held the scheduled messages of "+a.Name)
+	others := filter(responsibleFor(a), func(holder *Account) bool { return holder != by })
+	m.oweHold(when(held > 0 && a.IsProgram(), others), a, coverage.BotHoldAnnounced)
 	return chat.Result{UID: a.UID, Discarded: held}
+}
+
+// oweHold requires that some people learn how many of a bot's items are held for review, if any are.
+func (m *Model) oweHold(to []*Account, bot *Account, why plan.Mark) {
+	held := filter(m.itemsOf(bot, Now), func(it *Item) bool {
+		return it.At(Now).State == chat.Held && it.At(Now).label == "review"
+	})
+	if m.at.Level >= chat.Oversight && len(held) > 0 && len(to) > 0 {
+		m.observer.Met(why)
+		m.owe(to, held[0], "the bot "+bot.Name+" ", fmt.Sprintf("held for review (%d in total)", len(held)))
+	}
 }
 
 // holdItems stops every item that would still send a message for an account.

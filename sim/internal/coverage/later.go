@@ -41,6 +41,9 @@ const (
 	RoomReminderStopped plan.Mark = "room's reminder stops with its writer"
 	ReminderSkipped     plan.Mark = "repeating reminder skips a time on request"
 	ReminderRewound     plan.Mark = "repeating reminder rewound after a jump of the clocks"
+
+	LeaversHoldAnnounced plan.Mark = "successor or administrator notified of a bot's held items"
+	BotHoldAnnounced     plan.Mark = "token holder notified of a bot's held items"
 )
 
 // AudienceMarks lists those of the audience rule and of rooms' reminders, which a crowd must meet.
@@ -55,5 +58,5 @@ var laterMarks = append([]plan.Mark{
 	ItemSentWithFiles, ItemSentLate, ItemFailed, ItemOfLeaver, ItemHeld, InheritedItemSent, ItemErased,
 	ItemListed, WriterTold,
 	OwnReminderSent, ReminderRepeated, ReminderPutOff, ReminderDone, ReminderHidesTarget, StatusEnded,
-	ItemHeldForReview, LeaversItemHeld, ReminderRewound,
+	ItemHeldForReview, LeaversItemHeld, ReminderRewound, LeaversHoldAnnounced, BotHoldAnnounced,
 }, AudienceMarks()...)

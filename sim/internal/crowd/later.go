@@ -278,10 +278,17 @@ func (c *crowd) scheduleAsBot(name string) {
 		c.operate(chat.SetBotToken{Name: bot})
 	}
 	if holderLeaves {
-		c.operate(chat.Offboard{Name: name, UID: holder.UID, KeepTokens: c.oneIn(4)})
+		c.ask(c.administrator(), replica.ListBelongings{Name: name})
+		c.commit()
+		if c.oneIn(4) {
+			c.operate(chat.HoldScheduled{Name: bot})
+		}
+		c.operate(chat.Offboard{Name: name, UID: holder.UID, To: pick(c, "", c.somebody()), KeepTokens: c.oneIn(4)})
 		c.operate(chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())})
 		c.operate(chat.Resume{Name: name})
 		c.enterAll()
+		c.do(c.administrator(), chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())})
+		c.commit()
 	}
 	c.awaitItems()
 }
