@@ -238,6 +238,9 @@ type Listed struct {
 
 	Reminders     []listedReminder `json:"reminders"`
 	EmptiedGroups []string         `json:"emptied_groups"`
+
+	Held     uint64       `json:"held"` // the scheduled items that the command will hold for review
+	HeldBots []listedHold `json:"held_bots"`
 }
 
 type listedHook struct {
@@ -247,7 +250,8 @@ type listedHook struct {
 }
 
 // Describe gives belongings their form for JSON.
-func Describe(b *chat.Belongings, ofBots BotHooks, back WaysBack) Listed {
+func Describe(b *chat.Belongings, c chat.Offboard, ofBots BotHooks, back WaysBack) Listed {
+	held, heldBots := describeHolds(b, c)
 	describeHook := func(h chat.Hook) listedHook { return listedHook{h.ID, h.Name, h.RoomName} }
 	return Listed{
 		Name: b.Name, UID: b.UID, State: either(b.Deleted, "deleted", either(b.Suspended, "suspended", "active")),
@@ -264,6 +268,7 @@ func Describe(b *chat.Belongings, ofBots BotHooks, back WaysBack) Listed {
 		OtherInvites: each(back.Invites, invites.Describe),
 		RoomsWithTo:  append([]string{}, b.WithTo...), RoomsWithoutTo: append([]string{}, b.WithoutTo...),
 		Reminders: each(b.Reminders, describeReminder), EmptiedGroups: append([]string{}, b.EmptiedGroups...),
+		Held: held, HeldBots: heldBots,
 	}
 }
 

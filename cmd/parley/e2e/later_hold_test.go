@@ -3,10 +3,12 @@ package e2e
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"parley/cmd/parley/internal/exit"
 	"parley/core/chat"
 	"parley/internal/tier"
+	"parley/realnet/realnettest"
 )
 
 // Scheduled messages are only held on request, and resuming one restores its time.
@@ -32,4 +34,31 @@ func TestHoldScheduledAndResume(t *testing.T) {
 	p.prints("ada", 0, "later hold bob --json", `"t":"hold","name":"bob","held":0`)
 	p.as("ada", 0, "bot create echo")
 	p.prints("ada", 0, "bot token echo --hold-scheduled", `(?s)^\w{32}\n.*echo has no pending`)
+}
+
+// Offboarding reports a hold in its JSON and notifies the successor. Piped text keeps its lines.
+func TestOffboardingReportsHeldBotMessages(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.operator(chat.SetRole{Name: "ada", Admin: true})
+	p.operator(chat.SetRole{Name: "bob", Admin: true})
+	token, _ := p.as("bob", 0, "bot create digest")
+	bot := realnettest.NewPerson("digest", strings.TrimSpace(token), p.servers.addresses())
+	defer bot.Close()
+	due := time.Now().Add(time.Hour).UnixMilli()
+	for _, cmd := range []chat.Command{
+		chat.Login{Name: "digest"},
+		chat.Schedule{Kind: chat.ScheduledMessage, Due: due, To: "ada", Body: "hi"},
+	} {
+		if r, err := bot.Command(t.Context(), cmd); err != nil || r.Code != "" {
+			t.Fatalf("%+v: %q, %v", cmd, r.Code, err)
+		}
+	}
+	p.play([]step{
+		{"ada", 0, "user offboard bob --dry-run", "!held"},
+		{"ada", 0, "user offboard bob --dry-run --json --keep-tokens", `"held":0,"held_bots":\[\]`},
+		{"ada", 0, "user offboard bob --dry-run --json", `"held":1,"held_bots":\[{"name":"digest","held":1}\]`},
+		{"ada", 0, "user offboard bob --yes --json", `"state":"offboarded","held":1`},
+	})
+	p.await("ada", "history ada", "messages of the bot digest are held for review")
 }

@@ -26,6 +26,11 @@ type belongingsJSON struct {
 	departure.Listed
 }
 
+type offboardedJSON struct {
+	render.AccountJSON
+	Held uint64 `json:"held"` // the scheduled items of bots that are now held for review
+}
+
 func offboardCommand(a *app.App) *cobra.Command {
 	var o departure.Options
 	cmd := &cobra.Command{
@@ -83,11 +88,14 @@ func lookUpOffboarding(
 }
 
 func (f *offboarding) object() belongingsJSON {
-	return belongingsJSON{1, "belongings", departure.Describe(f.before, f.ofBots, f.back)}
+	return belongingsJSON{1, "belongings", departure.Describe(f.before, f.cmd, f.ofBots, f.back)}
 }
 
 // lines adds the notes that belong to a plan.
-func (f *offboarding) lines(plan []string) []string {
+func (f *offboarding) lines(s *cluster.Session, plan []string) []string {
+	if s.Painter().People {
+		plan = append(plan, departure.HoldNotes(f.before, f.cmd)...)
+	}
 	return append(safeLines(append(plan, f.ofBots.Notes(f.cmd.Name, ownCommand)...)), f.namesake...)
 }
 
@@ -101,7 +109,7 @@ func showOffboarding(name string, o *departure.Options) cluster.Job {
 		if s.Painter().People {
 			plan = departure.Plan(f.before, f.cmd)
 		}
-		r.Add(f.object(), strings.Join(f.lines(plan), "\n"))
+		r.Add(f.object(), strings.Join(f.lines(s, plan), "\n"))
 		r.Notes = safeLines(f.back.Notes(f.cmd.Name, o.EndInvites, ownCommand))
 		return r, nil
 	}
@@ -120,7 +128,7 @@ func planOffboard(name string, o *departure.Options) cluster.Planner {
 			}
 		}
 		back := safeLines(f.back.Notes(f.cmd.Name, o.EndInvites, ownCommand))
-		return cluster.Plan{Warning: append(f.lines(departure.Plan(f.before, f.cmd)), back...), Object: f.object(),
+		return cluster.Plan{Warning: append(f.lines(s, departure.Plan(f.before, f.cmd)), back...), Object: f.object(),
 			Question: "Offboard " + safe.Text(f.cmd.Name) + "?", Do: f.job(o.EndInvites)}, nil
 	}
 }
@@ -154,8 +162,8 @@ func (f *offboarding) job(endInvites bool) cluster.Job {
 		if err != nil {
 			return cluster.JobResult{}, err
 		}
-		r := cluster.Decided(reply, render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID),
-			State: "offboarded"}, safe.Text(cmd.Name)+" is offboarded.")
+		account := render.AccountJSON{V: 1, T: "account", Name: cmd.Name, UID: uint64(cmd.UID), State: "offboarded"}
+		r := cluster.Decided(reply, offboardedJSON{account, reply.Result.Discarded}, safe.Text(cmd.Name)+" is offboarded.")
 		notes := append(f.ofBots.Notes(cmd.Name, ownCommand), dismissFromWarningRoom(ctx, s, cmd.Name)...)
 		if held := reply.Result.Discarded; held > 0 && s.Painter().People {
 			notes = append(notes, departure.HeldNote(held))

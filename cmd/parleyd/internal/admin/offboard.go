@@ -32,13 +32,16 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	ofBots := departure.FindBotHooks(ctx, before, f.tryBelongings)
 	notes := ofBots.Notes(cmd.Name, f.command)
 	back := f.waysBack(ctx, before)
-	listed := departure.Describe(before, ofBots, back)
+	listed := departure.Describe(before, cmd, ofBots, back)
 	backNotes := back.Notes(cmd.Name, f.leaving.EndInvites, f.command)
 	if f.leaving.DryRun {
 		defer f.tell(backNotes)
-		return f.printDeparture(listed, strings.Join(append(f.dryPlan(before, cmd), notes...), "\n"))
+		return f.printDeparture(listed, listed.Held, strings.Join(append(f.dryPlan(before, cmd), notes...), "\n"))
 	}
 	fmt.Fprintln(f.io.Err, strings.Join(slices.Concat(departure.Plan(before, cmd), notes, backNotes), "\n"))
+	for _, note := range departure.HoldNotes(before, cmd) {
+		fmt.Fprintln(cli.Remarks(f.io), note)
+	}
 	if f.leaving.EndInvites && back.Unknown {
 		return cli.Fail(cli.ExitNo, errors.New("the open invites could not be listed: nothing was changed"),
 			"try again")
@@ -60,7 +63,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 		return err
 	}
 	after, _ := f.belongings(ctx, cmd.Name) // it is done all the same
-	err = f.printDeparture(listed, cmd.Name+" is offboarded")
+	err = f.printDeparture(listed, did.Discarded, cmd.Name+" is offboarded")
 	f.tell(append(departure.ToDo(before, after, cmd, f.command), notes...))
 	f.tell(f.warningRoomNotes(ctx, before))
 	if did.Discarded > 0 {
@@ -75,7 +78,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 // dryPlan gives the plan for standard output.
 func (f *userFlags) dryPlan(b *chat.Belongings, cmd chat.Offboard) []string {
 	if cli.OnScreen(f.io) {
-		return departure.Plan(b, cmd)
+		return append(departure.Plan(b, cmd), departure.HoldNotes(b, cmd)...)
 	}
 	return departure.PlanForPipe(b, cmd)
 }
@@ -109,10 +112,10 @@ func (f *userFlags) warningRoomNotes(ctx context.Context, b *chat.Belongings) []
 	return []string{departure.InWarningRoom(b.Name)}
 }
 
-func (f *userFlags) printDeparture(listed departure.Listed, text string) error {
+func (f *userFlags) printDeparture(listed departure.Listed, held uint64, text string) error {
 	if f.json {
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.leaving.DryRun,
-			"belongings": listed})
+			"held": held, "belongings": listed})
 	}
 	_, err := fmt.Fprintln(f.io.Out, text)
 	return err

@@ -88,6 +88,18 @@ const renderUnattended = (b, action) => [
   ),
 ];
 
+/**
+ * renderHolds lists the bot messages that offboarding holds for review. Servers before 0.8 don't report them.
+ * @param {Received.Belongings} b
+ * @param {string} text
+ */
+const renderHolds = (b, text) =>
+  part(
+    'Bots’ scheduled messages',
+    (b.botItems ?? []).map(({ bot, items }) => `${bot}: ${count(items, 'message')}`),
+    text,
+  );
+
 /** @param {number} uid the departing user's ID */
 function handoverField(uid) {
   const node = field(
@@ -165,6 +177,7 @@ function renderPlan(b, botHooks) {
       `${b.name} received these bots’ tokens, so the tokens will be revoked. Each bot stops until it gets a new token.${supports('holds') ? ' Its scheduled messages will be held for review.' : ''}`,
       checkbox('Keep the tokens instead', 'keepTokens'),
     ),
+    renderHolds(b, 'These will be held for review, unless you keep the tokens.'),
     part('Other bots', b.otherBots, 'There is no record of who received these bots’ tokens, so they will be kept.'),
     botHooks,
     renderUnattended(b),
@@ -215,6 +228,11 @@ async function showDone(b, did, isShown) {
       b.bots,
       `${did.keepTokens ? `${b.name} can still use them` : 'These bots are stopped'}. Give each a new token under Accounts.`,
     ),
+    !did.keepTokens &&
+      renderHolds(
+        b,
+        'These are held for review. To resume them, sign in with the bot’s new token and run parley later.',
+      ),
     botHooks,
     part(
       'Rooms owned only by these bots',
