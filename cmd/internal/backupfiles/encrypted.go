@@ -153,7 +153,7 @@ func (d Folder) dropRewritten(ctx context.Context, bad keySet, have folderListin
 	return nil
 }
 
-// CheckKeys returns an error if the folder contains backups and keys can decrypt none of them.
+// CheckKeys returns an error if the folder contains backups and all of them are encrypted for other keys.
 func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err error) {
 	// A listing error is reported later, by the lookup of each attachment.
 	entries, _ := d.Place.List(ctx, "")

@@ -249,7 +249,7 @@ type listedHook struct {
 	Conv string   `json:"conv"`
 }
 
-// Describe gives belongings their form for JSON.
+// Describe converts what an account owns, its bots' webhooks and its ways to rejoin to their JSON form.
 func Describe(b *chat.Belongings, c chat.Offboard, ofBots BotHooks, back WaysBack) Listed {
 	held, heldBots := describeHolds(b, c)
 	describeHook := func(h chat.Hook) listedHook { return listedHook{h.ID, h.Name, h.RoomName} }

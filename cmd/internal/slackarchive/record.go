@@ -163,7 +163,8 @@ type Message struct {
 // the record itself, whose ts is the time of the edit.
 func (m *Message) Changed() *Message {
 	if m.Nested.Kind() == '{' {
-		nested, _ := Decode[Message](m.Nested) // can't fail: the JSON is valid, and decoding is lenient
+		// The JSON is valid and decoding is lenient, so this fails only if a list exceeds maxElements.
+		nested, _ := Decode[Message](m.Nested)
 		return nested
 	}
 	changed := *m
@@ -205,7 +206,7 @@ func (m *Message) ForwardedFiles() (files []*Shared) {
 	var attachments List[Object[struct {
 		Files List[Object[Shared]] `json:"files"`
 	}]]
-	// This can't fail, because the JSON is valid and unexpected types are skipped.
+	// The JSON is valid and unexpected types are skipped, so this fails only if a list exceeds maxElements.
 	_ = json.Unmarshal(m.Attachments, &attachments, lenientJSON)
 	for _, a := range attachments {
 		for _, f := range a.Is.Files {

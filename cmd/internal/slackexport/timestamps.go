@@ -34,7 +34,7 @@ func timestamps(dates []int64) []int64 {
 
 // longestNonDecreasing returns the indexes of a longest non-decreasing subsequence of dates.
 func longestNonDecreasing(dates []int64) []int {
-	// Ends[n] is the index of the smallest date that ends a subsequence of length n+1.
+	// ends[n] is the index of the smallest date that ends a subsequence of length n+1.
 	var ends []int
 	before := make([]int, len(dates))
 	for i, date := range dates {

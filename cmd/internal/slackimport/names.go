@@ -27,7 +27,7 @@ func accountName(p *person) string {
 	return name
 }
 
-// roomName returns the valid room name closest to wanted, which has no leading '#'.
+// roomName returns the valid room name closest to wanted. The result starts with '#', and wanted does not.
 func roomName(wanted string) string {
 	if name := wire.NormalRoomName("#" + wanted); chat.ValidRoomName(name) {
 		return name

@@ -41,7 +41,8 @@ func (c *comparison) inferNote(m *storedMessage) {
 	if m.importedAsDeleted() && m.date() < c.first/1e6 { // older than the first record of its export
 		m.note.flags |= noteStandIn
 	}
-	// Its export included every edit made before the export's last message.
+	// The edit time is unknown, so assume that it is that of the last message imported without notes. The export from
+	// that time included every earlier edit.
 	if m.Edited && !m.isRevised() {
 		m.note.editedAt = max(uint32(c.workspaceState.Unnoted/1e9), undatedEdit+1)
 	}

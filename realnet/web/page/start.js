@@ -12,8 +12,7 @@
 /**
  * Requests that a signed-in browser sends to the app's origin while the scripts load. The code that takes over a field
  * deletes it.
- * @typedef {object} Early what a browser that is signed in asks of the page's own address, while the scripts load. Who
- *   uses a field deletes it
+ * @typedef {object} Early
  * @property {WebSocket} [socket] an opened socket on which nothing has been sent
  * @property {{device: string, stop: AbortController, result: Promise<{answer: any, tookMs: number}>}} [session] the
  *   request for /api/session. answer is null if it failed

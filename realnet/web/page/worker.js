@@ -7,7 +7,7 @@
 
 /**
  * The data attached to a notification, including those that the web app shows itself.
- * @typedef {object} About the data of a notification. The page's own notifications have it too.
+ * @typedef {object} About
  * @property {number} [account] the recipient's account ID
  * @property {string} [link] the URL fragment that a click opens, such as #/c/5/9
  * @property {number} [seq]

@@ -23,7 +23,7 @@ func (r *run) startCopy(ctx context.Context, filled string) (*server, error) {
 		return nil, fmt.Errorf("copy %s: %w\n%s", filled, err, output)
 	}
 	r.recordMB("Disk: database", diskMB(filepath.Join(s.dir, "store")))
-	// Purge before the measurements, not during them.
+	// A short --purge-after makes the purge run before the measurements instead of during them.
 	if err := s.start(ctx, "serve", "--purge-after", "3s"); err != nil {
 		return nil, err
 	}

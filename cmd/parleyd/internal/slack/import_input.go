@@ -86,7 +86,7 @@ func streamReadError(ctx context.Context, path string, stream io.ReaderAt, size 
 	const zipEnd = "PK\x05\x06"
 	// A zip comment may follow the end record.
 	const endWithin = 65 << 10
-	// On failure, err is reported unchanged.
+	// If these reads fail, the original error is reported.
 	start, _ := io.ReadAll(io.NewSectionReader(stream, 0, int64(len(zipMagic))))
 	end, _ := io.ReadAll(io.NewSectionReader(stream, max(0, size-endWithin), endWithin))
 	what := "it is empty"

@@ -74,7 +74,7 @@ func scratchError(err error, dir string, need int64) error {
 		return err
 	}
 	free, _ := realnet.FreeSpace(dir)
-	// It will have been removed by the time the error is shown.
+	// A scratch directory will have been removed by the time the error is shown, so report its parent.
 	if strings.HasPrefix(filepath.Base(dir), scratchPrefix) {
 		free += DirSize(dir)
 		dir = filepath.Dir(dir)

@@ -22,7 +22,8 @@ import { titleOf } from './people.js';
 
 /**
  * The identities of the messages that a server has confirmed since this tab loaded. A restore or rollback reuses the
- * sequence numbers of lost messages and reloads the app, so a message stored in a draft can't be trusted until then.
+ * sequence numbers of lost messages and reloads the app, so a message stored in a draft can't be trusted until it is
+ * confirmed.
  * @type {Set<string>}
  */
 export const confirmed = new Set();
@@ -58,7 +59,7 @@ export const asMessage = ({ id, added, conversation = 0, text, words, files }) =
 
 /**
  * Origin records where a draft was written.
- * @typedef {object} Origin where a draft was written
+ * @typedef {object} Origin
  * @property {string} name the name under which the draft is stored
  * @property {number} conversation
  * @property {string} to the conversation's name at that time
@@ -263,8 +264,9 @@ async function fetchPending(id) {
 }
 
 /**
- * retarget returns the draft with today's version of the message that it names.
- * If that is lost or was taken back, the draft names it no more, and the text of an edit joins the new message.
+ * retarget returns the draft with its quoted or edited message old replaced by the current version, today. If that
+ * message was lost or deleted, the reference is dropped, and the changed text of an edit is appended to the new
+ * message.
  * @param {Draft} draft
  * @param {Message} old
  * @param {Message | undefined} today

@@ -12,7 +12,7 @@ import { renderOrigin } from './row.js';
 /**
  * Maps each preview to the links that it shows. A DOM query wouldn't find them all, because search keeps its results
  * outside the document while it is closed.
- * @type {Map<WeakRef<HTMLElement>, string>} the links that each preview shows
+ * @type {Map<WeakRef<HTMLElement>, string>}
  */
 const previews = new Map();
 

@@ -1,5 +1,5 @@
-// Extracts the code from a pasted invite, even if an email or chat client has wrapped or quoted it. internal/pasted
-// does the same for the command-line programs.
+// Extracts the code from a pasted invite, even if an email or chat client has wrapped or quoted it.
+// realnet/internal/pasted does the same for the command-line programs.
 
 /**
  * inviteCode returns the code from an invite link, a parley:// invite or a bare code. A link or invite may be

@@ -17,7 +17,7 @@ import { dateAndTime, renderText } from './text.js';
 
 /**
  * The view that displays the delivered messages above the pending ones.
- * @typedef {object} Host what shows the messages above
+ * @typedef {object} Host
  * @property {{compose(kind: 'edit', m: Message): void, offerFocus(): unknown} | null} composer
  * @property {(seq: number) => Element | null} [nodeOf]
  */

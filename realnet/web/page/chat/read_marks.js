@@ -19,8 +19,8 @@ export function readThread(scroller, { id }, root) {
 }
 
 /**
- * readConversation advances a conversation's read mark. It also skips the thread replies that follow the last visible
- * message, because threads have their own read marks.
+ * readConversation advances a conversation's read mark. It also moves the mark past the thread replies that follow the
+ * last visible message, because threads have their own read marks.
  * @param {Scroller} scroller
  * @param {Conversation} c
  * @param {number} limit the highest sequence number to mark as read

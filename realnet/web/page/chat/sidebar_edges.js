@@ -39,7 +39,8 @@ function stick() {
    */
   const beside = (nodes, node, side) => heightOf(nodes.filter((other) => node.compareDocumentPosition(other) === side));
   /**
-   * @param {Node} node margins returns the heights of the sticky rows that can cover node at the top and bottom edges.
+   * margins returns the heights of the sticky rows that can cover node at the top and bottom edges.
+   * @param {Node} node
    */
   const margins = (node) => ({
     top: beside(above, node, Node.DOCUMENT_POSITION_PRECEDING),

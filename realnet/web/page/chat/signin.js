@@ -13,7 +13,7 @@ import { dateAndTime } from './text.js';
 
 /**
  * Flow is the state and callbacks of one sign-in, which may span several screens ("cards").
- * @typedef {object} Flow what surrounds a sign-in, however many cards it takes
+ * @typedef {object} Flow
  * @property {() => unknown} back shows the first screen
  * @property {(reply: Received.Reply, call: Sent.Call) => unknown} done
  * @property {(error: Refusal, call: Sent.Call) => unknown} [refused] handles an error, which is otherwise thrown

@@ -111,7 +111,7 @@ function countIn(c, withNews, all, facts) {
     personal,
     mentions: mentionsOutside + fresh.length,
     total: Math.max(all ? messages + replies + unfollowed.length : 0, personal),
-    // The thread that contains the first unread message, or 0 for the conversation itself.
+    // The thread to open for the unread messages. It is 0 if the conversation itself has any, or if there are none.
     root: messages || mentionsOutside ? 0 : (fresh.at(-1)?.replyTo ?? threads.at(0)?.root ?? 0),
   };
 }

@@ -28,8 +28,8 @@ export const userGroupOf = (name) => userGroups.get(name.toLowerCase());
 
 export const allUserGroups = () => [...userGroups.values()];
 
-// userGroupNames returns the names in lower case, the form in which a typed name is never taken for a user's display
-// name.
+// userGroupNames returns the user groups' names in lower case, as typedNames needs them. A name typed in lower case
+// means the group, even if it is also a user's display name.
 export const userGroupNames = () => [...userGroups.keys()];
 
 /** @param {string} text */

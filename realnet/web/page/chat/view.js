@@ -38,7 +38,7 @@ export class View {
    */
   opening = {};
   /**
-   * The user's reading position, or null at the end.
+   * The position of the first visible message, or null if there is none. It is also set while the view is at the end.
    * @type {Place | null}
    */
   place = null;

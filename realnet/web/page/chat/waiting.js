@@ -239,7 +239,7 @@ on('push', ({ event, message }) => {
   if (message) unread.pushed(message, state.me.uid);
   if (event.kind === 'EVENT_KIND_EDIT') recountSoon();
 });
-// on failure, the badge remains.
+// If this fails, the badge remains.
 on('opened', () => acceptRoom(signs.conversations.get(state.open?.id ?? 0)).catch(() => {}));
 on('resumed', loadDrafts);
 on('drafted', loadDrafts);

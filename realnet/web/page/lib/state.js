@@ -33,7 +33,7 @@ export const state = {
 
 /**
  * The events on the bus, and the arguments that their listeners receive.
- * @typedef {object} Events what listeners get
+ * @typedef {object} Events
  * @property {[]} returning a returning visit is sending its first frames. Listeners may call askAhead
  * @property {[]} resumed the app has started offline from the stored last visit
  * @property {[]} zoneChanged the device's time zone has changed

@@ -37,7 +37,7 @@ export { request } from './servers.js';
 
 /**
  * Maps each query to the reply field that contains its result.
- * @typedef {object} Answers the field of a reply that answers each query
+ * @typedef {object} Answers
  * @property {'thread'} history
  * @property {'page'} list
  * @property {'accounts'} listAccounts

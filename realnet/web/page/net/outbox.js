@@ -28,7 +28,7 @@
  */
 /**
  * The additional fields of a message with attachments.
- * @typedef {object} WithFiles what a message with files has besides
+ * @typedef {object} WithFiles
  * @property {Attached[]} [files]
  * @property {string} [words] the text without the lines that name the attachments. Also set for an edit
  * @property {number} [round] the number of times the cluster has reported an attachment as missing

@@ -9,7 +9,7 @@ import { FAILOVER_MS, isLoss } from './outage.js';
 
 /**
  * The response to GET /api/session, which describes the cluster and the cookie's session.
- * @typedef {object} SignIn what a server says of the cluster and of the cookie that it gets
+ * @typedef {object} SignIn
  * @property {string} code an error code, or empty if identity is signed in
  * @property {string} why
  * @property {Hello} hello
@@ -24,8 +24,7 @@ import { FAILOVER_MS, isLoss } from './outage.js';
 
 /**
  * The response types of the HTTP routes. repeated means that another server may already have executed the request.
- * @typedef {object} Routes the answers to HTTP requests. repeated: another server may have carried the request out
- *   before
+ * @typedef {object} Routes
  * @property {{GET: SignIn, POST: SignInReply, DELETE: {}}} session
  * @property {{GET: import('../parts/admin/cluster.js').Cluster | Received.Reply}} cluster
  * @property {{POST: {search?: Sent.Search & {since: number, until: number}, code: string, why: string}}} filters

@@ -6,7 +6,7 @@ import { count, size } from '../../lib/numbers.js';
 
 /**
  * The cluster-wide attachment status.
- * @typedef {object} Files of the cluster
+ * @typedef {object} Files
  * @property {number} [stored]
  * @property {number} [stored_bytes]
  * @property {number} [in_bucket]
@@ -21,7 +21,7 @@ import { count, size } from '../../lib/numbers.js';
 
 /**
  * The status of one server's attachment copies.
- * @typedef {object} Copies of one server
+ * @typedef {object} Copies
  * @property {number} [held]
  * @property {number} [held_bytes]
  * @property {number} [lacking]

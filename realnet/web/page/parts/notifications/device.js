@@ -14,7 +14,7 @@ import { notifyState, refresh, settingsChanged, whenFresh } from './account.js';
 
 /**
  * The state of the browser's single subscription, shared by all tabs and accounts.
- * @typedef {object} Memory what all tabs know of the browser's one subscription, whichever account has made it
+ * @typedef {object} Memory
  * @property {string} [endpoint] the last endpoint that a cluster accepted
  * @property {string} [device] the device that registered endpoint
  * @property {number} [epoch] the cluster's epoch at that time

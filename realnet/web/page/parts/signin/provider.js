@@ -22,7 +22,7 @@ import { base64url, randomBytes, showDialog, textButton } from './elements.js';
 
 /**
  * Purpose describes why the app redirects to the identity provider.
- * @typedef {object} Purpose why the page leaves
+ * @typedef {object} Purpose
  * @property {Sent.SignIn} [signIn] set to sign in a new device
  * @property {string} [invited] the account that a personal invite names
  * @property {Task} [task] set to reauthenticate a device that is already signed in

@@ -172,7 +172,7 @@ export class Tray {
   /**
    * add attaches files and starts uploading them.
    * @param {File[]} files
-   * @param {File[]} folders the entries of files that are folders
+   * @param {File[]} folders the subset of files that are folders
    */
   async add(files, folders = []) {
     if (files.length === 0 || !this.#mayAdd()) return;
