@@ -90,7 +90,7 @@ func (s *Server) awaitRepeat(ctx context.Context, r *replica.Reply, asked time.D
 	switch replica.Code(r.Code) {
 	case replica.Busy, replica.Rate, replica.Unavailable, replica.NotLeader:
 		pause := max(time.Duration(r.AfterMs)*time.Millisecond, asked+askAgain-s.now())
-		end, bounded := retryDeadline(ctx)
+		end, bounded := s.retryDeadline(ctx)
 		if r.Class == session.Unknown {
 			end, bounded = ctx.Deadline()
 		}

@@ -10,13 +10,24 @@ const (
 	readinessRecheck = time.Second // also about the time that Ready takes without a majority
 )
 
-type retryDeadlineKey struct{}
+type (
+	retryDeadlineKey struct{}
+	timeoutKey       struct{} // the argument of WithClusterTimeout
+)
 
 // WithClusterTimeout returns a context for a request that waits for a leader or a rate limit for at most timeout. The
 // context lasts longer while this server reaches a majority: failing a write that a slow cluster is about to commit
-// would make its sender retry it.
+// would make its sender retry it. While a restarted server delays the election, the timeout doesn't run.
 func (g *Gateway) WithClusterTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
-	return extendWhile(ctx, timeout, g.Ready)
+	return extendWhile(context.WithValue(ctx, timeoutKey{}, timeout), timeout, func(ctx context.Context) bool {
+		return g.Ready(ctx) || g.WaitedForRestart(timeout)
+	})
+}
+
+// WaitedForRestart reports whether, within the given time, a restarted server has delayed an election to wait for a
+// silent peer.
+func (g *Gateway) WaitedForRestart(within time.Duration) bool {
+	return g.server.afterRestartWait(within) >= 0
 }
 
 func extendWhile(
@@ -38,9 +49,12 @@ func extendWhile(
 }
 
 // retryDeadline returns the time after which a request that was not applied is no longer retried.
-func retryDeadline(ctx context.Context) (deadline time.Time, ok bool) {
-	if deadline, ok = ctx.Value(retryDeadlineKey{}).(time.Time); ok {
-		return deadline, true
+func (s *Server) retryDeadline(ctx context.Context) (deadline time.Time, ok bool) {
+	if deadline, ok = ctx.Value(retryDeadlineKey{}).(time.Time); !ok {
+		return ctx.Deadline()
 	}
-	return ctx.Deadline()
+	if timeout, isSet := ctx.Value(timeoutKey{}).(time.Duration); isSet {
+		return time.Now().Add(max(time.Until(deadline), s.afterRestartWait(timeout))), true
+	}
+	return deadline, true
 }

@@ -33,3 +33,25 @@ func TestRequestWaitsForASlowCluster(t *testing.T) {
 		})
 	}
 }
+
+// While a restarted server delays the election, a request's timeout doesn't run. The request still ends after a minute.
+func TestRequestWaitsForARestartedServer(t *testing.T) {
+	const timeout = 8 * time.Second
+	for waitFor, want := range map[time.Duration]time.Duration{
+		0: timeout, 10 * time.Second: 10*time.Second + timeout, time.Hour: longestRequest,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &Server{started: time.Now()}
+			ctx, cancel := extendWhile(context.WithValue(t.Context(), timeoutKey{}, timeout), timeout,
+				func(context.Context) bool { return s.afterRestartWait(timeout) >= 0 })
+			defer cancel()
+			noLeader := replica.Reply{Class: session.NotApplied, Code: string(replica.NotLeader), AfterMs: 500}
+			for s.awaitRepeat(ctx, &noLeader, 0) {
+				s.lastRestartWait.Store(int64(min(s.now(), waitFor)))
+			}
+			if got := s.now(); got != want {
+				t.Errorf("a wait of %v: the request ended after %v, want %v", waitFor, got, want)
+			}
+		})
+	}
+}

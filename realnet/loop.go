@@ -406,6 +406,7 @@ func (l *loop) finish() error {
 	}
 	l.sendBeats()
 	l.noteLeaderless()
+	l.lastRestartWait.Store(int64(l.machine.LastRestartWait()))
 	if len(l.asked) > 0 {
 		status := l.status()
 		for _, answer := range l.asked {

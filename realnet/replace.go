@@ -171,7 +171,7 @@ func movesLeft(dir string) (kept string, moves []fileMove, err error) {
 // of people's files: the new server needs them, and their names hold their hashes.
 var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName,
 	ballastName, witnessName,
-	adminsocket.Name, contact.Name, pages.Name, dnsCacheName, startsName, succession.RecordName}
+	adminsocket.Name, absentName, contact.Name, pages.Name, dnsCacheName, startsName, succession.RecordName}
 
 // appendMoves adds the moves of chosen files other than node.json.
 func appendMoves(moves []fileMove, from, to string, chosen func(name string) bool) ([]fileMove, error) {

@@ -287,7 +287,5 @@ func (l *loop) noteLeaderless() {
 		text += ". If the others run at new addresses, start this server once with --peer HOST:PORT of any of them"
 	}
 	l.log.Warn(text, "members", l.roster.now().String(), "no link with", listMembers(missing))
-	if !alone {
-		l.noteAwaitedPeers()
-	}
+	l.noteAwaitedPeers(alone)
 }

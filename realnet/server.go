@@ -160,6 +160,9 @@ type Server struct {
 	lastSync    atomic.Int64 // how long the latest sync took, as a time.Duration
 	draining    atomic.Bool  // see replica.Machine.Draining
 
+	lastRestartWait atomic.Int64 // see replica.Machine.LastRestartWait
+	absentAtStart   []raft.ID    // see recallAbsent
+
 	listener      net.Listener
 	grpc          *grpc.Server
 	admin         *admin // nil: none
@@ -319,6 +322,8 @@ func (s *Server) recover() error {
 		cfg.TrackLost, cfg.CountQueued, cfg.ShortDelay = true, true, cmp.Or(cfg.ShortDelay, 100*time.Millisecond)
 		cfg.Raft.Adaptive = true
 		cfg.SurveyWait = cmp.Or(cfg.SurveyWait, replica.DefaultSurveyWait)
+		cfg.AbsentAfter = cmp.Or(cfg.AbsentAfter, replica.DefaultAbsentAfter)
+		s.recallAbsent(&cfg)
 		cfg.CompareRenewals = true
 		cfg.CheckResetLinks = true
 		cfg.TakeBursts = cfg.TakeBursts || !s.cfg.PaceLargeRooms && cfg.BroadcastBytes == 0
@@ -396,6 +401,7 @@ func (s *Server) Serve(ctx context.Context) error {
 	helpers.Go(func() { s.witness.watch(dialing, s.log) })
 	helpers.Go(func() { s.lineage.run(dialing) })
 	helpers.Go(func() { s.watchContact(dialing) })
+	helpers.Go(func() { s.watchAbsent(dialing) })
 	helpers.Go(func() { s.keepIndex(dialing) })
 	helpers.Go(func() { s.files.Run(dialing) })
 	helpers.Go(func() { s.files.WatchBucket(dialing) })

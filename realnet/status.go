@@ -77,6 +77,7 @@ func (l *loop) status() *wire.StatusReply {
 	l.provider.Describe(reply, l.machine)
 	l.describePasskeys(reply)
 	l.describeTasks(reply)
+	l.describeRestartWait(reply)
 	c := l.roster.now()
 	reply.MembersIndex = uint64(c.Index)
 	for _, m := range c.Servers {

@@ -32,7 +32,7 @@ const attachmentsName = "files"
 
 // smallFiles are the files that a running server must write through its disk.
 var smallFiles = strings.Fields(`key.pem keys.json lives seen.json members.json RESTORED successors.json
-	contact.json pages.json dns-cache.json`)
+	contact.json absent.json pages.json dns-cache.json`)
 
 var (
 	attachmentCopy = regexp.MustCompile(`^files/\w\w/\d+-\w+$`)

@@ -89,6 +89,12 @@ type Config struct {
 	// SurveyWait is how long the replica waits for a silent peer after a start before it votes: see rejoin.go. Servers use
 	// DefaultSurveyWait. 0 disables the survey and the check in arriving_history.go, as in input logs before format 9.
 	SurveyWait time.Duration
+
+	// AbsentAfter is how long a voter must be silent before a quick restart stops waiting for it: see rejoin_pledges.go.
+	// Servers use DefaultAbsentAfter. It needs TrackLost. 0 disables pledges, as in input logs before format 10.
+	AbsentAfter time.Duration
+	Absent      []raft.ID // the last result of Machine.AbsentToStore that the shell saved
+	StartDate   int64     // the wall clock at this start, in Unix milliseconds
 }
 
 func (c Config) withDefaults() Config {

@@ -23,6 +23,8 @@ const DefaultSurveyWait = 10 * time.Second
 type LogSurvey struct {
 	ID     uint64     // identifies the start of the replica that asks
 	Report *LogReport // nil in a request; immutable
+
+	Notice *PledgeNotice // if set, this is neither a request nor a response: see rejoin_pledges.go
 }
 
 // LogReport contains a server's term, its last saved and committed entries, its newest configuration and the peers
@@ -76,18 +78,22 @@ func (m *Machine) Rejoining() (awaited []raft.ID, active bool) {
 func (m *Machine) answersSurveys(id raft.ID) bool { return m.levels.of(id) >= chat.Safeguards }
 
 // take handles the survey's inputs. It also runs while the disk is stalled or the log is being mended.
-func (r *rejoining) take(m *Machine, in Input, out *Output) {
+func (r *rejoining) take(m *Machine, now time.Duration, in Input, out *Output) {
 	switch in := in.(type) {
 	case Dialed:
 		r.dialed(m, in)
 	case Peer:
 		switch p := in.Message; {
-		case p == nil || p.Survey == nil:
+		case p == nil || p.Survey == nil || p.Survey.Notice != nil:
 		case p.Survey.Report == nil:
 			response := &LogSurvey{ID: p.Survey.ID, Report: m.logReport()}
+			response.Report.Pledge = m.pledging.returned(p.From, p.Survey.ID, now)
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: p.From, Survey: response})
 		case r.active && m.mending == nil && p.Survey.ID == m.cfg.Raft.Seed:
 			r.survey.Record(p.From, p.Survey.Report, m.raft.Members())
+			if pledge := p.Survey.Report.Pledge; m.pledging.pledges.OutlastedRun(pledge) {
+				r.survey.RecordPledge(p.From, pledge)
+			}
 		}
 	}
 }

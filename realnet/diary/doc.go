@@ -56,7 +56,7 @@ var closed = slices.Concat(anys(chat.Commands()), anys(replica.Queries()), []any
 	replica.FilesFound{}, replica.FileDone{}, replica.FileDamaged{}, replica.FilesDisk{},
 	replica.SpareKey{}, replica.NotificationDone{}, replica.ClockRead{}, replica.Purged{},
 	replica.MailDone{},
-	replica.ProofChecked{}, replica.RefreshDone{}, replica.Drain{}, replica.Dialed{},
+	replica.ProofChecked{}, replica.RefreshDone{}, replica.Drain{}, replica.Dialed{}, replica.AbsentStored{},
 })
 
 func anys[T any](values []T) (list []any) {

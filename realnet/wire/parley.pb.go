@@ -14358,6 +14358,8 @@ type StatusReply struct {
 	ProbeStalledMs   int64                  `protobuf:"varint,1211,opt,name=probe_stalled_ms,json=probeStalledMs,proto3" json:"probe_stalled_ms,omitempty"`   // how long a test sync has been hanging; 0: that is no stall
 	Crashes          uint32                 `protobuf:"varint,1212,opt,name=crashes,proto3" json:"crashes,omitempty"`                                         // starts in the last ten minutes that followed an unclean exit
 	WebPending       bool                   `protobuf:"varint,1213,opt,name=web_pending,json=webPending,proto3" json:"web_pending,omitempty"`                 // it has a web app whose port is not open yet
+	AwaitedPeers     []uint64               `protobuf:"varint,1260,rep,packed,name=awaited_peers,json=awaitedPeers,proto3" json:"awaited_peers,omitempty"`    // it is delaying an election for these, which may have entries that it lacks
+	PeersAhead       []uint64               `protobuf:"varint,1261,rep,packed,name=peers_ahead,json=peersAhead,proto3" json:"peers_ahead,omitempty"`          // those of them that are known to have such entries committed
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -14901,6 +14903,20 @@ func (x *StatusReply) GetWebPending() bool {
 		return x.WebPending
 	}
 	return false
+}
+
+func (x *StatusReply) GetAwaitedPeers() []uint64 {
+	if x != nil {
+		return x.AwaitedPeers
+	}
+	return nil
+}
+
+func (x *StatusReply) GetPeersAhead() []uint64 {
+	if x != nil {
+		return x.PeersAhead
+	}
+	return nil
 }
 
 type DomainStatus struct {
@@ -17008,6 +17024,8 @@ type LogSurvey struct {
 	Committed     *RaftMark              `protobuf:"bytes,4,opt,name=committed,proto3" json:"committed,omitempty"`
 	Members       []byte                 `protobuf:"bytes,5,opt,name=members,proto3" json:"members,omitempty"` // as in Chunk
 	Refusing      []uint64               `protobuf:"varint,6,rep,packed,name=refusing,proto3" json:"refusing,omitempty"`
+	Pledge        *Pledge                `protobuf:"bytes,7,opt,name=pledge,proto3" json:"pledge,omitempty"` // in a response
+	Notice        *PledgeNotice          `protobuf:"bytes,8,opt,name=notice,proto3" json:"notice,omitempty"` // sent with only the id, so version 0.7 takes it for a request
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -17084,6 +17102,174 @@ func (x *LogSurvey) GetRefusing() []uint64 {
 	return nil
 }
 
+func (x *LogSurvey) GetPledge() *Pledge {
+	if x != nil {
+		return x.Pledge
+	}
+	return nil
+}
+
+func (x *LogSurvey) GetNotice() *PledgeNotice {
+	if x != nil {
+		return x.Notice
+	}
+	return nil
+}
+
+// Pledge is a server's promise to ignore voters that have long been silent.
+type Pledge struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Absent        []uint64               `protobuf:"varint,1,rep,packed,name=absent,proto3" json:"absent,omitempty"`
+	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
+	Last          *RaftMark              `protobuf:"bytes,3,opt,name=last,proto3" json:"last,omitempty"`
+	DateMs        int64                  `protobuf:"varint,4,opt,name=date_ms,json=dateMs,proto3" json:"date_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Pledge) Reset() {
+	*x = Pledge{}
+	mi := &file_parley_proto_msgTypes[178]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Pledge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Pledge) ProtoMessage() {}
+
+func (x *Pledge) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[178]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Pledge.ProtoReflect.Descriptor instead.
+func (*Pledge) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{178}
+}
+
+func (x *Pledge) GetAbsent() []uint64 {
+	if x != nil {
+		return x.Absent
+	}
+	return nil
+}
+
+func (x *Pledge) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *Pledge) GetLast() *RaftMark {
+	if x != nil {
+		return x.Last
+	}
+	return nil
+}
+
+func (x *Pledge) GetDateMs() int64 {
+	if x != nil {
+		return x.DateMs
+	}
+	return 0
+}
+
+// PledgeNotice renews or withdraws a pledge, and tells a peer whom the sender is waiting for.
+type PledgeNotice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	ClockNs       int64                  `protobuf:"varint,1,opt,name=clock_ns,json=clockNs,proto3" json:"clock_ns,omitempty"`
+	EchoRun       uint64                 `protobuf:"fixed64,2,opt,name=echo_run,json=echoRun,proto3" json:"echo_run,omitempty"`
+	EchoNs        int64                  `protobuf:"varint,3,opt,name=echo_ns,json=echoNs,proto3" json:"echo_ns,omitempty"`
+	Pledge        *Pledge                `protobuf:"bytes,4,opt,name=pledge,proto3" json:"pledge,omitempty"`
+	Awaited       []uint64               `protobuf:"varint,5,rep,packed,name=awaited,proto3" json:"awaited,omitempty"`
+	Response      bool                   `protobuf:"varint,6,opt,name=response,proto3" json:"response,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PledgeNotice) Reset() {
+	*x = PledgeNotice{}
+	mi := &file_parley_proto_msgTypes[179]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PledgeNotice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PledgeNotice) ProtoMessage() {}
+
+func (x *PledgeNotice) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[179]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PledgeNotice.ProtoReflect.Descriptor instead.
+func (*PledgeNotice) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{179}
+}
+
+func (x *PledgeNotice) GetClockNs() int64 {
+	if x != nil {
+		return x.ClockNs
+	}
+	return 0
+}
+
+func (x *PledgeNotice) GetEchoRun() uint64 {
+	if x != nil {
+		return x.EchoRun
+	}
+	return 0
+}
+
+func (x *PledgeNotice) GetEchoNs() int64 {
+	if x != nil {
+		return x.EchoNs
+	}
+	return 0
+}
+
+func (x *PledgeNotice) GetPledge() *Pledge {
+	if x != nil {
+		return x.Pledge
+	}
+	return nil
+}
+
+func (x *PledgeNotice) GetAwaited() []uint64 {
+	if x != nil {
+		return x.Awaited
+	}
+	return nil
+}
+
+func (x *PledgeNotice) GetResponse() bool {
+	if x != nil {
+		return x.Response
+	}
+	return false
+}
+
 // HistoryCheck asks the sender of a snapshot whether its history includes an entry, or responds to that request.
 type HistoryCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -17097,7 +17283,7 @@ type HistoryCheck struct {
 
 func (x *HistoryCheck) Reset() {
 	*x = HistoryCheck{}
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17109,7 +17295,7 @@ func (x *HistoryCheck) String() string {
 func (*HistoryCheck) ProtoMessage() {}
 
 func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[178]
+	mi := &file_parley_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17122,7 +17308,7 @@ func (x *HistoryCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryCheck.ProtoReflect.Descriptor instead.
 func (*HistoryCheck) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{178}
+	return file_parley_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *HistoryCheck) GetEntry() uint64 {
@@ -17165,7 +17351,7 @@ type ClockMessage struct {
 
 func (x *ClockMessage) Reset() {
 	*x = ClockMessage{}
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17177,7 +17363,7 @@ func (x *ClockMessage) String() string {
 func (*ClockMessage) ProtoMessage() {}
 
 func (x *ClockMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[179]
+	mi := &file_parley_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17190,7 +17376,7 @@ func (x *ClockMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockMessage.ProtoReflect.Descriptor instead.
 func (*ClockMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{179}
+	return file_parley_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *ClockMessage) GetRound() uint64 {
@@ -17225,7 +17411,7 @@ type AddEmoji struct {
 
 func (x *AddEmoji) Reset() {
 	*x = AddEmoji{}
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17237,7 +17423,7 @@ func (x *AddEmoji) String() string {
 func (*AddEmoji) ProtoMessage() {}
 
 func (x *AddEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[180]
+	mi := &file_parley_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17250,7 +17436,7 @@ func (x *AddEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddEmoji.ProtoReflect.Descriptor instead.
 func (*AddEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{180}
+	return file_parley_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *AddEmoji) GetName() string {
@@ -17276,7 +17462,7 @@ type RemoveEmoji struct {
 
 func (x *RemoveEmoji) Reset() {
 	*x = RemoveEmoji{}
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17288,7 +17474,7 @@ func (x *RemoveEmoji) String() string {
 func (*RemoveEmoji) ProtoMessage() {}
 
 func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[181]
+	mi := &file_parley_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17301,7 +17487,7 @@ func (x *RemoveEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmoji.ProtoReflect.Descriptor instead.
 func (*RemoveEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{181}
+	return file_parley_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *RemoveEmoji) GetName() string {
@@ -17322,7 +17508,7 @@ type ListEmoji struct {
 
 func (x *ListEmoji) Reset() {
 	*x = ListEmoji{}
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17334,7 +17520,7 @@ func (x *ListEmoji) String() string {
 func (*ListEmoji) ProtoMessage() {}
 
 func (x *ListEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[182]
+	mi := &file_parley_proto_msgTypes[184]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17347,7 +17533,7 @@ func (x *ListEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEmoji.ProtoReflect.Descriptor instead.
 func (*ListEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{182}
+	return file_parley_proto_rawDescGZIP(), []int{184}
 }
 
 func (x *ListEmoji) GetAfter() string {
@@ -17382,7 +17568,7 @@ type EmojiList struct {
 
 func (x *EmojiList) Reset() {
 	*x = EmojiList{}
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17394,7 +17580,7 @@ func (x *EmojiList) String() string {
 func (*EmojiList) ProtoMessage() {}
 
 func (x *EmojiList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[183]
+	mi := &file_parley_proto_msgTypes[185]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17407,7 +17593,7 @@ func (x *EmojiList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmojiList.ProtoReflect.Descriptor instead.
 func (*EmojiList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{183}
+	return file_parley_proto_rawDescGZIP(), []int{185}
 }
 
 func (x *EmojiList) GetList() []*CustomEmoji {
@@ -17443,7 +17629,7 @@ type CustomEmoji struct {
 
 func (x *CustomEmoji) Reset() {
 	*x = CustomEmoji{}
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17455,7 +17641,7 @@ func (x *CustomEmoji) String() string {
 func (*CustomEmoji) ProtoMessage() {}
 
 func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[184]
+	mi := &file_parley_proto_msgTypes[186]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17468,7 +17654,7 @@ func (x *CustomEmoji) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CustomEmoji.ProtoReflect.Descriptor instead.
 func (*CustomEmoji) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{184}
+	return file_parley_proto_rawDescGZIP(), []int{186}
 }
 
 func (x *CustomEmoji) GetName() string {
@@ -17508,7 +17694,7 @@ type DropFile struct {
 
 func (x *DropFile) Reset() {
 	*x = DropFile{}
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17520,7 +17706,7 @@ func (x *DropFile) String() string {
 func (*DropFile) ProtoMessage() {}
 
 func (x *DropFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[185]
+	mi := &file_parley_proto_msgTypes[187]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17533,7 +17719,7 @@ func (x *DropFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropFile.ProtoReflect.Descriptor instead.
 func (*DropFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{185}
+	return file_parley_proto_rawDescGZIP(), []int{187}
 }
 
 func (x *DropFile) GetFile() uint64 {
@@ -17552,7 +17738,7 @@ type SetPhoto struct {
 
 func (x *SetPhoto) Reset() {
 	*x = SetPhoto{}
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17564,7 +17750,7 @@ func (x *SetPhoto) String() string {
 func (*SetPhoto) ProtoMessage() {}
 
 func (x *SetPhoto) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[186]
+	mi := &file_parley_proto_msgTypes[188]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17577,7 +17763,7 @@ func (x *SetPhoto) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPhoto.ProtoReflect.Descriptor instead.
 func (*SetPhoto) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{186}
+	return file_parley_proto_rawDescGZIP(), []int{188}
 }
 
 func (x *SetPhoto) GetFile() uint64 {
@@ -17601,7 +17787,7 @@ type UploadHead struct {
 
 func (x *UploadHead) Reset() {
 	*x = UploadHead{}
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17613,7 +17799,7 @@ func (x *UploadHead) String() string {
 func (*UploadHead) ProtoMessage() {}
 
 func (x *UploadHead) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[187]
+	mi := &file_parley_proto_msgTypes[189]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17626,7 +17812,7 @@ func (x *UploadHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadHead.ProtoReflect.Descriptor instead.
 func (*UploadHead) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{187}
+	return file_parley_proto_rawDescGZIP(), []int{189}
 }
 
 func (x *UploadHead) GetDevice() []byte {
@@ -17682,7 +17868,7 @@ type UploadPart struct {
 
 func (x *UploadPart) Reset() {
 	*x = UploadPart{}
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17694,7 +17880,7 @@ func (x *UploadPart) String() string {
 func (*UploadPart) ProtoMessage() {}
 
 func (x *UploadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[188]
+	mi := &file_parley_proto_msgTypes[190]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17707,7 +17893,7 @@ func (x *UploadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadPart.ProtoReflect.Descriptor instead.
 func (*UploadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{188}
+	return file_parley_proto_rawDescGZIP(), []int{190}
 }
 
 func (x *UploadPart) GetHead() *UploadHead {
@@ -17742,7 +17928,7 @@ type UploadReply struct {
 
 func (x *UploadReply) Reset() {
 	*x = UploadReply{}
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17754,7 +17940,7 @@ func (x *UploadReply) String() string {
 func (*UploadReply) ProtoMessage() {}
 
 func (x *UploadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[189]
+	mi := &file_parley_proto_msgTypes[191]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17767,7 +17953,7 @@ func (x *UploadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadReply.ProtoReflect.Descriptor instead.
 func (*UploadReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{189}
+	return file_parley_proto_rawDescGZIP(), []int{191}
 }
 
 func (x *UploadReply) GetRefusal() *Reply {
@@ -17796,7 +17982,7 @@ type DownloadRequest struct {
 
 func (x *DownloadRequest) Reset() {
 	*x = DownloadRequest{}
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17808,7 +17994,7 @@ func (x *DownloadRequest) String() string {
 func (*DownloadRequest) ProtoMessage() {}
 
 func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[190]
+	mi := &file_parley_proto_msgTypes[192]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17821,7 +18007,7 @@ func (x *DownloadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadRequest.ProtoReflect.Descriptor instead.
 func (*DownloadRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{190}
+	return file_parley_proto_rawDescGZIP(), []int{192}
 }
 
 func (x *DownloadRequest) GetDevice() []byte {
@@ -17864,7 +18050,7 @@ type DownloadPart struct {
 
 func (x *DownloadPart) Reset() {
 	*x = DownloadPart{}
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17876,7 +18062,7 @@ func (x *DownloadPart) String() string {
 func (*DownloadPart) ProtoMessage() {}
 
 func (x *DownloadPart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[191]
+	mi := &file_parley_proto_msgTypes[193]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17889,7 +18075,7 @@ func (x *DownloadPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DownloadPart.ProtoReflect.Descriptor instead.
 func (*DownloadPart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{191}
+	return file_parley_proto_rawDescGZIP(), []int{193}
 }
 
 func (x *DownloadPart) GetRefusal() *Reply {
@@ -17923,7 +18109,7 @@ type FetchFileRequest struct {
 
 func (x *FetchFileRequest) Reset() {
 	*x = FetchFileRequest{}
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17935,7 +18121,7 @@ func (x *FetchFileRequest) String() string {
 func (*FetchFileRequest) ProtoMessage() {}
 
 func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[192]
+	mi := &file_parley_proto_msgTypes[194]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17948,7 +18134,7 @@ func (x *FetchFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchFileRequest.ProtoReflect.Descriptor instead.
 func (*FetchFileRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{192}
+	return file_parley_proto_rawDescGZIP(), []int{194}
 }
 
 func (x *FetchFileRequest) GetKey() string {
@@ -17974,7 +18160,7 @@ type FilePart struct {
 
 func (x *FilePart) Reset() {
 	*x = FilePart{}
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17986,7 +18172,7 @@ func (x *FilePart) String() string {
 func (*FilePart) ProtoMessage() {}
 
 func (x *FilePart) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[193]
+	mi := &file_parley_proto_msgTypes[195]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17999,7 +18185,7 @@ func (x *FilePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePart.ProtoReflect.Descriptor instead.
 func (*FilePart) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{193}
+	return file_parley_proto_rawDescGZIP(), []int{195}
 }
 
 func (x *FilePart) GetData() []byte {
@@ -18028,7 +18214,7 @@ type FileReport struct {
 
 func (x *FileReport) Reset() {
 	*x = FileReport{}
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18040,7 +18226,7 @@ func (x *FileReport) String() string {
 func (*FileReport) ProtoMessage() {}
 
 func (x *FileReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[194]
+	mi := &file_parley_proto_msgTypes[196]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18053,7 +18239,7 @@ func (x *FileReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileReport.ProtoReflect.Descriptor instead.
 func (*FileReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{194}
+	return file_parley_proto_rawDescGZIP(), []int{196}
 }
 
 func (x *FileReport) GetBoot() uint64 {
@@ -18136,7 +18322,7 @@ type FileCount struct {
 
 func (x *FileCount) Reset() {
 	*x = FileCount{}
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18148,7 +18334,7 @@ func (x *FileCount) String() string {
 func (*FileCount) ProtoMessage() {}
 
 func (x *FileCount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[195]
+	mi := &file_parley_proto_msgTypes[197]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18161,7 +18347,7 @@ func (x *FileCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileCount.ProtoReflect.Descriptor instead.
 func (*FileCount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{195}
+	return file_parley_proto_rawDescGZIP(), []int{197}
 }
 
 func (x *FileCount) GetFiles() int64 {
@@ -18209,7 +18395,7 @@ type FileStatus struct {
 
 func (x *FileStatus) Reset() {
 	*x = FileStatus{}
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18221,7 +18407,7 @@ func (x *FileStatus) String() string {
 func (*FileStatus) ProtoMessage() {}
 
 func (x *FileStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[196]
+	mi := &file_parley_proto_msgTypes[198]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18234,7 +18420,7 @@ func (x *FileStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileStatus.ProtoReflect.Descriptor instead.
 func (*FileStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{196}
+	return file_parley_proto_rawDescGZIP(), []int{198}
 }
 
 func (x *FileStatus) GetAll() *FileCount {
@@ -18395,7 +18581,7 @@ type FileSurvey struct {
 
 func (x *FileSurvey) Reset() {
 	*x = FileSurvey{}
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18407,7 +18593,7 @@ func (x *FileSurvey) String() string {
 func (*FileSurvey) ProtoMessage() {}
 
 func (x *FileSurvey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[197]
+	mi := &file_parley_proto_msgTypes[199]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18420,7 +18606,7 @@ func (x *FileSurvey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSurvey.ProtoReflect.Descriptor instead.
 func (*FileSurvey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{197}
+	return file_parley_proto_rawDescGZIP(), []int{199}
 }
 
 func (x *FileSurvey) GetList() []*SurveyedFile {
@@ -18448,7 +18634,7 @@ type SurveyedFile struct {
 
 func (x *SurveyedFile) Reset() {
 	*x = SurveyedFile{}
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18460,7 +18646,7 @@ func (x *SurveyedFile) String() string {
 func (*SurveyedFile) ProtoMessage() {}
 
 func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[198]
+	mi := &file_parley_proto_msgTypes[200]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18473,7 +18659,7 @@ func (x *SurveyedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyedFile.ProtoReflect.Descriptor instead.
 func (*SurveyedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{198}
+	return file_parley_proto_rawDescGZIP(), []int{200}
 }
 
 func (x *SurveyedFile) GetFile() *File {
@@ -18506,7 +18692,7 @@ type SurveyFilesRequest struct {
 
 func (x *SurveyFilesRequest) Reset() {
 	*x = SurveyFilesRequest{}
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18518,7 +18704,7 @@ func (x *SurveyFilesRequest) String() string {
 func (*SurveyFilesRequest) ProtoMessage() {}
 
 func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[199]
+	mi := &file_parley_proto_msgTypes[201]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18531,7 +18717,7 @@ func (x *SurveyFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SurveyFilesRequest.ProtoReflect.Descriptor instead.
 func (*SurveyFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{199}
+	return file_parley_proto_rawDescGZIP(), []int{201}
 }
 
 func (x *SurveyFilesRequest) GetAfter() uint64 {
@@ -18550,7 +18736,7 @@ type CheckFilesRequest struct {
 
 func (x *CheckFilesRequest) Reset() {
 	*x = CheckFilesRequest{}
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18562,7 +18748,7 @@ func (x *CheckFilesRequest) String() string {
 func (*CheckFilesRequest) ProtoMessage() {}
 
 func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[200]
+	mi := &file_parley_proto_msgTypes[202]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18575,7 +18761,7 @@ func (x *CheckFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckFilesRequest.ProtoReflect.Descriptor instead.
 func (*CheckFilesRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{200}
+	return file_parley_proto_rawDescGZIP(), []int{202}
 }
 
 func (x *CheckFilesRequest) GetListOnly() bool {
@@ -18596,7 +18782,7 @@ type CheckedFile struct {
 
 func (x *CheckedFile) Reset() {
 	*x = CheckedFile{}
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18608,7 +18794,7 @@ func (x *CheckedFile) String() string {
 func (*CheckedFile) ProtoMessage() {}
 
 func (x *CheckedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[201]
+	mi := &file_parley_proto_msgTypes[203]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18621,7 +18807,7 @@ func (x *CheckedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckedFile.ProtoReflect.Descriptor instead.
 func (*CheckedFile) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{201}
+	return file_parley_proto_rawDescGZIP(), []int{203}
 }
 
 func (x *CheckedFile) GetKey() string {
@@ -18655,7 +18841,7 @@ type TryBucketRequest struct {
 
 func (x *TryBucketRequest) Reset() {
 	*x = TryBucketRequest{}
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18667,7 +18853,7 @@ func (x *TryBucketRequest) String() string {
 func (*TryBucketRequest) ProtoMessage() {}
 
 func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[202]
+	mi := &file_parley_proto_msgTypes[204]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18680,7 +18866,7 @@ func (x *TryBucketRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketRequest.ProtoReflect.Descriptor instead.
 func (*TryBucketRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{202}
+	return file_parley_proto_rawDescGZIP(), []int{204}
 }
 
 func (x *TryBucketRequest) GetUrl() string {
@@ -18706,7 +18892,7 @@ type TryBucketReply struct {
 
 func (x *TryBucketReply) Reset() {
 	*x = TryBucketReply{}
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18718,7 +18904,7 @@ func (x *TryBucketReply) String() string {
 func (*TryBucketReply) ProtoMessage() {}
 
 func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[203]
+	mi := &file_parley_proto_msgTypes[205]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18731,7 +18917,7 @@ func (x *TryBucketReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryBucketReply.ProtoReflect.Descriptor instead.
 func (*TryBucketReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{203}
+	return file_parley_proto_rawDescGZIP(), []int{205}
 }
 
 func (x *TryBucketReply) GetProblem() string {
@@ -18749,7 +18935,7 @@ type OutsideRequest struct {
 
 func (x *OutsideRequest) Reset() {
 	*x = OutsideRequest{}
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18761,7 +18947,7 @@ func (x *OutsideRequest) String() string {
 func (*OutsideRequest) ProtoMessage() {}
 
 func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[204]
+	mi := &file_parley_proto_msgTypes[206]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18774,7 +18960,7 @@ func (x *OutsideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideRequest.ProtoReflect.Descriptor instead.
 func (*OutsideRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{204}
+	return file_parley_proto_rawDescGZIP(), []int{206}
 }
 
 type OutsideReply struct {
@@ -18795,7 +18981,7 @@ type OutsideReply struct {
 
 func (x *OutsideReply) Reset() {
 	*x = OutsideReply{}
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18807,7 +18993,7 @@ func (x *OutsideReply) String() string {
 func (*OutsideReply) ProtoMessage() {}
 
 func (x *OutsideReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[205]
+	mi := &file_parley_proto_msgTypes[207]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18820,7 +19006,7 @@ func (x *OutsideReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutsideReply.ProtoReflect.Descriptor instead.
 func (*OutsideReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{205}
+	return file_parley_proto_rawDescGZIP(), []int{207}
 }
 
 func (x *OutsideReply) GetBucket() string {
@@ -18909,7 +19095,7 @@ type ProviderRequest struct {
 
 func (x *ProviderRequest) Reset() {
 	*x = ProviderRequest{}
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -18921,7 +19107,7 @@ func (x *ProviderRequest) String() string {
 func (*ProviderRequest) ProtoMessage() {}
 
 func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[206]
+	mi := &file_parley_proto_msgTypes[208]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -18934,7 +19120,7 @@ func (x *ProviderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderRequest.ProtoReflect.Descriptor instead.
 func (*ProviderRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{206}
+	return file_parley_proto_rawDescGZIP(), []int{208}
 }
 
 func (x *ProviderRequest) GetCheck() []byte {
@@ -19003,7 +19189,7 @@ type ProviderReply struct {
 
 func (x *ProviderReply) Reset() {
 	*x = ProviderReply{}
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19015,7 +19201,7 @@ func (x *ProviderReply) String() string {
 func (*ProviderReply) ProtoMessage() {}
 
 func (x *ProviderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[207]
+	mi := &file_parley_proto_msgTypes[209]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19028,7 +19214,7 @@ func (x *ProviderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProviderReply.ProtoReflect.Descriptor instead.
 func (*ProviderReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{207}
+	return file_parley_proto_rawDescGZIP(), []int{209}
 }
 
 func (x *ProviderReply) GetProvider() []byte {
@@ -19111,7 +19297,7 @@ type TrialVerdict struct {
 
 func (x *TrialVerdict) Reset() {
 	*x = TrialVerdict{}
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19123,7 +19309,7 @@ func (x *TrialVerdict) String() string {
 func (*TrialVerdict) ProtoMessage() {}
 
 func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[208]
+	mi := &file_parley_proto_msgTypes[210]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19136,7 +19322,7 @@ func (x *TrialVerdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrialVerdict.ProtoReflect.Descriptor instead.
 func (*TrialVerdict) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{208}
+	return file_parley_proto_rawDescGZIP(), []int{210}
 }
 
 func (x *TrialVerdict) GetClaims() []byte {
@@ -19210,7 +19396,7 @@ type NotifySettings struct {
 
 func (x *NotifySettings) Reset() {
 	*x = NotifySettings{}
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19222,7 +19408,7 @@ func (x *NotifySettings) String() string {
 func (*NotifySettings) ProtoMessage() {}
 
 func (x *NotifySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[209]
+	mi := &file_parley_proto_msgTypes[211]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19235,7 +19421,7 @@ func (x *NotifySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySettings.ProtoReflect.Descriptor instead.
 func (*NotifySettings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{209}
+	return file_parley_proto_rawDescGZIP(), []int{211}
 }
 
 func (x *NotifySettings) GetPausedUntil() int64 {
@@ -19297,7 +19483,7 @@ type SetNotify struct {
 
 func (x *SetNotify) Reset() {
 	*x = SetNotify{}
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19309,7 +19495,7 @@ func (x *SetNotify) String() string {
 func (*SetNotify) ProtoMessage() {}
 
 func (x *SetNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[210]
+	mi := &file_parley_proto_msgTypes[212]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19322,7 +19508,7 @@ func (x *SetNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotify.ProtoReflect.Descriptor instead.
 func (*SetNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{210}
+	return file_parley_proto_rawDescGZIP(), []int{212}
 }
 
 func (x *SetNotify) GetParts() uint32 {
@@ -19349,7 +19535,7 @@ type SetNotifyLevel struct {
 
 func (x *SetNotifyLevel) Reset() {
 	*x = SetNotifyLevel{}
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19361,7 +19547,7 @@ func (x *SetNotifyLevel) String() string {
 func (*SetNotifyLevel) ProtoMessage() {}
 
 func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[211]
+	mi := &file_parley_proto_msgTypes[213]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19374,7 +19560,7 @@ func (x *SetNotifyLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetNotifyLevel.ProtoReflect.Descriptor instead.
 func (*SetNotifyLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{211}
+	return file_parley_proto_rawDescGZIP(), []int{213}
 }
 
 func (x *SetNotifyLevel) GetIn() *Where {
@@ -19400,7 +19586,7 @@ type AskPushKey struct {
 
 func (x *AskPushKey) Reset() {
 	*x = AskPushKey{}
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19412,7 +19598,7 @@ func (x *AskPushKey) String() string {
 func (*AskPushKey) ProtoMessage() {}
 
 func (x *AskPushKey) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[212]
+	mi := &file_parley_proto_msgTypes[214]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19425,7 +19611,7 @@ func (x *AskPushKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskPushKey.ProtoReflect.Descriptor instead.
 func (*AskPushKey) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{212}
+	return file_parley_proto_rawDescGZIP(), []int{214}
 }
 
 // Subscribe gives the calling device a Web Push subscription, in the place of the one that it has.
@@ -19442,7 +19628,7 @@ type Subscribe struct {
 
 func (x *Subscribe) Reset() {
 	*x = Subscribe{}
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19454,7 +19640,7 @@ func (x *Subscribe) String() string {
 func (*Subscribe) ProtoMessage() {}
 
 func (x *Subscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[213]
+	mi := &file_parley_proto_msgTypes[215]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19467,7 +19653,7 @@ func (x *Subscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Subscribe.ProtoReflect.Descriptor instead.
 func (*Subscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{213}
+	return file_parley_proto_rawDescGZIP(), []int{215}
 }
 
 func (x *Subscribe) GetEndpoint() string {
@@ -19513,7 +19699,7 @@ type Unsubscribe struct {
 
 func (x *Unsubscribe) Reset() {
 	*x = Unsubscribe{}
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19525,7 +19711,7 @@ func (x *Unsubscribe) String() string {
 func (*Unsubscribe) ProtoMessage() {}
 
 func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[214]
+	mi := &file_parley_proto_msgTypes[216]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19538,7 +19724,7 @@ func (x *Unsubscribe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unsubscribe.ProtoReflect.Descriptor instead.
 func (*Unsubscribe) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{214}
+	return file_parley_proto_rawDescGZIP(), []int{216}
 }
 
 type ShowNotify struct {
@@ -19549,7 +19735,7 @@ type ShowNotify struct {
 
 func (x *ShowNotify) Reset() {
 	*x = ShowNotify{}
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19561,7 +19747,7 @@ func (x *ShowNotify) String() string {
 func (*ShowNotify) ProtoMessage() {}
 
 func (x *ShowNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[215]
+	mi := &file_parley_proto_msgTypes[217]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19574,7 +19760,7 @@ func (x *ShowNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowNotify.ProtoReflect.Descriptor instead.
 func (*ShowNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{215}
+	return file_parley_proto_rawDescGZIP(), []int{217}
 }
 
 // TryNotify sends a notification to the calling device, and is answered when the push service has answered.
@@ -19586,7 +19772,7 @@ type TryNotify struct {
 
 func (x *TryNotify) Reset() {
 	*x = TryNotify{}
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19598,7 +19784,7 @@ func (x *TryNotify) String() string {
 func (*TryNotify) ProtoMessage() {}
 
 func (x *TryNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[216]
+	mi := &file_parley_proto_msgTypes[218]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19611,7 +19797,7 @@ func (x *TryNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryNotify.ProtoReflect.Descriptor instead.
 func (*TryNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{216}
+	return file_parley_proto_rawDescGZIP(), []int{218}
 }
 
 type NotifyState struct {
@@ -19629,7 +19815,7 @@ type NotifyState struct {
 
 func (x *NotifyState) Reset() {
 	*x = NotifyState{}
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19641,7 +19827,7 @@ func (x *NotifyState) String() string {
 func (*NotifyState) ProtoMessage() {}
 
 func (x *NotifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[217]
+	mi := &file_parley_proto_msgTypes[219]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19654,7 +19840,7 @@ func (x *NotifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifyState.ProtoReflect.Descriptor instead.
 func (*NotifyState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{217}
+	return file_parley_proto_rawDescGZIP(), []int{219}
 }
 
 func (x *NotifyState) GetSettings() *NotifySettings {
@@ -19716,7 +19902,7 @@ type ConversationLevel struct {
 
 func (x *ConversationLevel) Reset() {
 	*x = ConversationLevel{}
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19728,7 +19914,7 @@ func (x *ConversationLevel) String() string {
 func (*ConversationLevel) ProtoMessage() {}
 
 func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[218]
+	mi := &file_parley_proto_msgTypes[220]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19741,7 +19927,7 @@ func (x *ConversationLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConversationLevel.ProtoReflect.Descriptor instead.
 func (*ConversationLevel) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{218}
+	return file_parley_proto_rawDescGZIP(), []int{220}
 }
 
 func (x *ConversationLevel) GetConversation() uint64 {
@@ -19770,7 +19956,7 @@ type WebPushStatus struct {
 
 func (x *WebPushStatus) Reset() {
 	*x = WebPushStatus{}
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19782,7 +19968,7 @@ func (x *WebPushStatus) String() string {
 func (*WebPushStatus) ProtoMessage() {}
 
 func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[219]
+	mi := &file_parley_proto_msgTypes[221]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19795,7 +19981,7 @@ func (x *WebPushStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebPushStatus.ProtoReflect.Descriptor instead.
 func (*WebPushStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{219}
+	return file_parley_proto_rawDescGZIP(), []int{221}
 }
 
 func (x *WebPushStatus) GetOff() bool {
@@ -19842,7 +20028,7 @@ type PushServiceStatus struct {
 
 func (x *PushServiceStatus) Reset() {
 	*x = PushServiceStatus{}
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19854,7 +20040,7 @@ func (x *PushServiceStatus) String() string {
 func (*PushServiceStatus) ProtoMessage() {}
 
 func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[220]
+	mi := &file_parley_proto_msgTypes[222]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19867,7 +20053,7 @@ func (x *PushServiceStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushServiceStatus.ProtoReflect.Descriptor instead.
 func (*PushServiceStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{220}
+	return file_parley_proto_rawDescGZIP(), []int{222}
 }
 
 func (x *PushServiceStatus) GetName() string {
@@ -19929,7 +20115,7 @@ type RemoveMessage struct {
 
 func (x *RemoveMessage) Reset() {
 	*x = RemoveMessage{}
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19941,7 +20127,7 @@ func (x *RemoveMessage) String() string {
 func (*RemoveMessage) ProtoMessage() {}
 
 func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[221]
+	mi := &file_parley_proto_msgTypes[223]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -19954,7 +20140,7 @@ func (x *RemoveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMessage.ProtoReflect.Descriptor instead.
 func (*RemoveMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{221}
+	return file_parley_proto_rawDescGZIP(), []int{223}
 }
 
 func (x *RemoveMessage) GetIn() *Where {
@@ -19982,7 +20168,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -19994,7 +20180,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[222]
+	mi := &file_parley_proto_msgTypes[224]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20007,7 +20193,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{222}
+	return file_parley_proto_rawDescGZIP(), []int{224}
 }
 
 func (x *ReportMessage) GetIn() *Where {
@@ -20041,7 +20227,7 @@ type DismissReport struct {
 
 func (x *DismissReport) Reset() {
 	*x = DismissReport{}
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20053,7 +20239,7 @@ func (x *DismissReport) String() string {
 func (*DismissReport) ProtoMessage() {}
 
 func (x *DismissReport) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[223]
+	mi := &file_parley_proto_msgTypes[225]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20066,7 +20252,7 @@ func (x *DismissReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DismissReport.ProtoReflect.Descriptor instead.
 func (*DismissReport) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{223}
+	return file_parley_proto_rawDescGZIP(), []int{225}
 }
 
 func (x *DismissReport) GetIn() *Where {
@@ -20093,7 +20279,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20105,7 +20291,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[224]
+	mi := &file_parley_proto_msgTypes[226]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20118,7 +20304,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{224}
+	return file_parley_proto_rawDescGZIP(), []int{226}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -20145,7 +20331,7 @@ type EraseAccount struct {
 
 func (x *EraseAccount) Reset() {
 	*x = EraseAccount{}
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20157,7 +20343,7 @@ func (x *EraseAccount) String() string {
 func (*EraseAccount) ProtoMessage() {}
 
 func (x *EraseAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[225]
+	mi := &file_parley_proto_msgTypes[227]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20170,7 +20356,7 @@ func (x *EraseAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseAccount.ProtoReflect.Descriptor instead.
 func (*EraseAccount) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{225}
+	return file_parley_proto_rawDescGZIP(), []int{227}
 }
 
 type EraseUser struct {
@@ -20183,7 +20369,7 @@ type EraseUser struct {
 
 func (x *EraseUser) Reset() {
 	*x = EraseUser{}
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20195,7 +20381,7 @@ func (x *EraseUser) String() string {
 func (*EraseUser) ProtoMessage() {}
 
 func (x *EraseUser) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[226]
+	mi := &file_parley_proto_msgTypes[228]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20208,7 +20394,7 @@ func (x *EraseUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseUser.ProtoReflect.Descriptor instead.
 func (*EraseUser) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{226}
+	return file_parley_proto_rawDescGZIP(), []int{228}
 }
 
 func (x *EraseUser) GetName() string {
@@ -20236,7 +20422,7 @@ type SetRetention struct {
 
 func (x *SetRetention) Reset() {
 	*x = SetRetention{}
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20248,7 +20434,7 @@ func (x *SetRetention) String() string {
 func (*SetRetention) ProtoMessage() {}
 
 func (x *SetRetention) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[227]
+	mi := &file_parley_proto_msgTypes[229]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20261,7 +20447,7 @@ func (x *SetRetention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRetention.ProtoReflect.Descriptor instead.
 func (*SetRetention) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{227}
+	return file_parley_proto_rawDescGZIP(), []int{229}
 }
 
 func (x *SetRetention) GetCluster() bool {
@@ -20294,7 +20480,7 @@ type ListErased struct {
 
 func (x *ListErased) Reset() {
 	*x = ListErased{}
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20306,7 +20492,7 @@ func (x *ListErased) String() string {
 func (*ListErased) ProtoMessage() {}
 
 func (x *ListErased) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[228]
+	mi := &file_parley_proto_msgTypes[230]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20319,7 +20505,7 @@ func (x *ListErased) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListErased.ProtoReflect.Descriptor instead.
 func (*ListErased) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{228}
+	return file_parley_proto_rawDescGZIP(), []int{230}
 }
 
 func (x *ListErased) GetAfter() uint64 {
@@ -20342,7 +20528,7 @@ type ErasedList struct {
 
 func (x *ErasedList) Reset() {
 	*x = ErasedList{}
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20354,7 +20540,7 @@ func (x *ErasedList) String() string {
 func (*ErasedList) ProtoMessage() {}
 
 func (x *ErasedList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[229]
+	mi := &file_parley_proto_msgTypes[231]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20367,7 +20553,7 @@ func (x *ErasedList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedList.ProtoReflect.Descriptor instead.
 func (*ErasedList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{229}
+	return file_parley_proto_rawDescGZIP(), []int{231}
 }
 
 func (x *ErasedList) GetConversations() []*ErasedSpan {
@@ -20415,7 +20601,7 @@ type ErasedSpan struct {
 
 func (x *ErasedSpan) Reset() {
 	*x = ErasedSpan{}
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20427,7 +20613,7 @@ func (x *ErasedSpan) String() string {
 func (*ErasedSpan) ProtoMessage() {}
 
 func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[230]
+	mi := &file_parley_proto_msgTypes[232]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20440,7 +20626,7 @@ func (x *ErasedSpan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasedSpan.ProtoReflect.Descriptor instead.
 func (*ErasedSpan) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{230}
+	return file_parley_proto_rawDescGZIP(), []int{232}
 }
 
 func (x *ErasedSpan) GetConversation() uint64 {
@@ -20471,7 +20657,7 @@ type PreviewErasure struct {
 
 func (x *PreviewErasure) Reset() {
 	*x = PreviewErasure{}
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20483,7 +20669,7 @@ func (x *PreviewErasure) String() string {
 func (*PreviewErasure) ProtoMessage() {}
 
 func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[231]
+	mi := &file_parley_proto_msgTypes[233]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20496,7 +20682,7 @@ func (x *PreviewErasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewErasure.ProtoReflect.Descriptor instead.
 func (*PreviewErasure) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{231}
+	return file_parley_proto_rawDescGZIP(), []int{233}
 }
 
 func (x *PreviewErasure) GetKind() PreviewKind {
@@ -20560,7 +20746,7 @@ type ErasurePreview struct {
 
 func (x *ErasurePreview) Reset() {
 	*x = ErasurePreview{}
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20572,7 +20758,7 @@ func (x *ErasurePreview) String() string {
 func (*ErasurePreview) ProtoMessage() {}
 
 func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[232]
+	mi := &file_parley_proto_msgTypes[234]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20585,7 +20771,7 @@ func (x *ErasurePreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasurePreview.ProtoReflect.Descriptor instead.
 func (*ErasurePreview) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{232}
+	return file_parley_proto_rawDescGZIP(), []int{234}
 }
 
 func (x *ErasurePreview) GetRoom() uint64 {
@@ -20674,7 +20860,7 @@ type ListReports struct {
 
 func (x *ListReports) Reset() {
 	*x = ListReports{}
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20686,7 +20872,7 @@ func (x *ListReports) String() string {
 func (*ListReports) ProtoMessage() {}
 
 func (x *ListReports) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[233]
+	mi := &file_parley_proto_msgTypes[235]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20699,7 +20885,7 @@ func (x *ListReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReports.ProtoReflect.Descriptor instead.
 func (*ListReports) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{233}
+	return file_parley_proto_rawDescGZIP(), []int{235}
 }
 
 func (x *ListReports) GetAfter() uint64 {
@@ -20720,7 +20906,7 @@ type ReportList struct {
 
 func (x *ReportList) Reset() {
 	*x = ReportList{}
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20732,7 +20918,7 @@ func (x *ReportList) String() string {
 func (*ReportList) ProtoMessage() {}
 
 func (x *ReportList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[234]
+	mi := &file_parley_proto_msgTypes[236]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20745,7 +20931,7 @@ func (x *ReportList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportList.ProtoReflect.Descriptor instead.
 func (*ReportList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{234}
+	return file_parley_proto_rawDescGZIP(), []int{236}
 }
 
 func (x *ReportList) GetReports() []*Report {
@@ -20782,7 +20968,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20794,7 +20980,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[235]
+	mi := &file_parley_proto_msgTypes[237]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20807,7 +20993,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{235}
+	return file_parley_proto_rawDescGZIP(), []int{237}
 }
 
 func (x *Report) GetHit() *Hit {
@@ -20855,7 +21041,7 @@ type ListActions struct {
 
 func (x *ListActions) Reset() {
 	*x = ListActions{}
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20867,7 +21053,7 @@ func (x *ListActions) String() string {
 func (*ListActions) ProtoMessage() {}
 
 func (x *ListActions) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[236]
+	mi := &file_parley_proto_msgTypes[238]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20880,7 +21066,7 @@ func (x *ListActions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListActions.ProtoReflect.Descriptor instead.
 func (*ListActions) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{236}
+	return file_parley_proto_rawDescGZIP(), []int{238}
 }
 
 func (x *ListActions) GetBefore() uint64 {
@@ -20907,7 +21093,7 @@ type ActionList struct {
 
 func (x *ActionList) Reset() {
 	*x = ActionList{}
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20919,7 +21105,7 @@ func (x *ActionList) String() string {
 func (*ActionList) ProtoMessage() {}
 
 func (x *ActionList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[237]
+	mi := &file_parley_proto_msgTypes[239]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20932,7 +21118,7 @@ func (x *ActionList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ActionList.ProtoReflect.Descriptor instead.
 func (*ActionList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{237}
+	return file_parley_proto_rawDescGZIP(), []int{239}
 }
 
 func (x *ActionList) GetActions() []*Action {
@@ -20962,7 +21148,7 @@ type Action struct {
 
 func (x *Action) Reset() {
 	*x = Action{}
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -20974,7 +21160,7 @@ func (x *Action) String() string {
 func (*Action) ProtoMessage() {}
 
 func (x *Action) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[238]
+	mi := &file_parley_proto_msgTypes[240]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -20987,7 +21173,7 @@ func (x *Action) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Action.ProtoReflect.Descriptor instead.
 func (*Action) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{238}
+	return file_parley_proto_rawDescGZIP(), []int{240}
 }
 
 func (x *Action) GetIndex() uint64 {
@@ -21047,7 +21233,7 @@ type ErasureStatus struct {
 
 func (x *ErasureStatus) Reset() {
 	*x = ErasureStatus{}
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21059,7 +21245,7 @@ func (x *ErasureStatus) String() string {
 func (*ErasureStatus) ProtoMessage() {}
 
 func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[239]
+	mi := &file_parley_proto_msgTypes[241]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21072,7 +21258,7 @@ func (x *ErasureStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErasureStatus.ProtoReflect.Descriptor instead.
 func (*ErasureStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{239}
+	return file_parley_proto_rawDescGZIP(), []int{241}
 }
 
 func (x *ErasureStatus) GetLast() uint64 {
@@ -21171,7 +21357,7 @@ type CreateHook struct {
 
 func (x *CreateHook) Reset() {
 	*x = CreateHook{}
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21183,7 +21369,7 @@ func (x *CreateHook) String() string {
 func (*CreateHook) ProtoMessage() {}
 
 func (x *CreateHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[240]
+	mi := &file_parley_proto_msgTypes[242]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21196,7 +21382,7 @@ func (x *CreateHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateHook.ProtoReflect.Descriptor instead.
 func (*CreateHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{240}
+	return file_parley_proto_rawDescGZIP(), []int{242}
 }
 
 func (x *CreateHook) GetRoom() *Where {
@@ -21229,7 +21415,7 @@ type RevokeHook struct {
 
 func (x *RevokeHook) Reset() {
 	*x = RevokeHook{}
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21241,7 +21427,7 @@ func (x *RevokeHook) String() string {
 func (*RevokeHook) ProtoMessage() {}
 
 func (x *RevokeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[241]
+	mi := &file_parley_proto_msgTypes[243]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21254,7 +21440,7 @@ func (x *RevokeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeHook.ProtoReflect.Descriptor instead.
 func (*RevokeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{241}
+	return file_parley_proto_rawDescGZIP(), []int{243}
 }
 
 func (x *RevokeHook) GetId() uint64 {
@@ -21273,7 +21459,7 @@ type ListHooks struct {
 
 func (x *ListHooks) Reset() {
 	*x = ListHooks{}
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21285,7 +21471,7 @@ func (x *ListHooks) String() string {
 func (*ListHooks) ProtoMessage() {}
 
 func (x *ListHooks) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[242]
+	mi := &file_parley_proto_msgTypes[244]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21298,7 +21484,7 @@ func (x *ListHooks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHooks.ProtoReflect.Descriptor instead.
 func (*ListHooks) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{242}
+	return file_parley_proto_rawDescGZIP(), []int{244}
 }
 
 func (x *ListHooks) GetRoom() *Where {
@@ -21317,7 +21503,7 @@ type HookList struct {
 
 func (x *HookList) Reset() {
 	*x = HookList{}
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21329,7 +21515,7 @@ func (x *HookList) String() string {
 func (*HookList) ProtoMessage() {}
 
 func (x *HookList) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[243]
+	mi := &file_parley_proto_msgTypes[245]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21342,7 +21528,7 @@ func (x *HookList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HookList.ProtoReflect.Descriptor instead.
 func (*HookList) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{243}
+	return file_parley_proto_rawDescGZIP(), []int{245}
 }
 
 func (x *HookList) GetHooks() []*Hook {
@@ -21370,7 +21556,7 @@ type Hook struct {
 
 func (x *Hook) Reset() {
 	*x = Hook{}
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21382,7 +21568,7 @@ func (x *Hook) String() string {
 func (*Hook) ProtoMessage() {}
 
 func (x *Hook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[244]
+	mi := &file_parley_proto_msgTypes[246]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21395,7 +21581,7 @@ func (x *Hook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hook.ProtoReflect.Descriptor instead.
 func (*Hook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{244}
+	return file_parley_proto_rawDescGZIP(), []int{246}
 }
 
 func (x *Hook) GetId() uint64 {
@@ -21480,7 +21666,7 @@ type SetHookOption struct {
 
 func (x *SetHookOption) Reset() {
 	*x = SetHookOption{}
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21492,7 +21678,7 @@ func (x *SetHookOption) String() string {
 func (*SetHookOption) ProtoMessage() {}
 
 func (x *SetHookOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[245]
+	mi := &file_parley_proto_msgTypes[247]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21505,7 +21691,7 @@ func (x *SetHookOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHookOption.ProtoReflect.Descriptor instead.
 func (*SetHookOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{245}
+	return file_parley_proto_rawDescGZIP(), []int{247}
 }
 
 func (x *SetHookOption) GetId() uint64 {
@@ -21540,7 +21726,7 @@ type TakeHook struct {
 
 func (x *TakeHook) Reset() {
 	*x = TakeHook{}
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21552,7 +21738,7 @@ func (x *TakeHook) String() string {
 func (*TakeHook) ProtoMessage() {}
 
 func (x *TakeHook) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[246]
+	mi := &file_parley_proto_msgTypes[248]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21565,7 +21751,7 @@ func (x *TakeHook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeHook.ProtoReflect.Descriptor instead.
 func (*TakeHook) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{246}
+	return file_parley_proto_rawDescGZIP(), []int{248}
 }
 
 func (x *TakeHook) GetId() uint64 {
@@ -21598,7 +21784,7 @@ type Offboard struct {
 
 func (x *Offboard) Reset() {
 	*x = Offboard{}
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21610,7 +21796,7 @@ func (x *Offboard) String() string {
 func (*Offboard) ProtoMessage() {}
 
 func (x *Offboard) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[247]
+	mi := &file_parley_proto_msgTypes[249]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21623,7 +21809,7 @@ func (x *Offboard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offboard.ProtoReflect.Descriptor instead.
 func (*Offboard) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{247}
+	return file_parley_proto_rawDescGZIP(), []int{249}
 }
 
 func (x *Offboard) GetName() string {
@@ -21685,7 +21871,7 @@ type ListBelongings struct {
 
 func (x *ListBelongings) Reset() {
 	*x = ListBelongings{}
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21697,7 +21883,7 @@ func (x *ListBelongings) String() string {
 func (*ListBelongings) ProtoMessage() {}
 
 func (x *ListBelongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[248]
+	mi := &file_parley_proto_msgTypes[250]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21710,7 +21896,7 @@ func (x *ListBelongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBelongings.ProtoReflect.Descriptor instead.
 func (*ListBelongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{248}
+	return file_parley_proto_rawDescGZIP(), []int{250}
 }
 
 func (x *ListBelongings) GetName() string {
@@ -21758,7 +21944,7 @@ type Belongings struct {
 
 func (x *Belongings) Reset() {
 	*x = Belongings{}
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21770,7 +21956,7 @@ func (x *Belongings) String() string {
 func (*Belongings) ProtoMessage() {}
 
 func (x *Belongings) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[249]
+	mi := &file_parley_proto_msgTypes[251]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21783,7 +21969,7 @@ func (x *Belongings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Belongings.ProtoReflect.Descriptor instead.
 func (*Belongings) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{249}
+	return file_parley_proto_rawDescGZIP(), []int{251}
 }
 
 func (x *Belongings) GetUid() uint64 {
@@ -21951,7 +22137,7 @@ type BotItems struct {
 
 func (x *BotItems) Reset() {
 	*x = BotItems{}
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[252]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -21963,7 +22149,7 @@ func (x *BotItems) String() string {
 func (*BotItems) ProtoMessage() {}
 
 func (x *BotItems) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[250]
+	mi := &file_parley_proto_msgTypes[252]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -21976,7 +22162,7 @@ func (x *BotItems) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotItems.ProtoReflect.Descriptor instead.
 func (*BotItems) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{250}
+	return file_parley_proto_rawDescGZIP(), []int{252}
 }
 
 func (x *BotItems) GetBot() string {
@@ -22004,7 +22190,7 @@ type LeftReminder struct {
 
 func (x *LeftReminder) Reset() {
 	*x = LeftReminder{}
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[253]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22016,7 +22202,7 @@ func (x *LeftReminder) String() string {
 func (*LeftReminder) ProtoMessage() {}
 
 func (x *LeftReminder) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[251]
+	mi := &file_parley_proto_msgTypes[253]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22029,7 +22215,7 @@ func (x *LeftReminder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeftReminder.ProtoReflect.Descriptor instead.
 func (*LeftReminder) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{251}
+	return file_parley_proto_rawDescGZIP(), []int{253}
 }
 
 func (x *LeftReminder) GetId() uint64 {
@@ -22057,7 +22243,7 @@ type CreateBot struct {
 
 func (x *CreateBot) Reset() {
 	*x = CreateBot{}
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[254]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22069,7 +22255,7 @@ func (x *CreateBot) String() string {
 func (*CreateBot) ProtoMessage() {}
 
 func (x *CreateBot) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[252]
+	mi := &file_parley_proto_msgTypes[254]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22082,7 +22268,7 @@ func (x *CreateBot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBot.ProtoReflect.Descriptor instead.
 func (*CreateBot) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{252}
+	return file_parley_proto_rawDescGZIP(), []int{254}
 }
 
 func (x *CreateBot) GetName() string {
@@ -22109,7 +22295,7 @@ type SetBotToken struct {
 
 func (x *SetBotToken) Reset() {
 	*x = SetBotToken{}
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[255]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22121,7 +22307,7 @@ func (x *SetBotToken) String() string {
 func (*SetBotToken) ProtoMessage() {}
 
 func (x *SetBotToken) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[253]
+	mi := &file_parley_proto_msgTypes[255]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22134,7 +22320,7 @@ func (x *SetBotToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotToken.ProtoReflect.Descriptor instead.
 func (*SetBotToken) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{253}
+	return file_parley_proto_rawDescGZIP(), []int{255}
 }
 
 func (x *SetBotToken) GetName() string {
@@ -22162,7 +22348,7 @@ type SetBotOption struct {
 
 func (x *SetBotOption) Reset() {
 	*x = SetBotOption{}
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[256]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22174,7 +22360,7 @@ func (x *SetBotOption) String() string {
 func (*SetBotOption) ProtoMessage() {}
 
 func (x *SetBotOption) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[254]
+	mi := &file_parley_proto_msgTypes[256]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22187,7 +22373,7 @@ func (x *SetBotOption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBotOption.ProtoReflect.Descriptor instead.
 func (*SetBotOption) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{254}
+	return file_parley_proto_rawDescGZIP(), []int{256}
 }
 
 func (x *SetBotOption) GetName() string {
@@ -22223,7 +22409,7 @@ type BotRefusal struct {
 
 func (x *BotRefusal) Reset() {
 	*x = BotRefusal{}
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[257]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22235,7 +22421,7 @@ func (x *BotRefusal) String() string {
 func (*BotRefusal) ProtoMessage() {}
 
 func (x *BotRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[255]
+	mi := &file_parley_proto_msgTypes[257]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22248,7 +22434,7 @@ func (x *BotRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BotRefusal.ProtoReflect.Descriptor instead.
 func (*BotRefusal) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{255}
+	return file_parley_proto_rawDescGZIP(), []int{257}
 }
 
 func (x *BotRefusal) GetError() string {
@@ -22293,7 +22479,7 @@ type GivenUp struct {
 
 func (x *GivenUp) Reset() {
 	*x = GivenUp{}
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[258]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22305,7 +22491,7 @@ func (x *GivenUp) String() string {
 func (*GivenUp) ProtoMessage() {}
 
 func (x *GivenUp) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[256]
+	mi := &file_parley_proto_msgTypes[258]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22318,7 +22504,7 @@ func (x *GivenUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GivenUp.ProtoReflect.Descriptor instead.
 func (*GivenUp) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{256}
+	return file_parley_proto_rawDescGZIP(), []int{258}
 }
 
 func (x *GivenUp) GetCount() uint64 {
@@ -22367,7 +22553,7 @@ type Relay struct {
 
 func (x *Relay) Reset() {
 	*x = Relay{}
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[259]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22379,7 +22565,7 @@ func (x *Relay) String() string {
 func (*Relay) ProtoMessage() {}
 
 func (x *Relay) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[257]
+	mi := &file_parley_proto_msgTypes[259]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22392,7 +22578,7 @@ func (x *Relay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relay.ProtoReflect.Descriptor instead.
 func (*Relay) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{257}
+	return file_parley_proto_rawDescGZIP(), []int{259}
 }
 
 func (x *Relay) GetPost() []byte {
@@ -22417,7 +22603,7 @@ type ImportSiteRequest struct {
 
 func (x *ImportSiteRequest) Reset() {
 	*x = ImportSiteRequest{}
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[260]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22429,7 +22615,7 @@ func (x *ImportSiteRequest) String() string {
 func (*ImportSiteRequest) ProtoMessage() {}
 
 func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[258]
+	mi := &file_parley_proto_msgTypes[260]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22442,7 +22628,7 @@ func (x *ImportSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteRequest.ProtoReflect.Descriptor instead.
 func (*ImportSiteRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{258}
+	return file_parley_proto_rawDescGZIP(), []int{260}
 }
 
 type ImportSiteReply struct {
@@ -22454,7 +22640,7 @@ type ImportSiteReply struct {
 
 func (x *ImportSiteReply) Reset() {
 	*x = ImportSiteReply{}
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[261]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22466,7 +22652,7 @@ func (x *ImportSiteReply) String() string {
 func (*ImportSiteReply) ProtoMessage() {}
 
 func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[259]
+	mi := &file_parley_proto_msgTypes[261]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22479,7 +22665,7 @@ func (x *ImportSiteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSiteReply.ProtoReflect.Descriptor instead.
 func (*ImportSiteReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{259}
+	return file_parley_proto_rawDescGZIP(), []int{261}
 }
 
 func (x *ImportSiteReply) GetJson() []byte {
@@ -22499,7 +22685,7 @@ type ReadImportedRequest struct {
 
 func (x *ReadImportedRequest) Reset() {
 	*x = ReadImportedRequest{}
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[262]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22511,7 +22697,7 @@ func (x *ReadImportedRequest) String() string {
 func (*ReadImportedRequest) ProtoMessage() {}
 
 func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[260]
+	mi := &file_parley_proto_msgTypes[262]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22524,7 +22710,7 @@ func (x *ReadImportedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedRequest.ProtoReflect.Descriptor instead.
 func (*ReadImportedRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{260}
+	return file_parley_proto_rawDescGZIP(), []int{262}
 }
 
 func (x *ReadImportedRequest) GetConversation() uint64 {
@@ -22550,7 +22736,7 @@ type ReadImportedReply struct {
 
 func (x *ReadImportedReply) Reset() {
 	*x = ReadImportedReply{}
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[263]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22562,7 +22748,7 @@ func (x *ReadImportedReply) String() string {
 func (*ReadImportedReply) ProtoMessage() {}
 
 func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[261]
+	mi := &file_parley_proto_msgTypes[263]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22575,7 +22761,7 @@ func (x *ReadImportedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadImportedReply.ProtoReflect.Descriptor instead.
 func (*ReadImportedReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{261}
+	return file_parley_proto_rawDescGZIP(), []int{263}
 }
 
 func (x *ReadImportedReply) GetGob() []byte {
@@ -22594,7 +22780,7 @@ type ImportBatch struct {
 
 func (x *ImportBatch) Reset() {
 	*x = ImportBatch{}
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[264]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22606,7 +22792,7 @@ func (x *ImportBatch) String() string {
 func (*ImportBatch) ProtoMessage() {}
 
 func (x *ImportBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[262]
+	mi := &file_parley_proto_msgTypes[264]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22619,7 +22805,7 @@ func (x *ImportBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportBatch.ProtoReflect.Descriptor instead.
 func (*ImportBatch) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{262}
+	return file_parley_proto_rawDescGZIP(), []int{264}
 }
 
 func (x *ImportBatch) GetMessages() [][]byte {
@@ -22642,7 +22828,7 @@ type PostCounts struct {
 
 func (x *PostCounts) Reset() {
 	*x = PostCounts{}
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[265]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22654,7 +22840,7 @@ func (x *PostCounts) String() string {
 func (*PostCounts) ProtoMessage() {}
 
 func (x *PostCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[263]
+	mi := &file_parley_proto_msgTypes[265]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22667,7 +22853,7 @@ func (x *PostCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostCounts.ProtoReflect.Descriptor instead.
 func (*PostCounts) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{263}
+	return file_parley_proto_rawDescGZIP(), []int{265}
 }
 
 func (x *PostCounts) GetStored() uint64 {
@@ -22709,7 +22895,7 @@ type MailRequest struct {
 
 func (x *MailRequest) Reset() {
 	*x = MailRequest{}
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[266]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22721,7 +22907,7 @@ func (x *MailRequest) String() string {
 func (*MailRequest) ProtoMessage() {}
 
 func (x *MailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[264]
+	mi := &file_parley_proto_msgTypes[266]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22734,7 +22920,7 @@ func (x *MailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailRequest.ProtoReflect.Descriptor instead.
 func (*MailRequest) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{264}
+	return file_parley_proto_rawDescGZIP(), []int{266}
 }
 
 func (x *MailRequest) GetTestTo() string {
@@ -22770,7 +22956,7 @@ type MailReply struct {
 
 func (x *MailReply) Reset() {
 	*x = MailReply{}
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[267]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22782,7 +22968,7 @@ func (x *MailReply) String() string {
 func (*MailReply) ProtoMessage() {}
 
 func (x *MailReply) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[265]
+	mi := &file_parley_proto_msgTypes[267]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22795,7 +22981,7 @@ func (x *MailReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailReply.ProtoReflect.Descriptor instead.
 func (*MailReply) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{265}
+	return file_parley_proto_rawDescGZIP(), []int{267}
 }
 
 func (x *MailReply) GetRelay() []byte {
@@ -22838,7 +23024,7 @@ type MailTrial struct {
 
 func (x *MailTrial) Reset() {
 	*x = MailTrial{}
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[268]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22850,7 +23036,7 @@ func (x *MailTrial) String() string {
 func (*MailTrial) ProtoMessage() {}
 
 func (x *MailTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[266]
+	mi := &file_parley_proto_msgTypes[268]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22863,7 +23049,7 @@ func (x *MailTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailTrial.ProtoReflect.Descriptor instead.
 func (*MailTrial) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{266}
+	return file_parley_proto_rawDescGZIP(), []int{268}
 }
 
 func (x *MailTrial) GetServer() uint64 {
@@ -22897,7 +23083,7 @@ type SetEmail struct {
 
 func (x *SetEmail) Reset() {
 	*x = SetEmail{}
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[269]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22909,7 +23095,7 @@ func (x *SetEmail) String() string {
 func (*SetEmail) ProtoMessage() {}
 
 func (x *SetEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[267]
+	mi := &file_parley_proto_msgTypes[269]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22922,7 +23108,7 @@ func (x *SetEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmail.ProtoReflect.Descriptor instead.
 func (*SetEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{267}
+	return file_parley_proto_rawDescGZIP(), []int{269}
 }
 
 func (x *SetEmail) GetAddress() string {
@@ -22942,7 +23128,7 @@ type ConfirmEmail struct {
 
 func (x *ConfirmEmail) Reset() {
 	*x = ConfirmEmail{}
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[270]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22954,7 +23140,7 @@ func (x *ConfirmEmail) String() string {
 func (*ConfirmEmail) ProtoMessage() {}
 
 func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[268]
+	mi := &file_parley_proto_msgTypes[270]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -22967,7 +23153,7 @@ func (x *ConfirmEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmEmail.ProtoReflect.Descriptor instead.
 func (*ConfirmEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{268}
+	return file_parley_proto_rawDescGZIP(), []int{270}
 }
 
 func (x *ConfirmEmail) GetHash() []byte {
@@ -22987,7 +23173,7 @@ type RemoveEmail struct {
 
 func (x *RemoveEmail) Reset() {
 	*x = RemoveEmail{}
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[271]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -22999,7 +23185,7 @@ func (x *RemoveEmail) String() string {
 func (*RemoveEmail) ProtoMessage() {}
 
 func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[269]
+	mi := &file_parley_proto_msgTypes[271]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23012,7 +23198,7 @@ func (x *RemoveEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveEmail.ProtoReflect.Descriptor instead.
 func (*RemoveEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{269}
+	return file_parley_proto_rawDescGZIP(), []int{271}
 }
 
 func (x *RemoveEmail) GetName() string {
@@ -23032,7 +23218,7 @@ type SetEmailNotify struct {
 
 func (x *SetEmailNotify) Reset() {
 	*x = SetEmailNotify{}
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[272]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23044,7 +23230,7 @@ func (x *SetEmailNotify) String() string {
 func (*SetEmailNotify) ProtoMessage() {}
 
 func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[270]
+	mi := &file_parley_proto_msgTypes[272]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23057,7 +23243,7 @@ func (x *SetEmailNotify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEmailNotify.ProtoReflect.Descriptor instead.
 func (*SetEmailNotify) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{270}
+	return file_parley_proto_rawDescGZIP(), []int{272}
 }
 
 func (x *SetEmailNotify) GetOn() bool {
@@ -23082,7 +23268,7 @@ type MailInvite struct {
 
 func (x *MailInvite) Reset() {
 	*x = MailInvite{}
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[273]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23094,7 +23280,7 @@ func (x *MailInvite) String() string {
 func (*MailInvite) ProtoMessage() {}
 
 func (x *MailInvite) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[271]
+	mi := &file_parley_proto_msgTypes[273]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23107,7 +23293,7 @@ func (x *MailInvite) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailInvite.ProtoReflect.Descriptor instead.
 func (*MailInvite) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{271}
+	return file_parley_proto_rawDescGZIP(), []int{273}
 }
 
 func (x *MailInvite) GetAddress() string {
@@ -23161,7 +23347,7 @@ type ShowEmail struct {
 
 func (x *ShowEmail) Reset() {
 	*x = ShowEmail{}
-	mi := &file_parley_proto_msgTypes[272]
+	mi := &file_parley_proto_msgTypes[274]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23173,7 +23359,7 @@ func (x *ShowEmail) String() string {
 func (*ShowEmail) ProtoMessage() {}
 
 func (x *ShowEmail) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[272]
+	mi := &file_parley_proto_msgTypes[274]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23186,7 +23372,7 @@ func (x *ShowEmail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowEmail.ProtoReflect.Descriptor instead.
 func (*ShowEmail) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{272}
+	return file_parley_proto_rawDescGZIP(), []int{274}
 }
 
 // EmailState is an account's address and its status. Push.notify_changed says when to ask again.
@@ -23205,7 +23391,7 @@ type EmailState struct {
 
 func (x *EmailState) Reset() {
 	*x = EmailState{}
-	mi := &file_parley_proto_msgTypes[273]
+	mi := &file_parley_proto_msgTypes[275]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23217,7 +23403,7 @@ func (x *EmailState) String() string {
 func (*EmailState) ProtoMessage() {}
 
 func (x *EmailState) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[273]
+	mi := &file_parley_proto_msgTypes[275]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23230,7 +23416,7 @@ func (x *EmailState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EmailState.ProtoReflect.Descriptor instead.
 func (*EmailState) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{273}
+	return file_parley_proto_rawDescGZIP(), []int{275}
 }
 
 func (x *EmailState) GetAddress() string {
@@ -23298,7 +23484,7 @@ type MailStatus struct {
 
 func (x *MailStatus) Reset() {
 	*x = MailStatus{}
-	mi := &file_parley_proto_msgTypes[274]
+	mi := &file_parley_proto_msgTypes[276]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -23310,7 +23496,7 @@ func (x *MailStatus) String() string {
 func (*MailStatus) ProtoMessage() {}
 
 func (x *MailStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_parley_proto_msgTypes[274]
+	mi := &file_parley_proto_msgTypes[276]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -23323,7 +23509,7 @@ func (x *MailStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailStatus.ProtoReflect.Descriptor instead.
 func (*MailStatus) Descriptor() ([]byte, []int) {
-	return file_parley_proto_rawDescGZIP(), []int{274}
+	return file_parley_proto_rawDescGZIP(), []int{276}
 }
 
 func (x *MailStatus) GetUnconfirmed() bool {
@@ -24438,7 +24624,7 @@ const file_parley_proto_rawDesc = "" +
 	"\x05moved\x18\a \x01(\bR\x05moved\"B\n" +
 	"\rStatusRequest\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x1b\n" +
-	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xe6\x13\n" +
+	"\ttest_disk\x18\x02 \x01(\bR\btestDisk\"\xae\x14\n" +
 	"\vStatusReply\x12!\n" +
 	"\fcluster_name\x18\x01 \x01(\tR\vclusterName\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x0e\n" +
@@ -24521,7 +24707,10 @@ const file_parley_proto_rawDesc = "" +
 	"\x10probe_stalled_ms\x18\xbb\t \x01(\x03R\x0eprobeStalledMs\x12\x19\n" +
 	"\acrashes\x18\xbc\t \x01(\rR\acrashes\x12 \n" +
 	"\vweb_pending\x18\xbd\t \x01(\bR\n" +
-	"webPending\"\xb7\x01\n" +
+	"webPending\x12$\n" +
+	"\rawaited_peers\x18\xec\t \x03(\x04R\fawaitedPeers\x12 \n" +
+	"\vpeers_ahead\x18\xed\t \x03(\x04R\n" +
+	"peersAhead\"\xb7\x01\n" +
 	"\fDomainStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tdirectory\x18\x02 \x01(\tR\tdirectory\x12.\n" +
@@ -24696,14 +24885,28 @@ const file_parley_proto_rawDesc = "" +
 	"\x04held\x18\x03 \x01(\x03R\x04held\x12 \n" +
 	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x12\x1d\n" +
 	"\n" +
-	"overdue_ms\x18\x05 \x01(\x03R\toverdueMs\"\xc1\x01\n" +
+	"overdue_ms\x18\x05 \x01(\x03R\toverdueMs\"\x9d\x02\n" +
 	"\tLogSurvey\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12'\n" +
 	"\x04last\x18\x03 \x01(\v2\x13.parley.v1.RaftMarkR\x04last\x121\n" +
 	"\tcommitted\x18\x04 \x01(\v2\x13.parley.v1.RaftMarkR\tcommitted\x12\x18\n" +
 	"\amembers\x18\x05 \x01(\fR\amembers\x12\x1a\n" +
-	"\brefusing\x18\x06 \x03(\x04R\brefusing\"l\n" +
+	"\brefusing\x18\x06 \x03(\x04R\brefusing\x12)\n" +
+	"\x06pledge\x18\a \x01(\v2\x11.parley.v1.PledgeR\x06pledge\x12/\n" +
+	"\x06notice\x18\b \x01(\v2\x17.parley.v1.PledgeNoticeR\x06notice\"v\n" +
+	"\x06Pledge\x12\x16\n" +
+	"\x06absent\x18\x01 \x03(\x04R\x06absent\x12\x12\n" +
+	"\x04term\x18\x02 \x01(\x04R\x04term\x12'\n" +
+	"\x04last\x18\x03 \x01(\v2\x13.parley.v1.RaftMarkR\x04last\x12\x17\n" +
+	"\adate_ms\x18\x04 \x01(\x03R\x06dateMs\"\xbe\x01\n" +
+	"\fPledgeNotice\x12\x19\n" +
+	"\bclock_ns\x18\x01 \x01(\x03R\aclockNs\x12\x19\n" +
+	"\becho_run\x18\x02 \x01(\x06R\aechoRun\x12\x17\n" +
+	"\aecho_ns\x18\x03 \x01(\x03R\x06echoNs\x12)\n" +
+	"\x06pledge\x18\x04 \x01(\v2\x11.parley.v1.PledgeR\x06pledge\x12\x18\n" +
+	"\aawaited\x18\x05 \x03(\x04R\aawaited\x12\x1a\n" +
+	"\bresponse\x18\x06 \x01(\bR\bresponse\"l\n" +
 	"\fHistoryCheck\x12\x14\n" +
 	"\x05entry\x18\x01 \x01(\x04R\x05entry\x12\x10\n" +
 	"\x03sum\x18\x02 \x01(\x04R\x03sum\x12\x1a\n" +
@@ -25396,7 +25599,7 @@ func file_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 20)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 275)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 277)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                // 0: parley.v1.RaftKind
 	(Way)(0),                     // 1: parley.v1.Way
@@ -25596,103 +25799,105 @@ var file_parley_proto_goTypes = []any{
 	(*Scheduled)(nil),            // 195: parley.v1.Scheduled
 	(*ScheduledStatus)(nil),      // 196: parley.v1.ScheduledStatus
 	(*LogSurvey)(nil),            // 197: parley.v1.LogSurvey
-	(*HistoryCheck)(nil),         // 198: parley.v1.HistoryCheck
-	(*ClockMessage)(nil),         // 199: parley.v1.ClockMessage
-	(*AddEmoji)(nil),             // 200: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),          // 201: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),            // 202: parley.v1.ListEmoji
-	(*EmojiList)(nil),            // 203: parley.v1.EmojiList
-	(*CustomEmoji)(nil),          // 204: parley.v1.CustomEmoji
-	(*DropFile)(nil),             // 205: parley.v1.DropFile
-	(*SetPhoto)(nil),             // 206: parley.v1.SetPhoto
-	(*UploadHead)(nil),           // 207: parley.v1.UploadHead
-	(*UploadPart)(nil),           // 208: parley.v1.UploadPart
-	(*UploadReply)(nil),          // 209: parley.v1.UploadReply
-	(*DownloadRequest)(nil),      // 210: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),         // 211: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),     // 212: parley.v1.FetchFileRequest
-	(*FilePart)(nil),             // 213: parley.v1.FilePart
-	(*FileReport)(nil),           // 214: parley.v1.FileReport
-	(*FileCount)(nil),            // 215: parley.v1.FileCount
-	(*FileStatus)(nil),           // 216: parley.v1.FileStatus
-	(*FileSurvey)(nil),           // 217: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),         // 218: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),   // 219: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),    // 220: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),          // 221: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),     // 222: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),       // 223: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),       // 224: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),         // 225: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),      // 226: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),        // 227: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),         // 228: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),       // 229: parley.v1.NotifySettings
-	(*SetNotify)(nil),            // 230: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),       // 231: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),           // 232: parley.v1.AskPushKey
-	(*Subscribe)(nil),            // 233: parley.v1.Subscribe
-	(*Unsubscribe)(nil),          // 234: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),           // 235: parley.v1.ShowNotify
-	(*TryNotify)(nil),            // 236: parley.v1.TryNotify
-	(*NotifyState)(nil),          // 237: parley.v1.NotifyState
-	(*ConversationLevel)(nil),    // 238: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),        // 239: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),    // 240: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),        // 241: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),        // 242: parley.v1.ReportMessage
-	(*DismissReport)(nil),        // 243: parley.v1.DismissReport
-	(*DeleteRoom)(nil),           // 244: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),         // 245: parley.v1.EraseAccount
-	(*EraseUser)(nil),            // 246: parley.v1.EraseUser
-	(*SetRetention)(nil),         // 247: parley.v1.SetRetention
-	(*ListErased)(nil),           // 248: parley.v1.ListErased
-	(*ErasedList)(nil),           // 249: parley.v1.ErasedList
-	(*ErasedSpan)(nil),           // 250: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),       // 251: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),       // 252: parley.v1.ErasurePreview
-	(*ListReports)(nil),          // 253: parley.v1.ListReports
-	(*ReportList)(nil),           // 254: parley.v1.ReportList
-	(*Report)(nil),               // 255: parley.v1.Report
-	(*ListActions)(nil),          // 256: parley.v1.ListActions
-	(*ActionList)(nil),           // 257: parley.v1.ActionList
-	(*Action)(nil),               // 258: parley.v1.Action
-	(*ErasureStatus)(nil),        // 259: parley.v1.ErasureStatus
-	(*CreateHook)(nil),           // 260: parley.v1.CreateHook
-	(*RevokeHook)(nil),           // 261: parley.v1.RevokeHook
-	(*ListHooks)(nil),            // 262: parley.v1.ListHooks
-	(*HookList)(nil),             // 263: parley.v1.HookList
-	(*Hook)(nil),                 // 264: parley.v1.Hook
-	(*SetHookOption)(nil),        // 265: parley.v1.SetHookOption
-	(*TakeHook)(nil),             // 266: parley.v1.TakeHook
-	(*Offboard)(nil),             // 267: parley.v1.Offboard
-	(*ListBelongings)(nil),       // 268: parley.v1.ListBelongings
-	(*Belongings)(nil),           // 269: parley.v1.Belongings
-	(*BotItems)(nil),             // 270: parley.v1.BotItems
-	(*LeftReminder)(nil),         // 271: parley.v1.LeftReminder
-	(*CreateBot)(nil),            // 272: parley.v1.CreateBot
-	(*SetBotToken)(nil),          // 273: parley.v1.SetBotToken
-	(*SetBotOption)(nil),         // 274: parley.v1.SetBotOption
-	(*BotRefusal)(nil),           // 275: parley.v1.BotRefusal
-	(*GivenUp)(nil),              // 276: parley.v1.GivenUp
-	(*Relay)(nil),                // 277: parley.v1.Relay
-	(*ImportSiteRequest)(nil),    // 278: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),      // 279: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),  // 280: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),    // 281: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),          // 282: parley.v1.ImportBatch
-	(*PostCounts)(nil),           // 283: parley.v1.PostCounts
-	(*MailRequest)(nil),          // 284: parley.v1.MailRequest
-	(*MailReply)(nil),            // 285: parley.v1.MailReply
-	(*MailTrial)(nil),            // 286: parley.v1.MailTrial
-	(*SetEmail)(nil),             // 287: parley.v1.SetEmail
-	(*ConfirmEmail)(nil),         // 288: parley.v1.ConfirmEmail
-	(*RemoveEmail)(nil),          // 289: parley.v1.RemoveEmail
-	(*SetEmailNotify)(nil),       // 290: parley.v1.SetEmailNotify
-	(*MailInvite)(nil),           // 291: parley.v1.MailInvite
-	(*ShowEmail)(nil),            // 292: parley.v1.ShowEmail
-	(*EmailState)(nil),           // 293: parley.v1.EmailState
-	(*MailStatus)(nil),           // 294: parley.v1.MailStatus
+	(*Pledge)(nil),               // 198: parley.v1.Pledge
+	(*PledgeNotice)(nil),         // 199: parley.v1.PledgeNotice
+	(*HistoryCheck)(nil),         // 200: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),         // 201: parley.v1.ClockMessage
+	(*AddEmoji)(nil),             // 202: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),          // 203: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),            // 204: parley.v1.ListEmoji
+	(*EmojiList)(nil),            // 205: parley.v1.EmojiList
+	(*CustomEmoji)(nil),          // 206: parley.v1.CustomEmoji
+	(*DropFile)(nil),             // 207: parley.v1.DropFile
+	(*SetPhoto)(nil),             // 208: parley.v1.SetPhoto
+	(*UploadHead)(nil),           // 209: parley.v1.UploadHead
+	(*UploadPart)(nil),           // 210: parley.v1.UploadPart
+	(*UploadReply)(nil),          // 211: parley.v1.UploadReply
+	(*DownloadRequest)(nil),      // 212: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),         // 213: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),     // 214: parley.v1.FetchFileRequest
+	(*FilePart)(nil),             // 215: parley.v1.FilePart
+	(*FileReport)(nil),           // 216: parley.v1.FileReport
+	(*FileCount)(nil),            // 217: parley.v1.FileCount
+	(*FileStatus)(nil),           // 218: parley.v1.FileStatus
+	(*FileSurvey)(nil),           // 219: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),         // 220: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),   // 221: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),    // 222: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),          // 223: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),     // 224: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),       // 225: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),       // 226: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),         // 227: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),      // 228: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),        // 229: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),         // 230: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),       // 231: parley.v1.NotifySettings
+	(*SetNotify)(nil),            // 232: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),       // 233: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),           // 234: parley.v1.AskPushKey
+	(*Subscribe)(nil),            // 235: parley.v1.Subscribe
+	(*Unsubscribe)(nil),          // 236: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),           // 237: parley.v1.ShowNotify
+	(*TryNotify)(nil),            // 238: parley.v1.TryNotify
+	(*NotifyState)(nil),          // 239: parley.v1.NotifyState
+	(*ConversationLevel)(nil),    // 240: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),        // 241: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),    // 242: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),        // 243: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),        // 244: parley.v1.ReportMessage
+	(*DismissReport)(nil),        // 245: parley.v1.DismissReport
+	(*DeleteRoom)(nil),           // 246: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),         // 247: parley.v1.EraseAccount
+	(*EraseUser)(nil),            // 248: parley.v1.EraseUser
+	(*SetRetention)(nil),         // 249: parley.v1.SetRetention
+	(*ListErased)(nil),           // 250: parley.v1.ListErased
+	(*ErasedList)(nil),           // 251: parley.v1.ErasedList
+	(*ErasedSpan)(nil),           // 252: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),       // 253: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),       // 254: parley.v1.ErasurePreview
+	(*ListReports)(nil),          // 255: parley.v1.ListReports
+	(*ReportList)(nil),           // 256: parley.v1.ReportList
+	(*Report)(nil),               // 257: parley.v1.Report
+	(*ListActions)(nil),          // 258: parley.v1.ListActions
+	(*ActionList)(nil),           // 259: parley.v1.ActionList
+	(*Action)(nil),               // 260: parley.v1.Action
+	(*ErasureStatus)(nil),        // 261: parley.v1.ErasureStatus
+	(*CreateHook)(nil),           // 262: parley.v1.CreateHook
+	(*RevokeHook)(nil),           // 263: parley.v1.RevokeHook
+	(*ListHooks)(nil),            // 264: parley.v1.ListHooks
+	(*HookList)(nil),             // 265: parley.v1.HookList
+	(*Hook)(nil),                 // 266: parley.v1.Hook
+	(*SetHookOption)(nil),        // 267: parley.v1.SetHookOption
+	(*TakeHook)(nil),             // 268: parley.v1.TakeHook
+	(*Offboard)(nil),             // 269: parley.v1.Offboard
+	(*ListBelongings)(nil),       // 270: parley.v1.ListBelongings
+	(*Belongings)(nil),           // 271: parley.v1.Belongings
+	(*BotItems)(nil),             // 272: parley.v1.BotItems
+	(*LeftReminder)(nil),         // 273: parley.v1.LeftReminder
+	(*CreateBot)(nil),            // 274: parley.v1.CreateBot
+	(*SetBotToken)(nil),          // 275: parley.v1.SetBotToken
+	(*SetBotOption)(nil),         // 276: parley.v1.SetBotOption
+	(*BotRefusal)(nil),           // 277: parley.v1.BotRefusal
+	(*GivenUp)(nil),              // 278: parley.v1.GivenUp
+	(*Relay)(nil),                // 279: parley.v1.Relay
+	(*ImportSiteRequest)(nil),    // 280: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),      // 281: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),  // 282: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),    // 283: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),          // 284: parley.v1.ImportBatch
+	(*PostCounts)(nil),           // 285: parley.v1.PostCounts
+	(*MailRequest)(nil),          // 286: parley.v1.MailRequest
+	(*MailReply)(nil),            // 287: parley.v1.MailReply
+	(*MailTrial)(nil),            // 288: parley.v1.MailTrial
+	(*SetEmail)(nil),             // 289: parley.v1.SetEmail
+	(*ConfirmEmail)(nil),         // 290: parley.v1.ConfirmEmail
+	(*RemoveEmail)(nil),          // 291: parley.v1.RemoveEmail
+	(*SetEmailNotify)(nil),       // 292: parley.v1.SetEmailNotify
+	(*MailInvite)(nil),           // 293: parley.v1.MailInvite
+	(*ShowEmail)(nil),            // 294: parley.v1.ShowEmail
+	(*EmailState)(nil),           // 295: parley.v1.EmailState
+	(*MailStatus)(nil),           // 296: parley.v1.MailStatus
 }
 var file_parley_proto_depIdxs = []int32{
 	25,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
@@ -25720,15 +25925,15 @@ var file_parley_proto_depIdxs = []int32{
 	30,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
 	31,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
 	145, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	214, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	277, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	199, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	216, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	279, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	201, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
 	197, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
-	198, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	200, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
 	39,  // 30: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
 	42,  // 31: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	275, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	276, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	277, // 32: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	278, // 33: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
 	46,  // 34: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 35: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
 	51,  // 36: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
@@ -25804,39 +26009,39 @@ var file_parley_proto_depIdxs = []int32{
 	134, // 106: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
 	135, // 107: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
 	139, // 108: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
-	205, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	206, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	200, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	201, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	202, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	230, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	231, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	232, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	233, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	234, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	235, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	236, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	241, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	242, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	243, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	244, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	246, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	247, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	248, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	251, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	253, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	256, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	245, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	260, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	261, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	262, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	272, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	273, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	274, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	265, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	267, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	266, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	268, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	207, // 109: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	208, // 110: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	202, // 111: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	203, // 112: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	204, // 113: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	232, // 114: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	233, // 115: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	234, // 116: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	235, // 117: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	236, // 118: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	237, // 119: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	238, // 120: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	243, // 121: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	244, // 122: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	245, // 123: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	246, // 124: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	248, // 125: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	249, // 126: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	250, // 127: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	253, // 128: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	255, // 129: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	258, // 130: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	247, // 131: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	262, // 132: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	263, // 133: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	264, // 134: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	274, // 135: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	275, // 136: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	276, // 137: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	267, // 138: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	269, // 139: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	268, // 140: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	270, // 141: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
 	187, // 142: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
 	188, // 143: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
 	189, // 144: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
@@ -25846,12 +26051,12 @@ var file_parley_proto_depIdxs = []int32{
 	190, // 148: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
 	128, // 149: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
 	129, // 150: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	287, // 151: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
-	288, // 152: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
-	289, // 153: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
-	290, // 154: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
-	291, // 155: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
-	292, // 156: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
+	289, // 151: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
+	290, // 152: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
+	291, // 153: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
+	292, // 154: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
+	293, // 155: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
+	294, // 156: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
 	72,  // 157: parley.v1.FactorList.list:type_name -> parley.v1.Factor
 	2,   // 158: parley.v1.Send.placement:type_name -> parley.v1.Placement
 	87,  // 159: parley.v1.Found.hits:type_name -> parley.v1.Hit
@@ -25914,17 +26119,17 @@ var file_parley_proto_depIdxs = []int32{
 	136, // 216: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
 	71,  // 217: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
 	142, // 218: parley.v1.Reply.people:type_name -> parley.v1.People
-	237, // 219: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	249, // 220: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	252, // 221: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	254, // 222: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	257, // 223: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	263, // 224: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	269, // 225: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	239, // 219: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	251, // 220: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	254, // 221: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	256, // 222: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	259, // 223: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	265, // 224: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	271, // 225: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
 	194, // 226: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
 	130, // 227: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	203, // 228: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	293, // 229: parley.v1.Reply.email:type_name -> parley.v1.EmailState
+	205, // 228: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	295, // 229: parley.v1.Reply.email:type_name -> parley.v1.EmailState
 	162, // 230: parley.v1.Thread.messages:type_name -> parley.v1.Message
 	2,   // 231: parley.v1.Message.placement:type_name -> parley.v1.Placement
 	146, // 232: parley.v1.Message.activity:type_name -> parley.v1.Activity
@@ -25945,13 +26150,13 @@ var file_parley_proto_depIdxs = []int32{
 	175, // 247: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
 	169, // 248: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
 	174, // 249: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	216, // 250: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	239, // 251: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	294, // 252: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
+	218, // 250: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	241, // 251: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	296, // 252: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
 	196, // 253: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	259, // 254: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	261, // 254: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
 	86,  // 255: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
-	283, // 256: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	285, // 256: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
 	173, // 257: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
 	170, // 258: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
 	184, // 259: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
@@ -25973,123 +26178,127 @@ var file_parley_proto_depIdxs = []int32{
 	111, // 275: parley.v1.Scheduled.about:type_name -> parley.v1.Where
 	49,  // 276: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
 	49,  // 277: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	204, // 278: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	185, // 279: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	207, // 280: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	157, // 281: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	185, // 282: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	157, // 283: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	185, // 284: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	215, // 285: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	215, // 286: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	215, // 287: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	215, // 288: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	215, // 289: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	215, // 290: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	215, // 291: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	218, // 292: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	185, // 293: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	228, // 294: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	228, // 295: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	229, // 296: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	111, // 297: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 298: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	229, // 299: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	238, // 300: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 301: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	240, // 302: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	111, // 303: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	111, // 304: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	111, // 305: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	250, // 306: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 307: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	215, // 308: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	255, // 309: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	87,  // 310: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	258, // 311: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	111, // 312: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	111, // 313: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	264, // 314: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	110, // 315: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	264, // 316: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	101, // 317: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	104, // 318: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	271, // 319: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	270, // 320: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
-	286, // 321: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
-	23,  // 322: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	28,  // 323: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	212, // 324: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	20,  // 325: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	284, // 326: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
-	21,  // 327: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	55,  // 328: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	167, // 329: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	208, // 330: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	210, // 331: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	178, // 332: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	179, // 333: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
-	37,  // 334: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	40,  // 335: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	99,  // 336: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	102, // 337: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	268, // 338: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	108, // 339: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	181, // 340: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	36,  // 341: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	30,  // 342: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	219, // 343: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	220, // 344: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	222, // 345: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	224, // 346: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	171, // 347: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	226, // 348: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	284, // 349: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
-	251, // 350: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	278, // 351: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	282, // 352: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	280, // 353: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	208, // 354: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	210, // 355: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	23,  // 356: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	29,  // 357: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	213, // 358: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	20,  // 359: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	286, // 360: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
-	22,  // 361: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	152, // 362: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	168, // 363: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	209, // 364: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	211, // 365: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	183, // 366: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	180, // 367: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
-	38,  // 368: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	41,  // 369: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	100, // 370: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	157, // 371: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	157, // 372: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	109, // 373: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	182, // 374: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	157, // 375: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	27,  // 376: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	217, // 377: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	221, // 378: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	223, // 379: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	225, // 380: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	172, // 381: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	227, // 382: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	285, // 383: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
-	157, // 384: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	279, // 385: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	157, // 386: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	281, // 387: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	209, // 388: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	211, // 389: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	356, // [356:390] is the sub-list for method output_type
-	322, // [322:356] is the sub-list for method input_type
-	322, // [322:322] is the sub-list for extension type_name
-	322, // [322:322] is the sub-list for extension extendee
-	0,   // [0:322] is the sub-list for field type_name
+	198, // 278: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
+	199, // 279: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
+	49,  // 280: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
+	198, // 281: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
+	206, // 282: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	185, // 283: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	209, // 284: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	157, // 285: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	185, // 286: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	157, // 287: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	185, // 288: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	217, // 289: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	217, // 290: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	217, // 291: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	217, // 292: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	217, // 293: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	217, // 294: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	217, // 295: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	220, // 296: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	185, // 297: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	230, // 298: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	230, // 299: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	231, // 300: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	111, // 301: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 302: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	231, // 303: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	240, // 304: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 305: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	242, // 306: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	111, // 307: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	111, // 308: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	111, // 309: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	252, // 310: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 311: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	217, // 312: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	257, // 313: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	87,  // 314: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	260, // 315: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	111, // 316: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	111, // 317: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	266, // 318: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	110, // 319: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	266, // 320: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	101, // 321: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	104, // 322: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	273, // 323: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	272, // 324: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
+	288, // 325: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
+	23,  // 326: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	28,  // 327: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	214, // 328: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	20,  // 329: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	286, // 330: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
+	21,  // 331: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	55,  // 332: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	167, // 333: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	210, // 334: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	212, // 335: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	178, // 336: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	179, // 337: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
+	37,  // 338: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	40,  // 339: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	99,  // 340: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	102, // 341: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	270, // 342: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	108, // 343: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	181, // 344: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	36,  // 345: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	30,  // 346: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	221, // 347: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	222, // 348: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	224, // 349: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	226, // 350: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	171, // 351: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	228, // 352: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	286, // 353: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
+	253, // 354: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	280, // 355: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	284, // 356: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	282, // 357: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	210, // 358: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	212, // 359: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	23,  // 360: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	29,  // 361: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	215, // 362: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	20,  // 363: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	288, // 364: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
+	22,  // 365: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	152, // 366: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	168, // 367: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	211, // 368: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	213, // 369: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	183, // 370: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	180, // 371: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
+	38,  // 372: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	41,  // 373: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	100, // 374: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	157, // 375: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	157, // 376: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	109, // 377: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	182, // 378: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	157, // 379: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	27,  // 380: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	219, // 381: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	223, // 382: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	225, // 383: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	227, // 384: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	172, // 385: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	229, // 386: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	287, // 387: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
+	157, // 388: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	281, // 389: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	157, // 390: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	283, // 391: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	211, // 392: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	213, // 393: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	360, // [360:394] is the sub-list for method output_type
+	326, // [326:360] is the sub-list for method input_type
+	326, // [326:326] is the sub-list for extension type_name
+	326, // [326:326] is the sub-list for extension extendee
+	0,   // [0:326] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -26234,7 +26443,7 @@ func file_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
 			NumEnums:      20,
-			NumMessages:   275,
+			NumMessages:   277,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

@@ -47,6 +47,7 @@ func PublicStatus(r *StatusReply) *StatusReply {
 		ShortOfSpace: r.ShortOfSpace, Full: r.Full, Diverged: r.Diverged, Aside: r.Aside, StalledMs: r.StalledMs,
 		Quarantine: hideReason(r.Quarantine), Mending: hideReason(r.Mending), DiskTestOverdue: r.DiskTestOverdue,
 		MedianSyncUs: r.MedianSyncUs, ProbeStalledMs: r.ProbeStalledMs, Crashes: r.Crashes, WebPending: r.WebPending,
+		AwaitedPeers: r.AwaitedPeers, PeersAhead: r.PeersAhead,
 	}
 	if b := r.Backups; b != nil {
 		public.Backups = &BackupStatus{EveryMs: b.EveryMs, AgeMs: b.AgeMs, Error: hideReason(b.Error)}

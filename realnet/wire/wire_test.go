@@ -63,6 +63,10 @@ var peerMessages = []replica.PeerMessage{
 	{From: 3, To: 1, Survey: &replica.LogSurvey{ID: 7}},
 	{From: 1, To: 3, Survey: &replica.LogSurvey{ID: 7, Report: &replica.LogReport{
 		Term: 3, Last: raft.Mark{Index: 9, Term: 2}, Committed: raft.Mark{Index: 8, Term: 1}, Refusing: []raft.ID{2},
+		Pledge: &replica.Pledge{Absent: []raft.ID{2}, Term: 2, Last: raft.Mark{Index: 7, Term: 1}, DateMs: 5},
+	}}},
+	{From: 1, To: 3, Survey: &replica.LogSurvey{ID: 7, Notice: &replica.PledgeNotice{
+		Clock: 1, EchoRun: 2, Echo: 3, Pledge: &replica.Pledge{Absent: []raft.ID{2}}, Awaited: []raft.ID{4}, Response: true,
 	}}},
 	{From: 1, To: 3, History: &replica.HistoryCheck{Entry: 8, Sum: 6, Response: true, Missing: true}},
 	{From: 3, To: 1, Typist: &replica.Typist{Conversation: 4, Root: 5, UID: 6, Name: "ada"}},

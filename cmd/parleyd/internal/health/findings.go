@@ -31,6 +31,8 @@ const (
 	DiskStalled  Cause = "disk-stalled"
 	DiskFull     Cause = "disk-full"
 	CrashLoop    Cause = "crash-loop"
+	LearnerAhead Cause = "learner-ahead"
+	RestartWait  Cause = "restart-wait"
 	Down         Cause = "down"
 	DNS          Cause = "dns"
 	Unreachable  Cause = "unreachable"
@@ -47,8 +49,9 @@ const (
 )
 
 // Causes lists all causes, the most serious first.
-var Causes = []Cause{Diverged, DiskErrors, DiskStalled, DiskFull, CrashLoop, Down, DNS, Unreachable, Rejected,
-	BrokenLink, Repairing, CatchingUp, SlowDisk, FlappingLink, PacketLoss, SlowLink, Election, Other}
+var Causes = []Cause{Diverged, DiskErrors, DiskStalled, DiskFull, CrashLoop, LearnerAhead, RestartWait, Down, DNS,
+	Unreachable, Rejected, BrokenLink, Repairing, CatchingUp, SlowDisk, FlappingLink, PacketLoss, SlowLink, Election,
+	Other}
 
 const (
 	// A server is in a crash loop after leastCrashes, until it has stayed up for stableAfterMs.
@@ -85,7 +88,7 @@ func (c *cluster) findings() (list []Finding) {
 			add(f.Cause, "%s", f.Text)
 		}
 	}
-	list = slices.Concat(list, c.dnsFindings(), c.linkFindings())
+	list = slices.Concat(list, c.dnsFindings(), c.linkFindings(), c.restartFindings())
 	for _, id := range c.voters {
 		isExplained := slices.ContainsFunc(list, func(f Finding) bool { return slices.Contains(f.Servers, id) })
 		if c.leader.ID != 0 && !c.follows(id, c.leader) && !isExplained {

@@ -87,6 +87,18 @@ func TestJudge(t *testing.T) {
 		{"the only disk has errors", 1, func(e *Evidence) { e.lose(HasDiskErrors, 1) }, "unavailable 0 [] disk-errors[]"},
 		{"nobody responds", 1, func(e *Evidence) { e.lose(NoResponse, 1) }, "unknown 0 [] unreachable[]"},
 		{"election", 3, (*Evidence).depose, "unavailable 0 [] election[]"},
+		{"restart while a server is silent", 3, func(e *Evidence) {
+			e.lose(NoResponse, 3)
+			e.depose()
+			e.Reports.Of(2).AwaitedPeers = []uint64{3}
+		}, "unavailable 0 [] restart-wait[n3] unreachable[n3]"},
+		{"only a learner has the latest commits", 2, func(e *Evidence) {
+			e.depose()
+			e.at(1, 2).Learner = true
+			e.at(2, 2).Learner = true
+			e.Reports.Of(1).AwaitedPeers = []uint64{2}
+			e.Reports.Of(1).PeersAhead = []uint64{2}
+		}, "unavailable 0 [] learner-ahead[n2]"},
 		{"election on slow disks", 3, func(e *Evidence) {
 			e.depose()
 			e.Reports.Of(2).MedianSyncUs = 2e6

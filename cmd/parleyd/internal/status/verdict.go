@@ -136,6 +136,10 @@ func (v *View) nextStep(cause health.Cause) string {
 		return "keep the other servers running until the repair ends, and check " + disks
 	case health.CatchingUp:
 		return "keep the other servers running. If " + servers + " makes no progress, check its disk and network"
+	case health.LearnerAhead:
+		return learnerAheadStep(servers)
+	case health.RestartWait:
+		return restartWaitStep(servers)
 	case health.Election:
 		return "try again in a few seconds. If there is still no leader, read the servers' logs"
 	}

@@ -1,39 +1,3 @@
-// Package logsurvey keeps a restarted server from undoing commits that its disk has forgotten.
-//
-// # The problem
-//
-// Raft assumes that a server remembers what it saved. A server restored from a disk snapshot does not, and together
-// with a lagging follower it can outvote the only server that has the latest commits. Its peers can't always prove the
-// rollback: a leader may commit without its own disk, so a log that is too short also follows an ordinary crash.
-//
-// # The mechanism
-//
-// After every start, a server asks each peer for its term and the end of its log. It then behaves as if it had made
-// every promise that those reports allow: it adopts the highest term, does not vote in that term, and supports only
-// candidates (including itself) whose logs are as recent as each report. The survey ends once the server has caught up
-// with a leader.
-//
-// # Why it is safe
-//
-// Every commit and every election involved a quorum. Unless this server was a quorum by itself, another member of that
-// quorum still remembers it, and that member's report stands in for the lost memory. The server need not wait for peers
-// that can't form a quorum with it, because then a member of every earlier quorum has already reported. The survey only
-// withholds votes and ignores messages, so it cannot harm a cluster in which no disk was rolled back.
-//
-// # Why it is live
-//
-// The server stops waiting for a peer that stays silent, so a majority can start without the rest. It doesn't wait at
-// all for a peer that refuses connections, provided that a second server confirms it or none is available to ask: one
-// refusal may be a broken link.
-//
-// A peer with a longer log may be unable to win, so entries that it doesn't know to be committed count for a limited
-// time. Committed entries count indefinitely, because without a rollback no candidate can win without them anyway.
-//
-// # Limits
-//
-// These time limits favour availability. A commit can still be lost if every server that remembers it is down, stays
-// unreachable or runs a version without the survey, or if those servers don't know that it is committed and fail to win
-// an election in time.
 package logsurvey
 
 import (
@@ -60,6 +24,7 @@ type Report struct {
 	Committed raft.Mark
 	Members   *raft.Members // the newest configuration in the log; nil for the founding one
 	Refusing  []raft.ID     // the peers that refused its latest connection attempt
+	Pledge    *Pledge       // by the previous run of the server that asked; may be nil
 }
 
 // Survey is what one start of a server has learned about its peers.
@@ -87,6 +52,7 @@ type peer struct {
 	last, committed raft.Mark
 	membersAt       raft.Index // the entry of its configuration, if that is newer than this server's
 	refusing        []raft.ID  // from its latest report
+	pledge          Pledge     // by this server's previous run; Absent is empty if there is none
 }
 
 // New starts a survey that waits the given time for a silent peer.
@@ -173,6 +139,13 @@ func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
 	}
 }
 
+// RecordPledge takes a pledge that a peer has returned with its report.
+func (s *Survey) RecordPledge(id raft.ID, pledge *Pledge) {
+	p := s.peer(id)
+	p.pledge = *pledge
+	p.term = max(p.term, pledge.Term)
+}
+
 // Round advances the clock and returns the peers to ask, given the end of this server's log.
 func (s *Survey) Round(own raft.Mark) (ask []raft.ID) {
 	if s.connected {
@@ -212,12 +185,56 @@ func (s *Survey) Objectors(candidate raft.Mark, members *raft.Members) (ids []ra
 	if !outdated && !members.Quorum(mayHoldMore) {
 		return nil
 	}
+	skipsSilent := !outdated && s.pledgesCover(candidate, members)
 	for i := range s.peers {
-		if p := &s.peers[i]; s.objects(p, candidate) {
+		if p := &s.peers[i]; (p.reported || !skipsSilent) && s.objects(p, candidate) {
 			ids = append(ids, p.id)
 		}
 	}
 	return ids
+}
+
+// pledgesCover reports whether pledges prove that the silent peers hold no commit that the candidate is missing.
+func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
+	var silent []raft.ID
+	var holders []peer
+	for _, id := range members.IDs() {
+		i := slices.IndexFunc(s.peers, func(p peer) bool { return p.id == id && p.reported })
+		switch {
+		case id == s.self || !members.Votes(id):
+		case i < 0:
+			silent = append(silent, id)
+		default:
+			holders = append(holders, s.peers[i])
+		}
+	}
+	for _, p := range holders {
+		if len(p.pledge.Absent) == 0 || !containsAll(p.pledge.Absent, silent) {
+			return false
+		}
+		if !p.coveredBy(candidate) || before(candidate, p.pledge.Last) {
+			return false
+		}
+	}
+	return len(holders) > 0
+}
+
+// Ahead returns the peers that have reported commits beyond the end of a log.
+func (s *Survey) Ahead(last raft.Mark) (ids []raft.ID) {
+	for i := range s.peers {
+		if p := &s.peers[i]; before(last, p.committed) {
+			ids = append(ids, p.id)
+		}
+	}
+	return ids
+}
+
+// ReachesQuorum reports whether this server and the peers that have responded could elect a leader.
+func (s *Survey) ReachesQuorum(members *raft.Members) bool {
+	return members.Quorum(func(id raft.ID) bool {
+		hasResponded := func(p peer) bool { return p.id == id && (p.reported || p.tooOld) && !p.refuses }
+		return id == s.self || slices.ContainsFunc(s.peers, hasResponded)
+	})
 }
 
 func (s *Survey) objects(p *peer, candidate raft.Mark) bool {

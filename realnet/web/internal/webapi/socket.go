@@ -228,7 +228,7 @@ func (s *botSocket) follow() error {
 	s.opened.dateMs = time.Now().UnixMilli()
 	err := s.write(s.r.Context(), object{"type": "hello", "num_connections": 1,
 		"connection_info": object{"app_id": s.api.appID()}, "debug_info": object{"host": s.r.Host}})
-	for served := time.Now(); err == nil && time.Since(served) < postWithin; {
+	for served := time.Now(); err == nil && s.awaitsFeed(time.Since(served)); {
 		var attached bool
 		if attached, err = s.subscribe(); attached {
 			served = time.Now()
@@ -237,6 +237,11 @@ func (s *botSocket) follow() error {
 		}
 	}
 	return cmp.Or(err, errNoFeed)
+}
+
+// awaitsFeed reports whether a socket that has had no subscription for so long stays open.
+func (s *botSocket) awaitsFeed(waited time.Duration) bool {
+	return waited < postWithin || (waited < time.Minute && s.api.cfg.Gateway.WaitedForRestart(postWithin))
 }
 
 // subscribe returns when its subscription ends: without an error if another may succeed. It begins behind what is

@@ -1,0 +1,301 @@
+package logsurvey
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+)
+
+// Pledges is one server's side of the protocol that the package comment describes under "Skipping the wait": it makes
+// pledges, honours them, and holds those of its peers. It lasts for the whole run of the server, unlike a Survey.
+type Pledges struct {
+	cfg      PledgeConfig
+	contacts []contact
+	roundAt  time.Duration
+
+	current Pledge    // what this server is ready to pledge; Absent is empty if there is nothing
+	bonds   []bond    // the pledges that it has sent and must still honour
+	stored  []raft.ID // the absent servers that its disk lists for the next start
+	dateMs  int64     // the wall clock, as of the latest call of Stored
+
+	inherited      []raft.ID // PledgeConfig.Inherited, until it expires or all possible holders have responded
+	inheritedUntil time.Duration
+}
+
+// PledgeConfig configures Pledges.
+type PledgeConfig struct {
+	Self        raft.ID
+	Run         uint64        // identifies this run of the server
+	AbsentAfter time.Duration // how long a voter must be silent before it counts as absent
+	Duration    time.Duration // how long a pledge binds its sender
+	Inherited   []raft.ID     // the servers that the previous run may have pledged to ignore
+	StartedMs   int64         // the wall clock at some time after the previous run ended
+}
+
+// Pledge is a server's promise to ignore the absent voters. It is immutable.
+type Pledge struct {
+	Absent []raft.ID
+	Term   raft.Term // the sender's term and the end of its log, at a time since which
+	Last   raft.Mark // it has heard nothing from those voters
+	DateMs int64     // the sender's wall clock, no later than the start of the pledge's duration
+}
+
+// Notice renews or withdraws a pledge, and tells a peer whom the sender is waiting for. It is immutable.
+type Notice struct {
+	Clock    time.Duration // the sender's monotonic clock
+	EchoRun  uint64        // the run and the Clock of the latest
+	Echo     time.Duration // notice that the sender has received from this peer
+	Pledge   *Pledge       // replaces the previous one; nil withdraws it
+	Awaited  []raft.ID     // the servers for which the sender is delaying an election
+	Response bool
+}
+
+// bond obliges this server to ignore an absent voter until a time, or until the holder confirms a later notice.
+type bond struct {
+	holder, absent raft.ID
+	sentAt, until  time.Duration
+}
+
+// contact is what this server knows about one peer.
+type contact struct {
+	id         raft.ID
+	quietAfter time.Duration // it can't count as absent earlier, because it has sent a message
+
+	// While the failure detector lists the peer, absentAt is when it starts to count as absent. That time is kept until
+	// suspectUntil, because the detector's list briefly empties when the leader changes.
+	absentAt, suspectUntil time.Duration
+
+	run      uint64        // the peer's current run
+	runSince time.Duration // when that run was first heard
+	returned *Pledge       // by its previous run, if that was still in force at runSince
+
+	latest         *Notice // from the current run
+	receivedAt     time.Duration
+	receivedDateMs int64
+}
+
+// These periods are fractions of PledgeConfig.Duration.
+const (
+	roundsPerDuration   = 40
+	suspicionsPerPledge = 4  // see contact.suspectUntil
+	driftAllowance      = 10 // a pledge is trusted for one tenth less than it binds its sender
+)
+
+// NewPledges starts the protocol.
+func NewPledges(cfg PledgeConfig, now time.Duration) Pledges {
+	return Pledges{cfg: cfg, inherited: cfg.Inherited, inheritedUntil: now + cfg.Duration}
+}
+
+// Clone returns an independent copy.
+func (p Pledges) Clone() Pledges {
+	p.contacts = slices.Clone(p.contacts)
+	p.bonds = slices.Clone(p.bonds)
+	return p
+}
+
+func (p *Pledges) contact(id raft.ID) *contact {
+	for i := range p.contacts {
+		if p.contacts[i].id == id {
+			return &p.contacts[i]
+		}
+	}
+	p.contacts = append(p.contacts, contact{id: id})
+	return &p.contacts[len(p.contacts)-1]
+}
+
+func (p *Pledges) trustedFor() time.Duration { return p.cfg.Duration - p.cfg.Duration/driftAllowance }
+
+// Heard records any message from a peer. It must be called before the message takes effect.
+func (p *Pledges) Heard(id raft.ID, now time.Duration) {
+	c := p.contact(id)
+	c.quietAfter = now + p.cfg.AbsentAfter
+	c.suspectUntil = 0
+	if slices.Contains(p.current.Absent, id) {
+		p.current = Pledge{}
+		p.roundAt = now
+	}
+}
+
+// Ignores reports whether this server has pledged to ignore a peer.
+func (p *Pledges) Ignores(id raft.ID, now time.Duration) bool {
+	for _, b := range p.bonds {
+		if b.absent == id && now < b.until {
+			return true
+		}
+	}
+	return now < p.inheritedUntil && slices.Contains(p.inherited, id)
+}
+
+// RoundAt returns when Round is due, and whether that is worth a timer.
+func (p *Pledges) RoundAt() (at time.Duration, isBusy bool) {
+	return p.roundAt, len(p.current.Absent)+len(p.bonds)+len(p.inherited) > 0
+}
+
+// Round updates the list of absent voters, and returns the peers that need a notice. lost is the failure detector's
+// list, and term and last describe this server.
+func (p *Pledges) Round(now time.Duration, members *raft.Members, lost []raft.ID, term raft.Term,
+	last raft.Mark) (notify []raft.ID) {
+	p.roundAt = now + p.cfg.Duration/roundsPerDuration
+	p.bonds = slices.DeleteFunc(p.bonds, func(b bond) bool { return now >= b.until })
+	if now >= p.inheritedUntil || len(p.unconfirmedHolders(members)) == 0 {
+		p.inherited = nil
+	}
+	if absent := p.findAbsent(now, members, lost); !slices.Equal(absent, p.current.Absent) {
+		p.current = Pledge{Absent: absent, Term: term, Last: last}
+	}
+	p.Stored(p.stored, p.dateMs)
+	for _, id := range members.IDs() {
+		mayHold := members.Votes(id) && len(p.current.Absent) > 0 && !slices.Contains(p.current.Absent, id)
+		holds := slices.ContainsFunc(p.bonds, func(b bond) bool { return b.holder == id })
+		if id != p.cfg.Self && (mayHold || holds || slices.Contains(p.unconfirmedHolders(members), id)) {
+			notify = append(notify, id)
+		}
+	}
+	return notify
+}
+
+// findAbsent returns the absent voters, but only if a survey would have to wait for them.
+func (p *Pledges) findAbsent(now time.Duration, members *raft.Members, lost []raft.ID) (absent []raft.ID) {
+	for _, id := range lost {
+		c := p.contact(id)
+		p.suspect(c, now, now+p.cfg.AbsentAfter)
+		if members.Votes(id) && now >= max(c.absentAt, c.quietAfter) {
+			absent = append(absent, id)
+		}
+	}
+	if !members.Votes(p.cfg.Self) ||
+		!members.Quorum(func(id raft.ID) bool { return id == p.cfg.Self || slices.Contains(absent, id) }) {
+		return nil
+	}
+	return absent
+}
+
+func (p *Pledges) suspect(c *contact, now, absentAt time.Duration) {
+	if now >= c.suspectUntil || absentAt < c.absentAt {
+		c.absentAt = absentAt
+	}
+	c.suspectUntil = now + p.cfg.Duration/suspicionsPerPledge
+}
+
+// unconfirmedHolders returns the voters that may still hold a pledge of the previous run.
+func (p *Pledges) unconfirmedHolders(members *raft.Members) (ids []raft.ID) {
+	if len(p.inherited) == 0 {
+		return nil
+	}
+	for _, id := range members.IDs() {
+		if id == p.cfg.Self || !members.Votes(id) || slices.Contains(p.inherited, id) {
+			continue
+		}
+		if n := p.contact(id).latest; n == nil || n.EchoRun != p.cfg.Run {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// Blockers returns the peers that have yet to release this server from a pledge about a voter that has returned.
+func (p *Pledges) Blockers(now time.Duration, members *raft.Members) (ids []raft.ID) {
+	hasReturned := func(id raft.ID) bool { return now < p.contact(id).quietAfter }
+	if slices.ContainsFunc(p.inherited, hasReturned) {
+		ids = p.unconfirmedHolders(members)
+	}
+	for _, b := range p.bonds {
+		if hasReturned(b.absent) && !slices.Contains(ids, b.holder) {
+			ids = append(ids, b.holder)
+		}
+	}
+	return ids
+}
+
+// ToStore returns the servers that the next run must inherit.
+func (p *Pledges) ToStore() []raft.ID {
+	ids := slices.Concat(p.current.Absent, p.inherited)
+	for _, b := range p.bonds {
+		ids = append(ids, b.absent)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// Stored records that the disk holds an earlier result of ToStore. Servers that ToStore no longer returns are left out,
+// because the caller may be removing them from the disk.
+func (p *Pledges) Stored(ids []raft.ID, dateMs int64) {
+	p.stored = slices.DeleteFunc(p.ToStore(), func(id raft.ID) bool { return !slices.Contains(ids, id) })
+	p.dateMs = dateMs
+}
+
+// Notice returns the next notice for a peer, and binds this server to the pledge in it. The pledge's duration starts
+// with the peer's latest notice, so a peer that has stopped responding can't keep this server bound.
+func (p *Pledges) Notice(to raft.ID, now time.Duration) *Notice {
+	c := p.contact(to)
+	if c.latest == nil {
+		return &Notice{Clock: now}
+	}
+	n := &Notice{Clock: now, EchoRun: c.run, Echo: c.latest.Clock}
+	until := c.receivedAt + p.cfg.Duration
+	if len(p.current.Absent) == 0 || !containsAll(p.stored, p.current.Absent) || now >= until {
+		return n
+	}
+	n.Pledge = new(p.current)
+	n.Pledge.DateMs = c.receivedDateMs
+	for _, id := range p.current.Absent {
+		p.bonds = slices.DeleteFunc(p.bonds, func(b bond) bool { return b.holder == to && b.absent == id })
+		p.bonds = append(p.bonds, bond{holder: to, absent: id, sentAt: now, until: until})
+	}
+	return n
+}
+
+// Receive takes a peer's notice.
+func (p *Pledges) Receive(from raft.ID, run uint64, n *Notice, now time.Duration) {
+	c := p.enterRun(from, run, now)
+	if c.latest != nil && n.Clock < c.latest.Clock {
+		return
+	}
+	c.latest = n
+	c.receivedAt = now
+	c.receivedDateMs = p.dateMs
+	if n.EchoRun == p.cfg.Run {
+		p.bonds = slices.DeleteFunc(p.bonds, func(b bond) bool { return b.holder == from && n.Echo > b.sentAt })
+	}
+	if n.Pledge != nil { // a server that has just restarted needn't observe the whole silence again
+		for _, id := range n.Pledge.Absent {
+			p.suspect(p.contact(id), now, now)
+		}
+	}
+}
+
+// Return gives one run of a peer the pledge of its previous run, or nil.
+func (p *Pledges) Return(to raft.ID, run uint64, now time.Duration) *Pledge {
+	return p.enterRun(to, run, now).returned
+}
+
+// enterRun notices that a peer has restarted. Messages of an earlier run can arrive late and look like another restart,
+// so a pledge counts only if it responds to a notice that was sent after the latest change of run.
+func (p *Pledges) enterRun(id raft.ID, run uint64, now time.Duration) *contact {
+	c := p.contact(id)
+	if c.run == run {
+		return c
+	}
+	c.returned = nil
+	if n := c.latest; n != nil && n.EchoRun == p.cfg.Run && n.Echo > c.runSince && now < n.Echo+p.trustedFor() {
+		c.returned = n.Pledge
+	}
+	c.run = run
+	c.runSince = now
+	c.latest = nil
+	return c
+}
+
+// OutlastedRun reports whether a returned pledge was also in force at this start according to the wall clock.
+func (p *Pledges) OutlastedRun(returned *Pledge) bool {
+	if returned == nil {
+		return false
+	}
+	ageMs := p.cfg.StartedMs - returned.DateMs
+	return ageMs >= 0 && ageMs < p.trustedFor().Milliseconds()
+}
+
+func containsAll(set, ids []raft.ID) bool {
+	return !slices.ContainsFunc(ids, func(id raft.ID) bool { return !slices.Contains(set, id) })
+}

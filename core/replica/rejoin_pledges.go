@@ -1,0 +1,171 @@
+package replica
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica/internal/logsurvey"
+)
+
+// This file connects logsurvey.Pledges to the replica, so that a quick restart needn't wait for a voter that has long
+// been absent. It also tells the shells of all servers when such a wait does delay an election.
+
+// DefaultAbsentAfter is the Config.AbsentAfter of real servers. It leaves time for pledges to be in place after a minute.
+const DefaultAbsentAfter = 50 * time.Second
+
+// Pledge is a server's promise to ignore voters that have long been silent.
+type Pledge = logsurvey.Pledge
+
+// PledgeNotice renews or withdraws a Pledge, and tells a peer whom the sender is waiting for.
+type PledgeNotice = logsurvey.Notice
+
+// AbsentStored reports that a result of AbsentToStore is durable. The shell repeats it about once a second while that
+// list is not empty, with its wall clock in Unix milliseconds.
+type AbsentStored struct {
+	Absent []raft.ID
+	Date   int64
+}
+
+func (AbsentStored) isInput() {}
+
+// RestartWait describes how this replica is delaying an election after a restart or a peer's return.
+type RestartWait struct {
+	Awaited []raft.ID // the servers that it is waiting for; empty if it is not waiting
+	Ahead   []raft.ID // those of them that have committed entries that are missing here
+}
+
+// A shorter wait is part of every start, and is not reported.
+const reportWaitAfter = 500 * time.Millisecond
+
+// pledging is the replica's state for this file.
+type pledging struct {
+	on      bool
+	pledges logsurvey.Pledges
+
+	ledAt    time.Duration // when this replica last had a leader, or started
+	waitedAt time.Duration // see LastRestartWait
+}
+
+func newPledging(cfg *Config, now time.Duration) pledging {
+	if cfg.SurveyWait == 0 || cfg.AbsentAfter == 0 {
+		return pledging{}
+	}
+	return pledging{on: true, ledAt: now, pledges: logsurvey.NewPledges(logsurvey.PledgeConfig{
+		Self: cfg.Raft.ID, Run: cfg.Raft.Seed, AbsentAfter: cfg.AbsentAfter, Duration: cfg.SurveyWait,
+		Inherited: cfg.Absent, StartedMs: cfg.StartDate,
+	}, now)}
+}
+
+// AbsentToStore returns what the shell must save and pass to the next start as Config.Absent. The shell calls it about
+// once a second, and responds with AbsentStored.
+func (m *Machine) AbsentToStore() []raft.ID { return m.pledging.pledges.ToStore() }
+
+// RestartWait is empty unless this replica could otherwise form a quorum with the servers that respond.
+func (m *Machine) RestartWait(now time.Duration) RestartWait {
+	if m.mending != nil || m.role.Leader != 0 || now < m.pledging.ledAt+reportWaitAfter {
+		return RestartWait{}
+	}
+	members := m.raft.Members()
+	survey := &m.rejoin.survey
+	if m.rejoin.abstaining && survey.ReachesQuorum(members) {
+		last := m.raft.Status().Last
+		return RestartWait{Awaited: survey.Objectors(last, members), Ahead: survey.Ahead(last)}
+	}
+	return RestartWait{Awaited: m.pledging.pledges.Blockers(now, members)}
+}
+
+// LastRestartWait returns when this or another server was last in a RestartWait that can end without an operator, or 0.
+// Requests that their senders can't retry should count their timeouts from then.
+func (m *Machine) LastRestartWait() time.Duration { return m.pledging.waitedAt }
+
+// take handles the inputs of pledges. Like the survey, it also runs while the disk is stalled.
+func (p *pledging) take(m *Machine, now time.Duration, in Input, out *Output) {
+	if !p.on {
+		return
+	}
+	switch in := in.(type) {
+	case AbsentStored:
+		p.pledges.Stored(in.Absent, in.Date)
+	case Peer:
+		msg := in.Message
+		if msg == nil {
+			return
+		}
+		p.pledges.Heard(msg.From, now)
+		if msg.Survey != nil && msg.Survey.Notice != nil {
+			p.receive(m, now, msg.From, msg.Survey, out)
+		}
+	}
+}
+
+func (p *pledging) receive(m *Machine, now time.Duration, from raft.ID, s *LogSurvey, out *Output) {
+	p.pledges.Receive(from, s.ID, s.Notice, now)
+	if len(s.Notice.Awaited) > 0 {
+		p.waitedAt = now
+	}
+	if !s.Notice.Response {
+		response := p.pledges.Notice(from, now)
+		response.Response = true
+		m.sendNotice(from, response, out)
+	}
+}
+
+// returned gives a restarted peer the pledge of its previous run, or nil.
+func (p *pledging) returned(to raft.ID, run uint64, now time.Duration) *Pledge {
+	if !p.on {
+		return nil
+	}
+	return p.pledges.Return(to, run, now)
+}
+
+// tend sends the notices that are due.
+func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
+	if !p.on {
+		return
+	}
+	if m.role.Leader != 0 {
+		p.ledAt = now
+	}
+	if at, _ := p.pledges.RoundAt(); now < at {
+		return
+	}
+	lost := m.losses.lost
+	if m.rejoin.active { // its own log is no evidence yet
+		lost = nil
+	}
+	members := m.raft.Members()
+	notify := p.pledges.Round(now, members, lost, m.role.Term, m.raft.Status().Last)
+	var awaited []raft.ID
+	if wait := m.RestartWait(now); len(wait.Awaited) > 0 && !wait.NeedsLearner(members) {
+		awaited = wait.Awaited
+		notify = members.IDs()
+		p.waitedAt = now
+	}
+	for _, id := range notify {
+		if id != m.cfg.Raft.ID && m.answersSurveys(id) {
+			notice := p.pledges.Notice(id, now)
+			notice.Awaited = awaited
+			m.sendNotice(id, notice, out)
+		}
+	}
+}
+
+// NeedsLearner reports whether only learners are known to have the missing commits. A learner can't be elected, so the
+// wait lasts until a voter with those commits returns or an operator recovers the cluster.
+func (w RestartWait) NeedsLearner(members *raft.Members) bool {
+	return len(w.Ahead) > 0 && !slices.ContainsFunc(w.Ahead, members.Votes)
+}
+
+// sendNotice uses a LogSurvey, which version 0.7 takes for a request. That version therefore never receives a pledge.
+func (m *Machine) sendNotice(to raft.ID, n *PledgeNotice, out *Output) {
+	survey := &LogSurvey{ID: m.cfg.Raft.Seed, Notice: n}
+	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: to, Survey: survey})
+}
+
+func (p *pledging) deadline() time.Duration {
+	if at, isBusy := p.pledges.RoundAt(); isBusy {
+		return at
+	}
+	return never
+}
