@@ -62,6 +62,7 @@ func Canary(seed uint64) Plan {
 	p.Beyond = false
 	p.Older = nil
 	p.Failovers = false
+	p.Restarts = false
 	p.Degraded = nil
 	p.Newest = false
 	p.Voters = 3
@@ -89,6 +90,7 @@ func Short(seed uint64) Plan {
 	p.Clients = 2
 	p.Beyond = false
 	p.Failovers = false
+	p.Restarts = false
 	p.Degraded = nil
 	p.Liveness = Liveness{}
 	p.Chaos = Span(1200 * time.Millisecond)

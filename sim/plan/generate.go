@@ -34,6 +34,7 @@ func (c Catalog) Generate(seed uint64, profile Profile) Plan {
 	p.Failovers = profile != Lite || d.Roll(planPurpose, HashText("failovers")).Ppm(250_000)
 	p.Spares, p.Prefer = drawSpares(d.Roll(planPurpose, HashText("spares"))), true
 	p.Newest = len(p.Older) == 0 && d.Roll(planPurpose, HashText("newest")).Ppm(700_000)
+	p.Restarts = d.Roll(planPurpose, HashText("restarts")).Ppm(restartsPpm(&p))
 	p.Degraded = drawDegraded(d.Roll(planPurpose, HashText("degraded")))
 	p.Knobs.drawSwitches(d)
 	c.drawFaults(&p, 0, size.faults)
@@ -58,6 +59,14 @@ func (c Catalog) Generate(seed uint64, profile Profile) Plan {
 		addMessages(&p)
 	}
 	return p
+}
+
+// restartsPpm favours the plans with spare machines, because only those can have a learner.
+func restartsPpm(p *Plan) uint32 {
+	if p.Spares > 0 {
+		return 300_000
+	}
+	return 120_000
 }
 
 // drawSwitches turns on all that production does in seven plans of ten. The others draw each switch by itself, because

@@ -46,6 +46,7 @@ type Plan struct {
 	Moves []Move `json:"moves,omitempty"` // if there are any, crowds make only these
 
 	Failovers bool `json:"failovers,omitempty"` // at its end the world times some failovers: Stats.Failovers
+	Restarts  bool `json:"restarts,omitempty"`  // the run ends with restarts while other servers are silent
 
 	Degraded *Degraded `json:"degraded,omitempty"` // nil: the run ends without that scenario
 

@@ -22,6 +22,8 @@ func Input(in replica.Input) string {
 	case replica.Dialed:
 		return fmt.Sprintf("%v %s the connection",
 			in.Peer, either(in.Result == replica.DialRefused, "refuses", "accepts"))
+	case replica.AbsentStored:
+		return fmt.Sprintf("the absence of %v is stored", in.Absent)
 	case replica.Stored:
 		return fmt.Sprintf("save %d is stored", in.Saved.Seq)
 	case replica.Fetched:

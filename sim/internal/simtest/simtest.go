@@ -29,6 +29,7 @@ func Calm(seed uint64) plan.Plan {
 	p.Knobs.Outbox = 0
 	p.Knobs.Scrub = 0
 	p.Failovers = false
+	p.Restarts = false
 	p.Degraded = nil
 	return p
 }

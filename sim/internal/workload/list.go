@@ -81,6 +81,7 @@ func Features() []world.Feature {
 		world.UnattendedRecovery(),
 		sidebarFeature(),
 		emailFeature(),
+		world.TimedRestarts(),
 	}
 }
 

@@ -72,15 +72,7 @@ type rollback struct {
 // between. Unless whole is set, the records of the server's own starts and of its peers are not restored.
 func (w *World) goBack(f plan.Fault, whole bool) {
 	s := w.serverOf(f)
-	image := s.Disk.Copy()
-	files := s.Files.Durable
-	life := s.Life
-	boot := s.Disk.Boot
-	lives := slices.Clone(s.Disk.Lives)
-	var seen [plan.MaxMachines + 1]replica.Seen
-	for _, o := range w.Servers {
-		seen[o.ID] = s.knows(o.ID).onDisk(w.now)
-	}
+	rollBack := s.snapshotDisk(whole)
 	for i := range f.Arg {
 		w.After(time.Duration(i)*time.Duration(f.For)/4, "lives on", f.ID, func() {
 			if !w.healed {
@@ -93,12 +85,31 @@ func (w *World) goBack(f plan.Fault, whole bool) {
 		if generated && (w.healed || s.Halted != "" || !w.mayDamage(s)) {
 			return
 		}
+		rollBack()
+	})
+}
+
+// snapshotDisk returns a function that restarts the server with its present disk.
+func (s *Server) snapshotDisk(whole bool) (rollBack func()) {
+	w := s.w
+	image := s.Disk.Copy()
+	files := s.Files.Durable
+	absent := s.absent
+	life := s.Life
+	boot := s.Disk.Boot
+	lives := slices.Clone(s.Disk.Lives)
+	var seen [plan.MaxMachines + 1]replica.Seen
+	for _, o := range w.Servers {
+		seen[o.ID] = s.knows(o.ID).onDisk(w.now)
+	}
+	return func() {
 		w.kill(s, 50*time.Millisecond)
 		had := *s.Disk.Durable()
 		s.had = append(s.had, &had)
 		s.Disk.Image = image
 		s.Disk.Unsynced = nil
 		s.Files.PutBack(files)
+		s.absent = absent
 		s.RolledBack = true
 		s.Forgetful = true
 		s.regainAt = raft.Index(len(w.Checks.Log))
@@ -112,7 +123,7 @@ func (w *World) goBack(f plan.Fault, whole bool) {
 			}
 		}
 		w.Checks.DiskPutBack(&s.Server)
-	})
+	}
 }
 
 // noteCaughtUp ends the checkers' allowances for a rolled-back server once its disk has applied what was committed

@@ -318,6 +318,8 @@ func sayingOf(m *replica.PeerMessage) plan.Saying {
 		s.Kind = "presence"
 	case m.Survey != nil && m.Survey.Report != nil:
 		s.Kind, s.Term, s.Index = "survey-reply", m.Survey.Report.Term, m.Survey.Report.Last.Index
+	case m.Survey != nil && m.Survey.Notice != nil:
+		s.Kind = "pledge-notice"
 	case m.Survey != nil:
 		s.Kind = "survey"
 	case m.History != nil:

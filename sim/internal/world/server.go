@@ -56,6 +56,7 @@ type Server struct {
 	rollback  rollback
 	dials     dialResults
 	met       peerContacts
+	absent    []raft.ID // what its shell has saved for replica.Config.Absent
 	downgrade downgrade
 	known     known         // what it has seen of its peers; it survives its own lives
 	kept      replica.Kept  // what they may have seen
@@ -109,6 +110,7 @@ func (s *Server) start() {
 	s.Adaptive = cfg.Raft.Adaptive
 	cfg.StaleFor = s.staleFor()
 	cfg.SurveyWait = s.surveyWait()
+	s.recallAbsent(&cfg)
 	cfg.CutOff = s.recallContact()
 	machine, err := replica.New(cfg, rec, s.clock.local(w.now))
 	if err != nil && s.upgradeIfTooOld() {
@@ -160,6 +162,9 @@ func (s *Server) start() {
 	}
 	if s.Up {
 		s.keepDialling()
+	}
+	if s.Up && cfg.AbsentAfter != 0 {
+		s.keepAbsent()
 	}
 }
 

@@ -22,6 +22,29 @@ func (s *Server) surveyWait() time.Duration {
 	return time.Duration(s.w.Plan.Knobs.SurveyWait)
 }
 
+// recallAbsent turns on pledges once a run has reached its timed restarts. They use a wall clock without faults.
+func (s *Server) recallAbsent(cfg *replica.Config) {
+	if s.w.absentAfter != 0 {
+		cfg.AbsentAfter = s.w.absentAfter
+		cfg.Absent = s.absent
+		cfg.StartDate = s.w.Date()
+	}
+}
+
+// keepAbsent saves the replica's list of absent voters once a second.
+func (s *Server) keepAbsent() {
+	s.later(time.Second, "absent", func() {
+		s.keepAbsent()
+		if s.Paused {
+			return
+		}
+		s.absent = s.Machine.AbsentToStore()
+		if len(s.absent) > 0 {
+			s.take(replica.AbsentStored{Absent: s.absent, Date: s.w.Date()})
+		}
+	})
+}
+
 // dialResults holds the last result of dialling each peer.
 type dialResults [plan.MaxMachines + 1]replica.DialResult
 

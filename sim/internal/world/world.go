@@ -129,6 +129,7 @@ type World struct {
 	conditions  *conditions  // its slow disks and links, while they apply
 
 	longestWait time.Duration // see Config
+	absentAfter time.Duration // for replicas that start from now on; see epilogue_restarts.go
 
 	own   []watching // checks of the caller's
 	lossy []lossy    // faults of the caller's that lose packets

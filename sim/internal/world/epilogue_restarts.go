@@ -1,0 +1,243 @@
+package world
+
+import (
+	"slices"
+	"time"
+
+	"parley/core/raft"
+	"parley/core/replica"
+	"parley/sim/internal/timing"
+	"parley/sim/plan"
+)
+
+// A restart while other servers are silent must pause writes only as long as docs/reference/recovery.md says, and a
+// shorter pause must not cost a rollback its protection. The waits involved outlast the faults of a plan, so some runs
+// end with these scenarios, on a plain network and with production's limits. Only the minute of silence is shortened.
+
+const (
+	restartSkippedWait   plan.Mark = "restart skips the wait for a long-absent voter"
+	restartKeptWait      plan.Mark = "restart waits for a silent server"
+	restartWithLearner   plan.Mark = "restart is timed in a cluster with a learner"
+	rollbackAfterAbsence plan.Mark = "rollback of commits made with a voter that seemed absent"
+)
+
+const (
+	absentAfter = 2 * time.Second             // replica.Config.AbsentAfter
+	longSilence = absentAfter + 3*time.Second // stands for the documented minute
+	quickResume = 3 * time.Second
+	slowResume  = replica.DefaultSurveyWait + quickResume
+)
+
+// TimedRestarts is the feature that restarts servers while others are silent.
+func TimedRestarts() Feature {
+	return Feature{
+		Name:  "timed restarts",
+		Marks: []plan.Mark{restartSkippedWait, restartKeptWait, restartWithLearner, rollbackAfterAbsence},
+		Epilogue: &Epilogue{
+			Due: func(w *World) bool { return w.Plan.Restarts },
+			Run: (*World).timeRestarts,
+		},
+	}
+}
+
+func (w *World) timeRestarts() {
+	if slices.ContainsFunc(w.members(), func(s *Server) bool { return w.atlas.damaged(s) || s.levelsBehind() > 0 }) {
+		return
+	}
+	saved := w.Plan
+	defer func() { w.Plan = saved }()
+	w.Plan.Network = plan.PlainNetwork()
+	w.Plan.Network.Streams = true
+	w.Plan.Knobs = plainReplicas(&saved.Knobs)
+	w.Plan.Knobs.TrackLost = true
+	w.Plan.Knobs.SurveyWait = plan.Span(replica.DefaultSurveyWait)
+	w.absentAfter = absentAfter
+	w.restartAll()
+	w.openDevice()
+	w.addLearner()
+	r := w.Roll("timed restarts", 0)
+	if w.calm() {
+		w.restartDuringSilence(r)
+	}
+	if w.calm() && len(w.Checks.Members().Voters)%2 == 1 && w.canFailOver() {
+		w.rollBackAfterSilence(r)
+	}
+}
+
+// addLearner adds a server if the plan has a machine for it. An odd number of voters leaves it without a vote.
+func (w *World) addLearner() {
+	c := w.Checks.Members()
+	hasRoom := len(c.Servers) < raft.MaxServers && int(c.Next) <= len(w.Servers)
+	if !w.operators.active || !hasRoom || len(c.Servers)%2 == 0 || !w.calm() {
+		return
+	}
+	w.operators.timed = true
+	defer func() { w.operators.timed = false }()
+	w.invite(plan.Fault{ID: 1 << 21, For: plan.Span(changeTime)}, 0, 1)
+	if !w.runUntil(time.Minute, func() bool { return w.unfinishedChange() == "" }) {
+		w.fail("liveness", "a minute without faults, and a learner has not joined: %s", w.unfinishedChange())
+	}
+}
+
+// restartDuringSilence silences the largest minority of the voters, the learners or both. It then restarts two voters,
+// one after the other, and finally checks that the silent servers count again as soon as they return.
+func (w *World) restartDuringSilence(r *plan.Roll) {
+	members := w.Checks.Members()
+	voters := shuffled(r, w.voting(w.members()))
+	learners := slices.DeleteFunc(slices.Clone(w.members()), func(s *Server) bool { return members.Votes(s.ID) })
+	minority := (len(voters) - 1) / 2
+	if len(learners) > 0 && r.UpTo(3) == 0 {
+		minority = 0
+	}
+	silent := slices.Clone(voters[:minority])
+	if minority == 0 || r.UpTo(2) == 0 {
+		silent = append(silent, learners...)
+	}
+	if len(silent) == 0 {
+		return
+	}
+	running := voters[minority:]
+	mayHoldCommits := len(voters) == 2*minority+1 // they are a quorum with the restarted server
+	silence := longSilence
+	if r.UpTo(4) == 0 {
+		silence = time.Second
+	}
+	limit := quickResume
+	if mayHoldCommits && (silence < longSilence || len(voters) == 1) {
+		limit = slowResume
+	}
+	w.announce("%v fall silent for %v, and then others restart", idsOf(silent), silence)
+	w.setCut(silent, w.Servers, true)
+	w.run(w.now + silence)
+	for range 2 {
+		s := running[r.UpTo(len(running))]
+		took := w.timeRestart(s, r.Between(0, 5*time.Second), limit)
+		w.MarkIf(mayHoldCommits && took < quickResume, restartSkippedWait, s.Name)
+		w.MarkIf(took > quickResume, restartKeptWait, s.Name)
+		w.MarkIf(len(learners) > 0, restartWithLearner, s.Name)
+		w.run(w.now + quickResume)
+	}
+	w.pardon()
+	if w.calm() && minority > 0 {
+		w.run(w.now + time.Second)
+		w.announce("%v fall silent instead", idsOf(running[:minority]))
+		w.setCut(running[:minority], w.Servers, true)
+		w.requireCommit(quickResume, "a voter that had returned a second earlier was needed")
+		w.pardon()
+	}
+}
+
+// timeRestart returns how long writes pause after a server starts again.
+func (w *World) timeRestart(s *Server, down, limit time.Duration) time.Duration {
+	w.announce("n%d restarts after %v", s.ID, down)
+	s.crash()
+	w.run(w.now + down)
+	s.start()
+	took := w.requireCommit(limit, "a restart while another server was silent")
+	for _, o := range w.members() {
+		if took <= quickResume || !o.Up || !w.open(s.ID, o.ID) {
+			continue
+		}
+		if o.clock.local(w.now)-o.Machine.LastRestartWait() > quickResume {
+			w.fail("liveness", "unexplained pause after a restart: n%d was not told that n%d was waiting", o.ID, s.ID)
+		}
+	}
+	return took
+}
+
+// rollBackAfterSilence makes half of the other voters seem absent to the rest, which are then cut off themselves. The
+// victim tries to commit with the first half, and is rolled back while that half is briefly silent. The checkers
+// require that no commit is lost.
+func (w *World) rollBackAfterSilence(r *plan.Roll) {
+	voters := shuffled(r, w.voting(w.members()))
+	victim := voters[0]
+	absent := voters[1 : 1+len(voters)/2]
+	holders := voters[1+len(voters)/2:]
+	learners := slices.DeleteFunc(slices.Clone(w.members()), func(s *Server) bool { return slices.Contains(voters, s) })
+	w.setCut(learners, w.Servers, true) // a learner with the commits would keep the victim from voting
+	unreached := w.Servers
+	if r.UpTo(2) == 0 {
+		unreached = holders
+	}
+	w.announce("%v can't reach %v, and then n%d is rolled back", idsOf(absent), idsOf(unreached), victim.ID)
+	w.setCut(absent, unreached, true)
+	w.run(w.now + longSilence)
+
+	w.setCut(holders, w.Servers, true)
+	w.setCut(absent, voters[:1+len(absent)], false)
+	if r.UpTo(2) == 0 { // their machines are suspended, so their clocks stop
+		for _, s := range holders {
+			s.Paused = true
+			s.frozen = w.now
+		}
+	}
+	w.run(w.now + timing.Heartbeat)
+	rollBack := victim.snapshotDisk(true)
+	_, committed := w.awaitCommit([]time.Duration{2 * time.Second, slowResume}[r.UpTo(2)])
+	if w.failure != nil || !w.mayDamage(victim) {
+		return
+	}
+	w.MarkIf(committed, rollbackAfterAbsence, victim.Name)
+
+	w.setCut(absent, w.Servers, true)
+	rollBack()
+	for _, s := range holders {
+		if s.Paused {
+			s.resume()
+		}
+	}
+	w.setCut(holders, append(slices.Clone(holders), victim), false)
+	w.run(w.now + 5*time.Second)
+	w.pardon()
+	w.requireCommit(slowResume, "all links were restored after a rollback")
+}
+
+func (w *World) requireCommit(limit time.Duration, after string) time.Duration {
+	w.Checks.Looked("liveness")
+	took, committed := w.awaitCommit(limit)
+	if !committed {
+		w.fail("liveness", "long pause: no write is committed within %v after %s", limit, after)
+	}
+	return took
+}
+
+// awaitCommit gives commands to every running leader until one is committed.
+func (w *World) awaitCommit(limit time.Duration) (took time.Duration, committed bool) {
+	began := w.now
+	before := len(w.Checks.Log)
+	for w.failure == nil && w.now-began < limit && !committed {
+		for _, s := range w.Servers {
+			if open := w.Checks.Ledger.Open(0); s.Up && !s.Paused && s.Leads() != 0 && len(open) > 0 {
+				s.void(open[w.calls%uint64(len(open))], farAhead+w.calls)
+			}
+		}
+		w.run(w.now + 2*timing.Heartbeat)
+		committed = slices.ContainsFunc(w.Checks.Log[before:], isVoid)
+	}
+	return w.now - began, committed
+}
+
+// setCut cuts or restores the links between two groups, in both directions.
+func (w *World) setCut(some, others []*Server, cut bool) {
+	for _, a := range some {
+		for _, b := range others {
+			w.exiles.cut[a.ID][b.ID] = cut && a != b
+			w.exiles.cut[b.ID][a.ID] = cut && a != b
+		}
+	}
+}
+
+func shuffled(r *plan.Roll, list []*Server) []*Server {
+	for i := range list {
+		j := r.UpTo(i + 1)
+		list[i], list[j] = list[j], list[i]
+	}
+	return list
+}
+
+func idsOf(list []*Server) (ids []raft.ID) {
+	for _, s := range list {
+		ids = append(ids, s.ID)
+	}
+	return ids
+}
