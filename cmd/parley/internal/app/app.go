@@ -26,7 +26,7 @@ import (
 	"parley/realnet/trust"
 )
 
-// App is what every command needs of the world, so that a test can give it another one.
+// App holds a command's dependencies on the outside world, so that tests can replace them.
 type App struct {
 	Stdin  io.Reader
 	Stdout io.Writer
@@ -36,19 +36,27 @@ type App struct {
 
 	Settings Settings
 	Dirs     profile.Dirs
-	Keyring  *trust.Keyring                    // of the servers in Settings
-	Commands []string                          // those that work with a profile, such as "parley room join"
-	Started  bool                              // a command has begun: errors from here on are not about usage
-	Decided  atomic.Bool                       // the cluster has decided a command: no trouble here changes that
-	noFeed   atomic.Pointer[client.LimitError] // why a server refused the feed
+	// Keyring holds the trusted public keys of the servers in Settings.
+	Keyring *trust.Keyring
+	// Commands lists the commands that use a terminal profile, such as "parley room join".
+	Commands []string
+	// Started is set when the command begins to run. Later errors are not treated as usage errors.
+	Started bool
+	// Decided is set once the cluster has committed a command. A later failure to record history is then only a
+	// warning.
+	Decided atomic.Bool
+	// feedLimitErr is the limit error with which a server rejected the feed, if any.
+	noFeed   atomic.Pointer[client.LimitError]
 	recorder *recording.Recorder
-	input    *textinput.Reader // of stdin, once somebody reads text from it
+	input    *textinput.Reader // wraps Stdin; created on first use
 
-	PasswordFlaw string // what may be wrong with the password that was read: the hint, if the cluster refuses it
+	// PasswordFlaw describes a possible mistake in the password that was read. It becomes the hint if the cluster
+	// rejects the password.
+	PasswordFlaw string
 }
 
-// Run runs a command, reports its error and returns the exit code. The first SIGINT, SIGTERM or SIGHUP cancels what
-// runs, the second ends the process.
+// Run runs a command, reports its error and returns the exit code. The first SIGINT, SIGTERM or SIGHUP cancels the
+// command's context, and the second terminates the process.
 func (a *App) Run(ctx context.Context, command func(context.Context) error) int {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -72,7 +80,7 @@ func (a *App) Run(ctx context.Context, command func(context.Context) error) int 
 	return a.end(ctx, err)
 }
 
-// end reports what went wrong, on stderr and with --json on stdout, and gives the exit code.
+// reportError prints err to stderr, and also to stdout with --json. It returns the exit code.
 func (a *App) end(ctx context.Context, err error) int {
 	if err == nil {
 		return exit.OK
@@ -80,7 +88,7 @@ func (a *App) end(ctx context.Context, err error) int {
 	p := &problem.Error{}
 	var by signalled
 	switch {
-	case errors.Is(err, syscall.EPIPE): // who read us has seen enough
+	case errors.Is(err, syscall.EPIPE): // the reader of our output closed the pipe
 		if errors.As(err, &p) {
 			return p.Exit
 		}
@@ -108,7 +116,7 @@ func (a *App) end(ctx context.Context, err error) int {
 	return problem.Report(a.Stderr, p)
 }
 
-// Terminal is stdin and stdout, if both are one that can redraw a line.
+// Terminal returns stdin and stdout. ok is true if both are terminals that can redraw a line.
 func (a *App) Terminal() (in, out *os.File, ok bool) {
 	in, ok1 := a.Stdin.(*os.File)
 	out, ok2 := a.Stdout.(*os.File)
@@ -117,19 +125,19 @@ func (a *App) Terminal() (in, out *os.File, ok bool) {
 	return in, out, ok
 }
 
-// StdinIsTerminal reports whether a person sits at standard input, at whatever kind of terminal.
+// StdinIsTerminal reports whether standard input is a terminal of any kind, including a dumb one.
 func (a *App) StdinIsTerminal() bool {
 	in, ok := a.Stdin.(*os.File)
 	return ok && term.IsTerminal(int(in.Fd()))
 }
 
-// StdoutIsTerminal reports whether standard output goes to a screen.
+// StdoutIsTerminal reports whether standard output is a terminal.
 func (a *App) StdoutIsTerminal() bool {
 	out, ok := a.Stdout.(*os.File)
 	return ok && term.IsTerminal(int(out.Fd()))
 }
 
-// Painter returns the painter for standard output.
+// Painter returns the formatter for standard output.
 func (a *App) Painter() render.Painter {
 	terminal := a.StdoutIsTerminal()
 	p := render.NewPainter(a.Settings.color, terminal, a.Getenv)
@@ -146,14 +154,15 @@ func (a *App) Print(format string, args ...any) error {
 	return err
 }
 
-// Note writes what is not data to standard error, unless -q is given. Commands in the format get the flags of this run.
+// Note writes an informational message to standard error, unless -q is set. Any parley commands in the format string
+// are completed with this invocation's flags, as in Complete.
 func (a *App) Note(format string, args ...any) {
 	if !a.Settings.Quiet {
 		fmt.Fprintf(a.Stderr, "parley: "+a.complete(format, "%%")+"\n", args...)
 	}
 }
 
-// Show prints an object with --json, and otherwise the line, if there is one.
+// Show prints object if --json is set. Otherwise it prints line, unless line is empty.
 func (a *App) Show(object any, line string) error {
 	switch {
 	case a.Settings.JSON:
@@ -164,21 +173,22 @@ func (a *App) Show(object any, line string) error {
 	return a.Print("%s", line)
 }
 
-// ShowDone shows what came of a command that the cluster has decided. If it cannot be printed, it is done all the same.
+// ShowDone prints the result of a committed command. A failure to print is only a warning, because the command has
+// already taken effect.
 func (a *App) ShowDone(object any, line string) {
 	if err := a.Show(object, line); !errors.Is(err, syscall.EPIPE) {
 		a.Warn("it is done, but the result cannot be printed", err)
 	}
 }
 
-// Warn tells of trouble on this machine that does not change what a command has done.
+// Warn prints a warning about a local error that does not affect the command's outcome. It does nothing if err is nil.
 func (a *App) Warn(what string, err error) {
 	if err != nil {
 		fmt.Fprintf(a.Stderr, "parley: warning: %s: %s\n", what, safe.Text(err.Error()))
 	}
 }
 
-// Input is standard input as text. All who read it share one reader, which may be ahead of them.
+// Input returns the text reader for standard input. All callers must share it, because it may buffer input.
 func (a *App) Input() *textinput.Reader {
 	if a.input == nil {
 		a.input = textinput.NewReader(a.Stdin)
@@ -189,7 +199,7 @@ func (a *App) Input() *textinput.Reader {
 // ReadLine reads one line of standard input.
 func (a *App) ReadLine() (string, error) { return a.Input().Line() }
 
-// Prompt reads a line of standard input, and asks for it if a person sits there.
+// Prompt reads a line of standard input. It prints the question first if standard input is a terminal.
 func (a *App) Prompt(ctx context.Context, question string) (string, error) {
 	if a.StdinIsTerminal() {
 		fmt.Fprint(a.Stderr, question)
@@ -197,7 +207,7 @@ func (a *App) Prompt(ctx context.Context, question string) (string, error) {
 	return awaitAnswer(ctx, question, a.ReadLine)
 }
 
-// PromptToken is Prompt for an invite, which a mail program may have wrapped over several lines.
+// PromptToken is like Prompt, but reads an invite, which an email client may have wrapped over several lines.
 func (a *App) PromptToken(ctx context.Context, question string) (string, error) {
 	return awaitAnswer(ctx, question, func() (string, error) { return a.Input().Token(a.Stderr, question) })
 }
@@ -205,7 +215,7 @@ func (a *App) PromptToken(ctx context.Context, question string) (string, error) 
 func awaitAnswer(ctx context.Context, question string, read func() (string, error)) (string, error) {
 	var line string
 	done := make(chan error, 1)
-	go func() { // ends with the process at the latest
+	go func() { // may stay blocked until the process exits
 		var err error
 		line, err = read()
 		done <- err
@@ -221,7 +231,7 @@ func awaitAnswer(ctx context.Context, question string, read func() (string, erro
 	}
 }
 
-// Confirm is an error unless the person says yes.
+// Confirm asks a yes/no question and returns an error unless the user answers yes.
 func (a *App) Confirm(ctx context.Context, question string) error {
 	answer, err := a.Prompt(ctx, question+" (y/n) ")
 	if answer = strings.ToLower(answer); err == nil && answer != "y" && answer != "yes" {

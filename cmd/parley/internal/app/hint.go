@@ -8,9 +8,11 @@ import (
 	"parley/cmd/internal/shell"
 )
 
-// A command in a hint must work as it is printed, so it repeats the flags that chose the profile and the cluster.
+// A command suggested in a hint must work exactly as printed, so it includes the flags that selected the terminal
+// profile and the cluster.
 
-// givenFlags writes those flags, if they were on the command line. Each has a space before it.
+// connectionFlags returns --profile and, if servers is true, --server and --insecure. It includes only the flags that
+// were on the command line, each preceded by a space.
 func (s *Settings) givenFlags(servers bool) (flags string) {
 	f := s.flags
 	if f == nil {
@@ -28,13 +30,16 @@ func (s *Settings) givenFlags(servers bool) (flags string) {
 	return flags
 }
 
-// namedCommand matches parley with its next two words. It also matches a quoted argument, so that this stays as it is.
+// commandPattern matches "parley" followed by one or two words. It also matches quoted arguments, so that commands
+// inside quotes are left unchanged.
 var namedCommand = regexp.MustCompile(` '[^']*'| "[^"]*"|\b(parley(?: [a-z-]+))( [a-z-]+)?`)
 
-// Complete adds the flags of this run to each command that a hint names. What people wrote must stand in quotes.
+// Complete adds this invocation's connection flags to every parley command in a hint. User-supplied text in the hint
+// must be quoted so that it is left unchanged.
 func (a *App) Complete(hint string) string { return a.complete(hint, "%") }
 
-// complete writes each % of the flags as percent.
+// complete implements Complete. It replaces each % in the flags with percent, which lets callers escape a format
+// string.
 func (a *App) complete(hint, percent string) string {
 	return namedCommand.ReplaceAllStringFunc(hint, func(match string) string {
 		command := match
@@ -44,7 +49,7 @@ func (a *App) complete(hint, percent string) string {
 		if !slices.Contains(a.Commands, command) {
 			return match
 		}
-		flags := a.Settings.givenFlags(command != "parley join") // an invite names its own servers
+		flags := a.Settings.givenFlags(command != "parley join") // an invite contains its own server addresses
 		return command + strings.ReplaceAll(flags, "%", percent) + match[len(command):]
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"parley/realnet/trust"
 )
 
-// knownKeys is the file PROFILE/keys: the keys of each cluster that the profile has spoken to.
+// knownKeys is the content of the file PROFILE/keys: the public keys of each cluster that the profile has contacted.
 type knownKeys struct {
 	V        int                 `json:"v"`
 	Clusters []trust.ClusterKeys `json:"clusters"`
@@ -35,13 +35,14 @@ func (a *App) readKeys() (k knownKeys, err error) {
 	return k, nil
 }
 
-// StoredKeys is the content of that file, for comparing. It is nil if the file cannot be read.
+// StoredKeys returns the raw content of the profile's keys file, so that callers can detect changes. It returns nil if
+// the file cannot be read.
 func (a *App) StoredKeys() []byte {
 	data, _ := os.ReadFile(a.keysPath())
 	return data
 }
 
-// ours says whether keys are those of the servers that are asked.
+// matchesServers reports whether k contains a key for any of the configured servers.
 func (a *App) ours(k trust.ClusterKeys) bool {
 	return slices.ContainsFunc(a.Settings.Servers, func(address string) bool {
 		_, ok := k.Servers[address]
@@ -49,7 +50,7 @@ func (a *App) ours(k trust.ClusterKeys) bool {
 	})
 }
 
-// recallKeys takes the keys that the profile has for its servers.
+// loadKeyring initialises the keyring with the keys that the profile has stored for the configured servers.
 func (a *App) recallKeys() error {
 	known, err := a.readKeys()
 	var keys trust.ClusterKeys
@@ -60,13 +61,13 @@ func (a *App) recallKeys() error {
 	return err
 }
 
-// Trust has these keys accepted. They are saved once a server has shown one of them.
+// Trust replaces the keyring with one that accepts keys. They are saved once a server has presented one of them.
 func (a *App) Trust(keys trust.ClusterKeys) {
 	a.Keyring = trust.NewKeyring(keys, func(keys trust.ClusterKeys) {
-		known, _ := a.readKeys() // it could be read at the start
+		known, _ := a.readKeys() // errors were reported at startup
 		same := func(k trust.ClusterKeys) bool { return a.ours(k) || k.Cluster == keys.Cluster }
 		data, _ := json.Marshal(knownKeys{1, append(slices.DeleteFunc(known.Clusters, same), keys)})
-		// parley status makes no profile
+		// The profile directory may not exist, because parley status does not create one.
 		if err := profile.ReplaceFile(a.keysPath(), append(data, '\n')); !errors.Is(err, fs.ErrNotExist) {
 			a.Warn("the servers' keys cannot be remembered", err)
 		}

@@ -11,16 +11,16 @@ import (
 	"parley/cmd/parley/internal/profile"
 )
 
-// knownServers is where the cluster of a profile is: the file PROFILE/servers. Who has said it once, at a signup or
-// login, need not say it again.
+// knownServers is the content of the file PROFILE/servers: the addresses of the profile's cluster. It saves the user
+// from passing them again after signing up or signing in.
 type knownServers struct {
 	V        int      `json:"v"`
-	Servers  []string `json:"servers"`            // as somebody named them
-	Members  []string `json:"members,omitempty"`  // as the servers said last: a cluster may change
-	Insecure bool     `json:"insecure,omitempty"` // --insecure was given with them
+	Servers  []string `json:"servers"`            // addresses configured by the user
+	Members  []string `json:"members,omitempty"`  // cluster members last reported by the servers
+	Insecure bool     `json:"insecure,omitempty"` // whether --insecure was passed with Servers
 }
 
-// FromLastLogin is Settings.ServersFrom for servers that the profile remembers.
+// FromLastLogin is the value of Settings.ServersFrom when the servers were loaded from the profile.
 const FromLastLogin = "the last login"
 
 func (a *App) serversPath() string {
@@ -39,7 +39,7 @@ func (a *App) readServers() (k knownServers, err error) {
 	return k, nil
 }
 
-// recallServers takes the servers that the profile remembers, if nobody has named others.
+// loadServers loads the servers stored in the profile, unless servers were configured in another way.
 func (a *App) recallServers() error {
 	if a.Settings.ServersFrom != "" {
 		return nil
@@ -59,7 +59,8 @@ func (a *App) recallServers() error {
 	return nil
 }
 
-// KeepServers remembers the servers after a login, and later what has changed about them. members is what they say.
+// KeepServers stores the server addresses in the profile after a sign-in (login is true), and updates them when the
+// membership changes. members is the membership reported by the servers.
 func (a *App) KeepServers(login bool, members []string) error {
 	was, err := a.readServers()
 	now := was
@@ -68,7 +69,7 @@ func (a *App) KeepServers(login bool, members []string) error {
 		now = knownServers{V: 1, Servers: a.Settings.Servers, Insecure: a.Settings.Insecure}
 	}
 	if len(now.Servers) == 0 {
-		return nil // the usual ones
+		return nil // the default servers are not stored
 	}
 	if len(members) > 0 {
 		gone := func(address string) bool {
@@ -90,7 +91,8 @@ func (a *App) KeepServers(login bool, members []string) error {
 	return profile.ReplaceFile(a.serversPath(), append(data, '\n'))
 }
 
-// NoServerHint says what to do if no server answers. A new cluster helps only who has none.
+// NoServerHint returns the hint to show when no server responds. It suggests starting a cluster only if no servers are
+// configured.
 func (a *App) NoServerHint() string {
 	switch from := a.Settings.ServersFrom; from {
 	case "":
@@ -102,7 +104,8 @@ func (a *App) NoServerHint() string {
 	}
 }
 
-// whoseServers goes with the hint that no server helps: perhaps they are the wrong ones.
+// serverSourceHint returns a hint suffix that says where the server addresses came from, in case they are the wrong
+// ones.
 func (a *App) whoseServers() string {
 	switch a.Settings.ServersFrom {
 	case FromLastLogin:

@@ -14,20 +14,21 @@ import (
 	"parley/realnet/client"
 )
 
-// signalled is why a command was cancelled.
+// signalError is the cancellation cause of a command that received a signal.
 type signalled struct{ os.Signal }
 
 func (s signalled) Error() string { return "stopped by " + s.Signal.String() }
 
-// ToldToLeave reports whether somebody ended this process in an orderly way: what runs until it is stopped has then
-// done all it was to do.
+// ToldToLeave reports whether ctx was cancelled by SIGTERM or SIGHUP. A command that runs until it is stopped treats
+// this as a successful exit.
 func ToldToLeave(ctx context.Context) bool {
 	var s signalled
 	return errors.As(context.Cause(ctx), &s) && s.Signal != os.Interrupt
 }
 
-// stopped is what a command ends with that a signal ended: 75 if it leaves a command in the outbox, which will take
-// effect, and else what a shell gives for that signal. Ctrl+C is always 130.
+// errorForSignal returns the error for a command that was stopped by a signal. The exit code is 75 if a command remains
+// in the outbox and will still take effect, and otherwise the shell convention of 128 plus the signal number. Ctrl+C
+// always exits with 130.
 func stopped(by signalled, err error) *problem.Error {
 	p := &problem.Error{Exit: exit.Interrupted, Quiet: true}
 	if n, ok := by.Signal.(syscall.Signal); ok {
@@ -46,7 +47,7 @@ func stopped(by signalled, err error) *problem.Error {
 	return p
 }
 
-// Unsettled says that a command was stopped while the outbox holds something without an answer.
+// Unsettled is the error returned when parley is stopped while commands in the outbox still await a response.
 type Unsettled struct {
 	Lines []client.PendingLine
 	Cause error
