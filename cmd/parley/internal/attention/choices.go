@@ -10,24 +10,25 @@ import (
 	"parley/core/chat"
 )
 
-// Servers keep an account's choices without reading them. These keys are shared with the page's chat/choices.js:
+// The servers store an account's preferences ("choices") as opaque key-value pairs. These keys are shared with the web
+// app's chat/choices.js:
 //
-//	star:ID        the conversation has a star
-//	closed:ID      the number of its last message when it was closed. A later one brings it back
-//	opened:ID      its read mark when the person first opened it, after somebody had added them
-//	saved:ID:SEQ   a saved message
-//	only-unread    the list leaves out what is read
+//	star:ID       the conversation is starred
+//	closed:ID     its last sequence number when it was closed; a newer message reopens it
+//	opened:ID     its read mark when the user first opened it after being added
+//	saved:ID:SEQ  a saved message
+//	only-unread   the sidebar hides conversations that are read
 
-// Choices are what an account has chosen for its list of conversations. The zero value has none.
+// Choices holds an account's sidebar preferences and saved messages. The zero value is empty.
 type Choices struct {
 	OnlyUnread bool
-	Saved      []event.MessageID // the one that was saved last comes first
+	Saved      []event.MessageID // most recently saved first
 
 	about    map[choiceKey]string
 	sections []chat.Section
 }
 
-// choiceKey is a key that names a conversation.
+// choiceKey is the key of a per-conversation preference.
 type choiceKey struct {
 	kind string
 	id   chat.ConversationID
@@ -35,7 +36,7 @@ type choiceKey struct {
 
 func (k choiceKey) String() string { return fmt.Sprintf("%s:%d", k.kind, k.id) }
 
-// ChoicesOf reads a server's list. It ignores keys that it does not know.
+// ChoicesOf parses the preferences returned by a server. It ignores unknown keys.
 func ChoicesOf(list []chat.Choice) Choices {
 	c := Choices{about: map[choiceKey]string{}}
 	for _, choice := range slices.Backward(list) {
@@ -55,7 +56,7 @@ func ChoicesOf(list []chat.Choice) Choices {
 	return c
 }
 
-// number is 0 unless the text is a number as the page writes one.
+// parseNumber parses a decimal number without leading zeros, as the web app writes it. It returns 0 for any other text.
 func number(text string) uint64 {
 	n, err := strconv.ParseUint(text, 10, 63)
 	if err != nil || text[0] == '0' {
@@ -64,7 +65,7 @@ func number(text string) uint64 {
 	return n
 }
 
-// Starred reports whether a conversation has a star.
+// Starred reports whether a conversation is starred.
 func (c Choices) Starred(id chat.ConversationID) bool { return c.about[choiceKey{"star", id}] != "" }
 
 // Closed reports whether a conversation was closed, and has had no message since.
@@ -73,7 +74,8 @@ func (c Choices) Closed(s *chat.Summary) bool {
 	return value != "" && number(value) == s.Last
 }
 
-// opened allows for the notice that follows a join, as chat.Summary.Added does.
+// opened reports whether the user has opened a room since being added to it. Like chat.Summary.Added, it allows for the
+// notice that follows a join.
 func (c Choices) opened(s *chat.Summary) bool {
 	value := c.about[choiceKey{"opened", s.ID}]
 	return value != "" && s.Read <= number(value)+1
@@ -89,22 +91,22 @@ func choose(key string, on bool, value uint64) chat.SetChoice {
 	return chat.SetChoice{Key: key, Value: strconv.FormatUint(value, 10)}
 }
 
-// Star gives a conversation a star, or takes it away.
+// Star returns the command that stars or unstars a conversation.
 func Star(s *chat.Summary, on bool) chat.SetChoice {
 	return choose(choiceKey{"star", s.ID}.String(), on, 1)
 }
 
-// Close takes a conversation off the list until its next message, or brings it back.
+// Close returns the command that hides a conversation from the sidebar until its next message, or shows it again.
 func Close(s *chat.Summary, on bool) chat.SetChoice {
 	return choose(choiceKey{"closed", s.ID}.String(), on, s.Last)
 }
 
-// Accept ends Sign.Added.
+// Accept returns the command that clears Sign.Added for a conversation.
 func Accept(s *chat.Summary) chat.SetChoice {
 	return choose(choiceKey{"opened", s.ID}.String(), true, s.Read)
 }
 
-// AcceptAll is Accept for those conversations that need it.
+// AcceptAll returns an Accept command for each room that the user was added to and has not opened.
 func (c Choices) AcceptAll(list []chat.Summary) (accepts []chat.SetChoice) {
 	for i := range list {
 		if s := &list[i]; s.Added && !c.opened(s) {
@@ -114,16 +116,16 @@ func (c Choices) AcceptAll(list []chat.Summary) (accepts []chat.SetChoice) {
 	return accepts
 }
 
-// Save puts a message on the list of saved ones, or takes it off.
+// Save returns the command that adds a message to the saved messages or removes it.
 func Save(m event.MessageID, on bool) chat.SetChoice {
 	return choose(fmt.Sprintf("saved:%d:%d", m.Conversation, m.Seq), on, 1)
 }
 
-// OnlyUnread has the list leave out what is read, or show it again.
+// OnlyUnread returns the command that sets whether the sidebar hides conversations that are read.
 func OnlyUnread(on bool) chat.SetChoice { return choose("only-unread", on, 1) }
 
-// Useless gives the commands that delete the choices which have no effect any more. joined is all
-// conversations of the account.
+// Useless returns the commands that delete preferences that no longer have any effect. joined must list all of the
+// account's conversations.
 func (c Choices) Useless(joined []chat.Summary) (list []chat.SetChoice) {
 	useful := map[choiceKey]bool{}
 	for i := range joined {

@@ -9,14 +9,17 @@ import (
 	"parley/core/chat"
 )
 
-// Facts are what a sign depends on, beside the summary of its conversation. The zero value knows nothing, and then the
-// servers' counts stand. Those include messages that have lost their text.
+// Facts holds the data that is needed, in addition to a conversation's summary, to compute its unread indicator (Sign).
+// With the zero value, the servers' counts are used as they are, although they include deleted messages.
 type Facts struct {
 	Choices Choices
 
-	threads  map[chat.ConversationID][]thread  // followed, and at least the unread ones, by root
-	mentions map[chat.ConversationID][]message // that only threads show, by number
-	followed map[Place]bool                    // for the threads of Mentions.Roots
+	// threads holds followed threads, sorted by root. It includes at least those with unread replies.
+	threads map[chat.ConversationID][]thread
+	// mentions holds the mentions that appear only in threads, sorted by sequence number.
+	mentions map[chat.ConversationID][]message
+	// followed records whether the account follows each thread in Mentions.Roots.
+	followed map[Place]bool
 	streams  map[Place]*stream
 }
 
@@ -25,7 +28,7 @@ type thread struct {
 	*chat.Activity
 }
 
-// message is one of somebody else.
+// message holds the fields of another user's message that affect unread counts.
 type message struct {
 	seq, root       uint64
 	hasText, inBoth bool
@@ -35,14 +38,16 @@ func messageOf(e *event.Event) message {
 	return message{e.Seq, e.Root(), !e.Unsent(), e.Placement == chat.InBoth}
 }
 
-// stream has the unread messages of a place, as far as they are known.
+// unreadMessages holds the known unread messages of a conversation or thread.
 type stream struct {
-	known   map[uint64]message
-	fetched bool // those behind after were read from the history, and the feed tells the rest
+	known map[uint64]message
+	// fetched is true if the messages with sequence numbers above after were read from history. The feed supplies newer
+	// ones.
+	fetched bool
 	after   uint64
 }
 
-// mark is a read mark with the servers' count.
+// readMark is a read position together with the servers' count of unread messages after it.
 type mark struct{ read, unread uint64 }
 
 func (t thread) mark() mark { return mark{t.Read, t.Unread} }
@@ -51,15 +56,17 @@ func conversationMark(c *chat.Summary) mark {
 	return mark{max(c.Read, max(c.First, 1)-1), c.Unread - min(c.Unread, c.UnreadReplies)}
 }
 
-// exactUpTo is how many unread messages of a conversation are looked at one by one.
+// maxExactUnread is the largest number of unread messages that are inspected individually to correct the servers'
+// count.
 const exactUpTo = 50
 
-// isExact reports whether messages are unread, and few enough to look at each. In a thread, servers count only so many.
+// isExact reports whether there are unread messages and few enough to inspect individually. In a thread (root != 0),
+// the servers stop counting at chat.KeptNumbers.
 func (m mark) isExact(root uint64) bool {
 	return m.unread > 0 && m.unread <= exactUpTo && (root == 0 || m.unread < chat.KeptNumbers)
 }
 
-// SetThreads takes the roots of followed threads. Those without unread replies may be omitted.
+// SetThreads replaces the known followed threads, given their roots. Threads without unread replies may be omitted.
 func (f *Facts) SetThreads(roots []event.Event) {
 	f.threads = map[chat.ConversationID][]thread{}
 	for _, e := range roots {
@@ -72,7 +79,7 @@ func (f *Facts) SetThreads(roots []event.Event) {
 	}
 }
 
-// Thread gives the activity of a thread, or nil if SetThreads did not include it.
+// Thread returns the activity of a thread, or nil if SetThreads did not include it.
 func (f *Facts) Thread(at Place) *chat.Activity {
 	list := f.threads[at.Conversation]
 	if i, found := slices.BinarySearchFunc(list, at.Root, func(t thread, root uint64) int {
@@ -86,7 +93,7 @@ func (f *Facts) Thread(at Place) *chat.Activity {
 // follows reports whether the account follows a thread that contains an unread mention.
 func (f *Facts) follows(at Place) bool { return f.followed[at] || f.Thread(at) != nil }
 
-// SetFollowing takes a pushed change to a thread.
+// SetFollowing applies a pushed change in whether the account follows a thread.
 func (f *Facts) SetFollowing(at Place, following bool) {
 	if _, matters := f.followed[at]; matters {
 		f.followed[at] = following
@@ -113,18 +120,21 @@ func (f *Facts) SetMentions(m Mentions) {
 	}
 }
 
-// MentionCheck names a conversation in whose threads a mention may wait. Only the list of mentions can tell. That must
-// be read again when a MentionCheck changes.
+// MentionCheck identifies a conversation whose threads may contain an unread mention. Only the account's mention list
+// can confirm this, so the list must be fetched again whenever a MentionCheck changes.
 type MentionCheck struct {
-	Conversation   chat.ConversationID
-	Read, Mentions uint64 // as in its summary, if one of the mentions that the servers count may be a reply
-	LastReply      uint64 // in a followed thread with news
+	Conversation chat.ConversationID
+	// Read and Mentions are copied from the conversation's summary if a mention that the servers count may be a reply.
+	// Otherwise they are zero.
+	Read, Mentions uint64
+	// LastReply is the latest reply in any followed thread that has unread replies.
+	LastReply uint64
 }
 
 // MayCountReplies reports whether a mention that the servers count may be a reply.
 func MayCountReplies(c *chat.Summary) bool { return c.Mentions > 0 && c.UnreadReplies > 0 }
 
-// MentionCheckFor says whether the list of mentions is needed for a conversation.
+// MentionCheckFor returns the MentionCheck for a conversation, and whether the mention list is needed for it.
 func (f *Facts) MentionCheckFor(c *chat.Summary) (_ MentionCheck, needed bool) {
 	check := MentionCheck{Conversation: c.ID}
 	if MayCountReplies(c) {
@@ -139,13 +149,13 @@ func (f *Facts) MentionCheckFor(c *chat.Summary) (_ MentionCheck, needed bool) {
 	return check, c.Member && check.Mentions+check.LastReply > 0
 }
 
-// NeedsRootOf reports whether the servers count a mention that may have been read in its thread. Only the root tells a
-// thread that is fully read from a thread that the account does not follow.
+// NeedsRootOf reports whether e is a mention that the servers count but that may have been read in its thread. The
+// thread's root is then needed to distinguish a fully read thread from one that the account does not follow.
 func (check MentionCheck) NeedsRootOf(e *event.Event) bool {
 	return e.Conversation == check.Conversation && e.Placement == chat.InThread && check.Mentions > 0 && e.Seq > check.Read
 }
 
-// IsSettledBy reports whether the beginning of the list of mentions has all that the servers count.
+// IsSettledBy reports whether list, a prefix of the mention list, includes every mention that the servers count.
 func (check MentionCheck) IsSettledBy(list []event.Event) bool {
 	n := uint64(0)
 	for _, e := range list {
@@ -160,13 +170,14 @@ func (check MentionCheck) IsSettledBy(list []event.Event) bool {
 	return n >= check.Mentions && check.Mentions < chat.KeptNumbers
 }
 
-// Gap is a part of a history that a sign depends on: the messages of a place behind a number.
+// Gap is a range of history that must be fetched to compute a Sign: the messages of a conversation or thread with
+// sequence numbers above After.
 type Gap struct {
 	Place
 	After uint64
 }
 
-// GapsIn lists what Fill must be given for the counts of a conversation to be exact.
+// GapsIn returns the gaps that must be passed to Fill before a conversation's unread counts are exact.
 func (f *Facts) GapsIn(c *chat.Summary, level chat.NotifyLevel) (gaps []Gap) {
 	add := func(root uint64, m mark) {
 		at := Place{c.ID, root}
@@ -197,29 +208,30 @@ func (f *Facts) stream(at Place) *stream {
 
 func (s *stream) note(e *event.Event) {
 	m := messageOf(e)
-	if old, found := s.known[e.Seq]; found && !old.hasText { // e is an older copy
+	if old, found := s.known[e.Seq]; found && !old.hasText { // e predates the message's deletion
 		m.hasText = false
 	}
 	s.known[e.Seq] = m
 }
 
-// Fill takes the messages of a gap.
+// Fill records the messages that were fetched for a gap.
 func (f *Facts) Fill(g Gap, page []event.Event) {
 	s := f.stream(g.Place)
 	s.fetched = true
 	s.after = g.After
 	maps.DeleteFunc(s.known, func(seq uint64, _ message) bool { return seq <= g.After })
 	for _, e := range page {
-		if !e.Own() && (g.Root != 0 || countsOtherwise(&e)) { // in a thread, servers may count too few
+		if !e.Own() && (g.Root != 0 || countsOtherwise(&e)) { // the servers may undercount in a thread
 			s.note(&e)
 		}
 	}
 }
 
-// countsOtherwise reports whether a message may count less often than the servers count it.
+// mayBeOvercounted reports whether the servers may overcount a message, because it is deleted or appears in both a
+// thread and its conversation.
 func countsOtherwise(e *event.Event) bool { return e.Unsent() || e.Placement == chat.InBoth }
 
-// Follow takes an event of the feed.
+// Follow updates the known unread messages with an event from the feed.
 func (f *Facts) Follow(e *event.Event) {
 	if !e.HasText() || e.Own() || !countsOtherwise(e) {
 		return
@@ -232,7 +244,8 @@ func (f *Facts) Follow(e *event.Event) {
 	}
 }
 
-// Forget is for a conversation whose events may have been missed, or with id 0 for all.
+// Forget marks a conversation's unread messages as needing to be fetched again, because events may have been missed. An
+// id of 0 means all conversations.
 func (f *Facts) Forget(id chat.ConversationID) {
 	for at, s := range f.streams {
 		if id == 0 || at.Conversation == id {

@@ -16,72 +16,81 @@ import (
 	"parley/core/chat"
 )
 
-// The rule: a message is read when it was on the screen, and a person was there. A read mark is one number, so it stops
-// before the first message that was not shown. That also keeps a message unread that was marked so, on whichever
-// device.
+// A message counts as read once it has been on the screen while the user was present. A read mark is a single sequence
+// number, so it stops before the first message that was not shown. This also preserves "mark as unread", whichever
+// device it was done on.
 
-// PresentFor is how long after a key or a click a person is taken to be still there.
+// PresentFor is how long the user is assumed to be present after a key press or click.
 const PresentFor = time.Minute
 
-// Presence is what a screen knows of the person at it. Line mode needs none, because it moves the marks only at a key.
+// Presence tracks whether the user is at the terminal. Line mode doesn't need it, because it advances read marks only
+// on a key press.
 type Presence struct {
 	lastInput time.Time
-	Blurred   bool // the terminal has reported that it has no focus
+	Blurred   bool // the terminal reported losing focus
 }
 
-// NoteInput notes something that only a person does, such as pressing a key.
+// NoteInput records user activity, such as a key press.
 func (p *Presence) NoteInput(now time.Time) { p.lastInput = now }
 
-// IsPresent reports whether somebody is looking.
+// IsPresent reports whether the terminal has focus and the user was recently active.
 func (p Presence) IsPresent(now time.Time) bool {
 	return !p.Blurred && now.Sub(p.lastInput).Abs() <= PresentFor
 }
 
-// Place is a conversation, or its thread of message Root. Each has a read mark of its own.
+// Place identifies a conversation or, if Root is not 0, one of its threads. Each has its own read mark.
 type Place struct {
 	Conversation chat.ConversationID
 	Root         uint64
 }
 
-// Reader collects what a person was shown, until the read marks are moved. The zero value is ready.
+// Reader accumulates the messages shown to the user until the read marks are advanced. The zero value is ready to use.
 type Reader struct {
 	visits  map[Place]*Visit
 	replies Replies
-	paused  map[chat.ConversationID]Stop   // the marks that stand before a mention in a thread
-	kept    map[chat.ConversationID]uint64 // the first message that was marked as unread since the last Take
+	// paused holds the read marks that stopped before a mention in a thread.
+	paused map[chat.ConversationID]Stop
+	// markedUnreadFrom holds the first message that the user has marked as unread since the last Take.
+	kept map[chat.ConversationID]uint64
 }
 
-// Replies are those that this run has shown. A thread has no read mark for those who do not follow it.
+// Replies is the set of replies that this process has shown. It is needed because a thread has no read mark for users
+// who don't follow it.
 type Replies map[event.MessageID]bool
 
-// mostReplies bounds Reader.replies. When it is reached, they are forgotten.
+// maxReplies limits Reader.replies. The set is cleared when it reaches this size.
 const mostReplies = 10000
 
-// Visit is what was shown of one place.
+// Visit records which messages of one conversation or thread were shown.
 type Visit struct {
-	shown  map[uint64]bool
-	skipTo uint64 // the person wants to pass all messages up to here
+	shown map[uint64]bool
+	// skipTo is the sequence number up to which the user chose to skip messages.
+	skipTo uint64
 	resume Stop
 
-	Last uint64 // the mark goes no further
-	// Last, but for the replies that only their thread has shown. A script's mark goes here, whatever lies before
+	Last uint64 // upper bound for the read mark
+	// Here is like Last, but excludes replies that were shown only in their thread. A script's read mark moves here
+	// even if earlier messages were not shown.
 	Here uint64
 }
 
-// Batch is what a Reader hands over, to move the marks.
+// Batch is the result of Reader.Take: everything needed to advance the read marks.
 type Batch struct {
 	Visits  map[Place]*Visit
 	Replies Replies
 }
 
-// Stop says that a mark has stopped before a message that was not shown.
+// Stop describes a read mark that stopped before a message that was not shown.
 type Stop struct {
 	Place
-	Name    string // of the conversation
-	Seq     uint64
-	Left    uint64 // so many of the conversation's last messages reach back to it, at most
-	Mention uint64 // if the message is a mention that only a thread shows: the root of that thread
-	Clear   uint64 // then: nothing but such mentions keeps the mark from this number
+	Name string // the conversation's name
+	Seq  uint64
+	// Left is an upper bound on the number of messages from Seq to the end of the conversation.
+	Left uint64
+	// Mention is the root of the message's thread if the message is a mention that appears only in that thread.
+	Mention uint64
+	// Clear is set together with Mention. It is where the read mark would be if it weren't for such mentions.
+	Clear uint64
 }
 
 func (r *Reader) visit(at Place) *Visit {
@@ -107,7 +116,7 @@ func canBeUnread(e *event.Event) bool {
 	return e.Kind == event.KindMessage && !e.Own() && e.Conversation != 0 && !e.Former
 }
 
-// Show notes messages that were shown as a part of their conversation.
+// Show records messages that were shown in their conversation.
 func (r *Reader) Show(events ...event.Event) {
 	for _, e := range events {
 		if canBeUnread(&e) {
@@ -116,7 +125,7 @@ func (r *Reader) Show(events ...event.Event) {
 	}
 }
 
-// ShowInThread notes replies that were shown as a part of their thread. The conversation's mark may pass them too,
+// ShowInThread records replies that were shown in their thread. The conversation's read mark may then pass them too,
 // which tells other devices that a mention was seen.
 func (r *Reader) ShowInThread(events ...event.Event) {
 	for _, e := range events {
@@ -132,15 +141,15 @@ func (r *Reader) ShowInThread(events ...event.Event) {
 	}
 }
 
-// Skip notes that the person has passed over the messages up to seq. That does not pass a mention in a thread.
+// Skip records that the user skipped the messages up to seq. Mentions in threads are not skipped.
 func (r *Reader) Skip(at Place, seq uint64) {
 	v := r.visit(at)
 	v.skipTo = max(v.skipTo, seq)
 	v.Last = max(v.Last, seq)
 }
 
-// KeepUnread notes that the person has marked a conversation as unread from a message on. The servers cannot tell of
-// that while the mark stands further back, as it does before a mention in a thread.
+// KeepUnread records that the user marked a conversation as unread, starting at a message. The servers can't reflect
+// this while the read mark is already further back, as it is when it has stopped before a mention in a thread.
 func (r *Reader) KeepUnread(from event.MessageID) {
 	id := from.Conversation
 	if r.kept == nil {
@@ -156,7 +165,8 @@ func (r *Reader) KeepUnread(from event.MessageID) {
 	}
 }
 
-// pause notes a mark that stands before a mention. The stop may be from a batch that is older than KeepUnread.
+// pause records a read mark that stopped before a mention. stop may come from a batch that was taken before a call to
+// KeepUnread, so it is clamped.
 func (r *Reader) pause(stop Stop) {
 	if seq, found := r.kept[stop.Conversation]; found {
 		stop.Clear = min(stop.Clear, seq-1)
@@ -167,20 +177,21 @@ func (r *Reader) pause(stop Stop) {
 	r.paused[stop.Conversation] = stop
 }
 
-// Retry has a mark try again that stands before a mention, which an edit may have removed.
+// Retry makes the next batch reconsider a read mark that stopped before a mention, because an edit may have removed the
+// mention.
 func (r *Reader) Retry(id chat.ConversationID) {
 	if _, found := r.paused[id]; found {
 		r.visit(Place{Conversation: id})
 	}
 }
 
-// Replies gives those that were shown. The caller must not change them.
+// Replies returns the replies that were shown. The caller must not modify the set.
 func (r *Reader) Replies() Replies { return r.replies }
 
-// IsDue reports whether a mark may have to move.
+// IsDue reports whether any read mark may need to advance.
 func (r *Reader) IsDue() bool { return len(r.visits) > 0 }
 
-// Take hands over what was shown since the last call. Another goroutine may read it.
+// Take returns what was shown since the last call. The batch is safe to read from another goroutine.
 func (r *Reader) Take() Batch {
 	b := Batch{Visits: r.visits}
 	if !r.IsDue() {
@@ -201,7 +212,7 @@ func (r *Reader) Take() Batch {
 	return b
 }
 
-// Done takes the outcome of a batch.
+// Done records the outcome of a batch: the places where read marks stopped early.
 func (r *Reader) Done(b Batch, stops []Stop) {
 	for at := range b.Visits {
 		if at.Root == 0 {
@@ -215,7 +226,7 @@ func (r *Reader) Done(b Batch, stops []Stop) {
 	}
 }
 
-// PutBack takes a batch again that has not reached the servers.
+// PutBack merges a batch that could not be sent back into the Reader.
 func (r *Reader) PutBack(b Batch) {
 	for at, old := range b.Visits {
 		v := r.visit(at)
@@ -226,7 +237,7 @@ func (r *Reader) PutBack(b Batch) {
 	}
 }
 
-// Printed gives the marks for a script, which has read whatever was printed.
+// Printed returns the read marks for a script, which is assumed to have read everything that was printed.
 func (b Batch) Printed() (event.ReadMarks, event.ThreadMarks) {
 	marks := event.ReadMarks{}
 	inThreads := event.ThreadMarks{}
@@ -242,11 +253,11 @@ func (b Batch) Printed() (event.ReadMarks, event.ThreadMarks) {
 	return marks, inThreads
 }
 
-// Passes says how far a mark that stands at read may go without a look at the history. Behind that,
-// FirstUnseen decides.
+// Passes returns how far a read mark at position read can advance without fetching history. Beyond that point, use
+// FirstUnseen.
 func (v *Visit) Passes(read uint64) uint64 {
 	at := max(read, v.skipTo)
-	if v.resume.Seq == read+1 { // else somebody has moved the mark since
+	if v.resume.Seq == read+1 { // otherwise the mark has moved since it stopped
 		at = max(at, v.resume.Clear)
 	}
 	for v.shown[at+1] {
@@ -255,7 +266,7 @@ func (v *Visit) Passes(read uint64) uint64 {
 	return at
 }
 
-// FirstUnseen finds the message of a page of the place's history that the mark must not pass; 0: there is none.
+// FirstUnseen returns the first message in a page of history that the read mark must not pass, or 0 if there is none.
 func (v *Visit) FirstUnseen(page []event.Event) uint64 {
 	for _, e := range page {
 		mattersToReader := canBeUnread(&e) && !e.Unsent() && !e.Notice

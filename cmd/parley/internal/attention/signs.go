@@ -8,42 +8,49 @@ import (
 	"parley/core/chat"
 )
 
-// The rule: whatever waits has a sign, and each sign leads to something that the person has not seen.
+// Everything unread must have an indicator (Sign), and every indicator must lead to something that the user has not
+// seen.
 
-// Sign says what waits in one conversation. Each message counts once, though a reply may be a mention too, and stand in
-// the conversation.
+// Sign is the unread indicator of one conversation. Each message is counted once, even a reply that is also a mention
+// and also appears in the conversation.
 type Sign struct {
-	Unread   int  // the number beside its name. A room leaves its replies to the list of threads
-	Mentions int  // also if it is muted
-	Threads  int  // followed ones with news
-	Added    bool // somebody has added the account to this room, and it has not looked yet
+	// Unread is the count shown next to the conversation's name. For a room it excludes replies, which the thread list
+	// shows.
+	Unread   int
+	Mentions int  // counted even if the conversation is muted
+	Threads  int  // followed threads with unread replies
+	Added    bool // the user was added to this room and has not opened it
 
-	Muted        bool
-	Personal     bool // something that waits is of a kind that notifies
-	Starred      bool
-	HiddenIfRead bool // the list leaves it out, unless something waits, or it is open or has a draft
+	Muted    bool
+	Personal bool // something unread is of a kind that notifies the user
+	Starred  bool
+	// HiddenIfRead is true if the sidebar hides the conversation unless it is unread, is open or has a draft.
+	HiddenIfRead bool
 
-	Here  bool   // the conversation itself shows something that waits
-	Leads []Lead // into its threads: mentions first, and each kind with the oldest first
+	Here bool // something is unread in the conversation itself, outside threads
+	// Leads points to the threads with unread messages: those with mentions first, and oldest first within each kind.
+	Leads []Lead
 }
 
-// Lead is a way into a thread in which something waits.
+// Lead points to a thread that has unread messages.
 type Lead struct {
 	Root uint64
-	// a mention in a thread that the account does not follow; 0: the thread's own mark says where to go on
+	// Seq is the mention to open in a thread that the account does not follow. If it is 0, the thread's read mark
+	// determines where to resume.
 	Seq       uint64
 	Mentioned bool
 }
 
-// Waits reports whether the conversation stands out in a list.
+// Waits reports whether the conversation should be highlighted as unread.
 func (s Sign) Waits() bool { return s.Unread+s.Mentions > 0 || s.Added }
 
-// countsAll reports whether every message counts as unread at a level. At the others only mentions do.
+// countsAll reports whether every message counts as unread at a notification level. At other levels, only mentions
+// count.
 func countsAll(level chat.NotifyLevel) bool {
 	return level == chat.NotifyDefault || level == chat.NotifyEverything
 }
 
-// SignOf decides what waits in a conversation, for which the account has chosen a level.
+// SignOf computes a conversation's unread indicator, given the account's notification level for it.
 func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Sign {
 	if !c.Member {
 		return Sign{}
@@ -64,7 +71,7 @@ func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Si
 	if countsAll(level) {
 		messages, _ = f.count(c, 0, conversationMark(c))
 	}
-	replies := 0 // that messages does not count
+	replies := 0 // unread replies not already included in messages
 	for _, t := range f.threads[c.ID] {
 		n, inBoth := f.count(c, t.root, t.mark())
 		if n == 0 {
@@ -97,11 +104,11 @@ func (l Lead) rank() int {
 	return 1
 }
 
-// newMentions counts the mentions that the conversation shows, and lists those that wait in its threads. The servers'
-// count ignores the marks of threads.
+// newMentions returns the number of unread mentions in the conversation itself, and the unread mentions in its threads.
+// It corrects the servers' count, which ignores the read marks of threads.
 func (f *Facts) newMentions(c *chat.Summary, seen Replies) (outside int, inThreads []message) {
 	outside = int(c.Mentions)
-	if _, needed := f.MentionCheckFor(c); !needed { // nobody has asked for them lately
+	if _, needed := f.MentionCheckFor(c); !needed { // f.mentions may be stale
 		return outside, nil
 	}
 	for _, m := range f.mentions[c.ID] {
@@ -122,7 +129,7 @@ func (f *Facts) isNewInThread(c *chat.Summary, m message, seen Replies) bool {
 	return m.seq > c.Read && !f.follows(Place{c.ID, m.root}) && !seen[event.MessageID{Conversation: c.ID, Seq: m.seq}]
 }
 
-// IsNewMention reports whether the person has yet to see a message of the list of mentions.
+// IsNewMention reports whether e, a message from the mention list, is unread.
 func (f *Facts) IsNewMention(c *chat.Summary, e *event.Event, seen Replies) bool {
 	if e.Placement != chat.InThread {
 		return c.Member && e.Seq > c.Read
@@ -130,8 +137,8 @@ func (f *Facts) IsNewMention(c *chat.Summary, e *event.Event, seen Replies) bool
 	return c.Member && f.isNewInThread(c, messageOf(e), seen)
 }
 
-// HiddenMention finds the first mention that neither the conversation nor a followed thread leads to, and that was not
-// shown. Only the conversation's mark keeps it unread, so that must stop before it.
+// HiddenMention returns the first mention that has not been shown and appears only in a thread that the account does
+// not follow. Only the conversation's read mark keeps such a mention unread, so the mark must stop before it.
 func (f *Facts) HiddenMention(c *chat.Summary, seen Replies) (_ Lead, found bool) {
 	_, inThreads := f.newMentions(c, seen)
 	for _, m := range inThreads {
@@ -142,7 +149,8 @@ func (f *Facts) HiddenMention(c *chat.Summary, seen Replies) (_ Lead, found bool
 	return Lead{}, false
 }
 
-// count says how many messages wait behind a mark, and how many of those both a thread and its conversation show.
+// countUnread returns the number of unread messages after a read mark, and how many of them appear in both a thread and
+// its conversation.
 func (f *Facts) count(c *chat.Summary, root uint64, at mark) (n, inBoth int) {
 	s := f.streams[Place{c.ID, root}]
 	if s == nil || !at.isExact(root) {
