@@ -17,25 +17,25 @@ import (
 	lin "parley/linearizability"
 )
 
-// apart in the environment says that this process judges for another.
+// subprocessEnv is the environment variable that marks this process as a checker subprocess.
 const apart = "PARLEY_CHECKS_APART"
 
-// judgeApart judges large histories in a process of its own. One that needs more memory than there is gets killed, or
-// ends in a stack trace of the runtime; the process that waits for it can say in a sentence what happened. It returns
-// false if that is not needed.
+// judgeApart checks large histories in a subprocess. A process that runs out of memory is killed or crashes with a
+// runtime stack trace, and the parent can turn that into a clear error message. It returns false if the caller should
+// run the check in this process.
 func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) {
 	real, ok := c.Stderr.(*os.File)
 	if !ok || runtime.GOOS == "windows" || c.Getenv(apart) != "" || !isLarge(files) {
 		return false, nil
 	}
 	if slices.ContainsFunc(files, func(file string) bool { return strings.HasSuffix(file, "/fd/3") }) {
-		return false, nil // the other process has its stderr there
+		return false, nil // the subprocess uses fd 3 for its stderr
 	}
 	self, err := os.Executable()
 	if err != nil {
 		return false, nil
 	}
-	var crash bytes.Buffer // what the runtime says; all else goes to the real stderr
+	var crash bytes.Buffer // runtime crash output; other output goes to fd 3
 	cmd := exec.CommandContext(ctx, self, os.Args[1:]...)
 	cmd.Args[0] = os.Args[0]
 	cmd.Env = append(os.Environ(), apart+"=1")
@@ -48,7 +48,7 @@ func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 	case ctx.Err() != nil:
 		return true, ctx.Err()
 	case !errors.As(err, &exit):
-		return err == nil, nil // if it did not even start, this process has to do
+		return err == nil, nil // if the subprocess did not start, check in this process
 	}
 	status, _ := exit.Sys().(syscall.WaitStatus)
 	if (status.Signaled() && status.Signal() == syscall.SIGKILL) || outOfMemory.Match(crash.Bytes()) {
@@ -60,13 +60,13 @@ func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 	return true, &problem.Error{Exit: exit.ExitCode(), Quiet: true}
 }
 
-// outOfMemory is what the runtime says when it gets no memory, or none for the stack of a thread.
+// outOfMemory matches the Go runtime's messages when it cannot allocate memory or a thread's stack.
 var outOfMemory = regexp.MustCompile(
 	`out of memory|annot allocate memory|failed to reserve|pthread_create failed|new OS thread`,
 )
 
-// isLarge says that files together could take more memory than people would expect of any program. A pipe, and
-// what is packed, may have any length.
+// isLarge reports whether checking the files could use an unusually large amount of memory. Pipes and gzip files count
+// as large because their length is unknown.
 func isLarge(files []string) bool {
 	total := int64(0)
 	for _, file := range files {
@@ -91,7 +91,8 @@ func isGzip(file string) bool {
 	return string(magic[:n]) == "\x1f\x8b"
 }
 
-// Stderr is where a process that judges for another writes: what stands on the usual one is taken for a crash.
+// Stderr returns the file for error output. A checker subprocess uses fd 3, because its parent treats anything on fd 2
+// as crash output.
 func Stderr() *os.File {
 	if os.Getenv(apart) != "" {
 		return os.NewFile(3, "stderr")
