@@ -14,10 +14,11 @@ import (
 	"parley/core/replica"
 )
 
-// What the servers are asked for the rules of package attention. An older server lacks some of it, and
-// gives empty answers.
+// This file fetches the inputs for package attention. Older servers don't support all of these queries, in which case
+// the results are empty.
 
-// unlessGone drops the refusal for a conversation or a message that is not there, or not for this account.
+// ignoreNotFound returns nil if err says that a conversation or message does not exist or is not visible to this
+// account. Otherwise it returns err.
 func unlessGone(err error) error {
 	if problem.HasCode(err, string(chat.NoSuchRoom), string(chat.NoSuchUser), string(chat.NoSuchMessage)) {
 		return nil
@@ -25,7 +26,7 @@ func unlessGone(err error) error {
 	return err
 }
 
-// SummaryOf says how a conversation stands. If the account may not see it, only the ID is set.
+// SummaryOf returns a conversation's summary. If the account may not see the conversation, only the ID is set.
 func (s *Session) SummaryOf(ctx context.Context, id chat.ConversationID) (chat.Summary, error) {
 	reply, err := s.askQuietly(ctx, replica.ListConversations{Only: chat.Where{ID: id}})
 	if reply.Listing != nil && len(reply.Listing.Conversations) > 0 {
@@ -34,7 +35,7 @@ func (s *Session) SummaryOf(ctx context.Context, id chat.ConversationID) (chat.S
 	return chat.Summary{ID: id}, unlessGone(err)
 }
 
-// listUntil reads a list of messages, without their quotes, to its end or until it is enough.
+// listUntil pages through a message list, without fetching quotes, until the list ends or enough returns true.
 func (s *Session) listUntil(
 	ctx context.Context, q replica.ListMessages, enough func([]event.Event) bool,
 ) (list []event.Event, _ error) {
@@ -53,15 +54,16 @@ func (s *Session) listUntil(
 	}
 }
 
-// UnreadThreads is for attention.Facts.SetThreads.
+// UnreadThreads fetches the input for attention.Facts.SetThreads.
 func (s *Session) UnreadThreads(ctx context.Context) ([]event.Event, error) {
 	return s.listUntil(ctx, unreadThreads, func([]event.Event) bool { return false })
 }
 
-// mostMentions is how far the list of mentions is read. Older ones count as if the conversation itself showed them.
+// maxMentions limits how much of the mention list is fetched. Older mentions are counted as if they were not in
+// threads.
 const mostMentions = 500
 
-// MentionsFor is for attention.Facts.SetMentions.
+// MentionsFor fetches the input for attention.Facts.SetMentions.
 func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionCheck) (m attention.Mentions, err error) {
 	if len(checks) == 0 {
 		return m, nil
@@ -85,7 +87,7 @@ func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionChe
 	return m, err
 }
 
-// PagesOf is for attention.Facts.Fill. It gives one page for each gap.
+// PagesOf fetches the input for attention.Facts.Fill: one page of history for each gap.
 func (s *Session) PagesOf(ctx context.Context, gaps []attention.Gap) ([][]event.Event, error) {
 	pages := make([][]event.Event, len(gaps))
 	return pages, Together(len(gaps), func(i int) (err error) {
@@ -98,7 +100,7 @@ func (s *Session) pageOf(ctx context.Context, g attention.Gap) ([]event.Event, e
 	q := replica.History{Conversation: g.Conversation, Root: g.Root, After: g.After, WithoutReplies: g.Root == 0,
 		Limit: HistoryPage}
 	reply, err := s.askQuietly(ctx, q)
-	if err == nil && reply.Thread == nil && q.WithoutReplies { // such a server has no threads
+	if err == nil && reply.Thread == nil && q.WithoutReplies { // an older server without thread support
 		q.WithoutReplies = false
 		reply, err = s.askQuietly(ctx, q)
 	}
@@ -106,16 +108,17 @@ func (s *Session) pageOf(ctx context.Context, g attention.Gap) ([]event.Event, e
 		unlessGone(err)
 }
 
-// NotifyRules asks for the account's notification settings.
+// NotifyRules fetches the account's notification settings.
 func (s *Session) NotifyRules(ctx context.Context) (NotifyRules, error) {
 	reply, err := s.askQuietly(ctx, replica.ShowNotify{})
 	return NotifyRulesOf(reply.Notify), err
 }
 
-// mostGaps is how many histories Signs reads. For the other conversations and threads, the servers' counts stand.
+// maxGaps limits the history pages that Signs fetches. The remaining conversations and threads use the servers' counts.
 const mostGaps = 48
 
-// Signs says what waits in each of some conversations, most exactly for the first ones. seen may be nil.
+// Signs returns the unread indicator of each conversation in list. Because of maxGaps, the counts are most accurate for
+// the first conversations. seen may be nil.
 func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention.Replies) ([]attention.Sign, error) {
 	rules, err := s.NotifyRules(ctx)
 	if err != nil {
@@ -133,7 +136,7 @@ func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention
 		gaps = append(gaps, facts.GapsIn(&list[i], rules.Level(list[i].ID))...)
 	}
 	gaps = gaps[:min(len(gaps), mostGaps)]
-	pages, _ := s.PagesOf(ctx, gaps) // where a page is missing, the servers' count stands
+	pages, _ := s.PagesOf(ctx, gaps) // a missing page falls back to the servers' count
 	for i, g := range gaps {
 		facts.Fill(g, pages[i])
 	}
@@ -144,7 +147,7 @@ func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention
 	return signs, nil
 }
 
-// threadFacts asks which threads are unread, and which replies in some conversations mention the account.
+// threadFacts fetches the unread threads, and the replies in the given conversations that mention the account.
 func (s *Session) threadFacts(ctx context.Context, list []chat.Summary) (facts attention.Facts, _ error) {
 	roots, err := s.UnreadThreads(ctx)
 	if err != nil {
@@ -162,8 +165,8 @@ func (s *Session) threadFacts(ctx context.Context, list []chat.Summary) (facts a
 	return facts, err
 }
 
-// MarkShown moves the read marks over what a person was shown, and says where they have stopped short. It first asks
-// where each mark stands, because another device may have moved it back.
+// MarkShown advances the read marks past the messages shown to the user, and returns the places where a mark stopped
+// early. It first fetches each mark's current position, because another device may have moved it back.
 func (s *Session) MarkShown(ctx context.Context, b attention.Batch) (stops []attention.Stop, _ error) {
 	places := slices.Collect(maps.Keys(b.Visits))
 	var mu sync.Mutex
@@ -211,7 +214,8 @@ func (s *Session) markConversation(ctx context.Context, at attention.Place, b at
 	return stop, err
 }
 
-// markThread also tells of a thread that the account does not follow, because that stops a push for a mention there.
+// markThread advances a thread's read mark. It sends the command even if the account does not follow the thread,
+// because that cancels a push notification for a mention there.
 func (s *Session) markThread(ctx context.Context, at attention.Place, b attention.Batch) (attention.Stop, error) {
 	v := b.Visits[at]
 	reply, err := s.askQuietly(ctx,
@@ -229,7 +233,7 @@ func (s *Session) markThread(ctx context.Context, at attention.Place, b attentio
 	return stop, MoveThreadMarks(ctx, s.Link, event.ThreadMarks{root: before(stop.Seq, v.Last)})
 }
 
-// before is the number before a stop, or last if there is none.
+// markBeforeStop returns the sequence number before stop, or last if stop is 0.
 func before(stop, last uint64) uint64 {
 	if stop == 0 {
 		return last
@@ -237,7 +241,7 @@ func before(stop, last uint64) uint64 {
 	return stop - 1
 }
 
-// firstUnseen finds the message at which a mark must stop that stands at read; 0: there is none.
+// firstUnseen returns the message before which a read mark at position read must stop, or 0 if there is none.
 func (s *Session) firstUnseen(
 	ctx context.Context, at attention.Place, v *attention.Visit, read uint64,
 ) (uint64, error) {
@@ -251,7 +255,7 @@ func (s *Session) firstUnseen(
 	return 0, nil
 }
 
-// MarkPrinted moves the read marks over all that a script was given.
+// MarkPrinted advances the read marks past everything that was printed for a script.
 func (s *Session) MarkPrinted(ctx context.Context, b attention.Batch) error {
 	marks, inThreads := b.Printed()
 	return errors.Join(MoveMarks(ctx, s.Link, marks), MoveThreadMarks(ctx, s.Link, inThreads))

@@ -11,12 +11,12 @@ import (
 	"parley/core/replica"
 )
 
-// Choices asks for the account's stars, closed conversations and saved messages.
+// Choices fetches the account's preferences: stars, closed conversations and saved messages.
 func (s *Session) Choices(ctx context.Context) (attention.Choices, error) {
 	return choicesIn(s.Query(ctx, replica.ListChoices{}, problem.Details{}))
 }
 
-// ChoicesIfKept is Choices, but a cluster that is too old for them has none.
+// ChoicesIfKept is like Choices, but returns empty preferences if the cluster is too old to store them.
 func (s *Session) ChoicesIfKept(ctx context.Context) (attention.Choices, error) {
 	return choicesIn(s.askQuietly(ctx, replica.ListChoices{}))
 }
@@ -28,7 +28,7 @@ func choicesIn(reply replica.Reply, err error) (attention.Choices, error) {
 	return attention.ChoicesOf(reply.Choices.List).WithSections(reply.Choices.Sections), err
 }
 
-// Choose changes a choice. If the account has no room for it, those that have no effect any more make some.
+// Choose sets a preference. If the account has reached its limit, Choose deletes obsolete preferences and retries.
 func (s *Session) Choose(ctx context.Context, c chat.SetChoice) (replica.Reply, error) {
 	reply, full := s.Decide(ctx, c, problem.Details{})
 	if !problem.HasCode(full, string(chat.TooManyChoices)) {
@@ -59,18 +59,18 @@ func (s *Session) chooseAll(ctx context.Context, list []chat.SetChoice) error {
 	})
 }
 
-// AcceptRooms ends the sign of rooms to which the account was added, because a person has seen to them. A
-// script does not.
+// AcceptRooms clears the indicator on rooms that the account was added to, now that the user has seen them. It does
+// nothing for a script.
 func (s *Session) AcceptRooms(ctx context.Context, list ...chat.Summary) {
 	if !s.Painter().People || !slices.ContainsFunc(list, func(c chat.Summary) bool { return c.Added }) {
 		return
 	}
 	if choices, err := s.ChoicesIfKept(ctx); err == nil {
-		_ = s.chooseAll(ctx, choices.AcceptAll(list)) // at worst the sign stays
+		_ = s.chooseAll(ctx, choices.AcceptAll(list)) // on failure, the indicator just stays
 	}
 }
 
-// Message reads one message. It is zero if it is erased, or the account may not read it.
+// Message fetches one message. It returns the zero Event if the message is erased or the account may not read it.
 func (s *Session) Message(ctx context.Context, m event.MessageID) (event.Event, error) {
 	reply, err := s.askQuietly(ctx, replica.History{Conversation: m.Conversation, After: m.Seq - 1, Limit: 1})
 	if page := s.PageEvents(reply); len(page) > 0 && page[0].Seq == m.Seq {
@@ -79,8 +79,8 @@ func (s *Session) Message(ctx context.Context, m event.MessageID) (event.Event, 
 	return event.Event{}, unlessGone(err)
 }
 
-// SavedMessages reads them as they are now, the one that was saved last first; limit 0 is all. Like the page, it
-// forgets those that are gone.
+// SavedMessages fetches the current text of the saved messages, most recently saved first. A limit of 0 means all. Like
+// the web app, it unsaves messages that no longer exist.
 func (s *Session) SavedMessages(ctx context.Context, limit int) (list []event.Event, _ error) {
 	choices, err := s.Choices(ctx)
 	if err != nil {
@@ -107,8 +107,8 @@ func (s *Session) SavedMessages(ctx context.Context, limit int) (list []event.Ev
 			break
 		}
 	}
-	if !s.Settings.Stale { // an old answer may lack a message that is there
-		_ = s.chooseAll(ctx, gone) // the next list tries again
+	if !s.Settings.Stale { // a stale read may miss a message that exists
+		_ = s.chooseAll(ctx, gone) // retried by the next listing
 	}
 	s.AddQuotes(ctx, list)
 	return list, nil

@@ -9,17 +9,17 @@ import (
 	"parley/core/replica"
 )
 
-// A group closes when the account of one of its people is deleted. The servers then know it only by its address,
-// ada,bob,eve:57, and refuse the plain names with E_NO_SUCH_USER. People type the plain names, so the address is looked
-// up after that refusal.
+// A group DM is closed when the account of one of its members is deleted. The servers then accept only its full
+// address, such as ada,bob,eve:57, and reject the plain list of names with E_NO_SUCH_USER. Users type the plain names,
+// so the client looks up the address after that error.
 
-// closedGroups gives the addresses of the account's closed groups of these people, if err is that refusal.
-// They are several if a name was taken again and deleted again.
+// closedGroups returns the addresses of the account's closed groups with the given members, if err is E_NO_SUCH_USER.
+// There can be several if a name was reused and deleted again.
 func (s *Session) closedGroups(ctx context.Context, name string, err error) (addresses []string) {
 	if !format.ValidGroup(name) || !problem.HasCode(err, string(chat.NoSuchUser)) {
 		return nil
 	}
-	all, _ := s.Conversations(ctx) // without an answer, the refusal stays as it is
+	all, _ := s.Conversations(ctx) // on failure, the original error is kept
 	for _, c := range all {
 		if c.Archived && format.SameName(c.Name, s.WholeName(name)) {
 			addresses = append(addresses, c.FullName())
@@ -28,8 +28,8 @@ func (s *Session) closedGroups(ctx context.Context, name string, err error) (add
 	return addresses
 }
 
-// ExplainClosed rewords a refusal if its reason is that the named group is closed. Other errors, and nil,
-// stay as they are.
+// ExplainClosed replaces err with a clearer error if it occurred because the named group is closed. Otherwise it
+// returns err.
 func (s *Session) ExplainClosed(ctx context.Context, name string, err error) error {
 	if closed := s.closedGroups(ctx, name, err); len(closed) > 0 {
 		return problem.ClosedGroup(closed...)
@@ -37,8 +37,8 @@ func (s *Session) ExplainClosed(ctx context.Context, name string, err error) err
 	return err
 }
 
-// readdressed is q for the conversation with that address. It is nil for a query that names its
-// conversation in another way.
+// readdressed returns q with its conversation set to address. It returns nil for other query types, which identify
+// their conversation differently.
 func readdressed(q replica.Query, address string) replica.Query {
 	switch q := q.(type) {
 	case replica.ListConversations:

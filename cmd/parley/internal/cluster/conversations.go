@@ -17,7 +17,7 @@ import (
 	"parley/core/replica"
 )
 
-// CheckConversation is CheckRecipient, but also takes the ways to name the conversation with a deleted account.
+// CheckConversation is like CheckRecipient, but also accepts the forms that name a DM with a deleted account.
 func CheckConversation(name string) error {
 	if format.ValidName(parsePartner(name).Name) {
 		return nil
@@ -25,7 +25,7 @@ func CheckConversation(name string) error {
 	return CheckRecipient(name)
 }
 
-// CheckRecipient refuses what can name no account, room or group.
+// CheckRecipient returns an error unless name is a valid account, room or group name.
 func CheckRecipient(name string) error {
 	if !format.ValidConversation(chat.ParseWhere(name).Name) {
 		return problem.Refusal(0, "E_BAD_NAME", problem.Details{Name: name}).Local()
@@ -33,16 +33,17 @@ func CheckRecipient(name string) error {
 	return nil
 }
 
-// WholeName gives a group's name as the servers have it. Other names stay as they are.
+// WholeName returns a group DM's name in the form that the servers use. Other names are returned unchanged.
 func (s *Session) WholeName(name string) string {
 	return format.WholeGroup(name, s.Profile.Device.Account)
 }
 
-// Query is Ask, with the details that a refusal may name. The plain names of a closed group read that group,
-// and the name of a deleted account reads the conversation with it.
+// Query is like Ask, but uses d in error messages. It also resolves the plain names of a closed group to that group,
+// and the name of a deleted account to the DM with that account.
 func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details) (replica.Reply, error) {
 	reply, err := s.Ask(ctx, q)
-	if err != nil && reply.Code != "" && reply.Code != "E_NO_SESSION" { // Ask has said who ended the device
+	// Ask's error already says who revoked the device.
+	if err != nil && reply.Code != "" && reply.Code != "E_NO_SESSION" {
 		if reply.Why != "" {
 			d.Why = errors.New(reply.Why)
 		}
@@ -59,7 +60,7 @@ func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details)
 	return s.Query(ctx, q, d)
 }
 
-// Listing asks about conversations, or about the one that is named.
+// Listing runs a query that lists conversations. If name is not empty, the response must contain a conversation.
 func (s *Session) Listing(ctx context.Context, q replica.Query, name string) (*replica.Listing, error) {
 	reply, err := s.Query(ctx, q, problem.Details{Name: name})
 	if err != nil {
@@ -71,14 +72,14 @@ func (s *Session) Listing(ctx context.Context, q replica.Query, name string) (*r
 	return reply.Listing, err
 }
 
-// Summary says how one conversation stands.
+// Summary returns the summary of the named conversation.
 func (s *Session) Summary(ctx context.Context, name string) (chat.Summary, error) {
 	if err := s.CheckAddress(ctx, name); err != nil {
 		return chat.Summary{}, err
 	}
 	l, err := s.Listing(ctx, replica.ListConversations{Only: chat.ParseWhere(name)}, name)
 	switch {
-	case problem.HasCode(err, "E_NO_SUCH_MESSAGE"): // nothing was said yet
+	case problem.HasCode(err, "E_NO_SUCH_MESSAGE"): // the conversation has no messages yet
 		return chat.Summary{Name: s.WholeName(name), Member: true}, nil
 	case err != nil:
 		return chat.Summary{}, err
@@ -93,7 +94,7 @@ func (s *Session) Conversations(ctx context.Context) ([]chat.Summary, error) {
 	})
 }
 
-// AllPages collects a whole listing. after makes the query for the page behind a conversation.
+// AllPages fetches every page of a listing. after returns the query for the page that follows a given conversation.
 func (s *Session) AllPages(ctx context.Context, after func(chat.Summary) replica.Query) (all []chat.Summary, _ error) {
 	for last := (chat.Summary{}); ; last = all[len(all)-1] {
 		l, err := s.Listing(ctx, after(last), "")
@@ -107,10 +108,10 @@ func (s *Session) AllPages(ctx context.Context, after func(chat.Summary) replica
 	}
 }
 
-// NamesPage is how many names are asked for at once.
+// NamesPage is the number of names requested per query.
 const NamesPage = 100
 
-// Names gives the names q asks for to show, page by page; limit 0 is all.
+// Names pages through the names that match q and calls show for each. A limit of 0 means all.
 func (s *Session) Names(ctx context.Context, q replica.List, limit int, show func(string) error) error {
 	for shown := 0; limit == 0 || shown < limit; {
 		q.Limit = NamesPage
@@ -135,13 +136,13 @@ func (s *Session) Names(ctx context.Context, q replica.List, limit int, show fun
 	return nil
 }
 
-// RoomsOnTab lists the rooms whose names begin with prefix, which has its #.
+// RoomsOnTab returns the room names that begin with prefix, for tab completion. prefix includes the #.
 func RoomsOnTab(ctx context.Context, link app.Link, prefix string) (names []string) {
 	q := replica.ListRooms{Limit: NamesPage}
 	prefix = format.NormalRoom(prefix)
 	if before := []rune(strings.ToLower(prefix)); len(before) > 1 {
 		before[len(before)-1]--
-		q.After = string(before) + string(utf8.MaxRune) // behind all names that sort before the prefix
+		q.After = string(before) + string(utf8.MaxRune) // skips all names that sort before the prefix
 	}
 	reply, err := link.Ask(ctx, q, true)
 	if err != nil || reply.Listing == nil {
@@ -155,7 +156,8 @@ func RoomsOnTab(ctx context.Context, link app.Link, prefix string) (names []stri
 	return names
 }
 
-// MoveMarks tells the cluster what was read, if it keeps read marks. A refusal does no harm: one has left that room.
+// MoveMarks advances read marks, if the cluster supports them. A rejection is ignored, because it only means that the
+// user has left the room.
 func MoveMarks(ctx context.Context, link app.Link, marks event.ReadMarks) error {
 	ids := slices.Collect(maps.Keys(marks))
 	err := Together(len(ids), func(i int) error {

@@ -12,12 +12,13 @@ import (
 	"parley/core/replica"
 )
 
-// The servers know a direct conversation with a deleted account only by its id, and refuse the name with
-// E_NO_SUCH_USER. So the id is looked up after that refusal. People type lea, "lea (deleted)" or lea:57.
+// The servers identify a DM with a deleted account only by its ID, and reject the account's name with E_NO_SUCH_USER,
+// so the client looks up the ID after that error. Users can type lea, "lea (deleted)" or lea:57.
 
 const deletedMark = " (deleted)"
 
-// parsePartner takes these three forms apart. Any other text is returned as it is.
+// parsePartner parses lea, "lea (deleted)" or lea:57 into a name and an optional ID. Any other text is returned as the
+// name.
 func parsePartner(typed string) chat.Where {
 	name, number, _ := strings.Cut(typed, ":")
 	if id, err := strconv.ParseUint(number, 10, 63); err == nil && id > 0 {
@@ -26,7 +27,7 @@ func parsePartner(typed string) chat.Where {
 	return chat.Where{Name: strings.TrimSuffix(typed, deletedMark)}
 }
 
-// conversationsWithDeleted lists the conversations with deleted accounts that a result of parsePartner can mean.
+// conversationsWithDeleted returns the DMs with deleted accounts that match meant, a result of parsePartner.
 func (s *Session) conversationsWithDeleted(ctx context.Context, meant chat.Where) (ids []chat.ConversationID, _ error) {
 	all, err := s.Conversations(ctx)
 	for _, c := range all {
@@ -37,8 +38,8 @@ func (s *Session) conversationsWithDeleted(ctx context.Context, meant chat.Where
 	return ids, err
 }
 
-// CheckAddress is CheckConversation, but takes "lea (deleted)" or lea:57 only if there is such a conversation.
-// Otherwise these are bad names, whose exit code scripts rely on.
+// CheckAddress is like CheckConversation, but accepts "lea (deleted)" or lea:57 only if that conversation exists.
+// Otherwise it reports an invalid name, because scripts rely on that exit code.
 func (s *Session) CheckAddress(ctx context.Context, typed string) error {
 	refusal := CheckRecipient(typed)
 	meant := parsePartner(typed)
@@ -52,14 +53,14 @@ func (s *Session) CheckAddress(ctx context.Context, typed string) error {
 	return refusal
 }
 
-// deletedPartner finds the conversation that was meant, if err is that refusal. Otherwise it returns 0 and err, with
-// the addresses if several deleted accounts had the name.
+// deletedPartner returns the DM with the deleted account that typed refers to, if err is E_NO_SUCH_USER. Otherwise it
+// returns 0 and err. If several deleted accounts had the name, the error lists their addresses.
 func (s *Session) deletedPartner(ctx context.Context, typed string, err error) (chat.ConversationID, error) {
 	meant := parsePartner(typed)
 	if !format.ValidName(meant.Name) || !problem.HasCode(err, string(chat.NoSuchUser)) {
 		return 0, err
 	}
-	ids, _ := s.conversationsWithDeleted(ctx, meant) // without an answer, the refusal stays as it is
+	ids, _ := s.conversationsWithDeleted(ctx, meant) // on failure, the original error is kept
 	switch len(ids) {
 	case 0:
 		return 0, err
@@ -76,7 +77,8 @@ func (s *Session) deletedPartner(ctx context.Context, typed string, err error) (
 	return 0, p
 }
 
-// askDeletedPartner repeats a refused query for such a conversation. Any other answer stays as it is.
+// retryWithDeletedPartner retries a query by conversation ID if it failed because name is a deleted account. Otherwise
+// it returns reply and err.
 func (s *Session) askDeletedPartner(
 	ctx context.Context, q replica.Query, name string, reply replica.Reply, err error,
 ) (replica.Reply, error) {
@@ -87,11 +89,11 @@ func (s *Session) askDeletedPartner(
 	if id == 0 {
 		return reply, err
 	}
-	return s.Ask(ctx, readdressed(q, fmt.Sprintf("#direct:%d", id))) // the servers read an id only behind a room's name
+	return s.Ask(ctx, readdressed(q, fmt.Sprintf("#direct:%d", id))) // the servers parse an ID only after a room name
 }
 
-// inConversation is cmd for the conversation with that id, if it is a command that still matters when the partner is
-// gone. Otherwise it is nil.
+// withConversationID returns cmd with its conversation set to id, if the command is still meaningful in a DM with a
+// deleted account. Otherwise it returns nil.
 func inConversation(cmd chat.Command, id chat.ConversationID) chat.Command {
 	switch c := cmd.(type) {
 	case chat.Unsend:

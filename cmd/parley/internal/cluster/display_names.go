@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	// displayNameLasts is how long an answer is used. No event tells of a new display name.
+	// displayNameTTL is how long a display name is cached. The feed has no event for display name changes.
 	displayNameLasts = time.Minute
-	// displayNamesWithin is how long messages wait for display names.
+	// displayNamesTimeout is how long a display name lookup may delay messages.
 	displayNamesWithin = time.Second
 )
 
-// displayNames remembers the display names of authors. It goes by uid, so a namesake's name never stands
-// over an older message.
+// displayNames caches the display names of authors. It is keyed by UID, so an old message never shows the display name
+// of a newer account with the same name.
 type displayNames struct {
 	mu    sync.Mutex
 	known map[chat.UID]displayName
@@ -32,7 +32,8 @@ type displayName struct {
 	asked time.Time
 }
 
-// addDisplayNames gives messages the display names of their authors, if people read them and a server answers soon.
+// addDisplayNames sets the author's display name on each message, if the output is human-readable and a server responds
+// in time.
 func (s *Session) addDisplayNames(ctx context.Context, events []event.Event) {
 	if !s.Painter().People {
 		return
@@ -52,13 +53,14 @@ func (s *Session) addDisplayNames(ctx context.Context, events []event.Event) {
 		}
 	}
 	for i := range events {
-		if e := &events[i]; format.ValidName(e.Author()) { // not "ada (deleted)"
+		if e := &events[i]; format.ValidName(e.Author()) { // skips names such as "ada (deleted)"
 			e.DisplayName = c.known[chat.UID(e.From)].text
 		}
 	}
 }
 
-// due names the authors to ask about, and notes them as asked: without an answer they keep the name that they have.
+// namesToRefresh returns the authors whose cache entries are missing or expired, and marks them as queried. If the
+// query fails, they keep their cached display name.
 func (c *displayNames) due(events []event.Event, now time.Time) (names []string) {
 	if c.known == nil {
 		c.known = map[chat.UID]displayName{}

@@ -21,14 +21,15 @@ func (s *Session) Email(ctx context.Context) (replica.EmailState, error) {
 	return *reply.Email, nil
 }
 
-// ResetAddressNotes names the address that can reset the password, because an intruder may have added it.
+// ResetAddressNotes returns a note naming the email address that can reset the password, because an intruder may have
+// added it.
 func (s *Session) ResetAddressNotes(ctx context.Context) []string {
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	if policy, _ := s.Policy(ctx); !policy.MailResets {
 		return nil
 	}
-	email, _ := s.Email(ctx) // only for a note
+	email, _ := s.Email(ctx) // best effort
 	if email.Address == "" {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 	"parley/core/replica"
 )
 
-// CustomEmoji lists all of the team's own emoji, by name.
+// CustomEmoji returns all of the team's custom emoji, sorted by name.
 func (s *Session) CustomEmoji(ctx context.Context) (all replica.EmojiList, _ error) {
 	for q := (replica.ListEmoji{}); ; {
 		reply, err := s.Query(ctx, q, problem.Details{})
@@ -27,12 +27,13 @@ func (s *Session) CustomEmoji(ctx context.Context) (all replica.EmojiList, _ err
 	}
 }
 
-// EmojiOnTab names the custom emoji that begin with prefix, as far as a server tells in time.
+// EmojiOnTab returns the custom emoji names that begin with prefix, for tab completion. It returns nil if no server
+// responds in time.
 func EmojiOnTab(ctx context.Context, link app.Link, prefix string) (names []string) {
 	var q replica.ListEmoji
 	if before := []rune(prefix); chat.ValidEmojiName(prefix) {
 		before[len(before)-1]--
-		q.After = string(before) + string(utf8.MaxRune) // behind all names that sort before the prefix
+		q.After = string(before) + string(utf8.MaxRune) // skips all names that sort before the prefix
 	} else if prefix != "" {
 		return nil
 	}

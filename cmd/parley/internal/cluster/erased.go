@@ -18,24 +18,26 @@ import (
 	"parley/realnet/client"
 )
 
-// An event tells of a single message that has lost its text. For retention, deleted rooms and erased accounts the
-// device asks: a Reader when its feed begins and whenever the feed says so, and any other command once, after it has
-// done its work.
+// This file removes erased messages from the profile's local files. The feed has an event for the deletion of a single
+// message, but the client must query for erasures caused by retention, room deletion and account erasure. A Reader
+// queries when it attaches to the feed and whenever the feed announces an erasure. Any other command queries once,
+// after it has finished its work.
 
-// erasedWithin is how long that answer may take. Without one, the next command asks.
+// erasureQueryTimeout limits the query for erasures. If it times out, the next command queries again.
 const erasedWithin = time.Second
 
-// copiesStay is the warning if files cannot be written.
+// copiesRemainWarning is printed if the profile's files cannot be rewritten.
 const copiesStay = "this profile still has copies of erased messages"
 
-// erasedNews is an answer to replica.ListErased.
+// erasureList is the response to replica.ListErased.
 type erasedNews struct {
 	chat.Erasures
 	pos replica.Pos
 }
 
-// askErased asks what the profile has not heard of, or with all for everything. The server that is connected answers by
-// itself, unless all is set. An older one has erased nothing.
+// fetchErasures fetches the erasures that the profile has not applied yet, using a stale read from the connected
+// server. If all is true, it fetches every erasure with a linearizable read. The result is empty if the server is too
+// old to support erasure.
 func (s *Session) askErased(ctx context.Context, link app.Link, uid chat.UID, all bool) (erasedNews, error) {
 	var mark profile.ErasedMark
 	if !all {
@@ -52,7 +54,7 @@ func (s *Session) askErased(ctx context.Context, link app.Link, uid chat.UID, al
 	if reply.Erased != nil {
 		return erasedNews{reply.Erased.Erasures, reply.Pos}, nil
 	}
-	if errors.As(err, new(*client.UnknownError)) { // a read leaves no trace
+	if errors.As(err, new(*client.UnknownError)) { // a query has no side effects, so report a plain timeout
 		return erasedNews{}, context.DeadlineExceeded
 	}
 	if err = problem.OfOutcome(
@@ -63,7 +65,7 @@ func (s *Session) askErased(ctx context.Context, link app.Link, uid chat.UID, al
 	return erasedNews{}, err
 }
 
-// dropCopies takes what is erased out of the profile's files. inbox is nil unless the caller has it open.
+// dropCopies removes erased messages from the profile's files. inbox is nil unless the caller has it open.
 func (s *Session) dropCopies(link app.Link, uid chat.UID, news erasedNews, inbox *profile.Inbox) error {
 	x := &event.Erased{InHistory: inHistory(link, news.pos.Epoch)}
 	x.Add(news.Erasures)
@@ -94,9 +96,10 @@ func (s *Session) dropReceived(x *event.Erased, inbox *profile.Inbox) (done bool
 	return err == nil, err
 }
 
-// inHistory makes event.Erased.InHistory for a cluster in an epoch.
+// inHistory returns the event.Erased.InHistory function for a cluster whose current epoch is present. The function
+// reports whether a log position survived all restores.
 func inHistory(link app.Link, present uint64) func(epoch, pos uint64) bool {
-	kept := map[uint64]uint64{} // asking the link costs a turn of its goroutine
+	kept := map[uint64]uint64{} // caches link.Kept, which needs the link's goroutine
 	return func(epoch, pos uint64) bool {
 		if max(epoch, 1) == max(present, 1) {
 			return true
@@ -108,7 +111,7 @@ func inHistory(link app.Link, present uint64) func(epoch, pos uint64) bool {
 	}
 }
 
-// DropErased asks what was erased, and drops the profile's copies of it.
+// DropErased fetches new erasures and removes the erased messages from the profile's files.
 func (s *Session) DropErased(ctx context.Context) {
 	s.heardErased.Store(true)
 	if d := s.Profile.Device; d.Known() && s.Profile.HasCopies() {
@@ -117,8 +120,9 @@ func (s *Session) DropErased(ctx context.Context) {
 	}
 }
 
-// DropReplaced drops the earlier text of a message that this device has just changed. A Reader that has the inbox is
-// told by its feed. was is the message, or zero if it was not looked up.
+// DropReplaced removes the previous text of a message that this device has just edited or deleted. If a Reader holds
+// the inbox, it learns of the change from its feed instead. was is the original message, or the zero Event if it was
+// not fetched.
 func (s *Session) DropReplaced(ctx context.Context, reply replica.Reply, was event.Event, body, removedBy string) {
 	id := event.MessageID{Conversation: reply.Result.Conversation, Seq: reply.Result.Seq}
 	if was.Date == 0 && s.Profile.HasCopies() {
@@ -130,7 +134,7 @@ func (s *Session) DropReplaced(ctx context.Context, reply replica.Reply, was eve
 	s.Warn("this profile keeps the older text", errors.Join(err, s.Profile.ReviseReceipt(reply, was.Date, body)))
 }
 
-// dateOf gives the date of a message, or 0 if no server tells it soon.
+// dateOf returns a message's timestamp, or 0 if no server responds in time.
 func (s *Session) dateOf(ctx context.Context, id event.MessageID) int64 {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(erasedWithin))
 	defer cancel()
@@ -141,9 +145,10 @@ func (s *Session) dateOf(ctx context.Context, id event.MessageID) int64 {
 	return 0
 }
 
-// DropAccount drops the copies of all that an account has written. It is for the profile's own one, when that is erased
-// from here: it can ask nothing afterwards. A device that only finds its account gone drops nothing, because a plain
-// deletion or a restore looks the same. inbox is nil unless the caller has it open.
+// DropAccount removes the local copies of all messages written by an account. It is called when the profile's own
+// account is erased from this device, because the device can't query for erasures afterwards. A device that merely
+// finds its account missing removes nothing, because an ordinary deletion or a restore looks the same. inbox is nil
+// unless the caller has it open.
 func (s *Session) DropAccount(uid chat.UID, inbox *profile.Inbox) {
 	var x event.Erased
 	x.Add(chat.Erasures{Accounts: []chat.UID{uid}})
@@ -151,8 +156,8 @@ func (s *Session) DropAccount(uid chat.UID, inbox *profile.Inbox) {
 	s.Warn(copiesStay, errors.Join(err, s.Profile.DropSent(&x), s.Profile.DropKeys(uid)))
 }
 
-// dropErased is DropErased for a Reader, with the answer in hand. It remembers that, because events that the server
-// read before the erasure may still be on their way.
+// dropErased removes the given erasures from the profile's files. It also remembers them, because events that the
+// server read before the erasure may still be in flight.
 func (r *Reader) dropErased(news erasedNews) {
 	s := r.session
 	if news.pos.Epoch != 0 {
@@ -162,8 +167,8 @@ func (r *Reader) dropErased(news erasedNews) {
 	s.Warn(copiesStay, s.dropCopies(s.Link, s.Profile.Device.UID, news, r.Inbox))
 }
 
-// followErasures asks if the feed has said that something was erased, and takes that out of events that
-// are not stored yet.
+// applyErasures fetches new erasures if the feed has announced any, and blanks erased messages in events before they
+// are stored.
 func (r *Reader) followErasures(ctx context.Context, events []event.Event) {
 	if s := r.session; r.erasedDue {
 		news, err := s.askErased(ctx, s.Link, s.Profile.Device.UID, false)
@@ -175,7 +180,7 @@ func (r *Reader) followErasures(ctx context.Context, events []event.Event) {
 	}
 }
 
-// wasDeleted reports whether the account has lost a room because that was deleted.
+// wasDeleted reports whether the removal event e was caused by the deletion of the room.
 func (r *Reader) wasDeleted(ctx context.Context, e chat.Event) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.session.Settings.Scaled(erasedWithin))
 	defer cancel()
@@ -183,8 +188,8 @@ func (r *Reader) wasDeleted(ctx context.Context, e chat.Event) bool {
 	return reply.Erased != nil && slices.Contains(reply.Erased.Rooms, e.Conversation)
 }
 
-// erasedPart says in words how the history of a conversation begins, and up to which number that is erased. Both are
-// empty if nothing is, or no server tells.
+// describeErasedPrefix returns a description of the erased start of a conversation's history, and the last erased
+// sequence number. It returns zero values if nothing is erased or no server responds.
 func (s *Session) erasedPart(ctx context.Context, in chat.Where) (words string, through uint64) {
 	reply, _ := s.askQuietly(ctx, replica.ListConversations{Only: in})
 	if reply.Listing == nil || len(reply.Listing.Conversations) == 0 || reply.Listing.Conversations[0].Erased == 0 {

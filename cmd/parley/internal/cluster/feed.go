@@ -19,8 +19,8 @@ import (
 	"parley/realnet/client"
 )
 
-// Reader is the one process of a profile that reads its feed: what comes is stored, then
-// acknowledged, then shown.
+// Reader consumes a profile's feed. Only one process per profile can have a Reader. Each event is stored in the inbox,
+// then acknowledged, and then shown.
 type Reader struct {
 	session *Session
 	lock    *client.FileLock
@@ -28,36 +28,41 @@ type Reader struct {
 	Feed    app.Feed
 	Pushes  chan Push
 
-	decided        uint64 // the cluster knows that events up to here are received
-	MaxCatchUp     uint64 // how many messages of a room's catch-up are fetched; 0: all
-	WaitForServers bool   // such a catch-up waits for servers as long as it takes
-	caughtUp       bool   // a room's catch-up has come; receive resets it
-	Crossings      int    // how often a restore or a rollback has given the feed other numbers
+	// committedCursor is the last event whose acknowledgement is known to be committed.
+	decided uint64
+	// MaxCatchUp limits the messages fetched for a room's catch-up event. 0 means no limit.
+	MaxCatchUp uint64
+	// WaitForServers makes a room's catch-up retry indefinitely while the servers are unavailable.
+	WaitForServers bool
+	// caughtUp is set when a room's catch-up event arrives. Receive resets it.
+	caughtUp bool
+	// Crossings counts the restores and rollbacks that have renumbered the feed.
+	Crossings int
 
-	Live  bool           // keep live changes too: see live.go
-	Reads bool           // with Live: also changes of read marks
-	live  []replica.Push // that nobody has taken yet
+	Live  bool           // also collect live changes (see live.go)
+	Reads bool           // with Live, also collect read mark changes
+	live  []replica.Push // live changes not yet returned by TakeLive
 	names map[chat.ConversationID]string
 
-	erased    event.Erased // what it has heard of: see erased.go
-	erasedDue bool         // the feed has said that there is more
+	erased    event.Erased // erasures seen so far (see erased.go)
+	erasedDue bool         // there may be erasures that have not been fetched
 
-	notify        NotifyRules // see PrepareAlerts
-	notifyCurrent bool        // no change has been announced since they were asked for
+	notify        NotifyRules // settings cached by PrepareAlerts
+	notifyCurrent bool        // notify is up to date
 
 	userGroupsChanged bool
 }
 
-// Push is what the feed gave: an event, or why there will be no more.
+// Push is one item from the feed: an event, a live change, or the error that ended the feed.
 type Push struct {
 	push replica.Push
 	err  error
 }
 
-// batchSize is how many events are stored at once, when so many have come.
+// batchSize is the maximum number of events stored in one write.
 const batchSize = 256
 
-// OpenReader takes the profile's feed for this process.
+// OpenReader locks the profile's feed for this process and opens the inbox.
 func (s *Session) OpenReader() (*Reader, error) {
 	lock, err := s.Profile.LockFeed()
 	if err != nil {
@@ -82,14 +87,14 @@ func (s *Session) OpenReader() (*Reader, error) {
 	return &Reader{session: s, lock: lock, Inbox: in, names: map[chat.ConversationID]string{}}, nil
 }
 
-// Close leaves the feed, closes the inbox and lets another process read.
+// Close detaches from the feed, closes the inbox and releases the lock.
 func (r *Reader) Close() {
 	r.Release()()
 	r.Inbox.Close()
 	r.lock.Close()
 }
 
-// Attach begins to read the feed, where the inbox ends. It reads until ctx ends, or Detach.
+// Attach starts reading the feed from the end of the inbox. Reading continues until ctx is done or Detach is called.
 func (r *Reader) Attach(ctx context.Context) error {
 	g, err := r.Open(ctx)
 	if err != nil {
@@ -98,23 +103,25 @@ func (r *Reader) Attach(ctx context.Context) error {
 	return r.Begin(ctx, g)
 }
 
-// Grant is a feed that a server has granted.
+// Grant is a feed subscription that a server has accepted. Open returns it and Begin starts reading it.
 type Grant struct {
 	app.Feed
-	from     client.WatchFrom
-	wentBack bool // the cluster lacks the end of the inbox, so the feed begins at the cluster's cursor
+	from client.WatchFrom
+	// rolledBack is true if the cluster has lost the last events in the inbox. The feed then starts at the cluster's
+	// cursor.
+	wentBack bool
 	erased   erasedNews
-	unheard  bool // no server has said what is erased
+	unheard  bool // the query for erasures failed
 }
 
-// Open asks for the feed.
+// Open subscribes to the feed.
 func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
 	link := r.session.Link
 	uid := r.session.Profile.Device.UID
 	g.from = r.Inbox.Start(r.session.Profile.Device, link.Pos().Epoch)
 	g.from.Reads = r.Reads
 	g.from.Level = chat.NewestLevel
-	g.from.Live = true // a live change tells of erasures
+	g.from.Live = true // erasures are announced as live changes
 	if g.Feed, err = link.Watch(ctx, g.from); wentBack(err) {
 		g.from = client.WatchFrom{Cursor: true, Level: chat.NewestLevel, Live: true, Reads: r.Reads}
 		g.wentBack = true
@@ -128,14 +135,14 @@ func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
 	return g, err
 }
 
-// wentBack reports whether the cluster lacks the end of the inbox. A server of version 0.2 knows no anchors, and
-// notices only that the queue is too short.
+// isRollback reports whether err means that the cluster has lost the last events in the inbox. A 0.2 server does not
+// support anchors (log checksums), and only detects that its queue is too short.
 func wentBack(err error) bool {
 	var ended *client.FeedEndedError
 	return errors.As(err, &ended) && (ended.WentBack || ended.Why == replica.OtherHistory)
 }
 
-// Begin takes the feed that was granted.
+// Begin starts reading a feed that Open returned.
 func (r *Reader) Begin(ctx context.Context, g Grant) error {
 	after := g.from.After
 	epoch := g.Attached().Pos.Epoch
@@ -161,7 +168,8 @@ func (r *Reader) Begin(ctx context.Context, g Grant) error {
 	return nil
 }
 
-// enterEpoch has the inbox go on behind an event of this epoch, if it is another one.
+// enterEpoch switches the inbox to a new epoch after a restore, continuing after event number after. It does nothing if
+// the epoch is unchanged.
 func (r *Reader) enterEpoch(epoch, after uint64) error {
 	if max(epoch, 1) == r.Inbox.CurrentEpoch() {
 		return nil
@@ -173,11 +181,11 @@ func (r *Reader) enterEpoch(epoch, after uint64) error {
 	return r.Inbox.EnterEpoch(r.session.Profile.Device, epoch, after, r.session.Link.Kept)
 }
 
-// goBack has the inbox go on behind an event of a cluster that went back in time.
+// handleRollback makes the inbox continue after event number after, following a rollback of the whole cluster.
 func (r *Reader) goBack(after uint64, anchor session.Anchor) error {
 	r.session.WentBack()
 	p := r.session.Profile
-	p.Device.Cursor = 0 // it may be from a login that is lost
+	p.Device.Cursor = 0 // the sign-in that set it may have been rolled back
 	if err := p.Save(); err != nil {
 		return err
 	}
@@ -188,7 +196,7 @@ func (r *Reader) goBack(after uint64, anchor session.Anchor) error {
 	return r.Inbox.GoBack(after, anchor)
 }
 
-// pump moves events from the feed to a channel until the feed ends, and says why.
+// pump copies pushes from the feed to a channel until the feed ends, and then sends the error.
 func pump(ctx context.Context, f app.Feed, pushes chan<- Push) {
 	defer onpanic.CleanUp()
 	for {
@@ -204,7 +212,7 @@ func pump(ctx context.Context, f app.Feed, pushes chan<- Push) {
 	}
 }
 
-// Detach leaves the feed at once. Attach can take it again.
+// Detach closes the feed immediately. Attach can reopen it.
 func (r *Reader) Detach() {
 	if r.Feed != nil {
 		r.Feed.Close()
@@ -213,11 +221,12 @@ func (r *Reader) Detach() {
 	}
 }
 
-// SettleWithin is how long the last word about what came here may take. Older servers need two seconds.
+// SettleWithin limits the wait for the final acknowledgement to commit. Older servers need two seconds.
 const SettleWithin = 3 * time.Second
 
-// Release takes nothing more from the feed. What it returns leaves it, as soon as the cluster has decided that what
-// came is received: until then others find the queue full, and may be told that their messages were not delivered.
+// Release stops consuming the feed. The returned function waits for the cluster to commit the last acknowledgement and
+// then closes the feed. Until it is committed, senders may find the queue full and be told that their messages were not
+// delivered.
 func (r *Reader) Release() (leave func()) {
 	f := r.Feed
 	epoch := r.Inbox.CurrentEpoch()
@@ -242,8 +251,8 @@ func (r *Reader) Release() (leave func()) {
 	}
 }
 
-// Next waits for events, and returns them when they are stored and acknowledged. The inbox drops what it has.
-// It returns no events if only live changes have come.
+// Next waits for events and returns them once they are stored and acknowledged. The inbox discards duplicates. Next
+// returns no events if only live changes arrived.
 func (r *Reader) Next(ctx context.Context) ([]event.Event, error) {
 	select {
 	case p := <-r.Pushes:
@@ -253,11 +262,11 @@ func (r *Reader) Next(ctx context.Context) ([]event.Event, error) {
 	}
 }
 
-// Take is Next, with the first event in hand.
+// Take is like Next, for a caller that has already received the first push from Pushes.
 func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 	var events []event.Event
 	var ack chat.Event
-	stored := 0 // events from before a restore
+	stored := 0 // number of events already stored before an epoch change
 	marks := map[chat.ConversationID]uint64{}
 	for p := first; ; {
 		if p.err != nil {
@@ -267,7 +276,7 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 			if ack.N == 0 {
 				return nil, p.err
 			}
-			r.Pushes <- p // for the next time; there is room, since we took something out
+			r.Pushes <- p // requeue the error; there is space because we just received
 			break
 		}
 		if !p.push.IsEvent() {
@@ -329,17 +338,17 @@ func listMarks(marks map[chat.ConversationID]uint64) []chat.Mark {
 	return list
 }
 
-// convert makes events for people out of one of the feed's: one, or as many as a catch-up names.
+// convert turns a feed event into client events. That is usually one event, but a catch-up yields one per message.
 func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	names := p.Names
 	if p.Room != "" {
 		names = [2]string{p.Room, p.Author}
 	}
 	switch kind := p.Event.Kind; {
-	case kind == 0, r.Inbox.StoredBefore(p): // of an unknown event only the number is stored
+	case kind == 0, r.Inbox.StoredBefore(p): // for an unknown kind, only the event number is stored
 		return nil, nil
 	case kind == chat.EditEvent && p.Message != nil && p.Message.Edited == 0:
-		// its text is gone, and the present one is not for this account
+		// The edit's text no longer exists, and this account may not see the current text.
 		return nil, nil
 	case p.Message != nil && (kind == chat.MessageEvent || kind == chat.EditEvent):
 		e := r.session.Profile.Device.Event(p.Members, names, p.Pos, p.Message)
@@ -365,7 +374,7 @@ func (r *Reader) convert(ctx context.Context, p *replica.Push) ([]event.Event, e
 	return r.undeliverable(ctx, p)
 }
 
-// roomEvent is an event of a room that is no message.
+// roomEvent returns a room event of a kind other than a message.
 func (r *Reader) roomEvent(kind string, p *replica.Push) event.Event {
 	id := p.Event.Conversation
 	return event.Event{N: p.Event.N, Epoch: p.Pos.Epoch, Pos: p.Event.Index, Kind: kind,
@@ -374,7 +383,7 @@ func (r *Reader) roomEvent(kind string, p *replica.Push) event.Event {
 		Change: p.Event.Kind}
 }
 
-// erasedEvent says that the messages which p names are erased, up to a number.
+// erasedEvent returns an event that marks the messages from the start of p's range through to as erased.
 func (r *Reader) erasedEvent(p *replica.Push, to uint64) event.Event {
 	e := r.roomEvent(event.KindSkipped, p)
 	if p.Room == "" {
@@ -383,7 +392,8 @@ func (r *Reader) erasedEvent(p *replica.Push, to uint64) event.Event {
 	return e.AsErased(p.Event.From, to)
 }
 
-// catchUpRoom fetches what a room did not write into a long queue. Who has left a private room since gets none of it.
+// catchUpRoom fetches the room messages that were not queued because the user's queue was too long. A user who has
+// since left a private room gets none of them.
 func (r *Reader) catchUpRoom(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	r.caughtUp = true
 	after := p.Event.From - 1
@@ -426,8 +436,8 @@ func (r *Reader) catchUp(ctx context.Context, p *replica.Push) ([]event.Event, e
 	return events, err
 }
 
-// undeliverable tells which of one's own messages a deleted account never received. What that account wrote itself
-// stands between them: it is left out, so there may be several stretches, or none.
+// undeliverable returns events for the ranges of the user's own messages that a deleted account never received.
+// Messages written by the deleted account are excluded, so there may be several ranges or none.
 func (r *Reader) undeliverable(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	var events []event.Event
 	me := r.session.Profile.Device.UID
@@ -450,7 +460,7 @@ func (r *Reader) undeliverable(ctx context.Context, p *replica.Push) ([]event.Ev
 	return events, err
 }
 
-// messages fetches those that an event names, as far as they are not erased.
+// forEachMessage fetches the messages in p's range, except erased ones, and calls take for each.
 func (r *Reader) messages(ctx context.Context, p *replica.Push, take func(*chat.Message)) error {
 	for after := p.Event.From - 1; after < p.Event.To; {
 		q := replica.History{Members: p.Members, After: after, Limit: min(int(p.Event.To-after), 100)}
@@ -468,7 +478,7 @@ func (r *Reader) messages(ctx context.Context, p *replica.Push, take func(*chat.
 		}
 		for i := range reply.Thread.Messages {
 			m := &reply.Thread.Messages[i]
-			if after = m.Seq; after <= p.Event.To { // a page that begins later ends later
+			if after = m.Seq; after <= p.Event.To { // a page that skips erased messages can overshoot the range
 				take(m)
 			}
 		}
@@ -476,14 +486,15 @@ func (r *Reader) messages(ctx context.Context, p *replica.Push, take func(*chat.
 	return nil
 }
 
-// FeedEnd asks where the feed ends now.
+// FeedEnd returns the number of the last event that is currently in the feed.
 func (s *Session) FeedEnd(ctx context.Context) (uint64, error) {
 	me, err := s.Identity(ctx)
 	return me.Cursor + me.Queued, err
 }
 
-// Receive attaches, and takes all events that there are now. Rooms tell what they have held back only when the cluster
-// knows that the queue is short again, so it looks once more after that.
+// Receive attaches to the feed and stores all events that are currently queued. Rooms send their catch-up events only
+// after an acknowledgement has shortened the queue, so Receive waits for the acknowledgement to commit and checks
+// again.
 func (r *Reader) Receive(ctx context.Context) error {
 	for first := true; ; first = false {
 		r.caughtUp = false
@@ -497,12 +508,13 @@ func (r *Reader) Receive(ctx context.Context) error {
 		err := r.Feed.SettleIn(inTime, r.Inbox.CurrentEpoch(), r.Inbox.Cursor)
 		cancel()
 		if err != nil {
-			return ctx.Err() // what has come can be shown
+			return ctx.Err() // the events received so far can still be shown
 		}
 	}
 }
 
-// receiveQueued takes what is in the queue. The timeout is for each step: a catch-up may be long.
+// receiveQueued stores the events that are currently queued. The timeout applies to each step, because a catch-up can
+// take a long time.
 func (r *Reader) receiveQueued(ctx context.Context) error {
 	inTime, cancel := context.WithTimeout(ctx, r.session.Settings.Timeout)
 	defer cancel()

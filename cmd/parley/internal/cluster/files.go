@@ -14,14 +14,14 @@ import (
 	"parley/core/session"
 )
 
-// HasKey says whether a message was given under a key, and was not refused.
+// HasKey reports whether a message was submitted with this idempotency key and was not rejected.
 func (s *Session) HasKey(key string) (bool, error) { return s.outbox.HasKey(key) }
 
-// dropWithin is how long somebody waits, after a failure, until its uploads are removed.
+// dropFilesTimeout limits the time spent removing the uploads of a failed message.
 const dropWithin = 2 * time.Second
 
-// DropFiles removes uploads if their message has failed for good, so that they do not count for a quota. While the
-// message may still apply, or the servers are away, they stay. They expire in any case.
+// DropFiles removes the uploads of a message that has failed permanently, so that they don't count towards a quota. It
+// keeps them if the message may still be applied or the servers are unreachable. Unused uploads expire in any case.
 func (s *Session) DropFiles(ctx context.Context, files []event.File, failure error) {
 	if failure == nil || problem.From(failure).Exit == exit.Unknown || errors.As(failure, new(*app.Unsettled)) ||
 		problem.HasCode(failure, string(replica.Unavailable), string(replica.NotLeader), string(session.Timeout)) {
@@ -35,7 +35,7 @@ func (s *Session) DropFiles(ctx context.Context, files []event.File, failure err
 	})
 }
 
-// Attach makes a message name files. Its body must end with their lines already.
+// Attach adds attachments to a message. The body must already end with the lines that describe them.
 func Attach(cmd chat.Send, files []event.File) chat.Send {
 	ids := make([]chat.FileID, len(files))
 	for i, f := range files {

@@ -11,19 +11,20 @@ import (
 	"parley/realnet/trust"
 )
 
-// ConfirmKey shows the key of a server on another machine that the profile has never spoken to, and asks whether it is
-// right. If nobody is there to ask, the hint names the parley join that does what c was to do.
+// ConfirmKey implements trust on first use. If the profile has never contacted a remote server, it shows the server's
+// public key and asks the user to confirm it. Without a terminal, it returns an error whose hint is the parley join
+// command that is equivalent to c.
 func (s *Session) ConfirmKey(ctx context.Context, c Login, passwordFlag string) error {
 	if s.Settings.Insecure || !slices.ContainsFunc(s.Settings.Servers, s.Keyring.Unknown) {
 		return nil
 	}
 	var p *problem.Error
 	if _, err := s.AnyServer(ctx); !errors.As(err, &p) || p.TLS == nil || p.TLS.Problem != trust.UnknownKey {
-		return nil // whatever else is wrong is told by what follows
+		return nil // the next request reports any other error
 	}
 	if !s.StdinIsTerminal() {
 		switch d := s.Profile.Device; {
-		case d.Known() && !d.Over: // the login stays
+		case d.Known() && !d.Over: // already signed in
 		case c.Browser:
 			p.Hint += " --browser"
 		case c.Signup:
@@ -39,6 +40,6 @@ func (s *Session) ConfirmKey(ctx context.Context, c Login, passwordFlag string) 
 		return err
 	}
 	s.Trust(problem.InvitationTo(p.TLS).ClusterKeys())
-	_, err := s.AnyServer(ctx) // it tells the keys of the others
+	_, err := s.AnyServer(ctx) // fetches the other servers' keys
 	return err
 }

@@ -7,8 +7,8 @@ import (
 	"parley/core/chat"
 )
 
-// OfferHold returns a note for a person at a terminal who has revoked access to an account, but has not held its
-// scheduled items. An empty name means their own account, and command is how they can hold the items.
+// OfferHold returns a note for an interactive user who has revoked access to an account without holding its scheduled
+// items. An empty name means the user's own account. command is the command that holds the items.
 func (s *Session) OfferHold(ctx context.Context, name, command string) (notes []string) {
 	if !s.CanAsk() {
 		return nil
@@ -16,7 +16,7 @@ func (s *Session) OfferHold(ctx context.Context, name, command string) (notes []
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
 	if name == "" {
-		items, _ := s.Scheduled(ctx) // only for a note
+		items, _ := s.Scheduled(ctx) // best effort
 		if !slices.ContainsFunc(items, func(it chat.Scheduled) bool {
 			return it.Due != 0 && it.Kind != chat.StatusEnd
 		}) {

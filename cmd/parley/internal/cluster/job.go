@@ -8,24 +8,26 @@ import (
 	"parley/core/replica"
 )
 
-// Job is what a single command and its verb in line mode have in common.
+// Job is the implementation that a one-shot command shares with its line mode equivalent.
 type Job func(context.Context, *Session) (JobResult, error)
 
-// JobResult is what a job has to tell.
+// JobResult is the output of a Job.
 type JobResult struct {
 	Lines []JobLine
-	Notes []string // what is not data
-	Pos   uint64   // of the command that the cluster decided; 0: the job only read
+	Notes []string // informational messages, as opposed to data
+	Pos   uint64   // log position of the committed command, or 0 for a read-only job
 
-	UnreadFrom event.MessageID // the job has marked a conversation as unread from this message on; zero: it has not
+	// UnreadFrom is the first message that the job marked as unread, or zero if there is none.
+	UnreadFrom event.MessageID
 
-	Failed error // why the job did only a part. It is told after the lines
+	// Failed is the error of a job that only partly succeeded. It is reported after Lines.
+	Failed error
 }
 
 // JobLine is one line of a result.
 type JobLine struct {
-	Object any    // for --json
-	Text   string // for people; empty: nothing
+	Object any    // output with --json
+	Text   string // human-readable output; may be empty
 }
 
 // Add appends a line.
@@ -33,14 +35,14 @@ func (r *JobResult) Add(object any, text string) {
 	r.Lines = append(r.Lines, JobLine{object, text})
 }
 
-// AddMessages appends messages with their numbers.
+// AddMessages appends a line for each message, including its sequence number.
 func (r *JobResult) AddMessages(p render.Painter, list []event.Event) {
 	for i := range list {
 		r.Add(render.EventObject(&list[i]), p.HistoryLine(&list[i]))
 	}
 }
 
-// Decided is the result of a command that the cluster has applied.
+// Decided returns the result for a command that the cluster has applied.
 func Decided(reply replica.Reply, object any, text string) JobResult {
 	return JobResult{Lines: []JobLine{{object, text}}, Pos: uint64(reply.Pos.Index)}
 }

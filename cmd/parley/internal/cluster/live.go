@@ -8,17 +8,17 @@ import (
 	"parley/core/replica"
 )
 
-// Live changes are pushes that are no events: a message's activity, and who is typing. They are neither stored nor
-// acknowledged.
+// Live changes are pushes that are not feed events, such as changes to a message's activity and typing indicators. They
+// are neither stored nor acknowledged.
 
-// TakeLive gives the live changes that came with the events since the last call. Only a Reader with Live gets any.
+// TakeLive returns the live changes received since the last call. They are collected only if Reader.Live is set.
 func (r *Reader) TakeLive() []replica.Push {
 	list := r.live
 	r.live = nil
 	return list
 }
 
-// NameOf gives the name of a conversation, which live changes lack. It is empty if no server tells.
+// NameOf returns a conversation's name, which live changes don't include. It returns "" if no server responds.
 func (r *Reader) NameOf(ctx context.Context, id chat.ConversationID) string {
 	if r.names[id] == "" {
 		reply, err := r.session.Link.Ask(ctx, replica.ListConversations{Only: chat.Where{ID: id}}, true)
@@ -29,14 +29,14 @@ func (r *Reader) NameOf(ctx context.Context, id chat.ConversationID) string {
 	return r.names[id]
 }
 
-// Changed gives the message that a change is about, with the activity that the change has left.
+// Changed returns the message that c refers to, with its activity updated from c.
 func (r *Reader) Changed(ctx context.Context, c *replica.ActivityChange) (_ event.Event, found bool) {
 	e, found := r.message(ctx, c.Conversation, c.Seq)
 	if blocks := (blockList{session: r.session}); !found || blocks.hideEdit(ctx, &e) {
 		return event.Event{}, false
 	}
 	a := c.Activity
-	if e.Unsent() { // the push does not know
+	if e.Unsent() { // the push does not reflect the deletion
 		a.Reactions = nil
 		a.PinnedBy = ""
 	}
@@ -44,7 +44,8 @@ func (r *Reader) Changed(ctx context.Context, c *replica.ActivityChange) (_ even
 	return e, true
 }
 
-// MayBeReply reports whether a change was made by a reply in the message's thread, or no server tells.
+// MayBeReply reports whether c was caused by a reply in the message's thread. It returns true if that can't be
+// determined.
 func (r *Reader) MayBeReply(ctx context.Context, c *replica.ActivityChange) bool {
 	if c.Activity.LastReply == 0 {
 		return false

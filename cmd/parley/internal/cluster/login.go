@@ -17,25 +17,25 @@ import (
 	"parley/realnet/client"
 )
 
-// Login is what a signup, a login or the use of a reset link needs.
+// Login holds the parameters for signing up, signing in or using a password reset link.
 type Login struct {
 	Signup   bool
 	Name     string
 	Label    string
 	Password string
 	Takeover bool
-	Invite   []byte // the code of one, for a signup; with Reset, that of the link
-	Reset    bool   // Password is a new one
+	Invite   []byte // the invite code for a signup, or the link's code with Reset
+	Reset    bool   // Password is the new password
 
-	Claims bool // with Reset: the link was given as a personal invite
+	Claims bool // with Reset, the link was a personal invite
 
-	DisplayName string // that the account gets after a signup; empty: none
+	DisplayName string // optional display name to set after a signup
 
-	Proof       // with Browser, Name may be empty
+	Proof       // if Proof.Browser is set, Name may be empty
 	Rescue bool // Invite is the code of an operator's rescue link
 }
 
-// IsFor says that the login can renew a device of the account called name.
+// IsFor reports whether c can renew a device of the named account.
 func (c Login) IsFor(name string) bool {
 	return !c.Signup && !c.Reset && (c.Name == "" || format.SameName(name, c.Name))
 }
@@ -53,8 +53,8 @@ func (c Login) command(d *profile.Device) chat.Command {
 	return chat.Login{Name: c.Name, Token: d.Token(), Label: c.Label, Takeover: c.Takeover}
 }
 
-// LogIn signs up or logs in. The device is on the disk before the first byte leaves, so a lost
-// answer can be had again; it is forgotten when the cluster refused it.
+// LogIn signs up or signs in. The device is saved to disk before the request is sent, so that the request can be
+// retried if the response is lost. A new device is deleted if the cluster rejects it.
 func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 	if c.Label == "" {
 		c.Label = profile.DefaultLabel()
@@ -88,7 +88,8 @@ func (s *Session) awaitLogin(ctx context.Context, r client.Request, name string,
 	return s.AwaitWith(ctx, r, problem.Details{Name: name}, c.Password, c.Proof)
 }
 
-// prepareApproval avoids the refusals after which a person would have to type another code into the browser.
+// prepareApproval prevents, before a browser approval, the errors that would force the user to enter a second code in
+// the browser.
 func (s *Session) prepareApproval(ctx context.Context, c *Login) error {
 	if !c.Browser {
 		return nil
@@ -115,20 +116,20 @@ func (s *Session) prepareApproval(ctx context.Context, c *Login) error {
 	return nil
 }
 
-// setDisplayName only warns if it fails: the account is there all the same.
+// setDisplayName sets the new account's display name. A failure is only a warning, because the signup has succeeded.
 func (s *Session) setDisplayName(ctx context.Context, name string) {
 	_, err := s.Decide(ctx, chat.SetProfile{Parts: chat.ProfileName, DisplayName: name}, problem.Details{})
 	s.Warn("the account has no display name yet; "+s.Complete("parley me --name TEXT")+" sets it", err)
 }
 
-// tellWhomToAsk gives the refusal of a wrong password its hint.
+// addPasswordHint adds recovery advice to err if it is a wrong-password error.
 func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
 	var p *problem.Error
 	if !errors.As(err, &p) || p.Code != string(replica.BadPassword) {
 		return
 	}
 	p.Hint = "if you forgot it, ask an administrator for a reset link, and run parley reset; an imported account first needs its personal invite"
-	policy, _ := s.Policy(ctx) // the hint is of use without it
+	policy, _ := s.Policy(ctx) // on failure, use the generic hint
 	if policy.MailResets {
 		p.Hint = "if you forgot it, run parley reset --email NAME or ask an administrator for a reset link; an imported account first needs its personal invite"
 	}
@@ -141,8 +142,8 @@ func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
 	}
 }
 
-// PrepareLogin makes the device ready for c. If an earlier first contact was never answered, it is
-// asked again, and was perhaps all that was wanted: done.
+// PrepareLogin prepares the profile's device for c. If an earlier signup or sign-in never got a response, PrepareLogin
+// retries it. done is true if the device is then signed in, so c need not be sent.
 func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Reply, done bool, err error) {
 	d := s.Profile.Device
 	wasTakenOver := d.Known() && d.Over
@@ -182,7 +183,7 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 	return reply, false, s.newDevice(c)
 }
 
-// canRepeat reports whether c has the right kind of secret to repeat an earlier login that is still pending.
+// canRetry reports whether c has the right kind of credential to retry an earlier sign-in that is still pending.
 func (c Login) canRepeat(d *profile.Device, pending []client.PendingLine) bool {
 	if c.Browser || c.Rescue {
 		return len(pending) == 1 && pending[0].Command == c.command(d)
@@ -196,7 +197,7 @@ func holds[C chat.Command](line client.PendingLine) bool {
 	return ok
 }
 
-// AlreadyLoggedIn refuses a signup or login in a profile that has another account.
+// AlreadyLoggedIn returns the error for signing up or in with a profile that belongs to another account.
 func AlreadyLoggedIn(d *profile.Device) *problem.Error {
 	return &problem.Error{Exit: exit.Refused, Text: fmt.Sprintf("already logged in as %q", d.Account),
 		Hint: "parley logout first, or use another --profile"}
@@ -210,8 +211,8 @@ func (s *Session) newDevice(c Login) error {
 	return s.Connect()
 }
 
-// entered keeps or forgets the device, by what became of it. again: with a new device it may go
-// better.
+// finishLogin saves or deletes the device according to the outcome of the sign-in. again is true if a retry may
+// succeed.
 func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, _ error) {
 	var unknown *client.UnknownError
 	var p *problem.Error
@@ -235,12 +236,12 @@ func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, 
 			s.Profile.Save())
 		return false, nil
 	case errors.As(err, &unknown) && unknown.Code == "E_NO_SESSION" && d.Known():
-		// a command before it has found the device closed
+		// An earlier command found that the device was revoked.
 		return true, s.ForgetEnded()
 	case errors.As(err, &unknown), !errors.As(err, &p), d == nil:
 		return false, err
 	case p.Code == "E_NO_SESSION":
-		return true, s.ForgetEnded() // the device was closed: another one may log in
+		return true, s.ForgetEnded() // the device was revoked; retry with a new one
 	case d.Known():
 		return p.Code == "E_RETRY", keepUnless(p.Code == "E_RETRY", err)
 	case p.Code == "":
@@ -256,19 +257,19 @@ func keepUnless(drop bool, err error) error {
 	return err
 }
 
-// Forget removes the device from the profile: it is closed, or was never opened.
+// Forget removes the device from the profile, because it was signed out or never registered.
 func (s *Session) Forget() error {
-	s.heardErased.Store(true) // it can ask nothing
+	s.heardErased.Store(true) // the device can no longer query
 	s.Close()
 	return s.Profile.Forget()
 }
 
-// Logout closes the device.
+// Logout signs the device out and removes it from the profile.
 func (s *Session) Logout(ctx context.Context) error {
 	_, err := s.Decide(ctx, chat.Logout{}, problem.Details{})
 	var p *problem.Error
 	if errors.As(err, &p) && p.Code == "E_NO_SESSION" {
-		err = nil // it is closed already
+		err = nil // already signed out
 	}
 	if err == nil {
 		s.ForgetClosed()
@@ -276,13 +277,13 @@ func (s *Session) Logout(ctx context.Context) error {
 	return err
 }
 
-// ForgetClosed is Forget, when the cluster has closed the device.
+// ForgetClosed calls Forget for a device that the cluster has signed out, and warns if that fails.
 func (s *Session) ForgetClosed() {
 	s.Warn("this device is logged out, but its files stay", s.Forget())
 }
 
-// DeleteAccount ends the account, and may erase it. A browser can stand in for the password. gone: there
-// was none any more.
+// DeleteAccount deletes the account and optionally erases its data. If browser is true, a browser approval replaces the
+// password. gone is true if the account no longer existed.
 func (s *Session) DeleteAccount(
 	ctx context.Context, erase bool, password string, browser bool,
 ) (reply replica.Reply, gone bool, err error) {
@@ -301,7 +302,7 @@ func (s *Session) DeleteAccount(
 		case err == nil:
 			s.ForgetClosed()
 			return reply, false, nil
-		case errors.As(err, &p) && p.Code == "E_NO_SESSION": // the account may well exist
+		case errors.As(err, &p) && p.Code == "E_NO_SESSION": // the account may still exist
 			p.Text = "nothing was deleted: " + p.Text
 			p.Hint = "parley login " + s.Profile.Device.Account +
 				" first. If that fails, ask an administrator whether the account is suspended or gone"
@@ -316,14 +317,14 @@ func (s *Session) DeleteAccount(
 	return reply, false, err
 }
 
-// AccountObject is the profile's account as JSON.
+// AccountObject returns the JSON representation of the profile's account.
 func (s *Session) AccountObject(state string, queued uint64) render.AccountJSON {
 	d := s.Profile.Device
 	return render.AccountJSON{V: 1, T: "account", Name: d.Account, UID: uint64(d.UID), State: state, Label: d.Label,
 		Device: hex.EncodeToString(d.ID[:]), Queued: queued}
 }
 
-// Identity asks the cluster who this device is.
+// Identity fetches the identity of the account that this device is signed in to.
 func (s *Session) Identity(ctx context.Context) (chat.Identity, error) {
 	reply, err := s.Ask(ctx, replica.Whoami{})
 	if err != nil {

@@ -9,26 +9,26 @@ import (
 	"parley/core/chat"
 )
 
-// Below feature level 7 only a name is a mention. @here, @channel and quotes are none, and the servers do
-// not count them.
+// Below feature level 7, only an account name is a mention. The servers don't count @here, @channel or quotes as
+// mentions.
 
 const (
-	// levelLasts is how long an answer is used. No event tells of an upgrade.
+	// featureLevelTTL is how long the feature level is cached. The feed has no event for upgrades.
 	levelLasts = time.Minute
-	// levelWithin is how long messages wait for the answer.
+	// featureLevelTimeout is how long the feature level lookup may delay messages.
 	levelWithin = time.Second
 )
 
-// mentionRules remembers whether the cluster is below feature level 7.
+// mentionRules caches whether the cluster is below feature level 7.
 type mentionRules struct {
 	mu        sync.Mutex
 	onlyNames bool
-	current   bool // a server has said that the level is in force, so it is not asked again
+	current   bool // a server reported level 7 or above, so stop querying
 	asked     time.Time
 }
 
-// dropNewerMentions takes back the mentions that the cluster does not know yet. It asks the servers only if there is
-// such a mention.
+// dropNewerMentions clears the kinds of mention that the cluster's feature level does not support. It queries the
+// servers only if events contains such a mention.
 func (s *Session) dropNewerMentions(ctx context.Context, events []event.Event) {
 	for i := range events {
 		e := &events[i]
@@ -43,8 +43,8 @@ func (s *Session) dropNewerMentions(ctx context.Context, events []event.Event) {
 	}
 }
 
-// belowTeams reports whether the cluster is below feature level 7. It goes by the highest level that a server reports.
-// If none answers, what was known before holds.
+// belowTeamsLevel reports whether the cluster is below feature level 7, based on the highest level that any server
+// reports. If no server responds, it returns the cached result.
 func (s *Session) belowTeams(ctx context.Context) bool {
 	r := &s.mentionRules
 	r.mu.Lock()

@@ -16,17 +16,18 @@ import (
 	"parley/realnet/client"
 )
 
-// HistoryPage is how many messages are asked for at once; the cluster may give fewer.
+// HistoryPage is the number of messages requested per query. The cluster may return fewer.
 const HistoryPage = 100
 
-// Messages collects pages, in the direction of q, and returns them in order. The root of a thread comes
-// first, and does not count.
+// Messages fetches up to limit messages (0 means all) in the direction of q, and returns them in ascending order. A
+// thread's root comes first and does not count towards the limit.
 func (s *Session) Messages(ctx context.Context, q replica.History, limit int) ([]event.Event, error) {
 	list, _, err := s.pages(ctx, q, limit)
 	return list, err
 }
 
-// History is Messages for somebody who reads them. If q asks for messages that are erased, begins says so.
+// History is like Messages, for display to the user. If the requested range reaches erased messages, begins is a note
+// that says so.
 func (s *Session) History(
 	ctx context.Context, q replica.History, limit int,
 ) (list []event.Event, begins string, err error) {
@@ -41,14 +42,14 @@ func (s *Session) History(
 	return list, begins, err
 }
 
-// pages is Messages, and also gives the last answer.
+// fetchPages implements Messages. It also returns the last response.
 func (s *Session) pages(
 	ctx context.Context, q replica.History, limit int,
 ) (_ []event.Event, last replica.Thread, _ error) {
-	var closed string              // the address of a closed group, whose plain name a newer group may have
-	if format.HasMembers(q.With) { // by its id, so that all pages are of one room
+	var closed string              // a closed group's address; a newer group may reuse its plain name
+	if format.HasMembers(q.With) { // resolve the ID, so that all pages come from one room
 		room, err := s.Summary(ctx, q.With)
-		if err != nil || room.ID == 0 { // a group that has said nothing yet
+		if err != nil || room.ID == 0 { // a group without messages
 			return nil, last, err
 		}
 		q.With = ""
@@ -65,7 +66,7 @@ func (s *Session) pages(
 			q.Limit = min(HistoryPage, limit-n)
 		}
 		reply, err := s.Ask(ctx, q)
-		if q.WithoutReplies && problem.HasCode(err, string(replica.OlderServer)) { // such a server has none
+		if q.WithoutReplies && problem.HasCode(err, string(replica.OlderServer)) { // an older server has no replies
 			q.WithoutReplies = false
 			continue
 		}
@@ -102,7 +103,7 @@ func (s *Session) pages(
 	return list, last, nil
 }
 
-// turn makes q ask for the page after this one, if there can be one.
+// advancePage updates q to request the page that follows page. It returns false if there can be no further page.
 func turn(q *replica.History, page []event.Event) bool {
 	if q.Before != 0 || q.Latest {
 		q.Before = page[0].Seq
@@ -130,10 +131,10 @@ func (s *Session) PageEvents(reply replica.Reply) []event.Event {
 	return list
 }
 
-// wantedMessages are numbers of messages, by the query for their conversation.
+// wantedMessages maps a conversation's history query to the sequence numbers to fetch from it.
 type wantedMessages map[replica.History][]uint64
 
-// add notes message seq of the conversation of e.
+// add requests message seq of e's conversation.
 func (w *wantedMessages) add(e *event.Event, seq uint64) {
 	if *w == nil {
 		*w = wantedMessages{}
@@ -141,8 +142,8 @@ func (w *wantedMessages) add(e *event.Event, seq uint64) {
 	(*w)[e.HistoryQuery()] = append((*w)[e.HistoryQuery()], seq)
 }
 
-// lookUp reads messages from the history, those that are near each other with one query. It leaves out what the account
-// cannot read. With an error it gives what it has.
+// fetchMessages fetches the wanted messages, using one query for messages that are close together. It omits those that
+// the account cannot read. On error, it also returns the messages fetched so far.
 func (s *Session) lookUp(ctx context.Context, wanted wantedMessages) (map[event.Place]event.Event, error) {
 	found := map[event.Place]event.Event{}
 	for q, seqs := range wanted {
@@ -170,12 +171,12 @@ func (s *Session) lookUp(ctx context.Context, wanted wantedMessages) (map[event.
 	return found, nil
 }
 
-// askQuietly is Ask for what the user did not ask for: it says nothing of --stale, and what a cluster
-// lacks is an empty answer.
+// askOptional is like Ask, for supplementary queries that the user did not request. It prints no note about --stale,
+// and returns an empty reply if the server is too old or the account is not a member.
 func (s *Session) askQuietly(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	reply, err := s.Link.Ask(ctx, q, s.Settings.Stale)
 	switch {
-	case errors.As(err, new(*client.UnknownError)): // a read leaves no trace
+	case errors.As(err, new(*client.UnknownError)): // a query has no side effects, so report a plain timeout
 		return reply, problem.Refusal(session.NotApplied, string(session.Timeout), problem.Details{})
 	case reply.Code == string(replica.OlderServer), reply.Code == string(chat.NotMember):
 		return replica.Reply{}, nil
@@ -183,14 +184,14 @@ func (s *Session) askQuietly(ctx context.Context, q replica.Query) (replica.Repl
 	return reply, problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
 }
 
-// LastMessage stands for "last" where the number of a message is expected.
+// LastMessage is a placeholder sequence number that means "the last message".
 const LastMessage = 0
 
-// lookBack is how many messages LastOf reads at most.
+// maxLookBack is the maximum number of messages that LastOf searches.
 const lookBack = 1000
 
-// LastOf finds the newest message that fits, of a conversation or, unless root is 0, of that thread. whose says in
-// words which fit.
+// LastOf returns the newest message for which fits returns true, in a conversation or, if root is not 0, in that
+// thread. whose describes the filter for the error message.
 func (s *Session) LastOf(
 	ctx context.Context, name string, root uint64, whose string, fits func(*event.Event) bool,
 ) (event.Event, error) {
@@ -214,7 +215,7 @@ func (s *Session) LastOf(
 	return event.Event{}, p
 }
 
-// LastReceived finds the newest message of a conversation that somebody else wrote and has not taken back.
+// LastReceived returns the newest message in a conversation that another user wrote and has not deleted.
 func (s *Session) LastReceived(ctx context.Context, name string) (event.Event, error) {
 	return s.LastOf(ctx, name, 0, "from others", func(e *event.Event) bool { return !e.Mine() && !e.Unsent() })
 }

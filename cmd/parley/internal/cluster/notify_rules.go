@@ -12,15 +12,15 @@ import (
 	"parley/core/replica"
 )
 
-// NotifyRules are an account's notification settings. The zero value has the defaults, which also hold
-// below feature level 7.
+// NotifyRules holds an account's notification settings. The zero value has the defaults, which also apply below feature
+// level 7.
 type NotifyRules struct {
 	chat.NotifySettings
 	levels map[chat.ConversationID]chat.NotifyLevel
-	zone   *time.Location // nil: Zone is not known here, and OffsetMin stands for it
+	zone   *time.Location // nil if Zone is unknown on this machine; OffsetMin is then used
 }
 
-// NotifyRulesOf makes rules of a server's answer, which may be nil.
+// NotifyRulesOf builds NotifyRules from a server's response, which may be nil.
 func NotifyRulesOf(state *replica.NotifyState) NotifyRules {
 	if state == nil {
 		return NotifyRules{}
@@ -33,8 +33,8 @@ func NotifyRulesOf(state *replica.NotifyState) NotifyRules {
 	return rules
 }
 
-// LoadZone finds a time zone by its IANA name. Those begin with a capital; a machine may have other files among its
-// zones, such as "localtime", which would mean something else on a server.
+// LoadZone loads a time zone by its IANA name. It requires an initial capital, because a machine's zone database may
+// contain other files, such as "localtime", that would mean something else on a server.
 func LoadZone(name string) (_ *time.Location, known bool) {
 	if name == "" || name[0] < 'A' || name[0] > 'Z' || name == "Local" {
 		return nil, false
@@ -43,16 +43,16 @@ func LoadZone(name string) (_ *time.Location, known bool) {
 	return zone, err == nil
 }
 
-// OffsetMin is how many minutes a zone is east of UTC at that time.
+// OffsetMin returns the zone's offset at the given time, in minutes east of UTC.
 func OffsetMin(zone *time.Location, now time.Time) int {
 	_, seconds := now.In(zone).Zone()
 	return seconds / 60
 }
 
-// Level is what the account chose for a conversation.
+// Level returns the account's notification level for a conversation.
 func (n NotifyRules) Level(id chat.ConversationID) chat.NotifyLevel { return n.levels[id] }
 
-// SilentAt reports whether a pause or quiet hours hold at that time.
+// SilentAt reports whether notifications are paused or quiet hours are in effect at the given time.
 func (n NotifyRules) SilentAt(now time.Time) bool {
 	offset := n.OffsetMin
 	if n.zone != nil {
@@ -61,7 +61,7 @@ func (n NotifyRules) SilentAt(now time.Time) bool {
 	return n.Silent(now.UnixMilli(), offset)
 }
 
-// Notifies reports whether an event that comes at that time calls for attention.
+// Notifies reports whether an event that arrives at the given time should trigger a notification.
 func (n NotifyRules) Notifies(e *event.Event, now time.Time) bool {
 	return mayNotify(e) && !n.SilentAt(now) && n.Level(e.Conversation).Notifies(chat.Reasons{
 		InRoom: chat.IsRoom(e.Peer()), Mentioned: mentionsReader(e), Followed: e.Followed,
@@ -69,23 +69,23 @@ func (n NotifyRules) Notifies(e *event.Event, now time.Time) bool {
 	})
 }
 
-// mentionsReader is chat.Reasons.Mentioned, which also holds for a warning of the servers.
+// mentionsReader computes chat.Reasons.Mentioned. A warning posted by the servers also counts as a mention.
 func mentionsReader(e *event.Event) bool { return e.MentionsMe() || (e.InRoom() && e.From == 0) }
 
-// mayNotify reports whether an event can call for attention under any settings.
+// mayNotify reports whether any settings could make an event trigger a notification.
 func mayNotify(e *event.Event) bool {
 	isOthersMessage := e.Kind == event.KindMessage && !e.Own()
 	return isOthersMessage && !e.Notice && !e.Unsent() && !e.Blocked
 }
 
-// notifyRulesWithin is how long messages wait for the account's settings.
+// notifyRulesTimeout is how long fetching the notification settings may delay messages.
 const notifyRulesWithin = 2 * time.Second
 
-// PrepareAlerts gives the rules for events that are about to be shown, and sets Blocked on those that would notify. It
-// asks for the settings only if the feed has said that they may have changed, so a change holds for each message that
-// was sent after it. It needs Live.
+// PrepareAlerts returns the notification rules for events that are about to be shown, and sets Blocked on room messages
+// from blocked users that would otherwise notify. It refetches the settings only when the feed has announced a possible
+// change, so a change applies to every message sent after it. It requires Reader.Live.
 //
-// Without an answer the rules from before hold, but texts are hidden: that may be what has changed.
+// If the fetch fails, the previous rules apply, but message text is hidden in case that is the setting that changed.
 func (r *Reader) PrepareAlerts(ctx context.Context, events []event.Event) NotifyRules {
 	ctx, cancel := context.WithTimeout(ctx, r.session.Settings.Scaled(notifyRulesWithin))
 	defer cancel()
@@ -100,7 +100,7 @@ func (r *Reader) PrepareAlerts(ctx context.Context, events []event.Event) Notify
 	blocks := blockList{session: r.session}
 	now := time.Now()
 	for i := range events {
-		// the feed brings no direct message of somebody who is blocked
+		// Only rooms need this check, because the feed never delivers DMs from blocked users.
 		if e := &events[i]; e.InRoom() && r.notify.Notifies(e, now) {
 			e.Blocked = blocks.has(ctx, e.Author())
 		}

@@ -16,8 +16,8 @@ import (
 	"parley/realnet/client"
 )
 
-// EachPending yields the lines of the outbox that are not given up. It begins anew if a restore or a rollback changes
-// their numbers meanwhile.
+// EachPending yields the outbox entries that have not been voided. It restarts from the beginning if a restore or
+// rollback renumbers them during the iteration.
 func (s *Session) EachPending(yield func(client.PendingLine) bool) {
 	crossings := s.Link.Crossings()
 	for _, line := range s.Link.Pending() {
@@ -31,11 +31,13 @@ func (s *Session) EachPending(yield func(client.PendingLine) bool) {
 	}
 }
 
-// ShowSettled does what a late answer asks for, and tells it.
+// ShowSettled handles the response to an outbox entry from an earlier process: it updates the profile and prints the
+// result.
 func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err error) error {
 	if err != nil {
 		s.Note("%d %s: %s", line.DSeq, safe.Text(render.Describe(line.Command)), safe.Text(problem.From(err).Text))
-		if c, ok := line.Command.(chat.Schedule); ok && c.Body != "" { // its time may have passed in the outbox
+		// Its due time may have passed while it was in the outbox.
+		if c, ok := line.Command.(chat.Schedule); ok && c.Body != "" {
 			s.Note("its text was: %s", safe.Text(c.Body))
 		}
 		return err
@@ -76,7 +78,8 @@ func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err 
 	return nil
 }
 
-// ShowSent keeps the receipt of an acknowledged message, and prints it. files are the message's, if they are known.
+// ShowSent stores the receipt of an acknowledged message and prints it. files lists the message's attachments, if
+// known.
 func (s *Session) ShowSent(sent chat.Send, r replica.Reply, files ...event.File) {
 	to := sent.To
 	p := s.Painter()
@@ -101,14 +104,16 @@ func (s *Session) ShowSent(sent chat.Send, r replica.Reply, files ...event.File)
 	s.ShowDone(receipt, line)
 }
 
-// Unanswered lists the user's commands that have no answer. Read marks and numbers that are given up are left out.
+// Unanswered returns the user's commands that still await a response. It omits read marks and voided or withdrawn
+// entries.
 func (s *Session) Unanswered() []client.PendingLine {
 	return slices.DeleteFunc(s.Link.Pending(), func(line client.PendingLine) bool {
 		return line.Void || line.Withdrawn || IsReadMark(line)
 	})
 }
 
-// Stopped is why a wait for the cluster ended.
+// Stopped returns the error for a cancelled wait: an *app.Unsettled if commands are still pending, and otherwise
+// ctx.Err().
 func (s *Session) Stopped(ctx context.Context) error {
 	u := &app.Unsettled{Cause: ctx.Err(), Lines: s.Unanswered()}
 	if len(u.Lines) == 0 {
@@ -117,7 +122,8 @@ func (s *Session) Stopped(ctx context.Context) error {
 	return u
 }
 
-// IsReadMark reports whether a line of the outbox only notes what was read. Nobody is told what becomes of it.
+// IsReadMark reports whether an outbox entry only advances a read mark. The outcome of such an entry is not reported to
+// the user.
 func IsReadMark(line client.PendingLine) bool {
 	c, _ := line.Command.(chat.MarkRead)
 	return chat.InfoOf(line.Command).Background && !c.Back

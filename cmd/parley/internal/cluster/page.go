@@ -11,20 +11,21 @@ import (
 	"parley/core/replica"
 )
 
-// Page is one answer of a history, for a screen that scrolls.
+// Page is one page of history, for a scrolling view.
 type Page struct {
-	Messages []event.Event // with their quotes. The root of a thread comes first
-	More     bool          // there are further ones in the direction that was asked for
-	Last     uint64        // the conversation's last number
-	Partner  Person        // of a direct conversation
-	Notes    []string      // what stands before the first message: what is erased, and who cannot read yet
+	Messages []event.Event // includes quotes; a thread's root comes first
+	More     bool          // there are more messages in the requested direction
+	Last     uint64        // the conversation's last sequence number
+	Partner  Person        // the other user, if this is a DM
+	// Notes are shown before the first message. They describe erased history and recipients who have not signed in yet.
+	Notes []string
 }
 
-// Page asks for one page of a thread, or of a conversation without its replies.
+// Page fetches one page of a thread, or of a conversation without its replies.
 func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 	q.WithoutReplies = q.Root == 0
 	reply, err := s.Ask(ctx, q)
-	older := q.WithoutReplies && problem.HasCode(err, string(replica.OlderServer)) // such a server has no threads
+	older := q.WithoutReplies && problem.HasCode(err, string(replica.OlderServer)) // the server has no thread support
 	if older {
 		q.WithoutReplies = false
 		reply, err = s.Ask(ctx, q)
@@ -33,7 +34,7 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 	if err != nil || t == nil {
 		return Page{}, err
 	}
-	// servers answer so for a room that one may not read
+	// This is how the servers respond for a room that the account may not read.
 	if q.Conversation != 0 && t.Room == "" && t.Members == [2]chat.UID{} {
 		return Page{}, s.lostRoom(ctx, q.Conversation)
 	}
@@ -60,10 +61,10 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 	return p, nil
 }
 
-// ErrBehind says that a server lacks what another has told. That happens only with --stale.
+// ErrBehind means that a server does not yet have data that another server returned. It occurs only with --stale.
 var ErrBehind = &problem.Error{Exit: exit.NotApplied, Text: "the server is behind"}
 
-// lostRoom says why the account cannot read a room that it knows.
+// lostRoomError returns the error that explains why the account can no longer read a room.
 func (s *Session) lostRoom(ctx context.Context, id chat.ConversationID) error {
 	if s.Settings.Stale {
 		if reply, _ := s.Link.Ask(
@@ -79,7 +80,7 @@ func (s *Session) lostRoom(ctx context.Context, id chat.ConversationID) error {
 	return LostRoom(reply.Erased != nil && slices.Contains(reply.Erased.Rooms, id))
 }
 
-// LostRoom is the refusal for a room that was deleted, or that the account may not read any more.
+// LostRoom returns the error for a room that was deleted or that the account may no longer read.
 func LostRoom(deleted bool) *problem.Error {
 	p := &problem.Error{Exit: exit.NoSuch, Code: string(chat.NoSuchRoom)}
 	p.Text = "Only members can read this room, and you are not a member."
@@ -89,8 +90,8 @@ func LostRoom(deleted bool) *problem.Error {
 	return p
 }
 
-// Borrow returns a session on the same link, for goroutines that may outlast a logout: their requests then fail.
-// It must not be closed.
+// Borrow returns a Session that shares s's link, for goroutines that may outlive a sign-out. Their requests fail after
+// the sign-out. The returned Session must not be closed.
 func (s *Session) Borrow() *Session {
 	p := *s.Profile
 	p.Device = new(*p.Device)

@@ -12,13 +12,14 @@ import (
 	"parley/core/replica"
 )
 
-// WatchInvites lists the open invites before an account's password is changed. Call notes after the change: it says
-// what has become of that account's invites.
+// WatchInvites records the open invites before an account's password is changed. Call notes after the change to get
+// messages that describe what happened to that account's invites.
 func (s *Session) WatchInvites(ctx context.Context, name string) (notes func() []string) {
 	list := func() ([]chat.OpenInvite, bool) {
 		ctx, cancel := s.Briefly(ctx)
 		defer cancel()
-		reply, _ := s.Query(ctx, replica.ListInvites{}, problem.Details{}) // the password is set all the same
+		// A failure must not block the password change.
+		reply, _ := s.Query(ctx, replica.ListInvites{}, problem.Details{})
 		if reply.Invites == nil {
 			return nil, false
 		}

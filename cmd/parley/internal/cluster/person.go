@@ -9,14 +9,15 @@ import (
 	"parley/core/replica"
 )
 
-// Person is who has a name at one moment. The zero value stands for somebody who was not looked up.
+// Person is the account that had a name when it was looked up. The zero value means that no lookup was made.
 type Person struct {
-	Name     string // as the account spells it
-	UID      chat.UID
-	Namesake int64 // the date at which an account was deleted that this one may be mistaken for; 0: there is none
+	Name string // in the account's own spelling
+	UID  chat.UID
+	// Namesake is the deletion time of an earlier account that could be mistaken for this one, or 0 if there is none.
+	Namesake int64
 }
 
-// Person asks who is called name. Servers of 0.1 and 0.2 know of no namesakes.
+// Person looks up the account with the given name. Servers of 0.1 and 0.2 don't report Namesake.
 func (s *Session) Person(ctx context.Context, name string) (Person, error) {
 	reply, err := s.Query(ctx, replica.History{With: name, After: math.MaxInt64, Limit: 1}, problem.Details{Name: name})
 	if err != nil || reply.Thread == nil {
@@ -25,7 +26,7 @@ func (s *Session) Person(ctx context.Context, name string) (Person, error) {
 	return s.Partner(reply.Thread), nil
 }
 
-// Partner is the other member of a direct conversation.
+// Partner returns the other member of a DM.
 func (s *Session) Partner(t *replica.Thread) Person {
 	other := 0
 	if t.Members[0] == s.Profile.Device.UID {

@@ -13,21 +13,23 @@ import (
 	"parley/core/chat"
 )
 
-// Plan is a job that cannot be undone, with what a person must know and answer first.
+// Plan is an irreversible job, together with the warning and confirmation that must precede it.
 type Plan struct {
-	Warning  []string // what will go, in lines that are safe for a terminal. Empty: nobody is asked
-	Object   any      // the same for --json; may be nil
-	Name     string   // of the room or the account, which must be typed again
-	Question string   // without a Name: it needs a yes
-	Scripted bool     // a script needs no flag
+	// Warning describes what will be destroyed, in lines that are safe for a terminal. If it is empty, no confirmation
+	// is needed.
+	Warning  []string
+	Object   any    // the warning for --json; may be nil
+	Name     string // the room or account name that the user must retype to confirm
+	Question string // the yes/no question to ask if Name is empty
+	Scripted bool   // non-interactive callers need no confirmation flag
 	Do       Job
 }
 
 // Planner looks up what a command would erase. It changes nothing.
 type Planner func(context.Context, *Session) (Plan, error)
 
-// Make calls the planner. The plan holds only in the history in which it was asked for: a question may
-// stay open across a restore.
+// Make calls the planner. The returned plan's Do fails if the cluster has been restored or rolled back in the meantime,
+// which can happen while a confirmation prompt is open.
 func (planner Planner) Make(ctx context.Context, s *Session) (Plan, error) {
 	sameHistory := s.SameHistory()
 	p, err := planner(ctx, s)
@@ -45,13 +47,14 @@ func (planner Planner) Make(ctx context.Context, s *Session) (Plan, error) {
 	return p, nil
 }
 
-// Consent is what the flags --yes and --confirm say.
+// Consent holds the values of the flags --yes and --confirm.
 type Consent struct {
 	Yes  bool
 	Name string
 }
 
-// Check says whether a person must still be asked. It fails if the flags do not fit, or are needed and missing.
+// Check reports whether the user must still be prompted. It returns an error if --confirm does not match, or if a
+// required flag is missing and prompting is impossible.
 func (p Plan) Check(given Consent, canAsk bool) (ask bool, _ error) {
 	flag := "--yes"
 	if p.Name != "" {
@@ -71,7 +74,7 @@ func (p Plan) Check(given Consent, canAsk bool) (ask bool, _ error) {
 	return true, nil
 }
 
-// isName takes a room's name with or without its #.
+// matchesName reports whether typed is p.Name, with or without a leading # or @.
 func (p Plan) isName(typed string) bool {
 	if chat.IsRoom(p.Name) {
 		return format.SameName(format.Room(typed), p.Name)
@@ -79,7 +82,7 @@ func (p Plan) isName(typed string) bool {
 	return format.SameName(strings.TrimPrefix(typed, "@"), p.Name)
 }
 
-// Prompt is what a person is asked.
+// Prompt returns the confirmation prompt.
 func (p Plan) Prompt() string {
 	if p.Name != "" {
 		return "Type " + safe.Text(p.Name) + " to confirm: "
@@ -87,7 +90,7 @@ func (p Plan) Prompt() string {
 	return p.Question + " [y]: "
 }
 
-// Answer fails unless the line agrees.
+// Answer returns an error unless line confirms the plan.
 func (p Plan) Answer(line string) error {
 	line = strings.TrimSpace(line)
 	saysYes := strings.EqualFold(line, "y") || strings.EqualFold(line, "yes")

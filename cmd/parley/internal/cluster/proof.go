@@ -17,30 +17,31 @@ import (
 	"parley/realnet/client"
 )
 
-// Proof is what somebody shows beside a password, or in its place. Single commands and line mode ask for it in the same
-// way: they try with what they have, and NextQuestion says what the refusal calls for.
+// Proof is a credential that supplements or replaces a password. One-shot commands and line mode obtain it in the same
+// way: they try with the credentials that they have, and NextQuestion derives the next prompt from the error.
 type Proof struct {
-	Code      string             // of an app, or a recovery code
-	Enrolment *onetime.Enrolment // the app that is being added, if Code is its first
-	Browser   bool               // a browser in which the person is signed in approves this device
+	Code      string             // an authenticator app code or a recovery code
+	Enrolment *onetime.Enrolment // the authenticator app being enrolled, if Code is its first code
+	Browser   bool               // approve this device from a signed-in browser
 }
 
-// CodeQuestion is what to print before asking for a code.
+// CodeQuestion is the text to print before prompting for a 2FA code.
 type CodeQuestion struct {
-	QR   []string // must not be wrapped
+	QR   []string // lines of a QR code, which must not be wrapped
 	Text []string
 
 	enrolment *onetime.Enrolment
 	orBrowser bool
 }
 
-// Answer takes what was typed. An empty line turns to the browser if that was offered, and otherwise gives up.
+// Answer converts the user's input into a Proof. An empty line selects browser approval if it was offered, and
+// otherwise cancels (goOn is false).
 func (q *CodeQuestion) Answer(line string) (_ Proof, goOn bool) {
 	code := strings.TrimSpace(line)
 	return Proof{code, q.enrolment, code == "" && q.orBrowser}, code != "" || q.orBrowser
 }
 
-// NextQuestion gives the question that can help after a refusal, or nil.
+// NextQuestion returns the prompt that can resolve an authentication error, or nil if there is none.
 func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *CodeQuestion {
 	switch {
 	case c.Browser:
@@ -63,9 +64,9 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 	return nil
 }
 
-// NewApp makes the key for a new authenticator app, and returns the question that shows it.
+// NewApp generates the key for a new authenticator app and returns the prompt that displays it.
 func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
-	policy, _ := s.Policy(ctx) // only for the label
+	policy, _ := s.Policy(ctx) // best effort; used only for the label
 	address := s.page(ctx)
 	if servers := s.ClientConfig().Servers; address == "" && len(servers) > 0 {
 		address = servers[0]
@@ -81,10 +82,10 @@ func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
 	return q
 }
 
-// approveWithin is how long a terminal waits for its approval.
+// approvalTimeout is how long the terminal waits for approval from a browser.
 const approveWithin = 10 * time.Minute
 
-// AwaitWith is Await for a request that needs a password, a proof, or both.
+// AwaitWith is like Await, for a request that needs a password, a Proof or both.
 func (s *Session) AwaitWith(
 	ctx context.Context, r client.Request, d problem.Details, password string, p Proof,
 ) (replica.Reply, error) {
@@ -102,8 +103,8 @@ func (s *Session) AwaitWith(
 	return s.Await(ctx, r, d, nil)
 }
 
-// awaitApproval waits until a browser approves the request. If the person gives up on a device that is logged in, it
-// voids the request, which would otherwise hold up all later commands.
+// awaitApproval waits until a browser approves the request. If the user cancels on a device that is signed in, it voids
+// the request, which would otherwise block all later commands.
 func (s *Session) awaitApproval(ctx context.Context, r client.Request, d problem.Details) (replica.Reply, error) {
 	r.Way = chat.ByApproval
 	r.Password = ""
@@ -117,13 +118,13 @@ func (s *Session) awaitApproval(ctx context.Context, r client.Request, d problem
 	defer stop()
 	for _, line := range s.Unanswered() {
 		if holds[chat.SignIn](line) && s.Profile.Device.Known() {
-			_, _ = s.Link.Void(inTime, line.DSeq) // if that fails, the next command tells of it
+			_, _ = s.Link.Void(inTime, line.DSeq) // on failure, the next command reports the pending entry
 		}
 	}
 	return reply, context.Canceled
 }
 
-// showApproval prints also with --quiet, because nothing goes on without it.
+// showApproval prints the approval URL and code. It ignores --quiet, because the user can't continue without them.
 func (s *Session) showApproval(ctx context.Context) {
 	address := "/approve on your team's page"
 	if page := s.page(ctx); page != "" {
@@ -134,7 +135,7 @@ func (s *Session) showApproval(ctx context.Context) {
 	fmt.Fprintln(s.Stderr, "Waiting for up to 10 minutes; Ctrl+C gives up.")
 }
 
-// page is the address of the cluster's page; empty: no server names one.
+// webAppURL returns the URL of the cluster's web app, or "" if no server reports one.
 func (s *Session) page(ctx context.Context) (page string) {
 	visitor, err := s.Dial(s.ClientConfig())
 	if err != nil {
@@ -142,7 +143,7 @@ func (s *Session) page(ctx context.Context) (page string) {
 	}
 	defer visitor.Close()
 	for _, server := range visitor.Status(ctx) {
-		if server.Policy.Passkeys { // they do not work at an IP address
+		if server.Policy.Passkeys { // passkeys don't work on an IP address
 			server.Page = strings.Replace(server.Page, "http://127.0.0.1:", "http://localhost:", 1)
 		}
 		if page == "" || strings.HasPrefix(server.Page, "https://") {
@@ -152,11 +153,12 @@ func (s *Session) page(ctx context.Context) (page string) {
 	return page
 }
 
-// Prove gives this device a fresh proof.
+// Prove reauthenticates this device, which sensitive commands require.
 func (s *Session) Prove(ctx context.Context, password string, p Proof) error {
 	d := s.Profile.Device
 	r := client.Request{Command: chat.Prove{}}
-	// an approval makes a device fresh if it is logged in already. The browser may have taken over meanwhile
+	// A browser approval reauthenticates a device that is already signed in. Takeover is set because the browser may
+	// have taken over the account's session in the meantime.
 	if p.Browser {
 		r.Command = chat.SignIn{Name: d.Account, Token: d.Token(), Label: d.Label, Takeover: true}
 	}
@@ -164,8 +166,8 @@ func (s *Session) Prove(ctx context.Context, password string, p Proof) error {
 	return err
 }
 
-// OffersBrowser says whether people of a cluster may have no password to type.
+// OffersBrowser reports whether the cluster supports SSO or passkeys, so that a user may have no password.
 func OffersBrowser(p client.ServerPolicy) bool { return p.SignInPage != "" || p.Passkeys }
 
-// BrowserOffer comes before the question for a password in such a cluster.
+// BrowserOffer is printed before the password prompt if OffersBrowser is true.
 const BrowserOffer = "with your company's account or a passkey, press Enter alone and go on in a browser"

@@ -9,13 +9,13 @@ import (
 	"parley/core/replica"
 )
 
-// AddQuotes gives replies their quotes, from among the events or from the servers. If those do not answer, the rest
-// goes without. It also adds display names, and settles which messages are mentions.
+// AddQuotes adds the quoted message to each reply, taking it from events or fetching it. If the servers don't respond,
+// the remaining replies have no quote. It also adds display names and determines which messages are mentions.
 func (s *Session) AddQuotes(ctx context.Context, events []event.Event) {
 	s.addQuotes(ctx, events, func(*event.Event) bool { return false })
 }
 
-// addQuotes is AddQuotes, but quotes no message of the history that is hidden.
+// addQuotes is like AddQuotes, but does not quote fetched messages for which hidden returns true.
 func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden func(*event.Event) bool) {
 	s.addDisplayNames(ctx, events)
 	s.addSubjects(ctx, events)
@@ -47,7 +47,8 @@ func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden fu
 	s.dropNewerMentions(ctx, events)
 }
 
-// addSubjects tells people whose message each reminder is about, if the servers respond soon.
+// addSubjects adds to each reminder the author and date of the message that it refers to, if the output is
+// human-readable and the servers respond in time.
 func (s *Session) addSubjects(ctx context.Context, events []event.Event) {
 	var reminders []*event.Event
 	for i := range events {
@@ -60,10 +61,11 @@ func (s *Session) addSubjects(ctx context.Context, events []event.Event) {
 	}
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
-	_ = Together(len(reminders), func(i int) error { // without a response, a reminder names no author
+	_ = Together(len(reminders), func(i int) error { // on failure, the reminder shows no author
 		e := reminders[i]
 		name, seq, _ := e.Subject()
-		// A message that is newer than the reminder is in a conversation that has taken the name since.
+		// If the message is newer than the reminder, it belongs to a different conversation that has since reused the
+		// name.
 		if subject, err := s.MessageToAnswer(ctx, name, seq); err == nil && subject.Date <= e.Date {
 			e.SubjectAuthor = subject.Author()
 			e.SubjectDate = subject.Date
@@ -72,7 +74,7 @@ func (s *Session) addSubjects(ctx context.Context, events []event.Event) {
 	})
 }
 
-// MessageToAnswer finds message seq of a conversation, or the last one that was received.
+// MessageToAnswer returns message seq of a conversation. If seq is LastMessage, it returns the last message received.
 func (s *Session) MessageToAnswer(ctx context.Context, name string, seq uint64) (event.Event, error) {
 	if seq == LastMessage {
 		return s.LastReceived(ctx, name)
@@ -87,7 +89,7 @@ func (s *Session) MessageToAnswer(ctx context.Context, name string, seq uint64) 
 	return list[0], nil
 }
 
-// noSuchMessage is the refusal for a number that a page lacks.
+// noSuchMessage returns the error for a sequence number that is missing from page t.
 func (s *Session) noSuchMessage(ctx context.Context, t *replica.Thread, name string, seq uint64) error {
 	p := problem.Refusal(0, "E_NO_SUCH_MESSAGE", problem.Details{Name: name, Seq: seq}).Local()
 	if seq < t.First {

@@ -1,6 +1,7 @@
 package cluster
 
-// What a terminal asks before it sends a text that mentions many people, or a user group that may not be meant.
+// This file builds the confirmation prompt that is shown before sending a message that mentions many users, or that
+// mentions a user group possibly by mistake.
 
 import (
 	"context"
@@ -16,14 +17,15 @@ import (
 )
 
 const (
-	// smallRoom is how many members a text may notify without a question. The page's questions.js has the same.
+	// maxUnconfirmedRecipients is how many members a message may notify without confirmation. The web app's
+	// questions.js uses the same limit.
 	smallRoom = 20
-	// unknownSize is Summary.Members of a room about which no server has answered in time.
+	// unknownSize is the value of Summary.Members if the room's summary could not be fetched in time.
 	unknownSize = math.MaxInt
 )
 
-// MentionQuestion is what to ask before a text is sent, or empty. groups are those at hand; if they are
-// nil, a server is asked.
+// MentionQuestion returns the confirmation prompt for a message, or "" if none is needed. If groups is nil, the user
+// groups are fetched from a server.
 func (s *Session) MentionQuestion(ctx context.Context, to, body string, groups UserGroups) string {
 	if !MayMention(body) {
 		return ""
@@ -45,8 +47,8 @@ func (s *Session) MentionQuestion(ctx context.Context, to, body string, groups U
 	return MentionQuestionFor(c, body, people, groups)
 }
 
-// audience is the summary of a room. It is zero for a room that will refuse the message, and for any other
-// conversation.
+// roomSummary returns the summary of room to. It returns the zero Summary if to is not a room, or if the room does not
+// exist and the message will be rejected anyway.
 func (s *Session) audience(ctx context.Context, to string) chat.Summary {
 	if !chat.IsRoom(to) {
 		return chat.Summary{}
@@ -58,7 +60,7 @@ func (s *Session) audience(ctx context.Context, to string) chat.Summary {
 	return c
 }
 
-// MentionQuestionFor is MentionQuestion where everything was looked up already.
+// MentionQuestionFor is like MentionQuestion, for a caller that has already fetched the inputs.
 func MentionQuestionFor(c chat.Summary, body string, people markup.Directory, groups UserGroups) string {
 	switch {
 	case !c.Member || c.Members <= smallRoom || !reachesRoom(c.Name, body):
@@ -69,13 +71,13 @@ func MentionQuestionFor(c chat.Summary, body string, people markup.Directory, gr
 	return fmt.Sprintf("This may notify all %d members of %s. Send it?", c.Members, safe.Text(c.Name))
 }
 
-// reachesRoom reports whether a text mentions all members of a room, or all who are online.
+// mentionsWholeRoom reports whether a message mentions all members of a room, or all who are online.
 func reachesRoom(to, body string) bool {
 	return chat.IsRoom(to) && chat.ReachOf(body) != chat.ReachesNamed
 }
 
-// userGroupQuestion asks if a user group's name may be meant as a person's, or if the groups reach many
-// people in a large room.
+// userGroupQuestion returns a prompt if a user group's name may have been meant as a user's name, or if the mentioned
+// groups would notify many members of a large room.
 func userGroupQuestion(c chat.Summary, body string, people markup.Directory, groups UserGroups) string {
 	for _, n := range people.WithUserGroups(groups.Names("")).TypedNames(body, body) {
 		if n.UserGroup() != "" && n.Account == "" {

@@ -11,11 +11,11 @@ import (
 	"parley/core/replica"
 )
 
-// Resent has the new numbers of the lost messages that were sent again, by their old ones.
+// Resent maps the old ID of each lost message that has been resent to its new sequence number.
 type Resent map[event.MessageID]uint64
 
-// Again makes the command that sends a lost message again, to the account, room or group that it was for. A reply goes
-// into its thread. If the root is lost too and is not among resent, the reply goes into the conversation.
+// Again returns the command that resends a lost message to its original account, room or group. A reply goes into its
+// thread. If the thread's root was also lost and is not in resent, the reply goes into the conversation.
 func (s *Session) Again(ctx context.Context, r profile.Receipt, resent Resent) (cmd chat.Send, err error) {
 	id := chat.ConversationID(r.Conversation)
 	cmd = chat.Send{To: r.To, ToUID: chat.UID(r.Members[0]), Body: r.Body}
@@ -38,7 +38,7 @@ func (s *Session) Again(ctx context.Context, r profile.Receipt, resent Resent) (
 	}
 	if cmd.ReplyTo = resent[event.MessageID{Conversation: id, Seq: r.Thread}]; cmd.ReplyTo == 0 {
 		t, err := s.pageAt(ctx, id, r.Thread)
-		// A message that got the root's number after the restore is younger than the reply.
+		// A message that reused the root's sequence number after the restore is newer than the reply.
 		if err != nil || len(t.Messages) == 0 || t.Messages[0].Seq != r.Thread || t.Messages[0].Date > r.Date {
 			return cmd, err
 		}

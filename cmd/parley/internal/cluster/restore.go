@@ -22,14 +22,16 @@ import (
 	"parley/realnet/client"
 )
 
-// AuditHint says what can be done about lost messages.
+// AuditHint tells the user what to do about lost messages.
 const AuditHint = "parley audit --resend sends them again, parley audit --dismiss forgets them"
 
-// Audit is what a comparison of receipts with the cluster shows.
+// Audit is the result of comparing the profile's receipts with the cluster's history.
 type Audit struct {
-	Epoch     uint64
-	standing  int
-	unchecked int // in rooms that the account cannot read, erased just now, or on torn lines
+	Epoch    uint64
+	standing int
+	// unchecked counts the receipts that can't be verified: the room is unreadable, the message was just erased, or the
+	// receipt's line is torn.
+	unchecked int
 	Missing   []profile.Receipt
 }
 
@@ -41,8 +43,8 @@ func (f Audit) String() string {
 	return text
 }
 
-// CompareReceipts looks for the chain of each receipt under its number. The receipts of erased messages
-// are dropped first.
+// CompareReceipts checks that the cluster has a message with each receipt's sequence number and chain hash. It first
+// deletes the receipts of erased messages.
 func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, err error) {
 	me, err := askFresh(ctx, link, replica.Whoami{})
 	if err != nil {
@@ -73,7 +75,7 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 		})
 		switch {
 		case i >= 0:
-			if m := t.Messages[i]; m.Edited != 0 && m.Body != r.Body { // a long queue gets no event of that
+			if m := t.Messages[i]; m.Edited != 0 && m.Body != r.Body { // edit events are not added to a long queue
 				edited = append(edited,
 					event.Event{Conversation: m.Conversation, Seq: m.Seq, Date: m.Date, Body: m.Body})
 			}
@@ -91,10 +93,11 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 	return f, nil
 }
 
-// auditPages has the page that was read last of each conversation.
+// auditPages caches the most recently fetched page of each conversation.
 type auditPages map[replica.History]*replica.Thread
 
-// of gives the page on which a receipt's message must be. It is empty if the account has no such conversation.
+// pageFor returns the page that should contain a receipt's message. It is empty if the account has no such
+// conversation.
 func (pages auditPages) of(ctx context.Context, link app.Link, r profile.Receipt) (*replica.Thread, error) {
 	conv := replica.History{Members: [2]chat.UID{chat.UID(r.Members[0]), chat.UID(r.Members[1])}}
 	if r.InRoom() {
@@ -116,7 +119,8 @@ func (pages auditPages) of(ctx context.Context, link app.Link, r profile.Receipt
 	return pages[conv], nil
 }
 
-// askFresh reads what the cluster has now, whatever --stale says: a server that is behind lacks messages, too.
+// askFresh performs a linearizable read even with --stale, because messages would also appear to be missing on a
+// lagging server.
 func askFresh(ctx context.Context, link app.Link, q replica.Query) (replica.Reply, error) {
 	reply, err := link.Ask(ctx, q, false)
 	if errors.As(err, new(*client.UnknownError)) {
@@ -125,11 +129,11 @@ func askFresh(ctx context.Context, link app.Link, q replica.Query) (replica.Repl
 	return reply, problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
 }
 
-// mostLost is how many missing messages are shown unasked.
+// maxLostShown is how many missing messages are listed automatically after a restore.
 const mostLost = 10
 
-// WentBack says that the cluster went back in time, and has the receipts compared. The outbox and the
-// feed may both notice.
+// WentBack warns that the cluster was rolled back, and schedules a comparison of the receipts. Calls less than a minute
+// apart are ignored, because both the outbox and the feed may detect the same rollback.
 func (s *Session) WentBack() {
 	if now := time.Now().Unix(); now-s.toldOfRollback.Swap(now) < 60 {
 		return
@@ -138,11 +142,11 @@ func (s *Session) WentBack() {
 		errors.New("its servers were put back to an older copy, and recent messages may be gone"))
 	s.Note("parley audit lists those that this profile has sent; tell whoever runs the servers")
 	s.Warn("the receipts will not be compared unasked", s.Profile.SetAudited(profile.AuditIsDue))
-	s.Warn("erasures may be missed", s.Profile.SetErasedMark(profile.ErasedMark{})) // positions are used again
+	s.Warn("erasures may be missed", s.Profile.SetErasedMark(profile.ErasedMark{})) // log positions will be reused
 }
 
-// SameHistory returns a check that fails once the device has gone on with another history. The numbers that were looked
-// up or typed before may then belong to other messages, rooms and accounts.
+// SameHistory returns a check that fails once the client has seen a restore or rollback. After that, IDs and sequence
+// numbers obtained earlier may refer to different messages, rooms and accounts.
 func (s *Session) SameHistory() (check func() error) {
 	before := s.Link.Crossings()
 	return func() error {
@@ -153,7 +157,8 @@ func (s *Session) SameHistory() (check func() error) {
 	}
 }
 
-// TellOutdated says so if a note is about a pending command that a restore or a rollback has ended.
+// TellOutdated prints a warning if n reports a pending command that a restore or rollback invalidated. It reports
+// whether it did.
 func (s *Session) TellOutdated(n client.Note) (told bool) {
 	if n.Kind != client.Settled || n.Reply == nil || n.Reply.Code != string(session.Outdated) {
 		return false
@@ -163,8 +168,8 @@ func (s *Session) TellOutdated(n client.Note) (told bool) {
 	return true
 }
 
-// RestoreNews says what was lost in a restore or a rollback, once. If that cannot be found out now, the
-// next command tries.
+// RestoreNews returns lines that describe the messages lost in a restore or rollback. Each restore is reported once. If
+// the comparison fails, the next command retries it.
 func (s *Session) RestoreNews(link app.Link) (lines []string) {
 	s.auditing.Lock()
 	defer s.auditing.Unlock()

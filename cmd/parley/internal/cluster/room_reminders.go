@@ -10,8 +10,9 @@ import (
 	"parley/core/replica"
 )
 
-// RoomReminders reads the recurring reminders of the rooms that the account manages, or of one room. Their Body is the
-// current text of the last message that they have posted, and empty if that is deleted or the account cannot read it.
+// RoomReminders fetches the recurring reminders of one room or, if room is empty, of all rooms that the account
+// manages. Each Body is the current text of the reminder's last posted message, or empty if that message is deleted or
+// unreadable.
 func (s *Session) RoomReminders(ctx context.Context, room string) (all []chat.Scheduled, _ error) {
 	for q := (replica.ListRoomReminders{Room: chat.Where{Name: room}}); ; q.After = all[len(all)-1].ID {
 		page, err := s.roomReminderPage(ctx, q)
@@ -25,7 +26,7 @@ func (s *Session) RoomReminders(ctx context.Context, room string) (all []chat.Sc
 	}
 }
 
-// RoomReminder reads one of them, and reports whether it exists. On servers below feature level 11 it never does.
+// RoomReminder fetches one room reminder and reports whether it exists. Below feature level 11, none exist.
 func (s *Session) RoomReminder(ctx context.Context, id chat.ScheduledID) (_ chat.Scheduled, found bool, _ error) {
 	page, err := s.roomReminderPage(ctx, replica.ListRoomReminders{After: id - 1, Limit: 1})
 	switch {

@@ -17,8 +17,8 @@ import (
 	"parley/realnet/client"
 )
 
-// Scheduled reads the account's scheduled messages and reminders. Those that wait for a decision come first, and then
-// the next one due.
+// Scheduled fetches the account's scheduled messages and reminders. Those that need the user's action come first,
+// followed by the rest in order of due time.
 func (s *Session) Scheduled(ctx context.Context) (all []chat.Scheduled, _ error) {
 	for q := (replica.ListScheduled{}); ; q.After = all[len(all)-1].ID {
 		page, err := s.scheduledPage(ctx, q, problem.Details{})
@@ -37,7 +37,7 @@ func (s *Session) Scheduled(ctx context.Context) (all []chat.Scheduled, _ error)
 	return all, nil
 }
 
-// ScheduledItem reads one of them, and fails with E_GONE if there is none.
+// ScheduledItem fetches one scheduled message or reminder. It fails with E_GONE if the item does not exist.
 func (s *Session) ScheduledItem(ctx context.Context, id chat.ScheduledID) (chat.Scheduled, error) {
 	page, err := s.scheduledPage(ctx, replica.ListScheduled{After: id - 1, Limit: 1}, problem.Details{})
 	if err != nil {
@@ -57,7 +57,7 @@ func (s *Session) scheduledPage(ctx context.Context, q replica.Query, d problem.
 	return reply.Scheduled, err
 }
 
-// ScheduledLine tells what a command has made of an item.
+// ScheduledLine returns the output line that describes an item's state after a command.
 func (s *Session) ScheduledLine(item render.Scheduled, state string, reply replica.Reply) JobLine {
 	object := item.Object(state)
 	object.Pos = uint64(reply.Pos.Index)
@@ -68,7 +68,7 @@ func (s *Session) ScheduledLine(item render.Scheduled, state string, reply repli
 	return JobLine{object, s.Painter().ScheduledLine(item, state)}
 }
 
-// NewlyScheduled is ScheduledLine for a command that the cluster has accepted.
+// NewlyScheduled returns the output line for a Schedule command that the cluster has accepted.
 func (s *Session) NewlyScheduled(
 	c chat.Schedule, reply replica.Reply, zone *time.Location, files ...event.File,
 ) JobLine {
@@ -76,15 +76,15 @@ func (s *Session) NewlyScheduled(
 	return s.ScheduledLine(item, item.StateWord(), reply)
 }
 
-// ShowLine prints the line of a command that the cluster has decided.
+// ShowLine prints the output line of a committed command.
 func (s *Session) ShowLine(line JobLine) {
 	if s.Settings.JSON || !s.Settings.Quiet {
 		s.ShowDone(line.Object, line.Text)
 	}
 }
 
-// TellScheduled says so if a note is about something that an earlier process was to schedule. Its time may have passed
-// in the outbox.
+// TellScheduled prints the outcome if n concerns a Schedule command from an earlier process, whose due time may have
+// passed while it was in the outbox. It reports whether it handled n.
 func (s *Session) TellScheduled(n client.Note) (told bool) {
 	c, isSchedule := n.Command.(chat.Schedule)
 	if n.Kind != client.Settled || n.Reply == nil || !isSchedule {
@@ -95,7 +95,7 @@ func (s *Session) TellScheduled(n client.Note) (told bool) {
 	case err == nil:
 		s.Note("an earlier command was acknowledged: %s has the ID %d", what, n.Reply.Result.Seq)
 	case problem.HasCode(err, string(session.Window), string(session.SeqReused)):
-		// its outcome is unknown, as for any command
+		// The outcome is unknown, which the caller reports as for any other command.
 		return false
 	case !problem.HasCode(err, "E_VOIDED"):
 		s.Warn("an earlier command ("+what+"  "+safe.Text(c.Body)+")", err)

@@ -30,29 +30,29 @@ import (
 	"parley/realnet/trust"
 )
 
-// Session is a profile at the cluster: who asks, and whom.
+// Session combines a terminal profile with its connection to the cluster.
 type Session struct {
 	*app.App
 	Profile *profile.Profile
 	Link    app.Link           // nil until Connect
-	outbox  *client.OutboxFile // of Link
-	// Timeout is how long a command may take to be decided; 0: as long as it needs.
+	outbox  *client.OutboxFile // the outbox that Link uses
+	// Timeout limits the wait for a command's outcome. 0 means no limit.
 	Timeout    time.Duration
-	served     atomic.Bool // the cluster knows this device
-	HoldOutbox bool        // send nothing of the outbox by itself
+	served     atomic.Bool // the cluster has accepted a request from this device
+	HoldOutbox bool        // don't send pending outbox entries automatically
 
-	ComparesReceipts atomic.Bool  // the command compares the receipts itself
+	ComparesReceipts atomic.Bool  // the running command compares the receipts, so RestoreNews need not
 	auditing         sync.Mutex   // held by RestoreNews
-	toldOfRollback   atomic.Int64 // when, in Unix seconds
+	toldOfRollback   atomic.Int64 // Unix time of the last call to WentBack
 
-	heardErased atomic.Bool // somebody asks what was erased, so Close need not
+	heardErased atomic.Bool // Close need not fetch erasures
 
 	displayNames displayNames
 	mentionRules mentionRules
 
-	earlier []client.PendingLine // what the outbox had at first
-	leaving chan struct{}        // closed when hear is to end; nil: it did not begin
-	heard   chan struct{}        // closed when it has
+	earlier []client.PendingLine // outbox entries left by earlier processes
+	leaving chan struct{}        // closed to stop handleNotes; nil if it is not running
+	heard   chan struct{}        // closed when handleNotes has returned
 }
 
 // Open opens the profile. It does not connect yet.
@@ -64,17 +64,18 @@ func Open(a *app.App) (*Session, error) {
 	return &Session{App: a, Profile: p, Timeout: a.Settings.Timeout}, nil
 }
 
-// LookUpWithin is how long a command waits for a look-up that it can do without.
+// LookUpWithin is the timeout for optional lookups.
 const LookUpWithin = 5 * time.Second
 
-// Briefly returns the context for such a look-up. It also ends in line mode, where commands have no timeout.
+// Briefly returns a context for an optional lookup. It has a deadline even in line mode, where commands have no
+// timeout.
 func (s *Session) Briefly(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, min(s.Settings.Timeout, s.Settings.Scaled(LookUpWithin)))
 }
 
-// OpenLoggedIn opens the profile of somebody who is logged in, and connects. Commands of earlier
-// lives go before those of this one; one that needs a password stands in the way of all. What is
-// heard of the connection goes to news, if that is not nil.
+// OpenLoggedIn opens a signed-in profile and connects. Commands left in the outbox by earlier processes are sent first,
+// so OpenLoggedIn fails if one of them needs a password. If news is not nil, it receives the client's notifications
+// about the connection.
 func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 	s, err := Open(a)
 	if err != nil {
@@ -103,7 +104,7 @@ func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 	return s, nil
 }
 
-// Painter is the painter for standard output, for this account.
+// Painter returns the formatter for standard output, configured for this account.
 func (s *Session) Painter() render.Painter {
 	p := s.App.Painter()
 	if d := s.Profile.Device; d != nil {
@@ -112,10 +113,10 @@ func (s *Session) Painter() render.Painter {
 	return p
 }
 
-// late tells of an answer for which the command that asked did not wait.
+// reportLateReply reports a response that arrived after its caller had stopped waiting.
 func (s *Session) late(cmd chat.Command, r *replica.Reply) {
 	send, isSend := cmd.(chat.Send)
-	// a restore changes numbers
+	// Match by content, because a restore renumbers the outbox.
 	i := slices.IndexFunc(s.earlier, func(line client.PendingLine) bool { return reflect.DeepEqual(line.Command, cmd) })
 	switch {
 	case i >= 0 && IsReadMark(s.earlier[i]):
@@ -135,7 +136,8 @@ func (s *Session) late(cmd chat.Command, r *replica.Reply) {
 	}
 }
 
-// hear tells what becomes of the commands of earlier lives, and keeps their receipts.
+// handleNotes processes the client's notifications until stopNotes is closed. It reports the outcomes of commands from
+// earlier processes and stores their receipts.
 func (s *Session) hear(events <-chan client.Note, news func(client.Note)) {
 	defer close(s.heard)
 	defer onpanic.CleanUp()
@@ -145,7 +147,7 @@ func (s *Session) hear(events <-chan client.Note, news func(client.Note)) {
 		case n = <-events:
 		case <-s.leaving:
 			select {
-			case n = <-events: // what came before the end is told
+			case n = <-events: // drain the remaining notifications before returning
 			default:
 				return
 			}
@@ -172,7 +174,7 @@ func (s *Session) hear(events <-chan client.Note, news func(client.Note)) {
 	}
 }
 
-// Connect makes the client of the profile's device.
+// Connect opens the outbox and creates the client for the profile's device.
 func (s *Session) Connect() error {
 	box, aside, err := s.Profile.OpenOutbox()
 	if err != nil {
@@ -191,7 +193,8 @@ func (s *Session) Connect() error {
 	cfg.Store = box
 	cfg.Hold = s.HoldOutbox
 	cfg.FollowRestore = true
-	cfg.MembersChanged = func(members []string) { _ = s.KeepServers(false, members) } // close tries again, and warns
+	// Close retries and warns on failure.
+	cfg.MembersChanged = func(members []string) { _ = s.KeepServers(false, members) }
 	link, err := s.Dial(cfg)
 	if err != nil {
 		box.Close()
@@ -205,7 +208,7 @@ func (s *Session) Connect() error {
 	return nil
 }
 
-// Close ends the connection, if there is one. Connect can make another.
+// Close closes the connection, if there is one. Connect can open a new one.
 func (s *Session) Close() {
 	if s.Link != nil {
 		if s.served.Load() {
@@ -223,7 +226,7 @@ func (s *Session) Close() {
 			<-s.heard
 			s.leaving = nil
 		}
-		for notes := s.Link.Events(); len(notes) > 0; { // not every command listens to them
+		for notes := s.Link.Events(); len(notes) > 0; { // some commands don't run handleNotes
 			select {
 			case n := <-notes:
 				s.TellOutdated(n)
@@ -236,7 +239,7 @@ func (s *Session) Close() {
 	}
 }
 
-// Policy asks the servers what a client should know before it asks a person.
+// Policy fetches the server settings that a client needs before it prompts the user.
 func (s *Session) Policy(ctx context.Context) (client.ServerPolicy, error) {
 	if s.Link == nil {
 		server, err := s.AnyServer(ctx)
@@ -246,7 +249,8 @@ func (s *Session) Policy(ctx context.Context) (client.ServerPolicy, error) {
 	return server.Policy, err
 }
 
-// Decide has the cluster decide a command. A refusal is a problem; d names what it may mention.
+// Decide submits a command and waits for its outcome. A rejection is returned as a *problem.Error, whose message uses
+// the details in d.
 func (s *Session) Decide(
 	ctx context.Context, cmd chat.Command, d problem.Details, passwords ...string,
 ) (replica.Reply, error) {
@@ -261,7 +265,7 @@ func (s *Session) Decide(
 	return s.Await(ctx, client.Request{Command: inConversation(cmd, id)}, d, passwords)
 }
 
-// Await is Decide for any request, such as a retry or a command with a key.
+// Await is like Decide, but accepts any request, such as a retry or a command with an idempotency key.
 func (s *Session) Await(
 	ctx context.Context, r client.Request, d problem.Details, passwords []string,
 ) (replica.Reply, error) {
@@ -287,7 +291,7 @@ func (s *Session) Await(
 	case <-ctx.Done():
 		err := s.Stopped(ctx)
 		select {
-		case o := <-done: // just in time
+		case o := <-done: // the outcome arrived during cancellation
 			return o.Reply, problem.OfOutcome(o, d)
 		default:
 			return replica.Reply{}, err
@@ -295,7 +299,7 @@ func (s *Session) Await(
 	}
 }
 
-// Ask has a server answer a query. A refusal is a problem.
+// Ask runs a query. A rejection is returned as a *problem.Error.
 func (s *Session) Ask(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	reply, err := s.Link.Ask(ctx, q, s.Settings.Stale)
 	var d problem.Details
@@ -303,7 +307,7 @@ func (s *Session) Ask(ctx context.Context, q replica.Query) (replica.Reply, erro
 		d.Name = h.With
 	}
 	var unknown *client.UnknownError
-	if errors.As(err, &unknown) { // a read leaves no trace
+	if errors.As(err, &unknown) { // a query has no side effects, so report a plain timeout
 		err = problem.Refusal(session.NotApplied, string(session.Timeout),
 			problem.Details{Name: d.Name, Why: unknown.Cause})
 	}

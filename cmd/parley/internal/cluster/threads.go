@@ -16,18 +16,18 @@ import (
 // Thread is a message and some of its replies.
 type Thread struct {
 	Root uint64
-	// the root comes first, unless it is erased or was said before the account joined a private room
+	// Messages starts with the root, unless the root is erased or was sent before the account joined a private room.
 	Messages []event.Event
-	Erased   bool // the root is
+	Erased   bool // the root is erased
 }
 
-// RootErased is what to say of a thread that is Erased.
+// RootErased returns the note to show for a thread whose root is erased.
 func (t Thread) RootErased() string {
 	return fmt.Sprintf("message %d is erased, so its thread takes no more replies", t.Root)
 }
 
-// Thread reads the thread that begins with message q.Root, or that this message is a reply in. limit counts the
-// replies; 0 is all.
+// Thread fetches the thread that contains message q.Root, as its root or as a reply. limit is the maximum number of
+// replies, and 0 means all.
 func (s *Session) Thread(ctx context.Context, q replica.History, limit int) (Thread, error) {
 	list, last, err := s.pages(ctx, q, limit)
 	switch {
@@ -45,8 +45,8 @@ func (s *Session) Thread(ctx context.Context, q replica.History, limit int) (Thr
 	return t, err
 }
 
-// InThread has a command about a thread decided. If root turns out to be a reply, it gives the command again for that
-// reply's thread. A refusal frees a key, so both commands can have the same one.
+// InThread submits a thread command by calling decide. If root turns out to be a reply, it retries with the root of
+// that reply's thread. Both attempts can use the same idempotency key, because a rejection releases the key.
 func InThread(root uint64, decide func(root uint64) (replica.Reply, error)) (uint64, replica.Reply, error) {
 	reply, err := decide(root)
 	if problem.HasCode(err, string(chat.IsReply)) {
@@ -56,7 +56,8 @@ func InThread(root uint64, decide func(root uint64) (replica.Reply, error)) (uin
 	return root, reply, err
 }
 
-// ListMessages collects pages of a list, in its order, until it has limit messages that fit; 0 is all. fits may be nil.
+// ListMessages pages through a message list until it has limit messages for which fits returns true. A limit of 0 means
+// all, and fits may be nil.
 func (s *Session) ListMessages(
 	ctx context.Context, q replica.ListMessages, limit int, fits func(*event.Event) bool,
 ) (list []event.Event, _ error) {
@@ -80,7 +81,8 @@ func (s *Session) ListMessages(
 	}
 }
 
-// HitEvent makes an event of a hit. A hit does not name both members, so a direct one is laid out like that of a room.
+// HitEvent converts a search or list result into an event. A hit doesn't identify both members of a DM, so a DM is
+// represented like a room message.
 func (s *Session) HitEvent(hit replica.Hit, pos replica.Pos) event.Event {
 	if hit.Message.Author == 0 && hit.In == s.Profile.Device.Account {
 		hit.Author = event.ServersName
@@ -88,13 +90,14 @@ func (s *Session) HitEvent(hit replica.Hit, pos replica.Pos) event.Event {
 	return s.Profile.Device.Event([2]chat.UID{}, [2]string{hit.In, hit.Author}, pos, &hit.Message)
 }
 
-// unreadThreads is the query for threads with news. Servers up to version 0.6 return all followed threads.
+// unreadThreads is the query for threads with unread replies. Servers up to version 0.6 return all followed threads.
 var unreadThreads = replica.ListMessages{Kind: replica.FollowedThreads, Unread: true}
 
-// HasNews reports whether a message begins a thread that the account follows and has not read to its end.
+// HasNews reports whether root starts a followed thread that has unread replies.
 func HasNews(root *event.Event) bool { return root.Activity != nil && root.Activity.Unread > 0 }
 
-// ThreadsWithNews gives the roots of those threads in one conversation, or with id 0 in all. Older servers have none.
+// ThreadsWithNews returns the roots of followed threads with unread replies in one conversation, or in all if id is 0.
+// It returns nothing on older servers.
 func (s *Session) ThreadsWithNews(ctx context.Context, id chat.ConversationID) ([]event.Event, error) {
 	list, err := s.ListMessages(ctx, unreadThreads, 0, func(root *event.Event) bool {
 		return HasNews(root) && (id == 0 || root.Conversation == id)
@@ -105,8 +108,8 @@ func (s *Session) ThreadsWithNews(ctx context.Context, id chat.ConversationID) (
 	return list, err
 }
 
-// MoveThreadMarks tells the cluster which replies were read. It changes nothing for a thread that the
-// account does not follow.
+// MoveThreadMarks advances the read marks of threads. A thread that the account does not follow has no read mark to
+// advance.
 func MoveThreadMarks(ctx context.Context, link app.Link, marks event.ThreadMarks) error {
 	roots := slices.Collect(maps.Keys(marks))
 	return Together(len(roots), func(i int) error {

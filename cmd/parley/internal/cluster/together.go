@@ -5,11 +5,12 @@ import (
 	"sync"
 )
 
-// atOnce is how many commands Together has open. They share their round trips and the syncs of all disks.
+// maxConcurrent is the number of requests that Together has in flight. Concurrent commands share round trips and disk
+// syncs.
 const atOnce = 16
 
-// Together calls do for 0 to n-1, several at once. It is for commands whose order does not matter. After an error it
-// begins no further group, and gives the first error.
+// Together calls do(i) for i from 0 to n-1, in concurrent batches, so it suits only commands whose order does not
+// matter. After an error it starts no further batch and returns the first error.
 func Together(n int, do func(i int) error) error {
 	for first := 0; first < n; first += atOnce {
 		errs := make([]error, min(atOnce, n-first))

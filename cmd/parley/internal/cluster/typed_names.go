@@ -1,6 +1,7 @@
 package cluster
 
-// What looks like a mention reaches that person, or the writer is told. A script's text is sent as it is.
+// This file ensures that text that looks like a mention either notifies the intended user or produces a warning for the
+// sender. Text from a script is sent unchanged.
 
 import (
 	"context"
@@ -16,14 +17,14 @@ import (
 	"parley/internal/markup"
 )
 
-// mostListed bounds the notes about one text, and the people in one note.
+// maxListed limits both the notes for one message and the users listed in one note.
 const mostListed = 8
 
-// MayMention spares most texts a look into the directory.
+// MayMention reports whether text contains an @ sign. It lets most messages skip the directory lookup.
 func MayMention(text string) bool { return strings.ContainsAny(text, "@＠") }
 
-// Directory reads everybody's names. If no server gives all of them soon, it is empty, and ok is false: in a part of
-// the directory, a name could seem to fit only one person.
+// Directory fetches the names of all users. If the whole list can't be fetched in time, it returns an empty directory
+// and false, because an ambiguous name could look unique in a partial list.
 func (s *Session) Directory(ctx context.Context) (d markup.Directory, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookUpWithin))
 	defer cancel()
@@ -43,8 +44,8 @@ func (s *Session) Directory(ctx context.Context) (d markup.Directory, ok bool) {
 	}
 }
 
-// WithAccountNames turns @João into @joao, and has a note for each name that still reaches nobody in a conversation.
-// earlier is the text before an edit.
+// WithAccountNames rewrites mentions of display names to account names, such as @João to @joao. It also returns a note
+// for each mention that still notifies nobody in the conversation. earlier is the text before an edit.
 func (s *Session) WithAccountNames(ctx context.Context, to, text, earlier string) (body string, notes []string) {
 	if !MayMention(text) {
 		return text, nil
@@ -54,7 +55,7 @@ func (s *Session) WithAccountNames(ctx context.Context, to, text, earlier string
 	return body, s.notesOn(ctx, to, d.TypedNames(body, earlier), groups, ok)
 }
 
-// MentionNotes has the same notes for a text that is sent as it is.
+// MentionNotes returns the same notes as WithAccountNames, for text that is sent unchanged.
 func (s *Session) MentionNotes(ctx context.Context, to, body string) []string {
 	if !MayMention(body) {
 		return nil
@@ -63,7 +64,8 @@ func (s *Session) MentionNotes(ctx context.Context, to, body string) []string {
 	return s.notesOn(ctx, to, d.TypedNames(body, ""), groups, ok)
 }
 
-// mentionable is Directory with the user groups. Without them, a group's name could be taken for a display name.
+// mentionDirectory is like Directory, but includes user groups. Without them, a group's name could be mistaken for a
+// display name.
 func (s *Session) mentionable(ctx context.Context) (d markup.Directory, groups UserGroups, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookUpWithin))
 	defer cancel()
@@ -92,7 +94,7 @@ func (s *Session) notesOn(
 		switch isAccountName := n.Typed == "@"+n.Account; {
 		case isAccountName && isGroup && len(group.Members) == 0:
 			note = n.Typed + " reaches nobody: this user group has no members"
-		case isAccountName && isGroup: // the cluster tells whom it has not reached
+		case isAccountName && isGroup: // the cluster reports the members that it did not notify
 		case n.Account == "" && n.UserGroup() != "":
 			note = fmt.Sprintf("%s counts as the user group @%s: write %s", n.Typed, n.UserGroup(), OneOf(n.Fits))
 		case isAccountName && (!hasDirectory || chat.ReachOf(n.Typed) != chat.ReachesNamed):
@@ -110,7 +112,8 @@ func (s *Session) notesOn(
 	return notes
 }
 
-// whoIsReached allows for "@bob please", which servers read as @bob.
+// describeMentionEffect describes who a mistyped mention actually notifies. For example, the servers read "@bob please"
+// as @bob.
 func whoIsReached(n markup.TypedName) string {
 	for _, span := range markup.Parse(n.Typed)[0].Spans {
 		if span.Kind == markup.Name && span.Text != n.Typed {
@@ -120,7 +123,7 @@ func whoIsReached(n markup.TypedName) string {
 	return "reaches nobody"
 }
 
-// OneOf offers people to choose from: "@olga (Olga Kim) or @olga2 (Olga Tsoi)".
+// OneOf formats users as alternatives: "@olga (Olga Kim) or @olga2 (Olga Tsoi)".
 func OneOf(people []markup.Person) string {
 	var list []string
 	for _, p := range people[:min(len(people), mostListed)] {
@@ -129,7 +132,7 @@ func OneOf(people []markup.Person) string {
 	return strings.Join(list, " or ")
 }
 
-// MemberNames names who else is in a conversation, if a server tells in time.
+// MemberNames returns the names of a conversation's members. For a room, it returns nil if no server responds in time.
 func MemberNames(ctx context.Context, link app.Link, conversation string) (names []string) {
 	if !chat.IsRoom(conversation) {
 		return strings.Split(conversation, ",")

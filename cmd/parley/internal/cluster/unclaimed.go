@@ -10,8 +10,8 @@ import (
 	"parley/core/replica"
 )
 
-// Unclaimed returns those of the names whose people were imported, and have not signed in yet. It leaves out who is
-// suspended, and those about whom no server answers soon.
+// Unclaimed returns the names that belong to imported accounts that have never signed in. It omits suspended accounts
+// and those that can't be looked up in time.
 func (s *Session) Unclaimed(ctx context.Context, names []string) (found []string) {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(displayNamesWithin))
 	defer cancel()
@@ -29,7 +29,8 @@ func (s *Session) Unclaimed(ctx context.Context, names []string) (found []string
 	return found
 }
 
-// UnclaimedNotes has a line for each such person in a direct conversation or a group.
+// UnclaimedNotes returns a note for each member of a DM or group DM who has not yet signed in to their imported
+// account.
 func (s *Session) UnclaimedNotes(ctx context.Context, to string) (lines []string) {
 	if chat.IsRoom(to) {
 		return nil

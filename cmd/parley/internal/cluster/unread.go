@@ -15,10 +15,12 @@ import (
 	"parley/core/replica"
 )
 
-// The servers decide which text an event has when they send it. What the client adds from the history, and what waits
-// in the inbox, must follow the same rules: see "Which text is shown" in docs/reference/protocol.md.
+// The servers decide which version of a message's text an event carries when they send it. Text that the client fetches
+// from history, or that is waiting in the inbox, must follow the same rules. See "Which text is shown" in
+// docs/reference/protocol.md.
 
-// Unread gives all that the inbox has to show of some conversations, or of all, with the texts that may be shown now.
+// Unread returns the inbox's unread events for the named conversations, or for all if none are named, with their text
+// brought up to date.
 func (r *Reader) Unread(ctx context.Context, names ...string) ([]event.Event, error) {
 	events, earlier, err := r.Inbox.Unread(names...)
 	if err != nil {
@@ -27,8 +29,9 @@ func (r *Reader) Unread(ctx context.Context, names ...string) ([]event.Event, er
 	return events, r.Refresh(ctx, events[:earlier])
 }
 
-// Refresh brings events that have waited in the inbox up to date. A long queue gets no events of edits, so it asks the
-// history. A message that is not there keeps its text: the account has left its private room, or a restore has lost it.
+// Refresh updates events that have been waiting in the inbox. It reads the history, because edit events are not added
+// to a long queue. A message that is not found keeps its text: either the account has left the private room, or the
+// message was lost in a restore.
 func (r *Reader) Refresh(ctx context.Context, events []event.Event) error {
 	err := r.refresh(ctx, events)
 	for err != nil && r.WaitForServers && ctx.Err() == nil && problem.From(err).Exit == exit.NotApplied {
@@ -49,12 +52,12 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 	for i := range events {
 		e := &events[i]
 		now, found := present[event.Place{Members: e.Members, Seq: e.Seq}]
-		isSame := found && now.Date == e.Date && now.From == e.From // a restore gives numbers to other messages
+		isSame := found && now.Date == e.Date && now.From == e.From // a restore can reuse sequence numbers
 		if !e.HasText() || !isSame {
 			continue
 		}
 		if e.InRoom() {
-			e.Names[0] = now.Names[0] // it may have been renamed
+			e.Names[0] = now.Names[0] // the room may have been renamed
 		}
 		quoted := present[event.Place{Members: e.Members, Seq: e.ReplyTo}]
 		r.followEdit(ctx, e, now, &blocks)
@@ -66,7 +69,7 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 	return blocks.err
 }
 
-// shownOrQuoted lists the messages whose texts the events have.
+// shownOrQuoted returns the messages whose text appears in events, directly or as a quote.
 func shownOrQuoted(events []event.Event) (wanted wantedMessages) {
 	for i := range events {
 		if e := &events[i]; e.HasText() {
@@ -79,8 +82,8 @@ func shownOrQuoted(events []event.Event) (wanted wantedMessages) {
 	return wanted
 }
 
-// followEdit gives e the present text of a message that it shows or quotes. If this account must not see the edit,
-// the older text is erased, as in a feed.
+// applyEdit updates e with the current version (now) of a message that it shows or quotes. If this account must not see
+// the edit, the old text is erased instead, as it would be in the feed.
 func (r *Reader) followEdit(ctx context.Context, e *event.Event, now event.Event, blocks *blockList) {
 	if !now.Edited {
 		return
@@ -99,13 +102,13 @@ func (r *Reader) followEdit(ctx context.Context, e *event.Event, now event.Event
 	e.Follow(&now)
 }
 
-// complete prepares events that have just come for the inbox and the screen.
+// prepareEvents adds quotes and applies blocking to newly received events before they are stored and shown.
 func (r *Reader) complete(ctx context.Context, events []event.Event) {
 	s := r.session
 	blocks := blockList{session: r.session}
 	s.addQuotes(ctx, events, func(quoted *event.Event) bool { return blocks.hideEdit(ctx, quoted) })
 	event.DropUnsent(events)
-	var edited []event.Event // perhaps on another device
+	var edited []event.Event // the user's own edits, possibly from another device
 	for i := range events {
 		e := &events[i]
 		blocks.dropMention(ctx, e)
@@ -119,7 +122,7 @@ func (r *Reader) complete(ctx context.Context, events []event.Event) {
 	s.Warn("a receipt keeps an older text", s.Profile.FollowEdits(edited))
 }
 
-// blockList asks whom the account blocks when that first matters. Most events need no answer.
+// blockList lazily fetches the accounts that the user has blocked. Most events don't need the list.
 type blockList struct {
 	session *Session
 	asked   bool
@@ -138,7 +141,8 @@ func (b *blockList) has(ctx context.Context, name string) bool {
 	return slices.ContainsFunc(b.names, func(blocked string) bool { return format.SameName(blocked, name) })
 }
 
-// hideEdit says whether a message of the history has a text that the feed would not bring: see chat.State.FollowsEdits.
+// hideEdit reports whether a message from history has edited text that the feed would not deliver to this account. See
+// chat.State.FollowsEdits.
 func (b *blockList) hideEdit(ctx context.Context, m *event.Event) bool {
 	if !m.Edited || m.Unsent() || m.InRoom() || m.Own() {
 		return false
@@ -146,7 +150,7 @@ func (b *blockList) hideEdit(ctx context.Context, m *event.Event) bool {
 	return strings.HasSuffix(m.Author(), " (deleted)") || b.has(ctx, m.Author()) || b.err != nil
 }
 
-// dropMention keeps a blocked account from calling for attention.
+// dropMention clears the mention in a room message whose author is blocked.
 func (b *blockList) dropMention(ctx context.Context, e *event.Event) {
 	if e.InRoom() && (e.Mention || e.MentionsMe()) && b.has(ctx, e.Author()) {
 		e.DropMention()

@@ -12,10 +12,12 @@ import (
 	"parley/realnet/client"
 )
 
-// A session can end while messages wait in the outbox. The next device has other numbers, so the cluster could not tell
-// a repeat from a new message. They are kept, and sent again only when their author says so.
+// A device can be signed out while messages are still in its outbox. The next device has its own sequence numbers, so
+// the cluster could not deduplicate a retry. These messages are therefore saved, and are resent only when the user
+// asks.
 
-// ForgetEnded is Forget for a device whose session was ended from elsewhere. Its messages without an answer are kept.
+// ForgetEnded is like Forget, for a device that was signed out remotely. It first saves the device's unacknowledged
+// messages.
 func (s *Session) ForgetEnded() error {
 	if d := s.Profile.Device; d.Known() && s.Link != nil {
 		for _, line := range s.Unanswered() {
@@ -30,14 +32,14 @@ func (s *Session) ForgetEnded() error {
 	return s.Forget()
 }
 
-// UnsentLine shows a message of an earlier session.
+// UnsentLine returns the output line for an unsent message from an earlier session.
 func UnsentLine(u profile.Unsent, state string) JobLine {
 	c := u.Message()
 	text := state + ": " + render.Describe(c) + "  " + render.BodyOf(c)
 	return JobLine{render.PendingObject(client.PendingLine{Command: c}, state), safe.Text(text)}
 }
 
-// TellUnsent reminds somebody who is logged in of such messages.
+// TellUnsent reminds the signed-in user of unsent messages from an earlier session.
 func (s *Session) TellUnsent() {
 	list, err := s.Profile.Unsent(s.Profile.Device.UID)
 	s.Warn("messages of an earlier session cannot be shown", err)
@@ -49,7 +51,7 @@ func (s *Session) TellUnsent() {
 	}
 }
 
-// ResendUnsent is the job that sends them. One that is refused stays.
+// ResendUnsent is the Job that sends the unsent messages from earlier sessions. A rejected message stays in the list.
 func ResendUnsent(ctx context.Context, s *Session) (r JobResult, _ error) {
 	uid := s.Profile.Device.UID
 	list, err := s.Profile.Unsent(uid)

@@ -15,16 +15,16 @@ import (
 	"parley/realnet/client"
 )
 
-// UserGroups are those that an account sees, by name. A list is never changed, so goroutines may share it.
+// UserGroups lists the user groups visible to an account, sorted by name. It is immutable, so goroutines may share it.
 type UserGroups []chat.UserGroup
 
-// UserGroups reads all of them. An older cluster is a problem.
+// UserGroups fetches all user groups. It returns an error if the cluster is too old to support them.
 func (s *Session) UserGroups(ctx context.Context) (UserGroups, error) {
 	return readUserGroups(func(q replica.Query) (replica.Reply, error) { return s.Query(ctx, q, problem.Details{}) })
 }
 
-// LookUpUserGroups reads them for completion and advice. An older cluster has none. ok is false if no
-// server has answered.
+// LookUpUserGroups fetches the user groups for tab completion and warnings. It returns an empty list for an older
+// cluster. ok is false if no server responded.
 func LookUpUserGroups(ctx context.Context, link app.Link) (_ UserGroups, ok bool) {
 	list, err := readUserGroups(func(q replica.Query) (replica.Reply, error) {
 		reply, err := link.Ask(ctx, q, true)
@@ -46,14 +46,14 @@ func readUserGroups(ask func(replica.Query) (replica.Reply, error)) (list UserGr
 	}
 }
 
-// TakeUserGroupsChanged reports whether the feed has told of a change since the last call.
+// TakeUserGroupsChanged reports whether the feed has announced a change to user groups since the last call.
 func (r *Reader) TakeUserGroupsChanged() bool {
 	changed := r.userGroupsChanged
 	r.userGroupsChanged = false
 	return changed
 }
 
-// Find takes a name in any case, without its @.
+// Find looks up a group by its name, without the @ and ignoring case.
 func (list UserGroups) Find(name string) (_ chat.UserGroup, found bool) {
 	i := slices.IndexFunc(list, func(g chat.UserGroup) bool { return format.SameName(g.Name, name) })
 	if i < 0 {
@@ -62,7 +62,8 @@ func (list UserGroups) Find(name string) (_ chat.UserGroup, found bool) {
 	return list[i], true
 }
 
-// Names gives those that begin with prefix. They are in lower case, in which no name is taken for a person's.
+// Names returns the group names that begin with prefix. They are in lower case, so that they are not mistaken for a
+// user's name.
 func (list UserGroups) Names(prefix string) (names []string) {
 	for _, g := range list {
 		if name := strings.ToLower(g.Name); strings.HasPrefix(name, strings.ToLower(prefix)) {
@@ -72,7 +73,7 @@ func (list UserGroups) Names(prefix string) (names []string) {
 	return names
 }
 
-// AtEnd finds the one that a completed word ends in, as "(@oncall" does.
+// AtEnd returns the group that is mentioned at the end of a completed word, such as "(@oncall".
 func (list UserGroups) AtEnd(word string) (_ chat.UserGroup, found bool) {
 	at := strings.LastIndexByte(word, '@')
 	if at < 0 {
@@ -81,7 +82,8 @@ func (list UserGroups) AtEnd(word string) (_ chat.UserGroup, found bool) {
 	return list.Find(word[at+1:])
 }
 
-// About says who is meant by such a word, in one safe line. It is empty for any other word.
+// About returns a terminal-safe, one-line description of the group mentioned at the end of word, or "" if there is
+// none.
 func (list UserGroups) About(word string) string {
 	g, found := list.AtEnd(word)
 	if !found {
@@ -97,8 +99,8 @@ func (list UserGroups) About(word string) string {
 	return about
 }
 
-// TellUnreached tells a person whom the user groups of a message or an edit have missed. A script reads
-// that in the JSON.
+// TellUnreached tells an interactive user which members of the mentioned user groups were not notified by a message or
+// edit. Scripts get this information in the JSON output.
 func (s *Session) TellUnreached(conversation string, r chat.Result) {
 	if r.UnreachedCount > 0 && s.StdoutIsTerminal() && !s.Settings.JSON {
 		s.Note("%s", render.Unreached(conversation, r))

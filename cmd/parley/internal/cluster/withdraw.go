@@ -10,8 +10,8 @@ import (
 	"parley/realnet/client"
 )
 
-// A pending message is withdrawn by a Void under its number. The cluster applies whichever of the two reaches it first,
-// so nobody is told of a withdrawal that has not happened.
+// A pending message is withdrawn by sending a Void with the same device sequence number. The cluster applies whichever
+// arrives first, so a withdrawal is reported only if it really took effect.
 
 // reportLateWithdrawals tells the user if a message that an earlier process withdrew had already reached the cluster.
 func (s *Session) reportLateWithdrawals() {
@@ -28,9 +28,9 @@ func (s *Session) reportLateWithdrawals() {
 	}
 }
 
-// Withdraw voids a pending message, unless it has its answer. later is how many with the same recipient and text were
-// sent after it. Whoever has sent it gets the outcome: E_VOIDED, or its result. An error means that the withdrawal
-// could not be stored.
+// Withdraw voids a pending message, unless it already has a response. later is the number of messages with the same
+// recipient and text that were sent after it. The caller that sent the message receives the outcome: E_VOIDED or the
+// message's result. An error means that the withdrawal could not be stored.
 func (s *Session) Withdraw(c chat.Send, later int) error {
 	same := slices.DeleteFunc(s.Link.Pending(), func(line client.PendingLine) bool {
 		other, isMessage := line.Command.(chat.Send)
