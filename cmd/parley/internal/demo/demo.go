@@ -21,13 +21,13 @@ import (
 	"parley/realnet/recording"
 )
 
-// Options are what the flags of parley demo say.
+// Options holds the flags of parley demo.
 type Options struct {
-	Messages int  // how many ada writes
-	Keep     bool // the directory stays in any case
+	Messages int  // number of messages that ada sends
+	Keep     bool // keep the temporary directory after a successful run
 }
 
-// demo is one run.
+// demo is the state of one run.
 type demo struct {
 	*app.App
 	Options
@@ -37,15 +37,15 @@ type demo struct {
 	record  *recording.Recorder
 	ada     *chatter
 	bob     *chatter
-	elected string // the leader that the report has named
+	elected string // the leader named in the "leader" step
 }
 
-// limit is how long one line may take: one that takes longer has failed.
+// stepTimeout returns the time after which a step fails.
 func (o Options) limit() time.Duration {
 	return 30*time.Second + time.Duration(o.Messages)*50*time.Millisecond
 }
 
-// Run runs the demo in a temporary directory. The directory stays if a step fails.
+// Run runs the demo in a temporary directory, which is kept if a step fails.
 func Run(ctx context.Context, a *app.App, o Options) error {
 	dir, err := os.MkdirTemp("", "parley-demo-")
 	if err != nil {
@@ -75,10 +75,10 @@ func Run(ctx context.Context, a *app.App, o Options) error {
 	return err
 }
 
-// twoCounts explains why the line "history" has two numbers.
+// checkerNote explains why the "history" line has two operation counts.
 const twoCounts = "Parley's checker verified all operations, and Porcupine verified those on accounts and messages"
 
-// whatNext goes to standard error, so that standard output has only the lines of the report.
+// nextStepsNote is printed to standard error, so that standard output contains only the report.
 const whatNext = `what to try next:
   chat in a browser:     go run ./cmd/parleyd dev --sample
   simulate failures:     go test ./sim -seed=4711
@@ -92,7 +92,7 @@ func (d *demo) say(l render.DemoJSON) error {
 	return d.Show(l, fmt.Sprintf("%-10s %s", l.Line, l.Text))
 }
 
-// steps are the lines of the report. It returns the name of the one that broke.
+// runSteps runs each step and prints its line of the report. On failure, it returns the name of the failed step.
 func (d *demo) steps(ctx context.Context) (broken string, err error) {
 	for _, step := range []struct {
 		name string
@@ -172,7 +172,7 @@ func (d *demo) accounts(ctx context.Context) (render.DemoJSON, error) {
 	return render.DemoJSON{Text: "ada and bob signed up"}, d.bob.listen(ctx)
 }
 
-// firstHalf sends half of the messages one by one, and kills the leader with the next on its way.
+// firstHalf sends half of the messages sequentially, and then kills the leader while the next one is in flight.
 func (d *demo) firstHalf(ctx context.Context) (render.DemoJSON, error) {
 	half := d.Messages / 2
 	for i := range half {
@@ -230,8 +230,7 @@ func (d *demo) delivery(ctx context.Context) (render.DemoJSON, error) {
 		nil
 }
 
-// restart stops the servers when nothing is under way any more, and compares what they hold before
-// and after.
+// restart stops all servers once they are idle, restarts them, and compares their state digests from before and after.
 func (d *demo) restart(ctx context.Context) (render.DemoJSON, error) {
 	if err := d.bob.stopListening(ctx); err != nil {
 		return render.DemoJSON{}, err
@@ -259,10 +258,11 @@ func (d *demo) restart(ctx context.Context) (render.DemoJSON, error) {
 	return render.DemoJSON{Text: "all stopped, all started; digest " + after + " unchanged"}, nil
 }
 
-// history reads everything once more, and has the judge and Porcupine check all that was seen.
+// history reads all messages again, and then verifies the recorded history with Parley's linearizability checker and
+// with Porcupine.
 func (d *demo) history(ctx context.Context) (render.DemoJSON, error) {
 	d.record.Phase(lin.PhaseHealed)
-	// bob has it all, even so
+	// bob has already received everything, but reads and listens again for the recorded history.
 	if err := errors.Join(d.ada.readAll(ctx), d.bob.readAll(ctx), d.bob.listen(ctx)); err != nil {
 		return render.DemoJSON{}, err
 	}
