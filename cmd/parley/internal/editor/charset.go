@@ -7,11 +7,11 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// charset is what a terminal speaks: UTF-8 if table is nil, otherwise one byte for each character.
+// charset is a terminal's character encoding: UTF-8 if table is nil, and otherwise a single-byte encoding.
 type charset struct{ table *charmap.Charmap }
 
-// newCharset asks the environment, as every program does. Only a name after the dot counts: what de_DE
-// alone means differs from system to system.
+// newCharset determines the encoding from the locale variables. It uses only an explicit encoding after the dot,
+// because the default for a locale such as de_DE varies between systems.
 func newCharset(getenv func(string) string) *charset {
 	locale := ""
 	for _, name := range []string{"LC_ALL", "LC_CTYPE", "LANG"} {
@@ -30,13 +30,13 @@ func newCharset(getenv func(string) string) *charset {
 	return &charset{}
 }
 
-// plainName makes ISO-8859-1, iso88591 and "ISO 8859-1" one.
+// normalizeCharsetName maps spellings such as ISO-8859-1, iso88591 and "ISO 8859-1" to the same string.
 func plainName(s string) string {
 	return strings.NewReplacer("-", "", "_", "", " ", "").Replace(strings.ToLower(s))
 }
 
-// decode makes UTF-8 of what a terminal sent. A terminal that sends UTF-8 speaks it, whatever the
-// environment says: other text does not look like that by chance.
+// decode converts terminal input to UTF-8. If non-ASCII input is already valid UTF-8, the charset switches to UTF-8
+// regardless of the locale, because single-byte text is very unlikely to be valid by chance.
 func (c *charset) decode(chunk []byte) []byte {
 	ascii := true
 	for _, b := range chunk {
@@ -56,7 +56,7 @@ func (c *charset) decode(chunk []byte) []byte {
 	return text
 }
 
-// has reports whether the terminal can show r.
+// canEncode reports whether the terminal's encoding includes r.
 func (c *charset) has(r rune) bool {
 	if c.table == nil {
 		return true
@@ -65,7 +65,7 @@ func (c *charset) has(r rune) bool {
 	return ok
 }
 
-// encode is text as the terminal takes it.
+// encode converts UTF-8 text to the terminal's encoding, dropping characters that it can't represent.
 func (c *charset) encode(text []byte) []byte {
 	if c.table == nil {
 		return text

@@ -7,7 +7,7 @@ import (
 	"github.com/clipperhouse/displaywidth"
 )
 
-// complete does what Tab does.
+// complete performs tab completion at the cursor.
 func (e *Editor) complete() {
 	line := &e.line
 	words := e.question.Complete(line.text, line.pos)
@@ -22,7 +22,7 @@ func (e *Editor) complete() {
 	}
 	switch {
 	case len(words) == 1 && !strings.HasPrefix(line.text[line.pos:], " ") && !strings.HasSuffix(word, "/"):
-		// a folder goes on
+		// A unique match ends the word, unless it is a directory.
 		word += " "
 	case len(words) > 1 && len(word) <= line.pos-begin:
 		e.printAbove(strings.TrimSpace(inColumns(plain, e.display.width) + "\n" + strings.Join(explained, "\n")))
@@ -38,7 +38,8 @@ func (e *Editor) printAbove(text string) {
 	e.display.print(text)
 }
 
-// explain gives a line to each word that the question says more of, up to mostExplained.
+// explain splits words into those without a description and, up to maxExplained, lines that pair a word with its
+// description.
 func (e *Editor) explain(words []string) (plain, explained []string) {
 	for _, word := range words {
 		about := ""
@@ -56,7 +57,7 @@ func (e *Editor) explain(words []string) (plain, explained []string) {
 
 const mostExplained = 10
 
-// inCommon is what all words begin with, as the first one writes it.
+// commonPrefix returns the case-insensitive common prefix of words, in the first word's spelling.
 func inCommon(words []string) string {
 	word := words[0]
 	for _, w := range words[1:] {
@@ -69,10 +70,10 @@ func inCommon(words []string) string {
 	return strings.ToValidUTF8(word, "")
 }
 
-// listed is how many words are shown to choose from.
+// maxCandidates is the maximum number of completion candidates shown.
 const listed = 60
 
-// inColumns lists words below each other, as many on a line as fit.
+// formatColumns lays out words in as many aligned columns as fit in width.
 func inColumns(words []string, width int) string {
 	more := ""
 	if len(words) > listed {

@@ -5,11 +5,13 @@ import (
 	"unicode"
 )
 
-// Field is a text with the editing actions of readline, for a program that reads keys and draws by itself.
+// Field is a text input with readline's editing actions, for programs that handle key input and drawing themselves.
 type Field struct {
 	line    lineBuffer
-	earlier []lineBuffer // what undo goes back to, the newest last
-	last    change       // a run of one kind is undone as a whole, and a run of cuts is put back as a whole
+	earlier []lineBuffer // newest last
+	// lastEdit is the kind of the previous edit. Consecutive edits of one kind are undone together, and consecutive
+	// cuts are pasted back together.
+	last change
 }
 
 type change uint8
@@ -22,29 +24,29 @@ const (
 
 const mostUndone = 100
 
-// Text is what the field holds.
+// Text returns the field's content.
 func (f *Field) Text() string { return f.line.text }
 
-// Pos is where the cursor is, in bytes.
+// Pos returns the cursor position as a byte offset.
 func (f *Field) Pos() int { return f.line.pos }
 
-// MoveTo puts the cursor at pos, or behind the character that pos is in.
+// MoveTo moves the cursor to pos. If pos is inside a character, the cursor goes after that character.
 func (f *Field) MoveTo(pos int) { f.edit(otherChange, func() { f.line.moveTo(pos) }) }
 
-// Set replaces the text, and puts the cursor at its end. That cannot be undone.
+// Set replaces the text, moves the cursor to the end and clears the undo history.
 func (f *Field) Set(text string) {
 	f.line.set(text)
 	f.earlier = nil
 	f.last = otherChange
 }
 
-// Clear empties the field. The action put-back brings the text back.
+// Clear empties the field. The "put-back" action restores the text.
 func (f *Field) Clear() { f.edit(otherChange, func() { f.line.remove(0, len(f.line.text)) }) }
 
-// Insert adds a text at the cursor.
+// Insert inserts text at the cursor.
 func (f *Field) Insert(text string) { f.edit(typing, func() { f.line.insert(text) }) }
 
-// Replace puts a text in the place of what stands between from and the cursor.
+// Replace replaces the range between from and the cursor with text.
 func (f *Field) Replace(from int, text string) {
 	f.edit(otherChange, func() {
 		f.line.text = f.line.text[:from] + text + f.line.text[f.line.pos:]
@@ -52,13 +54,13 @@ func (f *Field) Replace(from int, text string) {
 	})
 }
 
-// fieldActions do the same as in line mode.
+// fieldActions maps action names to the line mode actions that implement them.
 var fieldActions = map[string]action{
 	"left": keyLeft, "right": keyRight, "line-start": keyHome, "line-end": keyEnd,
 	"erase": keyErase, "delete": keyDelete, "put-back": keyPutBack,
 }
 
-// Do does the editing action of that name.
+// Do performs the named editing action.
 func (f *Field) Do(name string) {
 	switch name {
 	case "word-left":
@@ -103,7 +105,7 @@ func (f *Field) undo() {
 	}
 }
 
-// cutTo cuts what is between the cursor and pos.
+// cutTo cuts the text between the cursor and pos.
 func (f *Field) cutTo(pos int) {
 	l := &f.line
 	run := ""
@@ -129,7 +131,7 @@ func (f *Field) wordEnd() int {
 	return len(f.Text()) - len(strings.TrimLeftFunc(text, inWord))
 }
 
-// betweenWords counts only the symbols of ASCII, so no emoji is split.
+// isWordSeparator reports whether r separates words. Only ASCII symbols count, so that emoji are never split.
 func betweenWords(r rune) bool {
 	return unicode.IsSpace(r) || unicode.IsPunct(r) || (r <= unicode.MaxASCII && unicode.IsSymbol(r))
 }

@@ -12,17 +12,18 @@ import (
 	"time"
 )
 
-// deadly are the signals that end the process at once if nobody listens. A Go program ignores most
-// others, and cannot hear those that tell of a bug in it.
+// fatalSignals terminate the process immediately unless they are handled. A Go program ignores most other signals, and
+// can't handle those that indicate a bug in the program.
 var deadly = []os.Signal{syscall.SIGQUIT, syscall.SIGABRT}
 
-// polite are those that App.Run hears too: the first one ends the process in order, the second at once.
+// gracefulSignals are also handled by App.Run. The first one shuts the process down cleanly, and the second terminates
+// it immediately.
 var polite = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}
 
-// keepTerminal sees to it that a terminal has our mode only while we run in the foreground. It calls
-// leave before the process is stopped or ended by a signal, enter when it goes on, and resized when the
-// terminal has another size; never two at once. A process that is stopped or killed without being asked
-// cannot give the terminal back; enter is called when it goes on.
+// keepTerminal handles signals so that the terminal is in our mode only while the process is in the foreground. It
+// calls leave before a signal suspends or terminates the process, enter when the process resumes, and resized when the
+// window size changes. The callbacks never run concurrently. SIGSTOP and SIGKILL can't be caught, so leave is not
+// called for them, but enter is still called on resuming.
 func keepTerminal(enter, leave, resized func()) (stop func()) {
 	keepers.Add(1)
 	stayStoppable()
@@ -38,7 +39,7 @@ func keepTerminal(enter, leave, resized func()) (stop func()) {
 			select {
 			case <-done:
 				return
-			case <-awake: // nobody could wake us, so the system has not stopped us
+			case <-awake: // the kernel ignored the stop, as no shell could resume us
 				awake = nil
 				enter()
 			case s := <-c:
@@ -70,18 +71,18 @@ func keepTerminal(enter, leave, resized func()) (stop func()) {
 	}
 }
 
-// suspendAll is what the terminal itself would do at Ctrl+Z: everything that runs in the foreground is
-// asked to stop, and so are we.
+// suspendAll sends SIGTSTP to the whole process group, as the terminal does for Ctrl+Z when it is not in raw mode.
 func suspendAll() { _ = syscall.Kill(0, syscall.SIGTSTP) }
 
-// stopSelf stands in for SIGTSTP, which does nothing in a Go program that has listened to it once. SIGTTOU stops
-// the process in the same way: not where no shell could wake it again.
+// stopSelf suspends this process. SIGTSTP has no effect in a Go program that has ever subscribed to it, so it uses
+// SIGTTOU. Like SIGTSTP, that is ignored if no shell could resume the process.
 func stopSelf() { _ = syscall.Kill(os.Getpid(), syscall.SIGTTOU) }
 
-// keepers counts the calls of keepTerminal that have not been stopped.
+// activeSignalHandlers counts the keepTerminal calls that have not been stopped.
 var keepers atomic.Int32
 
-// stayStoppable keeps Ctrl+Z working after keepTerminal has ended. Its goroutine lasts as long as the process.
+// installSuspendFallback keeps Ctrl+Z working after keepTerminal has stopped. Its goroutine runs until the process
+// exits.
 var stayStoppable = sync.OnceFunc(func() {
 	c := make(chan os.Signal, 1)
 	signal.Notify(c, syscall.SIGTSTP)
@@ -94,7 +95,7 @@ var stayStoppable = sync.OnceFunc(func() {
 	}()
 })
 
-// Suspend is Ctrl+Z for a program that has given the terminal back. It returns when the process goes on.
+// Suspend implements Ctrl+Z for a program that has already restored the terminal. It returns when the process resumes.
 func Suspend() {
 	continued := make(chan os.Signal, 1)
 	signal.Notify(continued, syscall.SIGCONT)
@@ -102,6 +103,6 @@ func Suspend() {
 	suspendAll()
 	select {
 	case <-continued:
-	case <-time.After(time.Second): // no shell could wake the process, so the system has not stopped it
+	case <-time.After(time.Second): // the kernel ignored the stop, as no shell could resume us
 	}
 }

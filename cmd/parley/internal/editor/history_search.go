@@ -4,22 +4,22 @@ import (
 	"strings"
 )
 
-// historySearch brings back what was typed earlier: Up and Down go through it, Ctrl+R searches it.
+// historySearch recalls earlier input lines. Up and Down step through the history, and Ctrl+R searches it.
 type historySearch struct {
 	history *History
-	at      int    // how far back the line is; 0: it is being typed
-	typed   string // what was being typed before Up
+	at      int    // how many entries back the line is; 0 is the new line
+	typed   string // the new line's text, saved by the first Up
 
 	searching bool
 	wanted    string
-	missing   bool       // nothing has what is wanted
-	before    lineBuffer // the line before the search
+	missing   bool       // no history entry contains query
+	before    lineBuffer // restored if the search is cancelled
 }
 
-// begin starts a new line.
+// begin resets the state for a new line.
 func (r *historySearch) begin() { *r = historySearch{history: r.history} }
 
-// press is Up, Down or Ctrl+R.
+// press handles Up, Down or Ctrl+R.
 func (r *historySearch) press(does action, line *lineBuffer) {
 	switch {
 	case does == keySearch:
@@ -42,8 +42,8 @@ func (r *historySearch) press(does action, line *lineBuffer) {
 	}
 }
 
-// search takes a key while searching. It reports false if the key ends the search and is then to do what
-// it always does.
+// search handles a key during a search. It returns false if the key ends the search and should then be handled
+// normally.
 func (r *historySearch) search(k key, line *lineBuffer) bool {
 	switch k.does {
 	case keyText:
@@ -67,7 +67,7 @@ func (r *historySearch) search(k key, line *lineBuffer) bool {
 	return true
 }
 
-// find looks for what is wanted, from the line that is so far back.
+// find searches backwards for the query, starting at the entry that is from lines back.
 func (r *historySearch) find(line *lineBuffer, from int) {
 	for at := from; at <= r.history.Len() && r.wanted != ""; at++ {
 		if text := r.history.At(at - 1); strings.Contains(text, r.wanted) && text != line.text {
@@ -81,7 +81,7 @@ func (r *historySearch) find(line *lineBuffer, from int) {
 	r.missing = r.wanted != "" && !strings.Contains(line.text, r.wanted)
 }
 
-// prompt is what stands before the line.
+// prompt returns the search prompt during a search, and otherwise usual.
 func (r *historySearch) prompt(usual string) string {
 	switch {
 	case !r.searching:

@@ -5,12 +5,12 @@ import (
 	"unicode"
 )
 
-// lineBuffer is the line being typed. What people see as one character is one for the cursor too, however
-// many runes it has.
+// lineBuffer is the line being edited. The cursor moves by user-perceived characters, which may consist of several
+// runes.
 type lineBuffer struct {
 	text string
-	pos  int    // where the cursor is, in bytes
-	cut  string // what was deleted last, for Ctrl+Y
+	pos  int    // cursor position as a byte offset
+	cut  string // the most recently cut text, for Ctrl+Y
 }
 
 // set replaces the text, and puts the cursor at its end.
@@ -24,7 +24,7 @@ func (e *lineBuffer) insert(text string) {
 	e.moveTo(e.pos + len(text))
 }
 
-// moveTo puts the cursor at pos, or after the character that pos is in the midst of.
+// moveTo moves the cursor to pos. If pos is inside a character, the cursor goes after that character.
 func (e *lineBuffer) moveTo(pos int) {
 	e.pos = 0
 	for e.pos < pos {
@@ -32,7 +32,7 @@ func (e *lineBuffer) moveTo(pos int) {
 	}
 }
 
-// before and after are the ends of the characters beside the cursor.
+// before returns the start of the character before the cursor, and after returns the end of the character after it.
 func (e *lineBuffer) before() int {
 	before := 0
 	for next := 0; next < e.pos; next = characterEnd(e.text, next) {
@@ -43,7 +43,7 @@ func (e *lineBuffer) before() int {
 
 func (e *lineBuffer) after() int { return characterEnd(e.text, e.pos) }
 
-// wordBefore is where the word before the cursor begins, wordAfter where the next one ends.
+// wordBefore returns the start of the word before the cursor, and wordAfter returns the end of the next word.
 func (e *lineBuffer) wordBefore() int {
 	text := strings.TrimRightFunc(e.text[:e.pos], unicode.IsSpace)
 	return len(strings.TrimRightFunc(text, notSpace))
@@ -56,7 +56,7 @@ func (e *lineBuffer) wordAfter() int {
 
 func notSpace(r rune) bool { return !unicode.IsSpace(r) }
 
-// delete takes out what is between from and to, and leaves the cursor there.
+// delete removes and returns text[from:to], and moves the cursor to from.
 func (e *lineBuffer) delete(from, to int) (was string) {
 	was = e.text[from:to]
 	e.text = e.text[:from] + e.text[to:]
@@ -64,14 +64,14 @@ func (e *lineBuffer) delete(from, to int) (was string) {
 	return was
 }
 
-// remove takes out a part, and keeps it for Ctrl+Y.
+// remove deletes text[from:to] and saves it for Ctrl+Y.
 func (e *lineBuffer) remove(from, to int) {
 	if from < to {
 		e.cut = e.delete(from, to)
 	}
 }
 
-// transpose swaps the characters around the cursor, or the last two.
+// transpose swaps the characters on either side of the cursor, or the last two if the cursor is at the end.
 func (e *lineBuffer) transpose() {
 	if e.pos == len(e.text) {
 		e.pos = e.before()
@@ -85,7 +85,7 @@ func (e *lineBuffer) transpose() {
 	e.insert(left)
 }
 
-// do does what a key does to the line, and reports whether it is such a key.
+// do applies an editing action to the line. It returns false if the action is not an editing action.
 func (e *lineBuffer) do(does action) bool {
 	switch does {
 	case keyLeft:

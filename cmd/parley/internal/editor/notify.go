@@ -6,10 +6,10 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// Notification is the sequence that makes a terminal show a notification on the desktop. Terminals
-// that know none ignore it. Most understand OSC 777, which has a title of its own; iTerm2 only has
-// OSC 9. The environment tells which one it is, also through ssh, and whether tmux or screen stands
-// in between: those pass it on if it is wrapped (tmux: with allow-passthrough on).
+// Notification returns the escape sequence that makes a terminal show a desktop notification. Terminals without support
+// ignore it. Most support OSC 777, which has a separate title, but iTerm2 supports only OSC 9. Environment variables
+// identify the terminal, even over ssh, and show whether tmux or screen is in use. Those two forward the sequence only
+// if it is wrapped, and tmux also needs allow-passthrough on.
 func Notification(title, text string, getenv func(string) string) string {
 	title = strings.ReplaceAll(safe.Line(title, 60), ";", ",") // ';' ends the title
 	text = safe.Line(text, 200)
@@ -18,11 +18,11 @@ func Notification(title, text string, getenv func(string) string) string {
 		osc = "\x1b]9;" + title + ": " + text + "\x1b\\"
 	}
 	switch {
-	case getenv("TERM") == "linux": // the console has no desktop, and older ones would print it
+	case getenv("TERM") == "linux": // the Linux console has no desktop, and old versions print the sequence
 		return ""
 	case getenv("TMUX") != "":
 		return "\x1bPtmux;" + strings.ReplaceAll(osc, "\x1b", "\x1b\x1b") + "\x1b\\"
-	case getenv("STY") != "": // the end of the inner sequence would end the outer one
+	case getenv("STY") != "": // screen: the inner terminator would also end the wrapper
 		return "\x1bP" + strings.TrimSuffix(osc, "\x1b\\") + "\a\x1b\\"
 	}
 	return osc

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/term"
 )
 
-// ReadPassword asks for a password at the terminal. Nothing is echoed, also after the process was stopped and
-// goes on, and the terminal is left as it was.
+// ReadPassword prompts for a password at the terminal. Input is not echoed, even after the process is suspended and
+// resumed, and the terminal's mode is restored on return.
 func ReadPassword(
 	ctx context.Context, in *os.File, out io.Writer, prompt string, getenv func(string) string,
 ) (string, error) {
@@ -47,8 +47,8 @@ func ReadPassword(
 	}
 }
 
-// readSecret reads a line from a terminal in raw mode. It reads no further than that: what was typed
-// ahead is for whoever reads next.
+// readSecret reads a line from a terminal in raw mode. It reads one byte at a time, so that type-ahead remains
+// available to the next reader.
 func readSecret(in io.Reader, c *charset) (string, error) {
 	keys := keyReader{charset: &charset{}}
 	line := lineBuffer{}

@@ -7,21 +7,22 @@ import (
 	"golang.org/x/term"
 )
 
-// terminal keeps an editor's terminal in raw mode while the process has it.
+// terminal keeps an Editor's terminal in raw mode while the process is in the foreground.
 type terminal struct {
 	*Editor
 	in    *os.File
 	out   *os.File
-	state *term.State // before
+	state *term.State // the original state, restored by leave
 }
 
-// terminal modes: pasted text is marked, and the arrows are sent as everybody expects them.
+// modesOn enables bracketed paste and selects the normal escape sequences for arrow keys. modesOff disables bracketed
+// paste.
 const (
 	modesOn  = "\x1b[?1l\x1b[?2004h"
 	modesOff = "\x1b[?2004l"
 )
 
-// Open puts a terminal into raw mode, and returns its editor. Close gives the terminal back.
+// Open puts a terminal into raw mode and returns an Editor for it. Editor.Close restores the terminal.
 func Open(in, out *os.File, history *History) (*Editor, error) {
 	state, err := term.MakeRaw(int(in.Fd()))
 	if err != nil {
@@ -49,7 +50,8 @@ func (c *terminal) size() (width, height int) {
 	return width, height
 }
 
-// resized draws the line anew. Of the terminals in use only these do not break lines anew themselves.
+// resized redraws the line after a window size change. Of the common terminals, only xterm, screen and the Linux
+// console don't reflow lines themselves.
 func (c *terminal) resized() {
 	fixed := os.Getenv("XTERM_VERSION") != "" || os.Getenv("STY") != "" || os.Getenv("TERM") == "linux"
 	width, height := c.size()
@@ -58,7 +60,7 @@ func (c *terminal) resized() {
 	_ = c.display.resize(width, height, !fixed)
 }
 
-// leave gives the terminal to others, with the cursor at the beginning of a line.
+// leave restores the terminal for other programs, with the cursor at the start of a line.
 func (c *terminal) leave() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,7 +69,7 @@ func (c *terminal) leave() {
 	_ = term.Restore(int(c.in.Fd()), c.state)
 }
 
-// enter takes it back. Whoever had it may have changed everything.
+// enter takes over the terminal again. It reapplies every setting, because another program may have changed them.
 func (c *terminal) enter() {
 	width, height := c.size()
 	c.mu.Lock()

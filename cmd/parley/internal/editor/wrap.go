@@ -6,12 +6,12 @@ import (
 	"unicode/utf8"
 )
 
-// itemOrQuote is the beginning of a line whose further rows are indented as its first one is.
+// itemOrQuote matches the prefix of a list item or block quote, whose continuation rows are aligned with its text.
 var itemOrQuote = regexp.MustCompile(`^ +(?:•|│|\d\d?\.) `)
 
-// Wrap breaks lines that are wider than a terminal at their spaces; the rows below the first are indented
-// by hang columns. Text without spaces breaks anywhere, but for links: the terminal breaks those, and they stay
-// whole for whoever copies them.
+// Wrap breaks lines that are wider than width at spaces, and indents continuation rows by hang columns. A word that is
+// too long is broken anywhere, except for URLs, which are left for the terminal to wrap so that they can be copied
+// whole.
 func Wrap(text string, width, hang int) string {
 	if hang > width/2 {
 		hang = min(4, width/4)
@@ -25,7 +25,7 @@ func Wrap(text string, width, hang int) string {
 	return strings.Join(lines, "\n")
 }
 
-// indent is what stands before the further rows of a line. A quote keeps its bar.
+// indent returns the prefix for a line's continuation rows. A block quote repeats its bar.
 func indent(line string, width, hang int) string {
 	switch start := itemOrQuote.FindString(line); {
 	case start == "" || printed(start) > width/2:
@@ -67,7 +67,7 @@ func wrapLine(line string, width int, turn string) string {
 	return b.String()
 }
 
-// turned is the column after a newline and its indentation.
+// columnAfterBreak returns the cursor column after writing turn, which is a newline followed by indentation.
 func turned(turn string) int { return utf8.RuneCountInString(turn) - 1 }
 
 // breakWord writes a word that is too long for a row, and returns the column after it.
@@ -89,7 +89,8 @@ func breakWord(b *strings.Builder, word string, column, width int, turn string) 
 	return column
 }
 
-// printed is how many columns a text takes, at most: terminals differ. Colours take none.
+// maxDisplayWidth returns an upper bound on the columns that s occupies, since terminals differ. Colour sequences have
+// no width.
 func printed(s string) (n int) {
 	for _, c := range cells(s, &charset{}) {
 		n += max(c.columns, c.apart)
