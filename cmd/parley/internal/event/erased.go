@@ -6,18 +6,19 @@ import (
 	"parley/core/chat"
 )
 
-// Erased is what the cluster has erased in bulk: the beginnings of conversations, rooms, and the messages of accounts.
-// The zero value has nothing.
+// Erased is the set of messages that the cluster has erased in bulk: prefixes of conversations, whole rooms, and all
+// messages of an account. The zero value is empty.
 type Erased struct {
 	through  map[chat.ConversationID]uint64
 	accounts map[chat.UID]bool
 
-	// InHistory says whether the cluster's history has an entry. A restore gives the numbers of lost messages to
-	// others, whose erasure says nothing about the lost ones. Nil: it has all.
+	// InHistory reports whether a log entry is part of the cluster's current history. After a restore, new messages
+	// reuse the sequence numbers of lost ones, and erasing the new ones must not affect the lost ones. If it is nil,
+	// all entries count.
 	InHistory func(epoch, pos uint64) bool
 }
 
-// Add takes in what a server has listed.
+// Add adds the erasures returned by a server.
 func (x *Erased) Add(list chat.Erasures) {
 	if x.through == nil {
 		x.through = map[chat.ConversationID]uint64{}
@@ -34,7 +35,7 @@ func (x *Erased) Add(list chat.Erasures) {
 	}
 }
 
-// IsEmpty reports whether x has nothing.
+// IsEmpty reports whether x contains no erasures.
 func (x *Erased) IsEmpty() bool { return len(x.through)+len(x.accounts) == 0 }
 
 func (x *Erased) covers(e *Event) bool { return x.InHistory == nil || x.InHistory(e.Epoch, e.Pos) }
@@ -44,8 +45,8 @@ func (x *Erased) Has(e *Event) bool {
 	return (e.Seq <= x.through[e.Conversation] || x.accounts[chat.UID(e.From)]) && x.covers(e)
 }
 
-// Blank takes all that is erased out of an event, and says whether there was any. It then shows as it would if the feed
-// brought it now.
+// Blank removes erased text and quotes from an event, so that it looks as it would if the feed delivered it now. It
+// reports whether it changed the event.
 func (x *Erased) Blank(e *Event) (changed bool) {
 	if !e.HasText() {
 		return false
@@ -65,7 +66,7 @@ func (x *Erased) Blank(e *Event) (changed bool) {
 	case e.Quote == nil, !x.covers(e):
 		return changed
 	case e.ReplyTo <= x.through[e.Conversation], e.QuotedUID == 0 && len(x.accounts) > 0:
-		// an older version has not noted whom it quotes
+		// Older versions didn't record the quoted author, so such a quote is dropped if any account was erased.
 		e.Quote = nil
 	case x.accounts[chat.UID(e.QuotedUID)] && !e.Quote.AuthorErased:
 		e.Quote = &Quote{From: e.Quote.From, AuthorErased: true}
@@ -75,17 +76,17 @@ func (x *Erased) Blank(e *Event) (changed bool) {
 	return true
 }
 
-// AsErased is the event that stands in the place of e, and says that messages from…to of its conversation are erased.
+// AsErased returns a placeholder for e that marks the messages from…to of its conversation as erased.
 func (e *Event) AsErased(from, to uint64) Event {
 	return Event{N: e.N, Epoch: e.Epoch, Pos: e.Pos, Kind: KindSkipped, Me: e.Me, Members: e.Members,
 		Names: e.Names, Seq: from, To: to,
 		More: e.More, Conversation: e.Conversation, Former: e.Former, Erased: true}
 }
 
-// JoinErased makes one event of those that tell of neighbouring erased messages. It is for the screen: each event of
-// the inbox must still be marked as shown.
+// JoinErased merges placeholders for adjacent erased messages. The result is only for display: each original inbox
+// event must still be marked as shown.
 func JoinErased(events []Event) (list []Event) {
-	open := map[[2]uint64]int{} // by conversation: the place in list
+	open := map[[2]uint64]int{} // per conversation, the index of the placeholder to extend
 	for _, e := range events {
 		if e.Kind != KindSkipped || !e.Erased {
 			delete(open, e.Members)

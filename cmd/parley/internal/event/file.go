@@ -7,7 +7,7 @@ import (
 	"parley/core/chat"
 )
 
-// File is a file of a message, as the inbox stores it and as --json prints it.
+// File is a message attachment, as stored in the inbox and printed by --json.
 type File struct {
 	ID     chat.FileID `json:"id"`
 	Name   string      `json:"name"`
@@ -28,15 +28,15 @@ func FilesOf(list ...chat.File) (files []File) {
 	return files
 }
 
-// Key is what a download asks for.
+// Key returns the key that identifies the file in a download request.
 func (f File) Key() (key chat.FileKey) {
-	sum, _ := hex.DecodeString(f.SHA256) // FilesOf wrote it
+	sum, _ := hex.DecodeString(f.SHA256) // FilesOf produced valid hex
 	key.ID = f.ID
 	copy(key.Sum[:], sum)
 	return key
 }
 
-// WithFiles is the body of a message with this text and these files.
+// WithFiles returns a message body that consists of text followed by a line for each attachment.
 func WithFiles(text string, files []File) string {
 	if len(files) == 0 {
 		return text
@@ -48,8 +48,8 @@ func WithFiles(text string, files []File) string {
 	return chat.WithFiles(text, names...)
 }
 
-// CutFiles gives a body without the lines that name its files, and says whether it ends with them. A released client
-// may have edited them away.
+// CutFiles returns body without its trailing attachment lines, and reports whether they were present. An older client
+// may have removed them in an edit.
 func CutFiles(body string, files []File) (text string, found bool) {
 	lines := WithFiles("", files)
 	if body == lines {

@@ -2,10 +2,11 @@ package event
 
 import "parley/core/chat"
 
-// A server says whether a message mentions its reader. Where it does not, as below feature level 10, the
-// client guesses.
+// The server reports whether a message mentions the user. If it doesn't, as below feature level 10, the client infers
+// this from the text.
 
-// GuessMention sets Mention by the text. With onlyNames, @here and its like mention nobody.
+// GuessMention sets Mention from the message's text. If onlyNames is true, room-wide mentions such as @here are
+// ignored.
 func (e *Event) GuessMention(account string, onlyNames bool) {
 	text := chat.Message{Author: chat.UID(e.From), Body: e.Body, Notice: e.Notice}
 	e.Mention = text.MentionsReader(chat.UID(e.Me), account, e.InRoom() && !onlyNames)
@@ -19,10 +20,10 @@ func (e *Event) MentionsMe() bool {
 	return e.MentionTold == chat.Mentioned && !e.Unsent()
 }
 
-// IsMention reports whether the message is marked and counted as a mention. A direct message never is.
+// IsMention reports whether the message is highlighted and counted as a mention. A direct message never is.
 func (e *Event) IsMention() bool { return e.InRoom() && e.MentionsMe() }
 
-// DropMention makes the message mention nobody.
+// DropMention clears all mention fields.
 func (e *Event) DropMention() {
 	e.Mention = false
 	e.QuotesMe = false

@@ -2,7 +2,7 @@ package event
 
 import "parley/core/chat"
 
-// Root is the first message of the thread that the event's message is a reply in; 0: it is none.
+// Root returns the root of the thread that the message is a reply in, or 0 if it is not in a thread.
 func (e *Event) Root() uint64 {
 	if e.Placement == chat.InConversation {
 		return 0
@@ -10,7 +10,7 @@ func (e *Event) Root() uint64 {
 	return e.ReplyTo
 }
 
-// Answers notes the message that a reply quotes, or that its thread begins with.
+// Answers records that e replies to quoted, which is either the quoted message or the root of e's thread.
 func (e *Event) Answers(quoted *Event) {
 	e.Quote = quoted.AsQuote()
 	e.QuotedUID = quoted.From
@@ -21,21 +21,21 @@ func (e *Event) Answers(quoted *Event) {
 		e.Mention = e.Mention || e.QuotesMe
 	case quoted.Activity != nil:
 		e.Followed = quoted.Activity.Following
-	default: // the root has only just come, and its author follows
+	default: // the root has no activity yet, so only its author follows it
 		e.Followed = quoted.Own()
 	}
 }
 
-// MessageID names a message by the id of its conversation, as commands and live changes do.
+// MessageID identifies a message by conversation ID and sequence number, as commands and live changes do.
 type MessageID struct {
 	Conversation chat.ConversationID
 	Seq          uint64
 }
 
-// ThreadMarks holds, by root, the last reply of each thread that somebody was shown, or has read.
+// ThreadMarks maps each thread's root to the last reply that the user has been shown or has read.
 type ThreadMarks map[MessageID]uint64
 
-// With moves the marks to the replies that others wrote among the events. m may be nil.
+// With advances the marks to the other users' replies in events, and returns the map. m may be nil.
 func (m ThreadMarks) With(events ...Event) ThreadMarks {
 	if m == nil {
 		m = ThreadMarks{}
@@ -49,7 +49,7 @@ func (m ThreadMarks) With(events ...Event) ThreadMarks {
 	return m
 }
 
-// MarksOf gives the read marks of the threads that begin with these messages, each of which has an activity.
+// MarksOf returns the read marks of the threads with the given roots. Each root must have an Activity.
 func MarksOf(roots []Event) ThreadMarks {
 	m := ThreadMarks{}
 	for _, e := range roots {
@@ -58,7 +58,7 @@ func MarksOf(roots []Event) ThreadMarks {
 	return m
 }
 
-// Unread reports whether a message is a reply in one of these threads, and behind its mark.
+// Unread reports whether e is a reply in one of these threads and comes after the thread's mark.
 func (m ThreadMarks) Unread(e *Event) bool {
 	mark, found := m[MessageID{e.Conversation, e.Root()}]
 	return found && e.Seq > mark
