@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// ValidName is the grammar of account names. The servers check again.
+// ValidName reports whether name is a syntactically valid account name. The servers validate it again.
 func ValidName(name string) bool {
 	if name == "" || len(name) > 32 {
 		return false
@@ -16,18 +16,17 @@ func ValidName(name string) bool {
 	return strings.IndexByte(letters, name[0]) >= 0 && strings.Trim(name, letters+"._-") == ""
 }
 
-// SameName reports whether two spellings are one name: ASCII case does not count, and nor does the form
-// of a room's name.
+// SameName reports whether a and b are the same name, ignoring ASCII case and normalising room names.
 func SameName(a, b string) bool {
 	a = NormalRoom(a)
 	b = NormalRoom(b)
 	return strings.EqualFold(a, b) && len(a) == len(b)
 }
 
-// Room adds the # that may be left out where only a room can be meant.
+// Room adds the leading #, which users may omit where only a room is expected.
 func Room(name string) string { return "#" + strings.TrimPrefix(name, "#") }
 
-// Address is a conversation as prompts and JSON name it: @alice, #ops, or ada,bob,cy for a group.
+// Address formats a conversation as it appears in prompts and JSON: @alice, #ops, or ada,bob,cy for a group.
 func Address(name string) string {
 	if HasMembers(name) {
 		return name
@@ -35,10 +34,10 @@ func Address(name string) string {
 	return "@" + name
 }
 
-// Node is what people call a server: n1.
+// Node formats a server ID for display, such as n1.
 func Node(id uint64) string { return fmt.Sprintf("n%d", id) }
 
-// Role is the word for a role in a room.
+// Role returns the name of a room role.
 func Role(owner bool) string {
 	if owner {
 		return "owner"
@@ -46,7 +45,7 @@ func Role(owner bool) string {
 	return "member"
 }
 
-// Clock is a time of day, with the day if that is not today.
+// Clock formats a time in Unix milliseconds as a time of day, preceded by the date unless it is today.
 func Clock(ms int64) string {
 	now := Now()
 	t := time.UnixMilli(ms).In(now.Location())
@@ -56,13 +55,13 @@ func Clock(ms int64) string {
 	return t.Format("2006-01-02 15:04")
 }
 
-// TimeOfDay writes minutes after midnight as 07:30.
+// TimeOfDay formats minutes after midnight, such as 07:30.
 func TimeOfDay(minutes int) string { return fmt.Sprintf("%02d:%02d", minutes/60, minutes%60) }
 
-// Day is the date of a time in Unix milliseconds.
+// Day formats the date of a time in Unix milliseconds.
 func Day(ms int64) string { return time.UnixMilli(ms).In(Now().Location()).Format(time.DateOnly) }
 
-// Count is "1 member" or "2 members".
+// Count formats a number with a singular or plural noun, such as "1 member" or "2 members".
 func Count[N int | uint64](n N, noun string) string {
 	if n != 1 {
 		noun += "s"
@@ -70,7 +69,7 @@ func Count[N int | uint64](n N, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// Size is a number of bytes for people: 12 B, 1.5 KiB, 100 MiB.
+// Size formats a byte count for display, such as 12 B, 1.5 KiB or 100 MiB.
 func Size(bytes int64) string {
 	n := float64(bytes)
 	unit := "B"

@@ -7,28 +7,28 @@ import (
 	"parley/core/chat"
 )
 
-// A group is named after its people: ada,bob,cy. Who types the name may choose the order, and leave out their own.
+// A group DM is named after its members, such as ada,bob,cy. Users may type the names in any order and omit their own.
 
-// Bare is a conversation as it was typed, without the @ before each name.
+// Bare removes the @ before each name in a conversation name that the user typed.
 func Bare(typed string) string { return strings.ReplaceAll(strings.TrimPrefix(typed, "@"), ",@", ",") }
 
-// ValidGroup is the grammar of the names of groups. The servers count the people.
+// ValidGroup reports whether name is a syntactically valid group name. The servers check the number of members.
 func ValidGroup(name string) bool {
 	return chat.IsGroup(name) && !slices.ContainsFunc(strings.Split(name, ","), func(name string) bool {
 		return !ValidName(name)
 	})
 }
 
-// ValidConversation reports whether name can be that of an account, a room or a group.
+// ValidConversation reports whether name is a valid account, room or group name.
 func ValidConversation(name string) bool {
 	return ValidName(name) || ValidRoom(name) || ValidGroup(name)
 }
 
-// HasMembers reports whether name is that of a room or a group.
+// HasMembers reports whether name refers to a room or a group.
 func HasMembers(name string) bool { return chat.IsRoom(name) || chat.IsGroup(name) }
 
-// WholeGroup is a group's name as the servers have it, but for its case: sorted, and with me. Other names
-// stay as they are.
+// WholeGroup returns a group's name in the servers' form, except for case: sorted and including me. Other names are
+// returned unchanged.
 func WholeGroup(name, me string) string {
 	if !ValidGroup(name) {
 		return name
@@ -38,14 +38,14 @@ func WholeGroup(name, me string) string {
 		return strings.Compare(strings.ToLower(a), strings.ToLower(b))
 	})
 	if names = slices.CompactFunc(names, SameName); len(names) < chat.MinGroup {
-		return name // it is refused as it was typed
+		return name // so that the error shows the name as typed
 	}
 	return strings.Join(names, ",")
 }
 
-// WithoutMe is a group's name without me. Other names stay as they are.
+// WithoutMe removes me from a group's name. Other names are returned unchanged.
 func WithoutMe(name, me string) string {
-	people, _, _ := strings.Cut(name, ":") // an archived group has its id behind
+	people, _, _ := strings.Cut(name, ":") // an archived group's name ends in :ID
 	names := strings.Split(people, ",")
 	if len(names) < chat.MinGroup {
 		return name
@@ -54,5 +54,5 @@ func WithoutMe(name, me string) string {
 		",") + name[len(people):]
 }
 
-// IsClosedGroup reports whether name is the address of a group that is archived: ada,bob,cy:57.
+// IsClosedGroup reports whether name is the address of an archived group, such as ada,bob,cy:57.
 func IsClosedGroup(name string) bool { return chat.IsGroup(name) && chat.ParseWhere(name).ID != 0 }

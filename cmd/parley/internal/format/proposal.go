@@ -8,9 +8,9 @@ import (
 	"parley/core/chat"
 )
 
-// Somebody who signs up as "Zoë Müller" gets that as a display name, and a proposal for the account's name.
+// A user who signs up as "Zoë Müller" gets that as their display name, and is offered a suggested account name.
 
-// IsPersonalName reports whether a text that is no account's name may be meant as a display name.
+// IsPersonalName reports whether text is not a valid account name but could be meant as a display name.
 func IsPersonalName(text string) bool {
 	first, _ := utf8.DecodeRuneInString(text)
 	fitsDisplayName := utf8.ValidString(text) && utf8.RuneCountInString(text) <= chat.MaxDisplayName

@@ -9,8 +9,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// ValidRoom is the grammar of the names of rooms, with their '#'. The servers check again, and refuse
-// more of what is invisible.
+// ValidRoom reports whether name, including its '#', is a syntactically valid room name. The servers validate it again
+// and reject more invisible characters.
 func ValidRoom(name string) bool {
 	if !chat.IsRoom(name) || !utf8.ValidString(name) {
 		return false
@@ -26,6 +26,6 @@ func ValidRoom(name string) bool {
 		!strings.ContainsFunc(name, foreign)
 }
 
-// NormalRoom is a room's name as the servers keep it: composed, with its letters beyond ASCII in lower case. Other
-// names stay as they are.
+// NormalRoom returns a room's name as the servers store it: in composed Unicode form, with non-ASCII letters in lower
+// case. Other names are returned unchanged.
 func NormalRoom(name string) string { return wire.NormalRoomName(name) }

@@ -9,7 +9,8 @@ import (
 
 var machineZone = zoneFile{path: "/etc/localtime"}
 
-// Now is the time in the zone that the machine has now. Package time reads the zone only once, and a laptop travels.
+// Now returns the current time in the machine's current time zone. Package time reads the zone only once, but a
+// laptop's zone can change while parley is running.
 func Now() time.Time {
 	if _, fixed := os.LookupEnv("TZ"); fixed {
 		return time.Now()
@@ -17,17 +18,18 @@ func Now() time.Time {
 	return machineZone.localize(time.Now())
 }
 
-// zoneFile follows the file that holds a time zone.
+// zoneFile tracks changes to a time zone file.
 type zoneFile struct {
 	path string
 
 	mu     sync.Mutex
 	readAt time.Time
 	data   []byte
-	moved  *time.Location // nil until data has changed
+	moved  *time.Location // nil until the file's content changes
 }
 
-// localize reads the file at most once a second. While that is missing or damaged, the last zone stays.
+// localize converts now to the file's zone, rereading the file at most once a second. If the file is missing or
+// corrupt, it keeps the previous zone.
 func (f *zoneFile) localize(now time.Time) time.Time {
 	f.mu.Lock()
 	defer f.mu.Unlock()
