@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	maxBytes = 128 << 20 // that are read at once
-	maxParts = 1000      // boxes in a list, and pieces of metadata of one kind
+	maxBytes = 128 << 20 // maximum bytes read at once
+	maxParts = 1000      // maximum boxes in a list, or metadata blocks of one kind
 )
 
 var bigEndian = binary.BigEndian
 
-// Remove returns the bytes of a file without its location, and whether it had one. It goes by the content, not by a
-// name. The result reads from the file, which it does not change.
+// Remove returns the file's content with location metadata removed, and whether there was any. It detects the format
+// from the content. The result reads from file, which is not modified.
 func Remove(file *io.SectionReader) (_ *io.SectionReader, found bool, _ error) {
 	head, err := read(file, span{0, 12})
 	if err != nil {
@@ -62,7 +62,7 @@ func read(file *io.SectionReader, s span) ([]byte, error) {
 	return b, err
 }
 
-// overlay is a file with other bytes in one place.
+// overlay is an io.ReaderAt that replaces one byte range of a file.
 type overlay struct {
 	file  io.ReaderAt
 	at    int64
@@ -77,7 +77,7 @@ func (o overlay) ReadAt(b []byte, at int64) (int, error) {
 	return n, err
 }
 
-// rest is b[at:], or empty if b has no such offset.
+// tailFrom returns b[at:], or nil if at is out of range.
 func rest(b []byte, at int) []byte {
 	if at < 0 || at > len(b) {
 		return nil
@@ -85,7 +85,7 @@ func rest(b []byte, at int) []byte {
 	return b[at:]
 }
 
-// has says whether one of the texts stands at an offset.
+// hasAt reports whether b contains one of texts at offset at.
 func has(b []byte, at int, texts ...string) bool {
 	return slices.ContainsFunc(texts, func(text string) bool { return bytes.HasPrefix(rest(b, at), []byte(text)) })
 }
@@ -96,7 +96,8 @@ func blank(b []byte) {
 	}
 }
 
-// erasers has the beginning of each kind of metadata. An eraser says whether it has found a location.
+// erasers lists the signature that starts each kind of metadata, and the function that erases it. Each function reports
+// whether it found a location.
 var erasers = []struct {
 	beginning string
 	erase     func(b []byte, at int) bool
@@ -123,13 +124,14 @@ func eraseMetadata(b []byte) (found bool) {
 	return found
 }
 
-// eraseInPNG also blanks the copies that ImageMagick makes of metadata: a text for each tag, and compressed profiles.
+// eraseInPNG erases location metadata from a PNG file, including ImageMagick's copies of it: a text chunk for each tag,
+// and compressed profiles.
 func eraseInPNG(b []byte) (found bool) {
 	const raw = "Raw profile type "
 	var copies [][]byte
 	seal := func(chunk []byte) { bigEndian.PutUint32(chunk[len(chunk):len(chunk)+4], crc32.ChecksumIEEE(chunk)) }
 	for b = rest(b, 8); len(b) >= 12 && int64(bigEndian.Uint32(b)) <= int64(len(b)-12); {
-		chunk := b[4 : 8+bigEndian.Uint32(b)] // its type and data, which the checksum follows
+		chunk := b[4 : 8+bigEndian.Uint32(b)] // type and data; the checksum follows
 		b = b[len(chunk)+8:]
 		isText := has(chunk, 0, "tEXt", "zTXt", "iTXt")
 		if has(chunk, 0, "eXIf", "iTXt", "tEXt") && eraseMetadata(chunk[4:]) {
@@ -146,7 +148,7 @@ func eraseInPNG(b []byte) (found bool) {
 	}
 	for _, chunk := range copies {
 		clear(chunk)
-		copy(chunk, "skIp") // a private type, which readers pass over
+		copy(chunk, "skIp") // a private chunk type, which decoders skip
 		seal(chunk)
 	}
 	return true

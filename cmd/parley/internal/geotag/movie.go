@@ -5,18 +5,18 @@ import (
 	"io"
 )
 
-// MP4 and QuickTime are trees of boxes (ISO/IEC 14496-12). Android writes the box ©xyz, and Apple an item with a key
-// of its own.
+// MP4 and QuickTime files are trees of boxes (ISO/IEC 14496-12). Android stores the location in a ©xyz box, and Apple
+// stores it in a metadata item with its own key.
 
 const positionBox = "\xa9xyz"
 
-// box begins with its size and its name.
+// box is an MP4 box, starting with its 4-byte size and 4-byte name.
 type box []byte
 
 func (b box) name() string    { return string(b[4:8]) }
 func (b box) content() []byte { return b[8:] }
 
-// boxesIn ends at the first one that is malformed.
+// boxesIn splits b into boxes, stopping at the first malformed one.
 func boxesIn(b []byte) (list []box) {
 	for len(b) >= 8 && len(list) < maxParts {
 		size := int64(bigEndian.Uint32(b))
@@ -29,7 +29,8 @@ func boxesIn(b []byte) (list []box) {
 	return list
 }
 
-// metadataOfMovie finds the boxes that can have metadata. They may stand behind gigabytes of video.
+// metadataOfMovie locates the top-level boxes that can contain metadata. It skips over the others, which may hold
+// gigabytes of video.
 func metadataOfMovie(file *io.SectionReader) (spans []span, _ error) {
 	for at, n := int64(0), 0; at+16 <= file.Size() && n < maxParts; n++ {
 		head, err := read(file, span{at, 16})
@@ -77,10 +78,11 @@ func eraseInBox(b box, depth int) (found bool) {
 	return found
 }
 
-// eraseItems blanks the items of a meta box that tell a place, and renames their keys.
+// eraseItems blanks the location items in a meta box and renames their keys.
 func eraseItems(meta []byte) (found bool) {
 	var keys, items []box
-	for _, b := range boxesIn(bytes.TrimPrefix(meta, make([]byte, 4))) { // only MP4 has a version first
+	// MP4 has a leading version field; QuickTime doesn't.
+	for _, b := range boxesIn(bytes.TrimPrefix(meta, make([]byte, 4))) {
 		switch b.name() {
 		case "keys":
 			keys = boxesIn(rest(b.content(), 8))
@@ -88,7 +90,7 @@ func eraseItems(meta []byte) (found bool) {
 			items = boxesIn(b.content())
 		}
 	}
-	isPlace := map[string]bool{positionBox: true} // other items have their key's number as their name
+	isPlace := map[string]bool{positionBox: true} // other items are named by their key's index
 	for i, key := range keys {
 		if at := bytes.Index(key, []byte("location")); at >= 0 {
 			copy(key[at:], "withheld")

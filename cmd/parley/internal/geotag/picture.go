@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Exif (CIPA DC-008) is a TIFF file, whose first directory points to one for GPS.
+// Exif data (CIPA DC-008) is a TIFF file whose first directory points to a GPS directory.
 
 const (
 	gpsPointer = 0x8825
@@ -35,9 +35,9 @@ func directory(tiff []byte, order binary.ByteOrder, start int64) (list []entry) 
 	return list
 }
 
-// eraseGPS leaves an empty directory.
+// eraseGPS empties the GPS directory of the TIFF data that starts at b[at]. It reports whether there was a location.
 func eraseGPS(b []byte, at int) bool {
-	if has(b, at-10, "\xff\xe1") { // a segment of a JPEG: no wrong offset may reach beyond it
+	if has(b, at-10, "\xff\xe1") { // in a JPEG, keep bad offsets from reaching outside the segment
 		b = b[:min(len(b), at-8+int(bigEndian.Uint16(b[at-8:])))]
 	}
 	tiff := rest(b, at)
@@ -68,7 +68,7 @@ func eraseGPS(b []byte, at int) bool {
 	return true
 }
 
-// XMP is XML, so spaces can take the place of a property.
+// XMP is XML, so a property can be overwritten with spaces.
 
 const (
 	xmpBeginning = "<rdf:RDF"
@@ -87,7 +87,7 @@ func eraseXMP(b []byte, at int) (found bool) {
 	text, _, _ = bytes.Cut(text, []byte(xmpBeginning)) // the next packet gets its own call
 	text, _, _ = bytes.Cut(text, []byte("</rdf:RDF>"))
 	erase := func(property []byte) {
-		// A JPEG may cut XMP into segments. Their headers have these bytes, and must stay.
+		// A JPEG may split XMP across segments. Segment headers contain these bytes and must be preserved.
 		if !slices.Contains(property, 0) && !slices.Contains(property, 0xff) {
 			blank(property)
 			found = true
@@ -105,11 +105,13 @@ func eraseXMP(b []byte, at int) (found bool) {
 	return found
 }
 
-// IPTC is a list of numbered texts, in a resource of Photoshop's or in a TIFF file.
+// iptcPlaces lists the IPTC datasets that hold a location. IPTC data is a list of numbered strings, stored in a
+// Photoshop resource or a TIFF file.
 
 var iptcPlaces = []byte{26, 27, 90, 92, 95, 100, 101}
 
-// eraseResource skips a resource's header, which has a name of even length.
+// eraseResource erases the IPTC data in a Photoshop resource. The resource's header includes a name padded to an even
+// length.
 func eraseResource(b []byte, at int) bool {
 	return at+6 < len(b) && eraseIPTC(b, at+6+(int(b[at+6])+2)&^1+4)
 }
