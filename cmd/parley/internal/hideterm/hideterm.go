@@ -18,6 +18,6 @@ func init() { _ = syscall.Unsetenv("TERM") }
 // Restore puts TERM back. The package that imports Lip Gloss calls it in its own initialization.
 func Restore() {
 	if wasSet {
-		_ = syscall.Setenv("TERM", term) // it was a valid value
+		_ = syscall.Setenv("TERM", term) // cannot fail for a value that was set before
 	}
 }
