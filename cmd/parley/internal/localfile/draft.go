@@ -10,17 +10,18 @@ import (
 	"parley/cmd/internal/safename"
 )
 
-// Draft is a download that has no name yet. It gets one only when it is whole, so nobody sees a part of it.
+// Draft is a temporary file for a download. It gets its final name only when it is complete, so a partial file is never
+// visible.
 type Draft struct {
 	file *os.File
 	dir  string
-	temp string // its hidden path; empty: it has none, and goes with the process
+	temp string // hidden temporary path; empty for an unnamed file (O_TMPFILE)
 }
 
-// NewDraft begins a file in a folder.
+// NewDraft creates a Draft in dir.
 func NewDraft(dir string) (*Draft, error) { return newDraft(dir, 0o666) }
 
-// NewPrivateDraft begins a file that only its owner may read.
+// NewPrivateDraft creates a Draft that only its owner may read.
 func NewPrivateDraft(dir string) (*Draft, error) { return newDraft(dir, 0o600) }
 
 func newDraft(dir string, mode fs.FileMode) (*Draft, error) {
@@ -42,15 +43,15 @@ func newHiddenDraft(dir string, mode fs.FileMode) (*Draft, error) {
 // Write appends bytes.
 func (d *Draft) Write(b []byte) (int, error) { return d.file.Write(b) }
 
-// Close removes the draft. What was saved stays.
+// Close discards the temporary file. A file created by Save or SaveAs is kept.
 func (d *Draft) Close() {
-	_ = d.file.Close() // SaveAs has reported what matters
+	_ = d.file.Close() // SaveAs has already reported write errors
 	if d.temp != "" {
 		_ = os.Remove(d.temp)
 	}
 }
 
-// Save gives the file the safe form of name, with a number if that is taken, and returns its path.
+// Save saves the file under a sanitised form of name, adding a number if the name is taken, and returns its path.
 func (d *Draft) Save(name string) (path string, err error) {
 	name = safename.Of(name)
 	for n := 0; ; n++ {
@@ -60,10 +61,10 @@ func (d *Draft) Save(name string) (path string, err error) {
 	}
 }
 
-// SaveAs gives the file this name in its folder. If anything has the name, even a link to nowhere, the
-// error is fs.ErrExist.
+// SaveAs saves the file under name in its directory. It returns fs.ErrExist if the name exists, even as a dangling
+// symlink.
 func (d *Draft) SaveAs(name string) error {
-	if err := d.file.Sync(); err != nil { // some disks say only now that they are full
+	if err := d.file.Sync(); err != nil { // some file systems report a full disk only on sync
 		return err
 	}
 	path := filepath.Join(d.dir, name)
@@ -76,7 +77,8 @@ func (d *Draft) SaveAs(name string) error {
 	return d.rename(path)
 }
 
-// rename is for file systems without hard links. It takes the name first, so it replaces only its own empty file.
+// rename is the fallback for file systems without hard links. It first creates path exclusively, so that it replaces
+// only its own empty file.
 func (d *Draft) rename(path string) error {
 	taken, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if err != nil {
@@ -86,7 +88,7 @@ func (d *Draft) rename(path string) error {
 		err = os.Rename(d.temp, path)
 	}
 	if err != nil {
-		_ = os.Remove(path) // err says more
+		_ = os.Remove(path) // best effort; err is the error to report
 	}
 	return err
 }

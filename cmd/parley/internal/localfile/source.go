@@ -10,42 +10,43 @@ import (
 	"os"
 )
 
-// Source is something to upload. It can be read more than once, because an upload may have to start again
-// at another server.
+// Source is the content of an upload. It can be read more than once, because an upload may have to restart on another
+// server.
 type Source struct {
 	*io.SectionReader
 	close func() error
 }
 
-// Close releases the file, and removes it if it is a copy.
+// Close closes the file, and deletes it if it is a temporary copy.
 func (s *Source) Close() error { return s.close() }
 
-// Sum reads all bytes, and gives their SHA-256.
+// Sum returns the SHA-256 of the content. It also writes the content to progress.
 func (s *Source) Sum(ctx context.Context, progress io.Writer) (sum [sha256.Size]byte, _ error) {
 	h := sha256.New()
 	_, err := io.Copy(io.MultiWriter(h, progress), cancellable{ctx, io.NewSectionReader(s, 0, s.Size())})
 	return [sha256.Size]byte(h.Sum(nil)), err
 }
 
-// ErrFolder says that a path names a folder.
+// ErrFolder is returned if a path refers to a directory.
 var ErrFolder = errors.New("it is a folder")
 
-// CopyError says that the copy of a stream could not be written.
+// CopyError is returned if the temporary copy of a stream could not be written.
 type CopyError struct{ Err error }
 
 func (e *CopyError) Error() string { return "keep a copy: " + e.Err.Error() }
 func (e *CopyError) Unwrap() error { return e.Err }
 
-// Spool says how a stream, such as a pipe, is copied.
+// Spool configures how a stream, such as a pipe, is copied to a temporary file.
 type Spool struct {
-	Dir      string
-	Limit    int64     // the copy ends one byte later, so a Source above this size may be incomplete
-	Progress io.Writer // gets the bytes, too
+	Dir string
+	// Limit bounds the copy at Limit+1 bytes, so a Source larger than Limit may be truncated.
+	Limit    int64
+	Progress io.Writer // also receives the copied bytes
 }
 
-// Open opens a path.
+// Open returns a Source for the file at path.
 func (sp Spool) Open(ctx context.Context, path string) (*Source, error) {
-	// a named pipe waits for its writer
+	// Opening a named pipe blocks until it has a writer.
 	f, err := unlessCancelled(ctx, func() (*os.File, error) { return os.Open(path) })
 	if err != nil {
 		return nil, err
@@ -59,7 +60,7 @@ func (sp Spool) Open(ctx context.Context, path string) (*Source, error) {
 	return s, nil
 }
 
-// Read makes a source of what is left of r. A regular file is read in place, and anything else is copied.
+// Read returns a Source for the rest of r. A regular file is read in place, and anything else is copied.
 func (sp Spool) Read(ctx context.Context, r io.Reader) (*Source, error) {
 	f, ok := r.(*os.File)
 	if !ok {
@@ -79,11 +80,11 @@ func (sp Spool) Read(ctx context.Context, r io.Reader) (*Source, error) {
 		err
 }
 
-// ErrChanged says that a file was written to after it was opened.
+// ErrChanged is returned if a file was modified after it was opened.
 var ErrChanged = errors.New("the file has changed")
 
-// unchanged gives a file's last byte only if its size and its time are still those of opened. So no
-// upload ends cut or torn.
+// stableFileReader fails the read of a file's last byte if the file's size or modification time has changed since it
+// was opened. This prevents a truncated or inconsistent upload from completing.
 type unchanged struct {
 	f      *os.File
 	opened os.FileInfo
@@ -101,7 +102,8 @@ func (u unchanged) ReadAt(b []byte, at int64) (int, error) {
 	return n, err
 }
 
-// hasLastByte is false for an empty file, and for those of /proc and /sys, whose sizes mean nothing.
+// hasLastByte reports whether the byte at size-1 can be read. It is false for empty files, and for files in /proc and
+// /sys, whose reported sizes are meaningless.
 func hasLastByte(f *os.File, size int64) bool {
 	n, _ := f.ReadAt(make([]byte, 1), size-1)
 	return n == 1
@@ -113,20 +115,20 @@ func (sp Spool) copy(ctx context.Context, r io.Reader) (*Source, error) {
 		return nil, &CopyError{err}
 	}
 	discard := f.Close
-	if os.Remove(f.Name()) != nil { // where an open file can lose its name, not even a crash leaves the copy
+	if os.Remove(f.Name()) != nil { // unlink early where possible, so that a crash leaves no copy
 		discard = func() error { return errors.Join(f.Close(), os.Remove(f.Name())) }
 	}
 	size, err := unlessCancelled(ctx, func() (int64, error) {
 		return io.Copy(io.MultiWriter(copyWriter{f}, sp.Progress), io.LimitReader(r, sp.Limit+1))
 	})
 	if err != nil {
-		_ = discard() // err says more
+		_ = discard() // best effort; err is the error to report
 		return nil, err
 	}
 	return &Source{io.NewSectionReader(f, 0, size), discard}, nil
 }
 
-// copyWriter tells the errors of the copy from those of the stream.
+// copyWriter wraps write errors in CopyError, to distinguish them from errors reading the stream.
 type copyWriter struct{ f *os.File }
 
 func (w copyWriter) Write(b []byte) (int, error) {
@@ -137,7 +139,8 @@ func (w copyWriter) Write(b []byte) (int, error) {
 	return n, nil
 }
 
-// unlessCancelled waits for a call that cannot be interrupted. Its goroutine ends with the process at the latest.
+// unlessCancelled runs an uninterruptible call in a goroutine and waits until it returns or ctx is done. The goroutine
+// may stay blocked until the process exits.
 func unlessCancelled[T any](ctx context.Context, call func() (T, error)) (none T, _ error) {
 	var result T
 	done := make(chan error, 1)
@@ -154,7 +157,7 @@ func unlessCancelled[T any](ctx context.Context, call func() (T, error)) (none T
 	}
 }
 
-// cancellable is a reader that ends with its context.
+// contextReader is a reader that fails once its context is done.
 type cancellable struct {
 	ctx context.Context
 	r   io.Reader

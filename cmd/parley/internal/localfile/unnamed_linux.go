@@ -7,13 +7,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openUnnamed makes a file without a name in a folder, or gives nil if that cannot be done there.
+// openUnnamed creates an unnamed file (O_TMPFILE) in dir. It returns nil if that is not supported there.
 func openUnnamed(dir string, mode os.FileMode) *os.File {
 	f, err := os.OpenFile(dir, os.O_WRONLY|unix.O_TMPFILE, mode)
 	if err != nil {
 		return nil
 	}
-	if _, err := os.Stat(procPath(f)); err != nil { // it could never get a name
+	if _, err := os.Stat(procPath(f)); err != nil { // linkUnnamed needs /proc
 		_ = f.Close()
 		return nil
 	}

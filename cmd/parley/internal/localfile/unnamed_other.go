@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// Only Linux has files without a name that can get one later.
+// Only Linux supports unnamed files that can be linked into a directory later.
 
 func openUnnamed(string, os.FileMode) *os.File { return nil }
 
