@@ -8,11 +8,11 @@ import (
 	"parley/core/chat"
 )
 
-// emojiLimits says what a custom emoji's picture may be.
+// emojiLimits is the hint that lists the requirements for a custom emoji's image.
 var emojiLimits = fmt.Sprintf("an emoji is a PNG, GIF, JPEG or WebP of at most %d KiB and %d×%[2]d pixels",
 	chat.MaxEmojiBytes>>10, chat.MaxEmojiSide)
 
-// aboutEmoji gives the sentence for a refusal to add or remove the custom emoji d.Emoji.
+// aboutEmoji adapts s to an error from adding or removing the custom emoji d.Emoji.
 func (s sentence) aboutEmoji(code string, d Details) sentence {
 	limit, value, _ := strings.Cut(d.Label, "=")
 	switch {
@@ -40,7 +40,7 @@ func (s sentence) aboutEmoji(code string, d Details) sentence {
 	return s
 }
 
-// OfEmojiUpload is OfTransfer for the picture of a custom emoji.
+// OfEmojiUpload is like OfTransfer, for the image of a custom emoji.
 func OfEmojiUpload(err error, file, emoji string) error {
 	return ofTransfer(err, Details{File: file, Emoji: emoji})
 }

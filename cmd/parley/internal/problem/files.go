@@ -10,7 +10,7 @@ import (
 	"parley/realnet/client"
 )
 
-// fileSentences replace those of sentences where a file is meant.
+// fileTemplates overrides errorTemplates for errors from an upload or download.
 var fileSentences = map[string]sentence{
 	"E_EMPTY":     {exit.Data, "{file} is empty", ""},
 	"E_TOO_LARGE": {exit.Data, "{file} is larger than the cluster takes", "the limit is the setting max-file"},
@@ -26,7 +26,8 @@ var fileSentences = map[string]sentence{
 	"E_BAD_FILE": {exit.Data, "{file} did not arrive as it was announced", "run the command again"},
 }
 
-// fileLimits are the sentences for limits of files, by the name in the label. {n} is the value.
+// fileLimits holds the messages for file limits, keyed by the limit's name in the error's label. {n} is the limit's
+// value.
 var fileLimits = map[string]struct{ text, hint string }{
 	"max-file": {"{file} is too large: a file may have {n} (limit max-file)",
 		"compress or split it, or an administrator raises the limit: parley settings max-file SIZE"},
@@ -42,7 +43,7 @@ var fileLimits = map[string]struct{ text, hint string }{
 		"each of them expires a day after its upload"},
 }
 
-// aboutFile gives the sentence for a refusal of an upload or a download.
+// aboutFile adapts s to an error from an upload or download.
 func (s sentence) aboutFile(code, label string) sentence {
 	if words, known := fileSentences[code]; known {
 		s = words
@@ -55,8 +56,8 @@ func (s sentence) aboutFile(code, label string) sentence {
 	return s
 }
 
-// OfTransfer makes a problem of an upload or a download of the file with this name. Errors of this
-// machine stay as they are.
+// OfTransfer converts an error from uploading or downloading the named file into an *Error. Other local errors are
+// returned unchanged.
 func OfTransfer(err error, name string) error { return ofTransfer(err, Details{File: name}) }
 
 func ofTransfer(err error, d Details) error {
@@ -81,7 +82,7 @@ func ofTransfer(err error, d Details) error {
 			name), Hint: "run the command again"}
 	}
 	problem := OfOutcome(client.Outcome{Err: err}, d)
-	// A majority may well be there, while the only server that has the file is not.
+	// Replace the generic "no majority" text, because a majority may be up while the only server with the file is down.
 	if none, ok := errors.AsType[*client.NotAppliedError](err); ok && none.Code == "E_UNAVAILABLE" &&
 		none.Cause != nil && Obstacle(none.Cause) == nil {
 		From(problem).Text = fmt.Sprintf("no server can transfer %q: %s", name, Reason(none.Cause))

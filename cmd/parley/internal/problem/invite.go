@@ -11,7 +11,8 @@ import (
 	"parley/cmd/parley/internal/exit"
 )
 
-// BadLink is the problem of an invite or a reset link that cannot be opened. hint is for one whose text is wrong.
+// BadLink returns the error for an invite or reset link that cannot be opened. hint is used unless the cause is a
+// network or certificate error.
 func BadLink(err error, hint string) *Error {
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
@@ -22,7 +23,8 @@ func BadLink(err error, hint string) *Error {
 	return &Error{Exit: exit.Data, Text: err.Error(), Hint: hint}
 }
 
-// InviteUnreachable says what must be reachable, if err is that none of an invite's servers answers.
+// InviteUnreachable adds a hint about the addresses that must be reachable, if err says that none of an invite's
+// servers responded.
 func InviteUnreachable(err error, servers []string) error {
 	p, ok := errors.AsType[*Error](err)
 	if !ok || !strings.HasPrefix(p.Text, noServer) {

@@ -16,38 +16,38 @@ import (
 	"parley/realnet/trust"
 )
 
-// Error is an error as people and programs get it: what happened, what helps, and the number.
+// Error is a user-facing error: a message, a hint and an exit code.
 type Error struct {
 	Exit  int
-	Code  string // E_…; empty if the cluster has no word for it
-	Class string // rejected, not applied, unknown; empty: never left this machine
+	Code  string // the cluster's E_… error code, if any
+	Class string // "rejected", "not applied" or "unknown"; empty for a local error
 	Text  string
 	Hint  string
-	Quiet bool // it has been said already
-	Line  int  // of standard input, at which send --lines stopped
+	Quiet bool // already reported, so print nothing
+	Line  int  // the input line at which send --lines stopped
 
-	Where string          // E_LOGGED_IN_ELSEWHERE: the device in use, and since when
-	TLS   *trust.TLSError // if that is the cause
+	Where string          // for E_LOGGED_IN_ELSEWHERE: which device, and since when
+	TLS   *trust.TLSError // set if the cause is a TLS failure
 }
 
 func (p *Error) Error() string { return p.Text }
 
-// HasCode reports whether err is a refusal with one of the codes.
+// HasCode reports whether err has one of the given error codes.
 func HasCode(err error, codes ...string) bool {
 	return err != nil && slices.Contains(codes, From(err).Code)
 }
 
-// Usage is a mistake on the command line.
+// Usage returns an error for incorrect command-line usage.
 func Usage(format string, args ...any) *Error {
 	return &Error{Exit: exit.Usage, Text: fmt.Sprintf(format, args...), Hint: "parley help"}
 }
 
-// BadConfig is a problem with this machine's settings or files.
+// BadConfig returns an error about local settings or files.
 func BadConfig(hint, format string, args ...any) *Error {
 	return &Error{Exit: exit.Config, Text: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-// From finds the number and the hint for an error of any layer.
+// From converts an error from any layer into an *Error with an exit code and a hint.
 func From(err error) *Error {
 	var p *Error
 	var unknown *client.UnknownError
@@ -57,16 +57,17 @@ func From(err error) *Error {
 	switch {
 	case errors.As(err, &p):
 		return p
-	case errors.As(err, &unknown) && unknown.Code == string(session.Window): // and the outbox does not have it any more
+	case errors.As(err, &unknown) && unknown.Code == string(session.Window):
+		// No longer in the outbox, so it can't be retried.
 		return Refusal(session.Unknown, string(session.SeqReused), Details{})
-	case errors.As(err, &unknown) && unknown.Code == string(session.Outdated): // nor this one
+	case errors.As(err, &unknown) && unknown.Code == string(session.Outdated): // also no longer in the outbox
 		return Refusal(session.Unknown, unknown.Code, Details{})
 	case errors.As(err, &unknown) && unknown.Code == string(session.NoSession):
 		return &Error{Exit: exit.Unknown, Class: "unknown",
 			Text: "this device is not logged in any more, and " + unknown.Error(),
 			Hint: "parley login NAME; messages without an answer are kept, and shown then"}
 	case errors.As(err, &unknown) && unknown.Code == "E_BAD_PASSWORD":
-		// a busy server has taken so long that the client asked again
+		// This happens if a busy server took so long that the client retried.
 		return &Error{Exit: exit.Unknown, Class: "unknown",
 			Text: "the password was refused, but an earlier attempt got no answer, so " + unknown.Error(),
 			Hint: "parley outbox retry asks for the password again, and settles it"}
@@ -90,7 +91,7 @@ func From(err error) *Error {
 	return &Error{Exit: exit.No, Text: err.Error()}
 }
 
-// Report says what is wrong to people, and gives the exit code.
+// Report prints err and its hint to stderr, and returns the exit code.
 func Report(stderr io.Writer, err error) int {
 	if err == nil {
 		return exit.OK
@@ -106,7 +107,7 @@ func Report(stderr io.Writer, err error) int {
 	return p.Exit
 }
 
-// Local says that p was found before anything left this machine.
+// Local marks p as detected locally, before any request was sent.
 func (p *Error) Local() *Error {
 	p.Class = ""
 	return p

@@ -17,38 +17,39 @@ import (
 	"parley/realnet/client"
 )
 
-// Details are what a sentence about a code may name.
+// Details holds the context that is used to choose and fill in an error code's message.
 type Details struct {
-	Name    string // the account that was asked for
+	Name    string // the account or conversation in the request
 	Label   string // the device that is in use, or the limit that was reached: "max-rooms=1000"
-	Since   int64  // its login, Unix milliseconds
+	Since   int64  // when that device signed in, in Unix milliseconds
 	date    int64  // E_RECREATED: when the earlier account was deleted
-	afterMs int64  // worth asking again then
-	Why     error  // what a server said about it, or nil
-	Room    string // the room that was asked for, unless Name is one
-	Seq     uint64 // the message
-	File    string // the name of the file that was to be uploaded or downloaded
-	Emoji   string // the custom emoji that was to be added or removed
-	Setting string // the cluster's setting that was to be changed
-	Notify  bool   // the notifications of Name were to be changed
-	Removes bool   // the message was to be removed
-	Bot     bool   // Name is that of a bot, or was to be
-	root    uint64 // E_IS_REPLY: the first message of its thread
+	afterMs int64  // suggested delay before retrying
+	Why     error  // the underlying cause, or nil
+	Room    string // the room in the request, unless Name is a room
+	Seq     uint64 // the message's sequence number
+	File    string // the file being uploaded or downloaded
+	Emoji   string // the custom emoji being added or removed
+	Setting string // the cluster setting being changed
+	Notify  bool   // the request changes the notification level for Name
+	Removes bool   // the request removes a message
+	Bot     bool   // Name refers to an existing or new bot
+	root    uint64 // E_IS_REPLY: the root of the message's thread
 
-	UserGroup string // the one that was asked for
+	UserGroup string // the user group in the request
 }
 
-// sentence is what a code means to people; {name} and the like are filled in from details.
+// errorTemplate is the exit code, message and hint for an error code. Placeholders such as {name} are filled in from
+// Details.
 type sentence struct {
 	exit int
 	text string
 	hint string
 }
 
-// otherHistoryHint is for a command that a restore or a rollback has interrupted.
+// otherHistoryHint is the hint for a command that was interrupted by a restore or rollback.
 const otherHistoryHint = "run the command again: this profile goes on by itself. Then parley audit lists your messages that are lost"
 
-// sentences has one for every code there is; a test walks core for those that are missing.
+// errorTemplates has an entry for every error code. A test scans core for missing codes.
 var sentences = map[string]sentence{
 	"E_BAD_NAME": {exit.Data, "{name} is not a name",
 		"a name is 1 to 32 ASCII letters, digits, '.', '_' or '-', and begins with a letter or digit"},
@@ -272,7 +273,7 @@ var sentences = map[string]sentence{
 	"E_BAD_SCHEDULE": {exit.Data, "that cannot be done to this kind of item",
 		"put-off and done are for your own reminders; the end of a status can only be moved or cancelled"},
 
-	// Only devices that get pushes, such as the page, get these.
+	// These codes are returned only to devices that use push notifications, such as the web app.
 	"E_PUSH_OFF": {exit.Refused, "this cluster sends no pushes at present", "ask whoever runs the servers"},
 	"E_PUSH_HOST": {exit.Refused, "this cluster does not send to the push service {label}",
 		"whoever runs the servers can add it to the setting push-hosts"},
@@ -282,7 +283,7 @@ var sentences = map[string]sentence{
 	"E_PUSH_FAILED": {exit.NotApplied, "the push service did not take the notification: {why}",
 		"try again later, or tell whoever runs the servers"},
 
-	// Only operators and servers get these.
+	// These codes are returned only to operators and servers.
 	"E_BAD_IMPORT":    {exit.Data, "the cluster does not take that step of an import", ""},
 	"E_BAD_DOMAIN":    {exit.Data, "that cannot be the cluster's domain", ""},
 	"E_NO_DOMAIN":     {exit.Refused, "the cluster has no domain", ""},
@@ -294,7 +295,7 @@ var sentences = map[string]sentence{
 		"parley login {bare} --takeover ends that one"},
 }
 
-// These replace those of sentences where a room, a group or a message is meant.
+// These maps override errorTemplates when the request concerns a room, group, bot or message.
 var (
 	roomSentences = map[string]sentence{
 		"E_NAME_TAKEN": {exit.Taken, "there is a room {room} already",
@@ -328,7 +329,8 @@ var (
 	}
 )
 
-// limitSentences replace text and hint where a refusal names its limit, by the name of the setting. {n} is its value.
+// limitTemplates overrides the message and hint when an error's label names a configurable limit. It is keyed by the
+// setting's name, and {n} is the setting's value.
 var limitSentences = map[string]struct{ text, remedy string }{
 	"max-rooms":           {"you have created {n} rooms that are still active", "archive one first"},
 	"max-created":         {"you have created {n} rooms, counting archived ones", "use a room that is there"},
@@ -346,7 +348,8 @@ var limitSentences = map[string]struct{ text, remedy string }{
 		"it can write again within 24 hours"},
 }
 
-// fixedLimits are limits that no setting changes, by code and label. An empty hint leaves that of the code.
+// fixedLimits holds the messages for limits that are not configurable, keyed by code and label. An empty hint keeps the
+// code's default hint.
 var fixedLimits = map[[2]string]struct{ text, hint string }{
 	{"E_TOO_MANY_REACTIONS", "reactions-in-all"}: {"a message may have {n} reactions in all",
 		"somebody must take one back first"},
@@ -376,7 +379,7 @@ var fixedLimits = map[[2]string]struct{ text, hint string }{
 
 const lineRule = "it is one line of UTF-8 that begins with a visible character, and has no control characters or marks of direction"
 
-// naming puts the limit that a label names into the sentence.
+// withLimit adapts s to the limit named in label, which has the form "name=value".
 func (s sentence) naming(code, label string) sentence {
 	name, value, _ := strings.Cut(label, "=")
 	if _, err := strconv.ParseUint(value, 10, 63); err != nil {
@@ -394,7 +397,7 @@ func (s sentence) naming(code, label string) sentence {
 	return s
 }
 
-// nameRule says why a name was refused. The servers refuse some that fit the grammar.
+// badNameHint explains why a name was rejected. The servers also reject some names that are syntactically valid.
 func nameRule(name string, byServers bool) string {
 	switch {
 	case byServers && format.ValidName(strings.TrimPrefix(name, "#")):
@@ -409,7 +412,7 @@ func nameRule(name string, byServers bool) string {
 	return sentences["E_BAD_NAME"].hint
 }
 
-// Refusal is the problem for a code of the cluster's.
+// Refusal returns the user-facing error for one of the cluster's error codes.
 func Refusal(class session.Class, code string, d Details) *Error {
 	if p := Obstacle(d.Why); p != nil && (code == "E_UNAVAILABLE" || code == "E_NOT_LEADER" || code == "E_TIMEOUT") {
 		p.Code = code
@@ -417,7 +420,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		return p
 	}
 	s, ok := sentences[code]
-	if !ok { // of a newer server
+	if !ok { // a code from a newer server
 		s = sentence{exit.Refused, "refused: " + code, ""}
 	}
 	if d.Room == "" && chat.IsRoom(d.Name) {
@@ -429,7 +432,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	if chat.IsGroup(d.Name) {
 		s = cmp.Or(groupSentences[code], s)
 	}
-	// a message goes by the name, and the servers took the id for a part of it
+	// Messages are addressed by name, so the servers treated the group's :ID suffix as part of a member's name.
 	if format.IsClosedGroup(d.Name) && code == "E_NO_SUCH_USER" {
 		s = groupSentences["E_NO_SUCH_ROOM"]
 	}
@@ -491,11 +494,11 @@ func Refusal(class session.Class, code string, d Details) *Error {
 			s.hint += ": parleyd upgrade --data DIR"
 		}
 	}
-	// the setting hide-names
+	// With the hide-names setting, the servers don't reveal whether the name or the password was wrong.
 	if code == "E_BAD_PASSWORD" && d.Why != nil && strings.Contains(d.Why.Error(), "wrong name") {
 		s.text = "wrong name or password"
 	}
-	// Why may also be about a connection
+	// Check the text, because Why may instead describe a connection limit.
 	if code == "E_RATE" && d.Why != nil && strings.Contains(d.Why.Error(), "max-logins") {
 		s.text = "{why}"
 		s.hint = "try again later, or whoever runs the servers raises the limit: parleyd set max-logins NUMBER --data DIR"
@@ -503,7 +506,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	if ended := (*client.FeedEndedError)(nil); code == "E_NO_SESSION" && errors.As(d.Why, &ended) {
 		s.text = "{why}"
 		d.Why = errors.New("this device was " + client.WhyText(ended.Why, ended.By))
-		if strings.HasPrefix(ended.By, "your company") { // such an account has no password
+		if strings.HasPrefix(ended.By, "your company") { // an SSO account has no password
 			s.hint = "parley login --browser, if you still have an account at your company"
 		}
 	}
@@ -515,8 +518,8 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		Where: d.Fill("{label} since {since}")}
 }
 
-// ClosedGroup is E_NO_SUCH_USER for people whose group is closed. It takes the addresses of all closed
-// groups that they have had.
+// ClosedGroup returns the E_NO_SUCH_USER error for a group DM that is closed. addresses lists all closed groups with
+// those members.
 func ClosedGroup(addresses ...string) *Error {
 	p := Refusal(session.Rejected, "E_NO_SUCH_USER", Details{})
 	p.Text = fmt.Sprintf("the group %q is closed, because one of its people is gone",
@@ -529,7 +532,7 @@ func ClosedGroup(addresses ...string) *Error {
 	return p
 }
 
-// OfOutcome makes a problem of what was refused.
+// OfOutcome returns the user-facing error for a request's outcome, or nil if it succeeded.
 func OfOutcome(o client.Outcome, d Details) error {
 	var none *client.NotAppliedError
 	switch {
@@ -555,7 +558,7 @@ func OfOutcome(o client.Outcome, d Details) error {
 	return nil
 }
 
-// ClassName is the word for a class in Error.Class and in JSON.
+// ClassName returns the name of an error class, as used in Error.Class and in JSON.
 func ClassName(c session.Class) string {
 	switch c {
 	case session.Rejected:
@@ -566,7 +569,7 @@ func ClassName(c session.Class) string {
 	return "unknown"
 }
 
-// Fill replaces {name} and the like in s.
+// Fill replaces placeholders such as {name} in s.
 func (d Details) Fill(s string) string {
 	after := "a moment"
 	if d.afterMs > 0 {

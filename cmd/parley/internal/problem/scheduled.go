@@ -2,7 +2,7 @@ package problem
 
 import "strings"
 
-// aboutTime says what is wrong with a time, by the label of E_BAD_TIME.
+// aboutTime adapts s to the reason given in the label of an E_BAD_TIME error.
 func (s sentence) aboutTime(label string) sentence {
 	switch name, value, _ := strings.Cut(label, "="); name {
 	case "past":

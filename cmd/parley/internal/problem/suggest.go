@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Similar gives those names that may have been meant by a misspelt one, as cobra judges it for commands.
+// Similar returns up to three names that resemble a misspelt one, using cobra's algorithm for command suggestions.
 func Similar(name string, names []string) []string {
 	all := &cobra.Command{SuggestionsMinimumDistance: 2}
 	for _, n := range names {
@@ -19,7 +19,7 @@ func Similar(name string, names []string) []string {
 	return list[:min(len(list), 3)]
 }
 
-// DidYouMean is a hint that ends with what helps in any case.
+// DidYouMean returns a hint that suggests names, if there are any, followed by the general hint otherwise.
 func DidYouMean(prefix string, names []string, otherwise string) string {
 	if len(names) == 0 {
 		return otherwise
@@ -27,7 +27,7 @@ func DidYouMean(prefix string, names []string, otherwise string) string {
 	return "did you mean " + prefix + strings.Join(names, " or "+prefix) + "? " + otherwise
 }
 
-// SimilarFlags is Similar, among the flags that the help shows.
+// SimilarFlags is like Similar, for the flags that are not hidden.
 func SimilarFlags(name string, f *pflag.FlagSet) []string {
 	var names []string
 	f.VisitAll(func(flag *pflag.Flag) {

@@ -12,10 +12,10 @@ import (
 	"parley/realnet/trust"
 )
 
-// NoAnswer is the Reason for a server that is slow, or hangs.
+// NoAnswer is the Reason for a server that is slow or hung.
 const NoAnswer = "no answer"
 
-// Reason says in plain words why a server cannot be reached.
+// Reason returns a plain-language explanation of why a server cannot be reached.
 func Reason(err error) string {
 	if wrong := new(trust.TLSError); errors.As(err, &wrong) {
 		return wrong.Reason()
@@ -25,7 +25,7 @@ func Reason(err error) string {
 		{"connection refused", "nobody listens there"},
 		{"no route to host", "there is no route to it"},
 		{"no such host", "there is no such host"},
-		{"use of closed network connection", NoAnswer}, // gRPC has given up waiting for one
+		{"use of closed network connection", NoAnswer}, // gRPC timed out and closed the connection
 		{"server preface", "something other than Parley answers there"},
 		{"HTTP/1.1 header", "something other than Parley answers there"},
 		{"i/o timeout", NoAnswer},
@@ -40,7 +40,7 @@ func Reason(err error) string {
 
 const noServer = "no server can be reached; "
 
-// Reasons names all servers and why they cannot be reached, those with the same reason together.
+// Reasons lists the unreachable servers, grouped by reason.
 func Reasons(list []client.Unreachable) string {
 	var reasons []string
 	servers := map[string][]string{}
@@ -57,7 +57,7 @@ func Reasons(list []client.Unreachable) string {
 	return noServer + strings.Join(reasons, "; ")
 }
 
-// NoServer is the problem when none answers.
+// NoServer returns the error to report when no server responds.
 func NoServer(list []client.Unreachable) *Error {
 	for _, u := range list {
 		if p := Obstacle(u.Err); p != nil {
@@ -69,13 +69,13 @@ func NoServer(list []client.Unreachable) *Error {
 	return p
 }
 
-// Cause is the innermost of an error: people need no layers.
+// Cause returns the text of the innermost wrapped error, which is the part that users need.
 func Cause(err error) string {
 	for {
 		inner := errors.Unwrap(err)
 		if inner == nil {
 			text := err.Error()
-			if i := strings.LastIndex(text, "desc = "); i >= 0 { // gRPC has its layers in the text
+			if i := strings.LastIndex(text, "desc = "); i >= 0 { // gRPC nests errors in the message text
 				text = strings.Trim(text[i+len("desc = "):], `"`)
 			}
 			return text
@@ -84,7 +84,8 @@ func Cause(err error) string {
 	}
 }
 
-// Obstacle is the problem of a client that is kept from a cluster which may be well; nil: err is not of that kind.
+// Obstacle returns an *Error if err keeps this client from using a cluster that may be healthy, such as a TLS failure
+// or an unreachable leader. Otherwise it returns nil.
 func Obstacle(err error) *Error {
 	p := &Error{Exit: exit.NotApplied, Class: "not applied", Code: "E_UNAVAILABLE"}
 	var leader *client.LeaderError
@@ -126,13 +127,13 @@ func Obstacle(err error) *Error {
 	return p
 }
 
-// IsOtherKey reports whether a server has shown another key than the one that is known for it.
+// IsOtherKey reports whether err says that a server presented a key different from its known one.
 func IsOtherKey(err error) bool {
 	wrong, ok := errors.AsType[*trust.TLSError](err)
 	return ok && (wrong.Problem == trust.OtherCluster || wrong.Problem == trust.ChangedKey)
 }
 
-// InvitationTo is an invite that accepts the key which a server has shown.
+// InvitationTo returns an invite that trusts the key that the server presented.
 func InvitationTo(e *trust.TLSError) trust.Invitation {
 	return trust.Invitation{Servers: []string{e.Server}, Keys: []trust.Key{e.Got}}
 }

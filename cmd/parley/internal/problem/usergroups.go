@@ -9,7 +9,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 )
 
-// userGroupSentences replace those of sentences where a user group was to be changed. {group} is its name.
+// userGroupTemplates overrides errorTemplates for commands that change a user group. {group} is the group's name.
 var userGroupSentences = map[string]sentence{
 	"E_NO_SUCH_USER_GROUP": {exit.NoSuch, "no such user group @{group}", sentences["E_NO_SUCH_USER_GROUP"].hint},
 	"E_NAME_TAKEN":         {exit.Taken, "an account or a user group has the name {name}", "choose another one"},
@@ -18,7 +18,7 @@ var userGroupSentences = map[string]sentence{
 		"parley usergroup show {group} says who may"},
 }
 
-// aboutUserGroup puts a refusal into the words of a command that changes a user group.
+// aboutUserGroup adapts s to an error from a command that changes a user group.
 func (s sentence) aboutUserGroup(code string, d Details) sentence {
 	s = cmp.Or(userGroupSentences[code], s)
 	switch {
