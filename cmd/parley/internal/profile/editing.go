@@ -11,14 +11,14 @@ import (
 	"parley/internal/textfile"
 )
 
-// Edited is a draft that parley tui has given to an editor. It has a folder of its own, which stays until the text is
-// among the SavedPlaces. So neither a hangup nor a kill loses it.
+// Edited is a draft that parley tui has opened in an external editor. It has its own directory, which is kept until the
+// text is stored in SavedPlaces, so the text survives a hangup or a kill.
 type Edited struct {
-	Place SavedPlace // its Draft is what stands before Text
-	Text  string     // as it was read last
+	Place SavedPlace // Place.Draft is the text that precedes Text
+	Text  string     // the file's content when it was last read
 
-	dir         string // empty: there is nothing to drop
-	interrupted bool   // the editor was killed, and may have left a file for recovery
+	dir         string // empty if Drop must not delete anything
+	interrupted bool   // the editor was killed and may have left a recovery file
 }
 
 const (
@@ -28,24 +28,24 @@ const (
 
 func (p *Profile) editedPattern() string { return fmt.Sprintf("editor-*.of-%d", p.Device.UID) }
 
-// BeginEditing writes the file for the editor.
+// BeginEditing writes text to a file for the external editor.
 func (p *Profile) BeginEditing(at SavedPlace, text string) (Edited, error) {
 	dir, err := os.MkdirTemp(p.Path(""), p.editedPattern())
 	if err != nil {
 		return Edited{Text: text}, err
 	}
 	e := Edited{Place: at, Text: text, dir: dir}
-	place, _ := json.Marshal(at) // plain data
+	place, _ := json.Marshal(at) // cannot fail for this type
 	if err := ReplaceFile(filepath.Join(dir, editedPlace), place); err != nil {
 		return e, err
 	}
 	return e, os.WriteFile(e.Path(), []byte(text), 0o600)
 }
 
-// Path is the file that the editor opens.
+// Path returns the path of the file that the editor opens.
 func (e *Edited) Path() string { return filepath.Join(e.dir, editedText) }
 
-// Read takes the text that the editor has saved. After an error, Drop leaves the file.
+// Read loads the text that the editor saved. If it fails, a later Drop keeps the file.
 func (e *Edited) Read(interrupted bool) error {
 	e.interrupted = interrupted
 	data, err := os.ReadFile(e.Path())
@@ -57,7 +57,8 @@ func (e *Edited) Read(interrupted bool) error {
 	return nil
 }
 
-// Drop removes the folder. It keeps what a killed editor has left there, such as a swap file with unsaved text.
+// Drop deletes the draft's directory. If the editor was killed, it keeps the editor's own files, such as a swap file
+// with unsaved text.
 func (e *Edited) Drop() error {
 	switch {
 	case e.dir == "":
@@ -66,12 +67,12 @@ func (e *Edited) Drop() error {
 		return os.RemoveAll(e.dir)
 	}
 	err := errors.Join(removeFiles(e.dir, editedText), removeFiles(e.dir, editedPlace))
-	_ = os.Remove(e.dir) // it fails if something is left
+	_ = os.Remove(e.dir) // fails if other files remain
 	return err
 }
 
-// LeftInEditors lists the drafts that were in an editor when an earlier run ended. rescued names the other files that
-// those editors have left.
+// LeftInEditors returns the drafts that were open in an editor when an earlier process exited. rescued lists the other
+// files that those editors left.
 func (p *Profile) LeftInEditors() (list []Edited, rescued []string, err error) {
 	names, _ := fs.Glob(os.DirFS(p.Path("")), p.editedPattern())
 	for _, name := range names {
@@ -83,7 +84,7 @@ func (p *Profile) LeftInEditors() (list []Edited, rescued []string, err error) {
 			}
 		}
 		place, _ := os.ReadFile(filepath.Join(e.dir, editedPlace))
-		_ = json.Unmarshal(place, &e.Place) // without its place, the text goes to the first conversation
+		_ = json.Unmarshal(place, &e.Place) // on failure, the draft goes to the first conversation
 		switch failed := e.Read(true); {
 		case failed == nil:
 			list = append(list, e)

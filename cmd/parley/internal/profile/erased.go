@@ -15,12 +15,12 @@ import (
 	"parley/realnet/client"
 )
 
-// A text that the cluster has replaced or erased must leave these files, too: the receipts, the inbox, and the lines
-// that were typed. Each is written anew and renamed, in its usual format. What says that this is done is written last,
-// so after a crash it is done again. The outbox drops the texts of settled commands by itself.
+// Text that the cluster has replaced or erased must also be removed from the profile's receipts, inbox and input
+// history. Each file is rewritten in its usual format and renamed into place. The ErasedMark is written last, so the
+// work is repeated after a crash. The outbox removes the text of completed commands automatically.
 
-// ErasedMark says up to which position of the cluster's log the copies of erased messages are dropped. The inbox has a
-// position of its own, because another process may have it open.
+// ErasedMark records the log position up to which erasures have been applied to the profile's files. The inbox has its
+// own position, because another process may have it open.
 type ErasedMark struct {
 	UID      chat.UID `json:"uid"`
 	Epoch    uint64   `json:"epoch"`
@@ -28,7 +28,8 @@ type ErasedMark struct {
 	Inbox    uint64   `json:"inbox"`
 }
 
-// ErasedMark gives the mark of an account. Without one, all erasures are looked at again.
+// ErasedMark returns the account's mark. If there is none, it returns zero positions, so all erasures are applied
+// again.
 func (p *Profile) ErasedMark(uid chat.UID) (m ErasedMark) {
 	data, _ := os.ReadFile(p.Path("erased"))
 	if json.Unmarshal(data, &m) != nil || m.UID != uid {
@@ -46,7 +47,7 @@ func (p *Profile) SetErasedMark(m ErasedMark) error {
 	return ReplaceFile(p.Path("erased"), append(data, '\n'))
 }
 
-// HasCopies reports whether anything was sent or received here.
+// HasCopies reports whether the profile has receipts or an inbox, which may contain message text.
 func (p *Profile) HasCopies() bool { return exists(p.Path("receipts")) || exists(p.Path("inbox")) }
 
 func exists(path string) bool {
@@ -54,7 +55,7 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// DropSent drops the copies of erased messages that were sent from here.
+// DropSent deletes the receipts of erased messages.
 func (p *Profile) DropSent(x *event.Erased) error {
 	return p.rewriteReceipts(nil, func(r Receipt) bool {
 		return x.Has(&event.Event{Epoch: r.Epoch, Pos: r.Pos, Conversation: chat.ConversationID(r.Conversation),
@@ -62,8 +63,8 @@ func (p *Profile) DropSent(x *event.Erased) error {
 	})
 }
 
-// ChangeInbox opens the inbox for a process that does not read the feed. It does nothing while another one does, and
-// done is false.
+// ChangeInbox opens the inbox and calls change, for a process that is not reading the feed. If another process is
+// reading the feed, it does nothing and done is false.
 func (p *Profile) ChangeInbox(change func(*Inbox) error) (done bool, err error) {
 	if !exists(p.Path("inbox")) {
 		return true, nil
@@ -87,7 +88,8 @@ func (p *Profile) ChangeInbox(change func(*Inbox) error) (done bool, err error) 
 	return done && err == nil, err
 }
 
-// TakeFeed tries for the lock of LockFeed. It waits for a ChangeInbox, so only a reader keeps another one out.
+// TakeFeed tries to acquire the lock returned by LockFeed. It waits for any running ChangeInbox, so it fails only if
+// another process is reading the feed.
 func (p *Profile) TakeFeed(lock *client.FileLock) (mine bool, err error) {
 	if mine, err = lock.TryLock(); mine || err != nil {
 		return mine, err
@@ -111,8 +113,8 @@ func (p *Profile) locked(what string, do func() error) error {
 	return do()
 }
 
-// DropKeys removes what is kept for the next device of an account, which will have none. A damaged outbox stays: it may
-// have texts that were never sent.
+// DropKeys deletes the files that are kept for an account's next device, once the account is erased. It keeps a corrupt
+// outbox, which may contain messages that were never sent.
 func (p *Profile) DropKeys(uid chat.UID) error {
 	return errors.Join(removeFiles(p.Path("uploads"), fmt.Sprintf("%d-*", uid)),
 		removeFiles(p.Path(""), fmt.Sprintf("*.of-%d", uid)))
@@ -127,10 +129,12 @@ func removeFiles(dir, pattern string) (err error) {
 	return err
 }
 
-// draftsOf is the pattern for the names of a file's drafts. It also matches those that released versions have left.
+// tempFilePattern returns the glob pattern for the temporary files used to replace path, including those left by older
+// versions.
 func draftsOf(path string) string { return filepath.Base(path) + ".*.new" }
 
-// replaceCopies is ReplaceFile for a file with texts. It also removes what a crash has left of an earlier replacement.
+// replaceFileAndTemps is like ReplaceFile, for a file that contains message text. It also deletes temporary files that
+// a crash left behind, since they contain text too.
 func replaceCopies(path string, data []byte) error {
 	if err := removeFiles(filepath.Dir(path), draftsOf(path)); err != nil {
 		return err
@@ -138,8 +142,8 @@ func replaceCopies(path string, data []byte) error {
 	return ReplaceFile(path, data)
 }
 
-// dropTyped removes the lines that have sent one of these texts from those that line mode recalls: the text alone, or
-// behind a name or a verb.
+// dropFromInputHistory removes the lines that sent any of texts from line mode's input history. The text may be the
+// whole line, or follow a name or command.
 func (p *Profile) dropTyped(texts map[string]bool) error {
 	if len(texts) == 0 {
 		return nil

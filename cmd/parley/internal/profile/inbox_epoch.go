@@ -7,33 +7,33 @@ import (
 	"parley/realnet/client"
 )
 
-// A restored cluster gives the numbers of lost events to new ones, and its cursor for this device is an older one. So
-// the inbox goes back to that cursor, and leaves out the events that it had before. After a rollback nobody knows which
-// those are, so it leaves out none.
+// After a restore, the cluster reuses the numbers of lost events, and its cursor for this device is older than the
+// inbox's. The inbox therefore rewinds to that cursor and skips the events that it has already stored. After a rollback
+// it can't tell which events those are, so it skips none.
 
-// inboxEpoch says what the cursor of an inbox counts.
+// inboxEpoch identifies the cluster history that the inbox's cursor refers to.
 type inboxEpoch struct {
-	Epoch uint64 `json:"epoch,omitempty"` // 0 is the first
-	Had   uint64 `json:"had,omitempty"`   // the cursor in the epoch before
+	Epoch uint64 `json:"epoch,omitempty"` // 0 means the first epoch
+	Had   uint64 `json:"had,omitempty"`   // the cursor in the previous epoch
 	Kept  uint64 `json:"kept,omitempty"`  // the last log entry that the two epochs share
 
-	Newest   int64 `json:"newest,omitempty"`    // the latest date of a message that was stored; 0: not known
-	HadUntil int64 `json:"had_until,omitempty"` // Newest in the epoch before
+	Newest   int64 `json:"newest,omitempty"`    // timestamp of the newest stored message; 0 if unknown
+	HadUntil int64 `json:"had_until,omitempty"` // Newest in the previous epoch
 
-	Anchor session.Anchor `json:"anchor,omitzero"` // shows the cluster which history the cursor is of
+	Anchor session.Anchor `json:"anchor,omitzero"` // log checksum for detecting a rollback
 }
 
-// CurrentEpoch is the epoch of the cursor, counted from 1.
+// CurrentEpoch returns the cursor's epoch, counting from 1.
 func (e inboxEpoch) CurrentEpoch() uint64 { return max(e.Epoch, 1) }
 
-// StoredBefore tells whether an event was stored before the restore. The cluster may have gone back in time before
-// that, unseen by this device, and given its numbers to later events. So only a message that is old enough counts.
+// StoredBefore reports whether the inbox already stored an event before the restore. An earlier rollback that this
+// device missed could have reused the event's number, so only a message that is no newer than HadUntil counts.
 func (e inboxEpoch) StoredBefore(p *replica.Push) bool {
 	old := e.HadUntil == 0 || (p.Event.Kind == chat.MessageEvent && p.Message != nil && p.Message.Date <= e.HadUntil)
 	return p.Event.N <= e.Had && p.Event.Index <= e.Kept && old
 }
 
-// Start is where the feed of device d goes on, in a cluster that is in this epoch.
+// Start returns the position at which device d should resume its feed, given the cluster's current epoch.
 func (in *Inbox) Start(d *Device, epoch uint64) client.WatchFrom {
 	if in.uid != uint64(d.UID) || in.CurrentEpoch() > max(epoch, 1) { // another account, or a new cluster
 		return client.WatchFrom{Cursor: true}
@@ -45,8 +45,8 @@ func (in *Inbox) Start(d *Device, epoch uint64) client.WatchFrom {
 	return from
 }
 
-// EnterEpoch has the inbox go on behind an event of another epoch. kept gives the last log entry that
-// stays of an earlier one.
+// EnterEpoch makes the inbox continue after event number after in a new epoch. kept returns the last log entry of an
+// earlier epoch that survived the restore.
 func (in *Inbox) EnterEpoch(d *Device, epoch, after uint64, kept func(epoch uint64) uint64) error {
 	next := inboxEpoch{Epoch: epoch}
 	if in.uid == uint64(d.UID) {
@@ -58,7 +58,7 @@ func (in *Inbox) EnterEpoch(d *Device, epoch, after uint64, kept func(epoch uint
 	return in.enter(next, after)
 }
 
-// GoBack has the inbox go on behind an event of a cluster that went back in time.
+// GoBack makes the inbox continue after event number after, following a rollback of the cluster.
 func (in *Inbox) GoBack(after uint64, anchor session.Anchor) error {
 	return in.enter(inboxEpoch{Epoch: in.Epoch, Newest: in.Newest, Anchor: anchor}, after)
 }

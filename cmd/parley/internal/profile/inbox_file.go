@@ -18,29 +18,29 @@ import (
 	"parley/core/chat"
 )
 
-// The inbox file is one JSON object a line, in three parts:
+// inboxFile is the inbox's storage: a JSON Lines file with three parts.
 //
-//   - The first line has the position in the feed, and an index.
-//   - A section for each conversation has its unread events. The index says how long each is.
-//   - The tail has what came since: events, positions, and notes that events have been shown.
+//   - The first line holds the feed position and an index.
+//   - One section per conversation holds its unread events. The index records the length of each section.
+//   - The tail is an append-only log of later changes: events, feed positions, and records of events that were shown.
 //
-// The first two are only ever replaced as a whole. A torn last line is what a crash left, and was not acknowledged.
-// Versions 0.1 and 0.2 take all of it for a tail, and write no index.
+// The first two parts change only when the whole file is rewritten. A torn last line is the result of a crash and was
+// never acknowledged. Versions 0.1 and 0.2 treat the whole file as a tail and write no index.
 
 type inboxFile struct {
 	path   string
 	file   *os.File
 	size   int64
 	packed int64 // where the tail begins
-	shown  int   // events, since the file was opened or rewritten
+	shown  int   // events shown since the file was opened or rewritten
 }
 
-// inboxLine is one line of the file: a base, an event or a note.
+// inboxLine is one line of the file: a feed position (Base), an event, or a record that an event was shown.
 type inboxLine struct {
 	Base  *inboxBase   `json:"base,omitempty"`
-	Index *inboxIndex  `json:"index,omitempty"` // with the first base
+	Index *inboxIndex  `json:"index,omitempty"` // only on the first line
 	Event *event.Event `json:"event,omitempty"`
-	Order uint64       `json:"order,omitempty"` // of an event in a section: see Inbox.count
+	Order uint64       `json:"order,omitempty"` // for an event in a section; see Inbox.count
 	Shown *inboxShown  `json:"shown,omitempty"`
 }
 
@@ -57,12 +57,12 @@ type inboxIndex struct {
 
 type section struct {
 	Members [2]uint64 `json:"members"`
-	Names   []string  `json:"names"` // that the conversation has in its events
+	Names   []string  `json:"names"` // every name that the conversation has in its events
 	Bytes   int64     `json:"bytes"`
 	offset  int64
 }
 
-// mayBe says whether event.IsIn can be true in the section.
+// mayMatch reports whether event.IsIn(name) could be true for an event in the section.
 func (s *section) mayBe(name string) bool {
 	if id := chat.ParseWhere(name).ID; id != 0 {
 		return s.Members == event.MembersOf([2]chat.UID{}, id)
@@ -70,8 +70,8 @@ func (s *section) mayBe(name string) bool {
 	return slices.ContainsFunc(s.Names, func(own string) bool { return format.SameName(own, name) })
 }
 
-// inboxShown says that an event has been shown. In a file without an index it has no Members, and may
-// name the first few instead.
+// inboxShown records that an event was shown. In a file without an index, it has no Members and may instead mark the
+// first First unread events.
 type inboxShown struct {
 	First   int        `json:"first,omitempty"`
 	N       uint64     `json:"n,omitempty"`
@@ -87,7 +87,7 @@ func (s *inboxShown) names(e *event.Event) bool {
 	return e.N == s.N && e.Seq == s.Seq && epochFits && historyFits
 }
 
-// read opens the file, and reads all but its sections.
+// read opens the file and reads the index and the tail. Sections are loaded on demand.
 func (in *Inbox) read() error {
 	info, err := os.Stat(in.path)
 	if err != nil {
@@ -111,7 +111,7 @@ func (in *Inbox) read() error {
 	}
 	whole := len(tail)
 	for whole > 0 && tail[whole-1].Event != nil && tail[whole-1].Event.More && tail[whole-1].Event.N > in.Cursor {
-		whole-- // the feed brings all of this event again
+		whole-- // drop an incomplete multi-part event; the feed resends it
 		torn = true
 	}
 	if in.packed == 0 {
@@ -139,12 +139,12 @@ func (f *inboxFile) openFile(size int64) (err error) {
 	return nil
 }
 
-// readIndex takes the first line, if it has an index.
+// readIndex loads the first line if it contains an index.
 func (in *Inbox) readIndex() error {
 	text, err := bufio.NewReader(in.file).ReadBytes('\n')
 	var l inboxLine
 	if err != nil || json.Unmarshal(text, &l) != nil || l.Base == nil || l.Index == nil {
-		return nil // what is wrong is met again in the tail
+		return nil // any error recurs when the line is read as part of the tail
 	}
 	in.setBase(l.Base)
 	in.count = l.Index.Count
@@ -160,8 +160,8 @@ func (in *Inbox) readIndex() error {
 	return nil
 }
 
-// sortUnindexed takes the lines of a file that an earlier version wrote. Its notes do not say which
-// conversation they mean.
+// sortUnindexed loads the lines of a file written by an older version, whose "shown" records don't identify their
+// conversation.
 func (in *Inbox) sortUnindexed(lines []inboxLine) {
 	var unread []*entry
 	byNumbers := map[[2]uint64][]*entry{}
@@ -196,7 +196,7 @@ func (f *inboxFile) readBytes(offset, size int64) ([]byte, error) {
 	return data, nil
 }
 
-// readLines reads a part of the file. torn says that it ends within a line.
+// readLines parses a byte range of the file. torn is true if the range ends in the middle of a line.
 func (f *inboxFile) readLines(offset, size int64) (lines []inboxLine, torn bool, err error) {
 	data, err := f.readBytes(offset, size)
 	for err == nil {
@@ -219,7 +219,7 @@ func (f *inboxFile) damaged(err error) error {
 	return problem.BadConfig("move it away: everything is still in the history", "%s: %v", f.path, err)
 }
 
-// load reads the section of a folder.
+// load reads a conversation's section into memory.
 func (in *Inbox) load(f *folder) error {
 	if f.Bytes == 0 {
 		return nil
@@ -241,7 +241,7 @@ func (in *Inbox) load(f *folder) error {
 	return nil
 }
 
-// rewrite puts a file without a tail in place of the one there is, and keeps it open for more.
+// rewrite compacts the inbox into a new file without a tail, and reopens it for appending.
 func (in *Inbox) rewrite() error {
 	folders := slices.SortedFunc(maps.Values(in.folders), func(a, b *folder) int {
 		return cmp.Or(cmp.Compare(a.Members[0], b.Members[0]), cmp.Compare(a.Members[1], b.Members[1]))
@@ -283,16 +283,16 @@ func (in *Inbox) rewrite() error {
 	return errors.Join(err, in.openFile(in.packed))
 }
 
-// isReplaced says whether the path leads to another file than the open one. A replacement can fail after
-// that, when it syncs.
+// isReplaced reports whether the path no longer refers to the open file. A replacement can fail after its rename,
+// during the sync.
 func (f *inboxFile) isReplaced() bool {
 	open, err1 := f.file.Stat()
 	named, err2 := os.Stat(f.path)
 	return err1 == nil && err2 == nil && !os.SameFile(open, named)
 }
 
-// writeSection writes the unread events of a folder. A section that is not read is copied, unless some of
-// it has been shown.
+// writeSection writes a conversation's unread events. A section that is not loaded is copied verbatim, unless some of
+// its events have been shown.
 func (in *Inbox) writeSection(out io.Writer, f *folder) error {
 	if slices.ContainsFunc(f.later, func(l inboxLine) bool { return l.Shown != nil }) {
 		if err := in.load(f); err != nil {

@@ -12,20 +12,20 @@ import (
 	"parley/internal/textfile"
 )
 
-// SavedPlace is a conversation or a thread that parley tui keeps for its next start. It goes by its name, because a
-// restore may give its id to another.
+// SavedPlace is a conversation or thread that parley tui restores at its next start. It is identified by name, because
+// IDs may be reused after a cluster restore.
 type SavedPlace struct {
 	Name      string   `json:"name"`
 	Recipient chat.UID `json:"recipient,omitempty"` // see chat.Send.ToUID
 	Members   int      `json:"members,omitempty"`
 	Root      uint64   `json:"root,omitempty"`
 	Draft     string   `json:"draft,omitempty"`
-	Open      bool     `json:"open,omitempty"` // it was on the screen
+	Open      bool     `json:"open,omitempty"` // it was on screen at exit
 }
 
 func (p *Profile) placesPath() string { return p.Path(fmt.Sprintf("tui.of-%d", p.Device.UID)) }
 
-// SavedPlaces lists those of the account that is logged in.
+// SavedPlaces returns the saved places of the signed-in account.
 func (p *Profile) SavedPlaces() (list []SavedPlace, _ error) {
 	data, err := os.ReadFile(p.placesPath())
 	if err == nil {
@@ -37,12 +37,13 @@ func (p *Profile) SavedPlaces() (list []SavedPlace, _ error) {
 	return list, nil
 }
 
-// SavePlaces replaces them. It does nothing once the device is forgotten, because the account may be erased.
+// SavePlaces replaces the saved places. It does nothing once the device has been removed from the profile, because the
+// account may have been erased.
 func (p *Profile) SavePlaces(list []SavedPlace) error {
 	if !exists(p.Path("device")) {
 		return nil
 	}
-	data, _ := json.Marshal(list) // plain data
+	data, _ := json.Marshal(list) // cannot fail for this type
 	if err := replaceCopies(p.placesPath(), append(data, '\n')); err != nil {
 		return fmt.Errorf("save the drafts: %w", err)
 	}
@@ -51,7 +52,8 @@ func (p *Profile) SavePlaces(list []SavedPlace) error {
 
 func (p *Profile) openedPath() string { return p.Path(fmt.Sprintf("opened.of-%d", p.Device.UID)) }
 
-// OpenedDir makes the folder for the files that parley tui opens in other programs, and returns its absolute path.
+// OpenedDir creates the directory for attachments that parley tui opens in other programs, and returns its absolute
+// path.
 func (p *Profile) OpenedDir() (string, error) {
 	if err := os.MkdirAll(p.openedPath(), 0o700); err != nil {
 		return "", err
@@ -59,13 +61,14 @@ func (p *Profile) OpenedDir() (string, error) {
 	return filepath.Abs(p.openedPath())
 }
 
-// DropOpened removes that folder, because the files may be erased later.
+// DropOpened deletes the directory of OpenedDir, so that no copies remain if the attachments are later erased.
 func (p *Profile) DropOpened() error { return os.RemoveAll(p.openedPath()) }
 
-// mostKeysBytes is far more than a line for each action takes.
+// maxKeysFileBytes limits the key bindings file. It is far more than one line per action needs.
 const mostKeysBytes = 64 << 10
 
-// KeysFile reads the file in which people change the keys of parley tui. There need be none. All profiles share it.
+// KeysFile reads the optional key bindings file of parley tui, which all profiles share. text is empty if the file does
+// not exist.
 func (p *Profile) KeysFile() (path, text string, _ error) {
 	if p.dirs.config == "" {
 		return "", "", nil

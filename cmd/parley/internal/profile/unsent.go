@@ -11,19 +11,20 @@ import (
 	"parley/core/chat"
 )
 
-// Unsent is a message that had no answer when its device's session ended. It waits for the account's next login.
+// Unsent is a message that was unacknowledged when its device was signed out. It is kept until the account signs in
+// again.
 type Unsent struct {
-	Key     string `json:"key"` // under which it is sent again, so that this happens once
+	Key     string `json:"key"` // idempotency key for resending
 	Command []byte `json:"command"`
 }
 
-// NewUnsent names a message by the number that a device gave it.
+// NewUnsent returns an Unsent whose key is derived from the device and its sequence number for the command.
 func NewUnsent(d *Device, dseq uint64, cmd chat.Command) Unsent {
 	command := chat.EncodeCommand(cmd)
 	return Unsent{fmt.Sprintf("parley-unsent %x %d %x", d.ID, dseq, chat.Fingerprint(command)), command}
 }
 
-// Message is a chat.Send or a chat.Schedule. It is an empty Send if the file was damaged.
+// Message returns the chat.Send or chat.Schedule command. It returns an empty Send if the stored command is corrupt.
 func (u Unsent) Message() chat.Command {
 	cmd, _ := chat.DecodeCommand(u.Command)
 	if scheduled, ok := cmd.(chat.Schedule); ok {
@@ -35,7 +36,7 @@ func (u Unsent) Message() chat.Command {
 
 func (p *Profile) unsentPath(uid chat.UID) string { return p.Path(fmt.Sprintf("unsent.of-%d", uid)) }
 
-// Unsent lists those of an account, the oldest first.
+// Unsent returns an account's unsent messages, oldest first.
 func (p *Profile) Unsent(uid chat.UID) (list []Unsent, _ error) {
 	data, err := os.ReadFile(p.unsentPath(uid))
 	if err == nil {
@@ -47,10 +48,10 @@ func (p *Profile) Unsent(uid chat.UID) (list []Unsent, _ error) {
 	return list, nil
 }
 
-// KeepUnsent adds a message to those of an account.
+// KeepUnsent adds a message to an account's unsent messages.
 func (p *Profile) KeepUnsent(uid chat.UID, u Unsent) error { return p.replaceUnsent(uid, u.Key, u) }
 
-// DropUnsent removes one.
+// DropUnsent removes a message from an account's unsent messages.
 func (p *Profile) DropUnsent(uid chat.UID, u Unsent) error { return p.replaceUnsent(uid, u.Key) }
 
 func (p *Profile) replaceUnsent(uid chat.UID, key string, by ...Unsent) error {
@@ -62,7 +63,7 @@ func (p *Profile) replaceUnsent(uid chat.UID, key string, by ...Unsent) error {
 		if list = append(slices.DeleteFunc(list, func(u Unsent) bool { return u.Key == key }), by...); len(list) == 0 {
 			return removeFiles(p.Path(""), fmt.Sprintf("unsent.of-%d", uid))
 		}
-		data, _ := json.Marshal(list) // plain data
+		data, _ := json.Marshal(list) // cannot fail for this type
 		return replaceCopies(p.unsentPath(uid), append(data, '\n'))
 	})
 }

@@ -17,27 +17,27 @@ import (
 	"parley/realnet/client"
 )
 
-// UploadRecord remembers the files of the message that has a key. The outbox knows only that message, which names them
-// by id. With the record, a later run can tell whether it has the same bytes, and give the same message without an
-// upload.
+// UploadRecord stores the attachments of a message that has an idempotency key. The outbox holds only the message,
+// which refers to them by ID. The record lets a later run check that it has the same content and resubmit the same
+// message without uploading again.
 //
-// It is a file in the profile's folder uploads. One process at a time has it open, so runs with the same
-// key take turns.
+// Each record is a file in the profile's uploads directory. It is locked while open, which serialises runs that use the
+// same key.
 type UploadRecord struct {
-	// without ids until all are uploaded. The file has hashes in place of their names: see Holds
+	// Files has no IDs until all uploads have finished. On disk, the names are replaced by hashes (see Holds).
 	Files []event.File `json:"files"`
-	Keys  []uint64     `json:"keys"` // of their uploads
+	Keys  []uint64     `json:"keys"` // the upload key of each file
 
-	TypedAt int64 `json:"typed_at,omitempty"` // of a scheduled message: the date from which its typed time counts
+	TypedAt int64 `json:"typed_at,omitempty"` // for a scheduled message, the base of a relative time
 
 	path string
 	lock *client.FileLock
 }
 
-// lockEvery is how often a process tries for a record that another one has.
+// lockRetryInterval is how often a process retries the lock on a record that another process holds.
 const lockEvery = 50 * time.Millisecond
 
-// OpenUploadRecord waits for the record of a key. It is empty if there was none.
+// OpenUploadRecord locks and reads the record for key, waiting if another process holds it. A new record is empty.
 func (p *Profile) OpenUploadRecord(ctx context.Context, key string) (*UploadRecord, error) {
 	dir := p.Path("uploads")
 	if err := privateDir(dir); err != nil {
@@ -75,10 +75,10 @@ func (r *UploadRecord) load(ctx context.Context) error {
 	return err
 }
 
-// hashName stands for the name of a file, which must not outlive its message.
+// hashName hashes a file name for storage, so that the name does not outlive its message.
 func hashName(name string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(name))) }
 
-// Holds reports whether a record that was just opened is of these files. If so, its files get their names back.
+// Holds reports whether a newly opened record matches files. If so, it restores the real file names in the record.
 func (r *UploadRecord) Holds(files []event.File) bool {
 	same := func(kept, f event.File) bool {
 		return kept.SHA256 == f.SHA256 && (kept.Name == hashName(f.Name) || kept.Name == f.Name)
@@ -92,8 +92,8 @@ func (r *UploadRecord) Holds(files []event.File) bool {
 	return true
 }
 
-// Save puts the record on the disk. It writes in place, because the file is also the lock. A crash may tear it, so save
-// only while the key is free: then nothing depends on it.
+// Save writes the record to disk. It writes in place, because the file is also the lock. A crash can tear the write, so
+// call Save only while no message is using the key.
 func (r *UploadRecord) Save() error {
 	stored := UploadRecord{Files: slices.Clone(r.Files), Keys: r.Keys, TypedAt: r.TypedAt}
 	for i, f := range stored.Files {
@@ -114,12 +114,12 @@ func (r *UploadRecord) Save() error {
 	return durable.SyncDir(filepath.Dir(r.path))
 }
 
-// Close lets the next process have the record, and removes those of keys that the outbox has long forgotten.
+// Close unlocks the record, and deletes old records whose keys have long since left the outbox.
 func (r *UploadRecord) Close() error {
 	return errors.Join(r.lock.Close(), pruneRecords(filepath.Dir(r.path), 2*client.MaxKeys))
 }
 
-// pruneRecords keeps the newest records, when there are half as many again.
+// pruneRecords deletes all but the newest keep records, once there are 1.5 times that many.
 func pruneRecords(dir string, keep int) error {
 	entries, err := os.ReadDir(dir)
 	if len(entries) < keep+keep/2 {
