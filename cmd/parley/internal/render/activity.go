@@ -1,6 +1,6 @@
 package render
 
-// Threads, reactions and pins, for people and as JSON.
+// This file formats a message's activity (its thread, reactions and pin) as text and as JSON.
 
 import (
 	"fmt"
@@ -14,11 +14,10 @@ import (
 	"parley/realnet/emoji"
 )
 
-// Emoji gives the emoji that a word stands for: itself, tada, :tada: or :+1::skin-tone-3:. It is empty
-// for an unknown name.
+// Emoji resolves an emoji or its name, such as tada, :tada: or :+1::skin-tone-3:. It returns "" for an unknown name.
 func Emoji(word string) string {
 	if !safe.PlainASCII(word) {
-		return word // the servers say whether it is one
+		return word // the servers validate it
 	}
 	if found := emoji.Typed(strings.ToLower(word)); !safe.PlainASCII(found) {
 		return found
@@ -29,7 +28,7 @@ func Emoji(word string) string {
 // EmojiNames lists the names of emoji that begin with prefix.
 func EmojiNames(prefix string) []string { return emoji.Names(prefix) }
 
-// inThread is what stands before the text of a reply in the thread of message root; q is nil if that cannot be read.
+// threadPrefix returns the prefix for a reply in the thread of message root. q is nil if the root cannot be read.
 func (p Painter) inThread(root uint64, q *event.Quote) string {
 	switch {
 	case root == p.Thread:
@@ -40,11 +39,12 @@ func (p Painter) inThread(root uint64, q *event.Quote) string {
 	return fmt.Sprintf("(thread %d, %s) ", root, p.quote(q))
 }
 
-// activityMark begins the row below a message. The further rows of a text are indented more, so none can pose as it.
+// activityPrefix starts the activity row below a message. A message's continuation rows are indented further, so
+// message text can't imitate it.
 const activityMark = "   + "
 
-// ActivityRow is the row that people get below a message with a thread, a pin or reactions. It is empty
-// for other messages.
+// ActivityRow returns the row shown below a message that has a thread, pin or reactions. It returns "" for other
+// messages, and in output for scripts.
 func (p Painter) ActivityRow(e *event.Event) string {
 	text := ActivityText(e)
 	if text == "" || !p.People {
@@ -56,7 +56,7 @@ func (p Painter) ActivityRow(e *event.Event) string {
 	return activityMark + text
 }
 
-// ActivityText puts all that is attached to a message on one line.
+// ActivityText summarises a message's thread, pin and reactions on one line.
 func ActivityText(e *event.Event) string {
 	a := e.Activity
 	if a == nil {
@@ -88,7 +88,7 @@ func replies(a *chat.Activity) string {
 	return fmt.Sprintf("%s from %s, last %s", text, strings.Join(a.Repliers, ", "), format.Clock(a.LastReplyDate))
 }
 
-// someNames names the first few of so many people.
+// abbreviateNames lists up to three names, followed by "and N more" if count is larger.
 func someNames(names []string, count int) string {
 	names = names[:min(len(names), 3)]
 	if count > len(names) {
@@ -97,8 +97,8 @@ func someNames(names []string, count int) string {
 	return strings.Join(names, ", ")
 }
 
-// ActivityNews says what others have attached to a message since before, a line each. Of somebody else's message it
-// tells only the first use of each emoji, so a large room does not fill the screen.
+// ActivityNews returns a line for each reaction or pin change that other users have made since before. For another
+// user's message, it reports only the first use of each emoji, so that a large room does not flood the screen.
 func (p Painter) ActivityNews(e *event.Event, before chat.Activity) (lines []string) {
 	tell := func(words string) {
 		lines = append(lines, fmt.Sprintf("%s: %s message %d (%s)",
@@ -128,8 +128,8 @@ func (p Painter) ActivityNews(e *event.Event, before chat.Activity) (lines []str
 	return lines
 }
 
-// ActivityNow says which pin and reactions a message has, after a change of which no more is known. e
-// must have an activity.
+// ActivityNow describes a message's current pin and reactions, for use when the previous state is unknown. e must have
+// an Activity.
 func (p Painter) ActivityNow(e *event.Event) string {
 	has := " has no pin and no reactions"
 	if text := ActivityText(
@@ -140,12 +140,12 @@ func (p Painter) ActivityNow(e *event.Event) string {
 	return fmt.Sprintf("%s: message %d (%s) now%s", p.Address(e.Peer()), e.Seq, p.quote(e.AsQuote()), has)
 }
 
-// ActivityFields are what a message has in JSON if something is attached to it.
+// ActivityFields holds the JSON fields for a message's reactions, pin and thread.
 type ActivityFields struct {
 	Reactions []ReactionJSON `json:"reactions,omitempty"`
 	PinnedBy  string         `json:"pinned_by,omitempty"`
 
-	Replies       uint64   `json:"replies,omitempty"` // in the thread that begins with the message
+	Replies       uint64   `json:"replies,omitempty"` // in the thread rooted at this message
 	LastReply     uint64   `json:"last_reply,omitempty"`
 	LastReplyAt   string   `json:"last_reply_at,omitempty"`
 	Repliers      []string `json:"repliers,omitempty"`
@@ -157,7 +157,7 @@ type ActivityFields struct {
 type ReactionJSON struct {
 	Emoji string   `json:"emoji"`
 	Count int      `json:"count"`
-	Names []string `json:"names"` // of the first who gave it
+	Names []string `json:"names"` // the first users who reacted
 	Mine  bool     `json:"mine,omitempty"`
 }
 
@@ -176,31 +176,31 @@ func activityFields(a *chat.Activity) (f ActivityFields) {
 	return f
 }
 
-// ActivityJSON is all that is attached to a message after a change.
+// ActivityJSON is the JSON object for a message's activity after a change.
 type ActivityJSON struct {
 	V    int    `json:"v"`
-	T    string `json:"t"` // activity
+	T    string `json:"t"` // always "activity"
 	Pos  uint64 `json:"pos"`
 	Conv string `json:"conv"`
 	Seq  uint64 `json:"seq"`
 	ActivityFields
 }
 
-// ActivityObject is the activity of a message, which must have one.
+// ActivityObject returns the JSON object for a message's activity. e must have an Activity.
 func ActivityObject(e *event.Event) ActivityJSON {
 	return ActivityJSON{1, "activity", e.Activity.Changed, format.Address(e.Peer()), e.Seq, activityFields(e.Activity)}
 }
 
-// TypingJSON says that somebody is typing.
+// TypingJSON is the JSON object for a typing indicator.
 type TypingJSON struct {
 	V      int    `json:"v"`
-	T      string `json:"t"` // typing
+	T      string `json:"t"` // always "typing"
 	Conv   string `json:"conv"`
 	From   string `json:"from"`
 	Thread uint64 `json:"thread,omitempty"`
 }
 
-// Typists says who is typing. It is empty if nobody is.
+// Typists returns the typing indicator for names, or "" if nobody is typing.
 func (p Painter) Typists(names []string) string {
 	var text string
 	switch len(names) {

@@ -10,22 +10,23 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// Painter colours names, or does not. The zero value does not. Colour repeats what the text says
-// already; nothing is told by colour alone.
+// Painter formats output, optionally with colour. The zero value uses none. Colour only reinforces the text and never
+// carries information alone.
 type Painter struct {
 	on      bool
-	able    bool   // the output is a terminal that shows attributes and all of Unicode
-	formats bool   // texts are formatted, and not shown as typed
-	People  bool   // people read it: they also get quotes in direct replies, threads, reactions and display names
-	Flags   string // for a command that a line names, each with a space before it
-	Me      string // the account's name, which people do not get in the name of a group
-	Thread  uint64 // the root of the thread that is being shown: its replies do not name it
+	able    bool // the terminal supports text attributes and Unicode
+	formats bool // render message markup instead of showing it as typed
+	// People selects human-readable output, which adds quotes in DM replies, threads, reactions and display names.
+	People bool
+	Flags  string // flags to add to suggested commands, each with a leading space
+	Me     string // the account's name, omitted from group names if People is set
+	Thread uint64 // root of the thread on screen, whose replies need no thread prefix
 }
 
-// Conversation is the name of a conversation, in its colour.
+// Conversation returns a conversation's name in its colour.
 func (p Painter) Conversation(name string) string { return p.Name(p.short(name)) }
 
-// Address is format.Address for a line of text.
+// Address returns format.Address of a conversation, made safe for a terminal.
 func (p Painter) Address(name string) string { return safe.Text(format.Address(p.short(name))) }
 
 func (p Painter) short(name string) string {
@@ -35,15 +36,15 @@ func (p Painter) short(name string) string {
 	return name
 }
 
-// displayRunes is how much of a display name is shown.
+// maxDisplayNameRunes is the length to which a display name is truncated.
 const displayRunes = 40
 
-// Author is who wrote a message. Anybody can take any display name, so the account's name stands behind it. A display
-// name cannot close the brackets that it stands in, or pose as a room before the author. People also see that a program
-// wrote it.
+// Author formats a message's author. Anyone can choose any display name, so the account name follows it in parentheses.
+// The display name is escaped so that it can't close the surrounding brackets or imitate a room name. Human-readable
+// output also marks bots and webhooks.
 func (p Painter) Author(e *event.Event) string {
 	mark := ""
-	if e.Program && p.People && !strings.HasSuffix(e.Author(), programMark) { // a webhook's name has it already
+	if e.Program && p.People && !strings.HasSuffix(e.Author(), programMark) { // a webhook's name already has the suffix
 		mark = programMark
 	}
 	if e.DisplayName == "" || e.DisplayName == e.Author() || !p.People {
@@ -54,7 +55,7 @@ func (p Painter) Author(e *event.Event) string {
 		shown = `"` + shown + `"`
 	}
 	name := p.Name(e.Author())
-	// in brackets, these would look like marks
+	// Without the @, these names would look like the markers "(bot)" and "(deleted)".
 	if strings.EqualFold(e.Author(), "bot") || strings.EqualFold(e.Author(), "deleted") {
 		name = "@" + name
 	}
@@ -63,7 +64,7 @@ func (p Painter) Author(e *event.Event) string {
 
 const programMark = " (bot)"
 
-// Name gives a name its colour, the same every time: a stable hash, so that a person learns it.
+// Name colours a name. The colour comes from a stable hash, so users learn to recognise it.
 func (p Painter) Name(s string) string {
 	if !p.on {
 		return safe.Text(s)
@@ -74,7 +75,7 @@ func (p Painter) Name(s string) string {
 	return "\x1b[" + codes[h.Sum32()%uint32(len(codes))] + "m" + safe.Text(s) + "\x1b[0m"
 }
 
-// bold stresses a text that is safe already.
+// bold makes s bold. s must already be safe for a terminal.
 func (p Painter) bold(s string) string {
 	if !p.on {
 		return s
@@ -82,7 +83,8 @@ func (p Painter) bold(s string) string {
 	return "\x1b[1m" + s + "\x1b[0m"
 }
 
-// NewPainter decides by --color, and under auto by what stdout is and what the environment asks.
+// NewPainter returns a Painter for a --color mode. In auto mode, colour depends on whether stdout is a terminal, and on
+// NO_COLOR and TERM.
 func NewPainter(mode string, terminal bool, getenv func(string) string) Painter {
 	autoAllows := mode != "never" && terminal && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"
 	on := mode == "always" || autoAllows
@@ -90,14 +92,14 @@ func NewPainter(mode string, terminal bool, getenv func(string) string) Painter 
 	return Painter{on: on, able: on && terminal && (charset == "" || strings.HasPrefix(charset, "utf"))}
 }
 
-// ForPeople is for output that no program reads: it has quotes, and formatting if the terminal can show it.
+// ForPeople returns a Painter for human-readable output, with quotes and, if the terminal supports it, rendered markup.
 func (p Painter) ForPeople() Painter {
 	p.People = true
 	p.formats = p.able
 	return p
 }
 
-// WithoutNameColours leaves names plain, and formats texts as before.
+// WithoutNameColours returns a Painter that leaves names uncoloured but still renders markup.
 func (p Painter) WithoutNameColours() Painter {
 	p.on = false
 	return p
@@ -106,5 +108,5 @@ func (p Painter) WithoutNameColours() Painter {
 // HasColours reports whether the painter colours names.
 func (p Painter) HasColours() bool { return p.on }
 
-// Formats reports whether the painter formats texts. That needs a terminal with UTF-8.
+// Formats reports whether the painter renders message markup, which requires a UTF-8 terminal.
 func (p Painter) Formats() bool { return p.formats }

@@ -9,20 +9,20 @@ import (
 	"parley/core/chat"
 )
 
-// Describe says what a command is, for people.
+// Describe returns a short, human-readable description of a command.
 func Describe(cmd chat.Command) string {
 	text, _ := about(cmd)
 	return text
 }
 
-// DetailsOf returns what a refusal of the command may name.
+// DetailsOf returns the details for error messages about a command.
 func DetailsOf(cmd chat.Command) problem.Details {
 	_, d := about(cmd)
 	return d
 }
 
-// about is the one place that puts commands into words, as they are typed. A command without a case here is called by
-// its Info.Name, with the message that it is about.
+// describeCommand describes a command the way that a user would type it, and returns its error details. A command
+// without a case here is described by its Info.Name and the message that it refers to.
 func about(cmd chat.Command) (string, problem.Details) {
 	switch c := cmd.(type) {
 	case nil:
@@ -167,7 +167,7 @@ func about(cmd chat.Command) (string, problem.Details) {
 	return info.Name, problem.Details{}
 }
 
-// describeNotify names the verb for each part that is changed.
+// describeNotify lists the parley command that corresponds to each changed setting.
 func describeNotify(c chat.SetNotify) string {
 	var verbs []string
 	n := c.Settings
@@ -184,11 +184,11 @@ func describeNotify(c chat.SetNotify) string {
 	return cmp.Or(strings.Join(verbs, ", "), "notifications")
 }
 
-// NotifyLevels are the words for what notifies in a conversation, by chat.NotifyLevel.
+// NotifyLevels holds the name of each notification level, indexed by chat.NotifyLevel.
 var NotifyLevels = []string{chat.NotifyDefault: "default", chat.NotifyEverything: "everything",
 	chat.NotifyMentions: "mentions", chat.NotifyNothing: "nothing"}
 
-// NotifyLevel is the word for a level, also for one of a later version.
+// NotifyLevel returns a level's name, or "unknown" for a level from a newer version.
 func NotifyLevel(level chat.NotifyLevel) string {
 	if !level.Known() {
 		return "unknown"
@@ -203,13 +203,13 @@ func word(holds bool, then, otherwise string) string {
 	return otherwise
 }
 
-// roomSettings names the changes of a room's name and settings.
+// roomSettings maps changes to a room's name or settings to their subcommands of parley room.
 var roomSettings = map[chat.ConfigureOp]string{
 	chat.RenameRoom: "rename", chat.FreeRoomName: "free", chat.UnarchiveRoom: "unarchive", chat.ShareHistory: "share",
 	chat.HideHistory: "unshare",
 }
 
-// roomChanges names the changes of a room.
+// roomChanges maps room operations to their subcommands of parley room.
 var roomChanges = map[chat.RoomOp]string{
 	chat.CreateRoom: "create", chat.JoinRoom: "join", chat.LeaveRoom: "leave", chat.InviteMember: "invite",
 	chat.RemoveMember: "remove", chat.SetMemberRole: "role", chat.SetTopic: "topic", chat.ArchiveRoom: "archive",

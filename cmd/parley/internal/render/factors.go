@@ -5,11 +5,11 @@ import "strings"
 // AskCode is the prompt for a one-time code or a recovery code.
 const AskCode = "Code: "
 
-// RecoveryNote stands above new recovery codes.
+// RecoveryNote is printed above newly generated recovery codes.
 const RecoveryNote = "Keep these recovery codes away from your phone. Each replaces the app's code once, and they are shown only now:"
 
-// QR draws two rows of a QR code in each line, for light text on a dark screen. Half of the quiet zone is left out, so
-// that it fits a small terminal.
+// QR renders a QR code with two rows per line, for light text on a dark background. It omits half of the quiet zone so
+// that the code fits a small terminal.
 func QR(dark [][]bool) (lines []string) {
 	const crop = 2
 	blocks := map[[2]bool]string{{false, false}: "█", {false, true}: "▀", {true, false}: "▄", {true, true}: " "}

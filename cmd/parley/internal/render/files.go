@@ -9,8 +9,8 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// Body is Text for a message that may have files. People get each file with its size, and programs get
-// the body as it is.
+// Body is like Text, for a message that may have attachments. Human-readable output lists each attachment with its
+// size, and scripts get the body unchanged.
 func (p Painter) Body(body string, files []event.File) string { return p.withFiles(body, files, false) }
 
 func (p Painter) withFiles(body string, files []event.File, stressed bool) string {
@@ -27,10 +27,10 @@ func (p Painter) withFiles(body string, files []event.File, stressed bool) strin
 	return strings.Join(rows, safe.Continuation)
 }
 
-// FileName is a file's name on one line.
+// FileName returns a file's name, escaped to fit on one line.
 func FileName(f event.File) string { return safe.Text(strings.ReplaceAll(f.Name, "\n", `\n`)) }
 
-// FileSize is a file's size, or says that it is lost.
+// FileSize returns a file's formatted size, or "lost".
 func FileSize(f event.File) string {
 	if f.Lost {
 		return "lost"
@@ -38,10 +38,10 @@ func FileSize(f event.File) string {
 	return format.Size(f.Size)
 }
 
-// FileJSON is a file in a list, or one that was downloaded.
+// FileJSON is the JSON object for a listed or downloaded attachment.
 type FileJSON struct {
 	V    int    `json:"v"`
-	T    string `json:"t"` // file
+	T    string `json:"t"` // always "file"
 	Conv string `json:"conv"`
 	Seq  uint64 `json:"seq"`
 	From string `json:"from"`
@@ -50,7 +50,7 @@ type FileJSON struct {
 	Path string `json:"path,omitempty"` // where it was saved
 }
 
-// FileObject is a file of a message as JSON.
+// FileObject returns the JSON object for an attachment of message e.
 func FileObject(e *event.Event, f event.File, path string) FileJSON {
 	return FileJSON{1, "file", format.Address(e.Peer()), e.Seq, e.Author(), TimeJSON(e.Date), f, path}
 }

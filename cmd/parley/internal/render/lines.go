@@ -15,9 +15,9 @@ import (
 	"parley/realnet/client"
 )
 
-// How things look on a line of their own. The S and R lines are those of the original.
+// This file formats events as lines of text. The S[…] (sent) and R[…] (received) formats come from the original client.
 
-// Line is an event for people.
+// Line formats an event as text.
 func (p Painter) Line(e *event.Event) string {
 	switch {
 	case e.Kind == event.KindUndeliverable && e.Seq == e.To:
@@ -58,7 +58,7 @@ func (p Painter) Line(e *event.Event) string {
 	return "R[" + p.Author(e) + "] " + p.body(e)
 }
 
-// body is the text of a message, with what it answers and what became of it.
+// body formats a message's text, with its reply prefix and any marker for an edit or deletion.
 func (p Painter) body(e *event.Event) string {
 	if e.Unsent() {
 		return "(" + Fate(e.AsQuote()) + ")"
@@ -77,7 +77,7 @@ func (p Painter) body(e *event.Event) string {
 	return text
 }
 
-// Fate says how a message has lost its text.
+// Fate describes why a message has no text: it was erased, removed by a moderator or deleted by its author.
 func Fate(q *event.Quote) string {
 	switch {
 	case q.AuthorErased:
@@ -88,22 +88,22 @@ func Fate(q *event.Quote) string {
 	return "taken back"
 }
 
-// OneLine is Line for programs that read lines: a body is as typed, and its newlines are shown as \n.
+// OneLine is like Line, for scripts that read one event per line. Markup is not rendered, and newlines appear as \n.
 func (p Painter) OneLine(e *event.Event) string {
 	p.formats = false
 	return strings.ReplaceAll(p.Line(e), safe.Continuation, `\n`)
 }
 
-// Sent is one's own message.
+// Sent formats a message that the user sent.
 func (p Painter) Sent(to, body string) string { return "S[" + p.Conversation(to) + "] " + p.Text(body) }
 
-// Warning says what is to be known of an event beside what it says; mostly nothing.
+// Warning returns the warning to show with an event, which is usually empty.
 func (p Painter) Warning(e *event.Event) string {
 	return p.Recreated(e.Peer(), e.Recreated)
 }
 
-// Recreated is the warning that goes with the first message to or from a name that was another's until
-// date; 0: it was not.
+// Recreated returns the warning for the first message to or from a name that belonged to another account until date. It
+// returns "" if date is 0.
 func (p Painter) Recreated(name string, date int64) string {
 	if date == 0 {
 		return ""
@@ -112,7 +112,7 @@ func (p Painter) Recreated(name string, date int64) string {
 		p.Name(name), format.Day(date))
 }
 
-// ConnectionLine is news of the connection for people; empty: not for them.
+// ConnectionLine describes a change in the connection. It returns "" for notes that are not shown to the user.
 func ConnectionLine(n client.Note) string {
 	switch n.Kind {
 	case client.ServerLost:
@@ -134,7 +134,7 @@ func ConnectionLine(n client.Note) string {
 	return ""
 }
 
-// KeptLine says what becomes of messages without an answer.
+// KeptLine tells the user that n unacknowledged messages will be sent later.
 func KeptLine(n int) string {
 	switch n {
 	case 0:
@@ -145,7 +145,7 @@ func KeptLine(n int) string {
 	return fmt.Sprintf("%d messages kept, each will be sent once", n)
 }
 
-// HistoryLine is Line with the number and the time of the message, and for people with its ActivityRow.
+// HistoryLine is like Line, but adds the message's sequence number, time and ActivityRow.
 func (p Painter) HistoryLine(e *event.Event) string {
 	line := fmt.Sprintf("%4d  %s  %s", e.Seq, format.Clock(e.Date), p.Line(e))
 	if row := p.ActivityRow(e); row != "" {
@@ -154,11 +154,11 @@ func (p Painter) HistoryLine(e *event.Event) string {
 	return line
 }
 
-// quoteRunes is how much of a quote is shown.
+// maxQuoteRunes is the length to which a quote is truncated.
 const quoteRunes = 40
 
-// InReplyTo is what stands before the text of a reply to message seq; q is nil if that cannot be read. Scripts get a
-// reply in a thread as one that quotes the root.
+// InReplyTo returns the prefix for a reply to message seq. q is nil if that message cannot be read. For scripts, a
+// thread reply is formatted as a quote of the root.
 func (p Painter) InReplyTo(seq uint64, placement chat.Placement, q *event.Quote) string {
 	switch {
 	case seq == 0:
@@ -178,7 +178,7 @@ func (p Painter) quote(q *event.Quote) string {
 	return fmt.Sprintf(`%s: "%s"`, safe.Text(q.From), safe.Line(p.Excerpt(q.Body), quoteRunes))
 }
 
-// NameIn is the name of the account that a command named: as it spells it itself, if the servers know that.
+// NameIn returns the account's own spelling of its name if the reply includes it, and otherwise asked.
 func NameIn(asked string, r *replica.Reply) string {
 	if r.Name != "" {
 		return r.Name
@@ -211,7 +211,7 @@ func RoomLine(c chat.Summary) string {
 	return text
 }
 
-// StatusLine is what a server said of itself, or why it did not.
+// StatusLine formats a server's status, or the reason why it is unavailable.
 func StatusLine(s *client.ServerStatus) string {
 	if problem.Obstacle(s.Err) != nil {
 		return fmt.Sprintf("%-21s  not used: %s", s.Address, problem.Reason(s.Err))
@@ -227,7 +227,7 @@ func StatusLine(s *client.ServerStatus) string {
 		s.Address, format.Node(s.Node), safe.Text(s.Role), leader, s.Term, s.Applied)
 }
 
-// PendingLine is a line of the outbox.
+// PendingLine formats an outbox entry.
 func PendingLine(line client.PendingLine) string {
 	text := fmt.Sprintf("%4d  %s", line.DSeq, safe.Text(Describe(line.Command)))
 	if body := BodyOf(line.Command); body != "" {
@@ -247,7 +247,7 @@ func (p Painter) OutboxLine(line client.PendingLine) string {
 	return PendingLine(line)
 }
 
-// The words that line mode and single commands share. Scripts compare them byte for byte.
+// Line mode and the one-shot commands share these strings. Scripts compare them byte for byte.
 const (
 	AskDelete      = "Are you sure you want to delete your account? [y]: "
 	SignupDone     = "Signup successful!"
@@ -259,7 +259,7 @@ const (
 	NoUser         = "No user found."
 )
 
-// membershipChanges has the words for what can happen to one's membership.
+// membershipChanges holds the JSON values and the text for each change to the user's room membership.
 var membershipChanges = map[chat.EventKind]struct{ state, role, text string }{
 	chat.JoinedEvent:  {"joined", "", "you are now a member of"},
 	chat.LeftEvent:    {"left", "", "you have left"},
@@ -268,7 +268,8 @@ var membershipChanges = map[chat.EventKind]struct{ state, role, text string }{
 	chat.MemberEvent:  {"role set", "member", "you are no longer an owner of"},
 }
 
-// Suspended says that some recipients cannot read a message. names is the Label of its result.
+// Suspended returns the note that some recipients are suspended and cannot read a message. names is the Label of the
+// send's result.
 func Suspended(names string) string {
 	if strings.Contains(names, ",") {
 		return safe.Text(strings.ReplaceAll(names, ",", ", ")) + " are suspended, and cannot read this"

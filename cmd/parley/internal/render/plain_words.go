@@ -14,8 +14,8 @@ var (
 	errorCodePattern  = regexp.MustCompile(` \(E_[A-Z_]+[^)]*\)`)
 )
 
-// InPlainWords is the body of a message for people. The servers write one text for all clients and scripts, so this
-// rewrites a reminder or a notice without numbers and error codes, and in local time.
+// InPlainWords returns a message's body for human-readable output. The servers write the same text for all clients and
+// scripts, so it rewrites their reminders and notices to omit IDs and error codes and to use local time.
 func InPlainWords(e *event.Event, zone *time.Location) string {
 	if !e.FromServers() {
 		return e.Body

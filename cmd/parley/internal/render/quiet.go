@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 )
 
-// QuietDays names the days that are quiet throughout, from mon to sun.
+// QuietDays returns the days that are quiet all day, in order from mon to sun.
 func QuietDays(n chat.NotifySettings) (days []string) {
 	for i := range 7 {
 		if day := time.Weekday(i+1) % 7; n.QuietDays>>day&1 != 0 {
@@ -18,7 +18,7 @@ func QuietDays(n chat.NotifySettings) (days []string) {
 	return days
 }
 
-// QuietTimes writes the quiet hours and days as parley quiet takes them.
+// QuietTimes formats the quiet hours and days in the syntax that parley quiet accepts.
 func QuietTimes(n chat.NotifySettings) string {
 	hours := word(n.QuietFrom != n.QuietTo, format.TimeOfDay(n.QuietFrom)+"-"+format.TimeOfDay(n.QuietTo), "")
 	return strings.TrimSpace(hours + " " + strings.Join(QuietDays(n), ","))

@@ -15,17 +15,17 @@ import (
 	"parley/core/session"
 )
 
-// Scheduled is a scheduled message, a reminder or the end of a status, as it is shown. The texts of its
-// methods are safe.
+// Scheduled formats a scheduled message, a reminder or a status expiry. Unless noted, its methods return text that is
+// safe for a terminal.
 type Scheduled struct {
 	chat.Scheduled
-	Zone  *time.Location // in which its times are written
-	Quote *event.Quote   // of the message that a reminder is about; nil: it was not read
+	Zone  *time.Location // the zone in which times are shown
+	Quote *event.Quote   // the message that a reminder refers to; nil if not fetched
 
-	HidesNumbers bool // it is for a screen that shows the message itself
+	HidesNumbers bool // omit the sequence number, because the UI shows the message itself
 }
 
-// ScheduledOf is the item that a command makes. files are those that it names.
+// ScheduledOf returns the item that command c creates. files lists its attachments.
 func ScheduledOf(c chat.Schedule, id chat.ScheduledID, zone *time.Location, files []event.File) Scheduled {
 	item := chat.Scheduled{ID: id, Kind: c.Kind, State: chat.Pending, Due: c.Due, Repeat: c.Repeat,
 		To: c.To, Body: c.Body,
@@ -35,7 +35,7 @@ func ScheduledOf(c chat.Schedule, id chat.ScheduledID, zone *time.Location, file
 	return s
 }
 
-// SetFiles replaces its files.
+// SetFiles replaces the item's attachments.
 func (s *Scheduled) SetFiles(files []event.File) {
 	s.Files = nil
 	if len(files) > 0 {
@@ -48,7 +48,7 @@ func (s *Scheduled) SetFiles(files []event.File) {
 	}
 }
 
-// FileList has its files.
+// FileList returns the item's attachments.
 func (s Scheduled) FileList() []event.File {
 	if s.Files == nil {
 		return nil
@@ -56,28 +56,28 @@ func (s Scheduled) FileList() []event.File {
 	return event.FilesOf(s.Files.List...)
 }
 
-// Text is its body without the lines that name its files. It is not safe.
+// Text returns the body without its attachment lines. The result is not escaped for a terminal.
 func (s Scheduled) Text() string {
 	text, _ := event.CutFiles(s.Body, s.FileList())
 	return text
 }
 
-// Repeats reports whether it is due more than once.
+// Repeats reports whether the item is recurring.
 func (s Scheduled) Repeats() bool { return s.Repeat != chat.Repeat{} }
 
-// IsOwnReminder reports whether it reminds its writer.
+// IsOwnReminder reports whether the item is a reminder for its own author.
 func (s Scheduled) IsOwnReminder() bool { return s.Kind == chat.Reminder && s.To == "" }
 
-// IsOver reports whether it is a reminder that has come, and will not come again unless it is put off.
+// IsOver reports whether the item is a reminder that has fired and won't fire again unless it is snoozed.
 func (s Scheduled) IsOver() bool { return s.State == chat.Reminded && s.Due == 0 }
 
-// IsStuck reports whether it was not sent at its time, and waits for its writer.
+// IsStuck reports whether the item failed or was held, and needs its author's action.
 func (s Scheduled) IsStuck() bool { return s.State == chat.Failed || s.State == chat.Held }
 
-// IsInReview reports whether it was held after access to the account was revoked.
+// IsInReview reports whether the item was held after access to the account was revoked.
 func (s Scheduled) IsInReview() bool { return s.State == chat.Held && s.Label == chat.ReviewLabel }
 
-// When says when it is due, or else when it was.
+// When formats the item's next due time or, if there is none, its last one.
 func (s Scheduled) When() string {
 	t := when.Time{At: time.UnixMilli(cmp.Or(s.Due, s.LastDue)).In(s.Zone)}
 	if s.Due != 0 {
@@ -86,7 +86,7 @@ func (s Scheduled) When() string {
 	return safe.Text(t.String())
 }
 
-// What says what it is, and for whom.
+// What describes the item's kind and recipient.
 func (s Scheduled) What(me string) string {
 	to := safe.Text(format.WithoutMe(s.To, me))
 	switch {
@@ -111,7 +111,7 @@ func (s Scheduled) What(me string) string {
 	return "message to " + to
 }
 
-// Why says why it was not sent. It is empty unless it is stuck.
+// Why explains why the item was not sent. It returns "" unless IsStuck is true.
 func (s Scheduled) Why() string {
 	switch {
 	case s.IsInReview():
@@ -140,10 +140,10 @@ var (
 	}
 )
 
-// StateWord is its state, for people and in JSON.
+// StateWord returns the name of the item's state, as used in text and JSON.
 func (s Scheduled) StateWord() string { return cmp.Or(scheduledStates[s.State], "unknown") }
 
-// ScheduledLine has all about an item, with its whole text.
+// ScheduledLine formats all details of an item, including its full text.
 func (p Painter) ScheduledLine(s Scheduled, state string) string {
 	line := fmt.Sprintf("%d  %s  %s  %s", s.ID, state, s.When(), s.What(p.Me))
 	if s.Quote != nil {
@@ -158,7 +158,7 @@ func (p Painter) ScheduledLine(s Scheduled, state string) string {
 	return line
 }
 
-// Brief says what a command has made of it, for a screen that shows the item elsewhere.
+// Brief returns a short confirmation of a change to the item, for a UI that shows the item itself elsewhere.
 func (s Scheduled) Brief(state string) string {
 	switch {
 	case state != s.StateWord():
@@ -169,27 +169,27 @@ func (s Scheduled) Brief(state string) string {
 	return "Scheduled: " + s.When()
 }
 
-// ScheduledJSON is an item of parley later, or what a command has made of it.
+// ScheduledJSON is the JSON object for an item that parley later lists or changes.
 type ScheduledJSON struct {
 	V     int              `json:"v"`
-	T     string           `json:"t"` // scheduled
+	T     string           `json:"t"` // always "scheduled"
 	ID    chat.ScheduledID `json:"id"`
 	Kind  string           `json:"kind"`
 	State string           `json:"state"`
-	Pos   uint64           `json:"pos,omitempty"` // of a change
+	Pos   uint64           `json:"pos,omitempty"` // log position of a change
 
 	Due     string      `json:"due,omitempty"`
 	LastDue string      `json:"last_due,omitempty"`
 	Repeat  *repeatJSON `json:"repeat,omitempty"`
 
 	Conv   string       `json:"conv,omitempty"`
-	Author string       `json:"author,omitempty"` // of a room's reminder
+	Author string       `json:"author,omitempty"` // set for a room's reminder
 	Reply  uint64       `json:"reply,omitempty"`
 	Thread uint64       `json:"thread,omitempty"`
 	Also   bool         `json:"also,omitempty"`
 	Body   string       `json:"body"`
 	Files  []event.File `json:"files,omitempty"`
-	Seq    uint64       `json:"seq,omitempty"` // of the message that parley later send has made
+	Seq    uint64       `json:"seq,omitempty"` // the message created by parley later send
 
 	About    string       `json:"about,omitempty"`
 	AboutSeq uint64       `json:"about_seq,omitempty"`
@@ -209,10 +209,10 @@ type repeatJSON struct {
 
 	EveryWeeks  uint8      `json:"every_weeks,omitempty"`
 	EveryMonths uint8      `json:"every_months,omitempty"`
-	Month       time.Month `json:"month,omitempty"` // of a yearly repeat
+	Month       time.Month `json:"month,omitempty"` // set for a yearly repeat
 }
 
-// Object is the item as JSON, in a state.
+// Object returns the item's JSON object with the given state.
 func (s Scheduled) Object(state string) ScheduledJSON {
 	o := ScheduledJSON{V: 1, T: "scheduled", ID: s.ID, Kind: cmp.Or(scheduledKinds[s.Kind], "unknown"),
 		State: state, Reply: s.ReplyTo, Author: s.Author,
@@ -248,7 +248,7 @@ func (s Scheduled) Object(state string) ScheduledJSON {
 	return o
 }
 
-// aboutSchedule is a case of about.
+// aboutSchedule implements describeCommand for chat.Schedule.
 func aboutSchedule(c chat.Schedule) (string, problem.Details) {
 	at := time.UnixMilli(c.Due).In(format.Now().Location()).Format(time.RFC3339)
 	switch {
@@ -275,7 +275,7 @@ var reminderOps = map[chat.ReminderOp]string{
 	chat.SkipReminder: "skip", chat.CancelReminder: "cancel", chat.TakeOverReminder: "take",
 }
 
-// BodyOf is the text that would be lost with a command of the outbox. Most have none.
+// BodyOf returns the user's text in an outbox command, or "" if the command has none.
 func BodyOf(cmd chat.Command) string {
 	switch c := cmd.(type) {
 	case chat.Send:

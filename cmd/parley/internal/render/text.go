@@ -1,7 +1,7 @@
 package render
 
-// A message's text at a terminal. All that people wrote passes safe.Text, and the only sequences added
-// are those for attributes.
+// This file renders message markup for a terminal. All user-supplied text passes through safe.Text, and the only escape
+// sequences added are for text attributes.
 
 import (
 	"strings"
@@ -11,24 +11,25 @@ import (
 	"parley/realnet/emoji"
 )
 
-// The attributes, each with a semicolon behind it.
+// These are SGR attribute codes. Each ends in a semicolon so that they can be concatenated.
 const (
 	boldText   = "1;"
 	faintText  = "2;"
 	italicText = "3;"
-	struckText = "2;9;" // faint too, for terminals that cannot strike
+	struckText = "2;9;" // also faint, for terminals without strikethrough
 	codeText   = "36;"
 	linkText   = "4;"
 	nameText   = "35;"
 )
 
-// Text is the text of a message, to stand behind a line's beginning.
+// Text renders a message body for display after a line's prefix.
 func (p Painter) Text(body string) string { return p.text(body, false) }
 
-// A Linker gets a painted address and where it leads, and returns what stands in its place.
+// A Linker receives a link's styled text and its target, and returns the text to display instead.
 type Linker func(painted, target string) string
 
-// LinkedText is Text with each link passed through link. A painter that does not format finds no links.
+// LinkedText is like Text, but passes each link through link. If the painter does not render markup, link is never
+// called.
 func (p Painter) LinkedText(body string, link Linker) string { return p.linkedText(body, false, link) }
 
 func (p Painter) text(body string, stressed bool) string {
@@ -55,12 +56,12 @@ func (p Painter) linkedText(body string, stressed bool, link Linker) string {
 	}
 	if first := lines[0]; len(rows) > 1 &&
 		(first.Kind != markup.Text || (len(first.Spans) == 0 && lines[1].Kind == markup.Code)) {
-		return safe.Continuation + strings.Join(rows, safe.Continuation) // so the first row is aligned with the others
+		return safe.Continuation + strings.Join(rows, safe.Continuation) // start on a new row, aligned with the rest
 	}
 	return strings.Join(rows, safe.Continuation)
 }
 
-// codeRows has no frame, so that code can be copied.
+// codeRows renders a code block. It draws no border, so that the code can be copied.
 func codeRows(l markup.Line) (rows []string) {
 	if l.Marker != "" {
 		rows = append(rows, "  "+paint(faintText, l.Marker))
@@ -122,7 +123,7 @@ func paint(attributes, text string) string {
 	return "\x1b[" + strings.TrimSuffix(attributes, ";") + "m" + safe.Text(text) + "\x1b[0m"
 }
 
-// Excerpt is a message's text without its formatting, for a quote.
+// Excerpt strips the markup from a message body, for use in a quote.
 func (p Painter) Excerpt(body string) string {
 	if !p.formats {
 		return body

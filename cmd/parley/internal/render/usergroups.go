@@ -9,10 +9,10 @@ import (
 	"parley/core/chat"
 )
 
-// mostNames is how many names a line lists.
+// maxNames is the maximum number of names listed on one line.
 const mostNames = 8
 
-// SomeNames is "ada, bob and 3 more". names may be only the first of so many.
+// SomeNames formats a list such as "ada, bob and 3 more". all is the total count, and names may be only a prefix.
 func SomeNames(names []string, all int) string {
 	names = names[:min(len(names), mostNames)]
 	text := safe.Text(strings.Join(names, ", "))
@@ -22,7 +22,8 @@ func SomeNames(names []string, all int) string {
 	return text
 }
 
-// UserGroupNames gives the names of members or managers. It is never nil, so JSON has a list.
+// UserGroupNames returns the names of a group's members or managers. The result is never nil, so it encodes as a JSON
+// array.
 func UserGroupNames(people []chat.UserGroupMember) []string {
 	names := make([]string, len(people))
 	for i, p := range people {
@@ -31,19 +32,19 @@ func UserGroupNames(people []chat.UserGroupMember) []string {
 	return names
 }
 
-// UnreachedFields name the members of user groups whom a mention has not reached.
+// UnreachedFields holds the JSON fields that list the user group members whom a mention did not notify.
 type UnreachedFields struct {
-	Unreached      []string `json:"unreached,omitempty"` // the first of them
+	Unreached      []string `json:"unreached,omitempty"` // may be truncated
 	UnreachedCount uint64   `json:"unreached_count,omitempty"`
 }
 
-// UnreachedOf takes them from the result of a message or an edit.
+// UnreachedOf extracts the UnreachedFields from the result of a message or edit.
 func UnreachedOf(r chat.Result) UnreachedFields {
 	return UnreachedFields{commaList(r.Unreached), r.UnreachedCount}
 }
 
-// Unreached is the same for people. It names the conversation, because the answer may come long after the
-// message was written.
+// Unreached is the human-readable form of UnreachedOf. It names the conversation, because the response may arrive long
+// after the message was written.
 func Unreached(conversation string, r chat.Result) string {
 	place := safe.Text(conversation)
 	if !chat.IsRoom(conversation) {
@@ -60,7 +61,7 @@ func commaList(text string) []string {
 	return strings.Split(text, ",")
 }
 
-// userGroupChanges names the changes of a user group by their commands.
+// userGroupChanges maps user group operations to their subcommands of parley usergroup.
 var userGroupChanges = map[chat.UserGroupOp]string{
 	chat.CreateUserGroup: "create", chat.RenameUserGroup: "rename", chat.DescribeUserGroup: "describe",
 	chat.DeleteUserGroup:      "delete",
