@@ -17,7 +17,8 @@ func NewReader(source io.Reader) *Reader { return textio.NewReader(source) }
 // UnixLines is [textio.UnixLines].
 func UnixLines(s string) string { return textio.UnixLines(s) }
 
-// Check finds what is no text, and says where. what is whatever s is to be.
+// Check returns an error that locates the problem if s is not valid text. what names s in the message, such as "the
+// password".
 func Check(what, s string) *problem.Error {
 	fault, hint := textio.Check(s)
 	if fault == "" {
@@ -29,7 +30,8 @@ func Check(what, s string) *problem.Error {
 	return p
 }
 
-// CheckBody finds what no cluster takes, before anything is sent. The servers' own limit is lower.
+// CheckBody rejects, before sending, a message body that no cluster would accept. The servers may enforce a lower size
+// limit.
 func CheckBody(body string) error {
 	switch {
 	case body == "":
