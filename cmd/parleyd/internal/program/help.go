@@ -2,7 +2,7 @@ package program
 
 import "github.com/spf13/cobra"
 
-// helpTopics are pages of help that are no commands.
+// helpTopics returns the help pages that are not commands.
 func helpTopics() []*cobra.Command {
 	return []*cobra.Command{
 		{Use: "environment", Short: "Environment variables", Long: environmentHelp},

@@ -20,7 +20,7 @@ import (
 	"parley/realnet/progress"
 )
 
-// Run runs a command, and returns its exit code. The end of ctx stands for SIGTERM.
+// Run runs a parleyd command and returns its exit code. Cancelling ctx is equivalent to SIGTERM.
 func Run(ctx context.Context, args []string, io cli.Stdio) int {
 	ctx = progress.With(ctx, progress.New(io.Err))
 	io.Err = cli.WriterForPod(io.Err)
@@ -35,7 +35,7 @@ func Run(ctx context.Context, args []string, io cli.Stdio) int {
 
 type commands []func(cli.Stdio) *cobra.Command
 
-// groups lists the commands, under their titles in the help.
+// groups lists the commands under their headings in the help.
 var groups = []struct {
 	title    string
 	commands commands
@@ -54,7 +54,8 @@ var groups = []struct {
 		commands{storage.VerifyCommand, storage.LogCommand, storage.CondemnCommand, storage.RecoverCommand}},
 }
 
-// advising is for a command that has remedies on standard output too.
+// withPodHints wraps a command that also prints hints to standard output, so that they are rewritten for a Kubernetes
+// pod.
 func advising(newCommand func(cli.Stdio) *cobra.Command) func(cli.Stdio) *cobra.Command {
 	return func(io cli.Stdio) *cobra.Command {
 		io.Out = cli.WriterForPod(io.Out)
@@ -109,8 +110,9 @@ func newVersion(io cli.Stdio) *cobra.Command {
 	}
 }
 
-// findsData lets commands do without --data, where it is clear what is meant. Those that make, run or give up a
-// directory (init, join, serve, restore, recover, condemn) never guess. status has rules of its own.
+// addDataDirLookup makes --data optional for commands where the data directory is unambiguous. Commands that create,
+// run or discard a directory (init, join, serve, restore, recover, condemn) never search for one, and status has its
+// own rules.
 func findsData(root *cobra.Command) {
 	finders := map[string]func() (string, error){
 		"backup cat":      cli.FindServer,
@@ -128,7 +130,7 @@ func findsData(root *cobra.Command) {
 		finders[name] = cli.FindCluster
 	}
 	for path, find := range finders {
-		c, _, _ := root.Find(strings.Fields(path)) // a test runs each
+		c, _, _ := root.Find(strings.Fields(path)) // a test checks that every path exists
 		c.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 			flag := cmd.Flag("data")
 			if flag == nil || flag.Changed {
