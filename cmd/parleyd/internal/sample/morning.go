@@ -15,8 +15,8 @@ import (
 	"parley/realnet/client"
 )
 
-// writeMorning leaves something of each kind for the visitor. Nobody writes more than send-burst allows,
-// so nobody waits.
+// writeMorning posts recent activity of every kind for the visitor to find. No user exceeds send-burst, so nothing is
+// rate-limited.
 func (t *team) writeMorning() {
 	ada := t.signIn(visitor)
 	nora := t.signIn("nora")
@@ -62,7 +62,7 @@ func (t *team) writeMorning() {
 	}
 }
 
-// person is somebody of the team who has signed in.
+// person is a sample user who has signed in.
 type person struct {
 	*team
 	client *client.Client
@@ -82,7 +82,7 @@ func (t *team) signIn(name string) person {
 	return p
 }
 
-// do returns the number of the message that the command has made.
+// do submits a command and returns the sequence number of the message that it created.
 func (p person) do(cmd chat.Command, passwords ...string) uint64 {
 	if p.err != nil {
 		return 0
@@ -119,6 +119,6 @@ func chart() []byte {
 			image.Point{}, draw.Src)
 	}
 	var b bytes.Buffer
-	_ = png.Encode(&b, picture) // a buffer takes everything
+	_ = png.Encode(&b, picture) // writing to a buffer cannot fail
 	return b.Bytes()
 }

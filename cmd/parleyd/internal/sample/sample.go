@@ -19,10 +19,10 @@ import (
 	"parley/realnet/progress"
 )
 
-// visitor is the account for whoever tries the sample.
+// visitor is the account that the user of the sample signs in to.
 const visitor = "ada"
 
-// team is the sample while it is made. After its first error, it does nothing more.
+// team builds the sample. After the first error, its methods do nothing.
 type team struct {
 	ctx      context.Context
 	dir      string
@@ -32,12 +32,12 @@ type team struct {
 	random   *rand.Rand
 	err      error
 
-	people []chat.UID // the visitor first
+	people []chat.UID // the visitor is first
 	alerts chat.UID
-	marks  []chat.MarkRead // the visitor's
+	marks  []chat.MarkRead // the visitor's read marks
 }
 
-// Fill makes the sample through the server that runs in dir. It returns a line that says how to sign in.
+// Fill creates the sample team through the server that is running in dir. It returns sign-in instructions.
 func Fill(ctx context.Context, dir string) (signIn string, err error) {
 	ctx, stop := context.WithTimeout(ctx, 2*time.Minute)
 	defer stop()
@@ -83,7 +83,7 @@ func (t *team) operate(cmd chat.Command) chat.Result {
 	return r
 }
 
-// setName also waits until the new cluster has a leader and its feature level.
+// setName sets the team's name. It retries until the new cluster has a leader and has activated its feature level.
 func (t *team) setName() {
 	for {
 		_, err := t.cluster.Operate(t.ctx, chat.Set{Name: "team-name", Value: "Lantern Maps"})
@@ -101,7 +101,7 @@ func (t *team) addPeople() {
 		account := chat.ImportAccount{Source: "sample " + name, Name: name, Role: chat.AsMember, DisplayName: shown,
 			Title: titles[i%len(titles)]}
 		t.people = append(t.people, t.operate(account).UID)
-		if t.err == nil && t.password != "" { // or the page shows them as "not here yet"
+		if t.err == nil && t.password != "" { // otherwise the web app shows the account as unclaimed
 			t.check("set a password", realnet.ResetPassword(t.ctx, t.dir, name, t.password))
 		}
 		progress.From(t.ctx).Add(1)
@@ -110,11 +110,12 @@ func (t *team) addPeople() {
 	t.operate(chat.SetRole{Name: visitor, Admin: true})
 }
 
-// The order of the rooms decides who is in them, and what is unread.
+// A room's position in the list determines its members and whether it has unread messages. Each constant is a number of
+// rooms from the top.
 const (
 	roomsOfAll    = 6
 	roomsWithNews = 22
-	roomsJoined   = 32 // by the visitor
+	roomsJoined   = 32 // rooms that the visitor is a member of
 )
 
 func (t *team) addRoom(place int, line string) {
@@ -149,7 +150,7 @@ func (t *team) addRoom(place int, line string) {
 	}
 }
 
-// history draws some exchanges for a room, some hours apart. The first two are threads.
+// history picks random exchanges for a room and spaces them a few hours apart. The first two become threads.
 func (t *team) history(id chat.ConversationID, name string, authors []chat.UID) (list []chat.ImportMessage) {
 	own := ownTexts[name]
 	drawn := lines(cmp.Or(own, exchanges))

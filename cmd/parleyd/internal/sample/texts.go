@@ -1,6 +1,6 @@
 package sample
 
-// people has each account's name, and then its display name. The second one owns the rooms that everybody is in.
+// people lists each account's name followed by its display name. The second account owns the rooms that everyone is in.
 const people = `ada Ada Lindqvist, nora Nora Vik, kwame Kwame Boateng, maximiliane Maximiliane von Hohenberg-Sonnenfeld, nquist Nora Quist,
 aiko 田中 愛子, amir أمير حداد, ana Ana Luísa Ferreira dos Santos Carvalho, ben Ben Okafor, bo Bo Li,
 carla Carla Moretti, chidi Chidi Eze, dana דנה לוי, diego Diego Núñez, elif Elif Yıldız,
@@ -15,7 +15,7 @@ uma Uma Thapa, venkatanarasimha.subramanian Venkatanarasimha Subramanian, wren W
 var titles = []string{"Engineering", "Operations", "Infrastructure", "Design, research and accessibility", "Support",
 	"Cartography", "Sales"}
 
-// rooms has a name and a topic in each line. A star makes the room private.
+// rooms has one room per line: its name and topic. A * after the name makes the room private.
 const rooms = `
 #general For everybody at Lantern Maps
 #announcements What everybody should know
@@ -58,7 +58,7 @@ const rooms = `
 #testing Test plans and devices
 #東京オフィス The office in Tokyo`
 
-// exchanges has one in each line. Two people take turns.
+// exchanges has one short conversation per line, with messages separated by " | ". Two authors alternate.
 const exchanges = `
 Who has time to read my draft today? | I do, after lunch. How long is it? | Two pages. Thank you!
 The plan for next quarter is at https://example.com/plans/next | The second goal looks too large to me. | Agreed, I will split it.
@@ -79,7 +79,7 @@ What did we decide about older phones? | We support them until summer. | I will 
 I wrote down what we learned from the launch. | Very useful. May I share it in #general? | Of course.
 Is the estimate still three weeks? | Closer to four. The review takes longer than I thought. | Fine. Better to know now.`
 
-// ownTexts takes the place of exchanges in some rooms.
+// roomExchanges replaces exchanges for specific rooms.
 var ownTexts = map[string]string{
 	"#announcements": `
 The office is closed next Monday, while the heating is replaced.
