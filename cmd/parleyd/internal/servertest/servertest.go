@@ -23,11 +23,11 @@ import (
 const (
 	// BucketKey is the access key of the tests' buckets.
 	BucketKey = "PARLEYTESTKEY"
-	// BucketSecret belongs to BucketKey. No output may show it.
+	// BucketSecret is the secret for BucketKey. It must never appear in output.
 	BucketSecret = "never/Shown+anywhere0123"
 )
 
-// GiveCredentials writes the credentials for a bucket into the server's directory data.
+// GiveCredentials writes bucket credentials into the data directory data.
 func GiveCredentials(t testing.TB, data, secret string) {
 	t.Helper()
 	text := "AWS_ACCESS_KEY_ID=" + BucketKey + "\r\nAWS_SECRET_ACCESS_KEY=" + secret + "\r\n"
@@ -36,11 +36,11 @@ func GiveCredentials(t testing.TB, data, secret string) {
 	}
 }
 
-// FakeS3 is a service in memory, with the bucket "chat".
+// FakeS3 is an in-memory S3 service with one bucket, "chat".
 type FakeS3 struct {
 	URL      string
 	Requests atomic.Int64
-	Refuses  atomic.Value // a text: requests that have it in their method and URL are denied
+	Refuses  atomic.Value // a string; requests whose method and URL contain it get 403
 }
 
 // NewFakeS3 serves a FakeS3 on loopback until the test ends.
@@ -64,7 +64,8 @@ func NewFakeS3(t testing.TB) *FakeS3 {
 	return f
 }
 
-// ExampleCertificate writes the files cert, key and both, for example.com and the names under it.
+// ExampleCertificate writes a certificate for example.com and its subdomains to a temporary directory, as the files
+// "cert", "key" and "both".
 func ExampleCertificate(t *testing.T) (dir string) {
 	server := httptest.NewTLSServer(nil)
 	server.Close()
@@ -81,5 +82,5 @@ func ExampleCertificate(t *testing.T) (dir string) {
 	return dir
 }
 
-// MissingAddress is an address for documentation, which no machine has. Tests only try to listen there.
+// MissingAddress is reserved for documentation (RFC 5737), so no machine has it. Tests only try to listen on it.
 const MissingAddress = "192.0.2.1"
