@@ -12,11 +12,11 @@ import (
 	"parley/realnet"
 )
 
-// LookupWithin is how long a name is looked up for a remark.
+// LookupWithin limits a DNS lookup that is needed only for a warning.
 const LookupWithin = 2 * time.Second
 
-// WarnOfAddress tells who has made a server's directory what would keep the server from being reached. It refuses
-// nothing: the directory may be meant for another machine.
+// WarnOfAddress warns the operator who has just created a data directory if the server's address would make it
+// unreachable. It is only a warning, because the directory may be intended for another machine.
 func WarnOfAddress(ctx context.Context, w io.Writer, advertised, listen string) {
 	ctx, stop := context.WithTimeout(ctx, LookupWithin)
 	defer stop()
@@ -33,7 +33,7 @@ func WarnOfAddress(ctx context.Context, w io.Writer, advertised, listen string) 
 	}
 }
 
-// MissingAddressRemedy says what to do if an address does not come by itself.
+// MissingAddressRemedy returns advice for a listen address that this machine does not have.
 func MissingAddressRemedy(advertised string) string {
 	_, port, _ := net.SplitHostPort(advertised)
 	return fmt.Sprintf("Start it once with  --advertise %s --listen :%s  if it is behind NAT or a proxy, as in most clouds. "+

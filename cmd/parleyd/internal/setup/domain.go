@@ -21,10 +21,10 @@ import (
 	"parley/realnet/wire"
 )
 
-// DomainFlags name a domain and its CA.
+// DomainFlags holds the flags that configure the web app's domain and its certificate authority (CA).
 type DomainFlags struct {
 	name, directory, root string
-	command               *chat.SetDomain // set by Check; nil: nothing is asked for
+	command               *chat.SetDomain // set by Check; nil if no flag was passed
 }
 
 // AddFlags declares --domain and the flags for its CA.
@@ -42,7 +42,7 @@ func (f *DomainFlags) addCA(fl *pflag.FlagSet) {
 		"`FILE` containing the root certificate of the ACME server, if the system does not trust it")
 }
 
-// Check refuses bad flags. Call it before the methods that use them.
+// Check validates the flags. Call it before the other methods that use them.
 func (f *DomainFlags) Check() error {
 	if f.name+f.directory+f.root == "" {
 		return nil
@@ -55,7 +55,8 @@ func (f *DomainFlags) Check() error {
 	return nil
 }
 
-// Request leaves the domain in a server's directory, once. That server gives it to the cluster when it begins to serve.
+// Request stores the requested domain in a server's data directory. The server submits it to the cluster when it starts
+// serving. Further calls do nothing.
 func (f *DomainFlags) Request(dir string) error {
 	if f.command == nil {
 		return nil
@@ -67,10 +68,11 @@ func (f *DomainFlags) Request(dir string) error {
 	return nil
 }
 
-// Noting wraps what serves the page, so that the server's status can tell when --domain is outdated.
+// Noting wraps the function that serves the web app, and records the value of --domain so that the server's status can
+// report when the flag is outdated.
 func (f *DomainFlags) Noting(serve func(context.Context, *realnet.Gateway)) func(context.Context, *realnet.Gateway) {
 	given, err := web.ParseDomain(f.name, "", "")
-	if serve == nil || err != nil { // there is no page, or no flag
+	if serve == nil || err != nil { // the web app is off, or --domain was not passed
 		return serve
 	}
 	return func(ctx context.Context, g *realnet.Gateway) {
@@ -79,7 +81,7 @@ func (f *DomainFlags) Noting(serve func(context.Context, *realnet.Gateway)) func
 	}
 }
 
-// Found is Request for a directory that was made just now. It says what the operator has to do.
+// Found is like Request, for a newly created data directory. It also prints the operator's next steps.
 func (f *DomainFlags) Found(w io.Writer, dir string) error {
 	command := f.command
 	if command == nil || command.Name == "" {
@@ -97,7 +99,7 @@ func (f *DomainFlags) Found(w io.Writer, dir string) error {
 	return nil
 }
 
-// AfterCreating adds Found to what makes a founder's directory.
+// AfterCreating wraps the function that creates a founding server's data directory, so that it also calls Found.
 func (f *DomainFlags) AfterCreating(
 	w io.Writer, create func(string, realnet.Home) error,
 ) func(string, realnet.Home) error {
@@ -114,7 +116,7 @@ func tellCA(w io.Writer, domain, directory string) {
 		domain, directory)
 }
 
-// tellRecords prints the DNS records that the given servers need.
+// printDNSRecords prints the DNS records that the given servers need.
 func tellRecords(w io.Writer, domain string, servers []realnet.Member) {
 	fmt.Fprintln(w, "create these DNS records, and open port 443:")
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -132,8 +134,8 @@ func tellRecords(w io.Writer, domain string, servers []realnet.Member) {
 	}
 }
 
-// TellRecordsOfNewServer is for a server that has just joined. If no member answers in time, its status tells the
-// records later.
+// TellRecordsOfNewServer prints the DNS records for a server that has just joined. If no member responds in time, it
+// prints nothing, and the records appear in the server's status later.
 func TellRecordsOfNewServer(ctx context.Context, w io.Writer, dir string, server realnet.Member, members []string) {
 	keys, _ := realnet.ReadKeys(dir)
 	domain := func(status *wire.StatusReply) (string, bool) { return status.GetDomain().GetName(), status != nil }
@@ -142,7 +144,8 @@ func TellRecordsOfNewServer(ctx context.Context, w io.Writer, dir string, server
 	}
 }
 
-// firstInviteText is a link if the new cluster in dir is to have a domain.
+// firstInviteText formats the first invite. It is an HTTPS link if a domain has been requested for the new cluster in
+// dir.
 func firstInviteText(dir string, in realnet.Invitation) (text string, isLink bool) {
 	if domain := web.RequestedDomain(dir); domain != "" {
 		return in.Link("https://" + domain), true
@@ -257,7 +260,7 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	if err := operateDomain(ctx, data, *f.command); err != nil {
 		return err
 	}
-	defer warnOfPasskeys(ctx, io.Err, data, f.command.Name) // last, where it is seen
+	defer warnOfPasskeys(ctx, io.Err, data, f.command.Name) // printed last, so that it is noticed
 	defer warnOfRedirect(ctx, io.Err, data, f.command.Name)
 	if f.command.Name == "" {
 		fmt.Fprintln(io.Out,
@@ -273,7 +276,7 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 	keys, _ := realnet.ReadKeys(data)
 	directory := status.FirstAnswer(ctx, keys, status.AddressesOf(home), 5*time.Second,
 		func(status *wire.StatusReply) (string, bool) {
-			// this one has applied the command
+			// Ask the local server, because it has applied the command.
 			return status.GetDomain().GetDirectory(), status.GetId() == uint64(home.ID)
 		})
 	tellCA(io.Out, f.command.Name, cmp.Or(directory, f.command.Directory, "the same CA as before"))

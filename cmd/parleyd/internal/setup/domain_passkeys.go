@@ -12,8 +12,8 @@ import (
 	"parley/realnet"
 )
 
-// warnOfPasskeys names the people whose passkeys were made for another name than the domain, which may be empty. The
-// cluster keeps these passkeys, so the earlier name brings them back.
+// warnOfPasskeys lists the users whose passkeys are registered for a host name other than domain, which may be empty.
+// The cluster keeps these passkeys, so they work again if the old name is restored.
 func warnOfPasskeys(ctx context.Context, w io.Writer, data, domain string) {
 	owners := map[string][]string{}
 	for a, err := range realnet.ReadAccounts(ctx, data, "") {

@@ -14,10 +14,10 @@ import (
 	"parley/realnet/wire"
 )
 
-// warnOfRedirect says what to do if company sign-in returns to another name than the domain, which may be empty.
+// warnOfRedirect prints instructions if the SSO redirect URI uses a host name other than domain, which may be empty.
 func warnOfRedirect(ctx context.Context, w io.Writer, data, domain string) {
 	reply, err := realnet.AskProvider(ctx, data, &wire.ProviderRequest{})
-	if err != nil { // an older server has no company sign-in, and a newer one warns in its status
+	if err != nil { // an older server has no SSO, and a newer one also warns in its status
 		return
 	}
 	cmd, _ := chat.DecodeCommand(reply.GetProvider())

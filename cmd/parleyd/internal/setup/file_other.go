@@ -4,5 +4,5 @@ package setup
 
 import "os"
 
-// giveToOwnerOf does nothing: this system has other rights.
+// giveToOwnerOf does nothing on systems without Unix file ownership.
 func giveToOwnerOf(string, *os.File) error { return nil }

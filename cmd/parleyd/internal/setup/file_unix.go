@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// giveToOwnerOf gives a file that root has made to the owner of dir, who could not read it otherwise.
+// giveToOwnerOf changes the owner of a file created by root to the owner of dir, who could not read it otherwise.
 func giveToOwnerOf(dir string, f *os.File) error {
 	info, err := os.Stat(dir)
 	if err != nil {

@@ -18,12 +18,12 @@ import (
 // DefaultPeers is the default of --peers: three servers on this machine.
 const DefaultPeers = "n1=127.0.0.1:2056,n2=127.0.0.1:3056,n3=127.0.0.1:4056"
 
-// Founder is one of the servers that a cluster begins with, as flags describe it. The first one's birth is new,
-// that of the others comes with its token.
+// Founder holds the flags that describe one of a cluster's initial servers. The first founder creates the cluster's
+// bootstrap configuration (realnet.Birth), and the others get it from the first founder's token.
 type Founder struct {
 	Name, Data, Listen string
-	Token              string // of --cluster
-	Cluster            string // of --cluster-name, which the command declares
+	Token              string // value of --cluster
+	Cluster            string // value of --cluster-name, which the calling command declares
 	peers              string
 }
 
@@ -38,15 +38,15 @@ func (f *Founder) AddFlags(cmd *cobra.Command) {
 		"the `token` printed by the first server; it is safer to pass - and use the prompt or standard input")
 }
 
-// Founding is what differs from one way to begin a cluster to the next.
+// Founding holds the parts of bootstrapping that differ between commands, such as init and backup restore.
 type Founding struct {
-	Command string   // for the others
-	Settled []string // flags that only the first founder has
+	Command string   // the command to run on the other founders
+	Settled []string // flags allowed only on the first founder
 	Birth   func([]realnet.Member) (realnet.Birth, error)
 	Create  func(dir string, h realnet.Home) error
 }
 
-// Found makes the directory, and says how to go on.
+// Found creates the founder's data directory and prints the next steps.
 func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	id, err := realnet.ParseNode(f.Name)
 	if err != nil {
@@ -91,10 +91,11 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 	return nil
 }
 
-// firstReaders has the first release that reads a founders' token, by the token's prefix. All read parley1.
+// minVersionByPrefix maps a cluster token's prefix to the first release that can read it. Every release reads parley1.
 var firstReaders = map[string]string{"parley2": "0.2", "parley3": "0.3", "parley4": "0.4"}
 
-// tellNeededVersion speaks for older programs, which cannot tell a later token from a wrong one.
+// printMinVersion prints the version that the other founders need, because older versions can't distinguish a newer
+// token from an invalid one.
 func tellNeededVersion(io cli.Stdio, token string) {
 	prefix, _, _ := strings.Cut(token, "-")
 	if version := firstReaders[prefix]; version != "" {
@@ -103,7 +104,7 @@ func tellNeededVersion(io cli.Stdio, token string) {
 	}
 }
 
-// birth is the token's, or a new one.
+// birth returns the bootstrap configuration from the token or, if there is no token, creates a new one.
 func (f *Founder) birth(cmd *cobra.Command, io cli.Stdio, how Founding) (b realnet.Birth, err error) {
 	if f.Token == "" {
 		members, err := ParsePeers(f.peers)
@@ -120,7 +121,7 @@ func (f *Founder) birth(cmd *cobra.Command, io cli.Stdio, how Founding) (b realn
 	return birthOfToken(f.Token, io)
 }
 
-// birthOfToken reads a founder's token.
+// birthOfToken reads a cluster token and returns its bootstrap configuration.
 func birthOfToken(token string, io cli.Stdio) (realnet.Birth, error) {
 	token, err := cli.ReadToken(token, io)
 	if err != nil {
@@ -133,7 +134,7 @@ func birthOfToken(token string, io cli.Stdio) (realnet.Birth, error) {
 	return b, nil
 }
 
-// ParsePeers reads the value of --peers.
+// ParsePeers parses the value of --peers.
 func ParsePeers(text string) ([]realnet.Member, error) {
 	var members []realnet.Member
 	for _, part := range strings.Split(text, ",") {
@@ -153,7 +154,7 @@ func ParsePeers(text string) ([]realnet.Member, error) {
 	return members, nil
 }
 
-// TellFirstInvite says how people get into a cluster that was founded just now.
+// TellFirstInvite prints the invite that users need to join a newly created cluster.
 func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 	keys, err := realnet.ReadKeys(dir)
 	if err != nil {
@@ -179,7 +180,8 @@ func TellFirstInvite(io cli.Stdio, dir string, birth *realnet.Birth) error {
 	return nil
 }
 
-// ExplainNotMade says why a server's directory was not made, with a hint of its own if there is data.
+// ExplainNotMade returns the user-facing error for a failure to create a data directory. exists is the hint to use if
+// the directory already contains data.
 func ExplainNotMade(dir string, err error, exists string) error {
 	switch {
 	case err == nil:

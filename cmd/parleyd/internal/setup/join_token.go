@@ -15,18 +15,18 @@ import (
 	"parley/realnet"
 )
 
-// Servers without a terminal pass the token for joining in a file. They may all start at once.
+// Servers that run without a terminal exchange the join token through a file. They may all start at the same time.
 
-// tokenFileWithin is how long join waits for the first server to write the file.
+// tokenFileTimeout is how long parleyd join waits for the first server to write the file.
 const tokenFileWithin = 30 * time.Second
 
-// HasToken reports whether a token's file is there, and not empty.
+// HasToken reports whether the token file exists and is not empty.
 func HasToken(file string) bool {
 	info, err := os.Stat(file)
 	return err == nil && info.Mode().IsRegular() && info.Size() > 0
 }
 
-// WriteToken replaces a file with one that only its owner may read.
+// WriteToken atomically writes the token to a file that only its owner may read.
 func WriteToken(io cli.Stdio, file string, token realnet.JoinToken) error {
 	if info, err := os.Lstat(file); err == nil && !info.Mode().IsRegular() {
 		return cli.Misconfigured(fmt.Errorf("write the token: %s is not a regular file", file),
@@ -40,7 +40,7 @@ func WriteToken(io cli.Stdio, file string, token realnet.JoinToken) error {
 	return nil
 }
 
-// AwaitToken reads a token's file as soon as it is there.
+// AwaitToken waits for the token file to appear, and returns the token.
 func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) {
 	const remedy = "parleyd init --token-file FILE writes one, and so does parleyd invite server --token-file FILE on any server"
 	ctx, stop := context.WithTimeout(ctx, tokenFileWithin)
@@ -65,7 +65,8 @@ func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) 
 	}
 }
 
-// TellToken expects the new server to be installed as the one in dir is.
+// TellToken prints a join token with instructions. It assumes that the new server is installed in the same way as the
+// one in dir.
 func TellToken(io cli.Stdio, dir cli.ServerDir, where string, token realnet.JoinToken) {
 	join := "parleyd join --data DIR"
 	if dir.Service && !OnlyLoopback(token) {
@@ -75,7 +76,7 @@ func TellToken(io cli.Stdio, dir cli.ServerDir, where string, token realnet.Join
 	fmt.Fprintln(io.Out, token)
 }
 
-// LoopbackRemedy is for a token that only this machine can use.
+// LoopbackRemedy is the hint for a token that contains only loopback addresses.
 const LoopbackRemedy = "for other machines, start the servers once with --advertise HOST:PORT, and make a new token"
 
 // OnlyLoopback reports whether all addresses in a token are loopback addresses.

@@ -13,11 +13,11 @@ import (
 	"unicode/utf8"
 )
 
-// Remembered is what a server keeps from one start to the next: values as a command line has them, most under the name
-// of their flag. Versions 0.1 and 0.2 ignore the file, and recover leaves it in place.
+// Remembered holds the settings that a server keeps across restarts. Values are in command-line form, and most keys are
+// flag names. Versions 0.1 and 0.2 ignore the file, and parleyd recover keeps it.
 type Remembered map[string]string
 
-// What a remembered flag takes besides a value of its own.
+// A remembered flag also accepts these special values.
 const (
 	// Off turns the feature off.
 	Off = "off"
@@ -25,7 +25,7 @@ const (
 	Default = "default"
 )
 
-// With gives a copy in which some values are replaced.
+// With returns a copy of r with changes applied.
 func (r Remembered) With(changes Remembered) Remembered {
 	next := Remembered{}
 	maps.Copy(next, r)
@@ -33,10 +33,10 @@ func (r Remembered) With(changes Remembered) Remembered {
 	return next
 }
 
-// RememberedFile returns the path of the file that has what the server in data remembers.
+// RememberedFile returns the path of the settings file in the data directory.
 func RememberedFile(data string) string { return filepath.Join(data, "serve.json") }
 
-// Recall reads what the server in data remembers. A server without the file remembers nothing.
+// Recall reads the remembered settings from the data directory. It returns nil if the file does not exist.
 func Recall(data string) (Remembered, error) {
 	text, err := os.ReadFile(RememberedFile(data))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -53,8 +53,8 @@ func Recall(data string) (Remembered, error) {
 
 var remembering sync.Mutex
 
-// Remember changes some values durably, and keeps the others. An empty value is forgotten, and a damaged file is
-// replaced. Only one process may call it for a directory at a time.
+// Remember durably updates the given settings and keeps the others. An empty value deletes a setting, and a corrupt
+// file is replaced. Only one process at a time may call it for a directory.
 func Remember(data string, changes Remembered) error {
 	remembering.Lock()
 	defer remembering.Unlock()
@@ -64,7 +64,7 @@ func Remember(data string, changes Remembered) error {
 	}
 	next := old.With(nil)
 	for name, value := range changes {
-		if !utf8.ValidString(value) { // JSON would keep another text
+		if !utf8.ValidString(value) { // JSON encoding would alter the value
 			return fmt.Errorf("%q is not UTF-8", value)
 		}
 		next[name] = value
@@ -75,11 +75,12 @@ func Remember(data string, changes Remembered) error {
 	if err == nil && maps.Equal(next, old) {
 		return nil
 	}
-	text, _ := json.MarshalIndent(next, "", "  ") // plain data
+	text, _ := json.MarshalIndent(next, "", "  ") // cannot fail for this type
 	return ReplaceFile(RememberedFile(data), append(text, '\n'))
 }
 
-// Absolute is filepath.Abs, but .. means what it means to the system, also if a link led to the working directory.
+// Absolute is like filepath.Abs, but resolves symlinks in the working directory first, so that a leading .. means the
+// same as it does to the operating system.
 func Absolute(path string) (string, error) {
 	if filepath.IsAbs(path) {
 		return filepath.Clean(path), nil
@@ -92,10 +93,11 @@ func Absolute(path string) (string, error) {
 }
 
 var (
-	// PageFlags say where and how the page is served.
+	// PageFlags lists the flags that configure where and how the web app is served.
 	PageFlags = []string{"web", "web-cert", "web-key", "web-url", "web-name"}
-	// PortFlags name addresses that the server does without, and tries again, while it cannot listen there.
+	// PortFlags lists the flags for optional listeners. If the server can't listen on such an address, it runs without
+	// it and keeps retrying.
 	PortFlags = []string{"web", "metrics", "domain-listen"}
-	// AddressFlags are all remembered flags that say where a server is reached.
+	// AddressFlags lists all remembered flags that determine where a server is reached.
 	AddressFlags = slices.Concat([]string{"listen"}, PageFlags, PortFlags[1:])
 )
