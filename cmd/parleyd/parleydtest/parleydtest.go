@@ -15,7 +15,8 @@ import (
 	"parley/realnet"
 )
 
-// Run runs a command of parleyd on the host of ctx, and returns its exit code. The end of ctx stands for SIGTERM.
+// Run runs a parleyd command on the virtual host in ctx, and returns its exit code. Cancelling ctx is equivalent to
+// SIGTERM.
 func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return program.Run(ctx, args, cli.Stdio{In: stdin, Out: stdout, Err: stderr})
 }
