@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// printWithin is how long a test waits for output. It only keeps a failing test from hanging.
+// outputTimeout is how long a test waits for output. It only keeps a failing test from hanging.
 const printWithin = time.Minute
 
 // AwaitText waits until the log contains text. It fails the test if the process exits without printing the text.

@@ -7,7 +7,7 @@ import (
 	"parley/internal/tier"
 )
 
-// SmallDisk mounts a disk of so many bytes, as tmpfs has it: "1m".
+// SmallDisk mounts a tmpfs until the test ends, and returns its path. size uses tmpfs syntax, such as "1m".
 func SmallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()

@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// endWithin is how long a test waits for a process to end. It only keeps a failing test from hanging.
+// exitTimeout is how long a test waits for a process to exit. It only keeps a failing test from hanging.
 const endWithin = 3 * time.Minute
 
-// Result is what a program did that has run to its end.
+// Result is the exit code and output of a finished program.
 type Result struct {
-	Code           int // -1 if a signal ended it
+	Code           int // -1 if killed by a signal
 	Stdout, Stderr string
 }
 
-// Run runs cmd to its end. It fails the test only if cmd does not start.
+// Run runs cmd to completion. It fails the test only if cmd does not start.
 func Run(t testing.TB, cmd *exec.Cmd) Result {
 	t.Helper()
 	var stdout, stderr strings.Builder
@@ -51,9 +51,9 @@ func CombinedOutput(t testing.TB, cmd *exec.Cmd) string {
 	return string(out)
 }
 
-// Process is a program that runs beside a test.
+// Process is a program that runs in the background during a test.
 type Process struct {
-	Log *Log // its standard output, and its standard error unless the command has a writer for that
+	Log *Log // stdout, and also stderr unless the command sets its own Stderr
 
 	t       testing.TB
 	cmd     *exec.Cmd
@@ -61,13 +61,13 @@ type Process struct {
 	stopped atomic.Bool // the test has called Stop
 }
 
-// Start starts cmd, and kills it when the test ends. A test that fails shows the end of the log.
+// Start starts cmd and kills it when the test ends. If the test fails, the tail of the log is printed.
 func Start(t testing.TB, cmd *exec.Cmd) *Process {
 	t.Helper()
 	return StartAfter(t, nil, cmd)
 }
 
-// StartAfter is Start for a program that replaces another, and continues its log. previous may be nil.
+// StartAfter is like Start, for a process that replaces previous and appends to its log. previous may be nil.
 func StartAfter(t testing.TB, previous *Process, cmd *exec.Cmd) *Process {
 	t.Helper()
 	p := &Process{Log: new(Log), t: t, cmd: cmd, ended: make(chan struct{})}
@@ -80,23 +80,23 @@ func StartAfter(t testing.TB, previous *Process, cmd *exec.Cmd) *Process {
 	}
 	cmd.WaitDelay = 10 * time.Second // a child that outlives the process may keep its output open
 	check(t, cmd.Start())
-	go func() { // ends with the process, for which the cleanup waits
-		_ = cmd.Wait() // the exit code tells
+	go func() { // exits with the process, which the cleanup waits for
+		_ = cmd.Wait() // Process.Wait reports the exit code
 		close(p.ended)
 	}()
 	t.Cleanup(func() {
 		p.Kill()
-		if t.Failed() && previous == nil { // the cleanups of its replacements have run
+		if t.Failed() && previous == nil { // this cleanup runs last, so the log is complete
 			t.Logf("%s said:\n%s", cmd, p.Log.Tail())
 		}
 	})
 	return p
 }
 
-// Pid returns the id of the process.
+// Pid returns the process ID.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
-// Running reports whether the process has not ended yet. A nil Process does not run.
+// Running reports whether the process is still running. It returns false for a nil Process.
 func (p *Process) Running() bool {
 	if p == nil {
 		return false
@@ -109,13 +109,13 @@ func (p *Process) Running() bool {
 	}
 }
 
-// Signal sends a signal, and fails the test if the process has ended.
+// Signal sends a signal, and fails the test if the process has exited.
 func (p *Process) Signal(signal os.Signal) {
 	p.t.Helper()
 	check(p.t, p.cmd.Process.Signal(signal))
 }
 
-// Wait waits for the process to end. It returns the exit code, or -1 if a signal ended it.
+// Wait waits for the process to exit. It returns the exit code, or -1 if the process was killed by a signal.
 func (p *Process) Wait() int {
 	p.t.Helper()
 	select {
@@ -126,29 +126,29 @@ func (p *Process) Wait() int {
 	return p.cmd.ProcessState.ExitCode()
 }
 
-// Stop sends a signal unless the process has ended, and then waits as Wait does.
+// Stop sends a signal unless the process has exited, and then calls Wait.
 func (p *Process) Stop(signal os.Signal) int {
 	p.t.Helper()
 	p.stopped.Store(true)
 	if p.cmd.Process.Signal(signal) != nil {
-		_ = p.cmd.Process.Kill() // Windows has no other signal
+		_ = p.cmd.Process.Kill() // Windows supports only Kill
 	}
 	return p.Wait()
 }
 
-// Interrupt is Stop with SIGINT, as from Ctrl+C.
+// Interrupt calls Stop with SIGINT, as Ctrl+C would.
 func (p *Process) Interrupt() int {
 	p.t.Helper()
 	return p.Stop(os.Interrupt)
 }
 
-// Kill is Stop with SIGKILL.
+// Kill calls Stop with SIGKILL.
 func (p *Process) Kill() int {
 	p.t.Helper()
 	return p.Stop(os.Kill)
 }
 
-// Log keeps what a program prints. Several goroutines may use it at once.
+// Log collects a program's output. It is safe for concurrent use.
 type Log struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -171,7 +171,7 @@ func (l *Log) String() string {
 // Len returns the number of bytes in the log.
 func (l *Log) Len() int { return len(l.String()) }
 
-// Tail returns the end of the log, for the message of a failure.
+// Tail returns the end of the log, for use in a failure message.
 func (l *Log) Tail() string {
 	text := l.String()
 	return text[max(0, len(text)-6000):]

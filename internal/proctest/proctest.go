@@ -21,29 +21,29 @@ import (
 	"testing"
 )
 
-// Build puts today's build of a main package, such as "cmd/parleyd", into dir, unless it is there. It returns the
-// program's path.
+// Build compiles a main package, such as "cmd/parleyd", from the current source into dir, unless the binary already
+// exists. It returns the binary's path.
 func Build(t testing.TB, dir, pkg string) string {
 	t.Helper()
 	program := filepath.Join(dir, path.Base(pkg))
 	defer lock(program)()
 	if _, err := os.Stat(program); err != nil {
-		// Unlike go build, go run keeps what it links in Go's cache. So all test packages share one link.
+		// Unlike go build, go run caches the linked binary, so all test packages share one link step.
 		output(t, root(t), "go", "run", "-exec", "cp", "./"+pkg, program)
 	}
 	return program
 }
 
-var locks sync.Map // by path
+var locks sync.Map // maps a path to its *sync.Mutex
 
-// lock keeps the parallel tests of one process from making the same file twice.
+// lockPath prevents parallel tests in one process from creating the same file twice.
 func lock(path string) (unlock func()) {
 	mu, _ := locks.LoadOrStore(path, new(sync.Mutex))
 	mu.(*sync.Mutex).Lock()
 	return mu.(*sync.Mutex).Unlock
 }
 
-// root returns the directory of the module.
+// moduleRoot returns the module's root directory.
 func root(t testing.TB) string {
 	t.Helper()
 	dir, err := findRoot()
@@ -51,8 +51,8 @@ func root(t testing.TB) string {
 	return dir
 }
 
-// findRoot also reads each directory of the sources. go test keeps a result until something changes that the test
-// itself has read, and does not see what the compiler reads.
+// findRoot finds the module's root directory. It also reads every source directory, so that source changes invalidate
+// go test's result cache, which tracks only what the test itself reads and not what the compiler reads.
 var findRoot = sync.OnceValues(func() (string, error) {
 	goMod, err := exec.Command("go", "env", "GOMOD").Output()
 	if err != nil {
@@ -69,7 +69,7 @@ var findRoot = sync.OnceValues(func() (string, error) {
 	})
 })
 
-// Untar writes the directories and regular files of a tar archive into dir.
+// Untar extracts the directories, regular files and hard links of a tar archive into dir.
 func Untar(t testing.TB, archive io.Reader, dir string) {
 	t.Helper()
 	into, err := os.OpenRoot(dir)
@@ -94,7 +94,7 @@ func Untar(t testing.TB, archive io.Reader, dir string) {
 	}
 }
 
-// output is Output for a command that runs in dir.
+// outputIn is like Output, for a command that runs in dir.
 func output(t testing.TB, dir, name string, args ...string) []byte {
 	t.Helper()
 	cmd := exec.Command(name, args...)

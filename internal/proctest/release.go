@@ -18,20 +18,20 @@ import (
 	"parley/internal/tier"
 )
 
-// Release is a version whose users have two promises: programs written against it go on working, and data
-// stored by it opens whole.
+// Release is a released version, which has two compatibility guarantees: programs written against it keep working, and
+// data stored by it opens intact.
 type Release struct {
 	Name   string
 	Commit string
-	Level  uint8 // the newest feature level that it knows
+	Level  uint8 // the highest feature level that it supports
 }
 
-// list is also read by .ci/released.
+// releasesFile is the list of releases, which .ci/released also reads.
 //
 //go:embed releases.txt
 var list string
 
-// Releases returns the releases that know a feature level, oldest first.
+// Releases returns the releases that support a feature level, oldest first.
 func Releases(level uint8) (releases []Release) {
 	for line := range strings.Lines(list) {
 		var r Release
@@ -51,7 +51,8 @@ func Named(name string) Release {
 	return all[slices.IndexFunc(all, func(r Release) bool { return r.Name == name })]
 }
 
-// Source returns a directory with the release's tree. .ci/promises uses the same one, so Go compiles it once for both.
+// Source returns a directory that contains the release's source tree. .ci/promises uses the same directory, so Go
+// compiles it only once.
 func (r Release) Source(t testing.TB) string {
 	t.Helper()
 	return r.cached(t, "source", func(dir string) {
@@ -74,9 +75,9 @@ func (r Release) Data(t testing.TB) string {
 	return dir
 }
 
-// NightlyUnlessNewest leaves the programs of older releases to the nightly tier, so that the checks of each change do
-// not grow with each release. A test of several releases needs a subtest with each one's name, and tier.Again.
-// Commands and Programs call it.
+// NightlyUnlessNewest restricts tests that run an older release's programs to the nightly tier, so that the per-change
+// checks don't grow with each release. A test that covers several releases needs a subtest named after each one, and
+// tier.Again. Commands and Programs call this method.
 func (r Release) NightlyUnlessNewest(t testing.TB) {
 	t.Helper()
 	all := Releases(0)
@@ -109,7 +110,7 @@ func (r Release) Programs(t testing.TB, sources fs.FS) string {
 		return err
 	}))
 	return r.cached(t, fmt.Sprintf("programs-%s-%.8x", toolchain, sum.Sum(nil)), func(dir string) {
-		inModule, err := os.MkdirTemp(r.Source(t), "_programs") // with "_", the module's ./... leaves it out
+		inModule, err := os.MkdirTemp(r.Source(t), "_programs") // the "_" prefix excludes it from ./...
 		check(t, err)
 		defer os.RemoveAll(inModule)
 		check(t, os.CopyFS(inModule, sources))
@@ -121,15 +122,16 @@ func (r Release) Programs(t testing.TB, sources fs.FS) string {
 
 var toolchain = runtime.Version() + "-" + runtime.GOOS + "-" + runtime.GOARCH
 
-// build ignores GOFLAGS, because later runs with other flags use the result.
+// build compiles packages. It ignores GOFLAGS, because the result is cached for later runs that may have different
+// flags.
 func build(t testing.TB, module, into string, packages ...string) {
 	t.Helper()
 	output(t, module, "env",
 		append([]string{"GOFLAGS=-buildvcs=false", "go", "build", "-ldflags=-s -w", "-o", into}, packages...)...)
 }
 
-// cached returns a directory in the user's cache, and has fill make its content if it is not there. It appears whole or
-// not at all. If two processes fill it at once, both use the first result.
+// cached returns a directory in the user's cache, calling fill to create its content if it does not exist. The
+// directory appears atomically. If two processes fill it concurrently, both use the first result.
 func (r Release) cached(t testing.TB, name string, fill func(dir string)) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()

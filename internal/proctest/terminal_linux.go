@@ -10,7 +10,7 @@ import (
 	"parley/internal/tier"
 )
 
-// OpenPTY gives the two ends of a new terminal of 80 columns.
+// OpenPTY returns both ends of a new 80×24 pseudo-terminal.
 func OpenPTY(t testing.TB) (master, slave *os.File) {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
