@@ -13,10 +13,10 @@ import (
 	"sync"
 )
 
-// nextRelease is the release that this source leads to. Builds without a git tag are named after it.
+// nextRelease is the upcoming release. Builds without a git tag are named after it.
 const nextRelease = "v0.8.0"
 
-// Version tells this program from other builds. realnet.BuildVersion describes its form.
+// Version returns a string that identifies this build. realnet.BuildVersion describes its format.
 func Version() string { return buildVersion() }
 
 var buildVersion = sync.OnceValue(func() string {
@@ -27,16 +27,16 @@ var buildVersion = sync.OnceValue(func() string {
 	return versionOf(recorded, buildSuffix)
 })
 
-// pseudoVersion matches what Go records for a commit without a tag. Its group is the commit's time and hash.
+// pseudoVersion matches the version that Go records for an untagged commit. It captures the commit's time and hash.
 var pseudoVersion = regexp.MustCompile(`[-.](\d{14}-[0-9a-f]{12})$`)
 
-// versionOf names a build, given the version that Go has recorded in it.
+// versionOf returns a build's version string, given the version that Go recorded in the binary.
 func versionOf(recorded string, suffix func() string) string {
 	if recorded == "" || recorded == "(devel)" {
 		return nextRelease + "-dev+build" + suffix()
 	}
 	version, dirty := strings.CutSuffix(recorded, "+dirty")
-	// After a tag such as v0.5.0-rc.1, Go's own name stays, because v0.5.0-dev would sort before that tag.
+	// After a tag such as v0.5.0-rc.1, keep Go's pseudo-version, because v0.5.0-dev would sort before that tag.
 	if commit := pseudoVersion.FindStringSubmatch(version); commit != nil && isBeforeNextRelease(version) {
 		version = nextRelease + "-dev." + commit[1]
 	}
@@ -57,8 +57,8 @@ func numbers(version string) []int {
 	return []int{major, minor, patch}
 }
 
-// buildSuffix is empty if the program cannot be read. The linker puts the ID that `go tool buildid` prints near the
-// start of the file.
+// buildSuffix returns a checksum of the executable's build ID (see `go tool buildid`), which the linker puts near the
+// start of the file. It returns "" if the executable cannot be read.
 func buildSuffix() string {
 	path, _ := os.Executable()
 	f, err := os.Open(path)
