@@ -7,28 +7,29 @@ import (
 	"time"
 )
 
-// Uploads and downloads replace RequestWithin and AnswerWithin with deadlines that move with their bytes.
+// These are the timeouts for an HTTP request. Uploads and downloads replace RequestWithin and AnswerWithin with
+// deadlines that are extended as data is transferred.
 const (
-	RequestWithin = 10 * time.Second // until a request has arrived whole
-	DecideWithin  = 30 * time.Second // until the cluster has decided a request's call
-	AnswerWithin  = 3 * DecideWithin // until the client has taken the answer
-	DiscardWithin = 2 * time.Second  // how long the rest of a refused request is read
+	RequestWithin = 10 * time.Second // for reading the whole request
+	DecideWithin  = 30 * time.Second // for the cluster to complete the call
+	AnswerWithin  = 3 * DecideWithin // for the client to read the response
+	DiscardWithin = 2 * time.Second  // for draining the body of a rejected request
 )
 
-// PlainText is the content type of an answer in words.
+// PlainText is the content type of a plain text response.
 const PlainText = "text/plain; charset=utf-8"
 
-// BeginAnswer gives the client AnswerWithin to take what is written next.
+// BeginAnswer sets the write deadline to AnswerWithin from now.
 func BeginAnswer(w http.ResponseWriter) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(AnswerWithin))
 }
 
-// AnswerEarly answers a request whose body may still be arriving, and then reads that for DiscardWithin. net/http
-// would close the connection at once. A client that is still sending would get a reset, and with it lose the
-// answer.
+// AnswerEarly responds to a request whose body may still be arriving, and then drains the body for up to DiscardWithin.
+// Otherwise net/http would close the connection immediately, and a client that is still sending would get a TCP reset
+// and lose the response.
 func AnswerEarly(w http.ResponseWriter, r *http.Request, status int, contentType, text string) {
 	if r.ContentLength != 0 {
-		w.Header().Set("Connection", "close") // else net/http reads the body before it answers
+		w.Header().Set("Connection", "close") // otherwise net/http reads the body before responding
 	}
 	WriteWhole(w, status, contentType, text)
 	if r.ContentLength == 0 {
@@ -41,14 +42,14 @@ func AnswerEarly(w http.ResponseWriter, r *http.Request, status int, contentType
 	if err := c.SetReadDeadline(time.Now().Add(DiscardWithin)); err != nil {
 		return
 	}
-	_, _ = io.Copy(io.Discard, r.Body) // it ends with the body, the connection or the deadline
+	_, _ = io.Copy(io.Discard, r.Body) // stops at EOF, disconnection or the deadline
 }
 
-// WriteWhole writes an answer with its length, so that the client has all of it before the handler returns.
+// WriteWhole writes a response with a Content-Length, so that the client can read all of it before the handler returns.
 func WriteWhole(w http.ResponseWriter, status int, contentType, text string) {
 	BeginAnswer(w)
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(text)))
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, text) // or the client has gone
+	_, _ = io.WriteString(w, text) // fails only if the client has disconnected
 }

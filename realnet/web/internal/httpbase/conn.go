@@ -13,15 +13,15 @@ import (
 
 type connKey struct{}
 
-// WithConn is for http.Server.ConnContext. StreamOf and ConnOf need it.
+// WithConn stores the connection in ctx for StreamOf and ConnOf. Use it as http.Server.ConnContext.
 func WithConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
-// StreamOf is the connection of a request, with its TLS if it has that.
+// StreamOf returns a request's connection, including its TLS layer if it has one.
 func StreamOf(r *http.Request) net.Conn { return r.Context().Value(connKey{}).(net.Conn) }
 
-// ConnOf is the connection of a request, below any TLS.
+// ConnOf returns a request's underlying connection, without any TLS layer.
 func ConnOf(r *http.Request) *realnet.GatewayConn {
 	c := StreamOf(r)
 	if encrypted, ok := c.(*tls.Conn); ok {
@@ -30,24 +30,24 @@ func ConnOf(r *http.Request) *realnet.GatewayConn {
 	return c.(*realnet.GatewayConn)
 }
 
-// HeldBytes counts a frame, a request or an answer against the server's buffers. Above that limit the server closes
-// connections. Whatever a client can make large, and keep in memory by being slow, must be counted.
+// HeldBytes charges a frame, request or response to the server's buffer limit, above which the server closes
+// connections. Anything that a client can make large and keep in memory by being slow must be charged.
 type HeldBytes struct {
 	Conn  *realnet.GatewayConn
 	count int
 }
 
-// Add counts so many more bytes.
+// Add charges additional bytes.
 func (h *HeldBytes) Add(bytes int) {
 	h.count += bytes
 	h.Conn.Hold(bytes)
 }
 
-// Write is for io.TeeReader. It keeps nothing.
+// Write charges len(b) bytes and discards b, for use with io.TeeReader.
 func (h *HeldBytes) Write(b []byte) (int, error) {
 	h.Add(len(b))
 	return len(b), nil
 }
 
-// Release gives back all that was counted. Call it once.
+// Release releases all charged bytes. Call it only once.
 func (h *HeldBytes) Release() { h.Conn.Hold(-h.count) }

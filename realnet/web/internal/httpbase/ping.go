@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// These are the usual times for the pings of a WebSocket.
+// These are the default ping interval and pong timeout of a WebSocket.
 const (
 	PingEvery  = 5 * time.Second
 	PongWithin = 10 * time.Second
 )
 
-// PingAnswered repeats a ping that fails early: the library gives up on one that waits 5 s for a long frame to leave.
+// PingAnswered reports whether a ping gets a pong within the timeout. It retries a ping that fails early, because the
+// WebSocket library abandons a ping that has waited 5 s behind a large frame.
 func PingAnswered(ctx context.Context, ping func(context.Context) error, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -23,7 +24,7 @@ func PingAnswered(ctx context.Context, ping func(context.Context) error, within 
 	return true
 }
 
-// Pause waits so long; false: ctx has ended.
+// Pause waits for d. It returns false if ctx is done first.
 func Pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

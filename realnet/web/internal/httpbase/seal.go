@@ -5,7 +5,7 @@ import (
 	"crypto/cipher"
 )
 
-// Sealer returns AES-GCM with random nonces, or nil if key is no key for AES.
+// Sealer returns an AES-GCM cipher with random nonces, or nil if key is not a valid AES key.
 func Sealer(key []byte) cipher.AEAD {
 	block, err := aes.NewCipher(key)
 	if err != nil {
