@@ -6,14 +6,14 @@ import (
 	"parley/core/chat"
 )
 
-// With legacy-retries, an envelope is retried until it is acknowledged, as in release 0.5. It is only given up when
-// more than keptOpen are open.
+// With legacy-retries, an envelope is retried until it is acknowledged, as in release 0.5. It is abandoned only when
+// more than openSoftLimit envelopes are open.
 //
-// Without notes, the cursor cannot wait that long. A bot that ignores some events would fill its feed, and would get
-// acknowledged commands again after every reconnect. Such an envelope is detached instead: the cursor passes it, and it
-// stays in this server's memory, where the bot's next socket inherits it.
+// Without delivery notes, the feed's cursor cannot wait that long: a bot that ignores some events would fill its feed,
+// and would receive acknowledged commands again after every reconnect. Such an envelope is detached instead. The cursor
+// passes it, and it stays in this server's memory, where the bot's next connection inherits it.
 
-// Detached lists the open envelopes that the next socket may find neither in the feed nor in a note.
+// Detached returns the open envelopes that the next connection might not find in the feed or in a delivery note.
 func (m *Machine) Detached() (list []chat.Envelope) {
 	for _, e := range m.open {
 		if e.detached {
@@ -23,7 +23,7 @@ func (m *Machine) Detached() (list []chat.Envelope) {
 	return list
 }
 
-// inherit ignores envelopes that the feed will still deliver.
+// inherit adopts the detached envelopes of an earlier connection. It ignores those that the feed will still deliver.
 func (m *Machine) inherit(list []chat.Envelope) {
 	for _, e := range list {
 		if i, found := m.find(e.Place); !found && e.Place.Compare(m.through) <= 0 && !m.isFull() {
@@ -41,7 +41,8 @@ func (m *Machine) detachSkipped() {
 	}
 }
 
-// releaseCursor lets the cursor pass the matching envelopes without a note.
+// releaseCursor lets the cursor pass the matching envelopes without a delivery note. With legacy-retries it detaches
+// them, and otherwise it abandons them.
 func (m *Machine) releaseCursor(matches func(envelope) bool) {
 	if !m.stored.LegacyRetries {
 		m.giveUp(len(m.open), matches)

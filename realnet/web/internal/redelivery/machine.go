@@ -23,68 +23,72 @@ import (
 )
 
 const (
-	// AckWithin is how long an envelope waits before it is repeated. The wait begins anew when the bot acknowledges an
-	// earlier one, because a slow bot has not reached this one yet.
+	// AckWithin is how long to wait for an acknowledgement before retrying an envelope. The timer restarts when the bot
+	// acknowledges an earlier envelope, because a slow bot has not reached this one yet.
 	AckWithin = time.Minute
-	// Repeats is how often an envelope is repeated before it is given up, as in Slack.
+	// Repeats is the number of retries before an envelope is abandoned, as in Slack.
 	Repeats = 3
-	// Never is the Deadline of a machine that has nothing to note.
+	// Never is the Deadline of a machine that has no delivery note to write.
 	Never time.Duration = math.MaxInt64
 
-	// So many envelopes go out without any answer. Beyond them, at most unreadStep may be unread. That is fewer,
-	// because a library with a full queue reads one for each that the bot has handled, and drops a socket after 30
-	// seconds without a ping.
+	// Up to sendWindow envelopes are sent without any response. Beyond that, at most maxUnread may be unread. That
+	// limit is lower because a client library with a full queue reads only one envelope for each that the bot handles,
+	// and closes the connection after 30 seconds without a ping.
 	sendWindow = 32
 	unreadStep = 8
 
-	// Beyond keptOpen envelopes, the oldest that the bot has skipped are given up after crowdedWait. In a flood, the
-	// oldest of all are given up after floodWait.
+	// When more than openSoftLimit envelopes are open, the oldest that the bot has skipped are abandoned after
+	// crowdedWait. In a flood (see Machine.flooded), the oldest of all are abandoned after floodWait.
 	keptOpen    = chat.MaxOpenEnvelopes / 2
 	crowdedWait = 10 * time.Second
 	floodWait   = time.Second
 
-	// heldEvents is how far the cursor may lag for open envelopes. At chat.RoomQueue, rooms stop writing into the feed.
+	// maxCursorLag is how many events the feed's cursor may lag because of open envelopes. At chat.RoomQueue events,
+	// rooms stop adding to the feed.
 	heldEvents = chat.RoomQueue / 4
 
-	// A note waits a little, so that it covers more. It is urgent if a new socket would repeat what is done.
+	// A delivery note is delayed so that it covers more changes. It is urgent if a new connection would otherwise
+	// resend finished envelopes.
 	urgentNoteAfter = 20 * time.Millisecond
 	noteAfter       = 2 * time.Second
 
 	recentAcks = 64
 )
 
-// Input is one thing that happens to a Machine; the set is closed.
+// Input is an event for Machine.Step. Only the types in this package implement it.
 type Input interface{ isInput() }
 
 type (
-	// Stored is what the cluster has now. It is the first input, and the answer to each Output.Note, even a failed one.
+	// Stored is the delivery state that the cluster currently has. It is the first input, and the response to every
+	// Output.Note, even one that failed.
 	Stored struct {
 		Delivery      chat.BotDelivery
-		Cursor        uint64 // of the sockets' device
-		TakesNotes    bool   // the feature level allows them
-		RetryForever  bool   // the bot's setting
-		LegacyRetries bool   // the bot's setting: see legacy.go
+		Cursor        uint64 // feed cursor of the bot's Socket Mode device
+		TakesNotes    bool   // the feature level supports delivery notes
+		RetryForever  bool   // a setting of the bot
+		LegacyRetries bool   // a setting of the bot; see legacy.go
 	}
-	// Offer is an envelope that is ready for sending: the next of the feed, or one that is due.
+	// Offer proposes an envelope for sending: either the next one from the feed or one that is due for a retry.
 	Offer struct {
 		Envelope chat.Envelope
 		ID       string
-		ToBot    bool // it is a direct message or a mention, which the bot will probably answer
+		ToBot    bool // a DM or mention, which the bot will probably reply to
 	}
-	// Gone says that an envelope which is due cannot be sent: its message is erased, or the bot may not
-	// have it any more.
+	// Gone reports that a due envelope can no longer be sent, because its message is erased or the bot has lost access
+	// to it.
 	Gone struct{ Place chat.EnvelopePlace }
-	// Passed says that all envelopes of the feed up to an event have been offered.
+	// Passed reports that all envelopes in the feed up to an event have been offered.
 	Passed struct{ Event uint64 }
 	// Ack is the bot's acknowledgement.
 	Ack struct{ ID string }
-	// Pong says that the bot has answered the ping of a time. So it has received all that was sent before.
+	// Pong reports that the bot responded to the ping sent at Pinged, so it has received everything sent before then.
 	Pong struct{ Pinged time.Duration }
-	// Inherited hands over the Detached envelopes of an earlier socket. It must follow the first Passed.
+	// Inherited passes in the Detached envelopes of an earlier connection. It must follow the first Passed.
 	Inherited struct{ Envelopes []chat.Envelope }
-	// Tick is for the Deadline.
+	// Tick must be sent when the Deadline is reached.
 	Tick struct{}
-	// Close says that the socket ends. It asks at once for a note, if one spares the bot a repeat.
+	// Close reports that the connection is closing. The machine requests a delivery note immediately if that would
+	// prevent a redelivery.
 	Close struct{}
 )
 
@@ -98,66 +102,69 @@ func (Inherited) isInput() {}
 func (Tick) isInput()      {}
 func (Close) isInput()     {}
 
-// Verdict is the answer to an Offer.
+// Verdict is the response to an Offer.
 type Verdict uint8
 
-// The verdicts.
+// These are the possible verdicts.
 const (
-	Skip Verdict = iota // the envelope is done, or waits for its acknowledgement
+	Skip Verdict = iota // the envelope is finished or awaits its acknowledgement
 	Send
-	Full // offer it again when something has changed
+	Full // no capacity; offer it again after the next change
 )
 
-// Output is what one Step asks for.
+// Output holds the actions that a Step requests from the caller.
 type Output struct {
 	Verdict Verdict
 	Attempt uint64 // with Send: Slack's retry_attempt
-	Ping    bool   // with Full: an answered ping makes room, so send one now
+	Ping    bool   // with Full: send a ping now, because its pong frees capacity
 
-	Cursor uint64 // acknowledge the feed up to this event; 0: it has not moved
-	Hurry  bool   // the cluster should store that at once
+	Cursor uint64 // acknowledge the feed up to this event; 0 if unchanged
+	Hurry  bool   // store Cursor in the cluster immediately
 
-	Note        *chat.NoteDelivery // has only its lists and Through
-	LastGivenUp chat.Envelope      // of Note.GivenUp
+	Note        *chat.NoteDelivery // the note to submit; only its lists and Through are set
+	LastGivenUp chat.Envelope      // the last envelope in Note.GivenUp
 }
 
-// Machine is the state of one socket. The zero value is ready for its first Stored.
+// Machine is the delivery state of one connection. The zero value is ready for its first Stored input.
 type Machine struct {
 	begun  bool
 	stored Stored
 
-	through chat.EnvelopePlace // each envelope up to here is in open or in givenUp, or is done
-	open    []envelope         // by place
-	// of which the cluster does not know yet, by place. With open, at most chat.MaxOpenEnvelopes
+	// through is the high-water mark: every envelope up to it is in open or abandoned, or is finished.
+	through chat.EnvelopePlace
+	open    []envelope // sorted by place
+	// abandoned holds the abandoned envelopes that the cluster has not recorded yet, sorted by place. Together with
+	// open, it has at most chat.MaxOpenEnvelopes entries.
 	givenUp []chat.Envelope
-	// that neither a pong nor an acknowledgement shows to be read, as they were sent. At most sendWindow
+	// unread holds, in send order, the envelopes that no pong or acknowledgement has shown to be read. It has at most
+	// sendWindow entries.
 	unread []sending
 
-	// flooded says that the bot has acknowledged nothing for AckWithin, while open envelopes held up new ones. It ends
-	// when few are open, or when the bot shows that it works through them.
+	// flooded is set when the bot has acknowledged nothing for AckWithin while open envelopes were blocking new ones.
+	// It is cleared when few are open, or when the bot shows that it is working through them.
 	flooded bool
 
-	lastAcked chat.EnvelopePlace // the highest that the bot has acknowledged
-	acks      []string           // the ids of the last recentAcks
+	lastAcked chat.EnvelopePlace // the highest place that the bot has acknowledged
+	acks      []string           // the last recentAcks acknowledged IDs
 
 	passed uint64 // see Passed
 	cursor uint64 // the last Output.Cursor. Invariant: cursor ≤ passed
-	hurry  bool   // for the next Output.Cursor
+	hurry  bool   // sets Hurry on the next Output.Cursor
 
-	storedHasDone bool // it has an envelope as open with which this socket is done
-	storedIsOlder bool // it has fewer timeouts of an envelope
+	storedHasDone bool // stored lists a finished envelope as open
+	storedIsOlder bool // stored has an outdated timeout count for an envelope
 
 	note     noteState
-	noteAt   time.Duration // when a wanted note is due, or when one under way began
-	restedAt time.Duration // no note begins before
+	noteAt   time.Duration // when a wanted note is due, or when the one in flight was sent
+	restedAt time.Duration // earliest time for the next note
 }
 
 type envelope struct {
 	chat.Envelope
-	id    string // empty until this socket has sent it
+	id    string // empty until sent on this connection
 	toBot bool
-	due   bool          // it is to be sent
-	since time.Duration // when its wait began, unless it is due
+	due   bool          // waiting to be sent or resent
+	since time.Duration // start of the acknowledgement timer; unused while due
 
 	detached bool // the cursor may pass it without a note
 }
@@ -175,7 +182,7 @@ const (
 	noteUnderWay
 )
 
-// Step takes any input, and overwrites out. now never goes back.
+// Step processes one input and overwrites out. now must never decrease.
 func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	*out = Output{}
 	switch in := in.(type) {
@@ -207,7 +214,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 		}
 	}
 	switch in.(type) {
-	case Stored, Gone, Ack, Pong: // the other inputs come too often to compare the lists, and end no envelope
+	case Stored, Gone, Ack, Pong: // other inputs are frequent and never finish an envelope
 		m.detachSkipped()
 		m.compareWithStored()
 	}
@@ -215,7 +222,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	m.planNote(now)
 }
 
-// Deadline returns when Step(now, Tick{}) is next worth calling.
+// Deadline returns when the caller should next call Step with a Tick.
 func (m *Machine) Deadline() time.Duration {
 	if m.note != noteWanted {
 		return Never
@@ -223,7 +230,7 @@ func (m *Machine) Deadline() time.Duration {
 	return max(m.noteAt, m.restedAt)
 }
 
-// Due lists the envelopes that the shell is to offer again, in their order.
+// Due returns, in order, the envelopes that the caller should offer again.
 func (m *Machine) Due() (list []chat.Envelope) {
 	for _, e := range m.open {
 		if e.due {
@@ -233,10 +240,10 @@ func (m *Machine) Due() (list []chat.Envelope) {
 	return list
 }
 
-// Through returns the place up to which the feed has nothing new.
+// Through returns the place up to which all envelopes in the feed have been handled.
 func (m *Machine) Through() chat.EnvelopePlace { return m.through }
 
-// IsCrowded says that envelopes may have to be given up early, so the shell should ping often.
+// IsCrowded reports whether envelopes may have to be abandoned early. The caller should then ping often.
 func (m *Machine) IsCrowded() bool {
 	return !m.stored.RetryForever && (len(m.open) > keptOpen || (!m.stored.TakesNotes && m.holdsFeed()))
 }
@@ -273,7 +280,7 @@ func (m *Machine) learn(now time.Duration, in Stored) {
 		_, isOpen := in.Delivery.Find(e.Place)
 		return !isOpen && !m.isUnnoted(e.Place)
 	})
-	// notes share one queue with operators' commands, so a socket uses it half of the time at most
+	// Notes share a queue with operator commands, so pause after each one to use the queue at most half of the time.
 	if m.note == noteUnderWay {
 		m.note = noNote
 		m.restedAt = now + min(now-m.noteAt, noteAfter)
@@ -308,14 +315,15 @@ func (m *Machine) awaitsReading() bool {
 	return len(m.unread) >= unreadStep && m.count(func(e envelope) bool { return !e.due }) >= sendWindow
 }
 
-// acknowledge takes an unknown id for that of an envelope which is given up, and so earlier than the open ones.
+// acknowledge handles an Ack. It assumes that an unknown ID belongs to an abandoned envelope, which precedes all open
+// ones.
 func (m *Machine) acknowledge(now time.Duration, id string) {
 	i := slices.IndexFunc(m.open, func(e envelope) bool { return e.id == id })
 	if id == "" || (i < 0 && slices.Contains(m.acks, id)) {
 		return
 	}
 	read := slices.IndexFunc(m.unread, func(s sending) bool { return s.id == id })
-	m.unread = m.unread[read+1:] // the bot has read those before it too
+	m.unread = m.unread[read+1:] // the bot has also read all earlier envelopes
 	m.acks = append(m.acks[max(0, len(m.acks)+1-recentAcks):], id)
 	for behind := i + 1; behind < len(m.open); behind++ {
 		m.open[behind].since = now
@@ -328,13 +336,13 @@ func (m *Machine) acknowledge(now time.Duration, id string) {
 		m.flooded = false
 	}
 	m.lastAcked = later(m.lastAcked, m.open[i].Place)
-	m.hurry = m.hurry || m.open[i].toBot || i > 0 // a bot that leaves some unanswered has acted on this one
+	m.hurry = m.hurry || m.open[i].toBot || i > 0 // a bot that skips envelopes has acted on this one
 	m.open = slices.Delete(m.open, i, i+1)
 }
 
 func (e envelope) hasWaited(wait, pinged time.Duration) bool { return !e.due && pinged-e.since >= wait }
 
-// expire repeats or gives up the envelopes whose wait had ended before a ping.
+// expire retries or abandons the envelopes whose timers had expired when the ping was sent.
 func (m *Machine) expire(pinged time.Duration) {
 	if !m.stored.LegacyRetries {
 		m.giveUp(len(m.open), func(e envelope) bool {
@@ -349,14 +357,14 @@ func (m *Machine) expire(pinged time.Duration) {
 	}
 }
 
-// firstUnskipped returns the index in open of the first envelope behind all that the bot has acknowledged.
+// firstUnskipped returns the index in open of the first envelope that comes after the last acknowledged one.
 func (m *Machine) firstUnskipped() int {
 	i, _ := m.find(m.lastAcked)
 	return i
 }
 
-// shed makes room. It spares direct messages and mentions while there are others. Except in a flood, it also spares
-// what the bot has not skipped: that may be the backlog of a slow bot.
+// shed abandons envelopes when too many are open. It spares DMs and mentions for as long as there are others. Except in
+// a flood, it also spares envelopes that the bot has not skipped, which may just be a slow bot's backlog.
 func (m *Machine) shed(pinged time.Duration) {
 	if !m.IsCrowded() {
 		m.flooded = m.flooded && len(m.open) >= sendWindow
@@ -389,7 +397,7 @@ func (m *Machine) count(matches func(envelope) bool) (n int) {
 	return n
 }
 
-// giveUp gives up at most so many open envelopes: the oldest that match.
+// abandon drops the oldest matching open envelopes, up to a count of most.
 func (m *Machine) giveUp(most int, matches func(envelope) bool) {
 	kept := m.open[:0]
 	for _, e := range m.open {
@@ -406,7 +414,8 @@ func (m *Machine) giveUp(most int, matches func(envelope) bool) {
 	slices.SortFunc(m.givenUp, func(a, b chat.Envelope) int { return a.Place.Compare(b.Place) })
 }
 
-// safeCursor returns the last event before the first envelope that only this socket knows to be open or given up.
+// safeCursor returns how far the feed's cursor may advance: up to the first open or abandoned envelope that the cluster
+// has not recorded.
 func (m *Machine) safeCursor() uint64 {
 	cursor := m.passed
 	i := sort.Search(len(m.open), func(i int) bool { return m.isUnnoted(m.open[i].Place) })
@@ -465,7 +474,8 @@ func (m *Machine) compareWithStored() {
 	}
 }
 
-// noteDelay returns how long a note may wait. A bot that acknowledges all in order and soon needs none.
+// noteDelay returns how long the next delivery note may be delayed, or Never if none is needed. A bot that acknowledges
+// everything promptly and in order needs no notes.
 func (m *Machine) noteDelay() time.Duration {
 	hasUnnoted := len(m.open) > 0 && m.isUnnoted(m.open[len(m.open)-1].Place)
 	isAckBeyondCursor := m.lastAcked.After >= m.cursor && m.isUnnoted(m.lastAcked)
