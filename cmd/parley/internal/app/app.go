@@ -45,7 +45,7 @@ type App struct {
 	// Decided is set once the cluster has committed a command. A later failure to record history is then only a
 	// warning.
 	Decided atomic.Bool
-	// feedLimitErr is the limit error with which a server rejected the feed, if any.
+	// noFeed is the limit error with which a server rejected the feed, if any.
 	noFeed   atomic.Pointer[client.LimitError]
 	recorder *recording.Recorder
 	input    *textinput.Reader // wraps Stdin; created on first use

@@ -50,7 +50,7 @@ func (a *App) ours(k trust.ClusterKeys) bool {
 	})
 }
 
-// loadKeyring initialises the keyring with the keys that the profile has stored for the configured servers.
+// recallKeys initialises the keyring with the keys that the profile has stored for the configured servers.
 func (a *App) recallKeys() error {
 	known, err := a.readKeys()
 	var keys trust.ClusterKeys
