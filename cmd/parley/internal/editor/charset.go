@@ -56,7 +56,7 @@ func (c *charset) decode(chunk []byte) []byte {
 	return text
 }
 
-// canEncode reports whether the terminal's encoding includes r.
+// has reports whether the terminal's encoding includes r.
 func (c *charset) has(r rune) bool {
 	if c.table == nil {
 		return true

@@ -89,7 +89,7 @@ func breakWord(b *strings.Builder, word string, column, width int, turn string) 
 	return column
 }
 
-// maxDisplayWidth returns an upper bound on the columns that s occupies, since terminals differ. Colour sequences have
+// printed returns an upper bound on the columns that s occupies, since terminals differ. Colour sequences have
 // no width.
 func printed(s string) (n int) {
 	for _, c := range cells(s, &charset{}) {
