@@ -10,7 +10,7 @@ import (
 	"parley/realnet/client"
 )
 
-// fileTemplates overrides errorTemplates for errors from an upload or download.
+// fileSentences overrides sentences for errors from an upload or download.
 var fileSentences = map[string]sentence{
 	"E_EMPTY":     {exit.Data, "{file} is empty", ""},
 	"E_TOO_LARGE": {exit.Data, "{file} is larger than the cluster takes", "the limit is the setting max-file"},

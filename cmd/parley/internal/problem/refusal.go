@@ -38,7 +38,7 @@ type Details struct {
 	UserGroup string // the user group in the request
 }
 
-// errorTemplate is the exit code, message and hint for an error code. Placeholders such as {name} are filled in from
+// sentence is a template for an error: its exit code, message and hint. Placeholders such as {name} are filled in from
 // Details.
 type sentence struct {
 	exit int
@@ -49,7 +49,7 @@ type sentence struct {
 // otherHistoryHint is the hint for a command that was interrupted by a restore or rollback.
 const otherHistoryHint = "run the command again: this profile goes on by itself. Then parley audit lists your messages that are lost"
 
-// errorTemplates has an entry for every error code. A test scans core for missing codes.
+// sentences has an entry for every error code. A test scans core for missing codes.
 var sentences = map[string]sentence{
 	"E_BAD_NAME": {exit.Data, "{name} is not a name",
 		"a name is 1 to 32 ASCII letters, digits, '.', '_' or '-', and begins with a letter or digit"},
@@ -295,7 +295,7 @@ var sentences = map[string]sentence{
 		"parley login {bare} --takeover ends that one"},
 }
 
-// These maps override errorTemplates when the request concerns a room, group, bot or message.
+// These maps override sentences when the request concerns a room, group, bot or message.
 var (
 	roomSentences = map[string]sentence{
 		"E_NAME_TAKEN": {exit.Taken, "there is a room {room} already",
@@ -329,7 +329,7 @@ var (
 	}
 )
 
-// limitTemplates overrides the message and hint when an error's label names a configurable limit. It is keyed by the
+// limitSentences overrides the message and hint when an error's label names a configurable limit. It is keyed by the
 // setting's name, and {n} is the setting's value.
 var limitSentences = map[string]struct{ text, remedy string }{
 	"max-rooms":           {"you have created {n} rooms that are still active", "archive one first"},

@@ -9,7 +9,7 @@ import (
 	"parley/cmd/parley/internal/exit"
 )
 
-// userGroupTemplates overrides errorTemplates for commands that change a user group. {group} is the group's name.
+// userGroupSentences overrides sentences for commands that change a user group. {group} is the group's name.
 var userGroupSentences = map[string]sentence{
 	"E_NO_SUCH_USER_GROUP": {exit.NoSuch, "no such user group @{group}", sentences["E_NO_SUCH_USER_GROUP"].hint},
 	"E_NAME_TAKEN":         {exit.Taken, "an account or a user group has the name {name}", "choose another one"},
