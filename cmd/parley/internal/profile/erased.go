@@ -129,11 +129,11 @@ func removeFiles(dir, pattern string) (err error) {
 	return err
 }
 
-// tempFilePattern returns the glob pattern for the temporary files used to replace path, including those left by older
+// draftsOf returns the glob pattern for the temporary files used to replace path, including those left by older
 // versions.
 func draftsOf(path string) string { return filepath.Base(path) + ".*.new" }
 
-// replaceFileAndTemps is like ReplaceFile, for a file that contains message text. It also deletes temporary files that
+// replaceCopies is like ReplaceFile, for a file that contains message text. It also deletes temporary files that
 // a crash left behind, since they contain text too.
 func replaceCopies(path string, data []byte) error {
 	if err := removeFiles(filepath.Dir(path), draftsOf(path)); err != nil {
@@ -142,7 +142,7 @@ func replaceCopies(path string, data []byte) error {
 	return ReplaceFile(path, data)
 }
 
-// dropFromInputHistory removes the lines that sent any of texts from line mode's input history. The text may be the
+// dropTyped removes the lines that sent any of texts from line mode's input history. The text may be the
 // whole line, or follow a name or command.
 func (p *Profile) dropTyped(texts map[string]bool) error {
 	if len(texts) == 0 {

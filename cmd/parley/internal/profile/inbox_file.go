@@ -62,7 +62,7 @@ type section struct {
 	offset  int64
 }
 
-// mayMatch reports whether event.IsIn(name) could be true for an event in the section.
+// mayBe reports whether event.IsIn(name) could be true for an event in the section.
 func (s *section) mayBe(name string) bool {
 	if id := chat.ParseWhere(name).ID; id != 0 {
 		return s.Members == event.MembersOf([2]chat.UID{}, id)
