@@ -130,10 +130,10 @@ type Machine struct {
 	begun  bool
 	stored Stored
 
-	// through is the high-water mark: every envelope up to it is in open or abandoned, or is finished.
+	// through is the high-water mark: every envelope up to it is in open or givenUp, or is finished.
 	through chat.EnvelopePlace
 	open    []envelope // sorted by place
-	// abandoned holds the abandoned envelopes that the cluster has not recorded yet, sorted by place. Together with
+	// givenUp holds the abandoned envelopes that the cluster has not recorded yet, sorted by place. Together with
 	// open, it has at most chat.MaxOpenEnvelopes entries.
 	givenUp []chat.Envelope
 	// unread holds, in send order, the envelopes that no pong or acknowledgement has shown to be read. It has at most
@@ -397,7 +397,7 @@ func (m *Machine) count(matches func(envelope) bool) (n int) {
 	return n
 }
 
-// abandon drops the oldest matching open envelopes, up to a count of most.
+// giveUp abandons the oldest matching open envelopes, up to a count of most.
 func (m *Machine) giveUp(most int, matches func(envelope) bool) {
 	kept := m.open[:0]
 	for _, e := range m.open {
