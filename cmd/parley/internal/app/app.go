@@ -67,7 +67,7 @@ func (a *App) Run(ctx context.Context, command func(context.Context) error) int 
 		select {
 		case s := <-signals:
 			signal.Stop(signals)
-			cancel(signalled{s})
+			cancel(signalError{s})
 		case <-ctx.Done():
 		}
 	}()
@@ -77,16 +77,16 @@ func (a *App) Run(ctx context.Context, command func(context.Context) error) int 
 	} else {
 		err = errors.Join(err, recorded)
 	}
-	return a.end(ctx, err)
+	return a.reportError(ctx, err)
 }
 
 // reportError prints err to stderr, and also to stdout with --json. It returns the exit code.
-func (a *App) end(ctx context.Context, err error) int {
+func (a *App) reportError(ctx context.Context, err error) int {
 	if err == nil {
 		return exit.OK
 	}
 	p := &problem.Error{}
-	var by signalled
+	var by signalError
 	switch {
 	case errors.Is(err, syscall.EPIPE): // the reader of our output closed the pipe
 		if errors.As(err, &p) {
@@ -94,7 +94,7 @@ func (a *App) end(ctx context.Context, err error) int {
 		}
 		return exit.OK
 	case errors.Is(err, context.Canceled) && errors.As(context.Cause(ctx), &by):
-		err = stopped(by, err)
+		err = errorForSignal(by, err)
 	case !a.Started && !errors.As(err, &p):
 		err = problem.Usage("%s", err)
 	}
@@ -104,7 +104,7 @@ func (a *App) end(ctx context.Context, err error) int {
 		p.Hint = fewerFeeds
 	}
 	if strings.HasPrefix(p.Hint, "parley status") {
-		p.Hint += a.whoseServers()
+		p.Hint += a.serverSourceHint()
 	}
 	p.Hint = a.Complete(p.Hint)
 	if p.Code == "E_BAD_PASSWORD" && a.PasswordFlaw != "" {
@@ -141,7 +141,7 @@ func (a *App) StdoutIsTerminal() bool {
 func (a *App) Painter() render.Painter {
 	terminal := a.StdoutIsTerminal()
 	p := render.NewPainter(a.Settings.color, terminal, a.Getenv)
-	p.Flags = a.Settings.givenFlags(true)
+	p.Flags = a.Settings.connectionFlags(true)
 	if terminal && !a.Settings.Plain && !a.Settings.JSON {
 		return p.ForPeople()
 	}

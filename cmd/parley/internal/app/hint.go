@@ -13,7 +13,7 @@ import (
 
 // connectionFlags returns --profile and, if servers is true, --server and --insecure. It includes only the flags that
 // were on the command line, each preceded by a space.
-func (s *Settings) givenFlags(servers bool) (flags string) {
+func (s *Settings) connectionFlags(servers bool) (flags string) {
 	f := s.flags
 	if f == nil {
 		return ""
@@ -32,7 +32,7 @@ func (s *Settings) givenFlags(servers bool) (flags string) {
 
 // commandPattern matches "parley" followed by one or two words. It also matches quoted arguments, so that commands
 // inside quotes are left unchanged.
-var namedCommand = regexp.MustCompile(` '[^']*'| "[^"]*"|\b(parley(?: [a-z-]+))( [a-z-]+)?`)
+var commandPattern = regexp.MustCompile(` '[^']*'| "[^"]*"|\b(parley(?: [a-z-]+))( [a-z-]+)?`)
 
 // Complete adds this invocation's connection flags to every parley command in a hint. User-supplied text in the hint
 // must be quoted so that it is left unchanged.
@@ -41,15 +41,15 @@ func (a *App) Complete(hint string) string { return a.complete(hint, "%") }
 // complete implements Complete. It replaces each % in the flags with percent, which lets callers escape a format
 // string.
 func (a *App) complete(hint, percent string) string {
-	return namedCommand.ReplaceAllStringFunc(hint, func(match string) string {
+	return commandPattern.ReplaceAllStringFunc(hint, func(match string) string {
 		command := match
 		if !slices.Contains(a.Commands, command) {
-			command = namedCommand.FindStringSubmatch(match)[1]
+			command = commandPattern.FindStringSubmatch(match)[1]
 		}
 		if !slices.Contains(a.Commands, command) {
 			return match
 		}
-		flags := a.Settings.givenFlags(command != "parley join") // an invite contains its own server addresses
+		flags := a.Settings.connectionFlags(command != "parley join") // an invite contains its own server addresses
 		return command + strings.ReplaceAll(flags, "%", percent) + match[len(command):]
 	})
 }

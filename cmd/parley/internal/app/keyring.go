@@ -43,7 +43,7 @@ func (a *App) StoredKeys() []byte {
 }
 
 // matchesServers reports whether k contains a key for any of the configured servers.
-func (a *App) ours(k trust.ClusterKeys) bool {
+func (a *App) matchesServers(k trust.ClusterKeys) bool {
 	return slices.ContainsFunc(a.Settings.Servers, func(address string) bool {
 		_, ok := k.Servers[address]
 		return ok
@@ -54,7 +54,7 @@ func (a *App) ours(k trust.ClusterKeys) bool {
 func (a *App) recallKeys() error {
 	known, err := a.readKeys()
 	var keys trust.ClusterKeys
-	if i := slices.IndexFunc(known.Clusters, a.ours); i >= 0 {
+	if i := slices.IndexFunc(known.Clusters, a.matchesServers); i >= 0 {
 		keys = known.Clusters[i]
 	}
 	a.Trust(keys)
@@ -65,7 +65,7 @@ func (a *App) recallKeys() error {
 func (a *App) Trust(keys trust.ClusterKeys) {
 	a.Keyring = trust.NewKeyring(keys, func(keys trust.ClusterKeys) {
 		known, _ := a.readKeys() // errors were reported at startup
-		same := func(k trust.ClusterKeys) bool { return a.ours(k) || k.Cluster == keys.Cluster }
+		same := func(k trust.ClusterKeys) bool { return a.matchesServers(k) || k.Cluster == keys.Cluster }
 		data, _ := json.Marshal(knownKeys{1, append(slices.DeleteFunc(known.Clusters, same), keys)})
 		// The profile directory may not exist, because parley status does not create one.
 		if err := profile.ReplaceFile(a.keysPath(), append(data, '\n')); !errors.Is(err, fs.ErrNotExist) {

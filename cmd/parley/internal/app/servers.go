@@ -33,7 +33,7 @@ func (a *App) readServers() (k knownServers, err error) {
 		err = json.Unmarshal(data, &k)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return k, problem.BadConfig("parley"+a.Settings.givenFlags(false)+
+		return k, problem.BadConfig("parley"+a.Settings.connectionFlags(false)+
 			" --server HOST:PORT finds the cluster, and writes the file anew", "%s: %v", a.serversPath(), err)
 	}
 	return k, nil
@@ -98,7 +98,7 @@ func (a *App) NoServerHint() string {
 	case "":
 		return "parleyd dev starts three on this machine; --server HOST:PORT names others"
 	case FromLastLogin:
-		return "check the network, or ask whoever runs them" + a.whoseServers()
+		return "check the network, or ask whoever runs them" + a.serverSourceHint()
 	default:
 		return "check the network and the addresses in " + from + ", or ask whoever runs the servers"
 	}
@@ -106,7 +106,7 @@ func (a *App) NoServerHint() string {
 
 // serverSourceHint returns a hint suffix that says where the server addresses came from, in case they are the wrong
 // ones.
-func (a *App) whoseServers() string {
+func (a *App) serverSourceHint() string {
 	switch a.Settings.ServersFrom {
 	case FromLastLogin:
 		return "; they are those of the last login, and --server HOST:PORT names others"

@@ -15,21 +15,21 @@ import (
 )
 
 // signalError is the cancellation cause of a command that received a signal.
-type signalled struct{ os.Signal }
+type signalError struct{ os.Signal }
 
-func (s signalled) Error() string { return "stopped by " + s.Signal.String() }
+func (s signalError) Error() string { return "stopped by " + s.Signal.String() }
 
 // ToldToLeave reports whether ctx was cancelled by SIGTERM or SIGHUP. A command that runs until it is stopped treats
 // this as a successful exit.
 func ToldToLeave(ctx context.Context) bool {
-	var s signalled
+	var s signalError
 	return errors.As(context.Cause(ctx), &s) && s.Signal != os.Interrupt
 }
 
 // errorForSignal returns the error for a command that was stopped by a signal. The exit code is 75 if a command remains
 // in the outbox and will still take effect, and otherwise the shell convention of 128 plus the signal number. Ctrl+C
 // always exits with 130.
-func stopped(by signalled, err error) *problem.Error {
+func errorForSignal(by signalError, err error) *problem.Error {
 	p := &problem.Error{Exit: exit.Interrupted, Quiet: true}
 	if n, ok := by.Signal.(syscall.Signal); ok {
 		p.Exit = 128 + int(n)
