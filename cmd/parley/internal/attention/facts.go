@@ -20,7 +20,7 @@ type Facts struct {
 	mentions map[chat.ConversationID][]message
 	// followed records whether the account follows each thread in Mentions.Roots.
 	followed map[Place]bool
-	streams  map[Place]*stream
+	unread   map[Place]*unreadMessages
 }
 
 type thread struct {
@@ -39,7 +39,7 @@ func messageOf(e *event.Event) message {
 }
 
 // unreadMessages holds the known unread messages of a conversation or thread.
-type stream struct {
+type unreadMessages struct {
 	known map[uint64]message
 	// fetched is true if the messages with sequence numbers above after were read from history. The feed supplies newer
 	// ones.
@@ -48,22 +48,22 @@ type stream struct {
 }
 
 // readMark is a read position together with the servers' count of unread messages after it.
-type mark struct{ read, unread uint64 }
+type readMark struct{ read, unread uint64 }
 
-func (t thread) mark() mark { return mark{t.Read, t.Unread} }
+func (t thread) readMark() readMark { return readMark{t.Read, t.Unread} }
 
-func conversationMark(c *chat.Summary) mark {
-	return mark{max(c.Read, max(c.First, 1)-1), c.Unread - min(c.Unread, c.UnreadReplies)}
+func conversationMark(c *chat.Summary) readMark {
+	return readMark{max(c.Read, max(c.First, 1)-1), c.Unread - min(c.Unread, c.UnreadReplies)}
 }
 
 // maxExactUnread is the largest number of unread messages that are inspected individually to correct the servers'
 // count.
-const exactUpTo = 50
+const maxExactUnread = 50
 
 // isExact reports whether there are unread messages and few enough to inspect individually. In a thread (root != 0),
 // the servers stop counting at chat.KeptNumbers.
-func (m mark) isExact(root uint64) bool {
-	return m.unread > 0 && m.unread <= exactUpTo && (root == 0 || m.unread < chat.KeptNumbers)
+func (m readMark) isExact(root uint64) bool {
+	return m.unread > 0 && m.unread <= maxExactUnread && (root == 0 || m.unread < chat.KeptNumbers)
 }
 
 // SetThreads replaces the known followed threads, given their roots. Threads without unread replies may be omitted.
@@ -179,9 +179,9 @@ type Gap struct {
 
 // GapsIn returns the gaps that must be passed to Fill before a conversation's unread counts are exact.
 func (f *Facts) GapsIn(c *chat.Summary, level chat.NotifyLevel) (gaps []Gap) {
-	add := func(root uint64, m mark) {
+	add := func(root uint64, m readMark) {
 		at := Place{c.ID, root}
-		s := f.streams[at]
+		s := f.unread[at]
 		isKnown := s != nil && s.fetched && s.after <= m.read
 		if c.Member && m.isExact(root) && !isKnown {
 			gaps = append(gaps, Gap{at, m.read})
@@ -191,22 +191,22 @@ func (f *Facts) GapsIn(c *chat.Summary, level chat.NotifyLevel) (gaps []Gap) {
 		add(0, conversationMark(c))
 	}
 	for _, t := range f.threads[c.ID] {
-		add(t.root, t.mark())
+		add(t.root, t.readMark())
 	}
 	return gaps
 }
 
-func (f *Facts) stream(at Place) *stream {
-	if f.streams == nil {
-		f.streams = map[Place]*stream{}
+func (f *Facts) unreadAt(at Place) *unreadMessages {
+	if f.unread == nil {
+		f.unread = map[Place]*unreadMessages{}
 	}
-	if f.streams[at] == nil {
-		f.streams[at] = &stream{known: map[uint64]message{}}
+	if f.unread[at] == nil {
+		f.unread[at] = &unreadMessages{known: map[uint64]message{}}
 	}
-	return f.streams[at]
+	return f.unread[at]
 }
 
-func (s *stream) note(e *event.Event) {
+func (s *unreadMessages) add(e *event.Event) {
 	m := messageOf(e)
 	if old, found := s.known[e.Seq]; found && !old.hasText { // e predates the message's deletion
 		m.hasText = false
@@ -216,38 +216,38 @@ func (s *stream) note(e *event.Event) {
 
 // Fill records the messages that were fetched for a gap.
 func (f *Facts) Fill(g Gap, page []event.Event) {
-	s := f.stream(g.Place)
+	s := f.unreadAt(g.Place)
 	s.fetched = true
 	s.after = g.After
 	maps.DeleteFunc(s.known, func(seq uint64, _ message) bool { return seq <= g.After })
 	for _, e := range page {
-		if !e.Own() && (g.Root != 0 || countsOtherwise(&e)) { // the servers may undercount in a thread
-			s.note(&e)
+		if !e.Own() && (g.Root != 0 || mayBeOvercounted(&e)) { // the servers may undercount in a thread
+			s.add(&e)
 		}
 	}
 }
 
 // mayBeOvercounted reports whether the servers may overcount a message, because it is deleted or appears in both a
 // thread and its conversation.
-func countsOtherwise(e *event.Event) bool { return e.Unsent() || e.Placement == chat.InBoth }
+func mayBeOvercounted(e *event.Event) bool { return e.Unsent() || e.Placement == chat.InBoth }
 
 // Follow updates the known unread messages with an event from the feed.
 func (f *Facts) Follow(e *event.Event) {
-	if !e.HasText() || e.Own() || !countsOtherwise(e) {
+	if !e.HasText() || e.Own() || !mayBeOvercounted(e) {
 		return
 	}
 	if e.Placement != chat.InThread {
-		f.stream(Place{Conversation: e.Conversation}).note(e)
+		f.unreadAt(Place{Conversation: e.Conversation}).add(e)
 	}
 	if e.Root() != 0 {
-		f.stream(Place{e.Conversation, e.Root()}).note(e)
+		f.unreadAt(Place{e.Conversation, e.Root()}).add(e)
 	}
 }
 
 // Forget marks a conversation's unread messages as needing to be fetched again, because events may have been missed. An
 // id of 0 means all conversations.
 func (f *Facts) Forget(id chat.ConversationID) {
-	for at, s := range f.streams {
+	for at, s := range f.unread {
 		if id == 0 || at.Conversation == id {
 			s.fetched = false
 		}

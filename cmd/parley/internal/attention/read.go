@@ -1,6 +1,6 @@
 // Package attention implements the terminal client's rules for when a message counts as read (read.go) and which unread
-// indicators to show (signs.go). It also reads the account's stars, closed conversations and saved messages
-// (choices.go). Line mode, parley tui and the one-shot commands all use it.
+// indicators to show (indicators.go). It also reads the account's stars, closed conversations and saved messages
+// (preferences.go). Line mode, parley tui and the one-shot commands all use it.
 //
 // The web app implements the same rules in chat/read_marks.js and chat/signs.js, and the test cases in package
 // attentiontest cover all three clients. This package does no I/O and reads no clock: package cluster fetches its
@@ -51,7 +51,7 @@ type Reader struct {
 	// paused holds the read marks that stopped before a mention in a thread.
 	paused map[chat.ConversationID]Stop
 	// markedUnreadFrom holds the first message that the user has marked as unread since the last Take.
-	kept map[chat.ConversationID]uint64
+	markedUnreadFrom map[chat.ConversationID]uint64
 }
 
 // Replies is the set of replies that this process has shown. It is needed because a thread has no read mark for users
@@ -59,7 +59,7 @@ type Reader struct {
 type Replies map[event.MessageID]bool
 
 // maxReplies limits Reader.replies. The set is cleared when it reaches this size.
-const mostReplies = 10000
+const maxReplies = 10000
 
 // Visit records which messages of one conversation or thread were shown.
 type Visit struct {
@@ -103,7 +103,7 @@ func (r *Reader) visit(at Place) *Visit {
 	return r.visits[at]
 }
 
-func (r *Reader) note(at Place, seq uint64, here bool) {
+func (r *Reader) recordShown(at Place, seq uint64, here bool) {
 	v := r.visit(at)
 	v.shown[seq] = true
 	v.Last = max(v.Last, seq)
@@ -120,7 +120,7 @@ func canBeUnread(e *event.Event) bool {
 func (r *Reader) Show(events ...event.Event) {
 	for _, e := range events {
 		if canBeUnread(&e) {
-			r.note(Place{Conversation: e.Conversation}, e.Seq, true)
+			r.recordShown(Place{Conversation: e.Conversation}, e.Seq, true)
 		}
 	}
 }
@@ -136,8 +136,8 @@ func (r *Reader) ShowInThread(events ...event.Event) {
 			r.replies = Replies{}
 		}
 		r.replies[event.MessageID{Conversation: e.Conversation, Seq: e.Seq}] = true
-		r.note(Place{e.Conversation, e.Root()}, e.Seq, true)
-		r.note(Place{Conversation: e.Conversation}, e.Seq, false)
+		r.recordShown(Place{e.Conversation, e.Root()}, e.Seq, true)
+		r.recordShown(Place{Conversation: e.Conversation}, e.Seq, false)
 	}
 }
 
@@ -152,10 +152,10 @@ func (r *Reader) Skip(at Place, seq uint64) {
 // this while the read mark is already further back, as it is when it has stopped before a mention in a thread.
 func (r *Reader) KeepUnread(from event.MessageID) {
 	id := from.Conversation
-	if r.kept == nil {
-		r.kept = map[chat.ConversationID]uint64{}
+	if r.markedUnreadFrom == nil {
+		r.markedUnreadFrom = map[chat.ConversationID]uint64{}
 	}
-	r.kept[id] = min(cmp.Or(r.kept[id], from.Seq), from.Seq)
+	r.markedUnreadFrom[id] = min(cmp.Or(r.markedUnreadFrom[id], from.Seq), from.Seq)
 	if stop, found := r.paused[id]; found {
 		r.pause(stop)
 	}
@@ -168,7 +168,7 @@ func (r *Reader) KeepUnread(from event.MessageID) {
 // pause records a read mark that stopped before a mention. stop may come from a batch that was taken before a call to
 // KeepUnread, so it is clamped.
 func (r *Reader) pause(stop Stop) {
-	if seq, found := r.kept[stop.Conversation]; found {
+	if seq, found := r.markedUnreadFrom[stop.Conversation]; found {
 		stop.Clear = min(stop.Clear, seq-1)
 	}
 	if r.paused == nil {
@@ -199,8 +199,8 @@ func (r *Reader) Take() Batch {
 	}
 	b.Replies = maps.Clone(r.replies)
 	r.visits = nil
-	r.kept = nil
-	if len(r.replies) >= mostReplies {
+	r.markedUnreadFrom = nil
+	if len(r.replies) >= maxReplies {
 		r.replies = nil
 	}
 	for at, v := range b.Visits {

@@ -69,11 +69,11 @@ func (f *Facts) SignOf(c *chat.Summary, level chat.NotifyLevel, seen Replies) Si
 	}
 	messages := 0
 	if countsAll(level) {
-		messages, _ = f.count(c, 0, conversationMark(c))
+		messages, _ = f.countUnread(c, 0, conversationMark(c))
 	}
 	replies := 0 // unread replies not already included in messages
 	for _, t := range f.threads[c.ID] {
-		n, inBoth := f.count(c, t.root, t.mark())
+		n, inBoth := f.countUnread(c, t.root, t.readMark())
 		if n == 0 {
 			continue
 		}
@@ -151,8 +151,8 @@ func (f *Facts) HiddenMention(c *chat.Summary, seen Replies) (_ Lead, found bool
 
 // countUnread returns the number of unread messages after a read mark, and how many of them appear in both a thread and
 // its conversation.
-func (f *Facts) count(c *chat.Summary, root uint64, at mark) (n, inBoth int) {
-	s := f.streams[Place{c.ID, root}]
+func (f *Facts) countUnread(c *chat.Summary, root uint64, at readMark) (n, inBoth int) {
+	s := f.unread[Place{c.ID, root}]
 	if s == nil || !at.isExact(root) {
 		return int(at.unread), 0
 	}

@@ -24,8 +24,8 @@ type Choices struct {
 	OnlyUnread bool
 	Saved      []event.MessageID // most recently saved first
 
-	about    map[choiceKey]string
-	sections []chat.Section
+	byConversation map[choiceKey]string
+	sections       []chat.Section
 }
 
 // choiceKey is the key of a per-conversation preference.
@@ -38,26 +38,26 @@ func (k choiceKey) String() string { return fmt.Sprintf("%s:%d", k.kind, k.id) }
 
 // ChoicesOf parses the preferences returned by a server. It ignores unknown keys.
 func ChoicesOf(list []chat.Choice) Choices {
-	c := Choices{about: map[choiceKey]string{}}
+	c := Choices{byConversation: map[choiceKey]string{}}
 	for _, choice := range slices.Backward(list) {
 		kind, rest, _ := strings.Cut(choice.Key, ":")
 		first, second, _ := strings.Cut(rest, ":")
-		id := chat.ConversationID(number(first))
+		id := chat.ConversationID(parseNumber(first))
 		switch {
 		case choice.Key == "only-unread":
 			c.OnlyUnread = true
 		case id == 0:
-		case kind == "saved" && number(second) != 0:
-			c.Saved = append(c.Saved, event.MessageID{Conversation: id, Seq: number(second)})
+		case kind == "saved" && parseNumber(second) != 0:
+			c.Saved = append(c.Saved, event.MessageID{Conversation: id, Seq: parseNumber(second)})
 		case rest == first:
-			c.about[choiceKey{kind, id}] = choice.Value
+			c.byConversation[choiceKey{kind, id}] = choice.Value
 		}
 	}
 	return c
 }
 
 // parseNumber parses a decimal number without leading zeros, as the web app writes it. It returns 0 for any other text.
-func number(text string) uint64 {
+func parseNumber(text string) uint64 {
 	n, err := strconv.ParseUint(text, 10, 63)
 	if err != nil || text[0] == '0' {
 		return 0
@@ -66,25 +66,27 @@ func number(text string) uint64 {
 }
 
 // Starred reports whether a conversation is starred.
-func (c Choices) Starred(id chat.ConversationID) bool { return c.about[choiceKey{"star", id}] != "" }
+func (c Choices) Starred(id chat.ConversationID) bool {
+	return c.byConversation[choiceKey{"star", id}] != ""
+}
 
 // Closed reports whether a conversation was closed, and has had no message since.
 func (c Choices) Closed(s *chat.Summary) bool {
-	value := c.about[choiceKey{"closed", s.ID}]
-	return value != "" && number(value) == s.Last
+	value := c.byConversation[choiceKey{"closed", s.ID}]
+	return value != "" && parseNumber(value) == s.Last
 }
 
 // opened reports whether the user has opened a room since being added to it. Like chat.Summary.Added, it allows for the
 // notice that follows a join.
 func (c Choices) opened(s *chat.Summary) bool {
-	value := c.about[choiceKey{"opened", s.ID}]
-	return value != "" && s.Read <= number(value)+1
+	value := c.byConversation[choiceKey{"opened", s.ID}]
+	return value != "" && s.Read <= parseNumber(value)+1
 }
 
 // IsSaved reports whether a message is saved.
 func (c Choices) IsSaved(m event.MessageID) bool { return slices.Contains(c.Saved, m) }
 
-func choose(key string, on bool, value uint64) chat.SetChoice {
+func setOrClear(key string, on bool, value uint64) chat.SetChoice {
 	if !on {
 		return chat.SetChoice{Key: key}
 	}
@@ -93,17 +95,17 @@ func choose(key string, on bool, value uint64) chat.SetChoice {
 
 // Star returns the command that stars or unstars a conversation.
 func Star(s *chat.Summary, on bool) chat.SetChoice {
-	return choose(choiceKey{"star", s.ID}.String(), on, 1)
+	return setOrClear(choiceKey{"star", s.ID}.String(), on, 1)
 }
 
 // Close returns the command that hides a conversation from the sidebar until its next message, or shows it again.
 func Close(s *chat.Summary, on bool) chat.SetChoice {
-	return choose(choiceKey{"closed", s.ID}.String(), on, s.Last)
+	return setOrClear(choiceKey{"closed", s.ID}.String(), on, s.Last)
 }
 
 // Accept returns the command that clears Sign.Added for a conversation.
 func Accept(s *chat.Summary) chat.SetChoice {
-	return choose(choiceKey{"opened", s.ID}.String(), true, s.Read)
+	return setOrClear(choiceKey{"opened", s.ID}.String(), true, s.Read)
 }
 
 // AcceptAll returns an Accept command for each room that the user was added to and has not opened.
@@ -118,11 +120,11 @@ func (c Choices) AcceptAll(list []chat.Summary) (accepts []chat.SetChoice) {
 
 // Save returns the command that adds a message to the saved messages or removes it.
 func Save(m event.MessageID, on bool) chat.SetChoice {
-	return choose(fmt.Sprintf("saved:%d:%d", m.Conversation, m.Seq), on, 1)
+	return setOrClear(fmt.Sprintf("saved:%d:%d", m.Conversation, m.Seq), on, 1)
 }
 
 // OnlyUnread returns the command that sets whether the sidebar hides conversations that are read.
-func OnlyUnread(on bool) chat.SetChoice { return choose("only-unread", on, 1) }
+func OnlyUnread(on bool) chat.SetChoice { return setOrClear("only-unread", on, 1) }
 
 // Useless returns the commands that delete preferences that no longer have any effect. joined must list all of the
 // account's conversations.
@@ -134,7 +136,7 @@ func (c Choices) Useless(joined []chat.Summary) (list []chat.SetChoice) {
 		useful[choiceKey{"closed", s.ID}] = c.Closed(s)
 		useful[choiceKey{"opened", s.ID}] = s.Added
 	}
-	for key := range c.about {
+	for key := range c.byConversation {
 		if slices.Contains([]string{"star", "closed", "opened"}, key.kind) && !useful[key] {
 			list = append(list, chat.SetChoice{Key: key.String()})
 		}
