@@ -18,14 +18,14 @@ import (
 )
 
 // subprocessEnv is the environment variable that marks this process as a checker subprocess.
-const apart = "PARLEY_CHECKS_APART"
+const subprocessEnv = "PARLEY_CHECKS_APART"
 
 // judgeApart checks large histories in a subprocess. A process that runs out of memory is killed or crashes with a
 // runtime stack trace, and the parent can turn that into a clear error message. It returns false if the caller should
 // run the check in this process.
 func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) {
 	real, ok := c.Stderr.(*os.File)
-	if !ok || runtime.GOOS == "windows" || c.Getenv(apart) != "" || !isLarge(files) {
+	if !ok || runtime.GOOS == "windows" || c.Getenv(subprocessEnv) != "" || !isLarge(files) {
 		return false, nil
 	}
 	if slices.ContainsFunc(files, func(file string) bool { return strings.HasSuffix(file, "/fd/3") }) {
@@ -38,7 +38,7 @@ func (c *Checker) judgeApart(ctx context.Context, files []string) (bool, error) 
 	var crash bytes.Buffer // runtime crash output; other output goes to fd 3
 	cmd := exec.CommandContext(ctx, self, os.Args[1:]...)
 	cmd.Args[0] = os.Args[0]
-	cmd.Env = append(os.Environ(), apart+"=1")
+	cmd.Env = append(os.Environ(), subprocessEnv+"=1")
 	cmd.Stdin = os.Stdin
 	cmd.Stdout = os.Stdout
 	cmd.Stderr = &crash
@@ -94,7 +94,7 @@ func isGzip(file string) bool {
 // Stderr returns the file for error output. A checker subprocess uses fd 3, because its parent treats anything on fd 2
 // as crash output.
 func Stderr() *os.File {
-	if os.Getenv(apart) != "" {
+	if os.Getenv(subprocessEnv) != "" {
 		return os.NewFile(3, "stderr")
 	}
 	return os.Stderr
