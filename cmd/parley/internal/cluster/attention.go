@@ -19,7 +19,7 @@ import (
 
 // ignoreNotFound returns nil if err says that a conversation or message does not exist or is not visible to this
 // account. Otherwise it returns err.
-func unlessGone(err error) error {
+func ignoreNotFound(err error) error {
 	if problem.HasCode(err, string(chat.NoSuchRoom), string(chat.NoSuchUser), string(chat.NoSuchMessage)) {
 		return nil
 	}
@@ -28,11 +28,11 @@ func unlessGone(err error) error {
 
 // SummaryOf returns a conversation's summary. If the account may not see the conversation, only the ID is set.
 func (s *Session) SummaryOf(ctx context.Context, id chat.ConversationID) (chat.Summary, error) {
-	reply, err := s.askQuietly(ctx, replica.ListConversations{Only: chat.Where{ID: id}})
+	reply, err := s.askOptional(ctx, replica.ListConversations{Only: chat.Where{ID: id}})
 	if reply.Listing != nil && len(reply.Listing.Conversations) > 0 {
 		return reply.Listing.Conversations[0], nil
 	}
-	return chat.Summary{ID: id}, unlessGone(err)
+	return chat.Summary{ID: id}, ignoreNotFound(err)
 }
 
 // listUntil pages through a message list, without fetching quotes, until the list ends or enough returns true.
@@ -40,7 +40,7 @@ func (s *Session) listUntil(
 	ctx context.Context, q replica.ListMessages, enough func([]event.Event) bool,
 ) (list []event.Event, _ error) {
 	for q.Limit = HistoryPage; ; {
-		reply, err := s.askQuietly(ctx, q)
+		reply, err := s.askOptional(ctx, q)
 		if err != nil || reply.Found == nil {
 			return list, err
 		}
@@ -61,7 +61,7 @@ func (s *Session) UnreadThreads(ctx context.Context) ([]event.Event, error) {
 
 // maxMentions limits how much of the mention list is fetched. Older mentions are counted as if they were not in
 // threads.
-const mostMentions = 500
+const maxMentions = 500
 
 // MentionsFor fetches the input for attention.Facts.SetMentions.
 func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionCheck) (m attention.Mentions, err error) {
@@ -70,7 +70,7 @@ func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionChe
 	}
 	m.List, err = s.listUntil(ctx, replica.ListMessages{Kind: replica.Mentions}, func(list []event.Event) bool {
 		isOpen := func(check attention.MentionCheck) bool { return !check.IsSettledBy(list) }
-		return len(list) >= mostMentions || !slices.ContainsFunc(checks, isOpen)
+		return len(list) >= maxMentions || !slices.ContainsFunc(checks, isOpen)
 	})
 	if err != nil {
 		return m, err
@@ -82,7 +82,7 @@ func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionChe
 			wanted.add(e, e.Root())
 		}
 	}
-	roots, err := s.lookUp(ctx, wanted)
+	roots, err := s.fetchMessages(ctx, wanted)
 	m.Roots = slices.Collect(maps.Values(roots))
 	return m, err
 }
@@ -91,31 +91,31 @@ func (s *Session) MentionsFor(ctx context.Context, checks []attention.MentionChe
 func (s *Session) PagesOf(ctx context.Context, gaps []attention.Gap) ([][]event.Event, error) {
 	pages := make([][]event.Event, len(gaps))
 	return pages, Together(len(gaps), func(i int) (err error) {
-		pages[i], err = s.pageOf(ctx, gaps[i])
+		pages[i], err = s.fetchGap(ctx, gaps[i])
 		return err
 	})
 }
 
-func (s *Session) pageOf(ctx context.Context, g attention.Gap) ([]event.Event, error) {
+func (s *Session) fetchGap(ctx context.Context, g attention.Gap) ([]event.Event, error) {
 	q := replica.History{Conversation: g.Conversation, Root: g.Root, After: g.After, WithoutReplies: g.Root == 0,
 		Limit: HistoryPage}
-	reply, err := s.askQuietly(ctx, q)
+	reply, err := s.askOptional(ctx, q)
 	if err == nil && reply.Thread == nil && q.WithoutReplies { // an older server without thread support
 		q.WithoutReplies = false
-		reply, err = s.askQuietly(ctx, q)
+		reply, err = s.askOptional(ctx, q)
 	}
 	return slices.DeleteFunc(s.PageEvents(reply), func(e event.Event) bool { return e.Seq <= max(g.After, g.Root) }),
-		unlessGone(err)
+		ignoreNotFound(err)
 }
 
 // NotifyRules fetches the account's notification settings.
 func (s *Session) NotifyRules(ctx context.Context) (NotifyRules, error) {
-	reply, err := s.askQuietly(ctx, replica.ShowNotify{})
+	reply, err := s.askOptional(ctx, replica.ShowNotify{})
 	return NotifyRulesOf(reply.Notify), err
 }
 
 // maxGaps limits the history pages that Signs fetches. The remaining conversations and threads use the servers' counts.
-const mostGaps = 48
+const maxGaps = 48
 
 // Signs returns the unread indicator of each conversation in list. Because of maxGaps, the counts are most accurate for
 // the first conversations. seen may be nil.
@@ -135,7 +135,7 @@ func (s *Session) Signs(ctx context.Context, list []chat.Summary, seen attention
 	for i := range list {
 		gaps = append(gaps, facts.GapsIn(&list[i], rules.Level(list[i].ID))...)
 	}
-	gaps = gaps[:min(len(gaps), mostGaps)]
+	gaps = gaps[:min(len(gaps), maxGaps)]
 	pages, _ := s.PagesOf(ctx, gaps) // a missing page falls back to the servers' count
 	for i, g := range gaps {
 		facts.Fill(g, pages[i])
@@ -196,7 +196,7 @@ func (s *Session) markConversation(ctx context.Context, at attention.Place, b at
 	if stop.Seq, err = s.firstUnseen(ctx, at, v, c.Read); err != nil {
 		return attention.Stop{}, err
 	}
-	to := before(stop.Seq, v.Last)
+	to := markBeforeStop(stop.Seq, v.Last)
 	if attention.MayCountReplies(&c) {
 		facts, err := s.threadFacts(ctx, []chat.Summary{c})
 		if err != nil {
@@ -218,7 +218,7 @@ func (s *Session) markConversation(ctx context.Context, at attention.Place, b at
 // because that cancels a push notification for a mention there.
 func (s *Session) markThread(ctx context.Context, at attention.Place, b attention.Batch) (attention.Stop, error) {
 	v := b.Visits[at]
-	reply, err := s.askQuietly(ctx,
+	reply, err := s.askOptional(ctx,
 		replica.History{Conversation: at.Conversation, Root: at.Root, Latest: true, Limit: 1})
 	page := s.PageEvents(reply)
 	stop := attention.Stop{Place: at}
@@ -227,14 +227,14 @@ func (s *Session) markThread(ctx context.Context, at attention.Place, b attentio
 		stop.Seq, err = s.firstUnseen(ctx, at, v, page[0].Activity.Read)
 	}
 	if err != nil || len(page) == 0 {
-		return attention.Stop{}, unlessGone(err)
+		return attention.Stop{}, ignoreNotFound(err)
 	}
 	root := event.MessageID{Conversation: at.Conversation, Seq: at.Root}
-	return stop, MoveThreadMarks(ctx, s.Link, event.ThreadMarks{root: before(stop.Seq, v.Last)})
+	return stop, MoveThreadMarks(ctx, s.Link, event.ThreadMarks{root: markBeforeStop(stop.Seq, v.Last)})
 }
 
 // markBeforeStop returns the sequence number before stop, or last if stop is 0.
-func before(stop, last uint64) uint64 {
+func markBeforeStop(stop, last uint64) uint64 {
 	if stop == 0 {
 		return last
 	}
@@ -246,7 +246,7 @@ func (s *Session) firstUnseen(
 	ctx context.Context, at attention.Place, v *attention.Visit, read uint64,
 ) (uint64, error) {
 	for after := v.Passes(read); after < v.Last; {
-		page, err := s.pageOf(ctx, attention.Gap{Place: at, After: after})
+		page, err := s.fetchGap(ctx, attention.Gap{Place: at, After: after})
 		if seq := v.FirstUnseen(page); seq != 0 || len(page) == 0 {
 			return seq, err
 		}

@@ -51,7 +51,7 @@ func (s *Session) Query(ctx context.Context, q replica.Query, d problem.Details)
 	}
 	closed := s.closedGroups(ctx, d.Name, err)
 	if len(closed) == 0 {
-		return s.askDeletedPartner(ctx, q, d.Name, reply, err)
+		return s.retryWithDeletedPartner(ctx, q, d.Name, reply, err)
 	}
 	if q = readdressed(q, closed[0]); q == nil || len(closed) > 1 {
 		return reply, problem.ClosedGroup(closed...)

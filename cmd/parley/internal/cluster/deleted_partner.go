@@ -15,7 +15,7 @@ import (
 // The servers identify a DM with a deleted account only by its ID, and reject the account's name with E_NO_SUCH_USER,
 // so the client looks up the ID after that error. Users can type lea, "lea (deleted)" or lea:57.
 
-const deletedMark = " (deleted)"
+const deletedSuffix = " (deleted)"
 
 // parsePartner parses lea, "lea (deleted)" or lea:57 into a name and an optional ID. Any other text is returned as the
 // name.
@@ -24,14 +24,14 @@ func parsePartner(typed string) chat.Where {
 	if id, err := strconv.ParseUint(number, 10, 63); err == nil && id > 0 {
 		return chat.Where{Name: name, ID: chat.ConversationID(id)}
 	}
-	return chat.Where{Name: strings.TrimSuffix(typed, deletedMark)}
+	return chat.Where{Name: strings.TrimSuffix(typed, deletedSuffix)}
 }
 
 // conversationsWithDeleted returns the DMs with deleted accounts that match meant, a result of parsePartner.
 func (s *Session) conversationsWithDeleted(ctx context.Context, meant chat.Where) (ids []chat.ConversationID, _ error) {
 	all, err := s.Conversations(ctx)
 	for _, c := range all {
-		if format.SameName(c.Name, meant.Name+deletedMark) && (meant.ID == 0 || meant.ID == c.ID) {
+		if format.SameName(c.Name, meant.Name+deletedSuffix) && (meant.ID == 0 || meant.ID == c.ID) {
 			ids = append(ids, c.ID)
 		}
 	}
@@ -79,7 +79,7 @@ func (s *Session) deletedPartner(ctx context.Context, typed string, err error) (
 
 // retryWithDeletedPartner retries a query by conversation ID if it failed because name is a deleted account. Otherwise
 // it returns reply and err.
-func (s *Session) askDeletedPartner(
+func (s *Session) retryWithDeletedPartner(
 	ctx context.Context, q replica.Query, name string, reply replica.Reply, err error,
 ) (replica.Reply, error) {
 	if readdressed(q, name) == nil {
@@ -94,7 +94,7 @@ func (s *Session) askDeletedPartner(
 
 // withConversationID returns cmd with its conversation set to id, if the command is still meaningful in a DM with a
 // deleted account. Otherwise it returns nil.
-func inConversation(cmd chat.Command, id chat.ConversationID) chat.Command {
+func withConversationID(cmd chat.Command, id chat.ConversationID) chat.Command {
 	switch c := cmd.(type) {
 	case chat.Unsend:
 		c.In.ID = id

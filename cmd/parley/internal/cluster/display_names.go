@@ -15,9 +15,9 @@ import (
 
 const (
 	// displayNameTTL is how long a display name is cached. The feed has no event for display name changes.
-	displayNameLasts = time.Minute
+	displayNameTTL = time.Minute
 	// displayNamesTimeout is how long a display name lookup may delay messages.
-	displayNamesWithin = time.Second
+	displayNamesTimeout = time.Second
 )
 
 // displayNames caches the display names of authors. It is keyed by UID, so an old message never shows the display name
@@ -28,8 +28,8 @@ type displayNames struct {
 }
 
 type displayName struct {
-	text  string
-	asked time.Time
+	text      string
+	queriedAt time.Time
 }
 
 // addDisplayNames sets the author's display name on each message, if the output is human-readable and a server responds
@@ -41,9 +41,9 @@ func (s *Session) addDisplayNames(ctx context.Context, events []event.Event) {
 	c := &s.displayNames
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(displayNamesWithin))
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(displayNamesTimeout))
 	defer cancel()
-	for names := range slices.Chunk(c.due(events, time.Now()), NamesPage) {
+	for names := range slices.Chunk(c.namesToRefresh(events, time.Now()), NamesPage) {
 		reply, err := s.Link.Ask(ctx, replica.ListPeople{Only: strings.Join(names, ",")}, true)
 		if err != nil || reply.People == nil {
 			break
@@ -61,14 +61,14 @@ func (s *Session) addDisplayNames(ctx context.Context, events []event.Event) {
 
 // namesToRefresh returns the authors whose cache entries are missing or expired, and marks them as queried. If the
 // query fails, they keep their cached display name.
-func (c *displayNames) due(events []event.Event, now time.Time) (names []string) {
+func (c *displayNames) namesToRefresh(events []event.Event, now time.Time) (names []string) {
 	if c.known == nil {
 		c.known = map[chat.UID]displayName{}
 	}
 	for i := range events {
 		e := &events[i]
 		if old := c.known[chat.UID(e.From)]; e.HasText() && format.ValidName(e.Author()) &&
-			now.Sub(old.asked) > displayNameLasts {
+			now.Sub(old.queriedAt) > displayNameTTL {
 			c.known[chat.UID(e.From)] = displayName{old.text, now}
 			names = append(names, e.Author())
 		}

@@ -24,13 +24,13 @@ import (
 // after it has finished its work.
 
 // erasureQueryTimeout limits the query for erasures. If it times out, the next command queries again.
-const erasedWithin = time.Second
+const erasureQueryTimeout = time.Second
 
 // copiesRemainWarning is printed if the profile's files cannot be rewritten.
-const copiesStay = "this profile still has copies of erased messages"
+const copiesRemainWarning = "this profile still has copies of erased messages"
 
 // erasureList is the response to replica.ListErased.
-type erasedNews struct {
+type erasureList struct {
 	chat.Erasures
 	pos replica.Pos
 }
@@ -38,11 +38,11 @@ type erasedNews struct {
 // fetchErasures fetches the erasures that the profile has not applied yet, using a stale read from the connected
 // server. If all is true, it fetches every erasure with a linearizable read. The result is empty if the server is too
 // old to support erasure.
-func (s *Session) askErased(ctx context.Context, link app.Link, uid chat.UID, all bool) (erasedNews, error) {
+func (s *Session) fetchErasures(ctx context.Context, link app.Link, uid chat.UID, all bool) (erasureList, error) {
 	var mark profile.ErasedMark
 	if !all {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.Settings.Scaled(erasedWithin))
+		ctx, cancel = context.WithTimeout(ctx, s.Settings.Scaled(erasureQueryTimeout))
 		defer cancel()
 		mark = s.Profile.ErasedMark(uid)
 	}
@@ -52,21 +52,21 @@ func (s *Session) askErased(ctx context.Context, link app.Link, uid chat.UID, al
 		reply, err = link.Ask(ctx, replica.ListErased{}, !all)
 	}
 	if reply.Erased != nil {
-		return erasedNews{reply.Erased.Erasures, reply.Pos}, nil
+		return erasureList{reply.Erased.Erasures, reply.Pos}, nil
 	}
 	if errors.As(err, new(*client.UnknownError)) { // a query has no side effects, so report a plain timeout
-		return erasedNews{}, context.DeadlineExceeded
+		return erasureList{}, context.DeadlineExceeded
 	}
 	if err = problem.OfOutcome(
 		client.Outcome{Reply: reply, Err: err}, problem.Details{},
 	); problem.HasCode(err, string(replica.OlderServer)) {
 		err = nil
 	}
-	return erasedNews{}, err
+	return erasureList{}, err
 }
 
 // dropCopies removes erased messages from the profile's files. inbox is nil unless the caller has it open.
-func (s *Session) dropCopies(link app.Link, uid chat.UID, news erasedNews, inbox *profile.Inbox) error {
+func (s *Session) dropCopies(link app.Link, uid chat.UID, news erasureList, inbox *profile.Inbox) error {
 	x := &event.Erased{InHistory: inHistory(link, news.pos.Epoch)}
 	x.Add(news.Erasures)
 	if x.IsEmpty() {
@@ -113,10 +113,10 @@ func inHistory(link app.Link, present uint64) func(epoch, pos uint64) bool {
 
 // DropErased fetches new erasures and removes the erased messages from the profile's files.
 func (s *Session) DropErased(ctx context.Context) {
-	s.heardErased.Store(true)
+	s.erasuresHandled.Store(true)
 	if d := s.Profile.Device; d.Known() && s.Profile.HasCopies() {
-		news, _ := s.askErased(ctx, s.Link, d.UID, false)
-		s.Warn(copiesStay, s.dropCopies(s.Link, d.UID, news, nil))
+		news, _ := s.fetchErasures(ctx, s.Link, d.UID, false)
+		s.Warn(copiesRemainWarning, s.dropCopies(s.Link, d.UID, news, nil))
 	}
 }
 
@@ -136,7 +136,7 @@ func (s *Session) DropReplaced(ctx context.Context, reply replica.Reply, was eve
 
 // dateOf returns a message's timestamp, or 0 if no server responds in time.
 func (s *Session) dateOf(ctx context.Context, id event.MessageID) int64 {
-	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(erasedWithin))
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(erasureQueryTimeout))
 	defer cancel()
 	reply, _ := s.Link.Ask(ctx, replica.History{Conversation: id.Conversation, After: id.Seq - 1, Limit: 1}, false)
 	if t := reply.Thread; t != nil && len(t.Messages) > 0 && t.Messages[0].Seq == id.Seq {
@@ -153,26 +153,26 @@ func (s *Session) DropAccount(uid chat.UID, inbox *profile.Inbox) {
 	var x event.Erased
 	x.Add(chat.Erasures{Accounts: []chat.UID{uid}})
 	_, err := s.dropReceived(&x, inbox)
-	s.Warn(copiesStay, errors.Join(err, s.Profile.DropSent(&x), s.Profile.DropKeys(uid)))
+	s.Warn(copiesRemainWarning, errors.Join(err, s.Profile.DropSent(&x), s.Profile.DropKeys(uid)))
 }
 
 // dropErased removes the given erasures from the profile's files. It also remembers them, because events that the
 // server read before the erasure may still be in flight.
-func (r *Reader) dropErased(news erasedNews) {
+func (r *Reader) dropErased(news erasureList) {
 	s := r.session
 	if news.pos.Epoch != 0 {
 		r.erased.InHistory = inHistory(s.Link, news.pos.Epoch)
 	}
 	r.erased.Add(news.Erasures)
-	s.Warn(copiesStay, s.dropCopies(s.Link, s.Profile.Device.UID, news, r.Inbox))
+	s.Warn(copiesRemainWarning, s.dropCopies(s.Link, s.Profile.Device.UID, news, r.Inbox))
 }
 
 // applyErasures fetches new erasures if the feed has announced any, and blanks erased messages in events before they
 // are stored.
-func (r *Reader) followErasures(ctx context.Context, events []event.Event) {
-	if s := r.session; r.erasedDue {
-		news, err := s.askErased(ctx, s.Link, s.Profile.Device.UID, false)
-		r.erasedDue = err != nil
+func (r *Reader) applyErasures(ctx context.Context, events []event.Event) {
+	if s := r.session; r.erasuresPending {
+		news, err := s.fetchErasures(ctx, s.Link, s.Profile.Device.UID, false)
+		r.erasuresPending = err != nil
 		r.dropErased(news)
 	}
 	for i := range events {
@@ -182,7 +182,7 @@ func (r *Reader) followErasures(ctx context.Context, events []event.Event) {
 
 // wasDeleted reports whether the removal event e was caused by the deletion of the room.
 func (r *Reader) wasDeleted(ctx context.Context, e chat.Event) bool {
-	ctx, cancel := context.WithTimeout(ctx, r.session.Settings.Scaled(erasedWithin))
+	ctx, cancel := context.WithTimeout(ctx, r.session.Settings.Scaled(erasureQueryTimeout))
 	defer cancel()
 	reply, _ := r.session.Link.Ask(ctx, replica.ListErased{After: raft.Index(e.Index - 1)}, true)
 	return reply.Erased != nil && slices.Contains(reply.Erased.Rooms, e.Conversation)
@@ -190,8 +190,8 @@ func (r *Reader) wasDeleted(ctx context.Context, e chat.Event) bool {
 
 // describeErasedPrefix returns a description of the erased start of a conversation's history, and the last erased
 // sequence number. It returns zero values if nothing is erased or no server responds.
-func (s *Session) erasedPart(ctx context.Context, in chat.Where) (words string, through uint64) {
-	reply, _ := s.askQuietly(ctx, replica.ListConversations{Only: in})
+func (s *Session) describeErasedPrefix(ctx context.Context, in chat.Where) (words string, through uint64) {
+	reply, _ := s.askOptional(ctx, replica.ListConversations{Only: in})
 	if reply.Listing == nil || len(reply.Listing.Conversations) == 0 || reply.Listing.Conversations[0].Erased == 0 {
 		return "", 0
 	}

@@ -29,7 +29,7 @@ type Reader struct {
 	Pushes  chan Push
 
 	// committedCursor is the last event whose acknowledgement is known to be committed.
-	decided uint64
+	committedCursor uint64
 	// MaxCatchUp limits the messages fetched for a room's catch-up event. 0 means no limit.
 	MaxCatchUp uint64
 	// WaitForServers makes a room's catch-up retry indefinitely while the servers are unavailable.
@@ -44,8 +44,8 @@ type Reader struct {
 	live  []replica.Push // live changes not yet returned by TakeLive
 	names map[chat.ConversationID]string
 
-	erased    event.Erased // erasures seen so far (see erased.go)
-	erasedDue bool         // there may be erasures that have not been fetched
+	erased          event.Erased // erasures seen so far (see erased.go)
+	erasuresPending bool         // there may be erasures that have not been fetched
 
 	notify        NotifyRules // settings cached by PrepareAlerts
 	notifyCurrent bool        // notify is up to date
@@ -83,7 +83,7 @@ func (s *Session) OpenReader() (*Reader, error) {
 		lock.Close()
 		return nil, err
 	}
-	s.heardErased.Store(true)
+	s.erasuresHandled.Store(true)
 	return &Reader{session: s, lock: lock, Inbox: in, names: map[chat.ConversationID]string{}}, nil
 }
 
@@ -109,9 +109,9 @@ type Grant struct {
 	from client.WatchFrom
 	// rolledBack is true if the cluster has lost the last events in the inbox. The feed then starts at the cluster's
 	// cursor.
-	wentBack bool
-	erased   erasedNews
-	unheard  bool // the query for erasures failed
+	rolledBack      bool
+	erased          erasureList
+	erasuresUnknown bool // the query for erasures failed
 }
 
 // Open subscribes to the feed.
@@ -122,22 +122,22 @@ func (r *Reader) Open(ctx context.Context) (g Grant, err error) {
 	g.from.Reads = r.Reads
 	g.from.Level = chat.NewestLevel
 	g.from.Live = true // erasures are announced as live changes
-	if g.Feed, err = link.Watch(ctx, g.from); wentBack(err) {
+	if g.Feed, err = link.Watch(ctx, g.from); isRollback(err) {
 		g.from = client.WatchFrom{Cursor: true, Level: chat.NewestLevel, Live: true, Reads: r.Reads}
-		g.wentBack = true
+		g.rolledBack = true
 		g.Feed, err = link.Watch(ctx, g.from)
 	}
 	if err == nil {
 		var failed error
-		g.erased, failed = r.session.askErased(ctx, link, uid, false)
-		g.unheard = failed != nil
+		g.erased, failed = r.session.fetchErasures(ctx, link, uid, false)
+		g.erasuresUnknown = failed != nil
 	}
 	return g, err
 }
 
 // isRollback reports whether err means that the cluster has lost the last events in the inbox. A 0.2 server does not
 // support anchors (log checksums), and only detects that its queue is too short.
-func wentBack(err error) bool {
+func isRollback(err error) bool {
 	var ended *client.FeedEndedError
 	return errors.As(err, &ended) && (ended.WentBack || ended.Why == replica.OtherHistory)
 }
@@ -150,8 +150,8 @@ func (r *Reader) Begin(ctx context.Context, g Grant) error {
 		after = g.Attached().After
 	}
 	var err error
-	if g.wentBack {
-		err = r.goBack(after, g.Anchor())
+	if g.rolledBack {
+		err = r.handleRollback(after, g.Anchor())
 	}
 	if err := errors.Join(
 		err, r.enterEpoch(epoch, after), r.Inbox.Begin(uint64(r.session.Profile.Device.UID), after, g.Anchor()),
@@ -162,7 +162,7 @@ func (r *Reader) Begin(ctx context.Context, g Grant) error {
 	r.Feed = g.Feed
 	r.Pushes = make(chan Push, batchSize)
 	r.notifyCurrent = false
-	r.erasedDue = g.unheard
+	r.erasuresPending = g.erasuresUnknown
 	r.dropErased(g.erased)
 	go pump(ctx, g.Feed, r.Pushes)
 	return nil
@@ -174,7 +174,7 @@ func (r *Reader) enterEpoch(epoch, after uint64) error {
 	if max(epoch, 1) == r.Inbox.CurrentEpoch() {
 		return nil
 	}
-	r.decided = after
+	r.committedCursor = after
 	r.Crossings++
 	clear(r.names)
 	r.erased = event.Erased{}
@@ -182,14 +182,14 @@ func (r *Reader) enterEpoch(epoch, after uint64) error {
 }
 
 // handleRollback makes the inbox continue after event number after, following a rollback of the whole cluster.
-func (r *Reader) goBack(after uint64, anchor session.Anchor) error {
+func (r *Reader) handleRollback(after uint64, anchor session.Anchor) error {
 	r.session.WentBack()
 	p := r.session.Profile
 	p.Device.Cursor = 0 // the sign-in that set it may have been rolled back
 	if err := p.Save(); err != nil {
 		return err
 	}
-	r.decided = after
+	r.committedCursor = after
 	r.Crossings++
 	clear(r.names)
 	r.erased = event.Erased{}
@@ -238,7 +238,7 @@ func (r *Reader) Release() (leave func()) {
 	}
 	return func() {
 		defer f.Close()
-		if n == r.decided {
+		if n == r.committedCursor {
 			return
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), SettleWithin)
@@ -270,7 +270,7 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 	marks := map[chat.ConversationID]uint64{}
 	for p := first; ; {
 		if p.err != nil {
-			if ack.N == 0 && wentBack(p.err) {
+			if ack.N == 0 && isRollback(p.err) {
 				return nil, r.Attach(ctx)
 			}
 			if ack.N == 0 {
@@ -281,7 +281,7 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 		}
 		if !p.push.IsEvent() {
 			r.notifyCurrent = r.notifyCurrent && !p.push.NotifyChanged
-			r.erasedDue = r.erasedDue || p.push.Erased
+			r.erasuresPending = r.erasuresPending || p.push.Erased
 			r.userGroupsChanged = r.userGroupsChanged || p.push.UserGroupsChanged
 			if r.Live {
 				r.live = append(r.live, p.push)
@@ -318,8 +318,8 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 		}
 		p = <-r.Pushes
 	}
-	r.complete(ctx, events[stored:])
-	r.followErasures(ctx, events[stored:])
+	r.prepareEvents(ctx, events[stored:])
+	r.applyErasures(ctx, events[stored:])
 	if ack.N == 0 {
 		return nil, nil
 	}
@@ -423,7 +423,7 @@ func (r *Reader) catchUpRoom(ctx context.Context, p *replica.Push) ([]event.Even
 // catchUp fetches the messages that were deferred while the queue was full.
 func (r *Reader) catchUp(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	var events []event.Event
-	err := r.messages(ctx, p, func(m *chat.Message) {
+	err := r.forEachMessage(ctx, p, func(m *chat.Message) {
 		e := r.session.Profile.Device.Event(p.Members, p.Names, p.Pos, m)
 		e.N = p.Event.N
 		e.More = m.Seq < p.Event.To
@@ -441,7 +441,7 @@ func (r *Reader) catchUp(ctx context.Context, p *replica.Push) ([]event.Event, e
 func (r *Reader) undeliverable(ctx context.Context, p *replica.Push) ([]event.Event, error) {
 	var events []event.Event
 	me := r.session.Profile.Device.UID
-	err := r.messages(ctx, p, func(m *chat.Message) {
+	err := r.forEachMessage(ctx, p, func(m *chat.Message) {
 		last := len(events) - 1
 		switch {
 		case m.Author != me:
@@ -461,7 +461,7 @@ func (r *Reader) undeliverable(ctx context.Context, p *replica.Push) ([]event.Ev
 }
 
 // forEachMessage fetches the messages in p's range, except erased ones, and calls take for each.
-func (r *Reader) messages(ctx context.Context, p *replica.Push, take func(*chat.Message)) error {
+func (r *Reader) forEachMessage(ctx context.Context, p *replica.Push, take func(*chat.Message)) error {
 	for after := p.Event.From - 1; after < p.Event.To; {
 		q := replica.History{Members: p.Members, After: after, Limit: min(int(p.Event.To-after), 100)}
 		reply, err := r.session.Ask(ctx, q)
@@ -501,7 +501,7 @@ func (r *Reader) Receive(ctx context.Context) error {
 		if err := r.receiveQueued(ctx); err != nil {
 			return err
 		}
-		if (!first && !r.caughtUp) || r.decided >= r.Inbox.Cursor {
+		if (!first && !r.caughtUp) || r.committedCursor >= r.Inbox.Cursor {
 			return nil
 		}
 		inTime, cancel := context.WithTimeout(ctx, r.session.Settings.Timeout)
@@ -522,7 +522,7 @@ func (r *Reader) receiveQueued(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.decided = me.Cursor
+	r.committedCursor = me.Cursor
 	if r.Feed == nil {
 		g, err := r.Open(inTime)
 		if err == nil {

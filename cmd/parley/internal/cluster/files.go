@@ -18,7 +18,7 @@ import (
 func (s *Session) HasKey(key string) (bool, error) { return s.outbox.HasKey(key) }
 
 // dropFilesTimeout limits the time spent removing the uploads of a failed message.
-const dropWithin = 2 * time.Second
+const dropFilesTimeout = 2 * time.Second
 
 // DropFiles removes the uploads of a message that has failed permanently, so that they don't count towards a quota. It
 // keeps them if the message may still be applied or the servers are unreachable. Unused uploads expire in any case.
@@ -27,7 +27,7 @@ func (s *Session) DropFiles(ctx context.Context, files []event.File, failure err
 		problem.HasCode(failure, string(replica.Unavailable), string(replica.NotLeader), string(session.Timeout)) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Settings.Scaled(dropWithin))
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.Settings.Scaled(dropFilesTimeout))
 	defer cancel()
 	_ = Together(len(files), func(i int) error {
 		_, err := s.Link.Do(ctx, chat.DropFile{File: files[i].ID})

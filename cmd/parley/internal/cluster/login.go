@@ -67,9 +67,9 @@ func (s *Session) LogIn(ctx context.Context, c Login) (replica.Reply, error) {
 		if !done && err == nil {
 			reply, err = s.awaitLogin(ctx, client.Request{Command: c.command(s.Profile.Device)}, c.Name, c)
 		}
-		again, err := s.entered(c, reply, err)
+		again, err := s.finishLogin(c, reply, err)
 		if !again {
-			s.tellWhomToAsk(ctx, err)
+			s.addPasswordHint(ctx, err)
 			if err == nil && c.DisplayName != "" {
 				s.setDisplayName(ctx, c.DisplayName)
 			}
@@ -123,7 +123,7 @@ func (s *Session) setDisplayName(ctx context.Context, name string) {
 }
 
 // addPasswordHint adds recovery advice to err if it is a wrong-password error.
-func (s *Session) tellWhomToAsk(ctx context.Context, err error) {
+func (s *Session) addPasswordHint(ctx context.Context, err error) {
 	var p *problem.Error
 	if !errors.As(err, &p) || p.Code != string(replica.BadPassword) {
 		return
@@ -160,7 +160,7 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 	if d.Known() {
 		return reply, false, nil
 	}
-	if !c.canRepeat(d, s.Link.Pending()) {
+	if !c.canRetry(d, s.Link.Pending()) {
 		return reply, false, s.newDevice(c)
 	}
 	for _, line := range s.Link.Pending() {
@@ -184,15 +184,15 @@ func (s *Session) PrepareLogin(ctx context.Context, c Login) (reply replica.Repl
 }
 
 // canRetry reports whether c has the right kind of credential to retry an earlier sign-in that is still pending.
-func (c Login) canRepeat(d *profile.Device, pending []client.PendingLine) bool {
+func (c Login) canRetry(d *profile.Device, pending []client.PendingLine) bool {
 	if c.Browser || c.Rescue {
 		return len(pending) == 1 && pending[0].Command == c.command(d)
 	}
-	return c.Reset == slices.ContainsFunc(pending, holds[chat.UseReset]) &&
-		!slices.ContainsFunc(pending, holds[chat.SignIn])
+	return c.Reset == slices.ContainsFunc(pending, isCommand[chat.UseReset]) &&
+		!slices.ContainsFunc(pending, isCommand[chat.SignIn])
 }
 
-func holds[C chat.Command](line client.PendingLine) bool {
+func isCommand[C chat.Command](line client.PendingLine) bool {
 	_, ok := line.Command.(C)
 	return ok
 }
@@ -213,7 +213,7 @@ func (s *Session) newDevice(c Login) error {
 
 // finishLogin saves or deletes the device according to the outcome of the sign-in. again is true if a retry may
 // succeed.
-func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, _ error) {
+func (s *Session) finishLogin(c Login, reply replica.Reply, err error) (again bool, _ error) {
 	var unknown *client.UnknownError
 	var p *problem.Error
 	d := s.Profile.Device
@@ -227,7 +227,7 @@ func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, 
 		d.Cursor = reply.Result.Cursor
 		d.Over = false
 		d.Epoch = reply.Pos.Epoch
-		s.served.Store(true)
+		s.authenticated.Store(true)
 		if s.outbox != nil {
 			s.Warn("keys of earlier messages are lost", s.Profile.InheritKeys(s.outbox))
 		}
@@ -243,14 +243,14 @@ func (s *Session) entered(c Login, reply replica.Reply, err error) (again bool, 
 	case p.Code == "E_NO_SESSION":
 		return true, s.ForgetEnded() // the device was revoked; retry with a new one
 	case d.Known():
-		return p.Code == "E_RETRY", keepUnless(p.Code == "E_RETRY", err)
+		return p.Code == "E_RETRY", errorUnless(p.Code == "E_RETRY", err)
 	case p.Code == "":
 		return false, err
 	}
-	return p.Code == "E_RETRY", errors.Join(s.Forget(), keepUnless(p.Code == "E_RETRY", err))
+	return p.Code == "E_RETRY", errors.Join(s.Forget(), errorUnless(p.Code == "E_RETRY", err))
 }
 
-func keepUnless(drop bool, err error) error {
+func errorUnless(drop bool, err error) error {
 	if drop {
 		return nil
 	}
@@ -259,7 +259,7 @@ func keepUnless(drop bool, err error) error {
 
 // Forget removes the device from the profile, because it was signed out or never registered.
 func (s *Session) Forget() error {
-	s.heardErased.Store(true) // the device can no longer query
+	s.erasuresHandled.Store(true) // the device can no longer query
 	s.Close()
 	return s.Profile.Forget()
 }

@@ -14,17 +14,17 @@ import (
 
 const (
 	// featureLevelTTL is how long the feature level is cached. The feed has no event for upgrades.
-	levelLasts = time.Minute
+	featureLevelTTL = time.Minute
 	// featureLevelTimeout is how long the feature level lookup may delay messages.
-	levelWithin = time.Second
+	featureLevelTimeout = time.Second
 )
 
 // mentionRules caches whether the cluster is below feature level 7.
 type mentionRules struct {
 	mu        sync.Mutex
 	onlyNames bool
-	current   bool // a server reported level 7 or above, so stop querying
-	asked     time.Time
+	upgraded  bool // a server reported level 7 or above, so stop querying
+	queriedAt time.Time
 }
 
 // dropNewerMentions clears the kinds of mention that the cluster's feature level does not support. It queries the
@@ -37,7 +37,7 @@ func (s *Session) dropNewerMentions(ctx context.Context, events []event.Event) {
 		}
 		byName := *e
 		byName.GuessMention(s.Profile.Device.Account, true)
-		if !byName.Mention && s.belowTeams(ctx) {
+		if !byName.Mention && s.belowTeamsLevel(ctx) {
 			e.DropMention()
 		}
 	}
@@ -45,21 +45,21 @@ func (s *Session) dropNewerMentions(ctx context.Context, events []event.Event) {
 
 // belowTeamsLevel reports whether the cluster is below feature level 7, based on the highest level that any server
 // reports. If no server responds, it returns the cached result.
-func (s *Session) belowTeams(ctx context.Context) bool {
+func (s *Session) belowTeamsLevel(ctx context.Context) bool {
 	r := &s.mentionRules
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.current || time.Since(r.asked) < levelLasts {
+	if r.upgraded || time.Since(r.queriedAt) < featureLevelTTL {
 		return r.onlyNames
 	}
-	ctx, cancel := context.WithTimeout(ctx, levelWithin)
+	ctx, cancel := context.WithTimeout(ctx, featureLevelTimeout)
 	defer cancel()
 	for _, server := range s.Link.Status(ctx) {
 		if server.Err == nil {
-			r.current = r.current || server.Level >= chat.Teams
-			r.onlyNames = !r.current
+			r.upgraded = r.upgraded || server.Level >= chat.Teams
+			r.onlyNames = !r.upgraded
 		}
 	}
-	r.asked = time.Now()
+	r.queriedAt = time.Now()
 	return r.onlyNames
 }

@@ -22,7 +22,7 @@ const HistoryPage = 100
 // Messages fetches up to limit messages (0 means all) in the direction of q, and returns them in ascending order. A
 // thread's root comes first and does not count towards the limit.
 func (s *Session) Messages(ctx context.Context, q replica.History, limit int) ([]event.Event, error) {
-	list, _, err := s.pages(ctx, q, limit)
+	list, _, err := s.fetchPages(ctx, q, limit)
 	return list, err
 }
 
@@ -31,19 +31,19 @@ func (s *Session) Messages(ctx context.Context, q replica.History, limit int) ([
 func (s *Session) History(
 	ctx context.Context, q replica.History, limit int,
 ) (list []event.Event, begins string, err error) {
-	list, last, err := s.pages(ctx, q, limit)
+	list, last, err := s.fetchPages(ctx, q, limit)
 	reached := q.After+1 < last.First
 	if q.Before != 0 || q.Latest {
 		reached = last.First > 1 && (limit == 0 || len(list) < limit || list[0].Seq == last.First)
 	}
 	if err == nil && reached {
-		begins, _ = s.erasedPart(ctx, chat.Where{ID: last.Conversation})
+		begins, _ = s.describeErasedPrefix(ctx, chat.Where{ID: last.Conversation})
 	}
 	return list, begins, err
 }
 
 // fetchPages implements Messages. It also returns the last response.
-func (s *Session) pages(
+func (s *Session) fetchPages(
 	ctx context.Context, q replica.History, limit int,
 ) (_ []event.Event, last replica.Thread, _ error) {
 	var closed string              // a closed group's address; a newer group may reuse its plain name
@@ -91,7 +91,7 @@ func (s *Session) pages(
 		pages = append(pages, page)
 		n += len(page)
 		replyTellsEnd := q.Root != 0 || q.WithoutReplies
-		if len(page) == 0 || !turn(&q, page) || (replyTellsEnd && !reply.Thread.More) {
+		if len(page) == 0 || !advancePage(&q, page) || (replyTellsEnd && !reply.Thread.More) {
 			break
 		}
 	}
@@ -104,7 +104,7 @@ func (s *Session) pages(
 }
 
 // advancePage updates q to request the page that follows page. It returns false if there can be no further page.
-func turn(q *replica.History, page []event.Event) bool {
+func advancePage(q *replica.History, page []event.Event) bool {
 	if q.Before != 0 || q.Latest {
 		q.Before = page[0].Seq
 		q.Latest = false
@@ -144,14 +144,14 @@ func (w *wantedMessages) add(e *event.Event, seq uint64) {
 
 // fetchMessages fetches the wanted messages, using one query for messages that are close together. It omits those that
 // the account cannot read. On error, it also returns the messages fetched so far.
-func (s *Session) lookUp(ctx context.Context, wanted wantedMessages) (map[event.Place]event.Event, error) {
+func (s *Session) fetchMessages(ctx context.Context, wanted wantedMessages) (map[event.Place]event.Event, error) {
 	found := map[event.Place]event.Event{}
 	for q, seqs := range wanted {
 		for slices.Sort(seqs); len(seqs) > 0; {
 			near, _ := slices.BinarySearch(seqs, seqs[0]+HistoryPage)
 			q.After = seqs[0] - 1
 			q.Limit = int(seqs[near-1]-seqs[0]) + 1
-			reply, err := s.askQuietly(ctx, q)
+			reply, err := s.askOptional(ctx, q)
 			if err != nil {
 				return found, err
 			}
@@ -173,7 +173,7 @@ func (s *Session) lookUp(ctx context.Context, wanted wantedMessages) (map[event.
 
 // askOptional is like Ask, for supplementary queries that the user did not request. It prints no note about --stale,
 // and returns an empty reply if the server is too old or the account is not a member.
-func (s *Session) askQuietly(ctx context.Context, q replica.Query) (replica.Reply, error) {
+func (s *Session) askOptional(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	reply, err := s.Link.Ask(ctx, q, s.Settings.Stale)
 	switch {
 	case errors.As(err, new(*client.UnknownError)): // a query has no side effects, so report a plain timeout
@@ -188,14 +188,14 @@ func (s *Session) askQuietly(ctx context.Context, q replica.Query) (replica.Repl
 const LastMessage = 0
 
 // maxLookBack is the maximum number of messages that LastOf searches.
-const lookBack = 1000
+const maxLookBack = 1000
 
 // LastOf returns the newest message for which fits returns true, in a conversation or, if root is not 0, in that
 // thread. whose describes the filter for the error message.
 func (s *Session) LastOf(
 	ctx context.Context, name string, root uint64, whose string, fits func(*event.Event) bool,
 ) (event.Event, error) {
-	for _, limit := range []int{20, lookBack} {
+	for _, limit := range []int{20, maxLookBack} {
 		list, err := s.Messages(ctx, replica.History{With: name, Root: root, Latest: true}, limit)
 		if err != nil {
 			return event.Event{}, err

@@ -79,7 +79,7 @@ func mayNotify(e *event.Event) bool {
 }
 
 // notifyRulesTimeout is how long fetching the notification settings may delay messages.
-const notifyRulesWithin = 2 * time.Second
+const notifyRulesTimeout = 2 * time.Second
 
 // PrepareAlerts returns the notification rules for events that are about to be shown, and sets Blocked on room messages
 // from blocked users that would otherwise notify. It refetches the settings only when the feed has announced a possible
@@ -87,10 +87,10 @@ const notifyRulesWithin = 2 * time.Second
 //
 // If the fetch fails, the previous rules apply, but message text is hidden in case that is the setting that changed.
 func (r *Reader) PrepareAlerts(ctx context.Context, events []event.Event) NotifyRules {
-	ctx, cancel := context.WithTimeout(ctx, r.session.Settings.Scaled(notifyRulesWithin))
+	ctx, cancel := context.WithTimeout(ctx, r.session.Settings.Scaled(notifyRulesTimeout))
 	defer cancel()
 	if !r.notifyCurrent && slices.ContainsFunc(events, func(e event.Event) bool { return mayNotify(&e) }) {
-		reply, err := r.session.askQuietly(ctx, replica.ShowNotify{})
+		reply, err := r.session.askOptional(ctx, replica.ShowNotify{})
 		if r.notifyCurrent = err == nil || problem.HasCode(err, string(replica.OlderServer)); r.notifyCurrent {
 			r.notify = NotifyRulesOf(reply.Notify)
 		} else {

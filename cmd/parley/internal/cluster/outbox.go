@@ -48,17 +48,17 @@ func (s *Session) ShowSettled(line client.PendingLine, reply replica.Reply, err 
 	case chat.Schedule:
 		s.ShowLine(s.NewlyScheduled(c, reply, format.Now().Location()))
 	case chat.Signup:
-		_, err := s.entered(Login{Signup: true, Name: c.Name}, reply, nil)
+		_, err := s.finishLogin(Login{Signup: true, Name: c.Name}, reply, nil)
 		s.ShowDone(s.AccountObject("signed up", 0), render.SignupDone)
 		return err
 	case chat.SignIn:
 		return s.ShowSettled(client.PendingLine{Command: chat.Login{Name: reply.Result.Label}}, reply, nil)
 	case chat.Login:
-		_, err := s.entered(Login{Name: c.Name}, reply, nil)
+		_, err := s.finishLogin(Login{Name: c.Name}, reply, nil)
 		s.ShowDone(s.AccountObject("logged in", reply.Result.Queued), render.LoginDone)
 		return err
 	case chat.UseReset:
-		_, err := s.entered(Login{Name: c.Name}, reply, nil)
+		_, err := s.finishLogin(Login{Name: c.Name}, reply, nil)
 		s.ShowDone(s.AccountObject("logged in", reply.Result.Queued), render.ResetDone)
 		return err
 	case chat.Logout:

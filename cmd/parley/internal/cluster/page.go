@@ -36,11 +36,11 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 	}
 	// This is how the servers respond for a room that the account may not read.
 	if q.Conversation != 0 && t.Room == "" && t.Members == [2]chat.UID{} {
-		return Page{}, s.lostRoom(ctx, q.Conversation)
+		return Page{}, s.lostRoomError(ctx, q.Conversation)
 	}
 	p := Page{Messages: s.PageEvents(reply), More: t.More, Last: t.Last}
 	if older && len(p.Messages) > 0 {
-		p.More = turn(&q, p.Messages) && q.After < t.Last
+		p.More = advancePage(&q, p.Messages) && q.After < t.Last
 	}
 	if t.Room == "" && !chat.IsGroup(q.With) {
 		p.Partner = s.Partner(t)
@@ -49,7 +49,7 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 		p.Notes = s.UnclaimedNotes(ctx, q.With)
 	}
 	if t.First > 1 && !p.More {
-		if words, _ := s.erasedPart(ctx, chat.Where{ID: t.Conversation}); words != "" {
+		if words, _ := s.describeErasedPrefix(ctx, chat.Where{ID: t.Conversation}); words != "" {
 			p.Notes = append(p.Notes, words)
 		}
 	}
@@ -65,7 +65,7 @@ func (s *Session) Page(ctx context.Context, q replica.History) (Page, error) {
 var ErrBehind = &problem.Error{Exit: exit.NotApplied, Text: "the server is behind"}
 
 // lostRoomError returns the error that explains why the account can no longer read a room.
-func (s *Session) lostRoom(ctx context.Context, id chat.ConversationID) error {
+func (s *Session) lostRoomError(ctx context.Context, id chat.ConversationID) error {
 	if s.Settings.Stale {
 		if reply, _ := s.Link.Ask(
 			ctx, replica.ListConversations{Only: chat.Where{ID: id}}, false,
@@ -73,7 +73,7 @@ func (s *Session) lostRoom(ctx context.Context, id chat.ConversationID) error {
 			return ErrBehind
 		}
 	}
-	reply, err := s.askQuietly(ctx, replica.ListErased{})
+	reply, err := s.askOptional(ctx, replica.ListErased{})
 	if err != nil {
 		return err
 	}

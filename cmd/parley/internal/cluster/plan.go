@@ -61,7 +61,7 @@ func (p Plan) Check(given Consent, canAsk bool) (ask bool, _ error) {
 		flag = "--confirm " + shell.Word(p.Name)
 	}
 	switch {
-	case p.Name != "" && given.Name != "" && !p.isName(given.Name):
+	case p.Name != "" && given.Name != "" && !p.matchesName(given.Name):
 		return false, &problem.Error{Exit: exit.Data, Code: string(chat.NotConfirmed), Hint: "to do it, give " + flag,
 			Text: fmt.Sprintf("--confirm %.100q is not the name %s: nothing was changed", given.Name, p.Name)}
 	case len(p.Warning) == 0, p.Name != "" && given.Name != "", p.Name == "" && given.Yes, p.Scripted && !canAsk:
@@ -75,7 +75,7 @@ func (p Plan) Check(given Consent, canAsk bool) (ask bool, _ error) {
 }
 
 // matchesName reports whether typed is p.Name, with or without a leading # or @.
-func (p Plan) isName(typed string) bool {
+func (p Plan) matchesName(typed string) bool {
 	if chat.IsRoom(p.Name) {
 		return format.SameName(format.Room(typed), p.Name)
 	}
@@ -94,7 +94,7 @@ func (p Plan) Prompt() string {
 func (p Plan) Answer(line string) error {
 	line = strings.TrimSpace(line)
 	saysYes := strings.EqualFold(line, "y") || strings.EqualFold(line, "yes")
-	if (p.Name != "" && p.isName(line)) || (p.Name == "" && saysYes) {
+	if (p.Name != "" && p.matchesName(line)) || (p.Name == "" && saysYes) {
 		return nil
 	}
 	return &problem.Error{Exit: exit.No, Text: "not confirmed: nothing was changed"}

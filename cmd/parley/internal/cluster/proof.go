@@ -49,7 +49,7 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 		q := &CodeQuestion{Text: []string{
 			"This account has a second factor. Type a recovery code, or the code of your authenticator app if you have one.",
 		}}
-		if q.orBrowser = !c.Reset && s.page(ctx) != ""; q.orBrowser {
+		if q.orBrowser = !c.Reset && s.webAppURL(ctx) != ""; q.orBrowser {
 			q.Text = append(q.Text, "With a passkey, press Enter alone and go on in a browser.")
 		}
 		return q
@@ -67,7 +67,7 @@ func (s *Session) NextQuestion(ctx context.Context, c Login, refusal error) *Cod
 // NewApp generates the key for a new authenticator app and returns the prompt that displays it.
 func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
 	policy, _ := s.Policy(ctx) // best effort; used only for the label
-	address := s.page(ctx)
+	address := s.webAppURL(ctx)
 	if servers := s.ClientConfig().Servers; address == "" && len(servers) > 0 {
 		address = servers[0]
 	}
@@ -83,7 +83,7 @@ func (s *Session) NewApp(ctx context.Context, name string) *CodeQuestion {
 }
 
 // approvalTimeout is how long the terminal waits for approval from a browser.
-const approveWithin = 10 * time.Minute
+const approvalTimeout = 10 * time.Minute
 
 // AwaitWith is like Await, for a request that needs a password, a Proof or both.
 func (s *Session) AwaitWith(
@@ -108,7 +108,7 @@ func (s *Session) AwaitWith(
 func (s *Session) awaitApproval(ctx context.Context, r client.Request, d problem.Details) (replica.Reply, error) {
 	r.Way = chat.ByApproval
 	r.Password = ""
-	r.Timeout = approveWithin
+	r.Timeout = approvalTimeout
 	s.showApproval(ctx)
 	reply, err := s.Await(ctx, r, d, nil)
 	if !errors.Is(err, context.Canceled) {
@@ -117,7 +117,7 @@ func (s *Session) awaitApproval(ctx context.Context, r client.Request, d problem
 	inTime, stop := context.WithTimeout(context.WithoutCancel(ctx), s.Settings.Timeout)
 	defer stop()
 	for _, line := range s.Unanswered() {
-		if holds[chat.SignIn](line) && s.Profile.Device.Known() {
+		if isCommand[chat.SignIn](line) && s.Profile.Device.Known() {
 			_, _ = s.Link.Void(inTime, line.DSeq) // on failure, the next command reports the pending entry
 		}
 	}
@@ -127,7 +127,7 @@ func (s *Session) awaitApproval(ctx context.Context, r client.Request, d problem
 // showApproval prints the approval URL and code. It ignores --quiet, because the user can't continue without them.
 func (s *Session) showApproval(ctx context.Context) {
 	address := "/approve on your team's page"
-	if page := s.page(ctx); page != "" {
+	if page := s.webAppURL(ctx); page != "" {
 		address = safe.Text(page) + "/approve"
 	}
 	fmt.Fprintf(s.Stderr, "In a browser, open %s\n", address)
@@ -136,7 +136,7 @@ func (s *Session) showApproval(ctx context.Context) {
 }
 
 // webAppURL returns the URL of the cluster's web app, or "" if no server reports one.
-func (s *Session) page(ctx context.Context) (page string) {
+func (s *Session) webAppURL(ctx context.Context) (page string) {
 	visitor, err := s.Dial(s.ClientConfig())
 	if err != nil {
 		return ""

@@ -38,7 +38,7 @@ func (s *Session) addQuotes(ctx context.Context, events []event.Event, hidden fu
 		}
 		known[event.Place{Members: e.Members, Seq: e.Seq}] = e
 	}
-	found, _ := s.lookUp(ctx, wanted)
+	found, _ := s.fetchMessages(ctx, wanted)
 	for _, e := range open {
 		if quoted, ok := found[event.Place{Members: e.Members, Seq: e.ReplyTo}]; ok && !hidden(&quoted) {
 			e.Answers(&quoted)
@@ -79,7 +79,7 @@ func (s *Session) MessageToAnswer(ctx context.Context, name string, seq uint64) 
 	if seq == LastMessage {
 		return s.LastReceived(ctx, name)
 	}
-	list, last, err := s.pages(ctx, replica.History{With: name, After: seq - 1}, 1)
+	list, last, err := s.fetchPages(ctx, replica.History{With: name, After: seq - 1}, 1)
 	switch {
 	case err != nil:
 		return event.Event{}, err
@@ -93,7 +93,7 @@ func (s *Session) MessageToAnswer(ctx context.Context, name string, seq uint64) 
 func (s *Session) noSuchMessage(ctx context.Context, t *replica.Thread, name string, seq uint64) error {
 	p := problem.Refusal(0, "E_NO_SUCH_MESSAGE", problem.Details{Name: name, Seq: seq}).Local()
 	if seq < t.First {
-		if words, through := s.erasedPart(ctx, chat.Where{ID: t.Conversation}); seq <= through {
+		if words, through := s.describeErasedPrefix(ctx, chat.Where{ID: t.Conversation}); seq <= through {
 			p.Text += ": " + words
 		}
 	}

@@ -27,8 +27,8 @@ const AuditHint = "parley audit --resend sends them again, parley audit --dismis
 
 // Audit is the result of comparing the profile's receipts with the cluster's history.
 type Audit struct {
-	Epoch    uint64
-	standing int
+	Epoch   uint64
+	present int
 	// unchecked counts the receipts that can't be verified: the room is unreadable, the message was just erased, or the
 	// receipt's line is torn.
 	unchecked int
@@ -36,7 +36,7 @@ type Audit struct {
 }
 
 func (f Audit) String() string {
-	text := fmt.Sprintf("messages sent from this profile: %d there, %d missing", f.standing, len(f.Missing))
+	text := fmt.Sprintf("messages sent from this profile: %d there, %d missing", f.present, len(f.Missing))
 	if f.unchecked > 0 {
 		text += fmt.Sprintf(", %d cannot be checked", f.unchecked)
 	}
@@ -50,12 +50,12 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 	if err != nil {
 		return f, err
 	}
-	erased, err := s.askErased(ctx, link, me.Identity.UID, true)
+	erased, err := s.fetchErasures(ctx, link, me.Identity.UID, true)
 	if err != nil {
 		return f, err
 	}
-	s.heardErased.Store(true)
-	s.Warn(copiesStay, s.dropCopies(link, me.Identity.UID, erased, nil))
+	s.erasuresHandled.Store(true)
+	s.Warn(copiesRemainWarning, s.dropCopies(link, me.Identity.UID, erased, nil))
 	list, torn, err := s.Profile.Receipts(me.Identity.UID)
 	if err != nil {
 		return f, fmt.Errorf("read the receipts: %w", err)
@@ -66,7 +66,7 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 	stands := inHistory(link, f.Epoch)
 	var edited []event.Event
 	for _, r := range list {
-		t, err := pages.of(ctx, link, r)
+		t, err := pages.pageFor(ctx, link, r)
 		if err != nil {
 			return f, err
 		}
@@ -79,7 +79,7 @@ func (s *Session) CompareReceipts(ctx context.Context, link app.Link) (f Audit, 
 				edited = append(edited,
 					event.Event{Conversation: m.Conversation, Seq: m.Seq, Date: m.Date, Body: m.Body})
 			}
-			f.standing++
+			f.present++
 		case ((r.InRoom() && t.Room == "") || r.Seq < t.First) && stands(r.Epoch, r.Pos):
 			f.unchecked++
 		default:
@@ -98,7 +98,7 @@ type auditPages map[replica.History]*replica.Thread
 
 // pageFor returns the page that should contain a receipt's message. It is empty if the account has no such
 // conversation.
-func (pages auditPages) of(ctx context.Context, link app.Link, r profile.Receipt) (*replica.Thread, error) {
+func (pages auditPages) pageFor(ctx context.Context, link app.Link, r profile.Receipt) (*replica.Thread, error) {
 	conv := replica.History{Members: [2]chat.UID{chat.UID(r.Members[0]), chat.UID(r.Members[1])}}
 	if r.InRoom() {
 		conv = replica.History{Conversation: chat.ConversationID(r.Conversation)}
@@ -130,12 +130,12 @@ func askFresh(ctx context.Context, link app.Link, q replica.Query) (replica.Repl
 }
 
 // maxLostShown is how many missing messages are listed automatically after a restore.
-const mostLost = 10
+const maxLostShown = 10
 
 // WentBack warns that the cluster was rolled back, and schedules a comparison of the receipts. Calls less than a minute
 // apart are ignored, because both the outbox and the feed may detect the same rollback.
 func (s *Session) WentBack() {
-	if now := time.Now().Unix(); now-s.toldOfRollback.Swap(now) < 60 {
+	if now := time.Now().Unix(); now-s.lastRollbackWarning.Swap(now) < 60 {
 		return
 	}
 	s.Warn("the cluster went back in time",
@@ -171,8 +171,8 @@ func (s *Session) TellOutdated(n client.Note) (told bool) {
 // RestoreNews returns lines that describe the messages lost in a restore or rollback. Each restore is reported once. If
 // the comparison fails, the next command retries it.
 func (s *Session) RestoreNews(link app.Link) (lines []string) {
-	s.auditing.Lock()
-	defer s.auditing.Unlock()
+	s.auditMu.Lock()
+	defer s.auditMu.Unlock()
 	epoch := link.Pos().Epoch
 	audited := s.Profile.Audited()
 	if (audited != profile.AuditIsDue && (epoch <= 1 || epoch == audited)) || s.ComparesReceipts.Load() {
@@ -190,16 +190,16 @@ func (s *Session) RestoreNews(link app.Link) (lines []string) {
 	if audited != profile.AuditIsDue {
 		lines[0] = "the cluster was restored to an earlier time; " + lines[0]
 	}
-	for _, r := range f.Missing[:min(len(f.Missing), mostLost)] {
+	for _, r := range f.Missing[:min(len(f.Missing), maxLostShown)] {
 		lines = append(lines, r.String())
 	}
-	if len(f.Missing) > mostLost {
+	if len(f.Missing) > maxLostShown {
 		lines = append(lines, s.Complete("parley audit shows all"))
 	}
 	return append(lines, s.Complete(AuditHint))
 }
 
-func (s *Session) tellOfRestore() {
+func (s *Session) reportRestore() {
 	for _, line := range s.RestoreNews(s.Link) {
 		s.Note("%s", line)
 	}

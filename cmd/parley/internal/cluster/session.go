@@ -37,22 +37,22 @@ type Session struct {
 	Link    app.Link           // nil until Connect
 	outbox  *client.OutboxFile // the outbox that Link uses
 	// Timeout limits the wait for a command's outcome. 0 means no limit.
-	Timeout    time.Duration
-	served     atomic.Bool // the cluster has accepted a request from this device
-	HoldOutbox bool        // don't send pending outbox entries automatically
+	Timeout       time.Duration
+	authenticated atomic.Bool // the cluster has accepted a request from this device
+	HoldOutbox    bool        // don't send pending outbox entries automatically
 
-	ComparesReceipts atomic.Bool  // the running command compares the receipts, so RestoreNews need not
-	auditing         sync.Mutex   // held by RestoreNews
-	toldOfRollback   atomic.Int64 // Unix time of the last call to WentBack
+	ComparesReceipts    atomic.Bool  // the running command compares the receipts, so RestoreNews need not
+	auditMu             sync.Mutex   // held by RestoreNews
+	lastRollbackWarning atomic.Int64 // Unix time of the last call to WentBack
 
-	heardErased atomic.Bool // Close need not fetch erasures
+	erasuresHandled atomic.Bool // Close need not fetch erasures
 
 	displayNames displayNames
 	mentionRules mentionRules
 
-	earlier []client.PendingLine // outbox entries left by earlier processes
-	leaving chan struct{}        // closed to stop handleNotes; nil if it is not running
-	heard   chan struct{}        // closed when handleNotes has returned
+	initialOutbox []client.PendingLine // outbox entries left by earlier processes
+	stopNotes     chan struct{}        // closed to stop handleNotes; nil if it is not running
+	notesDone     chan struct{}        // closed when handleNotes has returned
 }
 
 // Open opens the profile. It does not connect yet.
@@ -97,10 +97,10 @@ func OpenLoggedIn(a *app.App, news func(client.Note)) (*Session, error) {
 				Hint: "parley outbox retry asks for it, parley outbox void gives it up"}
 		}
 	}
-	s.earlier = s.Link.Pending()
-	s.leaving = make(chan struct{})
-	s.heard = make(chan struct{})
-	go s.hear(s.Link.Events(), news)
+	s.initialOutbox = s.Link.Pending()
+	s.stopNotes = make(chan struct{})
+	s.notesDone = make(chan struct{})
+	go s.handleNotes(s.Link.Events(), news)
 	return s, nil
 }
 
@@ -114,38 +114,38 @@ func (s *Session) Painter() render.Painter {
 }
 
 // reportLateReply reports a response that arrived after its caller had stopped waiting.
-func (s *Session) late(cmd chat.Command, r *replica.Reply) {
+func (s *Session) reportLateReply(cmd chat.Command, r *replica.Reply) {
 	send, isSend := cmd.(chat.Send)
 	// Match by content, because a restore renumbers the outbox.
-	i := slices.IndexFunc(s.earlier, func(line client.PendingLine) bool { return reflect.DeepEqual(line.Command, cmd) })
+	i := slices.IndexFunc(s.initialOutbox, func(line client.PendingLine) bool { return reflect.DeepEqual(line.Command, cmd) })
 	switch {
-	case i >= 0 && IsReadMark(s.earlier[i]):
+	case i >= 0 && IsReadMark(s.initialOutbox[i]):
 	case r.Code == "" && isSend:
 		s.Note("an earlier message was acknowledged: number %d in %s",
 			r.Result.Seq, safe.Text(format.Address(render.NameIn(send.To, r))))
 		s.TellUnreached(render.NameIn(send.To, r), r.Result)
 		s.Warn("the message was sent, but its receipt is not kept", s.Profile.KeepReceipt(send, *r))
-	case r.Code != "" && i >= 0 && !s.earlier[i].Void && !s.earlier[i].Withdrawn:
+	case r.Code != "" && i >= 0 && !s.initialOutbox[i].Void && !s.initialOutbox[i].Withdrawn:
 		what := "an earlier command has no effect:"
-		p := problem.OfOutcome(client.Outcome{Reply: *r}, render.DetailsOf(s.earlier[i].Command))
+		p := problem.OfOutcome(client.Outcome{Reply: *r}, render.DetailsOf(s.initialOutbox[i].Command))
 		if r.Code == string(session.Window) || r.Code == string(session.SeqReused) {
 			what = "an earlier command:"
 			p = problem.Refusal(session.Unknown, string(session.SeqReused), problem.Details{})
 		}
-		s.Warn(what+strings.TrimPrefix(render.PendingLine(s.earlier[i]), fmt.Sprintf("%4d ", s.earlier[i].DSeq)), p)
+		s.Warn(what+strings.TrimPrefix(render.PendingLine(s.initialOutbox[i]), fmt.Sprintf("%4d ", s.initialOutbox[i].DSeq)), p)
 	}
 }
 
 // handleNotes processes the client's notifications until stopNotes is closed. It reports the outcomes of commands from
 // earlier processes and stores their receipts.
-func (s *Session) hear(events <-chan client.Note, news func(client.Note)) {
-	defer close(s.heard)
+func (s *Session) handleNotes(events <-chan client.Note, news func(client.Note)) {
+	defer close(s.notesDone)
 	defer onpanic.CleanUp()
 	for {
 		var n client.Note
 		select {
 		case n = <-events:
-		case <-s.leaving:
+		case <-s.stopNotes:
 			select {
 			case n = <-events: // drain the remaining notifications before returning
 			default:
@@ -153,13 +153,13 @@ func (s *Session) hear(events <-chan client.Note, news func(client.Note)) {
 			}
 		}
 		if n.Kind == client.Settled && n.Reply != nil && !s.TellScheduled(n) && !s.TellOutdated(n) {
-			s.late(n.Command, n.Reply)
+			s.reportLateReply(n.Command, n.Reply)
 		}
 		if n.Kind == client.WentBack {
 			s.WentBack()
 		}
 		if n.Kind == client.Restored {
-			s.tellOfRestore()
+			s.reportRestore()
 		}
 		switch {
 		case n.Kind == client.FeedRefused:
@@ -211,20 +211,20 @@ func (s *Session) Connect() error {
 // Close closes the connection, if there is one. Connect can open a new one.
 func (s *Session) Close() {
 	if s.Link != nil {
-		if s.served.Load() {
-			s.tellOfRestore()
+		if s.authenticated.Load() {
+			s.reportRestore()
 		}
-		if s.served.Load() && !s.HoldOutbox && !s.heardErased.Load() {
+		if s.authenticated.Load() && !s.HoldOutbox && !s.erasuresHandled.Load() {
 			s.DropErased(context.Background())
 		}
 		s.Link.Close()
-		if s.served.Load() {
+		if s.authenticated.Load() {
 			s.Warn("the servers cannot be remembered", s.KeepServers(false, s.Link.Members()))
 		}
-		if s.leaving != nil {
-			close(s.leaving)
-			<-s.heard
-			s.leaving = nil
+		if s.stopNotes != nil {
+			close(s.stopNotes)
+			<-s.notesDone
+			s.stopNotes = nil
 		}
 		for notes := s.Link.Events(); len(notes) > 0; { // some commands don't run handleNotes
 			select {
@@ -255,14 +255,14 @@ func (s *Session) Decide(
 	ctx context.Context, cmd chat.Command, d problem.Details, passwords ...string,
 ) (replica.Reply, error) {
 	reply, err := s.Await(ctx, client.Request{Command: cmd}, d, passwords)
-	if inConversation(cmd, 0) == nil {
+	if withConversationID(cmd, 0) == nil {
 		return reply, err
 	}
 	id, err := s.deletedPartner(ctx, d.Name, err)
 	if id == 0 {
 		return reply, err
 	}
-	return s.Await(ctx, client.Request{Command: inConversation(cmd, id)}, d, passwords)
+	return s.Await(ctx, client.Request{Command: withConversationID(cmd, id)}, d, passwords)
 }
 
 // Await is like Decide, but accepts any request, such as a retry or a command with an idempotency key.
@@ -285,7 +285,7 @@ func (s *Session) Await(
 			s.Decided.Store(true)
 		}
 		if o.Err == nil && o.Reply.Code == "" {
-			s.served.Store(true)
+			s.authenticated.Store(true)
 		}
 		return o.Reply, s.ExplainClosed(ctx, d.Name, problem.OfOutcome(o, d))
 	case <-ctx.Done():
@@ -315,7 +315,7 @@ func (s *Session) Ask(ctx context.Context, q replica.Query) (replica.Reply, erro
 	if err != nil {
 		return reply, err
 	}
-	s.served.Store(true)
+	s.authenticated.Store(true)
 	if s.Settings.Stale {
 		s.Note("as of position %d, which may be long ago", reply.Pos.Index)
 	}

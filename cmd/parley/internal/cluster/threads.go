@@ -29,7 +29,7 @@ func (t Thread) RootErased() string {
 // Thread fetches the thread that contains message q.Root, as its root or as a reply. limit is the maximum number of
 // replies, and 0 means all.
 func (s *Session) Thread(ctx context.Context, q replica.History, limit int) (Thread, error) {
-	list, last, err := s.pages(ctx, q, limit)
+	list, last, err := s.fetchPages(ctx, q, limit)
 	switch {
 	case problem.HasCode(err, string(chat.NoSuchMessage)), err == nil && len(list) == 0:
 		return Thread{}, s.noSuchMessage(ctx, &last, q.With, q.Root)
@@ -39,7 +39,7 @@ func (s *Session) Thread(ctx context.Context, q replica.History, limit int) (Thr
 	}
 	t := Thread{Root: q.Root, Messages: list}
 	if err == nil && q.Root < last.First {
-		_, through := s.erasedPart(ctx, chat.Where{ID: last.Conversation})
+		_, through := s.describeErasedPrefix(ctx, chat.Where{ID: last.Conversation})
 		t.Erased = q.Root <= through
 	}
 	return t, err

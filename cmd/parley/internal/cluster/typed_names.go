@@ -18,7 +18,7 @@ import (
 )
 
 // maxListed limits both the notes for one message and the users listed in one note.
-const mostListed = 8
+const maxListed = 8
 
 // MayMention reports whether text contains an @ sign. It lets most messages skip the directory lookup.
 func MayMention(text string) bool { return strings.ContainsAny(text, "@＠") }
@@ -50,9 +50,9 @@ func (s *Session) WithAccountNames(ctx context.Context, to, text, earlier string
 	if !MayMention(text) {
 		return text, nil
 	}
-	d, groups, ok := s.mentionable(ctx)
+	d, groups, ok := s.mentionDirectory(ctx)
 	body = d.WithAccountNames(text, earlier)
-	return body, s.notesOn(ctx, to, d.TypedNames(body, earlier), groups, ok)
+	return body, s.mentionWarnings(ctx, to, d.TypedNames(body, earlier), groups, ok)
 }
 
 // MentionNotes returns the same notes as WithAccountNames, for text that is sent unchanged.
@@ -60,13 +60,13 @@ func (s *Session) MentionNotes(ctx context.Context, to, body string) []string {
 	if !MayMention(body) {
 		return nil
 	}
-	d, groups, ok := s.mentionable(ctx)
-	return s.notesOn(ctx, to, d.TypedNames(body, ""), groups, ok)
+	d, groups, ok := s.mentionDirectory(ctx)
+	return s.mentionWarnings(ctx, to, d.TypedNames(body, ""), groups, ok)
 }
 
 // mentionDirectory is like Directory, but includes user groups. Without them, a group's name could be mistaken for a
 // display name.
-func (s *Session) mentionable(ctx context.Context) (d markup.Directory, groups UserGroups, ok bool) {
+func (s *Session) mentionDirectory(ctx context.Context) (d markup.Directory, groups UserGroups, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(LookUpWithin))
 	defer cancel()
 	if groups, ok = LookUpUserGroups(ctx, s.Link); ok {
@@ -75,7 +75,7 @@ func (s *Session) mentionable(ctx context.Context) (d markup.Directory, groups U
 	return d.WithUserGroups(groups.Names("")), groups, ok
 }
 
-func (s *Session) notesOn(
+func (s *Session) mentionWarnings(
 	ctx context.Context, to string, names []markup.TypedName, groups UserGroups, hasDirectory bool,
 ) (notes []string) {
 	var members []string
@@ -101,11 +101,11 @@ func (s *Session) notesOn(
 		case len(n.Fits) == 0:
 			note = n.Typed + " reaches nobody: write @ and the name of an account"
 		case !isAccountName:
-			note = fmt.Sprintf("%s %s: to mention somebody, write %s", n.Typed, whoIsReached(n), OneOf(n.Fits))
+			note = fmt.Sprintf("%s %s: to mention somebody, write %s", n.Typed, describeMentionEffect(n), OneOf(n.Fits))
 		case !isMember(n.Account):
 			note = n.Typed + " is not in this conversation, and is not told"
 		}
-		if note != "" && len(notes) < mostListed && !slices.Contains(notes, safe.Text(note)) {
+		if note != "" && len(notes) < maxListed && !slices.Contains(notes, safe.Text(note)) {
 			notes = append(notes, safe.Text(note))
 		}
 	}
@@ -114,7 +114,7 @@ func (s *Session) notesOn(
 
 // describeMentionEffect describes who a mistyped mention actually notifies. For example, the servers read "@bob please"
 // as @bob.
-func whoIsReached(n markup.TypedName) string {
+func describeMentionEffect(n markup.TypedName) string {
 	for _, span := range markup.Parse(n.Typed)[0].Spans {
 		if span.Kind == markup.Name && span.Text != n.Typed {
 			return "counts only as " + span.Text
@@ -126,7 +126,7 @@ func whoIsReached(n markup.TypedName) string {
 // OneOf formats users as alternatives: "@olga (Olga Kim) or @olga2 (Olga Tsoi)".
 func OneOf(people []markup.Person) string {
 	var list []string
-	for _, p := range people[:min(len(people), mostListed)] {
+	for _, p := range people[:min(len(people), maxListed)] {
 		list = append(list, strings.TrimSuffix("@"+p.Name+" ("+p.DisplayName+")", " ()"))
 	}
 	return strings.Join(list, " or ")

@@ -13,7 +13,7 @@ import (
 // Unclaimed returns the names that belong to imported accounts that have never signed in. It omits suspended accounts
 // and those that can't be looked up in time.
 func (s *Session) Unclaimed(ctx context.Context, names []string) (found []string) {
-	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(displayNamesWithin))
+	ctx, cancel := context.WithTimeout(ctx, s.Settings.Scaled(displayNamesTimeout))
 	defer cancel()
 	for some := range slices.Chunk(names, NamesPage) {
 		reply, err := s.Link.Ask(ctx, replica.ListPeople{Only: strings.Join(some, ","), Limit: NamesPage}, true)

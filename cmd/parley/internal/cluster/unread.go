@@ -42,7 +42,7 @@ func (r *Reader) Refresh(ctx context.Context, events []event.Event) error {
 }
 
 func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
-	present, err := r.session.lookUp(ctx, shownOrQuoted(events))
+	present, err := r.session.fetchMessages(ctx, shownOrQuoted(events))
 	if err != nil {
 		return err
 	}
@@ -60,8 +60,8 @@ func (r *Reader) refresh(ctx context.Context, events []event.Event) error {
 			e.Names[0] = now.Names[0] // the room may have been renamed
 		}
 		quoted := present[event.Place{Members: e.Members, Seq: e.ReplyTo}]
-		r.followEdit(ctx, e, now, &blocks)
-		r.followEdit(ctx, e, quoted, &blocks)
+		r.applyEdit(ctx, e, now, &blocks)
+		r.applyEdit(ctx, e, quoted, &blocks)
 		blocks.dropMention(ctx, e)
 	}
 	r.session.dropNewerMentions(ctx, events)
@@ -84,7 +84,7 @@ func shownOrQuoted(events []event.Event) (wanted wantedMessages) {
 
 // applyEdit updates e with the current version (now) of a message that it shows or quotes. If this account must not see
 // the edit, the old text is erased instead, as it would be in the feed.
-func (r *Reader) followEdit(ctx context.Context, e *event.Event, now event.Event, blocks *blockList) {
+func (r *Reader) applyEdit(ctx context.Context, e *event.Event, now event.Event, blocks *blockList) {
 	if !now.Edited {
 		return
 	}
@@ -93,7 +93,7 @@ func (r *Reader) followEdit(ctx context.Context, e *event.Event, now event.Event
 	if blocks.hideEdit(ctx, &now) {
 		trial := *e
 		outdated := trial.Follow(&now)
-		if !outdated || blocks.err != nil || r.session.belowTeams(ctx) {
+		if !outdated || blocks.err != nil || r.session.belowTeamsLevel(ctx) {
 			return
 		}
 		now.Body = chat.ReplacedBody
@@ -103,7 +103,7 @@ func (r *Reader) followEdit(ctx context.Context, e *event.Event, now event.Event
 }
 
 // prepareEvents adds quotes and applies blocking to newly received events before they are stored and shown.
-func (r *Reader) complete(ctx context.Context, events []event.Event) {
+func (r *Reader) prepareEvents(ctx context.Context, events []event.Event) {
 	s := r.session
 	blocks := blockList{session: r.session}
 	s.addQuotes(ctx, events, func(quoted *event.Event) bool { return blocks.hideEdit(ctx, quoted) })
@@ -125,18 +125,18 @@ func (r *Reader) complete(ctx context.Context, events []event.Event) {
 // blockList lazily fetches the accounts that the user has blocked. Most events don't need the list.
 type blockList struct {
 	session *Session
-	asked   bool
+	fetched bool
 	names   []string
 	err     error
 }
 
 func (b *blockList) has(ctx context.Context, name string) bool {
-	if !b.asked {
+	if !b.fetched {
 		var reply replica.Reply
-		if reply, b.err = b.session.askQuietly(ctx, replica.ListBlocked{}); reply.Page != nil {
+		if reply, b.err = b.session.askOptional(ctx, replica.ListBlocked{}); reply.Page != nil {
 			b.names = reply.Page.Names
 		}
-		b.asked = true
+		b.fetched = true
 	}
 	return slices.ContainsFunc(b.names, func(blocked string) bool { return format.SameName(blocked, name) })
 }

@@ -19,7 +19,7 @@ import (
 const (
 	// maxUnconfirmedRecipients is how many members a message may notify without confirmation. The web app's
 	// questions.js uses the same limit.
-	smallRoom = 20
+	maxUnconfirmedRecipients = 20
 	// unknownSize is the value of Summary.Members if the room's summary could not be fetched in time.
 	unknownSize = math.MaxInt
 )
@@ -36,10 +36,10 @@ func (s *Session) MentionQuestion(ctx context.Context, to, body string, groups U
 		groups, _ = LookUpUserGroups(ctx, s.Link)
 	}
 	namesGroup := slices.ContainsFunc(groups, func(g chat.UserGroup) bool { return chat.Mentions(body, g.Name) })
-	if !namesGroup && !reachesRoom(to, body) {
+	if !namesGroup && !mentionsWholeRoom(to, body) {
 		return ""
 	}
-	c := s.audience(ctx, to)
+	c := s.roomSummary(ctx, to)
 	var people markup.Directory
 	if namesGroup {
 		people, _ = s.Directory(ctx)
@@ -49,7 +49,7 @@ func (s *Session) MentionQuestion(ctx context.Context, to, body string, groups U
 
 // roomSummary returns the summary of room to. It returns the zero Summary if to is not a room, or if the room does not
 // exist and the message will be rejected anyway.
-func (s *Session) audience(ctx context.Context, to string) chat.Summary {
+func (s *Session) roomSummary(ctx context.Context, to string) chat.Summary {
 	if !chat.IsRoom(to) {
 		return chat.Summary{}
 	}
@@ -63,7 +63,7 @@ func (s *Session) audience(ctx context.Context, to string) chat.Summary {
 // MentionQuestionFor is like MentionQuestion, for a caller that has already fetched the inputs.
 func MentionQuestionFor(c chat.Summary, body string, people markup.Directory, groups UserGroups) string {
 	switch {
-	case !c.Member || c.Members <= smallRoom || !reachesRoom(c.Name, body):
+	case !c.Member || c.Members <= maxUnconfirmedRecipients || !mentionsWholeRoom(c.Name, body):
 		return userGroupQuestion(c, body, people, groups)
 	case c.Members == unknownSize:
 		return fmt.Sprintf("This may notify all members of %s. Send it?", safe.Text(c.Name))
@@ -72,7 +72,7 @@ func MentionQuestionFor(c chat.Summary, body string, people markup.Directory, gr
 }
 
 // mentionsWholeRoom reports whether a message mentions all members of a room, or all who are online.
-func reachesRoom(to, body string) bool {
+func mentionsWholeRoom(to, body string) bool {
 	return chat.IsRoom(to) && chat.ReachOf(body) != chat.ReachesNamed
 }
 
@@ -97,7 +97,7 @@ func userGroupQuestion(c chat.Summary, body string, people markup.Directory, gro
 		}
 	}
 	most := min(len(reached), c.Members)
-	if !c.Member || most <= smallRoom {
+	if !c.Member || most <= maxUnconfirmedRecipients {
 		return ""
 	}
 	return fmt.Sprintf("%s may notify %d members of %s. Send it?",

@@ -18,7 +18,7 @@ func (s *Session) Choices(ctx context.Context) (attention.Choices, error) {
 
 // ChoicesIfKept is like Choices, but returns empty preferences if the cluster is too old to store them.
 func (s *Session) ChoicesIfKept(ctx context.Context) (attention.Choices, error) {
-	return choicesIn(s.askQuietly(ctx, replica.ListChoices{}))
+	return choicesIn(s.askOptional(ctx, replica.ListChoices{}))
 }
 
 func choicesIn(reply replica.Reply, err error) (attention.Choices, error) {
@@ -46,13 +46,13 @@ func (s *Session) Choose(ctx context.Context, c chat.SetChoice) (replica.Reply, 
 	if len(useless) == 0 {
 		return reply, full
 	}
-	if err := s.chooseAll(ctx, useless[:min(len(useless), atOnce)]); err != nil {
+	if err := s.setChoices(ctx, useless[:min(len(useless), maxConcurrent)]); err != nil {
 		return reply, err
 	}
 	return s.Decide(ctx, c, problem.Details{})
 }
 
-func (s *Session) chooseAll(ctx context.Context, list []chat.SetChoice) error {
+func (s *Session) setChoices(ctx context.Context, list []chat.SetChoice) error {
 	return Together(len(list), func(i int) error {
 		_, err := s.Link.Do(ctx, list[i])
 		return err
@@ -66,17 +66,17 @@ func (s *Session) AcceptRooms(ctx context.Context, list ...chat.Summary) {
 		return
 	}
 	if choices, err := s.ChoicesIfKept(ctx); err == nil {
-		_ = s.chooseAll(ctx, choices.AcceptAll(list)) // on failure, the indicator just stays
+		_ = s.setChoices(ctx, choices.AcceptAll(list)) // on failure, the indicator just stays
 	}
 }
 
 // Message fetches one message. It returns the zero Event if the message is erased or the account may not read it.
 func (s *Session) Message(ctx context.Context, m event.MessageID) (event.Event, error) {
-	reply, err := s.askQuietly(ctx, replica.History{Conversation: m.Conversation, After: m.Seq - 1, Limit: 1})
+	reply, err := s.askOptional(ctx, replica.History{Conversation: m.Conversation, After: m.Seq - 1, Limit: 1})
 	if page := s.PageEvents(reply); len(page) > 0 && page[0].Seq == m.Seq {
 		return page[0], nil
 	}
-	return event.Event{}, unlessGone(err)
+	return event.Event{}, ignoreNotFound(err)
 }
 
 // SavedMessages fetches the current text of the saved messages, most recently saved first. A limit of 0 means all. Like
@@ -87,7 +87,7 @@ func (s *Session) SavedMessages(ctx context.Context, limit int) (list []event.Ev
 		return nil, err
 	}
 	var gone []chat.SetChoice
-	for some := range slices.Chunk(choices.Saved, atOnce) {
+	for some := range slices.Chunk(choices.Saved, maxConcurrent) {
 		messages := make([]event.Event, len(some))
 		if err := Together(len(some), func(i int) (err error) {
 			messages[i], err = s.Message(ctx, some[i])
@@ -108,7 +108,7 @@ func (s *Session) SavedMessages(ctx context.Context, limit int) (list []event.Ev
 		}
 	}
 	if !s.Settings.Stale { // a stale read may miss a message that exists
-		_ = s.chooseAll(ctx, gone) // retried by the next listing
+		_ = s.setChoices(ctx, gone) // retried by the next listing
 	}
 	s.AddQuotes(ctx, list)
 	return list, nil
