@@ -31,17 +31,17 @@ type Options struct {
 type demo struct {
 	*app.App
 	Options
-	dir     string
-	begun   time.Time
-	cluster *Cluster
-	record  *recording.Recorder
-	ada     *chatter
-	bob     *chatter
-	elected string // the leader named in the "leader" step
+	dir       string
+	startTime time.Time
+	cluster   *Cluster
+	record    *recording.Recorder
+	ada       *chatter
+	bob       *chatter
+	elected   string // the leader named in the "leader" step
 }
 
 // stepTimeout returns the time after which a step fails.
-func (o Options) limit() time.Duration {
+func (o Options) stepTimeout() time.Duration {
 	return 30*time.Second + time.Duration(o.Messages)*50*time.Millisecond
 }
 
@@ -51,8 +51,8 @@ func Run(ctx context.Context, a *app.App, o Options) error {
 	if err != nil {
 		return err
 	}
-	d := &demo{App: a, Options: o, dir: dir, begun: time.Now()}
-	broken, err := d.steps(ctx)
+	d := &demo{App: a, Options: o, dir: dir, startTime: time.Now()}
+	broken, err := d.runSteps(ctx)
 	d.close()
 	if errors.Is(err, context.Canceled) {
 		return errors.Join(err, os.RemoveAll(dir))
@@ -61,39 +61,39 @@ func Run(ctx context.Context, a *app.App, o Options) error {
 		return &problem.Error{Exit: exit.No, Text: fmt.Sprintf("the line %q broke: %s", broken, err),
 			Hint: "data, logs and history are in " + dir}
 	}
-	took := time.Since(d.begun)
-	err = d.say(render.DemoJSON{Line: "ok", Text: fmt.Sprintf("%.1f s", took.Seconds()), Ms: took.Milliseconds()})
+	took := time.Since(d.startTime)
+	err = d.printLine(render.DemoJSON{Line: "ok", Text: fmt.Sprintf("%.1f s", took.Seconds()), Ms: took.Milliseconds()})
 	if o.Keep {
 		a.Note("data, logs and history are in %s", dir)
 	} else if err == nil {
 		err = os.RemoveAll(dir)
 	}
 	if err == nil && !a.Settings.JSON {
-		a.Note(twoCounts)
-		a.Note(whatNext)
+		a.Note(checkerNote)
+		a.Note(nextStepsNote)
 	}
 	return err
 }
 
 // checkerNote explains why the "history" line has two operation counts.
-const twoCounts = "Parley's checker verified all operations, and Porcupine verified those on accounts and messages"
+const checkerNote = "Parley's checker verified all operations, and Porcupine verified those on accounts and messages"
 
 // nextStepsNote is printed to standard error, so that standard output contains only the report.
-const whatNext = `what to try next:
+const nextStepsNote = `what to try next:
   chat in a browser:     go run ./cmd/parleyd dev --sample
   simulate failures:     go test ./sim -seed=4711
   break it yourself:     go run ./cmd/parleysim play
   set it up for a team:  docs/tutorial.md
 Run these in the source directory. If Parley is installed, the first is just  parleyd dev --sample`
 
-func (d *demo) say(l render.DemoJSON) error {
+func (d *demo) printLine(l render.DemoJSON) error {
 	l.V = 1
 	l.T = "demo"
 	return d.Show(l, fmt.Sprintf("%-10s %s", l.Line, l.Text))
 }
 
 // runSteps runs each step and prints its line of the report. On failure, it returns the name of the failed step.
-func (d *demo) steps(ctx context.Context) (broken string, err error) {
+func (d *demo) runSteps(ctx context.Context) (broken string, err error) {
 	for _, step := range []struct {
 		name string
 		run  func(context.Context) (render.DemoJSON, error)
@@ -109,7 +109,7 @@ func (d *demo) steps(ctx context.Context) (broken string, err error) {
 }
 
 func (d *demo) step(ctx context.Context, name string, run func(context.Context) (render.DemoJSON, error)) error {
-	limited, cancel := context.WithTimeoutCause(ctx, d.limit(), fmt.Errorf("not done after %v", d.limit()))
+	limited, cancel := context.WithTimeoutCause(ctx, d.stepTimeout(), fmt.Errorf("not done after %v", d.stepTimeout()))
 	defer cancel()
 	line, err := run(limited)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
@@ -119,7 +119,7 @@ func (d *demo) step(ctx context.Context, name string, run func(context.Context) 
 		return err
 	}
 	line.Line = name
-	return d.say(line)
+	return d.printLine(line)
 }
 
 func (d *demo) close() {
