@@ -21,9 +21,9 @@ func newCharset(getenv func(string) string) *charset {
 	}
 	_, name, _ := strings.Cut(locale, ".")
 	name, _, _ = strings.Cut(name, "@")
-	name = strings.Replace(plainName(name), "cp125", "windows125", 1)
+	name = strings.Replace(normalizeCharsetName(name), "cp125", "windows125", 1)
 	for _, e := range charmap.All {
-		if table, ok := e.(*charmap.Charmap); ok && plainName(table.String()) == name {
+		if table, ok := e.(*charmap.Charmap); ok && normalizeCharsetName(table.String()) == name {
 			return &charset{table}
 		}
 	}
@@ -31,7 +31,7 @@ func newCharset(getenv func(string) string) *charset {
 }
 
 // normalizeCharsetName maps spellings such as ISO-8859-1, iso88591 and "ISO 8859-1" to the same string.
-func plainName(s string) string {
+func normalizeCharsetName(s string) string {
 	return strings.NewReplacer("-", "", "_", "", " ", "").Replace(strings.ToLower(s))
 }
 

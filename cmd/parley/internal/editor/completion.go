@@ -15,7 +15,7 @@ func (e *Editor) complete() {
 		return
 	}
 	begin := strings.LastIndexAny(line.text[:line.pos], " \n") + 1
-	word := inCommon(words)
+	word := commonPrefix(words)
 	plain, explained := e.explain(words)
 	if len(words) == 1 && len(explained) == 1 {
 		e.printAbove(explained[0])
@@ -25,7 +25,7 @@ func (e *Editor) complete() {
 		// A unique match ends the word, unless it is a directory.
 		word += " "
 	case len(words) > 1 && len(word) <= line.pos-begin:
-		e.printAbove(strings.TrimSpace(inColumns(plain, e.display.width) + "\n" + strings.Join(explained, "\n")))
+		e.printAbove(strings.TrimSpace(formatColumns(plain, e.display.width) + "\n" + strings.Join(explained, "\n")))
 		return
 	}
 	line.delete(begin, line.pos)
@@ -43,7 +43,7 @@ func (e *Editor) printAbove(text string) {
 func (e *Editor) explain(words []string) (plain, explained []string) {
 	for _, word := range words {
 		about := ""
-		if e.question.Explain != nil && len(explained) < mostExplained {
+		if e.question.Explain != nil && len(explained) < maxExplained {
 			about = e.question.Explain(word)
 		}
 		if about == "" {
@@ -55,10 +55,10 @@ func (e *Editor) explain(words []string) (plain, explained []string) {
 	return plain, explained
 }
 
-const mostExplained = 10
+const maxExplained = 10
 
 // commonPrefix returns the case-insensitive common prefix of words, in the first word's spelling.
-func inCommon(words []string) string {
+func commonPrefix(words []string) string {
 	word := words[0]
 	for _, w := range words[1:] {
 		n := min(len(word), len(w))
@@ -71,14 +71,14 @@ func inCommon(words []string) string {
 }
 
 // maxCandidates is the maximum number of completion candidates shown.
-const listed = 60
+const maxCandidates = 60
 
 // formatColumns lays out words in as many aligned columns as fit in width.
-func inColumns(words []string, width int) string {
+func formatColumns(words []string, width int) string {
 	more := ""
-	if len(words) > listed {
-		more = fmt.Sprintf("\n... and %d more", len(words)-listed)
-		words = words[:listed]
+	if len(words) > maxCandidates {
+		more = fmt.Sprintf("\n... and %d more", len(words)-maxCandidates)
+		words = words[:maxCandidates]
 	}
 	column := 0
 	for _, w := range words {

@@ -7,22 +7,22 @@ import (
 
 // Field is a text input with readline's editing actions, for programs that handle key input and drawing themselves.
 type Field struct {
-	line    lineBuffer
-	earlier []lineBuffer // newest last
+	line      lineBuffer
+	undoStack []lineBuffer // newest last
 	// lastEdit is the kind of the previous edit. Consecutive edits of one kind are undone together, and consecutive
 	// cuts are pasted back together.
-	last change
+	lastEdit editKind
 }
 
-type change uint8
+type editKind uint8
 
 const (
-	otherChange change = iota
+	otherEdit editKind = iota
 	typing
 	cutting
 )
 
-const mostUndone = 100
+const maxUndo = 100
 
 // Text returns the field's content.
 func (f *Field) Text() string { return f.line.text }
@@ -31,24 +31,24 @@ func (f *Field) Text() string { return f.line.text }
 func (f *Field) Pos() int { return f.line.pos }
 
 // MoveTo moves the cursor to pos. If pos is inside a character, the cursor goes after that character.
-func (f *Field) MoveTo(pos int) { f.edit(otherChange, func() { f.line.moveTo(pos) }) }
+func (f *Field) MoveTo(pos int) { f.edit(otherEdit, func() { f.line.moveTo(pos) }) }
 
 // Set replaces the text, moves the cursor to the end and clears the undo history.
 func (f *Field) Set(text string) {
 	f.line.set(text)
-	f.earlier = nil
-	f.last = otherChange
+	f.undoStack = nil
+	f.lastEdit = otherEdit
 }
 
 // Clear empties the field. The "put-back" action restores the text.
-func (f *Field) Clear() { f.edit(otherChange, func() { f.line.remove(0, len(f.line.text)) }) }
+func (f *Field) Clear() { f.edit(otherEdit, func() { f.line.remove(0, len(f.line.text)) }) }
 
 // Insert inserts text at the cursor.
 func (f *Field) Insert(text string) { f.edit(typing, func() { f.line.insert(text) }) }
 
 // Replace replaces the range between from and the cursor with text.
 func (f *Field) Replace(from int, text string) {
-	f.edit(otherChange, func() {
+	f.edit(otherEdit, func() {
 		f.line.text = f.line.text[:from] + text + f.line.text[f.line.pos:]
 		f.line.moveTo(from + len(text))
 	})
@@ -78,30 +78,30 @@ func (f *Field) Do(name string) {
 	case "undo":
 		f.undo()
 	default:
-		f.edit(otherChange, func() { f.line.do(fieldActions[name]) })
+		f.edit(otherEdit, func() { f.line.do(fieldActions[name]) })
 	}
 }
 
-func (f *Field) edit(kind change, do func()) {
+func (f *Field) edit(kind editKind, do func()) {
 	before := f.line
-	continues := kind != otherChange && kind == f.last
+	continues := kind != otherEdit && kind == f.lastEdit
 	do()
 	if f.line.text == before.text {
-		f.last = otherChange
+		f.lastEdit = otherEdit
 		return
 	}
 	if !continues {
-		f.earlier = append(f.earlier[max(0, len(f.earlier)+1-mostUndone):], before)
+		f.undoStack = append(f.undoStack[max(0, len(f.undoStack)+1-maxUndo):], before)
 	}
-	f.last = kind
+	f.lastEdit = kind
 }
 
 func (f *Field) undo() {
-	if n := len(f.earlier); n > 0 {
-		f.line.text = f.earlier[n-1].text
-		f.line.pos = f.earlier[n-1].pos
-		f.earlier = f.earlier[:n-1]
-		f.last = otherChange
+	if n := len(f.undoStack); n > 0 {
+		f.line.text = f.undoStack[n-1].text
+		f.line.pos = f.undoStack[n-1].pos
+		f.undoStack = f.undoStack[:n-1]
+		f.lastEdit = otherEdit
 	}
 }
 
@@ -109,7 +109,7 @@ func (f *Field) undo() {
 func (f *Field) cutTo(pos int) {
 	l := &f.line
 	run := ""
-	if f.last == cutting {
+	if f.lastEdit == cutting {
 		run = l.cut
 	}
 	f.edit(cutting, func() {
@@ -122,18 +122,18 @@ func (f *Field) cutTo(pos int) {
 }
 
 func (f *Field) wordBegin() int {
-	text := strings.TrimRightFunc(f.Text()[:f.Pos()], betweenWords)
-	return len(strings.TrimRightFunc(text, inWord))
+	text := strings.TrimRightFunc(f.Text()[:f.Pos()], isWordSeparator)
+	return len(strings.TrimRightFunc(text, isWordRune))
 }
 
 func (f *Field) wordEnd() int {
-	text := strings.TrimLeftFunc(f.Text()[f.Pos():], betweenWords)
-	return len(f.Text()) - len(strings.TrimLeftFunc(text, inWord))
+	text := strings.TrimLeftFunc(f.Text()[f.Pos():], isWordSeparator)
+	return len(f.Text()) - len(strings.TrimLeftFunc(text, isWordRune))
 }
 
 // isWordSeparator reports whether r separates words. Only ASCII symbols count, so that emoji are never split.
-func betweenWords(r rune) bool {
+func isWordSeparator(r rune) bool {
 	return unicode.IsSpace(r) || unicode.IsPunct(r) || (r <= unicode.MaxASCII && unicode.IsSymbol(r))
 }
 
-func inWord(r rune) bool { return !betweenWords(r) }
+func isWordRune(r rune) bool { return !isWordSeparator(r) }

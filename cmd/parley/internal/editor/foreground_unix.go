@@ -14,21 +14,22 @@ import (
 
 // fatalSignals terminate the process immediately unless they are handled. A Go program ignores most other signals, and
 // can't handle those that indicate a bug in the program.
-var deadly = []os.Signal{syscall.SIGQUIT, syscall.SIGABRT}
+var fatalSignals = []os.Signal{syscall.SIGQUIT, syscall.SIGABRT}
 
 // gracefulSignals are also handled by App.Run. The first one shuts the process down cleanly, and the second terminates
 // it immediately.
-var polite = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}
+var gracefulSignals = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP}
 
 // keepTerminal handles signals so that the terminal is in our mode only while the process is in the foreground. It
 // calls leave before a signal suspends or terminates the process, enter when the process resumes, and resized when the
 // window size changes. The callbacks never run concurrently. SIGSTOP and SIGKILL can't be caught, so leave is not
 // called for them, but enter is still called on resuming.
 func keepTerminal(enter, leave, resized func()) (stop func()) {
-	keepers.Add(1)
-	stayStoppable()
+	activeSignalHandlers.Add(1)
+	installSuspendFallback()
 	c := make(chan os.Signal, 16)
-	signal.Notify(c, slices.Concat(deadly, polite, []os.Signal{syscall.SIGTSTP, syscall.SIGCONT, syscall.SIGWINCH})...)
+	signal.Notify(c, slices.Concat(fatalSignals, gracefulSignals,
+		[]os.Signal{syscall.SIGTSTP, syscall.SIGCONT, syscall.SIGWINCH})...)
 	done := make(chan struct{})
 	ended := make(chan struct{})
 	go func() {
@@ -53,7 +54,7 @@ func keepTerminal(enter, leave, resized func()) (stop func()) {
 				case s == syscall.SIGCONT:
 					awake = nil
 					enter()
-				case slices.Contains(polite, s) && !asked:
+				case slices.Contains(gracefulSignals, s) && !asked:
 					asked = true
 				default:
 					leave()
@@ -67,7 +68,7 @@ func keepTerminal(enter, leave, resized func()) (stop func()) {
 		signal.Stop(c)
 		close(done)
 		<-ended
-		keepers.Add(-1)
+		activeSignalHandlers.Add(-1)
 	}
 }
 
@@ -79,16 +80,16 @@ func suspendAll() { _ = syscall.Kill(0, syscall.SIGTSTP) }
 func stopSelf() { _ = syscall.Kill(os.Getpid(), syscall.SIGTTOU) }
 
 // activeSignalHandlers counts the keepTerminal calls that have not been stopped.
-var keepers atomic.Int32
+var activeSignalHandlers atomic.Int32
 
 // installSuspendFallback keeps Ctrl+Z working after keepTerminal has stopped. Its goroutine runs until the process
 // exits.
-var stayStoppable = sync.OnceFunc(func() {
+var installSuspendFallback = sync.OnceFunc(func() {
 	c := make(chan os.Signal, 1)
 	signal.Notify(c, syscall.SIGTSTP)
 	go func() {
 		for range c {
-			if keepers.Load() == 0 {
+			if activeSignalHandlers.Load() == 0 {
 				stopSelf()
 			}
 		}

@@ -7,13 +7,13 @@ import (
 // historySearch recalls earlier input lines. Up and Down step through the history, and Ctrl+R searches it.
 type historySearch struct {
 	history *History
-	at      int    // how many entries back the line is; 0 is the new line
-	typed   string // the new line's text, saved by the first Up
+	depth   int    // how many entries back the line is; 0 is the new line
+	draft   string // the new line's text, saved by the first Up
 
 	searching bool
-	wanted    string
-	missing   bool       // no history entry contains query
-	before    lineBuffer // restored if the search is cancelled
+	query     string
+	noMatch   bool       // no history entry contains query
+	savedLine lineBuffer // restored if the search is cancelled
 }
 
 // begin resets the state for a new line.
@@ -24,21 +24,21 @@ func (r *historySearch) press(does action, line *lineBuffer) {
 	switch {
 	case does == keySearch:
 		r.searching = true
-		r.wanted = ""
-		r.missing = false
-		r.before = *line
-	case does == keyUp && r.at < r.history.Len():
-		if r.at == 0 {
-			r.typed = line.text
+		r.query = ""
+		r.noMatch = false
+		r.savedLine = *line
+	case does == keyUp && r.depth < r.history.Len():
+		if r.depth == 0 {
+			r.draft = line.text
 		}
-		r.at++
-		line.set(r.history.At(r.at - 1))
-	case does == keyDown && r.at > 1:
-		r.at--
-		line.set(r.history.At(r.at - 1))
-	case does == keyDown && r.at == 1:
-		r.at = 0
-		line.set(r.typed)
+		r.depth++
+		line.set(r.history.At(r.depth - 1))
+	case does == keyDown && r.depth > 1:
+		r.depth--
+		line.set(r.history.At(r.depth - 1))
+	case does == keyDown && r.depth == 1:
+		r.depth = 0
+		line.set(r.draft)
 	}
 }
 
@@ -47,19 +47,19 @@ func (r *historySearch) press(does action, line *lineBuffer) {
 func (r *historySearch) search(k key, line *lineBuffer) bool {
 	switch k.does {
 	case keyText:
-		r.wanted += k.text
-		r.find(line, max(r.at, 1))
+		r.query += k.text
+		r.find(line, max(r.depth, 1))
 	case keyErase:
-		wanted := lineBuffer{text: r.wanted, pos: len(r.wanted)}
+		wanted := lineBuffer{text: r.query, pos: len(r.query)}
 		wanted.do(keyErase)
-		r.wanted = wanted.text
+		r.query = wanted.text
 		r.find(line, 1)
 	case keySearch:
-		r.find(line, r.at+1)
+		r.find(line, r.depth+1)
 	case keyCancel, keyInterrupt:
 		r.searching = false
-		r.at = 0
-		*line = r.before
+		r.depth = 0
+		*line = r.savedLine
 	default:
 		r.searching = false
 		return false
@@ -69,16 +69,16 @@ func (r *historySearch) search(k key, line *lineBuffer) bool {
 
 // find searches backwards for the query, starting at the entry that is from lines back.
 func (r *historySearch) find(line *lineBuffer, from int) {
-	for at := from; at <= r.history.Len() && r.wanted != ""; at++ {
-		if text := r.history.At(at - 1); strings.Contains(text, r.wanted) && text != line.text {
-			r.at = at
-			r.missing = false
+	for at := from; at <= r.history.Len() && r.query != ""; at++ {
+		if text := r.history.At(at - 1); strings.Contains(text, r.query) && text != line.text {
+			r.depth = at
+			r.noMatch = false
 			line.text = text
-			line.pos = strings.Index(text, r.wanted)
+			line.pos = strings.Index(text, r.query)
 			return
 		}
 	}
-	r.missing = r.wanted != "" && !strings.Contains(line.text, r.wanted)
+	r.noMatch = r.query != "" && !strings.Contains(line.text, r.query)
 }
 
 // prompt returns the search prompt during a search, and otherwise usual.
@@ -86,8 +86,8 @@ func (r *historySearch) prompt(usual string) string {
 	switch {
 	case !r.searching:
 		return usual
-	case r.missing:
-		return "(not found: " + r.wanted + ") "
+	case r.noMatch:
+		return "(not found: " + r.query + ") "
 	}
-	return "(search: " + r.wanted + ") "
+	return "(search: " + r.query + ") "
 }

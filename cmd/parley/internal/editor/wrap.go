@@ -47,9 +47,9 @@ func wrapLine(line string, width int, turn string) string {
 		n := printed(word)
 		switch {
 		case blank == "":
-		case column+len(blank)+n > width && turned(turn)+n <= width:
+		case column+len(blank)+n > width && columnAfterBreak(turn)+n <= width:
 			b.WriteString(turn)
-			column = turned(turn)
+			column = columnAfterBreak(turn)
 		default:
 			b.WriteString(blank)
 			column += len(blank)
@@ -68,7 +68,7 @@ func wrapLine(line string, width int, turn string) string {
 }
 
 // columnAfterBreak returns the cursor column after writing turn, which is a newline followed by indentation.
-func turned(turn string) int { return utf8.RuneCountInString(turn) - 1 }
+func columnAfterBreak(turn string) int { return utf8.RuneCountInString(turn) - 1 }
 
 // breakWord writes a word that is too long for a row, and returns the column after it.
 func breakWord(b *strings.Builder, word string, column, width int, turn string) int {
@@ -80,7 +80,7 @@ func breakWord(b *strings.Builder, word string, column, width int, turn string) 
 		n := printed(word[:end])
 		if column+n > width {
 			b.WriteString(turn)
-			column = turned(turn)
+			column = columnAfterBreak(turn)
 		}
 		b.WriteString(word[:end])
 		column += n
