@@ -38,11 +38,13 @@ func (x *Erased) Add(list chat.Erasures) {
 // IsEmpty reports whether x contains no erasures.
 func (x *Erased) IsEmpty() bool { return len(x.through)+len(x.accounts) == 0 }
 
-func (x *Erased) covers(e *Event) bool { return x.InHistory == nil || x.InHistory(e.Epoch, e.Pos) }
+func (x *Erased) survivedRestores(e *Event) bool {
+	return x.InHistory == nil || x.InHistory(e.Epoch, e.Pos)
+}
 
 // Has reports whether the text of an event's message is erased.
 func (x *Erased) Has(e *Event) bool {
-	return (e.Seq <= x.through[e.Conversation] || x.accounts[chat.UID(e.From)]) && x.covers(e)
+	return (e.Seq <= x.through[e.Conversation] || x.accounts[chat.UID(e.From)]) && x.survivedRestores(e)
 }
 
 // Blank removes erased text and quotes from an event, so that it looks as it would if the feed delivered it now. It
@@ -63,7 +65,7 @@ func (x *Erased) Blank(e *Event) (changed bool) {
 		changed = true
 	}
 	switch {
-	case e.Quote == nil, !x.covers(e):
+	case e.Quote == nil, !x.survivedRestores(e):
 		return changed
 	case e.ReplyTo <= x.through[e.Conversation], e.QuotedUID == 0 && len(x.accounts) > 0:
 		// Older versions didn't record the quoted author, so such a quote is dropped if any account was erased.
