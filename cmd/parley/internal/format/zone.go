@@ -22,10 +22,10 @@ func Now() time.Time {
 type zoneFile struct {
 	path string
 
-	mu     sync.Mutex
-	readAt time.Time
-	data   []byte
-	moved  *time.Location // nil until the file's content changes
+	mu          sync.Mutex
+	readAt      time.Time
+	data        []byte
+	changedZone *time.Location // nil until the file's content changes
 }
 
 // localize converts now to the file's zone, rereading the file at most once a second. If the file is missing or
@@ -37,14 +37,14 @@ func (f *zoneFile) localize(now time.Time) time.Time {
 		data, _ := os.ReadFile(f.path)
 		if !f.readAt.IsZero() && !bytes.Equal(data, f.data) {
 			if zone, err := time.LoadLocationFromTZData("Local", data); err == nil {
-				f.moved = zone
+				f.changedZone = zone
 			}
 		}
 		f.readAt = now
 		f.data = data
 	}
-	if f.moved == nil {
+	if f.changedZone == nil {
 		return now
 	}
-	return now.In(f.moved)
+	return now.In(f.changedZone)
 }
