@@ -30,11 +30,11 @@ func Remove(file *io.SectionReader) (_ *io.SectionReader, found bool, _ error) {
 	spans := []span{{0, file.Size()}}
 	erase := eraseMetadata
 	switch {
-	case has(head, 0, "\x89PNG\r\n"):
+	case hasAt(head, 0, "\x89PNG\r\n"):
 		erase = eraseInPNG
-	case has(head, 0, "\xff\xd8\xff", "II*\x00", "MM\x00*"), has(head, 0, "RIFF") && has(head, 8, "WEBP"):
-	case has(head, 4, "ftyp") && has(head, 8, "hei", "hev", "mif", "msf1", "avif", "avis"):
-	case has(head, 4, "ftyp", "moov", "mdat", "wide"):
+	case hasAt(head, 0, "\xff\xd8\xff", "II*\x00", "MM\x00*"), hasAt(head, 0, "RIFF") && hasAt(head, 8, "WEBP"):
+	case hasAt(head, 4, "ftyp") && hasAt(head, 8, "hei", "hev", "mif", "msf1", "avif", "avis"):
+	case hasAt(head, 4, "ftyp", "moov", "mdat", "wide"):
 		if spans, err = metadataOfMovie(file); err != nil {
 			return nil, false, err
 		}
@@ -78,7 +78,7 @@ func (o overlay) ReadAt(b []byte, at int64) (int, error) {
 }
 
 // tailFrom returns b[at:], or nil if at is out of range.
-func rest(b []byte, at int) []byte {
+func tailFrom(b []byte, at int) []byte {
 	if at < 0 || at > len(b) {
 		return nil
 	}
@@ -86,11 +86,11 @@ func rest(b []byte, at int) []byte {
 }
 
 // hasAt reports whether b contains one of texts at offset at.
-func has(b []byte, at int, texts ...string) bool {
-	return slices.ContainsFunc(texts, func(text string) bool { return bytes.HasPrefix(rest(b, at), []byte(text)) })
+func hasAt(b []byte, at int, texts ...string) bool {
+	return slices.ContainsFunc(texts, func(text string) bool { return bytes.HasPrefix(tailFrom(b, at), []byte(text)) })
 }
 
-func blank(b []byte) {
+func fillWithSpaces(b []byte) {
 	for i := range b {
 		b[i] = ' '
 	}
@@ -130,16 +130,16 @@ func eraseInPNG(b []byte) (found bool) {
 	const raw = "Raw profile type "
 	var copies [][]byte
 	seal := func(chunk []byte) { bigEndian.PutUint32(chunk[len(chunk):len(chunk)+4], crc32.ChecksumIEEE(chunk)) }
-	for b = rest(b, 8); len(b) >= 12 && int64(bigEndian.Uint32(b)) <= int64(len(b)-12); {
+	for b = tailFrom(b, 8); len(b) >= 12 && int64(bigEndian.Uint32(b)) <= int64(len(b)-12); {
 		chunk := b[4 : 8+bigEndian.Uint32(b)] // type and data; the checksum follows
 		b = b[len(chunk)+8:]
-		isText := has(chunk, 0, "tEXt", "zTXt", "iTXt")
-		if has(chunk, 0, "eXIf", "iTXt", "tEXt") && eraseMetadata(chunk[4:]) {
+		isText := hasAt(chunk, 0, "tEXt", "zTXt", "iTXt")
+		if hasAt(chunk, 0, "eXIf", "iTXt", "tEXt") && eraseMetadata(chunk[4:]) {
 			found = true
 			seal(chunk)
 		}
-		if isText && has(chunk, 4, "exif:GPS", raw+"exif", raw+"APP1", raw+"iptc", raw+"8bim", raw+"xmp") {
-			found = found || has(chunk, 4, "exif:GPS")
+		if isText && hasAt(chunk, 4, "exif:GPS", raw+"exif", raw+"APP1", raw+"iptc", raw+"8bim", raw+"xmp") {
+			found = found || hasAt(chunk, 4, "exif:GPS")
 			copies = append(copies, chunk)
 		}
 	}

@@ -49,7 +49,7 @@ func metadataOfMovie(file *io.SectionReader) (spans []span, _ error) {
 		if size < 8 {
 			break
 		}
-		if has(head, 4, "moov", "uuid") {
+		if hasAt(head, 4, "moov", "uuid") {
 			spans = append(spans, span{at, size})
 		}
 		at += size
@@ -58,7 +58,7 @@ func metadataOfMovie(file *io.SectionReader) (spans []span, _ error) {
 }
 
 func eraseInMovie(b []byte, at int) bool {
-	boxes := boxesIn(rest(b, at-4))
+	boxes := boxesIn(tailFrom(b, at-4))
 	return len(boxes) > 0 && eraseInBox(boxes[0], 0)
 }
 
@@ -66,11 +66,11 @@ func eraseInBox(b box, depth int) (found bool) {
 	switch {
 	case b.name() == "meta":
 		return eraseItems(b.content())
-	case has(b, 4, positionBox, "loci"):
+	case hasAt(b, 4, positionBox, "loci"):
 		clear(b.content())
 		copy(b[4:], "free")
 		return true
-	case has(b, 4, "moov", "trak", "udta") && depth < 4:
+	case hasAt(b, 4, "moov", "trak", "udta") && depth < 4:
 		for _, inner := range boxesIn(b.content()) {
 			found = eraseInBox(inner, depth+1) || found
 		}
@@ -85,7 +85,7 @@ func eraseItems(meta []byte) (found bool) {
 	for _, b := range boxesIn(bytes.TrimPrefix(meta, make([]byte, 4))) {
 		switch b.name() {
 		case "keys":
-			keys = boxesIn(rest(b.content(), 8))
+			keys = boxesIn(tailFrom(b.content(), 8))
 		case "ilst":
 			items = boxesIn(b.content())
 		}
@@ -99,9 +99,9 @@ func eraseItems(meta []byte) (found bool) {
 	}
 	for _, item := range items {
 		for _, data := range boxesIn(item.content()) {
-			value := rest(data.content(), 8)
+			value := tailFrom(data.content(), 8)
 			if isPlace[item.name()] && data.name() == "data" && len(bytes.TrimSpace(value)) > 0 {
-				blank(value)
+				fillWithSpaces(value)
 				found = true
 			}
 		}

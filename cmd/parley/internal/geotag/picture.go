@@ -17,12 +17,12 @@ const (
 
 var bytesOfType = map[uint16]int64{1: 1, 2: 1, 3: 2, 4: 4, 5: 8, 6: 1, 7: 1, 8: 2, 9: 4, 10: 8, 11: 4, 12: 8}
 
-type entry struct {
+type tiffEntry struct {
 	tag, kind    uint16
 	count, value int64
 }
 
-func directory(tiff []byte, order binary.ByteOrder, start int64) (list []entry) {
+func readDirectory(tiff []byte, order binary.ByteOrder, start int64) (list []tiffEntry) {
 	if start < 8 || start+2 > int64(len(tiff)) {
 		return nil
 	}
@@ -30,17 +30,17 @@ func directory(tiff []byte, order binary.ByteOrder, start int64) (list []entry) 
 	for b := tiff[start+2:]; len(list) < n && len(b) >= entryBytes; b = b[entryBytes:] {
 		count := int64(order.Uint32(b[4:]))
 		value := int64(order.Uint32(b[8:]))
-		list = append(list, entry{order.Uint16(b), order.Uint16(b[2:]), count, value})
+		list = append(list, tiffEntry{order.Uint16(b), order.Uint16(b[2:]), count, value})
 	}
 	return list
 }
 
 // eraseGPS empties the GPS directory of the TIFF data that starts at b[at]. It reports whether there was a location.
 func eraseGPS(b []byte, at int) bool {
-	if has(b, at-10, "\xff\xe1") { // in a JPEG, keep bad offsets from reaching outside the segment
+	if hasAt(b, at-10, "\xff\xe1") { // in a JPEG, keep bad offsets from reaching outside the segment
 		b = b[:min(len(b), at-8+int(bigEndian.Uint16(b[at-8:])))]
 	}
-	tiff := rest(b, at)
+	tiff := tailFrom(b, at)
 	if len(tiff) < 8 {
 		return false
 	}
@@ -48,15 +48,15 @@ func eraseGPS(b []byte, at int) bool {
 	if tiff[0] == 'I' {
 		order = binary.LittleEndian
 	}
-	first := directory(tiff, order, int64(order.Uint32(tiff[4:])))
-	i := slices.IndexFunc(first, func(e entry) bool {
+	first := readDirectory(tiff, order, int64(order.Uint32(tiff[4:])))
+	i := slices.IndexFunc(first, func(e tiffEntry) bool {
 		return e.tag == gpsPointer && (e.kind == 4 || e.kind == 13) && e.count == 1
 	})
 	if i < 0 {
 		return false
 	}
-	entries := directory(tiff, order, first[i].value)
-	if !slices.ContainsFunc(entries, func(e entry) bool { return e.tag > 0 && e.tag <= lastGPSTag }) {
+	entries := readDirectory(tiff, order, first[i].value)
+	if !slices.ContainsFunc(entries, func(e tiffEntry) bool { return e.tag > 0 && e.tag <= lastGPSTag }) {
 		return false // tag 0 is only a version
 	}
 	for _, e := range entries {
@@ -89,7 +89,7 @@ func eraseXMP(b []byte, at int) (found bool) {
 	erase := func(property []byte) {
 		// A JPEG may split XMP across segments. Segment headers contain these bytes and must be preserved.
 		if !slices.Contains(property, 0) && !slices.Contains(property, 0xff) {
-			blank(property)
+			fillWithSpaces(property)
 			found = true
 		}
 	}
@@ -117,10 +117,10 @@ func eraseResource(b []byte, at int) bool {
 }
 
 func eraseIPTC(b []byte, at int) (found bool) {
-	for b = rest(b, at); len(b) >= 5 && b[0] == 0x1c && b[3] < 0x80; {
+	for b = tailFrom(b, at); len(b) >= 5 && b[0] == 0x1c && b[3] < 0x80; {
 		text := b[5:min(len(b), 5+int(bigEndian.Uint16(b[3:])))]
 		if b[1] == 2 && slices.Contains(iptcPlaces, b[2]) && len(bytes.TrimSpace(text)) > 0 {
-			blank(text)
+			fillWithSpaces(text)
 			found = true
 		}
 		b = b[5+len(text):]
