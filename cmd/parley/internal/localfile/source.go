@@ -23,7 +23,7 @@ func (s *Source) Close() error { return s.close() }
 // Sum returns the SHA-256 of the content. It also writes the content to progress.
 func (s *Source) Sum(ctx context.Context, progress io.Writer) (sum [sha256.Size]byte, _ error) {
 	h := sha256.New()
-	_, err := io.Copy(io.MultiWriter(h, progress), cancellable{ctx, io.NewSectionReader(s, 0, s.Size())})
+	_, err := io.Copy(io.MultiWriter(h, progress), contextReader{ctx, io.NewSectionReader(s, 0, s.Size())})
 	return [sha256.Size]byte(h.Sum(nil)), err
 }
 
@@ -76,7 +76,7 @@ func (sp Spool) Read(ctx context.Context, r io.Reader) (*Source, error) {
 		return sp.copy(ctx, r)
 	}
 	at, err := f.Seek(0, io.SeekCurrent)
-	return &Source{io.NewSectionReader(unchanged{f, info}, at, max(info.Size()-at, 0)), func() error { return nil }},
+	return &Source{io.NewSectionReader(stableFileReader{f, info}, at, max(info.Size()-at, 0)), func() error { return nil }},
 		err
 }
 
@@ -85,12 +85,12 @@ var ErrChanged = errors.New("the file has changed")
 
 // stableFileReader fails the read of a file's last byte if the file's size or modification time has changed since it
 // was opened. This prevents a truncated or inconsistent upload from completing.
-type unchanged struct {
+type stableFileReader struct {
 	f      *os.File
 	opened os.FileInfo
 }
 
-func (u unchanged) ReadAt(b []byte, at int64) (int, error) {
+func (u stableFileReader) ReadAt(b []byte, at int64) (int, error) {
 	n, err := u.f.ReadAt(b, at)
 	if err == nil && at+int64(n) < u.opened.Size() {
 		return n, nil
@@ -158,12 +158,12 @@ func unlessCancelled[T any](ctx context.Context, call func() (T, error)) (none T
 }
 
 // contextReader is a reader that fails once its context is done.
-type cancellable struct {
+type contextReader struct {
 	ctx context.Context
 	r   io.Reader
 }
 
-func (c cancellable) Read(b []byte) (int, error) {
+func (c contextReader) Read(b []byte) (int, error) {
 	if err := c.ctx.Err(); err != nil {
 		return 0, err
 	}
