@@ -75,7 +75,7 @@ func From(err error) *Error {
 		return &Error{Exit: exit.Unknown, Class: "unknown", Text: unknown.Error(),
 			Hint: "parley outbox retry settles it; running the command again would do it twice"}
 	case errors.As(err, &none):
-		return Refusal(session.NotApplied, none.Code, Details{afterMs: none.AfterMs, Why: none.Cause})
+		return Refusal(session.NotApplied, none.Code, Details{retryAfterMs: none.AfterMs, Why: none.Cause})
 	case errors.As(err, &gap):
 		return &Error{Exit: exit.Bug, Text: gap.Error(), Hint: "this is a bug in parley; nothing was acknowledged"}
 	case errors.As(err, &ended) && ended.Why == replica.OtherHistory:

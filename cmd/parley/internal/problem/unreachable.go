@@ -38,7 +38,7 @@ func Reason(err error) string {
 	return text
 }
 
-const noServer = "no server can be reached; "
+const noServerPrefix = "no server can be reached; "
 
 // Reasons lists the unreachable servers, grouped by reason.
 func Reasons(list []client.Unreachable) string {
@@ -54,7 +54,7 @@ func Reasons(list []client.Unreachable) string {
 	for i, why := range reasons {
 		reasons[i] = strings.Join(servers[why], ", ") + ": " + why
 	}
-	return noServer + strings.Join(reasons, "; ")
+	return noServerPrefix + strings.Join(reasons, "; ")
 }
 
 // NoServer returns the error to report when no server responds.

@@ -19,21 +19,21 @@ import (
 
 // Details holds the context that is used to choose and fill in an error code's message.
 type Details struct {
-	Name    string // the account or conversation in the request
-	Label   string // the device that is in use, or the limit that was reached: "max-rooms=1000"
-	Since   int64  // when that device signed in, in Unix milliseconds
-	date    int64  // E_RECREATED: when the earlier account was deleted
-	afterMs int64  // suggested delay before retrying
-	Why     error  // the underlying cause, or nil
-	Room    string // the room in the request, unless Name is a room
-	Seq     uint64 // the message's sequence number
-	File    string // the file being uploaded or downloaded
-	Emoji   string // the custom emoji being added or removed
-	Setting string // the cluster setting being changed
-	Notify  bool   // the request changes the notification level for Name
-	Removes bool   // the request removes a message
-	Bot     bool   // Name refers to an existing or new bot
-	root    uint64 // E_IS_REPLY: the root of the message's thread
+	Name         string // the account or conversation in the request
+	Label        string // the device that is in use, or the limit that was reached: "max-rooms=1000"
+	Since        int64  // when that device signed in, in Unix milliseconds
+	deletedAt    int64  // E_RECREATED: when the earlier account was deleted
+	retryAfterMs int64  // suggested delay before retrying
+	Why          error  // the underlying cause, or nil
+	Room         string // the room in the request, unless Name is a room
+	Seq          uint64 // the message's sequence number
+	File         string // the file being uploaded or downloaded
+	Emoji        string // the custom emoji being added or removed
+	Setting      string // the cluster setting being changed
+	Notify       bool   // the request changes the notification level for Name
+	Removes      bool   // the request removes a message
+	Bot          bool   // Name refers to an existing or new bot
+	root         uint64 // E_IS_REPLY: the root of the message's thread
 
 	UserGroup string // the user group in the request
 }
@@ -366,21 +366,21 @@ var fixedLimits = map[[2]string]struct{ text, hint string }{
 	{"E_TOO_LARGE", "display-name"}: {"a display name may have {n} characters", "shorten it"},
 	{"E_TOO_LARGE", "title"}:        {"a title may have {n} characters", "shorten it"},
 	{"E_TOO_LARGE", "status"}:       {"a status may have {n} characters", "shorten it"},
-	{"E_BAD_TEXT", "display-name"}:  {"that cannot be a display name", lineRule},
-	{"E_BAD_TEXT", "title"}:         {"that cannot be a title", lineRule},
-	{"E_BAD_TEXT", "status"}:        {"that cannot be a status", lineRule},
+	{"E_BAD_TEXT", "display-name"}:  {"that cannot be a display name", singleLineHint},
+	{"E_BAD_TEXT", "title"}:         {"that cannot be a title", singleLineHint},
+	{"E_BAD_TEXT", "status"}:        {"that cannot be a status", singleLineHint},
 
 	{"E_USER_GROUP_FULL", "user-group-members"}:  {"a user group may have {n} members", ""},
 	{"E_USER_GROUP_FULL", "user-group-managers"}: {"a user group may have {n} managers", "name fewer people"},
 	{"E_TOO_MANY_USER_GROUPS", "user-groups"}:    {"the cluster may have {n} user groups", ""},
 	{"E_TOO_LARGE", "description"}:               {"a description may have {n} characters", "shorten it"},
-	{"E_BAD_TEXT", "description"}:                {"that cannot be a description", lineRule},
+	{"E_BAD_TEXT", "description"}:                {"that cannot be a description", singleLineHint},
 }
 
-const lineRule = "it is one line of UTF-8 that begins with a visible character, and has no control characters or marks of direction"
+const singleLineHint = "it is one line of UTF-8 that begins with a visible character, and has no control characters or marks of direction"
 
 // withLimit adapts s to the limit named in label, which has the form "name=value".
-func (s sentence) naming(code, label string) sentence {
+func (s sentence) withLimit(code, label string) sentence {
 	name, value, _ := strings.Cut(label, "=")
 	if _, err := strconv.ParseUint(value, 10, 63); err != nil {
 		return s
@@ -398,7 +398,7 @@ func (s sentence) naming(code, label string) sentence {
 }
 
 // badNameHint explains why a name was rejected. The servers also reject some names that are syntactically valid.
-func nameRule(name string, byServers bool) string {
+func badNameHint(name string, byServers bool) string {
 	switch {
 	case byServers && format.ValidName(strings.TrimPrefix(name, "#")):
 		return "parley and system are reserved; choose another name"
@@ -441,7 +441,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 	}
 	if code == "E_BAD_NAME" {
 		d.Name = cmp.Or(d.Name, d.Room)
-		s.hint = nameRule(d.Name, class == session.Rejected)
+		s.hint = badNameHint(d.Name, class == session.Rejected)
 	}
 	if d.UserGroup != "" {
 		s = s.aboutUserGroup(code, d)
@@ -476,7 +476,7 @@ func Refusal(class session.Class, code string, d Details) *Error {
 		s.hint = ""
 	}
 	if code != "E_LOGGED_IN_ELSEWHERE" {
-		s = s.naming(code, d.Label)
+		s = s.withLimit(code, d.Label)
 	}
 	if code == "E_BAD_TIME" {
 		s = s.aboutTime(d.Label)
@@ -537,7 +537,7 @@ func OfOutcome(o client.Outcome, d Details) error {
 	var none *client.NotAppliedError
 	switch {
 	case errors.As(o.Err, &none):
-		d.afterMs = none.AfterMs
+		d.retryAfterMs = none.AfterMs
 		d.Why = none.Cause
 		return Refusal(session.NotApplied, none.Code, d)
 	case o.Err != nil:
@@ -548,10 +548,10 @@ func OfOutcome(o client.Outcome, d Details) error {
 		}
 		d.Label = o.Reply.Result.Label
 		d.Since = o.Reply.Result.Since
-		d.date = o.Reply.Result.Recreated
+		d.deletedAt = o.Reply.Result.Recreated
 		d.root = o.Reply.Result.Seq
 		if o.Reply.Code == string(chat.CodesLocked) {
-			d.afterMs = int64(o.Reply.Result.Seq) * 1000
+			d.retryAfterMs = int64(o.Reply.Result.Seq) * 1000
 		}
 		return Refusal(o.Reply.Class, o.Reply.Code, d)
 	}
@@ -572,8 +572,8 @@ func ClassName(c session.Class) string {
 // Fill replaces placeholders such as {name} in s.
 func (d Details) Fill(s string) string {
 	after := "a moment"
-	if d.afterMs > 0 {
-		after = (time.Duration(d.afterMs) * time.Millisecond).String()
+	if d.retryAfterMs > 0 {
+		after = (time.Duration(d.retryAfterMs) * time.Millisecond).String()
 	}
 	why := "parleyd status names it"
 	if d.Why != nil {
@@ -588,5 +588,5 @@ func (d Details) Fill(s string) string {
 		"{after}", after, "{why}", why,
 		"{emoji}", strconv.Quote(d.Emoji),
 		"{file}", strconv.Quote(d.File), "{room}", d.Room, "{conv}", conv, "{seq}", strconv.FormatUint(d.Seq, 10),
-		"{since}", format.Clock(d.Since), "{date}", format.Day(d.date)).Replace(s)
+		"{since}", format.Clock(d.Since), "{date}", format.Day(d.deletedAt)).Replace(s)
 }
