@@ -22,8 +22,8 @@ type Edited struct {
 }
 
 const (
-	editedText  = "message.md"
-	editedPlace = "place.json"
+	draftTextFile  = "message.md"
+	draftPlaceFile = "place.json"
 )
 
 func (p *Profile) editedPattern() string { return fmt.Sprintf("editor-*.of-%d", p.Device.UID) }
@@ -36,14 +36,14 @@ func (p *Profile) BeginEditing(at SavedPlace, text string) (Edited, error) {
 	}
 	e := Edited{Place: at, Text: text, dir: dir}
 	place, _ := json.Marshal(at) // cannot fail for this type
-	if err := ReplaceFile(filepath.Join(dir, editedPlace), place); err != nil {
+	if err := ReplaceFile(filepath.Join(dir, draftPlaceFile), place); err != nil {
 		return e, err
 	}
 	return e, os.WriteFile(e.Path(), []byte(text), 0o600)
 }
 
 // Path returns the path of the file that the editor opens.
-func (e *Edited) Path() string { return filepath.Join(e.dir, editedText) }
+func (e *Edited) Path() string { return filepath.Join(e.dir, draftTextFile) }
 
 // Read loads the text that the editor saved. If it fails, a later Drop keeps the file.
 func (e *Edited) Read(interrupted bool) error {
@@ -66,7 +66,7 @@ func (e *Edited) Drop() error {
 	case !e.interrupted:
 		return os.RemoveAll(e.dir)
 	}
-	err := errors.Join(removeFiles(e.dir, editedText), removeFiles(e.dir, editedPlace))
+	err := errors.Join(removeFiles(e.dir, draftTextFile), removeFiles(e.dir, draftPlaceFile))
 	_ = os.Remove(e.dir) // fails if other files remain
 	return err
 }
@@ -79,11 +79,11 @@ func (p *Profile) LeftInEditors() (list []Edited, rescued []string, err error) {
 		e := Edited{dir: p.Path(name)}
 		files, _ := os.ReadDir(e.dir)
 		for _, f := range files {
-			if f.Name() != editedText && f.Name() != editedPlace {
+			if f.Name() != draftTextFile && f.Name() != draftPlaceFile {
 				rescued = append(rescued, filepath.Join(e.dir, f.Name()))
 			}
 		}
-		place, _ := os.ReadFile(filepath.Join(e.dir, editedPlace))
+		place, _ := os.ReadFile(filepath.Join(e.dir, draftPlaceFile))
 		_ = json.Unmarshal(place, &e.Place) // on failure, the draft goes to the first conversation
 		switch failed := e.Read(true); {
 		case failed == nil:

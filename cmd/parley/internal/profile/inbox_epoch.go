@@ -55,15 +55,15 @@ func (in *Inbox) EnterEpoch(d *Device, epoch, after uint64, kept func(epoch uint
 		next.Newest = in.Newest
 		next.HadUntil = in.Newest
 	}
-	return in.enter(next, after)
+	return in.switchHistory(next, after)
 }
 
 // GoBack makes the inbox continue after event number after, following a rollback of the cluster.
 func (in *Inbox) GoBack(after uint64, anchor session.Anchor) error {
-	return in.enter(inboxEpoch{Epoch: in.Epoch, Newest: in.Newest, Anchor: anchor}, after)
+	return in.switchHistory(inboxEpoch{Epoch: in.Epoch, Newest: in.Newest, Anchor: anchor}, after)
 }
 
-func (in *Inbox) enter(next inboxEpoch, after uint64) error {
+func (in *Inbox) switchHistory(next inboxEpoch, after uint64) error {
 	for _, f := range in.folders {
 		if err := in.load(f); err != nil {
 			return err

@@ -120,7 +120,7 @@ func (in *Inbox) read() error {
 	}
 	for _, l := range tail[:whole] {
 		if l.Shown != nil && l.Shown.Members == nil {
-			return in.damaged(errors.New("a note names no conversation"))
+			return in.corruptError(errors.New("a note names no conversation"))
 		}
 		in.sort(l)
 	}
@@ -151,7 +151,7 @@ func (in *Inbox) readIndex() error {
 	in.packed = int64(len(text))
 	for _, s := range l.Index.Sections {
 		if s.Bytes <= 0 || s.Bytes > in.size-in.packed || in.folders[s.Members] != nil {
-			return in.damaged(errors.New("its index does not fit"))
+			return in.corruptError(errors.New("its index does not fit"))
 		}
 		s.offset = in.packed
 		in.folders[s.Members] = &folder{section: s}
@@ -206,7 +206,7 @@ func (f *inboxFile) readLines(offset, size int64) (lines []inboxLine, torn bool,
 		}
 		var l inboxLine
 		if err := json.Unmarshal(text, &l); err != nil {
-			return nil, false, f.damaged(fmt.Errorf("the line at byte %d: %w", offset, err))
+			return nil, false, f.corruptError(fmt.Errorf("the line at byte %d: %w", offset, err))
 		}
 		lines = append(lines, l)
 		data = rest
@@ -215,7 +215,7 @@ func (f *inboxFile) readLines(offset, size int64) (lines []inboxLine, torn bool,
 	return nil, false, err
 }
 
-func (f *inboxFile) damaged(err error) error {
+func (f *inboxFile) corruptError(err error) error {
 	return problem.BadConfig("move it away: everything is still in the history", "%s: %v", f.path, err)
 }
 
@@ -231,7 +231,7 @@ func (in *Inbox) load(f *folder) error {
 	if torn || slices.ContainsFunc(lines, func(l inboxLine) bool {
 		return l.Event == nil || l.Event.Members != f.Members
 	}) {
-		return in.damaged(errors.New("its index does not fit"))
+		return in.corruptError(errors.New("its index does not fit"))
 	}
 	for _, l := range append(lines, f.later...) {
 		f.apply(l)

@@ -65,7 +65,7 @@ func (p *Profile) OpenedDir() (string, error) {
 func (p *Profile) DropOpened() error { return os.RemoveAll(p.openedPath()) }
 
 // maxKeysFileBytes limits the key bindings file. It is far more than one line per action needs.
-const mostKeysBytes = 64 << 10
+const maxKeysFileBytes = 64 << 10
 
 // KeysFile reads the optional key bindings file of parley tui, which all profiles share. text is empty if the file does
 // not exist.
@@ -79,8 +79,8 @@ func (p *Profile) KeysFile() (path, text string, _ error) {
 		return path, "", nil
 	case err == nil && !info.Mode().IsRegular():
 		return path, "", fmt.Errorf("read the keys: %s is not a file", path)
-	case err == nil && info.Size() > mostKeysBytes:
-		return path, "", fmt.Errorf("read the keys: %s has more than %d KiB", path, mostKeysBytes>>10)
+	case err == nil && info.Size() > maxKeysFileBytes:
+		return path, "", fmt.Errorf("read the keys: %s has more than %d KiB", path, maxKeysFileBytes>>10)
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {

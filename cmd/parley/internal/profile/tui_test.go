@@ -40,7 +40,7 @@ func TestKeysFile(t *testing.T) {
 			t.Errorf("%q: got %q, %v", saved, text, err)
 		}
 	}
-	writeFile(t, path, strings.Repeat("x", mostKeysBytes+1))
+	writeFile(t, path, strings.Repeat("x", maxKeysFileBytes+1))
 	if _, _, err := p.KeysFile(); err == nil || !strings.Contains(err.Error(), path) {
 		t.Errorf("a huge file gives %v", err)
 	}

@@ -35,7 +35,7 @@ type UploadRecord struct {
 }
 
 // lockRetryInterval is how often a process retries the lock on a record that another process holds.
-const lockEvery = 50 * time.Millisecond
+const lockRetryInterval = 50 * time.Millisecond
 
 // OpenUploadRecord locks and reads the record for key, waiting if another process holds it. A new record is empty.
 func (p *Profile) OpenUploadRecord(ctx context.Context, key string) (*UploadRecord, error) {
@@ -62,7 +62,7 @@ func (r *UploadRecord) load(ctx context.Context) error {
 			break
 		}
 		select {
-		case <-time.After(lockEvery):
+		case <-time.After(lockRetryInterval):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
