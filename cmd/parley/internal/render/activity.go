@@ -29,7 +29,7 @@ func Emoji(word string) string {
 func EmojiNames(prefix string) []string { return emoji.Names(prefix) }
 
 // threadPrefix returns the prefix for a reply in the thread of message root. q is nil if the root cannot be read.
-func (p Painter) inThread(root uint64, q *event.Quote) string {
+func (p Painter) threadPrefix(root uint64, q *event.Quote) string {
 	switch {
 	case root == p.Thread:
 		return ""
@@ -41,7 +41,7 @@ func (p Painter) inThread(root uint64, q *event.Quote) string {
 
 // activityPrefix starts the activity row below a message. A message's continuation rows are indented further, so
 // message text can't imitate it.
-const activityMark = "   + "
+const activityPrefix = "   + "
 
 // ActivityRow returns the row shown below a message that has a thread, pin or reactions. It returns "" for other
 // messages, and in output for scripts.
@@ -53,7 +53,7 @@ func (p Painter) ActivityRow(e *event.Event) string {
 	if p.on {
 		text = paint(faintText, text)
 	}
-	return activityMark + text
+	return activityPrefix + text
 }
 
 // ActivityText summarises a message's thread, pin and reactions on one line.
@@ -64,18 +64,18 @@ func ActivityText(e *event.Event) string {
 	}
 	var parts []string
 	if a.Replies > 0 {
-		parts = append(parts, fmt.Sprintf("thread %d: %s", e.Seq, replies(a)))
+		parts = append(parts, fmt.Sprintf("thread %d: %s", e.Seq, repliesSummary(a)))
 	}
 	if a.PinnedBy != "" {
 		parts = append(parts, "pinned by "+a.PinnedBy)
 	}
 	for _, r := range a.Reactions {
-		parts = append(parts, r.Emoji+" "+someNames(r.Names, r.Count))
+		parts = append(parts, r.Emoji+" "+abbreviateNames(r.Names, r.Count))
 	}
 	return safe.Text(strings.Join(strings.Fields(strings.Join(parts, "; ")), " "))
 }
 
-func replies(a *chat.Activity) string {
+func repliesSummary(a *chat.Activity) string {
 	text := fmt.Sprintf("%d replies", a.Replies)
 	if a.Replies == 1 {
 		text = "1 reply"
@@ -89,7 +89,7 @@ func replies(a *chat.Activity) string {
 }
 
 // abbreviateNames lists up to three names, followed by "and N more" if count is larger.
-func someNames(names []string, count int) string {
+func abbreviateNames(names []string, count int) string {
 	names = names[:min(len(names), 3)]
 	if count > len(names) {
 		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), count-len(names))
@@ -115,7 +115,7 @@ func (p Painter) ActivityNews(e *event.Event, before chat.Activity) (lines []str
 			return name == p.Me || slices.Contains(had, name)
 		})
 		if len(names) > 0 && (had == nil || e.Own()) {
-			tell(someNames(names, len(names)) + " reacted " + r.Emoji + " to")
+			tell(abbreviateNames(names, len(names)) + " reacted " + r.Emoji + " to")
 		}
 	}
 	switch by := e.Activity.PinnedBy; {

@@ -13,9 +13,9 @@ import (
 // Painter formats output, optionally with colour. The zero value uses none. Colour only reinforces the text and never
 // carries information alone.
 type Painter struct {
-	on      bool
-	able    bool // the terminal supports text attributes and Unicode
-	formats bool // render message markup instead of showing it as typed
+	on           bool
+	richTerminal bool // the terminal supports text attributes and Unicode
+	formats      bool // render message markup instead of showing it as typed
 	// People selects human-readable output, which adds quotes in DM replies, threads, reactions and display names.
 	People bool
 	Flags  string // flags to add to suggested commands, each with a leading space
@@ -24,12 +24,12 @@ type Painter struct {
 }
 
 // Conversation returns a conversation's name in its colour.
-func (p Painter) Conversation(name string) string { return p.Name(p.short(name)) }
+func (p Painter) Conversation(name string) string { return p.Name(p.shortName(name)) }
 
 // Address returns format.Address of a conversation, made safe for a terminal.
-func (p Painter) Address(name string) string { return safe.Text(format.Address(p.short(name))) }
+func (p Painter) Address(name string) string { return safe.Text(format.Address(p.shortName(name))) }
 
-func (p Painter) short(name string) string {
+func (p Painter) shortName(name string) string {
 	if p.People {
 		return format.WithoutMe(name, p.Me)
 	}
@@ -37,20 +37,20 @@ func (p Painter) short(name string) string {
 }
 
 // maxDisplayNameRunes is the length to which a display name is truncated.
-const displayRunes = 40
+const maxDisplayNameRunes = 40
 
 // Author formats a message's author. Anyone can choose any display name, so the account name follows it in parentheses.
 // The display name is escaped so that it can't close the surrounding brackets or imitate a room name. Human-readable
 // output also marks bots and webhooks.
 func (p Painter) Author(e *event.Event) string {
 	mark := ""
-	if e.Program && p.People && !strings.HasSuffix(e.Author(), programMark) { // a webhook's name already has the suffix
-		mark = programMark
+	if e.Program && p.People && !strings.HasSuffix(e.Author(), botSuffix) { // a webhook's name already has the suffix
+		mark = botSuffix
 	}
 	if e.DisplayName == "" || e.DisplayName == e.Author() || !p.People {
 		return p.Name(e.Author()) + mark
 	}
-	shown := safe.Line(strings.NewReplacer("[", "(", "]", ")").Replace(e.DisplayName), displayRunes)
+	shown := safe.Line(strings.NewReplacer("[", "(", "]", ")").Replace(e.DisplayName), maxDisplayNameRunes)
 	if strings.HasPrefix(shown, "#") {
 		shown = `"` + shown + `"`
 	}
@@ -62,7 +62,7 @@ func (p Painter) Author(e *event.Event) string {
 	return shown + " (" + name + ")" + mark
 }
 
-const programMark = " (bot)"
+const botSuffix = " (bot)"
 
 // Name colours a name. The colour comes from a stable hash, so users learn to recognise it.
 func (p Painter) Name(s string) string {
@@ -89,13 +89,13 @@ func NewPainter(mode string, terminal bool, getenv func(string) string) Painter 
 	autoAllows := mode != "never" && terminal && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb"
 	on := mode == "always" || autoAllows
 	_, charset, _ := strings.Cut(strings.ToLower(cmp.Or(getenv("LC_ALL"), getenv("LC_CTYPE"), getenv("LANG"))), ".")
-	return Painter{on: on, able: on && terminal && (charset == "" || strings.HasPrefix(charset, "utf"))}
+	return Painter{on: on, richTerminal: on && terminal && (charset == "" || strings.HasPrefix(charset, "utf"))}
 }
 
 // ForPeople returns a Painter for human-readable output, with quotes and, if the terminal supports it, rendered markup.
 func (p Painter) ForPeople() Painter {
 	p.People = true
-	p.formats = p.able
+	p.formats = p.richTerminal
 	return p
 }
 

@@ -11,19 +11,19 @@ import (
 
 // Describe returns a short, human-readable description of a command.
 func Describe(cmd chat.Command) string {
-	text, _ := about(cmd)
+	text, _ := describeCommand(cmd)
 	return text
 }
 
 // DetailsOf returns the details for error messages about a command.
 func DetailsOf(cmd chat.Command) problem.Details {
-	_, d := about(cmd)
+	_, d := describeCommand(cmd)
 	return d
 }
 
 // describeCommand describes a command the way that a user would type it, and returns its error details. A command
 // without a case here is described by its Info.Name and the message that it refers to.
-func about(cmd chat.Command) (string, problem.Details) {
+func describeCommand(cmd chat.Command) (string, problem.Details) {
 	switch c := cmd.(type) {
 	case nil:
 		return "a command of another version", problem.Details{}
@@ -44,17 +44,17 @@ func about(cmd chat.Command) (string, problem.Details) {
 	case chat.Unlink:
 		return "user unlink " + c.Name, problem.Details{Name: c.Name}
 	case chat.DeleteAccount:
-		return "delete-account" + word(c.Erase, " --erase", ""), problem.Details{}
+		return "delete-account" + ifElse(c.Erase, " --erase", ""), problem.Details{}
 	case chat.Send:
 		if c.Placement != chat.InConversation {
 			return fmt.Sprintf("send %s --thread %d%s", c.To, c.ReplyTo,
-				word(c.Placement == chat.InBoth, " --also", "")), problem.Details{Name: c.To, Seq: c.ReplyTo}
+				ifElse(c.Placement == chat.InBoth, " --also", "")), problem.Details{Name: c.To, Seq: c.ReplyTo}
 		}
 		return "send " + c.To, problem.Details{Name: c.To}
 	case chat.Schedule:
 		return aboutSchedule(c)
 	case chat.ChangeScheduled:
-		return fmt.Sprint("later ", word(c.Parts == chat.ScheduledText, "edit ", "move "), c.ID), problem.Details{}
+		return fmt.Sprint("later ", ifElse(c.Parts == chat.ScheduledText, "edit ", "move "), c.ID), problem.Details{}
 	case chat.ManageReminder:
 		return fmt.Sprintf("later %s %d", cmp.Or(reminderOps[c.Op], "change"), c.ID), problem.Details{Name: c.Room}
 	case chat.ManageScheduled:
@@ -66,7 +66,7 @@ func about(cmd chat.Command) (string, problem.Details) {
 	case chat.CreateInvite:
 		return "invite", problem.Details{}
 	case chat.MailInvite:
-		return word(c.Name == "", "invite", "user reset "+c.Name) + " --email " + c.Address, problem.Details{Name: c.Name}
+		return ifElse(c.Name == "", "invite", "user reset "+c.Name) + " --email " + c.Address, problem.Details{Name: c.Name}
 	case chat.SetEmail:
 		return "email set " + c.Address, problem.Details{}
 	case chat.ConfirmEmail:
@@ -74,7 +74,7 @@ func about(cmd chat.Command) (string, problem.Details) {
 	case chat.RemoveEmail:
 		return strings.TrimSpace("email remove " + c.Name), problem.Details{Name: c.Name}
 	case chat.SetEmailNotify:
-		return "email notifications " + word(c.On, "on", "off"), problem.Details{}
+		return "email notifications " + ifElse(c.On, "on", "off"), problem.Details{}
 	case chat.RevokeInvite:
 		return "invite revoke " + c.Hash.ID(), problem.Details{}
 	case chat.SetRole:
@@ -106,13 +106,13 @@ func about(cmd chat.Command) (string, problem.Details) {
 	case chat.MarkThread:
 		return fmt.Sprintf("mark read %s --thread %d", c.In.Name, c.Root), problem.Details{Name: c.In.Name, Seq: c.Root}
 	case chat.React:
-		return fmt.Sprintf("react %s %d %s%s", c.In.Name, c.Seq, c.Emoji, word(c.Remove, " --remove", "")),
+		return fmt.Sprintf("react %s %d %s%s", c.In.Name, c.Seq, c.Emoji, ifElse(c.Remove, " --remove", "")),
 			problem.Details{Name: c.In.Name, Seq: c.Seq}
 	case chat.Pin:
-		return fmt.Sprintf("%s %s %d", word(c.Remove, "unpin", "pin"), c.In.Name, c.Seq),
+		return fmt.Sprintf("%s %s %d", ifElse(c.Remove, "unpin", "pin"), c.In.Name, c.Seq),
 			problem.Details{Name: c.In.Name, Seq: c.Seq}
 	case chat.Follow:
-		return fmt.Sprintf("%s %s %d", word(c.Stop, "unfollow", "follow"), c.In.Name, c.Seq),
+		return fmt.Sprintf("%s %s %d", ifElse(c.Stop, "unfollow", "follow"), c.In.Name, c.Seq),
 			problem.Details{Name: c.In.Name, Seq: c.Seq}
 	case chat.SetProfile:
 		return "me", problem.Details{}
@@ -146,14 +146,14 @@ func about(cmd chat.Command) (string, problem.Details) {
 	case chat.CreateBot:
 		return "bot create " + c.Name, problem.Details{Name: c.Name, Bot: true}
 	case chat.SetBotToken:
-		return "bot " + word(c.Hash == chat.InviteHash{}, "revoke ", "token ") + c.Name,
+		return "bot " + ifElse(c.Hash == chat.InviteHash{}, "revoke ", "token ") + c.Name,
 			problem.Details{Name: c.Name, Bot: true}
 	case chat.SetBotOption:
 		return "bot set " + c.Name, problem.Details{Name: c.Name, Bot: true}
 	case chat.ChangeUserGroup:
 		return aboutUserGroup(c)
 	case chat.SetChoice:
-		return word(c.Value == "", "remove the choice ", "choose ") + c.Key, problem.Details{}
+		return ifElse(c.Value == "", "remove the choice ", "choose ") + c.Key, problem.Details{}
 	case chat.DropFile:
 		return "remove an upload that was not sent", problem.Details{}
 	case chat.ConfigureRoom:
@@ -172,14 +172,14 @@ func describeNotify(c chat.SetNotify) string {
 	var verbs []string
 	n := c.Settings
 	if c.Parts&chat.NotifyPause != 0 {
-		verbs = append(verbs, word(n.PausedUntil == 0, "resume", "pause"))
+		verbs = append(verbs, ifElse(n.PausedUntil == 0, "resume", "pause"))
 	}
 	if c.Parts&chat.NotifyQuiet != 0 {
 		hours := strings.TrimSpace(QuietTimes(n) + " " + n.Zone)
-		verbs = append(verbs, "quiet "+word(n.HasQuietHours(), hours, "off"))
+		verbs = append(verbs, "quiet "+ifElse(n.HasQuietHours(), hours, "off"))
 	}
 	if c.Parts&chat.NotifyText != 0 {
-		verbs = append(verbs, "previews "+word(n.HideText, "off", "on"))
+		verbs = append(verbs, "previews "+ifElse(n.HideText, "off", "on"))
 	}
 	return cmp.Or(strings.Join(verbs, ", "), "notifications")
 }
@@ -196,7 +196,7 @@ func NotifyLevel(level chat.NotifyLevel) string {
 	return NotifyLevels[level]
 }
 
-func word(holds bool, then, otherwise string) string {
+func ifElse(holds bool, then, otherwise string) string {
 	if holds {
 		return then
 	}

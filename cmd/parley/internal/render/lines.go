@@ -47,9 +47,9 @@ func (p Painter) Line(e *event.Event) string {
 		return fmt.Sprintf("-- %s: %s edited message %d: %s",
 			p.Address(e.Peer()), p.Author(e), e.Seq, p.Body(e.Body, e.Files))
 	case e.Notice && e.Unsent():
-		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.short(e.Peer())), p.Author(e), p.body(e))
+		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.shortName(e.Peer())), p.Author(e), p.body(e))
 	case e.Notice:
-		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.short(e.Peer())), p.Author(e), safe.Text(e.Body))
+		return fmt.Sprintf("-- %s: %s %s", safe.Text(p.shortName(e.Peer())), p.Author(e), safe.Text(e.Body))
 	case e.Mine():
 		return p.Sent(e.Peer(), "") + p.body(e)
 	case e.InRoom():
@@ -155,7 +155,7 @@ func (p Painter) HistoryLine(e *event.Event) string {
 }
 
 // maxQuoteRunes is the length to which a quote is truncated.
-const quoteRunes = 40
+const maxQuoteRunes = 40
 
 // InReplyTo returns the prefix for a reply to message seq. q is nil if that message cannot be read. For scripts, a
 // thread reply is formatted as a quote of the root.
@@ -164,7 +164,7 @@ func (p Painter) InReplyTo(seq uint64, placement chat.Placement, q *event.Quote)
 	case seq == 0:
 		return ""
 	case placement != chat.InConversation && p.People:
-		return p.inThread(seq, q)
+		return p.threadPrefix(seq, q)
 	case q == nil:
 		return fmt.Sprintf("(re message %d) ", seq)
 	}
@@ -175,7 +175,7 @@ func (p Painter) quote(q *event.Quote) string {
 	if q.Body == "" {
 		return safe.Text(q.From) + ", " + Fate(q)
 	}
-	return fmt.Sprintf(`%s: "%s"`, safe.Text(q.From), safe.Line(p.Excerpt(q.Body), quoteRunes))
+	return fmt.Sprintf(`%s: "%s"`, safe.Text(q.From), safe.Line(p.Excerpt(q.Body), maxQuoteRunes))
 }
 
 // NameIn returns the account's own spelling of its name if the reply includes it, and otherwise asked.

@@ -20,6 +20,6 @@ func QuietDays(n chat.NotifySettings) (days []string) {
 
 // QuietTimes formats the quiet hours and days in the syntax that parley quiet accepts.
 func QuietTimes(n chat.NotifySettings) string {
-	hours := word(n.QuietFrom != n.QuietTo, format.TimeOfDay(n.QuietFrom)+"-"+format.TimeOfDay(n.QuietTo), "")
+	hours := ifElse(n.QuietFrom != n.QuietTo, format.TimeOfDay(n.QuietFrom)+"-"+format.TimeOfDay(n.QuietTo), "")
 	return strings.TrimSpace(hours + " " + strings.Join(QuietDays(n), ","))
 }

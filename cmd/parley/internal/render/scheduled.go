@@ -262,7 +262,7 @@ func aboutSchedule(c chat.Schedule) (string, problem.Details) {
 	case c.Kind == chat.Reminder:
 		return strings.TrimSpace("remind "+c.To) + " " + at, problem.Details{Name: c.To}
 	}
-	text, d := about(chat.Send{To: c.To, ReplyTo: c.ReplyTo, Placement: c.Placement})
+	text, d := describeCommand(chat.Send{To: c.To, ReplyTo: c.ReplyTo, Placement: c.Placement})
 	return text + " --at " + at, d
 }
 

@@ -51,7 +51,7 @@ func (p Painter) linkedText(body string, stressed bool, link Linker) string {
 		case l.Kind == markup.Code:
 			rows = append(rows, codeRows(l)...)
 		case l.Kind != markup.Text || len(l.Spans) > 0 || !besideCode:
-			rows = append(rows, marker(l)+paintSpans(l.Spans, stressed, link))
+			rows = append(rows, linePrefix(l)+paintSpans(l.Spans, stressed, link))
 		}
 	}
 	if first := lines[0]; len(rows) > 1 &&
@@ -74,7 +74,7 @@ func codeRows(l markup.Line) (rows []string) {
 	return rows
 }
 
-func marker(l markup.Line) string {
+func linePrefix(l markup.Line) string {
 	switch l.Kind {
 	case markup.Quote:
 		return "│ "

@@ -10,11 +10,11 @@ import (
 )
 
 // maxNames is the maximum number of names listed on one line.
-const mostNames = 8
+const maxNames = 8
 
 // SomeNames formats a list such as "ada, bob and 3 more". all is the total count, and names may be only a prefix.
 func SomeNames(names []string, all int) string {
-	names = names[:min(len(names), mostNames)]
+	names = names[:min(len(names), maxNames)]
 	text := safe.Text(strings.Join(names, ", "))
 	if all > len(names) {
 		text += fmt.Sprintf(" and %d more", all-len(names))
