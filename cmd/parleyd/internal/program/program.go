@@ -42,8 +42,8 @@ var groups = []struct {
 }{
 	{"Running servers:",
 		commands{serve.DevCommand, serve.InitCommand, serve.JoinCommand, serve.FoundCommand, serve.Command}},
-	{"Managing the cluster:", commands{advising(status.Command), status.HealthCommand, advising(admin.MembersCommand),
-		admin.LeadCommand, admin.SetCommand, advising(setup.DomainCommand), admin.SSOCommand, admin.MailCommand,
+	{"Managing the cluster:", commands{withPodHints(status.Command), status.HealthCommand, withPodHints(admin.MembersCommand),
+		admin.LeadCommand, admin.SetCommand, withPodHints(setup.DomainCommand), admin.SSOCommand, admin.MailCommand,
 		admin.UpgradeCommand}},
 	{"People and rooms:",
 		commands{admin.InviteCommand, admin.UserCommand, admin.BotCommand, roomCommand, admin.RetentionCommand}},
@@ -56,7 +56,7 @@ var groups = []struct {
 
 // withPodHints wraps a command that also prints hints to standard output, so that they are rewritten for a Kubernetes
 // pod.
-func advising(newCommand func(cli.Stdio) *cobra.Command) func(cli.Stdio) *cobra.Command {
+func withPodHints(newCommand func(cli.Stdio) *cobra.Command) func(cli.Stdio) *cobra.Command {
 	return func(io cli.Stdio) *cobra.Command {
 		io.Out = cli.WriterForPod(io.Out)
 		return newCommand(io)
@@ -99,7 +99,7 @@ parleyd dev. To set up a real cluster, start with parleyd init.`,
 	}
 	root.AddCommand(newVersion(io))
 	root.AddCommand(helpTopics()...)
-	findsData(root)
+	addDataDirLookup(root)
 	return root
 }
 
@@ -113,7 +113,7 @@ func newVersion(io cli.Stdio) *cobra.Command {
 // addDataDirLookup makes --data optional for commands where the data directory is unambiguous. Commands that create,
 // run or discard a directory (init, join, serve, restore, recover, condemn) never search for one, and status has its
 // own rules.
-func findsData(root *cobra.Command) {
+func addDataDirLookup(root *cobra.Command) {
 	finders := map[string]func() (string, error){
 		"backup cat":      cli.FindServer,
 		"backup list":     cli.FindServer,
