@@ -113,16 +113,16 @@ func (t *team) addPeople() {
 // A room's position in the list determines its members and whether it has unread messages. Each constant is a number of
 // rooms from the top.
 const (
-	roomsOfAll    = 6
-	roomsWithNews = 22
-	roomsJoined   = 32 // rooms that the visitor is a member of
+	roomsWithEveryone = 6
+	roomsWithUnread   = 22
+	roomsJoined       = 32 // rooms that the visitor is a member of
 )
 
 func (t *team) addRoom(place int, line string) {
 	name, topic, _ := strings.Cut(line, " ")
 	name, private := strings.CutSuffix(name, "*")
 	others := slices.Clone(t.people[1:])
-	if place >= roomsOfAll {
+	if place >= roomsWithEveryone {
 		t.random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 		others = others[:4+t.random.IntN(16)]
 	}
@@ -141,7 +141,7 @@ func (t *team) addRoom(place int, line string) {
 		room.Owners = append(room.Owners, t.people[0])
 	}
 	t.operate(room)
-	if place < roomsWithNews {
+	if place < roomsWithUnread {
 		read := max(0, len(messages)-5-t.random.IntN(12))
 		t.marks = append(t.marks, chat.MarkRead{In: chat.Where{ID: id}, Seq: uint64(read), Back: true})
 	}
@@ -152,7 +152,7 @@ func (t *team) addRoom(place int, line string) {
 
 // history picks random exchanges for a room and spaces them a few hours apart. The first two become threads.
 func (t *team) history(id chat.ConversationID, name string, authors []chat.UID) (list []chat.ImportMessage) {
-	own := ownTexts[name]
+	own := roomExchanges[name]
 	drawn := lines(cmp.Or(own, exchanges))
 	if own == "" {
 		t.random.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })

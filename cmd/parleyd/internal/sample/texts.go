@@ -80,7 +80,7 @@ I wrote down what we learned from the launch. | Very useful. May I share it in #
 Is the estimate still three weeks? | Closer to four. The review takes longer than I thought. | Fine. Better to know now.`
 
 // roomExchanges replaces exchanges for specific rooms.
-var ownTexts = map[string]string{
+var roomExchanges = map[string]string{
 	"#announcements": `
 The office is closed next Monday, while the heating is replaced.
 Please hand in your travel expenses by the end of the month.
