@@ -94,8 +94,8 @@ func (f *DomainFlags) Found(w io.Writer, dir string) error {
 	if err != nil {
 		return cli.ExplainDataError(dir, err)
 	}
-	tellCA(w, command.Name, cmp.Or(command.Directory, chat.LetsEncrypt))
-	tellRecords(w, command.Name, home.Servers())
+	printCANotice(w, command.Name, cmp.Or(command.Directory, chat.LetsEncrypt))
+	printDNSRecords(w, command.Name, home.Servers())
 	return nil
 }
 
@@ -111,13 +111,13 @@ func (f *DomainFlags) AfterCreating(
 	}
 }
 
-func tellCA(w io.Writer, domain, directory string) {
+func printCANotice(w io.Writer, domain, directory string) {
 	fmt.Fprintf(w, "the page is https://%s. The servers order its certificates at %s, under that CA's terms\n",
 		domain, directory)
 }
 
 // printDNSRecords prints the DNS records that the given servers need.
-func tellRecords(w io.Writer, domain string, servers []realnet.Member) {
+func printDNSRecords(w io.Writer, domain string, servers []realnet.Member) {
 	fmt.Fprintln(w, "create these DNS records, and open port 443:")
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	private := false
@@ -140,7 +140,7 @@ func TellRecordsOfNewServer(ctx context.Context, w io.Writer, dir string, server
 	keys, _ := realnet.ReadKeys(dir)
 	domain := func(status *wire.StatusReply) (string, bool) { return status.GetDomain().GetName(), status != nil }
 	if name := status.FirstAnswer(ctx, keys, members, 5*time.Second, domain); name != "" {
-		tellRecords(w, name, []realnet.Member{server})
+		printDNSRecords(w, name, []realnet.Member{server})
 	}
 }
 
@@ -279,8 +279,8 @@ func (f *DomainFlags) change(ctx context.Context, io cli.Stdio, data string) err
 			// Ask the local server, because it has applied the command.
 			return status.GetDomain().GetDirectory(), status.GetId() == uint64(home.ID)
 		})
-	tellCA(io.Out, f.command.Name, cmp.Or(directory, f.command.Directory, "the same CA as before"))
-	tellRecords(io.Out, f.command.Name, home.Servers())
+	printCANotice(io.Out, f.command.Name, cmp.Or(directory, f.command.Directory, "the same CA as before"))
+	printDNSRecords(io.Out, f.command.Name, home.Servers())
 	cluster := status.AskWithKeys(ctx, status.AddressesOf(home), keys)
 	cluster.PrintOldNames(io.Out, f.command.Name)
 	cluster.PrintExposure(cli.Remarks(io))

@@ -75,7 +75,7 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 		if len(birth.Members) == 1 { // scripts may still read the token
 			fmt.Fprintln(io.Err, "the cluster has no other founders, so nobody needs this token. It is a secret:")
 		} else {
-			tellNeededVersion(io, birth.Token())
+			printMinVersion(io, birth.Token())
 			sameData := cli.Either(f.Data == "", "", " --data DIR")
 			fmt.Fprintf(io.Err,
 				"on the other founders run  %s%s --cluster -  and paste this token, which is a secret:\n",
@@ -92,13 +92,13 @@ func (f *Founder) Found(cmd *cobra.Command, io cli.Stdio, how Founding) error {
 }
 
 // minVersionByPrefix maps a cluster token's prefix to the first release that can read it. Every release reads parley1.
-var firstReaders = map[string]string{"parley2": "0.2", "parley3": "0.3", "parley4": "0.4"}
+var minVersionByPrefix = map[string]string{"parley2": "0.2", "parley3": "0.3", "parley4": "0.4"}
 
 // printMinVersion prints the version that the other founders need, because older versions can't distinguish a newer
 // token from an invalid one.
-func tellNeededVersion(io cli.Stdio, token string) {
+func printMinVersion(io cli.Stdio, token string) {
 	prefix, _, _ := strings.Cut(token, "-")
-	if version := firstReaders[prefix]; version != "" {
+	if version := minVersionByPrefix[prefix]; version != "" {
 		fmt.Fprintf(io.Err, "the other founders need parleyd %s or later: older versions say \"not a cluster token\"\n",
 			version)
 	}

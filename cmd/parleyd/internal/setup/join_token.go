@@ -18,7 +18,7 @@ import (
 // Servers that run without a terminal exchange the join token through a file. They may all start at the same time.
 
 // tokenFileTimeout is how long parleyd join waits for the first server to write the file.
-const tokenFileWithin = 30 * time.Second
+const tokenFileTimeout = 30 * time.Second
 
 // HasToken reports whether the token file exists and is not empty.
 func HasToken(file string) bool {
@@ -43,7 +43,7 @@ func WriteToken(io cli.Stdio, file string, token realnet.JoinToken) error {
 // AwaitToken waits for the token file to appear, and returns the token.
 func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) {
 	const remedy = "parleyd init --token-file FILE writes one, and so does parleyd invite server --token-file FILE on any server"
-	ctx, stop := context.WithTimeout(ctx, tokenFileWithin)
+	ctx, stop := context.WithTimeout(ctx, tokenFileTimeout)
 	defer stop()
 	for first := true; ; first = false {
 		text, err := os.ReadFile(file)
@@ -55,7 +55,7 @@ func AwaitToken(ctx context.Context, io cli.Stdio, file string) (string, error) 
 			return "", cli.Misconfigured(fmt.Errorf("read the token: %w", err),
 				"name a --token-file that this user may read: "+remedy)
 		case first:
-			fmt.Fprintf(io.Err, "waiting up to %v for a token in %s\n", tokenFileWithin, file)
+			fmt.Fprintf(io.Err, "waiting up to %v for a token in %s\n", tokenFileTimeout, file)
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):

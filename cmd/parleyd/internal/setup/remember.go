@@ -51,13 +51,13 @@ func Recall(data string) (Remembered, error) {
 	return r, nil
 }
 
-var remembering sync.Mutex
+var rememberMu sync.Mutex
 
 // Remember durably updates the given settings and keeps the others. An empty value deletes a setting, and a corrupt
 // file is replaced. Only one process at a time may call it for a directory.
 func Remember(data string, changes Remembered) error {
-	remembering.Lock()
-	defer remembering.Unlock()
+	rememberMu.Lock()
+	defer rememberMu.Unlock()
 	old, err := Recall(data)
 	if errors.As(err, new(*fs.PathError)) {
 		return err
