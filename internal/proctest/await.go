@@ -7,7 +7,7 @@ import (
 )
 
 // outputTimeout is how long a test waits for output. It only keeps a failing test from hanging.
-const printWithin = time.Minute
+const outputTimeout = time.Minute
 
 // AwaitText waits until the log contains text. It fails the test if the process exits without printing the text.
 func (p *Process) AwaitText(text string) {
@@ -45,8 +45,8 @@ func (p *Process) await(want string, found func(log string) bool) {
 			return
 		case !running:
 			p.t.Fatalf("%s exited with code %d without printing %q", p.cmd, p.Wait(), want)
-		case waited > printWithin:
-			p.t.Fatalf("%s did not print %q within %v", p.cmd, want, printWithin)
+		case waited > outputTimeout:
+			p.t.Fatalf("%s did not print %q within %v", p.cmd, want, outputTimeout)
 		}
 		time.Sleep(min(5*time.Millisecond+waited/4, 100*time.Millisecond))
 	}

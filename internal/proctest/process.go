@@ -11,7 +11,7 @@ import (
 )
 
 // exitTimeout is how long a test waits for a process to exit. It only keeps a failing test from hanging.
-const endWithin = 3 * time.Minute
+const exitTimeout = 3 * time.Minute
 
 // Result is the exit code and output of a finished program.
 type Result struct {
@@ -57,7 +57,7 @@ type Process struct {
 
 	t       testing.TB
 	cmd     *exec.Cmd
-	ended   chan struct{}
+	exited  chan struct{}
 	stopped atomic.Bool // the test has called Stop
 }
 
@@ -70,7 +70,7 @@ func Start(t testing.TB, cmd *exec.Cmd) *Process {
 // StartAfter is like Start, for a process that replaces previous and appends to its log. previous may be nil.
 func StartAfter(t testing.TB, previous *Process, cmd *exec.Cmd) *Process {
 	t.Helper()
-	p := &Process{Log: new(Log), t: t, cmd: cmd, ended: make(chan struct{})}
+	p := &Process{Log: new(Log), t: t, cmd: cmd, exited: make(chan struct{})}
 	if previous != nil {
 		p.Log = previous.Log
 	}
@@ -82,7 +82,7 @@ func StartAfter(t testing.TB, previous *Process, cmd *exec.Cmd) *Process {
 	check(t, cmd.Start())
 	go func() { // exits with the process, which the cleanup waits for
 		_ = cmd.Wait() // Process.Wait reports the exit code
-		close(p.ended)
+		close(p.exited)
 	}()
 	t.Cleanup(func() {
 		p.Kill()
@@ -102,7 +102,7 @@ func (p *Process) Running() bool {
 		return false
 	}
 	select {
-	case <-p.ended:
+	case <-p.exited:
 		return false
 	default:
 		return true
@@ -119,8 +119,8 @@ func (p *Process) Signal(signal os.Signal) {
 func (p *Process) Wait() int {
 	p.t.Helper()
 	select {
-	case <-p.ended:
-	case <-time.After(endWithin):
+	case <-p.exited:
+	case <-time.After(exitTimeout):
 		p.t.Fatalf("%s does not end", p.cmd)
 	}
 	return p.cmd.ProcessState.ExitCode()

@@ -26,25 +26,25 @@ import (
 func Build(t testing.TB, dir, pkg string) string {
 	t.Helper()
 	program := filepath.Join(dir, path.Base(pkg))
-	defer lock(program)()
+	defer lockPath(program)()
 	if _, err := os.Stat(program); err != nil {
 		// Unlike go build, go run caches the linked binary, so all test packages share one link step.
-		output(t, root(t), "go", "run", "-exec", "cp", "./"+pkg, program)
+		outputIn(t, moduleRoot(t), "go", "run", "-exec", "cp", "./"+pkg, program)
 	}
 	return program
 }
 
-var locks sync.Map // maps a path to its *sync.Mutex
+var pathLocks sync.Map // maps a path to its *sync.Mutex
 
 // lockPath prevents parallel tests in one process from creating the same file twice.
-func lock(path string) (unlock func()) {
-	mu, _ := locks.LoadOrStore(path, new(sync.Mutex))
+func lockPath(path string) (unlock func()) {
+	mu, _ := pathLocks.LoadOrStore(path, new(sync.Mutex))
 	mu.(*sync.Mutex).Lock()
 	return mu.(*sync.Mutex).Unlock
 }
 
 // moduleRoot returns the module's root directory.
-func root(t testing.TB) string {
+func moduleRoot(t testing.TB) string {
 	t.Helper()
 	dir, err := findRoot()
 	check(t, err)
@@ -95,7 +95,7 @@ func Untar(t testing.TB, archive io.Reader, dir string) {
 }
 
 // outputIn is like Output, for a command that runs in dir.
-func output(t testing.TB, dir, name string, args ...string) []byte {
+func outputIn(t testing.TB, dir, name string, args ...string) []byte {
 	t.Helper()
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir

@@ -29,11 +29,11 @@ type Release struct {
 // releasesFile is the list of releases, which .ci/released also reads.
 //
 //go:embed releases.txt
-var list string
+var releasesFile string
 
 // Releases returns the releases that support a feature level, oldest first.
 func Releases(level uint8) (releases []Release) {
-	for line := range strings.Lines(list) {
+	for line := range strings.Lines(releasesFile) {
 		var r Release
 		if _, err := fmt.Sscanf(line, "%s version %s level %d", &r.Commit, &r.Name, &r.Level); err != nil {
 			panic(fmt.Sprintf("read %q in releases.txt: %v", line, err))
@@ -56,17 +56,17 @@ func Named(name string) Release {
 func (r Release) Source(t testing.TB) string {
 	t.Helper()
 	return r.cached(t, "source", func(dir string) {
-		if exec.Command(tier.Tool(t, "git"), "-C", root(t), "cat-file", "-e", r.Commit+"^{commit}").Run() != nil {
+		if exec.Command(tier.Tool(t, "git"), "-C", moduleRoot(t), "cat-file", "-e", r.Commit+"^{commit}").Run() != nil {
 			tier.Lacks(t, "the commit %s of release %s: run git fetch --unshallow", r.Commit, r.Name)
 		}
-		Untar(t, bytes.NewReader(output(t, root(t), "git", "archive", r.Commit)), dir)
+		Untar(t, bytes.NewReader(outputIn(t, moduleRoot(t), "git", "archive", r.Commit)), dir)
 	})
 }
 
 // Data returns a temporary directory with a copy of the data that the release stored.
 func (r Release) Data(t testing.TB) string {
 	t.Helper()
-	packed, err := os.ReadFile(filepath.Join(root(t), "realnet/released/testdata", r.Commit, "data.tar.gz"))
+	packed, err := os.ReadFile(filepath.Join(moduleRoot(t), "realnet/released/testdata", r.Commit, "data.tar.gz"))
 	check(t, err)
 	archive, err := gzip.NewReader(bytes.NewReader(packed))
 	check(t, err)
@@ -126,7 +126,7 @@ var toolchain = runtime.Version() + "-" + runtime.GOOS + "-" + runtime.GOARCH
 // flags.
 func build(t testing.TB, module, into string, packages ...string) {
 	t.Helper()
-	output(t, module, "env",
+	outputIn(t, module, "env",
 		append([]string{"GOFLAGS=-buildvcs=false", "go", "build", "-ldflags=-s -w", "-o", into}, packages...)...)
 }
 
@@ -137,7 +137,7 @@ func (r Release) cached(t testing.TB, name string, fill func(dir string)) string
 	cache, err := os.UserCacheDir()
 	check(t, err)
 	dir := filepath.Join(cache, "parley-releases", r.Commit, name)
-	defer lock(dir)()
+	defer lockPath(dir)()
 	if _, err := os.Stat(dir); err == nil {
 		return dir
 	}
