@@ -48,10 +48,10 @@ func versionOf(recorded string, suffix func() string) string {
 
 // isBeforeNextRelease compares only the major, minor and patch numbers.
 func isBeforeNextRelease(version string) bool {
-	return slices.Compare(numbers(version), numbers(nextRelease)) < 0
+	return slices.Compare(versionNumbers(version), versionNumbers(nextRelease)) < 0
 }
 
-func numbers(version string) []int {
+func versionNumbers(version string) []int {
 	var major, minor, patch int
 	_, _ = fmt.Sscanf(version, "v%d.%d.%d", &major, &minor, &patch) // a missing number counts as 0
 	return []int{major, minor, patch}
