@@ -43,7 +43,7 @@ func TestSilentLegacyBotKeepsItsFeedOpen(t *testing.T) {
 	}
 	w.connected(10 * time.Minute)
 	w.open()
-	if w.events-w.stored.Cursor > heldEvents || len(w.waiting()) != chat.RoomQueue {
+	if w.events-w.stored.Cursor > maxCursorLag || len(w.waiting()) != chat.RoomQueue {
 		t.Errorf("the cursor is at %d of %d, and %d envelopes are open", w.stored.Cursor, w.events, len(w.waiting()))
 	}
 }

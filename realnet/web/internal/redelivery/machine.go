@@ -35,22 +35,22 @@ const (
 	// limit is lower because a client library with a full queue reads only one envelope for each that the bot handles,
 	// and closes the connection after 30 seconds without a ping.
 	sendWindow = 32
-	unreadStep = 8
+	maxUnread  = 8
 
 	// When more than openSoftLimit envelopes are open, the oldest that the bot has skipped are abandoned after
 	// crowdedWait. In a flood (see Machine.flooded), the oldest of all are abandoned after floodWait.
-	keptOpen    = chat.MaxOpenEnvelopes / 2
-	crowdedWait = 10 * time.Second
-	floodWait   = time.Second
+	openSoftLimit = chat.MaxOpenEnvelopes / 2
+	crowdedWait   = 10 * time.Second
+	floodWait     = time.Second
 
 	// maxCursorLag is how many events the feed's cursor may lag because of open envelopes. At chat.RoomQueue events,
 	// rooms stop adding to the feed.
-	heldEvents = chat.RoomQueue / 4
+	maxCursorLag = chat.RoomQueue / 4
 
 	// A delivery note is delayed so that it covers more changes. It is urgent if a new connection would otherwise
 	// resend finished envelopes.
-	urgentNoteAfter = 20 * time.Millisecond
-	noteAfter       = 2 * time.Second
+	urgentNoteDelay = 20 * time.Millisecond
+	normalNoteDelay = 2 * time.Second
 
 	recentAcks = 64
 )
@@ -127,8 +127,8 @@ type Output struct {
 
 // Machine is the delivery state of one connection. The zero value is ready for its first Stored input.
 type Machine struct {
-	begun  bool
-	stored Stored
+	initialized bool
+	stored      Stored
 
 	// through is the high-water mark: every envelope up to it is in open or givenUp, or is finished.
 	through chat.EnvelopePlace
@@ -138,7 +138,7 @@ type Machine struct {
 	givenUp []chat.Envelope
 	// unread holds, in send order, the envelopes that no pong or acknowledgement has shown to be read. It has at most
 	// sendWindow entries.
-	unread []sending
+	unread []sentEnvelope
 
 	// flooded is set when the bot has acknowledged nothing for AckWithin while open envelopes were blocking new ones.
 	// It is cleared when few are open, or when the bot shows that it is working through them.
@@ -147,16 +147,16 @@ type Machine struct {
 	lastAcked chat.EnvelopePlace // the highest place that the bot has acknowledged
 	acks      []string           // the last recentAcks acknowledged IDs
 
-	passed uint64 // see Passed
-	cursor uint64 // the last Output.Cursor. Invariant: cursor ≤ passed
-	hurry  bool   // sets Hurry on the next Output.Cursor
+	passed      uint64 // see Passed
+	cursor      uint64 // the last Output.Cursor. Invariant: cursor ≤ passed
+	flushCursor bool   // sets Hurry on the next Output.Cursor
 
-	storedHasDone bool // stored lists a finished envelope as open
-	storedIsOlder bool // stored has an outdated timeout count for an envelope
+	storedHasDone      bool // stored lists a finished envelope as open
+	storedRetriesStale bool // stored has an outdated timeout count for an envelope
 
-	note     noteState
-	noteAt   time.Duration // when a wanted note is due, or when the one in flight was sent
-	restedAt time.Duration // earliest time for the next note
+	note              noteState
+	noteAt            time.Duration // when a wanted note is due, or when the one in flight was sent
+	nextNoteAllowedAt time.Duration // earliest time for the next note
 }
 
 type envelope struct {
@@ -169,7 +169,7 @@ type envelope struct {
 	detached bool // the cursor may pass it without a note
 }
 
-type sending struct {
+type sentEnvelope struct {
 	id string
 	at time.Duration
 }
@@ -179,7 +179,7 @@ type noteState uint8
 const (
 	noNote noteState = iota
 	noteWanted
-	noteUnderWay
+	noteInFlight
 )
 
 // Step processes one input and overwrites out. now must never decrease.
@@ -187,18 +187,18 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	*out = Output{}
 	switch in := in.(type) {
 	case Stored:
-		m.learn(now, in)
+		m.handleStored(now, in)
 	case Offer:
 		m.offer(now, in, out)
 	case Gone:
 		m.open = slices.DeleteFunc(m.open, func(e envelope) bool { return e.Place == in.Place })
 	case Passed:
 		m.passed = max(m.passed, in.Event)
-		m.through = later(m.through, chat.EnvelopePlace{After: in.Event})
+		m.through = maxPlace(m.through, chat.EnvelopePlace{After: in.Event})
 	case Ack:
 		m.acknowledge(now, in.ID)
 	case Pong:
-		m.unread = slices.DeleteFunc(m.unread, func(s sending) bool { return s.at <= in.Pinged })
+		m.unread = slices.DeleteFunc(m.unread, func(s sentEnvelope) bool { return s.at <= in.Pinged })
 		m.shed(in.Pinged)
 		m.expire(in.Pinged)
 	case Inherited:
@@ -227,7 +227,7 @@ func (m *Machine) Deadline() time.Duration {
 	if m.note != noteWanted {
 		return Never
 	}
-	return max(m.noteAt, m.restedAt)
+	return max(m.noteAt, m.nextNoteAllowedAt)
 }
 
 // Due returns, in order, the envelopes that the caller should offer again.
@@ -245,10 +245,10 @@ func (m *Machine) Through() chat.EnvelopePlace { return m.through }
 
 // IsCrowded reports whether envelopes may have to be abandoned early. The caller should then ping often.
 func (m *Machine) IsCrowded() bool {
-	return !m.stored.RetryForever && (len(m.open) > keptOpen || (!m.stored.TakesNotes && m.holdsFeed()))
+	return !m.stored.RetryForever && (len(m.open) > openSoftLimit || (!m.stored.TakesNotes && m.isCursorLagging()))
 }
 
-func later(a, b chat.EnvelopePlace) chat.EnvelopePlace {
+func maxPlace(a, b chat.EnvelopePlace) chat.EnvelopePlace {
 	if a.Compare(b) < 0 {
 		return b
 	}
@@ -267,10 +267,10 @@ func (m *Machine) isUnnoted(place chat.EnvelopePlace) bool {
 	return place.Compare(m.stored.Delivery.Through) > 0
 }
 
-func (m *Machine) learn(now time.Duration, in Stored) {
+func (m *Machine) handleStored(now time.Duration, in Stored) {
 	m.stored = in
-	if !m.begun {
-		m.begun = true
+	if !m.initialized {
+		m.initialized = true
 		m.through = in.Delivery.Through
 		for _, e := range in.Delivery.Open {
 			m.open = append(m.open, envelope{Envelope: e, due: true})
@@ -281,9 +281,9 @@ func (m *Machine) learn(now time.Duration, in Stored) {
 		return !isOpen && !m.isUnnoted(e.Place)
 	})
 	// Notes share a queue with operator commands, so pause after each one to use the queue at most half of the time.
-	if m.note == noteUnderWay {
+	if m.note == noteInFlight {
 		m.note = noNote
-		m.restedAt = now + min(now-m.noteAt, noteAfter)
+		m.nextNoteAllowedAt = now + min(now-m.noteAt, normalNoteDelay)
 	}
 }
 
@@ -306,13 +306,13 @@ func (m *Machine) offer(now time.Duration, in Offer, out *Output) {
 	}
 	m.open[i] = envelope{Envelope: m.open[i].Envelope, id: in.ID, toBot: in.ToBot, since: now,
 		detached: m.open[i].detached}
-	m.unread = append(m.unread, sending{in.ID, now})
+	m.unread = append(m.unread, sentEnvelope{in.ID, now})
 	out.Verdict = Send
 	out.Attempt = m.open[i].Timeouts
 }
 
 func (m *Machine) awaitsReading() bool {
-	return len(m.unread) >= unreadStep && m.count(func(e envelope) bool { return !e.due }) >= sendWindow
+	return len(m.unread) >= maxUnread && m.count(func(e envelope) bool { return !e.due }) >= sendWindow
 }
 
 // acknowledge handles an Ack. It assumes that an unknown ID belongs to an abandoned envelope, which precedes all open
@@ -322,7 +322,7 @@ func (m *Machine) acknowledge(now time.Duration, id string) {
 	if id == "" || (i < 0 && slices.Contains(m.acks, id)) {
 		return
 	}
-	read := slices.IndexFunc(m.unread, func(s sending) bool { return s.id == id })
+	read := slices.IndexFunc(m.unread, func(s sentEnvelope) bool { return s.id == id })
 	m.unread = m.unread[read+1:] // the bot has also read all earlier envelopes
 	m.acks = append(m.acks[max(0, len(m.acks)+1-recentAcks):], id)
 	for behind := i + 1; behind < len(m.open); behind++ {
@@ -335,8 +335,8 @@ func (m *Machine) acknowledge(now time.Duration, id string) {
 	if newlySkipped := i - m.firstUnskipped(); newlySkipped < sendWindow {
 		m.flooded = false
 	}
-	m.lastAcked = later(m.lastAcked, m.open[i].Place)
-	m.hurry = m.hurry || m.open[i].toBot || i > 0 // a bot that skips envelopes has acted on this one
+	m.lastAcked = maxPlace(m.lastAcked, m.open[i].Place)
+	m.flushCursor = m.flushCursor || m.open[i].toBot || i > 0 // a bot that skips envelopes has acted on this one
 	m.open = slices.Delete(m.open, i, i+1)
 }
 
@@ -370,7 +370,7 @@ func (m *Machine) shed(pinged time.Duration) {
 		m.flooded = m.flooded && len(m.open) >= sendWindow
 		return
 	}
-	holdsUpOthers := m.isFull() || (!m.stored.TakesNotes && m.holdsFeed())
+	holdsUpOthers := m.isFull() || (!m.stored.TakesNotes && m.isCursorLagging())
 	isSilent := slices.ContainsFunc(m.open[m.firstUnskipped():], func(e envelope) bool {
 		return e.hasWaited(AckWithin, pinged)
 	})
@@ -381,10 +381,10 @@ func (m *Machine) shed(pinged time.Duration) {
 		}
 		return e.Place.Compare(m.lastAcked) < 0 && e.hasWaited(crowdedWait, pinged)
 	}
-	m.giveUp(len(m.open)-keptOpen, func(e envelope) bool { return !e.toBot && mayGo(e) })
-	m.giveUp(m.count(func(e envelope) bool { return e.toBot })-keptOpen, mayGo)
+	m.giveUp(len(m.open)-openSoftLimit, func(e envelope) bool { return !e.toBot && mayGo(e) })
+	m.giveUp(m.count(func(e envelope) bool { return e.toBot })-openSoftLimit, mayGo)
 	if !m.stored.TakesNotes {
-		m.releaseCursor(func(e envelope) bool { return e.Place.After+heldEvents <= m.passed && mayGo(e) })
+		m.releaseCursor(func(e envelope) bool { return e.Place.After+maxCursorLag <= m.passed && mayGo(e) })
 	}
 }
 
@@ -433,20 +433,20 @@ func (m *Machine) safeCursor() uint64 {
 	return cursor
 }
 
-func (m *Machine) holdsFeed() bool { return m.passed-m.cursor >= heldEvents }
+func (m *Machine) isCursorLagging() bool { return m.passed-m.cursor >= maxCursorLag }
 
 func (m *Machine) moveCursor(out *Output) {
 	if cursor := m.safeCursor(); cursor > m.cursor {
 		out.Cursor = cursor
-		out.Hurry = m.hurry || cursor-m.cursor >= heldEvents
+		out.Hurry = m.flushCursor || cursor-m.cursor >= maxCursorLag
 		m.cursor = cursor
-		m.hurry = false
+		m.flushCursor = false
 	}
 }
 
 func (m *Machine) planNote(now time.Duration) {
 	switch delay := m.noteDelay(); {
-	case m.note == noteUnderWay:
+	case m.note == noteInFlight:
 	case delay == Never:
 		m.note = noNote
 	case m.note == noNote:
@@ -459,14 +459,14 @@ func (m *Machine) planNote(now time.Duration) {
 
 func (m *Machine) compareWithStored() {
 	m.storedHasDone = false
-	m.storedIsOlder = false
+	m.storedRetriesStale = false
 	open := m.open
 	for _, noted := range m.stored.Delivery.Open {
 		for len(open) > 0 && open[0].Place.Compare(noted.Place) < 0 {
 			open = open[1:]
 		}
 		if len(open) > 0 && open[0].Place == noted.Place {
-			m.storedIsOlder = m.storedIsOlder || noted.Timeouts < open[0].Timeouts
+			m.storedRetriesStale = m.storedRetriesStale || noted.Timeouts < open[0].Timeouts
 			open = open[1:]
 		} else if noted.Place.Compare(m.through) <= 0 {
 			m.storedHasDone = true
@@ -482,16 +482,16 @@ func (m *Machine) noteDelay() time.Duration {
 	switch {
 	case !m.stored.TakesNotes:
 		return Never
-	case isAckBeyondCursor, m.holdsFeed(), len(m.givenUp) > 0, m.storedHasDone:
-		return urgentNoteAfter
-	case hasUnnoted, m.storedIsOlder:
-		return noteAfter
+	case isAckBeyondCursor, m.isCursorLagging(), len(m.givenUp) > 0, m.storedHasDone:
+		return urgentNoteDelay
+	case hasUnnoted, m.storedRetriesStale:
+		return normalNoteDelay
 	}
 	return Never
 }
 
 func (m *Machine) writeNote(now time.Duration, out *Output) {
-	m.note = noteUnderWay
+	m.note = noteInFlight
 	m.noteAt = now
 	out.Note = &chat.NoteDelivery{Delivery: chat.BotDelivery{Through: m.through}}
 	for _, e := range m.open {

@@ -202,7 +202,7 @@ func (w *world) merge(note chat.NoteDelivery) {
 		e, found := d.Find(f.Place)
 		return e, found || f.Place.Compare(d.Through) > 0
 	}
-	w.stored.Delivery = chat.BotDelivery{Through: later(was.Through, note.Delivery.Through)}
+	w.stored.Delivery = chat.BotDelivery{Through: maxPlace(was.Through, note.Delivery.Through)}
 	for _, f := range w.fates {
 		before, wasOpen := isOpen(was, f)
 		noted, staysOpen := isOpen(note.Delivery, f)
