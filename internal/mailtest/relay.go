@@ -2,6 +2,7 @@
 package mailtest
 
 import (
+	"cmp"
 	"crypto/tls"
 	"io"
 	"log"
@@ -22,6 +23,11 @@ type Options struct {
 	NoTLS          bool
 	User, Password string
 	OnlyLogin      bool // offer AUTH LOGIN instead of AUTH PLAIN, as Microsoft does
+
+	// Address and Certificate are for a relay that a stored cluster already knows. By default, the relay picks a free
+	// port and creates a certificate.
+	Address     string
+	Certificate Certificate
 
 	// Respond can delay or reject a command. It is called concurrently with "MAIL" and the sender, and with "RCPT" or
 	// "DATA" and the recipient. Code 0 accepts the command.
@@ -45,10 +51,13 @@ type Relay struct {
 // Start runs a relay until the test ends.
 func Start(t testing.TB, options Options) *Relay {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.Listen("tcp", cmp.Or(options.Address, "127.0.0.1:0"))
 	must(t, err)
-	r := &Relay{Address: listener.Addr().String(), Certificate: NewCertificate(t), options: options,
+	r := &Relay{Address: listener.Addr().String(), Certificate: options.Certificate, options: options,
 		arrived: make(chan struct{}, 1)}
+	if r.KeyFile == "" {
+		r.Certificate = NewCertificate(t)
+	}
 	server := smtp.NewServer(smtp.BackendFunc(func(c *smtp.Conn) (smtp.Session, error) {
 		if _, secure := c.TLSConnectionState(); secure {
 			r.Connections.Add(1)

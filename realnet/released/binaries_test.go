@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"parley/internal/mailtest"
 	"parley/internal/proctest"
 	"parley/realnet/realnettest"
 )
@@ -108,6 +109,8 @@ type servers struct {
 	storedLevel uint8 // the feature level of their data
 	company     *storedProvider
 	page        string // of n1, by the name that passkeys and the provider know
+
+	relay *mailtest.Relay // the SMTP relay of stored servers, since 0.7
 }
 
 func newServers(t testing.TB, dirs, addresses []string) *servers {

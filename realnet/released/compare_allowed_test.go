@@ -103,6 +103,9 @@ var masks = []mask{
 	// replaceLeader may restart a server.
 	{"parleyd status", `"boot":[1-9]\d*`, `"boot":1`},
 
+	// Each leader counts only the emails that it has sent itself.
+	{"parleyd status", `("accepted":|waiting, )\d+`, "${1}0"},
+
 	// Times and free space, as the servers measure them. The widths of the table's columns follow.
 	{serverLists, `("(leader_for_ms|uptime_ms|age_ms|fsync_p99_us)":)\d+`, "${1}0"},
 	{serverLists, `"free_bytes":[1-9]\d*`, `"free_bytes":1`},

@@ -79,6 +79,9 @@ var readings = []struct {
 		"ugo later", "ugo history: ugo", "ugo history: #duty", "ugo mentions", "ugo emoji list",
 		"ugo usergroup list", "ugo usergroup show: oncall",
 	}},
+	{since: "0.7", running: []reading{
+		"tom later", "tom history: tom", "tom hook list: pings", "ava email", "ben email", "cyd email", "dot email",
+	}},
 }
 
 // receiving runs last with every release, because it changes what waits for a device.

@@ -201,9 +201,10 @@ func (rd *reader) serveFlags(backups string) []string {
 	return nil
 }
 
-// backgroundWork is what parleyd status --json says while a server catches up, purges, or makes its first backup.
+// backgroundWork is what parleyd status --json says while a server catches up, purges, sends email or makes its
+// first backup.
 var backgroundWork = regexp.MustCompile(
-	`"(behind|lacking|overdue_ms)":[1-9]|"scanning":true|"done":false|"age_ms":-1|"older":\["`,
+	`"(behind|lacking|overdue_ms)":[1-9]|"waiting":[1-9]\d*,"accepted"|"scanning":true|"done":false|"age_ms":-1|"older":\["`,
 )
 
 // settle waits until n1 leads and no server has work left.

@@ -176,6 +176,9 @@ func TestReleasedPlans(t *testing.T) {
 		if r.Level >= chat.Everyday {
 			names = append(names, "upgrade", "outages")
 		}
+		if r.Level >= chat.Safeguards {
+			names = append(names, "email", "follower-dies", "full-disks", "leader-dies", "thin-link")
+		}
 		for _, name := range names {
 			contains(t, proctest.Output(t, today.command(t, "parleysim", "run", plan(name))), "nothing found")
 		}

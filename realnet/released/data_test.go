@@ -73,6 +73,9 @@ func (r release) storedServers(t *testing.T, dir string) *servers {
 		s.company = r.startStoredProvider(t, dir)
 		s.page = fmt.Sprint("http://localhost:", r.port+11)
 	}
+	if r.Level >= chat.Safeguards {
+		s.relay = r.startStoredRelay(t, dir)
+	}
 	return s
 }
 

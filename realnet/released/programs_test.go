@@ -48,6 +48,11 @@ var programsOf06 = []program{
 	{name: "archive", args: "$DATA"},
 }
 
+var programsOf07 = []program{
+	{name: "team", args: "$SERVER $NEW/echo"},
+	{name: "archive", args: "$DATA"},
+}
+
 // Programs that were written against the packages of a release compile, and do today what they did then.
 func TestReleasedPrograms(t *testing.T) {
 	tier.Slow(t)

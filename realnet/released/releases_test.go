@@ -79,7 +79,7 @@ func named(name string) (r release) {
 			people: peopleOf06, commandCount: 261, flagCount: 2784, programs: programsOf06, warning: "yan, zoe",
 			scheduledFiles: 12, exported: `{"read":92,"imported":92,"files":{"imported":6},"user_groups":1,"emoji":2}`}
 	case "0.7":
-		r = release{port: 26200, servers: []int{1, 2, 4}, accounts: 100,
+		r = release{port: 26200, servers: []int{1, 2, 4}, accounts: 98,
 			backupRows: []string{"account 105", "message 108", "room 24", "file 13", "program 11",
 				"choice 6", "room_option 2",
 				"import_note 7", "shared_mention 1", "provider_link 5", "second_factor 2", "passkey 1",
@@ -90,8 +90,8 @@ func named(name string) (r release) {
 				"sidebar_section 5", "sidebar_conversation 2", "call_url 1", "missed_mention 1",
 				"mail_relay 1", "email 11"},
 			logs:   []inputLog{{2922, 10}, {23669, 98}},
-			people: peopleOf06, commandCount: 261, flagCount: 2784, programs: programsOf06, warning: "yan, zoe",
-			scheduledFiles: 12, exported: `{"read":108,"imported":108,"files":{"imported":6},"user_groups":3,"emoji":2}`}
+			people: peopleOf07, commandCount: 276, flagCount: 2955, programs: programsOf07, warning: "yan, zoe",
+			scheduledFiles: 13, exported: `{"read":108,"imported":108,"files":{"imported":6},"user_groups":3,"emoji":2}`}
 	default:
 		panic("release " + name + " needs a case here")
 	}

@@ -18,7 +18,12 @@ import (
 
 // peopleOf06 checks the team of 0.5 as stored by 0.6, and the features that 0.6 added.
 func peopleOf06(t *testing.T, s *servers, dir string, who func(home string) person) {
-	storedContinuity(t, s, dir, who, time.Date(2027, 1, 2, 21, 0, 0, 0, time.UTC))
+	storedEveryday(t, s, dir, who, time.Date(2027, 1, 2, 21, 0, 0, 0, time.UTC))
+}
+
+// storedEveryday checks what releases have stored since 0.6.
+func storedEveryday(t *testing.T, s *servers, dir string, who func(home string) person, codesUsedUntil time.Time) {
+	storedContinuity(t, s, dir, who, codesUsedUntil)
 	s.hasSettings(map[string]string{"add-emoji": "admins", "max-scheduled": "500", "cluster-scheduled": "150000"})
 	wim := who("home-wim")
 	ugo := who("home-ugo")
