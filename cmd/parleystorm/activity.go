@@ -13,28 +13,28 @@ import (
 	"parley/realnet/client"
 )
 
-// The judge does not know a message's activity: its reactions, its pin and the count of its replies. So the storm notes
-// each command that changes one, and in the end compares. People wait for all these commands, so each is either
-// acknowledged or refused.
+// The linearizability checker does not model a message's activity: its reactions, pin and reply count. The test
+// therefore records every command that changes an activity, and compares the result at the end. Users wait for all of
+// these commands, so each is either acknowledged or rejected.
 
-// place is where a message stands, however its conversation was named.
+// messageKey identifies a message by conversation ID, regardless of the name used to address it.
 type place struct {
 	in  chat.ConversationID
 	seq uint64
 }
 
-// attachment is an acknowledged chat.React or chat.Pin, or the chat.Send of a reply.
+// activityChange is an acknowledged chat.React or chat.Pin, or the chat.Send of a reply.
 type attachment struct {
 	at      raft.Index
 	by      string
-	seq     uint64 // of a reply
+	seq     uint64 // the sequence number of a reply
 	command chat.Command
 }
 
 var emoji = []string{"👍", "👍🏽", "🎉", "🇩🇪"}
 
-// subject returns a message to reply or react to: an own one, one that others use too, or one that only
-// the disk still has.
+// pickTarget returns a message to reply or react to: the user's own, a popular one that others also target, or an old
+// one that the servers must read from disk.
 func (p *person) subject() message {
 	switch p.random.IntN(8) {
 	case 0:
@@ -58,7 +58,7 @@ func (p *person) reaction(to message) chat.Command {
 	return chat.React{In: to.in, Seq: to.seq, Emoji: emoji[p.random.IntN(len(emoji))], Remove: p.random.IntN(3) == 0}
 }
 
-// attachMany has several changes of one activity in flight at once.
+// changeActivityBurst sends several concurrent changes to one message's activity.
 func (p *person) attachMany() bool {
 	m := p.subject()
 	commands := []chat.Command{}
@@ -68,7 +68,7 @@ func (p *person) attachMany() bool {
 	return p.attach(commands...)
 }
 
-// attach gives commands that change activities, and notes those that succeed. It says whether any did.
+// changeActivity submits commands that change activities, and records those that succeed. It reports whether any did.
 func (p *person) attach(commands ...chat.Command) (succeeded bool) {
 	var waits []func() replica.Reply
 	for _, c := range commands {
@@ -91,7 +91,7 @@ func (p *person) attach(commands ...chat.Command) (succeeded bool) {
 	return succeeded
 }
 
-// lacksActivity returns an error until checkActivity has something to compare.
+// lacksActivity returns an error until enough messages have activity for checkActivity to compare.
 func (t *team) lacksActivity() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,7 +101,7 @@ func (t *team) lacksActivity() error {
 	return nil
 }
 
-// checkActivity demands that a message has the activity that the commands made. Nobody may give commands any more.
+// checkActivity verifies that a message's activity matches the acknowledged commands. All writes must have finished.
 func (p *person) checkActivity(in chat.ConversationID, m *chat.Message) {
 	p.mu.Lock()
 	list := slices.Clone(p.attached[place{in, m.Seq}])
@@ -124,7 +124,7 @@ func describeActivity(a *chat.Activity) string {
 		a.Reactions, a.PinnedBy, a.Replies, a.LastReply)
 }
 
-// replay sorts the commands for one message by position, and gives what the viewer is to see after them.
+// replayActivity sorts one message's changes by log position and returns the activity that viewer should see.
 func replay(list []attachment, viewer string) (a chat.Activity) {
 	slices.SortFunc(list, func(a, b attachment) int { return cmp.Compare(a.at, b.at) })
 	for _, did := range list {

@@ -15,14 +15,15 @@ import (
 	"parley/realnet"
 )
 
-// contents is what a server's store holds, with its whole log applied.
+// storeContents is the content of a server's store after applying its whole log.
 type contents struct {
 	name string
 	end  raft.Mark
-	rows []row.Row // by table and key
+	rows []row.Row // sorted by table and key
 }
 
-// compareRows kills the members once their logs are equal, and compares their rows. It does not trust their digests.
+// compareRows kills the members once their logs are equal, and compares their rows directly instead of trusting their
+// digests.
 func (s *storm) compareRows() error {
 	var stores []contents
 	err := s.await("the servers to stop at the same entry", func() error {
@@ -37,7 +38,7 @@ func (s *storm) compareRows() error {
 			return c.end.Index != stores[0].end.Index || c.end.Term != stores[0].end.Term
 		}) {
 			if err = restart(); err == nil {
-				return errors.New("an entry came just before the kill") // such as the end of a lease
+				return errors.New("an entry came just before the kill") // such as a lease expiry
 			}
 		}
 		if err != nil {

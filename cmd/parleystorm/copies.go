@@ -14,7 +14,8 @@ import (
 	"sync/atomic"
 )
 
-// The copies of files on the servers' disks: the fault that spoils some, and the comparison at the end.
+// This file covers the copies of attachments on the servers' disks: the fault that corrupts them, and the final
+// comparison.
 
 // fileCopy is one server's copy of a file.
 type fileCopy struct {
@@ -26,12 +27,12 @@ func (c fileCopy) String() string { return fmt.Sprintf("the copy of file %d on %
 
 func (c fileCopy) path() string { return filepath.Join(c.at.dir, copyName(c.sharedFile)) }
 
-// copyName is the path of a file's copy, relative to a server's directory.
+// copyName returns the path of a file's copy, relative to a server's data directory.
 func copyName(f *sharedFile) string { return fmt.Sprintf("files/%02x/%v", f.ID%256, f.Key().String()) }
 
 var errWrongCopy = errors.New("it has other bytes than were uploaded")
 
-// check returns nil if the copy is there and right.
+// check returns nil if the copy exists and has the right content.
 func (c fileCopy) check() error {
 	got, err := os.ReadFile(c.path())
 	if err == nil && !bytes.Equal(got, contentOf(c.seed, c.Size)) {
@@ -43,7 +44,7 @@ func (c fileCopy) check() error {
 	return nil
 }
 
-// spoil changes a byte of the copy, cuts it short, or removes it, by turn.
+// corrupt flips a byte of the copy, truncates it or deletes it, depending on turn.
 func (c fileCopy) spoil(turn int) error {
 	at := int64(c.seed % uint64(c.Size))
 	switch turn % 4 {
@@ -60,7 +61,8 @@ func (c fileCopy) spoil(turn int) error {
 	return errors.Join(err, file.Close())
 }
 
-// damage is the fault. People download from the leader, so it gets its share of the damage.
+// damage implements the "damage" fault. Clients download from the leader, so some of the corrupted copies are the
+// leader's.
 func (s *storm) damage(r *round) (end func() error, err error) {
 	leader, err := s.leader()
 	if err != nil {
@@ -76,7 +78,8 @@ func (s *storm) damage(r *round) (end func() error, err error) {
 	}, err
 }
 
-// spoilCopies spoils one copy each of the newest files on the servers in turn, but never the only copy.
+// corruptCopies corrupts one copy of each of the newest files, alternating between servers. It never corrupts a file's
+// only good copy.
 func (s *storm) spoilCopies(count int, servers ...*server) (spoiled []fileCopy, err error) {
 	for _, f := range slices.Backward(s.team.filesWith(named)) {
 		n := len(spoiled)
@@ -97,7 +100,7 @@ func (s *storm) spoilCopies(count int, servers ...*server) (spoiled []fileCopy, 
 	return spoiled, nil
 }
 
-// downloadAll has each file downloaded by its sender.
+// downloadAll makes each file's sender download it.
 func (s *storm) downloadAll(copies []fileCopy) error {
 	var done atomic.Int64
 	s.team.done.Go(func() {
@@ -120,8 +123,8 @@ func (s *storm) downloadAll(copies []fileCopy) error {
 	return nil
 }
 
-// repair waits until spoiled copies are right again, so that the next fault cannot take the last good one. A server
-// would need minutes to come upon those that nobody reads, so it is told to verify.
+// repair waits until the corrupted copies are repaired, so that the next fault cannot destroy the last good copy. It
+// runs parleyd verify, because background scrubbing would take minutes to find copies that nobody reads.
 func (s *storm) repair(spoiled []fileCopy) error {
 	verified := map[*server]bool{}
 	for _, c := range spoiled {
@@ -144,7 +147,7 @@ func (s *storm) repair(spoiled []fileCopy) error {
 	return nil
 }
 
-// awaitCopies waits until every member has all of these files. A wrong copy fails at once.
+// awaitCopies waits until every member has all of the files. A copy with wrong content fails the test immediately.
 func (s *storm) awaitCopies(files []*sharedFile) error {
 	for _, v := range s.members() {
 		for _, f := range files {
@@ -163,7 +166,8 @@ func (s *storm) awaitCopies(files []*sharedFile) error {
 	return nil
 }
 
-// compareFiles demands that the members have the files that messages name, and have deleted those that were taken back.
+// compareFiles verifies that every member has the attachments of existing messages, and has removed those of deleted
+// messages.
 func (s *storm) compareFiles() error {
 	kept := s.team.filesWith(named)
 	gone := s.team.filesWith(takenBack)
@@ -187,7 +191,7 @@ func (s *storm) compareFiles() error {
 	for _, f := range kept {
 		if f.readAgain.Load() {
 			read++
-		} else if f.direct() { // of a room, the judge knows whether anybody may still read it
+		} else if f.direct() { // for a room, the linearizability checker decides who may still read it
 			return fmt.Errorf("file %d is in no message that %s has read", f.ID, f.by.name)
 		}
 	}
@@ -199,7 +203,7 @@ func (s *storm) compareFiles() error {
 	return nil
 }
 
-// amount writes "12 files (3.4 MB)".
+// describeFiles formats a count and total size, such as "12 files (3.4 MB)".
 func amount(files []*sharedFile) string {
 	var size int64
 	for _, f := range files {

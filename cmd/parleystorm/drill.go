@@ -12,17 +12,17 @@ import (
 	"parley/realnet"
 )
 
-// The drill of --files is a storm with a fixed plan, in which nobody takes a file back. It ends with a
-// backup and a restore.
+// This file implements the file storage test (--files), called the drill in the code. It follows a fixed plan of
+// faults, deletes no files, and ends with a backup and a restore.
 
-// drillPlan replaces each of the three founders. A victim of 0 is the leader.
+// drillPlan is the fault sequence, which replaces each of the three original servers. A victim of 0 means the leader.
 var drillPlan = []struct {
 	fault  string
 	victim int
 }{{"kill", 0}, {"replace-dead", 1}, {"kill", 0}, {"replace-running", 2}, {"kill-all", 0},
 	{"replace-dead", 3}, {"kill", 0}}
 
-// drillWorkload shares one file for each that is due.
+// drillWorkload returns a workload that shares one file for each unit of due.
 func drillWorkload(due *atomic.Int64) []operation {
 	return []operation{{"share", 1, func(p *person) bool {
 		left := due.Load()
@@ -30,11 +30,11 @@ func drillWorkload(due *atomic.Int64) []operation {
 	}}}
 }
 
-// drill spreads the uploads over the faults of the plan, and then damages a tenth of the files on one server.
+// drill spreads the uploads across the plan's faults, and then corrupts a tenth of the files on one server.
 func (s *storm) drill() error {
 	step := 0
 	begun := 0
-	for r := range schedule(s.seed, allFaults()) { // for what the seed chooses besides the fault
+	for r := range schedule(s.seed, allFaults()) { // supplies each round's other random parameters
 		if step == len(drillPlan) {
 			break
 		}
@@ -109,7 +109,8 @@ func (s *storm) backUp() error {
 	return err
 }
 
-// restore makes a new cluster of three from the backup alone, and compares all files there. The old cluster has ended.
+// restore creates a new three-server cluster from the backup alone, and verifies all files there. The old cluster must
+// be stopped.
 func (s *processes) restore() (err error) {
 	next := &processes{program: s.program, serveFlags: s.serveFlags, net: newNetwork(s.fail)}
 	next.storm = &storm{options: s.options, platform: next, ctx: s.ctx, fail: s.fail,
@@ -144,7 +145,8 @@ func (s *processes) restore() (err error) {
 	return nil
 }
 
-// downloadAgain has the senders download their files from this cluster, on the devices that they had in the old one.
+// downloadAgain makes the senders download their files from this cluster, using the devices that they had in the old
+// one.
 func (s *storm) downloadAgain(files []*sharedFile) error {
 	keys, err := realnet.ReadKeys(s.servers[0].dir)
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"parley/realnet/client"
 )
 
-// People add custom emoji, and remove their own. In the end each must find exactly those that were acknowledged.
+// Users add custom emoji and remove their own. At the end, every user must see exactly the emoji that the acknowledged
+// commands left.
 
 var emojiWorkload = []operation{
 	{"add-emoji", 2, (*person).addEmoji},
@@ -35,7 +36,7 @@ var emojiWorkload = []operation{
 
 func (p *person) addEmoji() bool {
 	var picture bytes.Buffer
-	// a buffer takes everything
+	// Writing to a buffer cannot fail.
 	_ = png.Encode(&picture, image.NewGray(image.Rect(0, 0, 1+p.random.IntN(64), 1+p.random.IntN(64))))
 	u := client.Upload{Name: p.text(), ForEmoji: true, Size: int64(picture.Len()),
 		Content: bytes.NewReader(picture.Bytes()),
@@ -56,7 +57,7 @@ func (p *person) addEmoji() bool {
 	return true
 }
 
-// checkEmoji compares the cluster's list with the commands. Nobody may give commands any more.
+// checkEmoji compares the cluster's emoji list with the acknowledged commands. All writes must have finished.
 func (p *person) checkEmoji() {
 	listed := map[string]chat.FileID{}
 	for q, more := (replica.ListEmoji{}), true; more; {

@@ -18,17 +18,18 @@ import (
 	"parley/realnet/client"
 )
 
-// People say secrets, which are then erased in each of the ways that there are. The judge decides the answers, and in
-// the end the storm searches every byte of the members' directories. The drill leaves all that out.
+// testsErasure reports whether the run includes the erasure workload, which the file storage test omits. Users send
+// unique secret words, which are then erased in every supported way. The linearizability checker verifies the
+// responses, and at the end the test searches every byte of the members' data directories for the secrets.
 
 func (s *storm) erases() bool { return s.level >= chat.Teams && s.files == 0 }
 
 const (
 	moderatorName = "mod"
-	// briefRoom has a retention of briefSec seconds.
+	// retentionRoom has a retention period of retentionSec seconds.
 	briefRoom = "#brief"
 	briefSec  = 3
-	// keptSecret is never erased, so that the search shows that it can find one.
+	// keptSecret is never erased. It is a positive control for the search.
 	keptSecret = "secretkept1x"
 
 	maxModeratorThinking = 600 * time.Millisecond
@@ -36,7 +37,7 @@ const (
 
 var secretWord = regexp.MustCompile(`secret[a-z]+[0-9]+x`)
 
-// erasingWorkload is what everybody does for erasure.
+// erasingWorkload holds the erasure operations that every user performs.
 var erasingWorkload = []operation{
 	{"short-lived", 16, func(p *person) bool {
 		secret := p.secret()
@@ -64,12 +65,12 @@ var erasingWorkload = []operation{
 		})
 	}},
 	{"report", 8, func(p *person) bool {
-		m := p.subject() // one that is named by its room alone may have files, whose fate only their sender changes
+		m := p.subject() // skip firstOfGeneral (no ID): only its sender may change its files' state
 		return m.in.ID != 0 && p.do(chat.ReportMessage{In: m.in, Seq: m.seq, Reason: p.text()})
 	}},
 }
 
-// moderatorWorkload is what the one administrator does.
+// moderatorWorkload holds the operations of the moderator, who is the only administrator.
 var moderatorWorkload = []operation{
 	{"remove-reported", 3, func(p *person) bool {
 		return p.answerReport(func(in chat.Where, seq uint64) chat.Command {
@@ -88,7 +89,7 @@ var moderatorWorkload = []operation{
 
 func (p *person) secret() string { return "secret" + p.text() }
 
-// forget notes that a secret is erased, or will be by the end, if that is so. It returns erased.
+// expectErased records, if erased is true, that secret must be gone by the end of the test. It returns erased.
 func (p *person) forget(secret string, erased bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -112,7 +113,7 @@ func (p *person) shortLivedRoom() string {
 	return p.doomedRoom
 }
 
-// startModerator makes the administrator, and lets it work. The others must have signed up.
+// startModerator creates the administrator and starts its workload. The other users must have signed up.
 func (s *storm) startModerator() error {
 	t := s.team
 	p, err := t.newPerson(moderatorName, *t.keys.Load(), t.record)
@@ -126,14 +127,14 @@ func (s *storm) startModerator() error {
 	t.writers.Add(1)
 	t.done.Go(func() { p.moderate(promoted) })
 	defer close(promoted)
-	return s.await("an administrator", func() error { // the judge need not know who is one
+	return s.await("an administrator", func() error { // not recorded: the checker doesn't track roles
 		_, err := realnet.Operate(s.beside(s.servers[0]), s.servers[0].dir,
 			chat.SetRole{Name: moderatorName, Admin: true})
 		return err
 	})
 }
 
-// moderate ends when all that was said in short-lived rooms is erased.
+// moderate runs the moderator. It returns when all messages in the short-lived rooms have been erased.
 func (p *person) moderate(promoted <-chan struct{}) {
 	p.signUp()
 	<-promoted
@@ -163,7 +164,7 @@ func (p *person) brief() chat.Summary {
 	return r.Listing.Conversations[0]
 }
 
-// openShortLived makes the moderator's next room, with everybody in it.
+// openShortLived creates the moderator's next room and invites every user.
 func (p *person) openShortLived(name string) bool {
 	p.ownRoom = name
 	r := p.request(client.Request{
@@ -187,7 +188,7 @@ func (p *person) deleteRoom() bool {
 	return r.Code == ""
 }
 
-// answerReport gives a command for the oldest report, if there is one.
+// resolveReport submits a command for the oldest open report, if there is one.
 func (p *person) answerReport(command func(in chat.Where, seq uint64) chat.Command) bool {
 	list := p.request(client.Request{Query: replica.ListReports{}}).Reports
 	if list == nil || len(list.Reports) == 0 {
@@ -197,15 +198,15 @@ func (p *person) answerReport(command func(in chat.Where, seq uint64) chat.Comma
 	return p.do(command(chat.Where{ID: m.Conversation}, m.Seq))
 }
 
-// eraseVisitor has a new account write and react, and erases it. Half of them do that themselves first. checkActivity
-// knows nothing of the reaction, so it demands that it is gone.
+// eraseVisitor creates an account, makes it write and react, and erases it. In half of the cases, the account first
+// erases itself. The reaction is not recorded, so checkActivity requires it to be gone.
 func (p *person) eraseVisitor() bool {
 	v, err := p.newPerson("v"+p.text(), *p.keys.Load(), p.record)
 	if err != nil {
 		p.failf("make a device: %w", err)
 		return false
 	}
-	defer v.client.Close() // it has no outbox file to fail on
+	defer v.client.Close() // cannot fail without an outbox file
 	v.random = p.random
 	uid := v.signUp()
 	for _, to := range []string{p.somebody(), chat.General} {
@@ -218,7 +219,7 @@ func (p *person) eraseVisitor() bool {
 	p.forget(secret, v.do(chat.Edit{In: first.in, Seq: first.seq, Body: secret}))
 	v.do(chat.React{In: liked.in, Seq: liked.seq, Emoji: "👀"})
 	if p.random.IntN(2) == 0 {
-		_, _ = v.client.Do(p.ctx, chat.DeleteAccount{Erase: true}) // the history has whatever comes of it
+		_, _ = v.client.Do(p.ctx, chat.DeleteAccount{Erase: true}) // the outcome is checked from the history
 	}
 	r := p.request(client.Request{Command: chat.EraseUser{Name: v.name, UID: uid}})
 	if r.Code != "" {
@@ -227,7 +228,7 @@ func (p *person) eraseVisitor() bool {
 	return r.Code == ""
 }
 
-// searchSecrets waits until all members say that they have purged everything, and then demands that this is true.
+// searchSecrets waits until all members report that they have purged everything, and then verifies that on disk.
 func (s *storm) searchSecrets() error {
 	begin := time.Now()
 	if err := s.await("the members to purge what was erased", s.purged); err != nil {
@@ -264,8 +265,8 @@ func (s *storm) purged() error {
 	return err
 }
 
-// searchDirectory demands that the files below dir have the keptSecret and none of the erased ones. It
-// returns their size.
+// searchDirectory verifies that the files under dir contain keptSecret and none of the erased secrets. It returns their
+// total size.
 func searchDirectory(dir string, erased map[string]bool) (size int, err error) {
 	kept := false
 	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -280,7 +281,7 @@ func searchDirectory(dir string, erased map[string]bool) (size int, err error) {
 				return fmt.Errorf("%s has the erased text %q", path, word)
 			}
 		}
-		if errors.Is(err, fs.ErrNotExist) { // the server has removed it meanwhile
+		if errors.Is(err, fs.ErrNotExist) { // the server deleted it during the walk
 			return nil
 		}
 		return err

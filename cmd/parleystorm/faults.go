@@ -18,15 +18,15 @@ import (
 	"parley/realnet"
 )
 
-// fault is one kind of trouble. begin causes it, and returns what ends it.
+// fault is one kind of injected fault. begin injects it and returns the function that ends it.
 type fault struct {
 	name   string
 	begin  func(*storm, *round) (end func() error, err error)
-	outage bool  // people may get no answers while it lasts
-	mild   bool  // its victim still counts towards a majority
-	level  uint8 // the feature level that it needs
+	outage bool  // users may get no responses during it
+	mild   bool  // the victim still counts towards a majority
+	level  uint8 // the minimum feature level
 
-	// beginSecond injects a round's second fault; nil: a kill.
+	// beginSecond injects a round's second fault. If it is nil, the second fault is a kill.
 	beginSecond func(r *round, other *server) (end func() error, err error)
 }
 
@@ -62,7 +62,7 @@ var faults = []fault{
 	{name: "replace-running", begin: func(s *storm, r *round) (func() error, error) {
 		return s.awaitMembers, s.join(r.partner, r.victim)
 	}},
-	// two, because one alone gets no vote
+	// Add two servers, because a single extra server would not become a voter.
 	{name: addFault, mild: true, begin: func(s *storm, r *round) (func() error, error) {
 		return s.awaitMembers, errors.Join(s.join(r.victim, nil), s.join(r.partner, nil))
 	}},
@@ -86,7 +86,7 @@ func faultNames(list []*fault, separator string) string {
 	return strings.Join(names, separator)
 }
 
-// cutting makes a fault that holds back the bytes which blocks chooses.
+// partitionFault returns a fault that holds back traffic in the directions for which blocks returns true.
 func cutting(blocks func(r *round, from, to party) bool) func(*storm, *round) (func() error, error) {
 	return func(s *storm, r *round) (func() error, error) {
 		heal := s.cut(r, func(from, to party) bool { return blocks(r, from, to) })
@@ -97,30 +97,31 @@ func cutting(blocks func(r *round, from, to party) bool) func(*storm, *round) (f
 	}
 }
 
-// round is one fault with all that the seed chooses about it. The seed names servers by role, because who
-// leads is up to them.
+// round is one occurrence of a fault, with all of its random parameters. The seed selects servers by role, because it
+// does not control which server is the leader.
 type round struct {
 	fault       *fault
-	lasts       time.Duration // at least
+	lasts       time.Duration // the fault lasts at least this long
 	leader      bool          // the victim is the leader
-	pick        uint64        // chooses the other servers
-	secondFault bool          // another server fails meanwhile, so there may be no majority
-	clientsToo  bool          // a one-way cut also hits clients
-	reset       bool          // a cut ends by breaking its connections. Otherwise their bytes arrive late
+	pick        uint64        // seed for choosing the other servers
+	secondFault bool          // a second server also fails, so there may be no majority
+	clientsToo  bool          // a one-way partition also affects clients
+	// reset makes a partition end by breaking its connections. Otherwise the held data arrives late.
+	reset bool
 
-	// Only in virtual time:
-	all    bool   // it hits every server
-	brief  bool   // it ends on time, whether people have made progress or not
-	client string // whose machine it hits; "": it hits servers
+	// These three fields are used only in virtual time.
+	all    bool   // the fault affects every server
+	brief  bool   // the fault ends on time, even if users have made no progress
+	client string // the user whose machine is affected; "" for a server fault
 
-	victim, partner *server // set when the round begins; they differ unless there is a single server
-	keepsMajority   bool    // likewise
+	victim, partner *server // set when the round begins; equal only in a single-server cluster
+	keepsMajority   bool    // also set when the round begins
 	noEffect        bool
 }
 
 func (r *round) hits(p party) bool { return p == r.victim.party() }
 
-// leavesMajority reports whether a majority of that many servers keeps working throughout the round.
+// leavesMajority reports whether a majority of a cluster of the given size keeps working throughout the round.
 func (r *round) leavesMajority(members int) bool {
 	switch {
 	case r.fault.mild:
@@ -131,7 +132,7 @@ func (r *round) leavesMajority(members int) bool {
 	return !r.secondFault || (members == 5 && r.fault.name != removeFault)
 }
 
-// whom names what a round hits.
+// targetName returns the name of the server or client that the round affects, or "all".
 func (r *round) whom() string {
 	if r.all {
 		return "all"
@@ -139,7 +140,7 @@ func (r *round) whom() string {
 	return cmp.Or(r.client, r.victim.String())
 }
 
-// schedule returns rounds without end. Each pass has every fault once, in a new order.
+// schedule returns an endless sequence of rounds. Each pass contains every fault once, in a new order.
 func schedule(seed uint64, kinds []*fault) iter.Seq[round] {
 	return func(yield func(round) bool) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -150,7 +151,8 @@ func schedule(seed uint64, kinds []*fault) iter.Seq[round] {
 					pick:   random.Uint64(), secondFault: random.IntN(4) == 0, clientsToo: random.IntN(2) == 0,
 					reset: random.IntN(2) == 0}
 				if pass > 0 && random.IntN(10) == 0 {
-					// keepalive gives connections up, and leaders stop keeping their log for the absent
+					// This is long enough for keepalives to close connections, and for the leader to stop retaining log
+					// entries for an absent server.
 					r.lasts += 13 * time.Second
 				}
 				if !yield(r) {
@@ -161,7 +163,8 @@ func schedule(seed uint64, kinds []*fault) iter.Seq[round] {
 	}
 }
 
-// shuffled keeps adding before removing, so the cluster has three servers or five.
+// shuffled returns the faults in random order, except that "add" precedes "remove", so that the cluster always has
+// three or five servers.
 func shuffled(random *rand.Rand, kinds []*fault) []*fault {
 	list := slices.Clone(kinds)
 	random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
@@ -172,7 +175,8 @@ func shuffled(random *rand.Rand, kinds []*fault) []*fault {
 	return list
 }
 
-// play causes a fault and ends it. People must make progress afterwards, and also meanwhile if a majority is left.
+// runRound injects a fault and ends it. Users must make progress afterwards, and also during the fault if a majority
+// remains.
 func (s *storm) play(r round) error {
 	leader, err := s.leader()
 	if err != nil {
@@ -187,7 +191,7 @@ func (s *storm) play(r round) error {
 		return list[random.IntN(len(list))]
 	}
 	switch {
-	case r.victim != nil: // the drill has chosen
+	case r.victim != nil: // preset by the file storage test
 	case r.leader:
 		r.victim = leader
 	default:
@@ -214,25 +218,27 @@ func (s *storm) play(r round) error {
 	return s.awaitAllProgress("after " + what)
 }
 
-// tellClients gives new devices and webhook senders the present members.
+// updateClients passes the current members' addresses to new devices and webhook senders.
 func (s *storm) tellClients() {
-	if keys, err := realnet.ReadKeys(s.members()[0].dir); err == nil { // else the last ones still name some member
+	// On error, the old keys still include some member.
+	if keys, err := realnet.ReadKeys(s.members()[0].dir); err == nil {
 		s.team.keys.Store(&keys)
 	}
 	s.tellSenders()
 }
 
-// awaitAllProgress is awaitProgress that also waits for an upload and a webhook post.
+// awaitAllProgress is like awaitProgress, but also waits for an upload and a webhook post.
 func (s *storm) awaitAllProgress(when string) error {
 	uploads := s.team.fileProgress()
 	posts := s.team.postProgress()
-	if err := s.awaitProgress(when); err != nil || s.level < chat.Teams || s.files > 0 { // the drill counts its uploads
+	// The file storage test tracks its own uploads.
+	if err := s.awaitProgress(when); err != nil || s.level < chat.Teams || s.files > 0 {
 		return err
 	}
 	return s.await("progress "+when, func() error { return errors.Join(uploads(), posts()) })
 }
 
-// endure lets a fault last.
+// holdFault keeps a fault in place for the round's duration, injecting the second fault if there is one.
 func (s *storm) endure(r *round, other *server, what string) error {
 	until := time.Now().Add(r.lasts)
 	endSecond := func() error { return nil }
@@ -261,7 +267,7 @@ func (s *storm) beginSecondFault(r *round, other *server) (end func() error, err
 	return s.down(syscall.SIGKILL, other)
 }
 
-// counts writes "3 edit, 5 send".
+// formatCounts formats counts by name, such as "3 edit, 5 send".
 func counts(byName map[string]int) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(byName)) {

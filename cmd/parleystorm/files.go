@@ -17,24 +17,25 @@ import (
 	"parley/realnet/client"
 )
 
-// The judge knows a file only as a line of a message. So the storm notes each file that was acknowledged, and compares
-// every download and every message with that. This file has what people do; copies.go looks at the servers' disks.
+// The linearizability checker sees an attachment only as a line of message text. The test therefore records every
+// acknowledged file, and compares each download and message with that record. This file has the users' operations, and
+// file_copies.go inspects the servers' disks.
 
-// sharedFile is an acknowledged file that a message has named.
+// sharedFile is an acknowledged upload that has been attached to a message.
 type sharedFile struct {
 	chat.File
-	seed    uint64 // of its bytes
+	seed    uint64 // generates the file's content
 	by      *person
 	message message
 
 	fate      atomic.Int32
-	readAgain atomic.Bool // at the end
+	readAgain atomic.Bool // set during the final read
 }
 
-// The fates of a sharedFile. Only its sender changes them.
+// These are the states of a sharedFile. Only its sender changes the state.
 const (
 	named      = iota
-	takingBack // the command is under way
+	takingBack // the Unsend command is in flight
 	takenBack
 )
 
@@ -46,11 +47,11 @@ func contentOf(seed uint64, size int64) []byte {
 	return content
 }
 
-// direct says that the file is in a direct conversation, where the right to read it never changes.
+// isInDM reports whether the file is in a DM, where read access never changes.
 func (f *sharedFile) direct() bool { return !chat.IsRoom(f.message.to) }
 
-// fileWorkload is what people do beside their chat, from feature level chat.Teams on. A transfer can take seconds to
-// leave a silent server, and messages do not wait for that.
+// fileWorkload runs concurrently with each user's chat workload, from feature level chat.Teams. It is separate because
+// a transfer can take seconds to fail over from an unresponsive server, and messages must not wait for that.
 var fileWorkload = []operation{
 	{"share", 10, (*person).shareSome},
 	{"download", 12, (*person).downloadSome},
@@ -64,18 +65,19 @@ var fileWorkload = []operation{
 
 const (
 	maxFileThinking = 400 * time.Millisecond
-	// messages with files that a person leaves standing. The directories of former servers stay, and must fit the disk
+	// maxShared limits each user's undeleted messages with attachments. The directories of former servers are kept, and
+	// everything must fit on the disk.
 	maxShared = 30
 )
 
-// handleFiles acts for a person beside its chat, on the same device.
+// handleFiles runs a user's file workload, on the same device as the chat workload.
 func (p *person) handleFiles() {
 	defer p.writers.Add(-1)
 	p.work(p.fileWorkload, maxFileThinking)
 }
 
-// upload stores a new file, however long that takes. Most are small, and some have several parts. nil:
-// the storm is over.
+// upload uploads a new file, retrying for as long as necessary. Most files are small, and some span several parts. It
+// returns nil if the test has ended.
 func (p *person) upload() *sharedFile {
 	size := 1 + p.random.Int64N(1<<p.random.IntN(19))
 	if p.random.IntN(40) == 0 {
@@ -103,7 +105,7 @@ func (p *person) uploadOf(size int64) *sharedFile {
 	return f
 }
 
-// persist repeats a transfer until the cluster has decided it.
+// retryTransfer retries a transfer until it succeeds or fails permanently.
 func (p *person) persist(transfer func() error) error {
 	for {
 		if err := transfer(); !p.mayPass(err) || !p.think(pollEvery) {
@@ -112,7 +114,7 @@ func (p *person) persist(transfer func() error) error {
 	}
 }
 
-// mayPass says that a transfer has failed for a reason that the storm has caused.
+// isTransient reports whether a transfer's error can be explained by an injected fault.
 func (t *team) mayPass(err error) bool {
 	refusal, isRefusal := errors.AsType[*client.FileError](err)
 	if isRefusal && refusal.Code == string(replica.NoSpace) {
@@ -137,7 +139,7 @@ func (p *person) shareSome() bool {
 	return p.share(to, 1+p.random.IntN(4)/3*p.random.IntN(3))
 }
 
-// share uploads files, and sends them in one message.
+// share uploads count files and sends them in one message.
 func (p *person) share(to string, count int) bool {
 	var files []*sharedFile
 	send := chat.Send{To: to, Body: p.text()}
@@ -153,7 +155,7 @@ func (p *person) share(to string, count int) bool {
 	if code := chat.Code(r.Code); code == chat.NoSuchFile || code == chat.BadFile {
 		p.failf("a message with the acknowledged files %v is refused with %s", send.Files.List(), code)
 	}
-	if r.Code != "" { // the judge decides whether the room may refuse it
+	if r.Code != "" { // the checker decides whether the rejection is valid
 		for _, f := range files {
 			p.do(chat.DropFile{File: f.ID})
 		}
@@ -179,7 +181,7 @@ func (t *team) filesOf(at place) []*sharedFile {
 	return t.filesAt[at]
 }
 
-// filesWith lists the shared files that have a fate, the oldest first.
+// filesInState returns the shared files that are in the given state, oldest first.
 func (t *team) filesWith(fate int32) []*sharedFile {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -196,7 +198,7 @@ func (p *person) takeBack() bool {
 			f.fate.Store(fate)
 		}
 	}
-	// one that is refused stands for good
+	// If the Unsend is rejected, the message is kept permanently.
 	p.sent = slices.DeleteFunc(p.sent, func(other message) bool { return other == m })
 	decide(takingBack)
 	if !p.do(chat.Unsend{In: m.in, Seq: m.seq}) {
@@ -207,10 +209,10 @@ func (p *person) takeBack() bool {
 	return true
 }
 
-// downloadSome asks for a file of any age and fate, which the person may have no right to.
+// downloadSome downloads a random file, which may be deleted or inaccessible to this user.
 func (p *person) downloadSome() bool {
 	p.mu.Lock()
-	list := p.shared // it is only appended to
+	list := p.shared // append-only, so safe to read without the lock
 	p.mu.Unlock()
 	if p.random.IntN(2) == 0 {
 		list = list[max(0, len(list)-10):]
@@ -218,8 +220,8 @@ func (p *person) downloadSome() bool {
 	return len(list) > 0 && p.download(list[p.random.IntN(len(list))])
 }
 
-// download compares every byte, or demands that the refusal is right. It says whether the person got the file. Any
-// goroutine may call it.
+// download downloads a file and verifies its content or, if the download is rejected, that the rejection is correct. It
+// reports whether the user got the file. It is safe to call from any goroutine.
 func (p *person) download(f *sharedFile) bool {
 	wasTakenBack := f.fate.Load() == takenBack
 	var got bytes.Buffer
@@ -256,8 +258,8 @@ func (f *sharedFile) checkDownload(reader string, wasTakenBack bool, got []byte,
 	return nil
 }
 
-// checkFiles demands that a message has the files that were sent with it, and downloads those that nobody has yet.
-// Nobody may give commands any more.
+// checkFiles verifies that a message has the attachments that it was sent with, and downloads those that no user has
+// downloaded in the final read yet. All writes must have finished.
 func (p *person) checkFiles(in chat.ConversationID, m *chat.Message) {
 	var got, want []chat.File
 	if m.Files != nil {

@@ -11,13 +11,13 @@ import (
 	"parley/realnet/client"
 )
 
-// gate lets only messages and reads stay in flight across a restore. A client abandons some other commands when it
-// follows a restore and renumbers the rest, which the recorded history cannot express. The zero value is open.
+// restoreGate lets only messages and reads stay in flight across a restore. A client that follows a restore abandons
+// some other commands and renumbers the rest, which the recorded history cannot express. The zero value is open.
 type gate struct {
 	mu     sync.Mutex
-	opened chan struct{} // nil: the gate is open
+	opened chan struct{} // closed when the gate opens; nil while it is open
 	inside int           // commands that have passed the gate and have no outcome yet
-	epoch  uint64        // of the last restore
+	epoch  uint64        // the epoch of the last restore
 }
 
 func (g *gate) close() {
@@ -26,7 +26,7 @@ func (g *gate) close() {
 	g.opened = make(chan struct{})
 }
 
-// open takes the epoch that a client must have reached before it passes.
+// open opens the gate. A client must reach epoch before its commands pass.
 func (g *gate) open(epoch uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -44,7 +44,7 @@ func (g *gate) drained() error {
 	return nil
 }
 
-// tryEnter counts a command in, unless the gate is closed. Then it returns what to wait for.
+// tryEnter admits a command if the gate is open. Otherwise it returns a channel that is closed when the gate opens.
 func (g *gate) tryEnter() (opened <-chan struct{}, epoch uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -60,7 +60,7 @@ func (g *gate) leave() {
 	g.inside--
 }
 
-// passGate returns when the person may start a command. Call leave when the command has an outcome.
+// passGate blocks until the user may submit a command. Call leave when the command has an outcome.
 func (p *person) passGate(command chat.Command) (leave func()) {
 	if _, isMessage := command.(chat.Send); isMessage || command == nil {
 		return func() {}

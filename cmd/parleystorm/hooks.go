@@ -22,18 +22,19 @@ import (
 	"parley/realnet/trust"
 )
 
-// Senders post to webhooks of #general, over HTTP and at all servers. Each repeats a post under one Idempotency-Key
-// until a server says "ok". That answer names no message, so the sender then looks for it, and tells the judge where it
-// stands. In the end the moderator must find each post there, and nowhere else.
+// Webhook senders post to #general over HTTP, through any server. A sender retries a post with the same Idempotency-Key
+// until a server responds "ok". That response does not identify the message, so the sender then finds it in the room
+// and records it for the linearizability checker. At the end, the moderator must find each post exactly once, at that
+// sequence number.
 
 const (
 	senders           = 2
 	maxSenderThinking = 300 * time.Millisecond
-	// firstAttempt is how long a sender waits for the first server. It waits longer for each further one.
+	// firstAttemptTimeout is the timeout of a post's first attempt. It grows with each retry.
 	firstAttempt = 300 * time.Millisecond
 )
 
-// senderWorkload is what a sender does. It is a person with the moderator's device.
+// senderWorkload holds a webhook sender's operations. A sender is a person that shares the moderator's device.
 var senderWorkload = []operation{
 	{"post", 8, func(p *person) bool { return p.post(func(text string) { p.deliver(text, http.StatusOK) }) }},
 	{"post-again", 3, func(p *person) bool {
@@ -77,14 +78,14 @@ type hook struct {
 	id    chat.UID
 	token string
 	hash  chat.InviteHash
-	read  uint64 // the sender's next post comes behind this message
+	read  uint64 // the sender's next post must come after this message
 }
 
-// hookTransport uses no proxy. It keeps no connection, so that an attempt which is given up ends as a
-// killed sender's does.
+// hookTransport returns a transport without a proxy or keep-alives, so that an abandoned attempt closes its connection
+// as a killed sender would.
 func hookTransport() *http.Transport { return &http.Transport{DisableKeepAlives: true} }
 
-// tellSenders gives them the addresses of the present members.
+// updateWebhookURLs gives the webhook senders the URLs of the current members.
 func (s *storm) tellSenders() {
 	var list []string
 	for _, v := range s.members() {
@@ -93,7 +94,7 @@ func (s *storm) tellSenders() {
 	s.team.webs.Store(&list)
 }
 
-// startSenders is for the moderator, who may add webhooks to #general.
+// startSenders starts the webhook senders. p must be the moderator, who may add webhooks to #general.
 func (p *person) startSenders() {
 	for i := range senders {
 		sender := &person{team: p.team, name: p.name, client: p.client,
@@ -120,7 +121,7 @@ func (p *person) createHook() bool {
 	return r.Code == ""
 }
 
-// post has send deliver a new text, which is its own key. The message must then be there.
+// post calls send with a new text, which is also the idempotency key, and then verifies that the message exists.
 func (p *person) post(send func(text string)) bool {
 	text := "post" + p.text()
 	key := sha256.Sum256([]byte(text))
@@ -148,13 +149,13 @@ func (p *person) findPost(text string) (chat.Message, bool) {
 	return chat.Message{}, false
 }
 
-// generalAfter reads #general from behind a message to its end.
+// generalAfter iterates over the messages in #general after seq.
 func (p *person) generalAfter(seq uint64) iter.Seq[chat.Message] {
 	return func(yield func(chat.Message) bool) {
 		for ; ; p.pages.Add(1) {
 			t := p.request(client.Request{Query: replica.History{With: chat.General, After: seq, Limit: 100}}).Thread
 			if t == nil || len(t.Messages) == 0 || t.Messages[len(t.Messages)-1].Seq <= seq {
-				return // the judge decides whether that is right
+				return // the checker verifies this response
 			}
 			for _, m := range t.Messages {
 				seq = m.Seq
@@ -166,7 +167,7 @@ func (p *person) generalAfter(seq uint64) iter.Seq[chat.Message] {
 	}
 }
 
-// deliver posts to one server after another, until one decides. It must do so with the given status.
+// deliver retries a post at random servers until one gives a definite response, which must have the status want.
 func (p *person) deliver(text string, want int) {
 	for within := firstAttempt; ; within += within / 4 {
 		webs := *p.webs.Load()
@@ -176,7 +177,7 @@ func (p *person) deliver(text string, want int) {
 	}
 }
 
-// attempt says whether a server has decided a post in time.
+// attempt posts once, and reports whether the server gave a definite response in time.
 func (p *person) attempt(address, text string, within time.Duration, want int) bool {
 	ctx, cancel := context.WithTimeout(p.ctx, within)
 	defer cancel()
@@ -207,7 +208,7 @@ func (t *team) postToHook(ctx context.Context, url, text string) (status int, bo
 	return resp.StatusCode, string(read), err
 }
 
-// postProgress returns a check that a post has been acknowledged since now, if there are senders.
+// postProgress returns a check that fails until another post is acknowledged. It always passes if there are no senders.
 func (t *team) postProgress() func() error {
 	before := t.countPosts()
 	return func() error {
@@ -224,8 +225,8 @@ func (t *team) countPosts() int {
 	return len(t.posts)
 }
 
-// checkPosts demands that the messages of #general have each acknowledged post in its place, and no other message of a
-// program. Nobody may post any more.
+// checkPosts verifies that #general contains each acknowledged post exactly once, and no other messages from bots or
+// webhooks. All posting must have finished.
 func (p *person) checkPosts(messages iter.Seq[chat.Message]) {
 	p.mu.Lock()
 	posts := maps.Clone(p.posts)

@@ -30,13 +30,14 @@ const (
 	exitInterrupted = 130
 )
 
-// notRunError is a failure of the machine or of the build. It says nothing about the servers.
+// notRunError is a failure of the host or the build, which says nothing about the servers' correctness.
 type notRunError struct{ error }
 
-// maxTime keeps people below the limits of docs/reference/limits.md, which the judge does not expect them to meet.
+// maxTime keeps users below the limits in docs/reference/limits.md, which the linearizability checker does not expect
+// them to reach.
 const maxTime = 30 * time.Minute
 
-// maxFiles keeps a drill within about that time.
+// maxFiles keeps the file storage test within roughly maxTime.
 const maxFiles = 20_000
 
 type options struct {
@@ -45,7 +46,7 @@ type options struct {
 	faults         []*fault
 	parleyd        string
 	keep           bool
-	files          int // of the drill; 0: it is a storm
+	files          int // value of --files; 0 for the normal chaos test
 }
 
 func main() {
@@ -144,7 +145,7 @@ func parse(args []string, help io.Writer) (options, error) {
 	return o, err
 }
 
-// chooseFaults returns the faults with these names in the order of their table, or all.
+// chooseFaults returns the faults in the comma-separated list names, in table order. An empty list selects all.
 func chooseFaults(names string) ([]*fault, error) {
 	all := allFaults()
 	wanted := strings.Split(names, ",")
@@ -162,7 +163,7 @@ func chooseFaults(names string) ([]*fault, error) {
 	return slices.DeleteFunc(all, func(f *fault) bool { return !slices.Contains(wanted, f.name) }), nil
 }
 
-// command repeats the schedule of a storm.
+// command returns the command line that repeats this run's fault schedule.
 func (o options) command() string {
 	command := fmt.Sprintf("go run ./cmd/parleystorm --seed %d --time %v", o.seed, o.time)
 	if o.files > 0 {

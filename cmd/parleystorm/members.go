@@ -14,14 +14,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// The storm changes members with the commands of docs/operating/servers.md, as an operator does.
+// The test changes the membership as an operator would, with the commands in docs/operating/servers.md.
 
-// members returns the servers that belong to the cluster and are to stay.
+// members returns the cluster's servers, excluding those that are removed or being removed.
 func (s *storm) members() []*server {
 	return slices.DeleteFunc(slices.Clone(s.servers), func(v *server) bool { return v.leaving })
 }
 
-// newServer chooses a directory and addresses. Servers join one at a time, so their ids count up.
+// newServer allocates a directory and addresses for a server. Servers join one at a time, so their IDs are sequential.
 func (s *storm) newServer() (*server, error) {
 	v := &server{id: raft.ID(len(s.servers) + 1), number: len(s.servers) + 1}
 	v.dir = filepath.Join(s.dir, v.String())
@@ -32,14 +32,15 @@ func (s *storm) newServer() (*server, error) {
 	return v, nil
 }
 
-// initOpen is the command that begins a cluster without passwords and rates.
+// initOpen returns the arguments that initialise a cluster without passwords or rate limits.
 func initOpen(first *server) []string {
 	return []string{"init", "--advertise", first.advertised,
 		"--auth", "open", "--registration", "open", "--login-policy", "exclusive", "--send-rate", "0",
 		"--max-queue", "1000000"}
 }
 
-// found makes a cluster of three, or a single server. begin gives the command that makes the first server.
+// bootstrap creates a cluster of three servers, or of one if s.single is set. begin returns the arguments that create
+// the first server.
 func (s *storm) found(begin func(first *server) []string) error {
 	first, err := s.newServer()
 	if err != nil {
@@ -63,15 +64,14 @@ func (s *storm) found(begin func(first *server) []string) error {
 	return s.awaitMembers()
 }
 
-// The exit codes of a program that has met a bug: that of Go's runtime, and EX_SOFTWARE. parleyd itself
-// chooses neither.
+// These exit codes indicate a bug: a Go runtime panic, and EX_SOFTWARE. parleyd never uses either deliberately.
 const (
 	parleydPanic = 2
 	parleydBug   = 70
 )
 
-// operate repeats a command of parleyd for a server's directory until it works: on a busy machine a server may seem to
-// be down. With noRetries, the first error fails the run.
+// operate runs a parleyd command on a server's data directory. It retries until the command succeeds, because a server
+// on a busy machine may appear to be down. With noRetries, the first error fails the run.
 func (s *storm) operate(at *server, stdin string, args ...string) (stdout string, err error) {
 	err = s.await("parleyd "+args[0]+" to work", func() (err error) {
 		stdout, err = s.parleydAt(at, stdin, slices.Concat(args, []string{"--data", at.dir})...)
@@ -83,7 +83,7 @@ func (s *storm) operate(at *server, stdin string, args ...string) (stdout string
 	return stdout, err
 }
 
-// join starts a new server with a token from a member. It replaces old, unless that is nil.
+// join starts a new server with a token from member. If old is not nil, the new server replaces it.
 func (s *storm) join(member, old *server) error {
 	invite := []string{"invite", "server"}
 	if old != nil {
@@ -121,7 +121,7 @@ func (s *storm) remove(a, b *server) error {
 	return err
 }
 
-// awaitMembers waits until every member says that just the members vote, and until those that were removed have ended.
+// awaitMembers waits until every member reports exactly the expected voters, and the removed servers have exited.
 func (s *storm) awaitMembers() error {
 	want := fmt.Sprint(s.members())
 	return s.await("the voters to be "+want, func() error {
@@ -140,7 +140,7 @@ func (s *storm) awaitMembers() error {
 	})
 }
 
-// roles writes the members that a server knows: "[n1 n2 n3:leaving n4:learner]".
+// formatMembers formats a server's view of the membership, such as "[n1 n2 n3:leaving n4:learner]".
 func roles(status *wire.StatusReply) string {
 	var list []string
 	for _, m := range status.GetMembers() {
@@ -155,7 +155,7 @@ func roles(status *wire.StatusReply) string {
 	return fmt.Sprint(list)
 }
 
-// statuses asks all members, past their proxies.
+// statuses queries the status of all members directly, bypassing their proxies.
 func (s *storm) statuses() (list []*wire.StatusReply, err error) {
 	for _, v := range s.members() {
 		status, err := s.statusOf(v)
@@ -182,7 +182,7 @@ func (s *storm) statusOf(v *server) (*wire.StatusReply, error) {
 	return status, nil
 }
 
-// leader waits until all members answer, and one of them leads in the newest term.
+// leader waits until all members respond and one of them is the leader in the highest term.
 func (s *storm) leader() (leader *server, err error) {
 	err = s.await("a leader", func() error {
 		statuses, err := s.statuses()

@@ -13,29 +13,29 @@ import (
 	"sync/atomic"
 )
 
-// party is one end of a connection: a server by its id, or clients.
+// endpointID identifies one end of a connection: a server by its number, or clients.
 type party uint64
 
-// clients are all who are no server: the people, and the commands of parleyd.
+// clients stands for everything that is not a server: the simulated users and parleyd's operator commands.
 const clients party = 0
 
-// network is the proxies at the servers' advertised addresses. A cut holds bytes back and tells nobody, as a broken
-// cable does. The proxies do not decrypt.
+// network runs a TCP proxy at each server's advertised address. A partition ("cut") silently holds back data, like a
+// broken cable. The proxies do not decrypt.
 type network struct {
 	fail     func(error)
 	accepted atomic.Int64
 	done     sync.WaitGroup
 
 	mu        sync.Mutex
-	changed   *sync.Cond // of blocks, and of whether a connection is closed
+	changed   *sync.Cond // signalled when blocks changes or a connection closes
 	listeners map[party]net.Listener
 	pids      map[party]int
-	conns     map[*connection]bool      // those that are open
-	blocks    func(from, to party) bool // nil: there is no cut
-	held      bool                      // the present cut has held something back
+	conns     map[*connection]bool      // open connections
+	blocks    func(from, to party) bool // nil if there is no partition
+	held      bool                      // the current partition has held back data
 }
 
-// connection is one that a proxy carries.
+// connection is a proxied connection.
 type connection struct {
 	from, to party
 	in, out  net.Conn
@@ -47,7 +47,7 @@ func newNetwork(fail func(error)) *network {
 	return n
 }
 
-// open starts the proxy of a server whose process is pid.
+// startProxy starts the proxy for a server. pid is the server's process ID.
 func (n *network) open(server party, pid int, address, target string) error {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
@@ -72,7 +72,7 @@ func (n *network) open(server party, pid int, address, target string) error {
 	return nil
 }
 
-// shut stops the proxy of a server that has ended, so that connections to it are refused.
+// stopProxy stops the proxy of a server that has exited, so that connections to it are refused.
 func (n *network) shut(server party) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -83,7 +83,7 @@ func (n *network) shut(server party) {
 	delete(n.pids, server)
 }
 
-// close waits for the last connections. All proxies must be shut.
+// close closes the remaining connections and waits for their goroutines. All proxies must be stopped.
 func (n *network) close() {
 	n.cut(func(_, _ party) bool { return true })
 	n.heal(true)
@@ -97,8 +97,8 @@ func (n *network) cut(blocks func(from, to party) bool) {
 	n.held = false
 }
 
-// heal ends the cut, and says whether it held anything back. With reset the connections that it hit are closed, and
-// what was held back is lost.
+// heal ends the partition and reports whether it held back any data. With reset, the affected connections are closed
+// and the held data is lost.
 func (n *network) heal(reset bool) (held bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -122,7 +122,7 @@ func (n *network) drop(c *connection) {
 
 func (n *network) carry(in net.Conn, to party, target string) {
 	out, err := net.Dial("tcp", target)
-	if err != nil { // the server does not listen yet
+	if err != nil { // the server is not listening yet
 		_ = in.Close()
 		return
 	}
@@ -141,7 +141,7 @@ func (n *network) carry(in net.Conn, to party, target string) {
 
 const tlsHandshake = 0x16 // the first byte of a TLS connection
 
-// copy carries one direction. The end of the stream is held back like its bytes.
+// copy forwards one direction of a connection. A partition holds back EOF as well as data.
 func (n *network) copy(c *connection, from, to party, source, sink net.Conn) {
 	defer sink.(*net.TCPConn).CloseWrite()
 	buffer := make([]byte, 32<<10)
@@ -162,7 +162,7 @@ func (n *network) copy(c *connection, from, to party, source, sink net.Conn) {
 	}
 }
 
-// pass waits while a direction is cut, and says whether the connection is still open.
+// waitUntilUnblocked blocks while a direction is partitioned, and reports whether the connection is still open.
 func (n *network) pass(c *connection, from, to party) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -173,8 +173,8 @@ func (n *network) pass(c *connection, from, to party) bool {
 	return n.conns[c]
 }
 
-// dialer finds out who has made a connection. All come from 127.0.0.1, and TLS hides the rest, so it asks the kernel
-// which process has the socket.
+// identifyDialer returns the endpoint that opened a connection. All connections come from 127.0.0.1 and are encrypted,
+// so it looks in /proc for the process that owns the socket.
 func (n *network) dialer(in net.Conn) party {
 	n.mu.Lock()
 	pids := maps.Clone(n.pids)
@@ -182,7 +182,7 @@ func (n *network) dialer(in net.Conn) party {
 	socket := socketName(in.RemoteAddr().(*net.TCPAddr).Port, in.LocalAddr().(*net.TCPAddr).Port)
 	for server, pid := range pids {
 		dir := fmt.Sprintf("/proc/%d/fd/", pid)
-		files, _ := os.ReadDir(dir) // the server may have ended
+		files, _ := os.ReadDir(dir) // the server may have exited
 		for _, f := range files {
 			if link, _ := os.Readlink(dir + f.Name()); link == socket {
 				return server
@@ -192,7 +192,7 @@ func (n *network) dialer(in net.Conn) party {
 	return clients
 }
 
-// socketName returns what /proc/PID/fd calls the socket that is connected from one port to another.
+// socketName returns the name in /proc/PID/fd of the socket that connects port local to port remote.
 func socketName(local, remote int) string {
 	from, to := fmt.Sprintf(":%04X", local), fmt.Sprintf(":%04X", remote)
 	for range 3 { // the kernel may skip a line while the table changes

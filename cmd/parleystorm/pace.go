@@ -4,20 +4,20 @@ package main
 
 import "time"
 
-// pace says how long people think, as a multiple of their usual times. Only the storm in virtual time slows them down.
+// pace scales the users' think time between operations. Only the virtual-time test slows them down.
 type pace struct {
 	slowness time.Duration
-	over     chan struct{} // closed when there is another pace
+	over     chan struct{} // closed when the pace changes
 }
 
-// setPace also wakes those who think.
+// setPace sets the think time multiplier and wakes the users who are waiting in think.
 func (t *team) setPace(slowness time.Duration) {
 	if old := t.pace.Swap(&pace{slowness, make(chan struct{})}); old != nil {
 		close(old.over)
 	}
 }
 
-// think is sleep at the team's pace.
+// think sleeps for d, scaled by the current pace. It returns false if the test has ended.
 func (t *team) think(d time.Duration) bool {
 	pace := t.pace.Load()
 	select {

@@ -19,17 +19,18 @@ import (
 	"parley/realnet/loopback"
 )
 
-// processes is the platform of the command: each server is a process on loopback, behind a proxy.
+// processes is the platform that the parleystorm command uses. Each server is a real process on loopback, behind a
+// proxy.
 type processes struct {
 	*storm
-	program    string // parleyd
+	program    string // path of the parleyd binary
 	serveFlags []string
-	takesHooks bool // the servers open their web port
+	takesHooks bool // the servers open their HTTP port
 	net        *network
-	releases   []func() // of the servers' ports
+	releases   []func() // functions that release the reserved ports
 }
 
-// place reserves three ports.
+// place reserves a server's three ports.
 func (s *processes) place(v *server) error {
 	addresses, release, err := loopback.Reserve(3)
 	if err != nil {
@@ -59,7 +60,7 @@ func (s *processes) cut(r *round, blocks func(from, to party) bool) (heal func()
 	return func() bool { return s.net.heal(r.reset) }
 }
 
-// excuses takes a slow or full disk for the fault of the machine that runs the storm.
+// excuses attributes logged errors about a slow or full disk to the host that runs the test.
 func (s *processes) excuses(_ *server, logged []byte) bool { return machineTrouble.Match(logged) }
 
 var machineTrouble = regexp.MustCompile(`the disk hangs|the disk has stalled|the disk is full|has run out of`)
@@ -79,8 +80,8 @@ func (p *process) running() bool {
 	}
 }
 
-// command returns a process that Ctrl+C does not reach, and that the kernel kills if the storm dies, even
-// while it is frozen.
+// command returns a command that runs in its own process group, so that Ctrl+C does not reach it. The kernel kills it
+// if the test dies, even while it is frozen.
 func (s *processes) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
@@ -88,7 +89,7 @@ func (s *processes) command(program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// output runs a command to its end, or kills it and its children when the storm fails.
+// output runs a command to completion. If the test fails first, it kills the command and its children.
 func (s *processes) output(cmd *exec.Cmd) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout = &stdout
@@ -111,7 +112,7 @@ func (s *processes) output(cmd *exec.Cmd) (string, error) {
 	return strings.TrimSpace(stdout.String()), nil
 }
 
-// build compiles parleyd, unless the user has named one. GOFLAGS apply, such as -race.
+// build compiles parleyd, unless --parleyd was passed. GOFLAGS such as -race apply.
 func (s *processes) build() error {
 	if s.program != "" {
 		return nil
@@ -133,12 +134,12 @@ func (s *processes) build() error {
 	return nil
 }
 
-// chooseServeFlags has servers delete files and purge erased texts while the storm still runs, and take webhooks.
-// Releases lack all that.
+// chooseServeFlags configures the servers to delete files and purge erased text quickly, and to accept webhooks. It
+// omits flags that an older release does not support.
 func (s *processes) chooseServeFlags() {
-	// A few people stand for many, so one may use all of a server's time.
+	// A few simulated users represent many, so let one user take all of a server's time.
 	s.serveFlags = strings.Fields("--share 100 --ballast 1MiB --metrics off")
-	help, _ := s.output(s.command(s.program, "help", "serve")) // a start tells of a bad program
+	help, _ := s.output(s.command(s.program, "help", "serve")) // a broken binary is reported when it starts
 	if strings.Contains(help, "--file-grace") {
 		s.serveFlags = append(s.serveFlags, "--file-grace", "1s")
 	}
@@ -148,13 +149,13 @@ func (s *processes) chooseServeFlags() {
 	}
 }
 
-// start runs a server and opens its proxy. It does not wait for the server.
+// start starts a server and its proxy. It does not wait for the server to be ready.
 func (s *processes) start(v *server) error {
 	log, err := os.OpenFile(v.logPath(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return notRunError{err}
 	}
-	defer log.Close() // the process has its own
+	defer log.Close() // the process has its own descriptor
 	web := "off"
 	if s.takesHooks {
 		web = strings.TrimPrefix(v.web, "http://")
@@ -166,7 +167,7 @@ func (s *processes) start(v *server) error {
 		return notRunError{err}
 	}
 	p := &process{Cmd: cmd, ended: make(chan struct{})}
-	go func() { // end waits for it
+	go func() { // end waits for this goroutine
 		_ = cmd.Wait() // ProcessState has the result
 		close(p.ended)
 	}()
@@ -175,11 +176,11 @@ func (s *processes) start(v *server) error {
 	return s.net.open(v.party(), cmd.Process.Pid, v.advertised, v.listen)
 }
 
-// end sends servers a signal, all at once, and waits until that has ended them.
+// end sends a signal to all of the servers at once, and waits for them to exit.
 func (s *processes) end(signal syscall.Signal, servers ...*server) (err error) {
 	for _, v := range servers {
 		if v.process != nil {
-			_ = v.process.Process.Signal(signal) // fails if it has ended, which its state tells below
+			_ = v.process.Process.Signal(signal) // if it has already exited, the status check below reports it
 		}
 	}
 	for _, v := range servers {
@@ -187,7 +188,7 @@ func (s *processes) end(signal syscall.Signal, servers ...*server) (err error) {
 		if p == nil {
 			continue
 		}
-		v.process = nil // so that await does not take its end for a failure
+		v.process = nil // so that await does not treat the exit as a failure
 		if signal != syscall.SIGKILL {
 			err = errors.Join(err, s.await(fmt.Sprintf("%v to end on %v", v, signal), p.stillRuns))
 			_ = p.Process.Kill()
@@ -211,14 +212,14 @@ func (p *process) stillRuns() error {
 
 func (s *processes) freeze(v *server) (thaw func() error) {
 	p := v.process
-	_ = p.Process.Signal(syscall.SIGSTOP) // if it has ended, checkExit tells
+	_ = p.Process.Signal(syscall.SIGSTOP) // checkExit reports an earlier exit
 	return func() error {
 		_ = p.Process.Signal(syscall.SIGCONT)
 		return nil
 	}
 }
 
-// checkExit returns an error if a server has ended without a cause.
+// checkExit returns an error if a server has exited unexpectedly.
 func (s *processes) checkExit(v *server) error {
 	p := v.process
 	if p == nil || p.running() {
@@ -229,7 +230,8 @@ func (s *processes) checkExit(v *server) error {
 	return v.explainExit(p)
 }
 
-// explainExit returns nil if a process that ended by itself had a cause.
+// explainExit returns an error for a process that exited on its own, or nil if it exited because it was removed from
+// the cluster.
 func (v *server) explainExit(p *process) error {
 	code := p.ProcessState.ExitCode()
 	last := lastWords(v.logPath())
@@ -242,7 +244,7 @@ func (v *server) explainExit(p *process) error {
 	return fmt.Errorf("%v ended without a cause (%v):\n%s", v, p.ProcessState, last)
 }
 
-// dumpGoroutines has the servers write to their logs where they stand.
+// dumpGoroutines makes the servers write their goroutine stacks to their logs.
 func (s *processes) dumpGoroutines() {
 	for _, v := range s.servers {
 		if p := v.process; p != nil {
@@ -260,9 +262,9 @@ func (s *processes) dumpGoroutines() {
 	}
 }
 
-// close ends all processes and proxies.
+// close stops all processes and proxies.
 func (s *processes) close() {
-	_ = s.end(syscall.SIGKILL, s.servers...) // the storm is decided
+	_ = s.end(syscall.SIGKILL, s.servers...) // the test's result is already known
 	s.net.close()
 	for _, release := range s.releases {
 		release()

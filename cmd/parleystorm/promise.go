@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// The checks that only the storm in virtual time makes. There, a bound on time does not depend on the machine.
+// These are the names of the checks that only the virtual-time test performs, because only there is a time bound
+// independent of the host.
 const (
 	comesBack        = "comes back by itself"
 	minorityIsEnough = "a minority is enough to lose"
@@ -16,7 +17,7 @@ const (
 	nothingLeaks     = "nothing leaks"
 )
 
-// checkError is a failure of one of those.
+// checkError is the failure of one of those named checks.
 type checkError struct {
 	check string
 	error
@@ -24,17 +25,18 @@ type checkError struct {
 
 func (e checkError) Error() string { return e.check + ": " + e.error.Error() }
 
-// promise says who must get answers, and how soon. It is the check minorityIsEnough. The zero value promises nothing.
+// availabilityCheck bounds the response time of requests while a majority is healthy. It implements the check
+// minorityIsEnough. The zero value imposes no bound.
 type promise struct {
 	mu      sync.Mutex
-	within  time.Duration // 0: a majority may be missing
-	changes int           // counts what makes earlier requests no longer count
-	away    string        // the person whose own machine has a fault
-	slowest time.Duration // of the answers that were promised
+	within  time.Duration // 0 if there may be no majority
+	changes int           // incremented when the bound changes, which exempts earlier requests
+	away    string        // the user whose own machine has a fault
+	slowest time.Duration // the slowest response that was subject to the bound
 }
 
-// give promises an answer to each request from now on, within the time; 0 ends the promise. It leaves out
-// one person, or "".
+// setBound requires a response to every new request within the given time, or removes the bound if within is 0. away
+// names a user to exempt, and may be empty.
 func (p *promise) give(within time.Duration, away string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -45,7 +47,7 @@ func (p *promise) give(within time.Duration, away string) {
 	p.away = away
 }
 
-// includeAll ends the exemption of the person whose machine had a fault.
+// includeAll ends the exemption of the user whose machine had a fault.
 func (p *promise) includeAll() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -64,7 +66,7 @@ func (p *promise) exempts(name string) bool {
 	return p.away == name
 }
 
-// expectAnswer fails the storm unless answered is called as soon as the promise says.
+// expectResponse fails the test unless answered is called within the current bound.
 func (t *team) expectAnswer(who string, request any) (answered func()) {
 	p := &t.promise
 	p.mu.Lock()

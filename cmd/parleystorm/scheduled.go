@@ -17,19 +17,19 @@ import (
 	"parley/realnet/client"
 )
 
-// People schedule messages and reminders. The judge decides that each comes at most once and with the right text, but
-// it has no dates. So the storm notes every acknowledged command, and in the end checks that each item came once, not
-// early, or else still waits, or has failed for a cause that people's moves can explain. It does not check how late one
-// came.
+// Users schedule messages and reminders. The linearizability checker verifies that each is delivered at most once and
+// with the right text, but it does not model time. The test therefore records every acknowledged command, and at the
+// end checks that each item was delivered once and not early, is still pending, or failed for a reason that the users'
+// actions explain. It does not check how late an item was.
 
 const (
 	maxPlannerThinking = 400 * time.Millisecond
-	// Most items are due within nearAhead. The others are due after farAhead, which no storm lasts.
+	// Most items are due within nearAhead. The others are due after farAhead, which is longer than any run.
 	nearAhead = 5 * time.Second
 	farAhead  = 300 * 24 * time.Hour
 )
 
-// plannerWorkload is what people do beside their chat, from feature level chat.Everyday on.
+// plannerWorkload runs concurrently with each user's chat workload, from feature level chat.Everyday.
 var plannerWorkload = slices.Concat([]operation{
 	{"schedule", 12, func(p *person) bool {
 		return p.schedule(chat.Schedule{Kind: chat.ScheduledMessage, To: p.anywhere().Name})
@@ -54,53 +54,53 @@ var plannerWorkload = slices.Concat([]operation{
 	}},
 }, mentionWorkload, emojiWorkload)
 
-// agenda is all items of a team, and the messages that people have seen of them.
+// scheduleChecker records all scheduled items and the messages that users have seen for them.
 type agenda struct {
 	mu          sync.Mutex
 	items       []*item
-	seen        map[string]map[uint64]delivery // by text and position
-	notices     map[string][]chat.Message      // by reader
-	overdue     map[string]string              // by writer: what it still waits for at the end
-	wrongClocks bool                           // most clocks were ahead at some time, so an item may have come early
+	seen        map[string]map[uint64]delivery // keyed by text, then log position
+	notices     map[string][]chat.Message      // notices from the servers, keyed by recipient
+	overdue     map[string]string              // what each author is still waiting for at the end
+	wrongClocks bool                           // a majority of clocks ran ahead at some point, so items may be early
 	restores    []restoration
 
 	announcesNotes bool // the cluster is at level chat.Safeguards
 }
 
-// restoration is a restore or a recovery, after which the cluster holds back the items that it has inherited.
+// restoreRecord describes a restore or recovery, after which the cluster holds the scheduled items that it inherited.
 type restoration struct {
-	fork                    uint64 // the last position that was kept
+	fork                    uint64 // the last log position that survived
 	confirmFrom, confirmEnd int64  // when parleyd confirm-restore ran, in Unix milliseconds
 }
 
-// item is a scheduled message or a reminder. Only its writer changes it.
+// scheduledItem is a scheduled message or reminder. Only its author modifies it.
 type item struct {
 	id       chat.ScheduledID
-	to       string    // empty: it is a reminder for its writer
-	versions []version // in the order of the log
-	ended    uint64    // the position of its cancellation, or of the command that marked it as done
+	to       string    // empty for a reminder to the author
+	versions []version // in log order
+	ended    uint64    // log position at which it was cancelled or marked as done
 	sentNow  []uint64
-	listed   chat.Scheduled // at the end; zero: it is not in its writer's list
+	listed   chat.Scheduled // its entry in the author's final list; zero if absent
 }
 
-// version is an item from a position on.
+// itemVersion is an item's text and due time, starting at a log position.
 type version struct {
-	at, timedAt uint64 // the positions of this command, and of the last one that gave it a time
+	at, timedAt uint64 // positions of this command and of the last one that set the due time
 	text        string
 	due         int64
 }
 
-// delivery is a message that somebody has seen.
+// delivery is a delivered item that a user has seen.
 type delivery struct {
 	at         uint64
 	text       string
-	date, seen int64 // in Unix milliseconds: the date that the servers gave it, and when the first person saw it
+	date, seen int64 // the servers' timestamp and when a user first saw it, in Unix ms
 }
 
-// startPlanner lets a person schedule, mention user groups and add emoji, on the same device.
+// startPlanner starts a user's plannerWorkload on the same device: scheduling, user group mentions and custom emoji.
 func (p *person) startPlanner(seed, stream uint64) {
 	p.startTwin(seed, stream, func(twin *person) {
-		// People edit the first message of #general, so that must not be one whose text the storm checks.
+		// Users edit the first message in #general, so make sure that it is not one whose text the test checks.
 		twin.do(chat.Send{To: chat.General, Body: twin.text()})
 		twin.work(plannerWorkload, maxPlannerThinking)
 		for !twin.hasNothingDue() && twin.sleep(10*pollEvery) {
@@ -132,7 +132,7 @@ func (p *person) schedule(c chat.Schedule) bool {
 	return true
 }
 
-// recentItem returns one of the person's last items, or nil. It may be due at this moment.
+// recentItem returns one of the user's most recent items, or nil. The item may be due at this very moment.
 func (p *person) recentItem(mustBeOwn bool) *item {
 	list := slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool { return mustBeOwn && it.to != "" })
 	if len(list) == 0 {
@@ -143,7 +143,7 @@ func (p *person) recentItem(mustBeOwn bool) *item {
 
 func (it *item) newest() version { return it.versions[len(it.versions)-1] }
 
-// versionAt returns the version that holds at a position, or the first if the item was made later.
+// versionAt returns the version in effect at a log position, or the first version if the item was created later.
 func (it *item) versionAt(position uint64) version {
 	for _, v := range slices.Backward(it.versions) {
 		if v.at <= position {
@@ -172,7 +172,7 @@ func (p *person) changeScheduled() bool {
 	return r.Code == ""
 }
 
-// change notes a new text or time. An empty text and the time 0 are none.
+// change records a new version. An empty text or a due time of 0 leaves that field unchanged.
 func (it *item) change(at uint64, text string, due int64) {
 	v := it.newest()
 	v.at = at
@@ -206,8 +206,8 @@ func (p *person) manageScheduled(op chat.ScheduledOp) bool {
 	return true
 }
 
-// hasNothingDue reads the person's list. It says that all items there are far ahead or over, and that
-// each failure was told.
+// hasNothingDue fetches the user's scheduled items. It reports whether all of them are finished or due far in the
+// future, and the user has been notified of every failure.
 func (p *person) hasNothingDue() bool {
 	listed := map[chat.ScheduledID]chat.Scheduled{}
 	for q, more := (replica.ListScheduled{}), true; more; {
@@ -230,7 +230,7 @@ func (p *person) hasNothingDue() bool {
 		it.listed = listed[it.id]
 		v := it.newest()
 		isNear := it.listed.State == chat.Pending && v.due < time.Now().Add(nearAhead).UnixMilli()
-		mayBeDropped := v.at != v.timedAt // a change of the text cancels a notice that is still due
+		mayBeDropped := v.at != v.timedAt // editing the text cancels a pending failure notice
 		if isNear || it.listed.State == chat.SentLate {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s is lost: it was due at %s, and still waits",
 				it.id, p.name, dateText(v.due))
@@ -243,14 +243,16 @@ func (p *person) hasNothingDue() bool {
 	return a.overdue[p.name] == ""
 }
 
-// isDeliveredNote says that the servers have sent the item to its own writer. The final read must wait for the notice.
+// isDeliveredNote reports whether the servers have delivered the item to its own author. The final read must then wait
+// for the accompanying notice.
 func (it *item) isDeliveredNote(writer string) bool {
 	return it.to == writer && it.listed.ID == 0 && it.ended == 0 && len(it.sentNow) == 0
 }
 
 func dateText(date int64) string { return time.UnixMilli(date).Format("15:04:05.000") }
 
-// isTold says that the writer has had a notice about an item. A notice names only its first few.
+// wasNotified reports whether the author has received a notice about an item. A notice lists only its first few items
+// by ID.
 func (a *agenda) isTold(writer string, it *item) bool {
 	names := regexp.MustCompile(fmt.Sprintf(`Scheduled [a-z]+ %d\b|And [0-9]+ more`, it.id))
 	return slices.ContainsFunc(a.notices[writer], func(m chat.Message) bool {
@@ -258,7 +260,7 @@ func (a *agenda) isTold(writer string, it *item) bool {
 	})
 }
 
-// waitsFor names the items that keep their writers from finishing.
+// overdueError returns an error that lists the items that their authors are still waiting for, or nil.
 func (a *agenda) waitsFor() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -268,7 +270,7 @@ func (a *agenda) waitsFor() error {
 	return errors.New(strings.Join(slices.Sorted(maps.Values(a.overdue)), "; "))
 }
 
-// note takes a message from a feed or a page.
+// observe records a message from a feed or a page of history.
 func (a *agenda) note(reader string, m *chat.Message) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -287,7 +289,7 @@ func (a *agenda) note(reader string, m *chat.Message) {
 	}
 }
 
-// excuseClocks notes that most clocks are ahead.
+// allowEarlyDelivery records that a majority of the clocks are ahead.
 func (a *agenda) excuseClocks() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -322,8 +324,8 @@ func (a *agenda) checkHolding(it *item, messages map[uint64]delivery) error {
 	return nil
 }
 
-// check compares all items with the messages. Everybody must have read everything.
-// sent counts the messages that the servers have sent at their time, and not those that a writer has sent at once.
+// check compares all items with the delivered messages. Every user must have finished the final read. sent counts the
+// messages that the servers sent when due, excluding those sent with "send now".
 func (a *agenda) check() (sent, failed int, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -344,15 +346,15 @@ func (a *agenda) check() (sent, failed int, err error) {
 			failed++
 		}
 	}
-	if sent == 0 && failed > 0 { // an item that was left to its time is one or the other
+	if sent == 0 && failed > 0 { // an item that came due is either sent or failed
 		return 0, 0, fmt.Errorf("the servers have sent no scheduled item at its time, and %d have failed", failed)
 	}
 	return sent, failed, nil
 }
 
-// check takes the item's messages by position.
+// check verifies one item against its delivered messages, which are keyed by log position.
 func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
-	used := map[uint64]uint64{} // the position of each message, by that of the command that gave the item its time
+	used := map[uint64]uint64{} // maps the position that set a due time to that of its delivery
 	for _, at := range slices.Sorted(maps.Keys(messages)) {
 		m := messages[at]
 		v := it.versionAt(at)
@@ -386,9 +388,9 @@ func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
 	return nil
 }
 
-// mayFailWith says whether people's moves can cause a refusal. They archive rooms, leave them, remove members, and let
-// only owners write. Nobody blocks, suspends or deletes a writer or a recipient, and the storm's limits are out of
-// reach.
+// mayFailWith reports whether the users' actions can explain an item failing with this error. Users archive and leave
+// rooms, remove members and restrict rooms to owners. Nobody blocks, suspends or deletes an author or recipient, and
+// the test never reaches a limit.
 func (it *item) mayFailWith(cause chat.Code, label string) bool {
 	isOwnersOnly := cause == chat.NotAllowed && label == chat.OwnersOnlyLabel
 	return chat.IsRoom(it.to) && (cause == chat.NoSuchRoom || cause == chat.NotMember || isOwnersOnly)

@@ -20,60 +20,63 @@ import (
 	"parley/realnet"
 )
 
-// platform is what the servers run on: processes (process.go), or machines in virtual time (virtual_machines_test.go).
+// platform runs the servers, either as real processes (process.go) or on machines in virtual time
+// (virtual_machines_test.go).
 type platform interface {
-	// place gives a new server its addresses.
+	// assignAddresses allocates a new server's addresses.
 	place(v *server) error
-	// parleydAt runs a command on a server's machine. The error of one that has failed has a method ExitCode.
+	// parleydAt runs a parleyd command on a server's machine. If the command fails, the error has an ExitCode method.
 	parleydAt(v *server, stdin string, args ...string) (stdout string, err error)
-	// beside returns the storm's context for calls from a server's machine.
+	// machineContext returns the test's context for calls that originate on a server's machine.
 	beside(v *server) context.Context
 
-	// start does not wait for the server.
+	// start starts a server without waiting for it to be ready.
 	start(v *server) error
-	// end sends servers a signal, all at once, and waits until that has ended them.
+	// end sends a signal to all of the servers at once, and waits for them to exit.
 	end(signal syscall.Signal, servers ...*server) error
 	runs(v *server) bool
 	freeze(v *server) (thaw func() error)
-	// cut holds back the bytes that blocks chooses. heal says whether there were any.
+	// cut holds back traffic in the directions for which blocks returns true. heal ends the partition and reports
+	// whether any data was held.
 	cut(r *round, blocks func(from, to party) bool) (heal func() (held bool))
-	// outlast lets a fault go on, and then returns the storm's failure, if there is one.
+	// waitDuringFault waits for d while a fault is active, and then returns the test's failure, if any.
 	outlast(d time.Duration) error
 
-	// checkExit returns an error if a server has ended without a cause.
+	// checkExit returns an error if a server has exited unexpectedly.
 	checkExit(v *server) error
-	// excuses says whether a server had a reason to log an error.
+	// excuses reports whether an error that a server logged is expected.
 	excuses(v *server, logged []byte) bool
-	// showStore makes the files in a server's directory those that the server sees.
+	// showStore makes the files in a server's data directory match what the server sees, so that the test can inspect
+	// them.
 	showStore(v *server) error
-	// connections counts the TLS connections so far.
+	// connections returns the number of TLS connections so far.
 	connections() int64
 }
 
-// server is one member of the cluster, present or former.
+// server is a current or former member of the cluster.
 type server struct {
-	number     int     // counts the run's servers from 1, and names the directory and the machine
-	id         raft.ID // equals number until a restored cluster gives out the old ids again
+	number     int     // numbered from 1 in each run; names the directory and machine
+	id         raft.ID // equals number until a restored cluster reuses old IDs
 	dir        string
-	listen     string // where it listens
-	advertised string // where the others reach it
-	web        string // the URL at which it takes webhooks, without a proxy
-	leaving    bool   // it is being removed, or has been
+	listen     string // the address that it listens on
+	advertised string // the address at which others reach it
+	web        string // the URL for webhooks, which bypasses the proxy
+	leaving    bool   // removed or being removed
 	starts     atomic.Int64
-	logRead    int64    // bytes of its log that readLogs has found nothing in
-	process    *process // on processes; nil: the storm has ended it
+	logRead    int64    // bytes of its log that readLogs has already checked
+	process    *process // only on the processes platform; nil while stopped
 }
 
 func (v *server) String() string  { return realnet.NodeName(v.id) }
 func (v *server) party() party    { return party(v.number) }
 func (v *server) logPath() string { return v.dir + ".log" }
 
-// wasRemoved says that a server has ended, with this code and these last words, because the storm has removed it.
+// wasRemoved reports whether a server's exit code and final log lines show that it exited because the test removed it.
 func (v *server) wasRemoved(code int, last string) bool {
 	return v.leaving && code == exitcode.Config && strings.Contains(last, "was removed")
 }
 
-// exitCodeOf returns the code with which a command has ended, given its error. It is -1 for a command that has not run.
+// exitCodeOf returns the exit code that corresponds to a command's error, or -1 if the command did not run.
 func exitCodeOf(err error) int {
 	var exit interface{ ExitCode() int }
 	switch {
@@ -85,7 +88,7 @@ func exitCodeOf(err error) int {
 	return -1
 }
 
-// down ends servers, and returns what starts them again.
+// stopServers stops servers with a signal, and returns a function that restarts them.
 func (s *storm) down(signal syscall.Signal, servers ...*server) (restart func() error, err error) {
 	restart = func() (err error) {
 		for _, v := range servers {
@@ -101,7 +104,7 @@ var (
 	complaint = regexp.MustCompile(`(?m)^.* level=ERROR .*$`)
 )
 
-// lastWords returns the beginning of a crash in a log, or else the log's end.
+// logExcerpt returns the start of the crash report in a log or, if there is none, the log's last lines.
 func lastWords(path string) string {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -115,8 +118,8 @@ func lastWords(path string) string {
 	return strings.Join(lines[max(0, len(lines)-4):], "\n")
 }
 
-// readLogs finds what leaves no other trace: a crash that a kill has overtaken, and wrong data that a
-// server has repaired.
+// readLogs scans the servers' logs for problems that leave no other trace, such as a crash just before a kill, or
+// corrupt data that a server has repaired.
 func (s *storm) readLogs() error {
 	for _, v := range s.servers {
 		text := v.newLines()
@@ -133,7 +136,7 @@ func (s *storm) readLogs() error {
 	return nil
 }
 
-// newLines returns the log behind logRead. There is none if the server never started.
+// unreadLog returns the server's log from logOffset on, or nil if the server never started.
 func (v *server) newLines() []byte {
 	file, err := os.Open(v.logPath())
 	if err != nil {

@@ -21,29 +21,30 @@ import (
 
 const historyName = "history.jsonl"
 
-// storm is one run. One goroutine makes the faults and owns the servers; people and proxies have their own.
+// storm is one run of the chaos test. A single goroutine injects the faults and owns the servers. Users and proxies
+// have their own goroutines.
 type storm struct {
 	options
 	platform
-	ctx   context.Context // ends with the first failure, which is its cause
+	ctx   context.Context // cancelled by the first failure, which is its cause
 	fail  context.CancelCauseFunc
 	dir   string
 	out   io.Writer
 	began time.Time
 
 	level uint8         // the cluster's feature level
-	poll  time.Duration // between two looks at what the storm waits for
-	// backBy is when all waits after a fault fail, whatever the patience; zero: there is no such time. Only virtual
-	// time has one.
+	poll  time.Duration // the polling interval of await
+	// recoveryDeadline is the time at which every wait after a fault fails, regardless of --patience. It is zero unless
+	// the test runs in virtual time.
 	backBy time.Time
 	// noRetries requires operator commands to succeed at the first attempt.
 	noRetries bool
-	single    bool // found creates one server instead of three
+	single    bool // bootstrap creates one server instead of three
 
-	servers  []*server // all that there ever were, by id
+	servers  []*server // all current and former servers, in creation order
 	team     *team
-	happened map[string]int // faults that took effect, by name
-	term     uint64         // the highest that a leader was seen in
+	happened map[string]int // how often each fault took effect, by name
+	term     uint64         // the highest term that a server has reported
 	logsRead time.Time
 }
 
@@ -53,7 +54,7 @@ func newStorm(ctx context.Context, o options, dir string, out io.Writer) *storm 
 	return s
 }
 
-// runStorm runs a storm in dir. When it returns, all its processes have ended.
+// runStorm runs the chaos test in dir. All of its processes have exited when it returns.
 func runStorm(ctx context.Context, o options, dir string, out io.Writer) (err error) {
 	log, err := os.Create(filepath.Join(dir, "storm.log"))
 	if err != nil {
@@ -81,8 +82,8 @@ func runStorm(ctx context.Context, o options, dir string, out io.Writer) (err er
 	return err
 }
 
-// withComplaint puts what a server has logged before the storm's result, because it is closer to the
-// cause than what it led to.
+// withLoggedErrors prepends any error from the servers' logs to err, because the log is usually closer to the root
+// cause.
 func (s *storm) withComplaint(err error) error {
 	if logged := s.readLogs(); logged != nil && (err == nil || !strings.Contains(err.Error(), logged.Error())) {
 		return errors.Join(logged, err)
@@ -108,7 +109,7 @@ func (s *processes) run() error {
 		trouble = s.drill
 	}
 	if err := s.record(func() error { return s.untilAllIsDone(trouble) }); err != nil {
-		if errors.As(err, new(*waitError)) { // a wrong response may explain why the people never finished
+		if errors.As(err, new(*waitError)) { // a wrong response may explain why the users never finished
 			return errors.Join(err, s.judge(s.ctx))
 		}
 		return err
@@ -120,7 +121,7 @@ func (s *processes) run() error {
 	return s.restore()
 }
 
-// compareStores compares files and rows, and searches for what was erased. It leaves the servers stopped.
+// compareStores compares the servers' files and rows, and searches for erased text. It leaves the servers stopped.
 func (s *storm) compareStores() (err error) {
 	if s.level >= chat.Teams {
 		err = s.compareFiles()
@@ -137,7 +138,8 @@ func (s *storm) compareStores() (err error) {
 	return s.compareRows()
 }
 
-// findLevel asks the cluster of another program for its feature level. One of this module must have the newest.
+// findLevel queries the cluster's feature level if --parleyd was passed. A binary built from this module must have the
+// newest level.
 func (s *storm) findLevel() error {
 	if s.parleyd == "" {
 		return nil
@@ -152,7 +154,7 @@ func (s *storm) findLevel() error {
 	})
 }
 
-// withRecorder writes the history while work runs, and then stops the team.
+// withRecorder records the history while work runs, and then stops the users.
 func (s *storm) withRecorder(work func(*recording.Recorder) error) (err error) {
 	file, err := os.Create(filepath.Join(s.dir, historyName))
 	if err != nil {
@@ -169,7 +171,7 @@ func (s *storm) withRecorder(work func(*recording.Recorder) error) (err error) {
 	return work(recorder)
 }
 
-// record lets the team chat while trouble runs, and writes the history.
+// record runs the users' workload and records the history while trouble injects faults.
 func (s *storm) record(trouble func() error) error {
 	return s.withRecorder(func(recorder *recording.Recorder) error { return s.chatDuring(trouble, recorder) })
 }
@@ -208,7 +210,7 @@ func (s *storm) chatDuring(trouble func() error, recorder *recording.Recorder) e
 	return s.checkEveryday()
 }
 
-// checkEveryday checks the scheduled messages, and the mentions of the user group.
+// checkEveryday checks the features of level chat.Everyday: scheduled messages and user group mentions.
 func (s *storm) checkEveryday() error {
 	t := s.team
 	if !t.isEveryday {
@@ -228,7 +230,7 @@ func (s *storm) checkEveryday() error {
 	return err
 }
 
-// untilAllIsDone runs trouble, and then waits until the team has done everything once.
+// runUntilCovered runs trouble, and then waits until every operation has succeeded and every kind of event has arrived.
 func (s *storm) untilAllIsDone(trouble func() error) error {
 	if err := trouble(); err != nil {
 		return err
@@ -236,11 +238,11 @@ func (s *storm) untilAllIsDone(trouble func() error) error {
 	return s.await("every operation to succeed and every kind of event to arrive", s.team.lacks)
 }
 
-// maxRetries is how many more rounds a kind of fault gets that has had no effect, such as a cut that no
-// byte tried to cross.
+// maxRetries is the number of extra rounds allowed for a fault that has had no effect, such as a partition that no
+// traffic tried to cross.
 const maxRetries = 5
 
-// makeFaults follows the schedule until the time is over and each kind of fault has taken effect.
+// injectFaults follows the schedule until --time has elapsed and every kind of fault has taken effect.
 func (s *storm) makeFaults() error {
 	begin := time.Now()
 	tried := map[string]int{}
@@ -262,12 +264,13 @@ func (s *storm) makeFaults() error {
 	return nil
 }
 
-// awaitProgress waits until each person has had some more commands acknowledged, and a new event.
+// awaitProgress waits until every user has received several more responses and events.
 func (s *storm) awaitProgress(when string) error {
 	return s.await("progress "+when, s.team.progress())
 }
 
-// awaitTeam has the people finish. That takes longer after a long storm, so each answer renews the patience.
+// awaitTeam tells the users to finish and waits for them. The final read is slow after a long run, so any progress
+// restarts the timeout.
 func (s *storm) awaitTeam() error {
 	s.team.finish()
 	for s.team.unfinished() != nil {
@@ -287,8 +290,9 @@ func (s *storm) awaitTeam() error {
 
 const pollEvery = 25 * time.Millisecond
 
-// await polls until obstacle returns nil. It is the only place where time can fail a storm. One poll uses at most a
-// second of the patience, and there are at least ten, so a storm that was itself suspended blames nobody.
+// await polls until obstacle returns nil. It is the only place where a run with real processes can time out. Each poll
+// counts for at most one second, and there are at least ten polls, so suspending the test itself does not cause a
+// timeout.
 func (s *storm) await(what string, obstacle func() error) error {
 	for waited, polls := time.Duration(0), 0; ; polls++ {
 		begin := time.Now()
@@ -307,7 +311,7 @@ func (s *storm) await(what string, obstacle func() error) error {
 	}
 }
 
-// waitError says that the patience has run out.
+// waitError is the timeout error from await.
 type waitError struct {
 	patience time.Duration
 	what     string
@@ -320,7 +324,7 @@ func (e *waitError) Error() string {
 
 func (e *waitError) Unwrap() error { return e.obstacle }
 
-// pause lets time pass, and then returns the storm's failure, if there is one.
+// pause sleeps for d, and then returns the test's failure, if any.
 func (s *storm) pause(d time.Duration) error {
 	select {
 	case <-time.After(d):
@@ -344,7 +348,7 @@ func (s *storm) check() error {
 	return context.Cause(s.ctx)
 }
 
-// say prints a step with the time of day, by which it can be found in the servers' logs.
+// logStep prints a step with the time of day, so that it can be matched with the servers' logs.
 func (s *storm) say(format string, args ...any) {
 	fmt.Fprintf(s.out, "%s  %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
 }
@@ -353,7 +357,7 @@ func (s *storm) figure(name, format string, args ...any) {
 	fmt.Fprintf(s.out, "%-11s %s\n", name, fmt.Sprintf(format, args...))
 }
 
-// printFigures prints what the storm has done. describe writes the counts of the operations that have succeeded.
+// printStats prints the run's statistics. describe formats the counts of successful operations.
 func (s *storm) printFigures(describe func(byName map[string]int) string) {
 	t := s.team
 	t.mu.Lock()
@@ -376,7 +380,7 @@ func (s *storm) printFigures(describe func(byName map[string]int) string) {
 		len(s.servers), starts, s.term, s.connections())
 }
 
-// judge has the judge and Porcupine decide the history.
+// checkHistory verifies the recorded history with Parley's linearizability checker and with Porcupine.
 func (s *storm) judge(ctx context.Context) error {
 	file, err := os.Open(filepath.Join(s.dir, historyName))
 	if err != nil {
@@ -388,7 +392,7 @@ func (s *storm) judge(ctx context.Context) error {
 		return fmt.Errorf("read the history: %w", err)
 	}
 	verdict := make(chan lin.Report, 1)
-	// cannot be cancelled, and ends with the process at the latest
+	// lin.Check can't be cancelled, so this goroutine may run until the process exits.
 	go func() { verdict <- lin.Check(history, lin.Options{}) }()
 	select {
 	case <-ctx.Done():

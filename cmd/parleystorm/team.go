@@ -28,89 +28,90 @@ import (
 
 var names = []string{"ann", "bob", "cat", "dan", "eve", "fay"}
 
-// maxThinking bounds the load: a person waits up to so long between two operations.
+// maxThinkTime is the longest pause between two of a user's operations. It determines the load.
 const maxThinking = 40 * time.Millisecond
 
-// plannerStreams is the first of the random streams for what needs feature level chat.Everyday. The streams below are
-// people's own.
+// plannerStreams is the first random stream number for the workloads that need feature level chat.Everyday. Lower
+// numbers belong to the users' main workloads.
 const plannerStreams = 100
 
-// team is the people, and what they have done.
+// team holds the simulated users and the record of what they have done.
 type team struct {
 	ctx  context.Context
 	stop context.CancelFunc
 	fail func(error)
-	// with the addresses of the present members, for new devices
-	keys         atomic.Pointer[realnet.ClusterKeys]
-	webs         atomic.Pointer[[]string]                    // where the present members take webhooks
-	hooks        *http.Transport                             // of the senders
-	equip        func(name string, cfg *client.Config) error // completes a new device
-	checkStored  func(*sharedFile)                           // is called when an upload is acknowledged; nil on processes
+	// keys holds the current members' addresses and public keys, for new devices.
+	keys  atomic.Pointer[realnet.ClusterKeys]
+	webs  atomic.Pointer[[]string]                    // webhook URLs of the current members
+	hooks *http.Transport                             // used by the webhook senders
+	equip func(name string, cfg *client.Config) error // customises a new device's client
+	// Called when an upload is acknowledged; nil with real processes.
+	checkStored  func(*sharedFile)
 	record       func(client.Observation)
 	recorder     *recording.Recorder
 	workload     []operation
-	fileWorkload []operation // none below feature level chat.Teams
+	fileWorkload []operation // empty below feature level chat.Teams
 	people       []*person
-	pageUsers    []*person // they chat in a browser, and only in virtual time
-	moderator    *person   // nil: nobody erases in bulk, or posts
+	pageUsers    []*person // users of the emulated web app; only in virtual time
+	moderator    *person   // nil if the run has no bulk erasure or webhooks
 	done         sync.WaitGroup
 	finishing    atomic.Bool
-	noRoom       atomic.Bool // a majority of the disks is full, or was a moment ago
-	someDiskFull atomic.Bool // likewise, for any disk
+	noRoom       atomic.Bool // a majority of the disks are or recently were full
+	someDiskFull atomic.Bool // any disk is or recently was full
 	pace         atomic.Pointer[pace]
 	promise      promise
 	gate         gate
-	writers      atomic.Int64 // people who may still give commands
-	pages        atomic.Int64 // of history, and files, read since the people were told to finish
-	compared     atomic.Int64 // activities that were not empty, by checkActivity
-	uploaded     atomic.Int64 // files that were acknowledged
-	due          atomic.Int64 // files that the drill wants shared, and nobody has begun with
+	writers      atomic.Int64 // goroutines that may still submit commands
+	pages        atomic.Int64 // history pages and files read, as a sign of progress
+	compared     atomic.Int64 // non-empty activities verified by checkActivity
+	uploaded     atomic.Int64 // acknowledged uploads
+	due          atomic.Int64 // uploads that the file storage test has yet to start
 
 	mu        sync.Mutex
-	rooms     []string  // the newest, which people talk in
-	popular   []message // a few that all react to, so that their commands meet
+	rooms     []string  // the newest rooms, which users post in
+	popular   []message // a few messages that all users react to, to cause contention
 	attached  map[place][]attachment
-	shared    []*sharedFile // all, in the order in which they were sent
+	shared    []*sharedFile // in the order in which they were sent
 	filesAt   map[place][]*sharedFile
-	succeeded map[string]int // by operation
-	events    map[string]int // by kind
-	slowest   time.Duration  // of all commands
+	succeeded map[string]int // counts by operation name
+	events    map[string]int // counts by event kind
+	slowest   time.Duration  // the highest command latency
 
-	doomedRoom string          // the moderator's, which it will delete
-	secrets    map[string]bool // the words that no server may have in the end
+	doomedRoom string          // the moderator's current short-lived room
+	secrets    map[string]bool // words that must be on no server at the end
 
-	posts map[string]uint64 // the numbers of those that were acknowledged, by text
+	posts map[string]uint64 // sequence numbers of acknowledged webhook posts, by text
 
-	isEveryday  bool // people schedule messages, mention user groups and add emoji
+	isEveryday  bool // the chat.Everyday workloads are enabled
 	seed        uint64
 	agenda      agenda
 	roster      roster
 	customEmoji map[string]chat.FileID
 }
 
-// person is an account with one device. One goroutine acts for it, and another reads its feed. A second person of the
-// same name and client handles its files.
+// person is a simulated user: an account with one device. One goroutine runs its workload and another reads its feed.
+// Concurrent workloads, such as file transfers, use a second person with the same name and client.
 type person struct {
 	*team
 	name   string
 	client *client.Client
-	page   requester // takes the place of client for a person who chats in a browser
+	page   requester // replaces client for a user of the emulated web app
 	random *rand.Rand
 
-	said      int                 // texts so far
-	sent      []message           // the newest
-	ownRoom   string              // the room that it has created last, unless that is archived
-	ownRoomID chat.ConversationID // only the moderator keeps it
-	hook      hook                // of a sender
-	items     []*item             // that it has scheduled
+	said      int                 // the number of unique texts generated so far
+	sent      []message           // the user's most recent messages
+	ownRoom   string              // the room that the user created last, unless it is archived
+	ownRoomID chat.ConversationID // set only for the moderator
+	hook      hook                // set only for a webhook sender
+	items     []*item             // the items that the user has scheduled
 	ownEmoji  []string
 
-	acked    atomic.Int64  // commands that were decided
-	event    atomic.Uint64 // the last that its feed has brought
+	acked    atomic.Int64  // commands that have had a definite response
+	event    atomic.Uint64 // number of the last event from the feed
 	finished atomic.Bool
 }
 
-// requester takes a person's commands, reads and files to the cluster.
+// requester sends a user's commands, queries and file transfers to the cluster.
 type requester interface {
 	Start(client.Request)
 	Upload(context.Context, client.Upload) (chat.File, error)
@@ -124,11 +125,11 @@ func (p *person) via() requester {
 	return p.client
 }
 
-// message is the place of one.
+// message identifies a sent message.
 type message struct {
 	in  chat.Where
 	seq uint64
-	to  string // the name by which it was sent
+	to  string // the recipient name that was used to send it
 }
 
 var firstOfGeneral = message{chat.Where{Name: "#general"}, 1, "#general"}
@@ -148,7 +149,7 @@ func newTeam(ctx context.Context, workload []operation, fail func(error)) *team 
 	return t
 }
 
-// start lets people chat with the cluster of the server in dir.
+// start starts the users' workloads against the cluster of the server in dir.
 func (t *team) start(dir string, seed uint64, recorder *recording.Recorder) error {
 	keys, err := realnet.ReadKeys(dir)
 	if err != nil {
@@ -178,7 +179,7 @@ func (t *team) add(name string, keys realnet.ClusterKeys, record func(client.Obs
 	return p, err
 }
 
-// newPerson gives a person its device, with the addresses and keys that an invite would have.
+// newPerson creates a user and its client, with the addresses and keys that an invite would contain.
 func (t *team) newPerson(name string, keys realnet.ClusterKeys, record func(client.Observation)) (*person, error) {
 	invite := keys.Invitation(nil)
 	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil),
@@ -199,7 +200,7 @@ func secretOf(name string) [32]byte { return sha256.Sum256([]byte(name)) }
 func (t *team) close() {
 	t.stop()
 	for _, p := range t.everybody() {
-		_ = p.client.Close() // the storm is decided
+		_ = p.client.Close() // the test's result is already known
 	}
 	t.done.Wait()
 }
@@ -211,7 +212,7 @@ func (t *team) everybody() []*person {
 	return append(slices.Clip(t.people), t.moderator)
 }
 
-// progress returns a check that each person has got on since now.
+// progress returns a check that fails until every user has received five more responses and five more events.
 func (t *team) progress() func() error {
 	var acked []int64
 	var event []uint64
@@ -235,7 +236,7 @@ func (t *team) progress() func() error {
 	}
 }
 
-// fileProgress returns a check that an upload has been acknowledged since now.
+// fileProgress returns a check that fails until another upload is acknowledged.
 func (t *team) fileProgress() func() error {
 	before := t.uploaded.Load()
 	return func() error {
@@ -246,7 +247,7 @@ func (t *team) fileProgress() func() error {
 	}
 }
 
-// lacks names what the workload has not reached yet.
+// missingCoverage returns an error that lists the operations and event kinds that have not occurred yet.
 func (t *team) lacks() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -267,7 +268,8 @@ func operationNames(workloads ...[]operation) (list []string) {
 	return list
 }
 
-// tooLittle names the operations that never succeeded, and the kinds of events that never came.
+// coverageError returns an error that lists the operations that never succeeded and the event kinds that never arrived,
+// or nil if there are none.
 func tooLittle(operations []string, succeeded map[string]int, kinds []string, came map[string]int) error {
 	var missing []string
 	for _, name := range operations {
@@ -309,7 +311,7 @@ func (t *team) count(tally map[string]int, name string) {
 	tally[name]++
 }
 
-// failf fails the storm, unless it is over.
+// failf fails the test, unless it has already ended.
 func (p *person) failf(format string, args ...any) {
 	if p.ctx.Err() == nil {
 		p.fail(fmt.Errorf(p.name+": "+format, args...))
@@ -325,7 +327,7 @@ func (p *person) signUp() chat.UID {
 	return r.Result.UID
 }
 
-// stopWriting waits until nobody gives commands any more.
+// stopWriting marks this goroutine as done writing, and waits until all other writers are too.
 func (p *person) stopWriting() {
 	for p.writers.Add(-1); p.writers.Load() > 0 && p.sleep(pollEvery); {
 	}
@@ -349,7 +351,7 @@ func (p *person) live() {
 		p.startPlanner(p.seed, plannerStreams+uint64(slices.Index(names, p.name)))
 	}
 	p.work(p.workload, maxThinking)
-	p.send(p.name, p.text()) // commands apply in order, so those that were given up are decided before this one
+	p.send(p.name, p.text()) // commands apply in order, so this settles any abandoned ones
 	p.stopWriting()
 	p.readEverything()
 	if p.isEveryday {
@@ -359,10 +361,10 @@ func (p *person) live() {
 	p.finished.Store(true)
 }
 
-// startTwin has the person do a second thing at the same time, on the same device, with a random stream of its own.
-// Only one twin of a person may be started this way, because two would write the same texts.
+// startTwin runs do concurrently as the same user and device, with its own random stream. It may be called only once
+// per user, because two twins would generate the same texts.
 func (p *person) startTwin(seed, stream uint64, do func(twin *person)) {
-	const firstText = 4e8 // beyond the numbers in the person's other texts
+	const firstText = 4e8 // above the numbers in the user's other texts
 	twin := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(seed, stream)),
 		said: firstText}
 	p.writers.Add(1)
@@ -372,7 +374,7 @@ func (p *person) startTwin(seed, stream uint64, do func(twin *person)) {
 	})
 }
 
-// work does operations until the team is to finish.
+// work runs random operations until the team is told to finish.
 func (p *person) work(workload []operation, thinking time.Duration) {
 	for !p.finishing.Load() && p.think(time.Duration(p.random.Int64N(int64(thinking)))) {
 		if op := chooseOperation(workload, p.random); op.do(p) {
@@ -381,7 +383,7 @@ func (p *person) work(workload []operation, thinking time.Duration) {
 	}
 }
 
-// sleep returns false if the storm is over.
+// sleep waits for d. It returns false if the test has ended.
 func (p *person) sleep(d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -393,7 +395,7 @@ func (p *person) sleep(d time.Duration) bool {
 
 func (p *person) read(feed *client.Feed) {
 	for {
-		for p.promise.exempts(p.name) && p.think(time.Second) { // its program is stuck, like its machine
+		for p.promise.exempts(p.name) && p.think(time.Second) { // the client hangs while its machine has a fault
 		}
 		push, err := feed.Next(p.ctx)
 		if err != nil {
@@ -410,8 +412,9 @@ func (p *person) read(feed *client.Feed) {
 	}
 }
 
-// readEverything shows the judge all messages that the person may read, so it finds those that were lost or changed.
-// The judge knows no activities and no files, so they are checked here.
+// readEverything performs the final read: it reads every message that the user may see, so that the linearizability
+// checker can detect lost or changed messages. The checker doesn't model activities or attachments, so they are
+// verified here.
 func (p *person) readEverything() {
 	ids := map[chat.ConversationID]bool{}
 	for list := (replica.ListConversations{Groups: true}); ; {
@@ -434,7 +437,7 @@ func (p *person) readEverything() {
 		for page := (replica.History{Conversation: id, Limit: 500}); ; p.pages.Add(1) {
 			t := p.request(client.Request{Query: page}).Thread
 			if t == nil || len(t.Messages) == 0 || t.Messages[len(t.Messages)-1].Seq <= page.After {
-				break // the judge decides whether that is right
+				break // the checker verifies this response
 			}
 			for i := range t.Messages {
 				p.checkActivity(id, &t.Messages[i])
@@ -447,17 +450,18 @@ func (p *person) readEverything() {
 	}
 }
 
-// drain waits until the cluster has no more events for the person.
+// drain waits until the user's event queue is empty.
 func (p *person) drain(feed *client.Feed) {
 	for p.sleep(pollEvery) {
-		_ = feed.Settle(p.ctx, p.event.Load()) // if it times out, the queue is not empty below
+		_ = feed.Settle(p.ctx, p.event.Load()) // after a timeout, the check below finds a non-empty queue
 		if me := p.request(client.Request{Query: replica.Whoami{}}).Identity; me != nil && me.Queued == 0 {
 			return
 		}
 	}
 }
 
-// start makes a request that is repeated until the cluster decides it, and returns what waits for that.
+// start submits a request, which the client retries until it has a definite outcome. It returns a function that waits
+// for the response.
 func (p *person) start(r client.Request) (wait func() replica.Reply) {
 	leave := p.passGate(r.Command)
 	begin := time.Now()

@@ -14,8 +14,8 @@ import (
 	"parley/realnet/client"
 )
 
-// People mention a user group, while others change its members. All these commands are acknowledged with their
-// positions. So in the end the storm knows the members at each mention, and checks what each reader was told.
+// Users mention a user group while others change its members. Every acknowledgement includes a log position, so at the
+// end the test can compute the members at each mention and check what each recipient was told.
 
 const dutyGroup = "oncall"
 
@@ -24,7 +24,8 @@ var mentionWorkload = []operation{
 	{"change-group", 5, (*person).changeGroup},
 }
 
-// groupKeeperWorkload is what the moderator does beside its other work. The judge demands that taken names are refused.
+// groupAdminWorkload runs concurrently with the moderator's other work. The linearizability checker verifies that names
+// already in use are rejected.
 var groupKeeperWorkload = []operation{
 	{"rename-group", 1, func(p *person) bool {
 		first := "g" + p.text()
@@ -38,11 +39,11 @@ var groupKeeperWorkload = []operation{
 	}},
 }
 
-// roster is the changes of dutyGroup, and its mentions.
+// mentionChecker records the membership changes and mentions of mentionedGroup.
 type roster struct {
 	mu       sync.Mutex
 	changes  []memberChange
-	mentions map[string]mention // by text
+	mentions map[string]mention // keyed by message text
 	copies   map[readCopy]bool
 }
 
@@ -58,14 +59,15 @@ type mention struct {
 	unreached []string
 }
 
-// readCopy is a message as one reader has got it.
+// receivedMention is a message that mentions the group, as one user received it.
 type readCopy struct {
 	text, reader string
 	mention      chat.Mention
-	pushed       bool // so the reader was in the conversation
+	pushed       bool // it came from the feed, so the user was in the conversation
 }
 
-// startGroupKeeper is for the moderator. It makes dutyGroup, and lets everybody change its members.
+// startGroupAdmin creates mentionedGroup, makes every user a manager of it, and starts groupAdminWorkload. p must be
+// the moderator.
 func (p *person) startGroupKeeper(seed, stream uint64) {
 	p.startTwin(seed, stream, func(twin *person) {
 		create := chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: dutyGroup}
@@ -103,7 +105,7 @@ func (p *person) mentionGroup() bool {
 	return r.Code == ""
 }
 
-// note takes a message from a feed or a page.
+// observe records a message from a feed or a page of history.
 func (r *roster) note(reader string, m *chat.Message, pushed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -112,7 +114,7 @@ func (r *roster) note(reader string, m *chat.Message, pushed bool) {
 	}
 }
 
-// membersAt replays the changes before a position. They must be sorted.
+// membersAt returns the group's members at a log position. r.changes must be sorted.
 func (r *roster) membersAt(at uint64) map[string]bool {
 	members := map[string]bool{}
 	for _, c := range r.changes {
@@ -129,8 +131,9 @@ func (r *roster) membersAt(at uint64) map[string]bool {
 	return members
 }
 
-// check demands that each mention has reached the members of its moment, but for those of whom its writer was told.
-// Nobody may give commands any more. It returns how many copies said that they mention their reader.
+// check verifies that each mention notified exactly the group's members at that position, except for those reported to
+// the sender as unreached. All writes must have finished. It returns the number of received copies that mention their
+// recipient.
 func (r *roster) check() (reached int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -18,8 +18,9 @@ import (
 	"parley/realnet/client"
 )
 
-// operation is one thing that people do. do says whether it succeeded, which it must at least once in every storm. It
-// need not be careful: the judge decides refusals too. What the judge has no word for, do checks itself, with failf.
+// operation is one kind of user action. do reports whether it succeeded, which must happen at least once per run. It
+// may send requests that get rejected, because the linearizability checker verifies rejections too. do must itself
+// check anything that the checker does not model, using failf.
 type operation struct {
 	name   string
 	weight int
@@ -40,7 +41,7 @@ var workload = []operation{
 	}},
 	{"unsend", 6, func(p *person) bool {
 		m := p.message()
-		// firstOfGeneral may have the person's files: see takeBack
+		// Don't delete firstOfGeneral, which may have this user's attachments (see deleteSharedMessage).
 		return len(p.sent) > 0 && p.do(chat.Unsend{In: m.in, Seq: m.seq})
 	}},
 	{"mark-read", 10, func(p *person) bool { m := p.message(); return p.do(chat.MarkRead{In: m.in, Seq: m.seq}) }},
@@ -62,7 +63,7 @@ var workload = []operation{
 		return p.do(chat.ChangeRoom{Op: chat.InviteMember, Room: p.room(), User: p.somebody()})
 	}},
 	{"leave", 3, func(p *person) bool {
-		room := p.room() // a room has its owner's name in all its names
+		room := p.room() // every name of a room contains its owner's name
 		return !strings.Contains(room.Name, p.name) && p.do(chat.ChangeRoom{Op: chat.LeaveRoom, Room: room})
 	}},
 	{"remove", 4, func(p *person) bool {
@@ -72,7 +73,7 @@ var workload = []operation{
 	{"topic", 2, func(p *person) bool { return p.manage(chat.ChangeRoom{Op: chat.SetTopic, Topic: p.text()}) }},
 }
 
-// workloadAt is what people do in a cluster of that feature level.
+// workloadAt returns the users' operations for a cluster at the given feature level.
 func workloadAt(level uint8) []operation {
 	if level < chat.Teams {
 		return workload
@@ -143,7 +144,7 @@ var upkeepWorkload = []operation{
 	}},
 }
 
-// expectedEvents are the kinds that feeds must bring in every storm.
+// expectedEvents lists the event kinds that must arrive in every run.
 var expectedEvents = []string{lin.PushMessage, lin.PushEdit, lin.PushRoomMessage, lin.PushRoomEdit,
 	lin.PushJoined, lin.PushLeft}
 
@@ -158,11 +159,11 @@ func chooseOperation(workload []operation, random *rand.Rand) operation {
 	return chosen
 }
 
-// do gives a command, and ask reads. Both say whether the cluster agreed.
+// do submits a command, and ask runs a query. Both report whether the request succeeded.
 func (p *person) do(c chat.Command) bool   { return p.request(client.Request{Command: c}).Code == "" }
 func (p *person) ask(q replica.Query) bool { return p.request(client.Request{Query: q}).Code == "" }
 
-// text returns one word that nobody has said before.
+// text returns a word that is unique in this run.
 func (p *person) text() string {
 	p.said++
 	return fmt.Sprintf("%s%dx", p.name, p.said)
@@ -170,7 +171,7 @@ func (p *person) text() string {
 
 func (p *person) somebody() string { return names[p.random.IntN(len(names))] }
 
-// room returns one of the newest rooms. The person may be no member of it.
+// room returns one of the newest rooms. The user might not be a member.
 func (p *person) room() chat.Where {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -184,7 +185,7 @@ func (p *person) anywhere() chat.Where {
 	return chat.Where{Name: p.somebody()}
 }
 
-// message returns one of the person's last messages.
+// message returns one of the user's recent messages.
 func (p *person) message() message {
 	if len(p.sent) == 0 {
 		return firstOfGeneral
@@ -207,7 +208,7 @@ func (p *person) send(to, text string) bool {
 	return true
 }
 
-// burst has several commands in flight at once.
+// burst sends several messages concurrently.
 func (p *person) burst() (succeeded bool) {
 	var waits []func() replica.Reply
 	for range 2 + p.random.IntN(20) {
@@ -219,19 +220,20 @@ func (p *person) burst() (succeeded bool) {
 	return succeeded
 }
 
-// giveUp stops waiting for a message, and then may cancel it. It succeeds if the outcome was unknown.
+// abandonSend sends a message with a very short timeout, and sometimes voids it afterwards. It succeeds if the outcome
+// was unknown.
 func (p *person) giveUp() bool {
 	ctx, cancel := context.WithTimeout(p.ctx, 100*time.Microsecond<<p.random.IntN(12))
 	defer cancel()
 	_, err := p.client.Do(ctx, chat.Send{To: p.somebody(), Body: p.text()})
 	unknown, ok := errors.AsType[*client.UnknownError](err)
 	if ok && p.random.IntN(2) == 0 {
-		_, _ = p.client.Void(p.ctx, unknown.DSeq) // the history has whatever comes of it
+		_, _ = p.client.Void(p.ctx, unknown.DSeq) // the outcome is checked from the history
 	}
 	return ok
 }
 
-// search looks for a message of the person's own. The index may lag, but then it must say so.
+// search sends a message and searches for it. The index may lag, but the response must then say so.
 func (p *person) search() bool {
 	word := p.text()
 	sent := p.request(client.Request{Command: chat.Send{To: p.name, Body: word}})
@@ -252,7 +254,7 @@ func (p *person) search() bool {
 	return false
 }
 
-// create archives the person's room, and makes a new one with some members.
+// create archives the user's room, and creates a new one with a few members.
 func (p *person) create(private bool) bool {
 	p.manage(chat.ChangeRoom{Op: chat.ArchiveRoom})
 	p.ownRoom = "#" + p.text()
@@ -266,17 +268,16 @@ func (p *person) create(private bool) bool {
 	return true
 }
 
-// advertise has others talk in the person's room, under its present name.
+// publishRoom adds the user's room, under its current name, to the rooms that everyone posts in.
 func (p *person) advertise() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.rooms = append(p.rooms, p.ownRoom); len(p.rooms) > 5 {
-		p.rooms = append(p.rooms[:1], p.rooms[2:]...) // #general stays
+		p.rooms = append(p.rooms[:1], p.rooms[2:]...) // keep #general
 	}
 }
 
-// rename gives the person's room a name that the server must bring into its normal form. Others go on
-// using the old one for a while.
+// rename gives the user's room a name that the server must normalise. Other users keep using the old name for a while.
 func (p *person) rename() bool {
 	name := "#A\u0308" + p.text()
 	if !p.configure(chat.ConfigureRoom{Op: chat.RenameRoom, Name: name}) {
@@ -287,7 +288,7 @@ func (p *person) rename() bool {
 	return true
 }
 
-// manage and configure change the person's own room.
+// manage and configure apply a command to the user's own room.
 func (p *person) manage(c chat.ChangeRoom) bool {
 	c.Room = chat.Where{Name: p.ownRoom}
 	return p.ownRoom != "" && p.do(c)
