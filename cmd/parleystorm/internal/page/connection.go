@@ -1,6 +1,7 @@
 package page
 
-// This file mirrors connection.js: it has the sockets, the requests and the timer that the rules ask for.
+// This file mirrors the web app's connection.js. It manages the sockets, HTTP requests and timer that the connection
+// state machine (pagerules) asks for.
 
 import (
 	"context"
@@ -18,27 +19,29 @@ import (
 
 type connection struct {
 	rules   *pagerules.Page
-	servers []string // their addresses, by their places in the rules
+	servers []string // addresses, in the order that rules indexes them
 	began   time.Time
-	timer   *time.Timer // of the rules
+	timer   *time.Timer // fires at rules.Deadline
 
-	socket, inquiry *socket              // nil: none is open or opening
-	search          []context.CancelFunc // of its requests
-	endCookies      context.CancelFunc   // nil: no cookie was passed on yet
-	epoch           uint64               // of the cluster
+	// socket is the main connection, and inquiry is a second one to a standby server. Each is nil unless it is open or
+	// opening.
+	socket, inquiry *socket
+	search          []context.CancelFunc // cancels the requests of the current server search
+	endCookies      context.CancelFunc   // nil until the first cookie update
+	epoch           uint64               // the cluster's epoch
 }
 
-// socket is a WebSocket from the moment at which it begins to open.
+// socket is a WebSocket that is opening or open.
 type socket struct {
 	ctx      context.Context
 	close    context.CancelFunc
 	address  string
-	serverID uint64      // from its hello
-	outgoing chan []byte // like a browser, the page never waits for a write
+	serverID uint64      // from the server's hello
+	outgoing chan []byte // buffered, because a browser never blocks on a write
 
 	calls    []openCall // oldest first
 	lastCall uint64
-	anchored bool // the cluster has accepted the outbox's anchor on it
+	anchored bool // the cluster has accepted the outbox's anchor (log checksum) on this socket
 }
 
 type openCall struct {
@@ -49,11 +52,11 @@ type openCall struct {
 
 const (
 	probeID = 0
-	// maxOutgoing is far more frames than a page writes before it gives up a server that does not read.
+	// maxOutgoing is far more frames than the web app writes before it abandons a server that is not reading.
 	maxOutgoing = 1024
 )
 
-// lost is the reply to a call whose socket has ended.
+// socketClosedReply is the reply to a call whose socket has closed.
 var lost = replica.Reply{Class: session.Unknown, Code: string(replica.Unavailable)}
 
 func (p *Page) now() time.Duration { return time.Since(p.began) }
@@ -64,10 +67,10 @@ func (p *Page) followRules(servers []string, home int) {
 		Visible: p.cfg.Visible, Seed: p.cfg.Seed})
 }
 
-// learnServers takes the list that a server sends on the socket, and that server's own address. The rules know a fixed
-// list, so new rules take over the open socket.
+// learnServers handles the server list received on the socket, where own is that server's address. The state machine
+// has a fixed list, so a new one is created and takes over the open socket.
 func (p *Page) learnServers(servers []string, own string) {
-	if !slices.Contains(servers, own) { // it is no member any more
+	if !slices.Contains(servers, own) { // the server is no longer a member
 		servers = append(servers, own)
 	}
 	if slices.Equal(servers, p.servers) {
@@ -82,7 +85,7 @@ func (p *Page) learnServers(servers []string, own string) {
 	p.updateCookies()
 }
 
-// step steps the rules, and does what they ask.
+// step passes an input to the state machine and performs the actions that it outputs.
 func (p *Page) step(in pagerules.Input) {
 	var out pagerules.Output
 	p.rules.Step(p.now(), in, &out)
@@ -158,7 +161,7 @@ func (p *Page) dial(address string) *socket {
 	return s
 }
 
-// serve returns when a socket has ended. An inquiry may become the page's socket meanwhile.
+// serve opens a socket and reads from it until it closes. An inquiry may become the main socket in the meantime.
 func (p *Page) serve(s *socket) {
 	options := &websocket.DialOptions{HTTPClient: p.browser, HTTPHeader: http.Header{"Origin": {p.cfg.URL}}}
 	ws, _, err := websocket.Dial(s.ctx, s.address+p.SocketPath(), options)
@@ -187,7 +190,7 @@ func (s *socket) writeAll(ws *websocket.Conn) {
 	for {
 		select {
 		case text := <-s.outgoing:
-			_ = ws.Write(s.ctx, websocket.MessageText, text) // the reader notices an end, too
+			_ = ws.Write(s.ctx, websocket.MessageText, text) // the read loop detects a closed socket
 		case <-s.ctx.Done():
 			return
 		}
@@ -212,14 +215,15 @@ func (p *Page) dropSocket() {
 	}
 }
 
-// identify has a majority confirm the device and what the page has shown, and then asks for the feed.
+// identify has a majority confirm the device and the log position that the page has seen, and then subscribes to the
+// feed.
 func (p *Page) identify() {
 	s := p.socket
 	p.call(p.anchoredCall(replica.Call{Query: replica.Whoami{}}), func(who *replica.Reply) {
 		switch {
 		case s != p.socket:
 		case who.Code != "":
-			p.step(pagerules.Frame{Ended: true}) // a search finds out more
+			p.step(pagerules.Frame{Ended: true}) // the server search will find the cause
 		default:
 			p.askForFeed(who.Pos)
 		}
@@ -232,7 +236,7 @@ func (p *Page) anchoredCall(c replica.Call) replica.Call {
 	return c
 }
 
-// call makes one attempt on the socket. then always gets a reply.
+// call sends one attempt of a call on the main socket. then is always called with a reply.
 func (p *Page) call(c replica.Call, then func(*replica.Reply)) {
 	s := p.socket
 	s.lastCall++
@@ -255,7 +259,7 @@ func (p *Page) tellBusy() {
 	p.step(busy)
 }
 
-// receive takes a frame. Each part of it may end the socket.
+// receive handles a frame. Handling any part of it may close the socket.
 func (p *Page) receive(s *socket, text []byte) {
 	f, err := decodeFrame(text)
 	if err != nil {

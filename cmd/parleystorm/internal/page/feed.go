@@ -10,21 +10,22 @@ import (
 	"parley/realnet/wire"
 )
 
-// Messages of rooms are acknowledged after one to two times ackAfter, or when there are more than ackEvents.
+// Room messages are acknowledged after a random delay of between ackAfter and twice that, or as soon as more than
+// ackEvents are unacknowledged.
 const (
 	ackAfter  = 7 * time.Second
 	ackEvents = 32
-	maxMarks  = 100 // in a frame
+	maxMarks  = 100 // per frame
 	feedSub   = 1
 )
 
 type feed struct {
-	stretch  uint64 // names the feed on the present socket in the history; 0: there is none
-	n, acked uint64 // the last event, and the last one that was acknowledged
+	stretch  uint64 // identifies this subscription in the history; 0 if there is none
+	n, acked uint64 // the last event received, and the last one acknowledged
 	screen   []uint64
 }
 
-// Show tells the servers which conversation a visible page has on its screen.
+// Show tells the servers which conversation is on screen. It does nothing if the page is hidden.
 func (p *Page) Show(id chat.ConversationID) {
 	p.post(p.ctx, func() {
 		if p.cfg.Visible {
@@ -61,7 +62,7 @@ func (p *Page) closeFeed(why string) {
 	}
 }
 
-// takePushes acknowledges all but the messages of rooms at once.
+// handlePushes records pushed events. It acknowledges them immediately unless they are all room messages.
 func (p *Page) takePushes(pushes []*wire.Push) {
 	settled := p.n == p.acked
 	mayWait := uint64(ackEvents)

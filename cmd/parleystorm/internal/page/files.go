@@ -13,8 +13,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Upload is like client.Client.Upload, but makes one attempt. Like parts/upload/transfer.js, it asks
-// before it sends a byte.
+// Upload is like client.Client.Upload, but makes only one attempt. Like parts/upload/transfer.js, it sends a preflight
+// check before any content.
 func (p *Page) Upload(ctx context.Context, u client.Upload) (chat.File, error) {
 	content, err := io.ReadAll(io.NewSectionReader(u.Content, 0, u.Size))
 	if err != nil {
@@ -36,8 +36,8 @@ func (p *Page) Upload(ctx context.Context, u client.Upload) (chat.File, error) {
 	return wire.DecodeFile(&stored)
 }
 
-// Download is like client.Client.Download, but makes one attempt. Like a browser, it does not check the bytes, and
-// learns nothing else of the file.
+// Download is like client.Client.Download, but makes only one attempt. Like a browser, it does not verify the content,
+// and it returns no metadata.
 func (p *Page) Download(ctx context.Context, d client.Download) (chat.File, error) {
 	get := Request{Method: http.MethodGet, Path: "/api/files/" + d.File.String(), Expected: d.Size}
 	a, err := p.transfer(ctx, get, http.StatusOK)
@@ -47,7 +47,7 @@ func (p *Page) Download(ctx context.Context, d client.Download) (chat.File, erro
 	return chat.File{}, err
 }
 
-// transfer is Fetch that turns any other status into a refusal.
+// transfer is like Fetch, but returns an error unless the response has the given status.
 func (p *Page) transfer(ctx context.Context, r Request, status int) (Answer, error) {
 	a, err := p.Fetch(ctx, r)
 	if err != nil || a.Status == status {

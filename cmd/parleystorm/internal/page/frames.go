@@ -1,6 +1,7 @@
 package page
 
-// The JSON of the page differs from protobuf's: numbers are numbers, and a server writes a body as text.
+// The web app's JSON differs from protojson: 64-bit numbers are not quoted, and servers write a message body as text
+// instead of base64.
 
 import (
 	"bytes"
@@ -15,7 +16,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// frame is a server's frame, with the fields that package web adds.
+// frame is a frame from a server, including the fields that package web adds.
 type frame struct {
 	*wire.ServerFrame
 	failure string
@@ -36,9 +37,9 @@ func decodeFrame(text []byte) (frame, error) {
 	return frame{f.ServerFrame, added.Error, added.Servers, added.Address}, err
 }
 
-// decode reads the page's JSON into m. It first puts each body into base64, as protojson expects of bytes.
+// decode parses the web app's JSON into m. It first converts each body to base64, which protojson expects for bytes.
 func decode(text []byte, m proto.Message) error {
-	const key = `"body":` // within a string, its quotes would be escaped
+	const key = `"body":` // can't match inside a string, where quotes are escaped
 	var standard []byte
 	for {
 		before, rest, found := bytes.Cut(text, []byte(key))
@@ -56,7 +57,7 @@ func decode(text []byte, m proto.Message) error {
 	}
 }
 
-// encode writes what JSON.stringify does. Servers read that on a faster path than the output of protojson.
+// encode encodes m as the web app's JSON.stringify would. Servers parse that on a faster path than protojson output.
 func encode(m proto.Message) []byte {
 	text, _ := json.Marshal(objectOf(m.ProtoReflect())) // no message has a floating-point field
 	return text
@@ -90,7 +91,7 @@ func valueOf(field protoreflect.FieldDescriptor, v protoreflect.Value) any {
 	return v.Interface()
 }
 
-// encodeCall leaves out the device, which the server takes from the cookie.
+// encodeCall encodes a call without the device credentials, which the server takes from the cookie.
 func encodeCall(c *replica.Call) (*wire.Call, error) {
 	w, err := wire.EncodeCall(c, &wire.Secrets{})
 	if err != nil {

@@ -1,7 +1,7 @@
 package page
 
-// Commands follow outbox.js: only the first has a number, and it is repeated until the cluster has decided it. Queries
-// follow ask in connection.js.
+// Commands are handled as in outbox.js: only the first has a device sequence number, and it is retried until it has a
+// definite outcome. Queries are handled like ask in connection.js.
 
 import (
 	"cmp"
@@ -15,30 +15,30 @@ import (
 )
 
 const (
-	beyondAll   = 1 << 52         // a Void with this number is answered with the device's next one
-	repeatAfter = 3 * time.Second // without an answer
+	beyondAll   = 1 << 52         // the reply to a Void with this number reveals the device's next one
+	repeatAfter = 3 * time.Second // if there is no response
 	shortPause  = 250 * time.Millisecond
 	maxPause    = 10 * time.Second
-	maxHistory  = 100 // messages that a server gives a page at once
+	maxHistory  = 100 // maximum messages in one response to the web app
 )
 
 type outbox struct {
-	commands []*request  // without an answer, in order
-	next     uint64      // the number of the first; 0: the cluster has to tell
-	pause    *time.Timer // until the next attempt; nil: it may be made now
+	commands []*request  // pending, in order
+	next     uint64      // sequence number of the first command; 0 if not yet known
+	pause    *time.Timer // delays the next attempt; nil if it may be sent now
 
-	queries []*request // that wait for a connection
+	queries []*request // waiting for a connection
 }
 
-// request is a command or a query, with all its attempts.
+// request is a command or query, across all of its attempts.
 type request struct {
 	client.Request
-	op    uint64 // in the history; 0: no attempt was made
-	after uint64 // a position that the page knew before the first attempt
+	op    uint64 // its ID in the history; 0 before the first attempt
+	after uint64 // the page's log position before the first attempt
 }
 
-// Start is like client.Client.Start, for a Command or a Query. Done must not block, and is not called if
-// the page ends first.
+// Start is like client.Client.Start, for a Command or a Query. Done must not block, and is not called if the page stops
+// first.
 func (p *Page) Start(r client.Request) {
 	if q, ok := r.Query.(replica.History); ok {
 		q.Limit = min(q.Limit, maxHistory)
@@ -54,7 +54,7 @@ func (p *Page) Start(r client.Request) {
 	})
 }
 
-// resume sends what has waited for a connection.
+// resume sends the requests that were waiting for a connection.
 func (p *Page) resume() {
 	p.endPause()
 	waiting := p.queries
@@ -108,7 +108,8 @@ func (p *Page) ask(r *request) {
 	})
 }
 
-// pump makes the attempt that is due. On each socket, the first one shows the anchor and asks for the next number.
+// sendNext sends the next attempt, if one is due. On each new socket, it first sends a probe that presents the anchor
+// and fetches the next sequence number.
 func (p *Page) pump() {
 	switch s := p.socket; {
 	case !p.rules.Online() || p.pause != nil:
@@ -159,13 +160,13 @@ func (p *Page) takeNumber(s *socket, reply *replica.Reply) {
 	}
 }
 
-// takeAnswer takes the reply to any attempt of a command. Only this page numbers the device's commands, and no
-// restore loses one. So the rules for a number that was lost or used twice must never apply.
+// handleCommandReply handles the reply to any attempt of a command. Only this page numbers the device's commands, and
+// no restore loses one, so a lost or reused sequence number is a failure.
 func (p *Page) takeAnswer(r *request, reply *replica.Reply) {
 	misnumbered := slices.Contains([]session.Code{session.SeqGap, session.SeqReused, session.Window},
 		session.Code(reply.Code))
 	switch {
-	case len(p.commands) == 0 || p.commands[0] != r: // another attempt was faster
+	case len(p.commands) == 0 || p.commands[0] != r: // another attempt has already completed it
 	case !isDecided(reply) && (isTemporary(reply) || reply.Code == string(replica.NoSpace)):
 		p.pauseFor(pauseAfter(reply))
 	case !isDecided(reply) || misnumbered:

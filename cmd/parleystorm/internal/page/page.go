@@ -21,42 +21,42 @@ import (
 	"parley/realnet/client"
 )
 
-// Config is fixed for the life of a Page. All fields but Visible and Seed must be set.
+// Config configures a Page and must not change afterwards. All fields except Visible and Seed are required.
 type Config struct {
-	URL       string // the name that all servers share, such as https://chat.example.com
+	URL       string // the URL that all servers share, such as https://chat.example.com
 	Transport *http.Transport
 	Visible   bool
 	Seed      uint64
 
-	// Record gets what the page does and sees, as client.Config.Record does. A sign-in must be recorded before the
-	// server has drawn the device's id, so the history knows the device as Alias.
+	// Record receives the page's observations, like client.Config.Record. A sign-in must be recorded before the server
+	// has generated the device ID, so the history identifies the device as Alias.
 	Record func(client.Observation)
 	Alias  session.DeviceID
 
-	// Suspend is called before each step, and returns when the page may run. Until then it reads nothing,
-	// and its timers wait.
+	// Suspend is called before each step, and blocks for as long as the page should be suspended. Meanwhile the page
+	// reads nothing and its timers are delayed.
 	Suspend func()
 }
 
-// Page is one browser with one open tab. Its methods are safe for concurrent use, but SignIn must have
-// returned before Run.
+// Page emulates a browser with one open tab. Its methods are safe for concurrent use, but SignIn must return before Run
+// is called.
 type Page struct {
 	cfg     Config
 	browser *http.Client
-	device  string // its id in hexadecimal. Only SignIn sets it
+	device  string // the device ID in hexadecimal; set only by SignIn
 
-	ctx     context.Context // ends with the page. Its cause is the failure
+	ctx     context.Context // cancelled when the page stops, with the failure as its cause
 	end     context.CancelCauseFunc
-	steps   chan func() // Run does them, and only they touch the fields below
+	steps   chan func() // executed by Run; only these functions access the fields below
 	workers sync.WaitGroup
 
 	connection
 	outbox
 	feed
-	anchor session.Anchor // the highest position in the log that the page has heard of
+	anchor session.Anchor // the highest log position that the page has seen
 }
 
-// New makes a browser without cookies. It ends with ctx.
+// New returns a Page with an empty cookie jar. It stops when ctx is done.
 func New(ctx context.Context, cfg Config) *Page {
 	jar, _ := cookiejar.New(nil) // never fails
 	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
@@ -66,15 +66,15 @@ func New(ctx context.Context, cfg Config) *Page {
 	return p
 }
 
-// Run keeps the page open until its context ends or a check fails, and returns the cause. It leaves no
-// goroutine and no connection.
+// Run keeps the page open until its context is done or a check fails, and returns the cause. It leaves no goroutines or
+// connections behind.
 func (p *Page) Run() error {
 	defer p.cfg.Transport.CloseIdleConnections()
 	defer p.workers.Wait()
 	p.began = time.Now()
 	p.timer = time.NewTimer(pagerules.Never)
 	defer p.timer.Stop()
-	p.followRules([]string{p.cfg.URL}, 0) // the socket tells the servers' own names
+	p.followRules([]string{p.cfg.URL}, 0) // the servers' own addresses arrive on the socket
 	p.step(pagerules.Connect{})
 	for {
 		var do func()
@@ -91,7 +91,7 @@ func (p *Page) Run() error {
 	}
 }
 
-// post hands a step to Run. The step is left out if ctx has ended before its turn.
+// post runs do on Run's goroutine. It is skipped if ctx is done first.
 func (p *Page) post(ctx context.Context, do func()) {
 	step := func() {
 		if ctx.Err() == nil {
@@ -104,17 +104,17 @@ func (p *Page) post(ctx context.Context, do func()) {
 	}
 }
 
-// after is setTimeout.
+// after runs do on Run's goroutine after d, like setTimeout.
 func (p *Page) after(ctx context.Context, d time.Duration, do func()) *time.Timer {
 	return time.AfterFunc(d, func() { p.post(ctx, do) })
 }
 
 func (p *Page) failf(format string, args ...any) { p.end(fmt.Errorf(format, args...)) }
 
-// recordIDs numbers operations and feeds.
+// recordIDs generates IDs for operations and feeds in the history.
 var recordIDs atomic.Uint64
 
-// newRecordID returns a number beyond those that package client gives, and below those of a recorder's posts.
+// newRecordID returns an ID above those that package client uses, and below those of recorded webhook posts.
 func newRecordID() uint64 { return 1<<45 + recordIDs.Add(1) }
 
 func (p *Page) record(o client.Observation) {

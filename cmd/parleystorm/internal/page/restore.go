@@ -30,7 +30,7 @@ func (p *Page) ReloadAfterRestore(epoch uint64) {
 	})
 }
 
-// forgetSealedCookies removes the cookies for the servers' own names, which the restored cluster cannot unseal.
+// forgetSealedCookies removes the cookies for the servers' own host names, which the restored cluster cannot decrypt.
 func (p *Page) forgetSealedCookies() {
 	if p.endCookies != nil {
 		p.endCookies()

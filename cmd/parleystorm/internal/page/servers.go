@@ -1,6 +1,6 @@
 package page
 
-// This file mirrors servers.js: requests over HTTP, signing in, and a cookie for each server's name.
+// This file mirrors the web app's servers.js: HTTP requests, sign-in, and a cookie for each server's host name.
 
 import (
 	"bytes"
@@ -28,16 +28,16 @@ const (
 	requestWithin = 45 * time.Second
 	cookieWithin  = 8 * time.Second
 	loadWithin    = 8 * time.Second
-	// slowestLine is the bytes a second for which a request gets more time.
+	// minBytesPerSecond is the transfer rate used to extend the timeout of a large request or response.
 	slowestLine = 16 << 10
 )
 
-// Request is an HTTP request of the page.
+// Request is an HTTP request from the page.
 type Request struct {
 	Method, Path string
 	Header       http.Header
 	Body         []byte
-	Expected     int64 // bytes of the answer, if it is long
+	Expected     int64 // expected response size in bytes, if it is large
 }
 
 // Answer is an HTTP response, with its whole body.
@@ -49,7 +49,7 @@ type Answer struct {
 
 func (a Answer) String() string { return fmt.Sprintf("%d %.200q", a.Status, a.Body) }
 
-// exchange makes one request as a browser does. Its error means that no server has answered.
+// doRequest sends one request as a browser would. An error means that no complete response arrived.
 func (p *Page) exchange(ctx context.Context, address string, r Request, within time.Duration) (Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, within+time.Duration(int64(len(r.Body))+r.Expected)*time.Second/slowestLine)
 	defer cancel()
@@ -71,7 +71,8 @@ func (p *Page) exchange(ctx context.Context, address string, r Request, within t
 	a := Answer{response.StatusCode, response.Header, body}
 	allowed := a.Header.Get("Access-Control-Allow-Origin") == p.cfg.URL &&
 		a.Header.Get("Access-Control-Allow-Credentials") == "true"
-	if crossOrigin && !allowed && a.Status != http.StatusServiceUnavailable { // a server that stops has no more to say
+	// A server that is shutting down omits the headers.
+	if crossOrigin && !allowed && a.Status != http.StatusServiceUnavailable {
 		p.failf("a browser would hide the answer to %s %s%s from the page, for lack of CORS headers: %v",
 			r.Method, address, r.Path, a)
 	}
@@ -94,11 +95,11 @@ func (p *Page) Header(address string) http.Header {
 // SocketPath returns the path and query of the page's WebSocket.
 func (p *Page) SocketPath() string { return "/api/socket?device=" + p.device }
 
-// errOffline is the cause of a request that the page has not made, because it has no server.
+// errOffline is the cause when a request is not sent because the page has no connection.
 var errOffline = errors.New("the page is offline")
 
-// Fetch makes one attempt at the server of the page's socket, and gives up when the page leaves that. If another
-// attempt may help, its error is a *client.NotAppliedError.
+// Fetch sends one request to the server that the page's socket is connected to, and cancels it if the page leaves that
+// server. If a retry may help, the error is a *client.NotAppliedError.
 func (p *Page) Fetch(ctx context.Context, r Request) (Answer, error) {
 	online := make(chan *socket, 1)
 	p.post(p.ctx, func() {
@@ -121,16 +122,16 @@ func (p *Page) Fetch(ctx context.Context, r Request) (Answer, error) {
 	return markRetryable(p.exchange(ctx, s.address, r, requestWithin))
 }
 
-// Load is Fetch under the shared name, which alone has the page's files.
+// Load is like Fetch, but uses the shared URL, which is the only one that serves the web app's static files.
 func (p *Page) Load(ctx context.Context, path string, header http.Header) (Answer, error) {
 	return markRetryable(p.exchange(ctx, p.cfg.URL, Request{Method: http.MethodGet, Path: path, Header: header},
 		loadWithin))
 }
 
-// temporaryStatuses are those after which the real page tries again.
+// temporaryStatuses lists the HTTP statuses that the real web app retries.
 var temporaryStatuses = []int{http.StatusServiceUnavailable, http.StatusRequestTimeout, http.StatusInsufficientStorage}
 
-// markRetryable turns a missing answer, and one with a temporary status, into a *client.NotAppliedError.
+// markRetryable converts a missing response, or one with a temporary status, into a *client.NotAppliedError.
 func markRetryable(a Answer, err error) (Answer, error) {
 	if err == nil && slices.Contains(temporaryStatuses, a.Status) {
 		err = fmt.Errorf("the server answers %v", a)
@@ -144,7 +145,8 @@ func markRetryable(a Answer, err error) (Answer, error) {
 	return a, nil
 }
 
-// SignIn opens a device with a chat.Signup or a chat.Login. It makes one attempt, so the cluster must be well.
+// SignIn registers a device with a chat.Signup or chat.Login. It makes only one attempt, so the cluster must be
+// healthy.
 func (p *Page) SignIn(command chat.Command) error {
 	defer p.cfg.Transport.CloseIdleConnections()
 	call, err := encodeCall(&replica.Call{Command: command})
@@ -174,10 +176,10 @@ func (p *Page) SignIn(command chat.Command) error {
 	return nil
 }
 
-// askSession makes one request of a search. The rules assume a cookie for each server, so one that has
-// none yet counts as silent.
+// probeSession sends one request of a server search. The state machine assumes that every server has a cookie, so a
+// server without one counts as unresponsive.
 func (p *Page) askSession(ctx context.Context, address string) pagerules.Verdict {
-	host, _ := url.Parse(address) // the request fails, too
+	host, _ := url.Parse(address) // an invalid URL also fails the request
 	hasCookie := host != nil && len(p.browser.Jar.Cookies(host)) > 0
 	a, err := p.exchange(ctx, address, Request{Method: http.MethodGet, Path: "/api/session"}, requestWithin)
 	var told struct {
@@ -203,8 +205,8 @@ func (p *Page) askSession(ctx context.Context, address string) pagerules.Verdict
 	return pagerules.NoAnswer
 }
 
-// updateCookies gives each other name the cookie of the device, by tickets of the socket's server. It
-// goes on until all have it.
+// updateCookies sets the device's cookie for every other host name, using tickets issued by the current server. It
+// retries until all have the cookie.
 func (p *Page) updateCookies() {
 	if p.endCookies != nil {
 		p.endCookies()
@@ -237,7 +239,7 @@ type ticket struct {
 	Ticket  string `json:"ticket"`
 }
 
-// setCookies makes one attempt, and returns the addresses at which it has failed.
+// setCookies makes one attempt to set the cookies, and returns the addresses for which it failed.
 func (p *Page) setCookies(ctx context.Context, issuer string, addresses []string) (left []string) {
 	var issued tickets
 	p.postJSON(ctx, issuer, "/api/tickets?device="+p.device, nil, &issued)
@@ -260,9 +262,9 @@ func (p *Page) setCookies(ctx context.Context, issuer string, addresses []string
 	return slices.DeleteFunc(left, func(address string) bool { return address == "" })
 }
 
-// postJSON leaves answer empty unless a server gives one.
+// postJSON posts body and decodes the response into answer. On failure, answer is unchanged.
 func (p *Page) postJSON(ctx context.Context, address, path string, body, answer any) {
-	text, _ := json.Marshal(body) // strings cannot fail
+	text, _ := json.Marshal(body) // cannot fail for these types
 	if a, err := p.exchange(
 		ctx, address, Request{Method: http.MethodPost, Path: path, Body: text}, cookieWithin,
 	); err == nil {
