@@ -23,48 +23,48 @@ import (
 )
 
 const (
-	// silentFor is after how long without a ping libraries take a socket for dead.
+	// pingTimeout is how long Slack's libraries wait for a ping before they consider a socket dead.
 	silentFor = 30 * time.Second
-	// handlers is how many answers may be under way.
+	// maxConcurrentReplies limits the replies that are in flight.
 	handlers = 4
 )
 
-// Config is what a Bot needs.
+// Config configures a Bot.
 type Config struct {
 	Token     string
 	Transport *http.Transport
-	// Servers returns the URLs of the servers. They stand for a name that all share: any request may go to any of them.
+	// Servers returns the servers' URLs. They model a shared DNS name, so any request may go to any of them.
 	Servers func() []string
 	// DiskIsFull reports whether a server has a reason to respond with 507.
 	DiskIsFull func() bool
-	// Fail gets each wrong answer. What the ledger has found is a LedgerError.
+	// Fail is called for each incorrect response. Failures detected by the Ledger have the type LedgerError.
 	Fail func(error)
-	// Count gets a word for each thing that has happened, such as "socket".
+	// Count is called with the name of each event that occurs, such as "socket", for statistics.
 	Count func(what string)
 }
 
-// LedgerError is a failure that the Ledger has found.
+// LedgerError is a failure detected by the Ledger.
 type LedgerError struct{ error }
 
-// Bot answers each command in its thread. A command is a direct message or a mention that ends with its number.
-// A Bot is safe for concurrent use.
+// Bot replies to each command in the command's thread. A command is a DM or mention that ends with its number. A Bot is
+// safe for concurrent use.
 type Bot struct {
 	cfg     Config
 	ctx     context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup
-	turns   chan struct{} // has a value for each answer under way
+	turns   chan struct{} // semaphore for replies in flight
 
-	mu         sync.Mutex // never held while waiting, which would stop a virtual clock
+	mu         sync.Mutex // never held while blocking, which would stop the virtual clock
 	ledger     Ledger
-	socket     *websocket.Conn      // nil: there is none
-	skips      func(Envelope) bool  // nil: it acknowledges every new envelope
-	unanswered map[string]bool      // by the event_id of each envelope so far
-	turn       int                  // chooses the next server
-	failedAt   map[string]time.Time // by server
+	socket     *websocket.Conn      // nil while disconnected
+	skips      func(Envelope) bool  // selects new envelopes to leave unacknowledged; may be nil
+	unanswered map[string]bool      // has the event_id of every envelope seen; true if it is skipped
+	turn       int                  // round-robin counter
+	failedAt   map[string]time.Time // time of each server's last failure
 }
 
-// Start returns a bot that keeps a socket open until Close, or until ctx ends.
+// Start returns a bot that keeps a socket open until Close is called or ctx is done.
 func Start(ctx context.Context, cfg Config) *Bot {
 	b := &Bot{cfg: cfg, turns: make(chan struct{}, handlers), unanswered: map[string]bool{},
 		failedAt: map[string]time.Time{}}
@@ -73,14 +73,14 @@ func Start(ctx context.Context, cfg Config) *Bot {
 	return b
 }
 
-// Close ends the bot's goroutines and connections.
+// Close stops the bot's goroutines and closes its connections.
 func (b *Bot) Close() {
 	b.stop()
 	b.running.Wait()
 	b.cfg.Transport.CloseIdleConnections()
 }
 
-// Note lets use read and change the ledger, and returns its error. use must not wait.
+// Note calls use with the ledger locked, and wraps its error in a LedgerError. use must not block.
 func (b *Bot) Note(use func(*Ledger) error) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -90,22 +90,22 @@ func (b *Bot) Note(use func(*Ledger) error) error {
 	return nil
 }
 
-// LeaveUnanswered has the bot never acknowledge the new envelopes that skips chooses, also when they come again. nil
-// ends that for new ones.
+// LeaveUnanswered makes the bot never acknowledge the new envelopes for which skips returns true, even when they are
+// redelivered. Passing nil stops skipping new envelopes.
 func (b *Bot) LeaveUnanswered(skips func(Envelope) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.skips = skips
 }
 
-// Reconnect drops the socket, as a restart of the program does. The bot then opens another.
+// Reconnect drops the socket, as a restart of the bot would. The bot then opens a new one.
 func (b *Bot) Reconnect() {
 	if socket := b.takeSocket(); socket != nil {
-		_ = socket.CloseNow() // it may be dead already
+		_ = socket.CloseNow() // it may already be closed
 	}
 }
 
-// takeSocket makes the bot acknowledge nothing more until the next hello.
+// takeSocket clears and returns the current socket, so the bot acknowledges nothing until the next hello.
 func (b *Bot) takeSocket() *websocket.Conn {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -132,15 +132,15 @@ func (b *Bot) stayConnected() {
 		b.fail(b.listen(socket, silence))
 		silence.Stop()
 		b.takeSocket()
-		_ = socket.CloseNow() // it may be dead already
+		_ = socket.CloseNow() // it may already be closed
 		if time.Since(opened) > longestPause {
 			failures = 0
 		}
 	}
 }
 
-// dial returns no socket and no error if another attempt may work. silence closes the socket unless pings keep
-// resetting it.
+// dial opens a socket. It returns neither a socket nor an error if a retry may succeed. The silence timer closes the
+// socket unless pings keep resetting it.
 func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 	opened, err := b.call("apps.connections.open", nil)
 	if err != nil {
@@ -149,7 +149,7 @@ func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 	server := b.chooseServer()
 	ctx, cancel := context.WithTimeout(b.ctx, attemptWithin)
 	defer cancel()
-	pinged := func(context.Context, []byte) bool { // only while listen reads
+	pinged := func(context.Context, []byte) bool { // called only while listen is reading
 		silence.Reset(silentFor)
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -159,7 +159,7 @@ func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 	options := &websocket.DialOptions{HTTPClient: &http.Client{Transport: b.cfg.Transport}, OnPingReceived: pinged}
 	socket, response, err := websocket.Dial(ctx, server+pathOf(opened.text("url")), options)
 	if err == nil {
-		silence = time.AfterFunc(silentFor, func() { _ = socket.CloseNow() }) // listen then returns
+		silence = time.AfterFunc(silentFor, func() { _ = socket.CloseNow() }) // makes listen return
 		return socket, silence, nil
 	}
 	b.avoid(server)
@@ -169,7 +169,7 @@ func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 	return nil, nil, nil
 }
 
-// frame is what a server sends on a socket.
+// frame is a Socket Mode message from a server.
 type frame struct {
 	Type       string `json:"type"`
 	Reason     string `json:"reason"`
@@ -181,7 +181,7 @@ type frame struct {
 	} `json:"payload"`
 }
 
-// listen returns when the socket ends: with an error only if the server has sent something wrong.
+// listen reads from the socket until it closes. It returns an error only if the server sent something incorrect.
 func (b *Bot) listen(socket *websocket.Conn, silence *time.Timer) error {
 	for greeted := false; ; greeted = true {
 		_, text, err := socket.Read(b.ctx)
@@ -198,7 +198,8 @@ func (b *Bot) listen(socket *websocket.Conn, silence *time.Timer) error {
 			if err := b.take(socket, f); err != nil {
 				return fmt.Errorf("%w\n%s", err, text)
 			}
-		case err == nil && f.Type == "disconnect" && f.Reason != "link_disabled": // that is for a token which has ended
+		case err == nil && f.Type == "disconnect" && f.Reason != "link_disabled":
+			// link_disabled would mean a revoked token.
 			b.cfg.Count("disconnect")
 			return nil
 		default:
@@ -215,14 +216,14 @@ func (b *Bot) greet(socket *websocket.Conn) {
 	b.ledger.Opened(time.Now())
 }
 
-// NumberIn returns the number with which a text ends, or 0.
+// NumberIn returns the number at the end of text, or 0 if there is none.
 func NumberIn(text string) int {
-	number, _ := strconv.Atoi(text[strings.LastIndexByte(text, ' ')+1:]) // 0 if it is none
+	number, _ := strconv.Atoi(text[strings.LastIndexByte(text, ' ')+1:]) // 0 on error
 	return number
 }
 
-// take handles an envelope. It acknowledges even commands first, as Bolt does, and odd ones last, as the manual's bot
-// in Python does.
+// handleEnvelope handles an envelope. It acknowledges even-numbered commands before replying, as Bolt does, and
+// odd-numbered ones after replying, as the manual's Python bot does.
 func (b *Bot) take(socket *websocket.Conn, f frame) error {
 	event := f.Payload.Event
 	e := Envelope{Number: NumberIn(event.Text), Event: event.Type, ID: f.Payload.EventID}
@@ -269,15 +270,16 @@ func (b *Bot) acknowledge(socket *websocket.Conn, e Envelope, envelopeID string)
 	}
 	b.mu.Unlock()
 	if sends {
-		// listen notices a dead socket
+		// listen detects a closed socket.
 		_ = socket.Write(b.ctx, websocket.MessageText, fmt.Appendf(nil, `{"envelope_id":%q}`, envelopeID))
 	}
 }
 
-// AnswerPrefix begins each answer. The command's number follows.
+// AnswerPrefix starts each of the bot's replies, and is followed by the command's number.
 const AnswerPrefix = "done "
 
-// answer keeps no memory: each envelope of a command gets a call, and only the key prevents a second message.
+// answer posts the reply to a command. It is called for every delivery of the command, so only the idempotency key
+// prevents a duplicate message.
 func (b *Bot) answer(e Envelope, channel, ts string) error {
 	select {
 	case b.turns <- struct{}{}:

@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// attemptWithin is how long the bot waits for one server, which may hold a call for about 8 seconds.
+	// attemptTimeout is how long the bot waits for one server, which may hold a call for about 8 seconds.
 	attemptWithin = 15 * time.Second
-	// avoidFor is how long the bot prefers other servers to one that has failed.
+	// avoidFor is how long the bot avoids a server after a failure.
 	avoidFor = 30 * time.Second
 
 	firstPause   = 100 * time.Millisecond
@@ -25,13 +25,13 @@ const (
 	keyArgument = "client_msg_id"
 )
 
-// arguments are those of a method.
+// arguments holds the arguments of a Web API method.
 type arguments map[string]string
 
-// reply is the JSON of a method's answer.
+// reply is the decoded JSON response of a Web API method.
 type reply map[string]any
 
-// at follows a path such as "messages.0.text". It returns nil if nothing is there.
+// at returns the value at a path such as "messages.0.text", or nil if there is none.
 func (r reply) at(path string) any {
 	var value any = map[string]any(r)
 	for step := range strings.SplitSeq(path, ".") {
@@ -45,7 +45,7 @@ func (r reply) at(path string) any {
 	return value
 }
 
-// text returns the value at a path as a text, which is empty if nothing is there.
+// text returns the value at a path as a string, or "" if there is none.
 func (r reply) text(path string) string {
 	if value := r.at(path); value != nil {
 		return fmt.Sprint(value)
@@ -53,7 +53,7 @@ func (r reply) text(path string) string {
 	return ""
 }
 
-// call is try for a method that must succeed.
+// call is like try, but returns an error if the call is rejected.
 func (b *Bot) call(method string, args arguments) (reply, error) {
 	r, err := b.try(method, args)
 	if err == nil && r.at("ok") != true {
@@ -62,7 +62,7 @@ func (b *Bot) call(method string, args arguments) (reply, error) {
 	return r, err
 }
 
-// try repeats a call until a server decides it, and returns that answer, which may be a refusal.
+// try retries a call until a server gives a definite response, which may be a rejection.
 func (b *Bot) try(method string, args arguments) (r reply, _ error) {
 	if args[keyArgument] != "" {
 		b.mu.Lock()
@@ -82,10 +82,10 @@ func (b *Bot) try(method string, args arguments) (r reply, _ error) {
 	return r, nil
 }
 
-// encode uses JSON for a call with a text, as the library for Python does, and otherwise a form.
+// encode encodes the arguments as JSON if they include text, as Slack's Python library does, and otherwise as a form.
 func (args arguments) encode() (contentType string, body []byte) {
 	if args["text"] != "" {
-		body, _ = json.Marshal(args) // texts cannot fail
+		body, _ = json.Marshal(args) // cannot fail for strings
 		return "application/json; charset=utf-8", body
 	}
 	form := url.Values{}
@@ -95,7 +95,7 @@ func (args arguments) encode() (contentType string, body []byte) {
 	return "application/x-www-form-urlencoded", []byte(form.Encode())
 }
 
-// request tries one server after another, until one decides. It fails only if the bot is closed.
+// request tries the servers in turn until one gives a definite response. It fails only if the bot is closed.
 func (b *Bot) request(verb, path, contentType string, body []byte) (status int, text []byte, err error) {
 	for failures := 0; b.backOff(failures); failures++ {
 		server := b.chooseServer()
@@ -109,8 +109,8 @@ func (b *Bot) request(verb, path, contentType string, body []byte) (status int, 
 	return 0, nil, b.ctx.Err()
 }
 
-// isTemporary says whether a status tells of trouble that can end by itself. Only an upload gets the last two: it has
-// stalled, or the disk is full.
+// isTemporary reports whether an HTTP status indicates a transient failure. Only uploads get 408 (stalled) and 507
+// (disk full).
 func (b *Bot) isTemporary(status int) bool {
 	switch status {
 	case http.StatusServiceUnavailable, http.StatusTooManyRequests, http.StatusRequestTimeout:
@@ -132,7 +132,7 @@ func (b *Bot) attempt(verb, address, contentType string, body []byte) (status in
 	request.Header.Set("Content-Type", contentType)
 	response, err := b.cfg.Transport.RoundTrip(request)
 	if err != nil {
-		b.cfg.Transport.CloseIdleConnections() // they may be as dead
+		b.cfg.Transport.CloseIdleConnections() // the idle connections may be dead too
 		return 0, nil, err
 	}
 	defer response.Body.Close()
@@ -140,7 +140,7 @@ func (b *Bot) attempt(verb, address, contentType string, body []byte) (status in
 	return response.StatusCode, text, err
 }
 
-// backOff pauses longer after each failure. It returns false if the bot is closed.
+// backOff waits with exponential backoff. It returns false if the bot is closed.
 func (b *Bot) backOff(failures int) bool {
 	if failures > 0 {
 		select {
@@ -151,12 +151,12 @@ func (b *Bot) backOff(failures int) bool {
 	return b.ctx.Err() == nil
 }
 
-// chooseServer takes the servers in turn, so that a read seldom goes where the last change went.
+// chooseServer picks servers round-robin, so that a read rarely goes to the server that handled the last write.
 func (b *Bot) chooseServer() (server string) {
 	servers := b.cfg.Servers()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for range len(servers) + 1 { // if all have failed, this ends at the next one
+	for range len(servers) + 1 { // if all have failed recently, this ends on the next in turn
 		b.turn++
 		server = servers[b.turn%len(servers)]
 		if time.Since(b.failedAt[server]) > avoidFor {
@@ -172,11 +172,11 @@ func (b *Bot) avoid(server string) {
 	b.failedAt[server] = time.Now()
 }
 
-// pathOf leaves out the server of a URL. Every server takes the URLs that another one has given.
+// pathOf returns a URL's path and query. Every server accepts the URLs issued by any other.
 func pathOf(address string) string {
 	parsed, err := url.Parse(address)
 	if err != nil {
-		return "/" // whose answer is then reported
+		return "/" // the unexpected response is then reported
 	}
 	return parsed.RequestURI()
 }

@@ -12,20 +12,21 @@ import (
 	"time"
 )
 
-// Chores are what the bot does on its own, to use the other methods. Each change has a key, and each read must show all
-// changes that were acknowledged. So every answer is known, whatever has failed in between.
+// Chores are scripted sequences of calls that cover the remaining Web API methods. Each write has an idempotency key,
+// and each read must reflect all acknowledged writes, so every response is predictable regardless of faults.
 
-// Workshop is where one goroutine has a bot do chores. Nobody else may change what it names.
+// Workshop holds the state for one goroutine that runs a bot's chores. Nothing else may modify the rooms and accounts
+// that it uses.
 type Workshop struct {
 	bot    *Bot
 	random *rand.Rand
-	name   string // of the bot
+	name   string // the bot's name
 
-	self, partner string // ids of accounts
+	self, partner string // account IDs
 	partnerName   string
-	room, lobby   string // ids of the bot's private room, and of a public one that it is not in
-	chores, keys  int    // so far
-	err           error  // the first wrong answer. Later steps do nothing
+	room, lobby   string // IDs of the bot's private room, and of a public room that it is not in
+	chores, keys  int    // counters for chores run and idempotency keys used
+	err           error  // the first failure; later steps do nothing
 }
 
 var chores = []struct {
@@ -42,7 +43,7 @@ var chores = []struct {
 	{"join", (*Workshop).visitLobby},
 }
 
-// NewWorkshop makes a private room for the bot of that name, and invites its partner. The lobby must exist.
+// NewWorkshop creates a private room for the named bot and invites partner. The public room lobby must already exist.
 func (b *Bot) NewWorkshop(random *rand.Rand, name, partner, lobby string) (*Workshop, error) {
 	w := &Workshop{bot: b, random: random, name: name, partnerName: partner, chores: random.IntN(len(chores))}
 	w.self = w.read("auth.test", nil, "user", name).text("user_id")
@@ -61,7 +62,7 @@ func Chores() (names []string) {
 	return names
 }
 
-// DoChore does the next chore, and returns its name.
+// DoChore runs the next chore and returns its name.
 func (w *Workshop) DoChore() (name string, _ error) {
 	w.chores++
 	chore := chores[w.chores%len(chores)]
@@ -69,8 +70,8 @@ func (w *Workshop) DoChore() (name string, _ error) {
 	return chore.name, w.err
 }
 
-// read calls a method. want has pairs of a path and the text that the answer must have there. Unless it begins with
-// "error", the call must succeed.
+// read calls a method and checks the response. want holds pairs of a JSON path and its expected text. The call must
+// succeed unless the first path is "error".
 func (w *Workshop) read(method string, args arguments, want ...string) (r reply) {
 	if w.err != nil {
 		return nil
@@ -87,7 +88,8 @@ func (w *Workshop) read(method string, args arguments, want ...string) (r reply)
 	return r
 }
 
-// change is read with a new key. It repeats some calls that have succeeded, as if their answers were lost.
+// change is like read, but adds a new idempotency key. It sometimes retries a successful call, as if the response had
+// been lost.
 func (w *Workshop) change(method string, args arguments, want ...string) reply {
 	w.keys++
 	args = maps.Clone(args)
@@ -103,7 +105,7 @@ func (w *Workshop) failf(format string, args ...any) {
 	w.err = cmp.Or(w.err, fmt.Errorf(format, args...))
 }
 
-// list returns a field of all items of a list, which it reads in small pages.
+// list pages through a list in small pages, and returns one field of each item.
 func (w *Workshop) list(method string, args arguments, items, field string) (values []string) {
 	for args["limit"] = "2"; ; {
 		page := w.read(method, args)
@@ -125,7 +127,7 @@ func (w *Workshop) wantList(what string, got []string, want ...string) {
 
 func (w *Workshop) text(word string) string { return fmt.Sprint(word, " of chore ", w.chores) }
 
-// post returns the ts of a new message in the bot's room.
+// post posts a message in the bot's room and returns its ts.
 func (w *Workshop) post(args arguments, want ...string) string {
 	args["channel"] = w.room
 	return w.change("chat.postMessage", args, append(want, "channel", w.room, "message.user", w.self)...).text("ts")
@@ -222,7 +224,7 @@ func (w *Workshop) lookUpPeople() {
 
 func sorted(ids ...string) []string { return slices.Sorted(slices.Values(ids)) }
 
-// only returns those items of a list that are among ids, sorted.
+// filterIDs returns the items of list that are in ids, sorted.
 func only(list []string, ids ...string) []string {
 	return slices.DeleteFunc(sorted(list...), func(id string) bool { return !slices.Contains(ids, id) })
 }
@@ -276,7 +278,7 @@ func (w *Workshop) shareFile() {
 	w.read("files.info", arguments{"file": id}, "error", "file_not_found")
 }
 
-// upload returns the id of a new file. It begins again if a fault has outlasted the URL.
+// upload uploads a file and returns its ID. It starts over if the upload URL expired during a fault.
 func (w *Workshop) upload(content []byte) (id string) {
 	for w.err == nil {
 		began := time.Now()

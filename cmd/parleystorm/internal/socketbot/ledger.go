@@ -7,39 +7,39 @@ import (
 	"time"
 )
 
-// docs/reference/http-api.md gives no bounds in time, so these are the storm's own.
+// docs/reference/http-api.md specifies no time bounds, so these are the test's own.
 const (
-	// Shortly is for how long a new socket may repeat what is acknowledged. An acknowledgement is *settled* once a
-	// socket has lived so long after it, while the bot was served. That is longer than a server keeps a socket that has
-	// no leader, or that answers no ping.
+	// Shortly is how long after an acknowledgement a new socket may still redeliver the envelope. An acknowledgement is
+	// "settled" once a socket has stayed open for this long afterwards while the bot was served (see Ledger). It
+	// exceeds the time for which a server keeps a socket open without a leader or without pongs.
 	Shortly = 30 * time.Second
-	// ArriveWithin is how long a bot that is served may wait for an envelope, and for its answer to be acknowledged. It
-	// can notice a silent socket and try a few silent servers in that time.
+	// ArriveWithin is how long a served bot may wait for an envelope and for its reply to be acknowledged. That is
+	// enough to detect a dead socket and to try a few unresponsive servers.
 	ArriveWithin = 90 * time.Second
-	// RepeatWithin is how long a bot that is served may wait for the repeat of an envelope. The manual's minute begins
-	// anew when the bot acknowledges an earlier one, which may take ArriveWithin.
+	// RepeatWithin is how long a served bot may wait for an envelope to be redelivered. The documented one-minute timer
+	// restarts when the bot acknowledges an earlier envelope, which may take ArriveWithin.
 	RepeatWithin = 3 * time.Minute
-	// KeptKeys is for how many of a bot's changes the cluster remembers a key.
+	// KeptKeys is the number of a bot's most recent idempotency keys that the cluster remembers.
 	KeptKeys = 1000
 
-	// lastAttempt is the retry_attempt after which an envelope is given up.
+	// lastAttempt is the retry_attempt after which an envelope is abandoned.
 	lastAttempt = 3
-	// maxWaiting is how many envelopes may wait before some are given up early: the manual's 512, less those that may
-	// be sent while a pong is under way.
+	// maxWaiting is how many envelopes may be unacknowledged before some are abandoned early: the documented 512, minus
+	// those that may be sent while a pong is in flight.
 	maxWaiting = 512 - 64
 )
 
-// Kind says how a message reaches the bot.
+// Kind is the way in which a message reaches the bot.
 type Kind uint8
 
-// The kinds of messages. The first two are commands, which the bot answers.
+// These are the kinds of message. The first two are commands, which the bot replies to.
 const (
 	Direct  Kind = iota
-	Mention      // in a room
-	Chatter      // in that room, without the bot's name
+	Mention      // a mention of the bot in a room
+	Chatter      // a message in that room that doesn't mention the bot
 )
 
-// The types of events.
+// These are the Events API event types.
 const (
 	MessageEvent = "message"
 	MentionEvent = "app_mention"
@@ -55,60 +55,61 @@ func (k Kind) events() []string {
 // Envelope is one event of a numbered message.
 type Envelope struct {
 	Number int
-	Event  string // its type
-	ID     string // its event_id
+	Event  string // the event type
+	ID     string // the event_id
 }
 
 func (e Envelope) String() string { return fmt.Sprintf("the %s of number %d", e.Event, e.Number) }
 
-// Ledger decides whether a bot with one socket at a time gets what the manual promises. It has no clock and no lock.
-// The bot is *served* while its own machine and a majority of the servers are well. The zero value is ready for use.
+// Ledger checks that a bot with one socket at a time gets the documented delivery guarantees. It reads no clock and is
+// not safe for concurrent use. The bot is "served" while its own machine and a majority of the servers are healthy. The
+// zero value is ready for use.
 type Ledger struct {
-	messages  []*message           // by number, from 1
-	done      int                  // so many of the first messages have arrived, and have their answers
-	delivered []*delivery          // in the order of their first arrival
-	byID      map[string]*delivery // the same
-	changes   int                  // calls that may have used up a key
+	messages  []*message           // indexed by number - 1
+	done      int                  // the first done messages have arrived and been replied to
+	delivered []*delivery          // in order of first arrival
+	byID      map[string]*delivery // the same deliveries, keyed by event_id
+	changes   int                  // calls that may have used an idempotency key
 
-	servedSince time.Time // zero: the bot is not served
-	settledUpTo time.Time // acknowledgements until then are settled
+	servedSince time.Time // zero while the bot is not served
+	settledUpTo time.Time // acknowledgements up to this time are settled
 	pingedAt    time.Time
-	socket      socket // the present one, or the last
+	socket      socket // the current or most recent socket
 }
 
 type message struct {
 	kind        Kind
-	stored      time.Time // zero: its sender still waits
+	stored      time.Time // zero until the send is acknowledged
 	deliveries  []*delivery
 	changesThen int             // Ledger.changes when it first arrived
-	answers     map[string]bool // the ts of each that was acknowledged
-	keysLost    bool            // the cluster may have forgotten the key of an answer before a repeat
+	answers     map[string]bool // the ts of each acknowledged reply
+	keysLost    bool            // the cluster may have forgotten a reply's key before a retry
 }
 
-// delivery is what has become of one envelope.
+// delivery is the delivery state of one envelope.
 type delivery struct {
 	Envelope
 	first, last  time.Time
-	socket       int       // that brought it last
-	acknowledged time.Time // zero: not since it came last
+	socket       int       // number of the socket that last delivered it
+	acknowledged time.Time // zero if not acknowledged since the last delivery
 	everAcked    bool
-	attempt      int  // its last retry_attempt
-	crowded      bool // it has waited among so many that it may be given up early
+	attempt      int  // the last retry_attempt
+	crowded      bool // so many were outstanding that it may be abandoned early
 }
 
-// mustComeAgain says that the servers have neither heard an acknowledgement, nor had a reason to give up.
+// mustBeRedelivered reports whether the envelope was never acknowledged and the servers had no reason to abandon it.
 func (d *delivery) mustComeAgain() bool { return !d.everAcked && d.attempt < lastAttempt && !d.crowded }
 
 type socket struct {
 	number      int
 	opened      time.Time
-	settledUpTo time.Time   // when it opened
-	owes        []*delivery // that must come again, and came last on an earlier socket
+	settledUpTo time.Time   // Ledger.settledUpTo when the socket opened
+	owes        []*delivery // last delivered on an earlier socket, and must be redelivered
 }
 
 func clock(t time.Time) string { return t.Format("15:04:05.000") }
 
-// Give notes that somebody is about to send a message, and returns its number.
+// Give records that a message is about to be sent, and returns its number.
 func (l *Ledger) Give(kind Kind) int {
 	l.messages = append(l.messages, &message{kind: kind, answers: map[string]bool{}})
 	return len(l.messages)
@@ -117,24 +118,24 @@ func (l *Ledger) Give(kind Kind) int {
 // Given returns the number of the last message.
 func (l *Ledger) Given() int { return len(l.messages) }
 
-// Stored notes that the cluster has acknowledged a message.
+// Stored records that the cluster has acknowledged a message.
 func (l *Ledger) Stored(now time.Time, number int) { l.messages[number-1].stored = now }
 
-// Opened notes the hello of a new socket.
+// Opened records the hello on a new socket.
 func (l *Ledger) Opened(now time.Time) {
 	l.socket = socket{number: l.socket.number + 1, opened: now, settledUpTo: l.settledUpTo}
 	for _, d := range l.delivered {
 		if d.mustComeAgain() {
 			l.socket.owes = append(l.socket.owes, d)
 		} else if d.everAcked && d.acknowledged.IsZero() {
-			// an earlier acknowledgement may count yet, so it need not come again
+			// An earlier acknowledgement may still take effect, so redelivery is not required.
 			d.acknowledged = now
 		}
 	}
 }
 
-// Pinged notes that the socket still lives. That also settles what was acknowledged on earlier sockets, because this
-// one would have brought it again by now.
+// Pinged records that the socket is still alive. That also settles acknowledgements from earlier sockets, because this
+// socket would have redelivered those envelopes by now.
 func (l *Ledger) Pinged(now time.Time) {
 	if l.servedFor(now) >= Shortly && now.Sub(l.socket.opened) >= Shortly {
 		l.settledUpTo = now.Add(-Shortly)
@@ -147,7 +148,7 @@ func (l *Ledger) Pinged(now time.Time) {
 	}
 }
 
-// mayWait counts the envelopes for whose acknowledgements the present socket's server may wait.
+// maxOutstanding returns an upper bound on the envelopes that the current socket's server may consider unacknowledged.
 func (l *Ledger) mayWait() (n int) {
 	for _, m := range l.messages[l.done:] {
 		n += len(m.kind.events()) - len(m.deliveries)
@@ -168,8 +169,8 @@ func (l *Ledger) servedFor(now time.Time) time.Duration {
 	return now.Sub(l.servedSince)
 }
 
-// Arrived notes an envelope of the present socket, with its retry_attempt. It fails unless the envelope
-// is new, or may come again.
+// Arrived records an envelope and its retry_attempt on the current socket. It returns an error unless the envelope is
+// new or its redelivery is allowed.
 func (l *Ledger) Arrived(now time.Time, e Envelope, attempt int) error {
 	if e.Number < 1 || e.Number > len(l.messages) || !slices.Contains(l.messages[e.Number-1].kind.events(), e.Event) {
 		return fmt.Errorf("%v has come, and nobody has sent that", e)
@@ -214,13 +215,13 @@ func (m *message) has(event string) bool {
 	return slices.ContainsFunc(m.deliveries, func(d *delivery) bool { return d.Event == event })
 }
 
-// checkRepeat has the manual's reasons for which an envelope comes again.
+// checkRepeat returns an error unless a redelivery has one of the documented causes.
 func (l *Ledger) checkRepeat(d *delivery) error {
 	if d.acknowledged.IsZero() {
 		return nil
 	}
 	if d.socket == l.socket.number {
-		if d.acknowledged.Sub(d.last) >= Shortly { // so late that it may have crossed a repeat
+		if d.acknowledged.Sub(d.last) >= Shortly { // a late acknowledgement may have crossed with a retry
 			return nil
 		}
 		return fmt.Errorf("%v was acknowledged at %s, and has come again on the same socket", d, clock(d.acknowledged))
@@ -232,7 +233,8 @@ func (l *Ledger) checkRepeat(d *delivery) error {
 		d, clock(d.acknowledged), clock(l.socket.opened))
 }
 
-// checkAttempt demands a minute between the attempts on one socket, of which the first may have been Shortly under way.
+// checkAttempt verifies the retry count, and that attempts on one socket are a minute apart, allowing for the earlier
+// one to have been delayed by up to Shortly.
 func (l *Ledger) checkAttempt(now time.Time, d *delivery, attempt int) error {
 	isEarly := now.Sub(d.last) < time.Minute-Shortly
 	isWrongHere := d.socket == l.socket.number && (isEarly || attempt != d.attempt+1)
@@ -242,18 +244,18 @@ func (l *Ledger) checkAttempt(now time.Time, d *delivery, attempt int) error {
 	return nil
 }
 
-// Acknowledged notes that the bot acknowledges an envelope on the present socket, which has brought it.
+// Acknowledged records that the bot acknowledged an envelope on the current socket, which delivered it.
 func (l *Ledger) Acknowledged(now time.Time, e Envelope) {
 	d := l.byID[e.ID]
 	d.acknowledged = now
 	d.everAcked = true
 }
 
-// Changing notes that the bot begins a call with a key.
+// Changing records that the bot is starting a call with an idempotency key.
 func (l *Ledger) Changing() { l.changes++ }
 
-// Answered notes that the cluster has acknowledged an answer to a command. All answers to it have one
-// key, so they are one message.
+// Answered records that the cluster acknowledged a reply to a command. All replies to one command use the same
+// idempotency key, so they must be the same message.
 func (l *Ledger) Answered(number int, ts string) error {
 	m := l.messages[number-1]
 	m.answers[ts] = true
@@ -264,7 +266,7 @@ func (l *Ledger) Answered(number int, ts string) error {
 	return nil
 }
 
-// Tick notes whether the bot is served. It fails if an envelope or an answer is overdue.
+// Tick records whether the bot is currently served. It returns an error if an envelope or a reply is overdue.
 func (l *Ledger) Tick(now time.Time, served bool) error {
 	if !served {
 		l.servedSince = time.Time{}
@@ -320,7 +322,7 @@ func (l *Ledger) describeUnanswered() string {
 		d, clock(d.first), clock(d.last))
 }
 
-// Lacks names the first envelope or answer that is missing, of the messages up to a number.
+// Lacks returns an error for the first missing envelope or reply among the messages up to number.
 func (l *Ledger) Lacks(number int) error {
 	for ; l.done < min(number, len(l.messages)); l.done++ {
 		m := l.messages[l.done]
@@ -339,7 +341,7 @@ func (l *Ledger) Lacks(number int) error {
 	return nil
 }
 
-// Unsettled names an acknowledgement that is not settled yet, or an envelope that must come again.
+// Unsettled returns an error if an acknowledgement is not settled yet, or an envelope has yet to be redelivered.
 func (l *Ledger) Unsettled() error {
 	for _, d := range l.delivered {
 		if d.acknowledged.After(l.settledUpTo) {
@@ -349,8 +351,8 @@ func (l *Ledger) Unsettled() error {
 	return l.socket.debt()
 }
 
-// Compare takes the numbers of the answers that the conversations have in the end. Each command must have
-// its answer once.
+// Compare checks the command numbers of the replies found in the conversations at the end. Each acknowledged reply must
+// appear exactly once.
 func (l *Ledger) Compare(found []int) error {
 	count := map[int]int{}
 	for _, number := range found {
