@@ -11,26 +11,26 @@ import (
 	"time"
 )
 
-// conn is one end of a connection, as its process sees it. tcp.go has what the system does with it. The
-// network's lock guards it.
+// conn is one end of a connection, as its process sees it. tcp.go models the kernel's side. The network's mutex guards
+// all fields.
 type conn struct {
 	process     *Process
-	ip          netip.Addr // that its machine had when it was made
+	ip          netip.Addr // the machine's address when the connection was opened
 	local       net.Addr
 	peer        *conn
-	ackWithin   time.Duration // see host.Network
-	uninspected bool          // see Network.Inspect
-	unaccepted  bool          // it waits in a listener's queue
-	number      int           // counts the dialers' ends of TCP connections from 1; 0: it is another end
+	ackWithin   time.Duration // TCP_USER_TIMEOUT; see host.Network
+	uninspected bool          // Network.Inspect has not seen its first write yet
+	unaccepted  bool          // waiting in a listener's accept queue
+	number      int           // numbers the dialing ends of TCP connections from 1; 0 for other ends
 	silenced    LinkState     // see Connection.Silence
 
-	changed     sync.Cond // of anything that Read or Write waits for
+	changed     sync.Cond // signalled on any change that Read or Write waits for
 	writeEnded  sync.Cond
-	writing     bool // a Write is under way. Others wait for its end, so that their bytes never mix.
+	writing     bool // a Write is in progress; others wait so that data never interleaves
 	readLimit   deadline
 	writeLimit  deadline
-	closed      bool          // by its process
-	failure     syscall.Errno // why the system has forgotten it; 0: it has not
+	closed      bool          // closed by its process
+	failure     syscall.Errno // why the kernel dropped the connection; 0 if it has not
 	failureTold bool          // a call has returned failure
 	received    bytes.Buffer
 	peerHasShut bool
@@ -38,7 +38,7 @@ type conn struct {
 	sender
 }
 
-// newConn makes an end that has no peer yet. The caller holds the lock.
+// newConn returns a conn without a peer. The caller holds the lock.
 func newConn(p *Process, local net.Addr) *conn {
 	n := p.machine.network
 	c := &conn{process: p, ip: p.machine.ip, local: local}
@@ -54,7 +54,7 @@ func newConn(p *Process, local net.Addr) *conn {
 	return c
 }
 
-// stoppedTimer returns a timer that calls ring with the lock held.
+// stoppedTimer returns a stopped timer that calls ring with the lock held when it fires.
 func (c *conn) stoppedTimer(ring func()) *time.Timer {
 	t := time.AfterFunc(time.Hour, func() {
 		c.changed.L.Lock()
@@ -86,8 +86,8 @@ func (c *conn) Read(b []byte) (int, error) {
 		case c.peerHasShut:
 			return 0, io.EOF
 		case c.failure != 0:
-			// Linux tells the failure once, and then io.EOF. Here it stays, so that a broken stream never
-			// looks complete.
+			// Linux reports the error once and then returns io.EOF. Here the error persists, so that a broken stream
+			// never looks complete.
 			c.failureTold = true
 			return 0, c.opError("read", os.NewSyscallError("read", c.failure))
 		}
@@ -133,8 +133,8 @@ func (c *conn) write(b []byte) (written int, err error) {
 	}
 }
 
-// writeErrno returns the error of a write to a connection that has failed. Linux says EPIPE if it has told the failure
-// already, or if the reset has followed a FIN.
+// writeErrno returns the error for a write to a failed connection. Linux returns EPIPE if it has already reported the
+// failure, or if the reset followed a FIN.
 func (c *conn) writeErrno() syscall.Errno {
 	if c.failureTold || (c.peerHasShut && c.failure == errReset) {
 		return syscall.EPIPE
@@ -157,8 +157,8 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// shut is Close for a caller that holds the lock. As on Linux, it is a reset if bytes are unread or
-// nobody has accepted it.
+// closeLocked implements Close for a caller that holds the lock. As on Linux, it sends a reset if there is unread data
+// or the connection was never accepted.
 func (c *conn) shut() {
 	if c.closed {
 		return
@@ -178,9 +178,9 @@ func (c *conn) shut() {
 	c.advance()
 }
 
-// deadline is that of reads, or of writes. Its timer wakes those who wait.
+// deadline is a read or write deadline. Its timer wakes blocked calls.
 type deadline struct {
-	at    time.Time // zero: there is none
+	at    time.Time // zero if there is no deadline
 	timer *time.Timer
 }
 

@@ -12,24 +12,24 @@ import (
 )
 
 const (
-	// Linux repeats the first packet after a second, doubles that pause, and gives up after about two minutes.
+	// Linux retransmits a SYN after one second, doubles the interval each time, and gives up after about two minutes.
 	firstRepeat   = time.Second
 	connectWithin = 127 * time.Second
 
-	// leastShare is the least time that net.Dialer gives one address of a name.
+	// minAddressTimeout is the minimum time that net.Dialer allows for each address of a host name.
 	leastShare = 2 * time.Second
 )
 
-// errNoAnswer says that a packet of the handshake was lost.
+// errNoAnswer means that a handshake packet was lost.
 var errNoAnswer = errors.New("no answer")
 
-// DialContext dials as a net.Dialer with its defaults does. It is for an http.Transport.
+// DialContext dials like a net.Dialer with default settings, for use in an http.Transport.
 func (p *Process) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	return p.Dial(ctx, network, address, 0)
 }
 
-// Dial implements host.Network. Like net.Dialer, it also takes a name, tries its addresses in turn, and
-// returns the first error.
+// Dial implements host.Network. Like net.Dialer, it resolves a host name, tries its addresses in order, and returns the
+// first error if all fail.
 func (p *Process) Dial(ctx context.Context, network, address string, ackWithin time.Duration) (net.Conn, error) {
 	list, err := p.socketAddresses(ctx, network, address)
 	if err != nil {
@@ -53,7 +53,8 @@ func (p *Process) Dial(ctx context.Context, network, address string, ackWithin t
 	return nil, first
 }
 
-// shareOf divides the time of ctx among the addresses that are left, so that a silent one does not use it all.
+// partialDeadline divides the time left in ctx among the remaining addresses, so that an unresponsive one does not use
+// all of it.
 func shareOf(ctx context.Context, left int) (context.Context, context.CancelFunc) {
 	end, has := ctx.Deadline()
 	if !has || left == 1 {
@@ -75,12 +76,12 @@ func (p *Process) connect(ctx context.Context, to net.Addr, ackWithin time.Durat
 		}
 	}
 	if ackWithin > 0 {
-		return nil, os.ErrDeadlineExceeded // production also gives ackWithin to its net.Dialer as the Timeout
+		return nil, os.ErrDeadlineExceeded // production code also uses ackWithin as net.Dialer.Timeout
 	}
 	return nil, os.NewSyscallError("connect", errTimedOut)
 }
 
-// handshake sends the first packet once, and waits for an answer that can come before end.
+// handshake sends one SYN, and waits for the response if it can arrive before end.
 func (p *Process) handshake(ctx context.Context, to net.Addr, ackWithin time.Duration, end time.Time) (*conn, error) {
 	n := p.machine.network
 	n.mu.Lock()
@@ -95,12 +96,12 @@ func (p *Process) handshake(ctx context.Context, to net.Addr, ackWithin time.Dur
 	return p.establish(to, ackWithin)
 }
 
-// roundTrip returns how long the answer of an address takes, if there is one. The caller holds the lock.
+// roundTrip returns the round-trip time to an address, and whether a response would arrive. The caller holds the lock.
 func (p *Process) roundTrip(to net.Addr) (trip time.Duration, answers bool) {
 	n := p.machine.network
 	m := p.machineAt(to)
 	switch {
-	case p.ended: // it sends nothing. Its error takes time too, or a loop that retries at once would stop the clock.
+	case p.ended: // even the error takes time, or an immediate retry loop would stop the clock
 		return 2 * n.delay, true
 	case m == nil:
 		return 0, false
@@ -140,7 +141,7 @@ func (p *Process) establish(to net.Addr, ackWithin time.Duration) (*conn, error)
 	return dialer, nil
 }
 
-// nextPort returns the ephemeral ports in turn. The caller holds the lock.
+// nextPort returns the next ephemeral port. The caller holds the lock.
 func (m *Machine) nextPort() uint16 {
 	const first = 1 << 15
 	m.lastPort = (m.lastPort + 1) % first

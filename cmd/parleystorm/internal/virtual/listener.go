@@ -48,7 +48,7 @@ func (p *Process) bind(at net.Addr) (*listener, error) {
 	return l, nil
 }
 
-// listenerAt returns the listener that has an address, or nil. The caller holds the lock.
+// listenerAt returns the listener bound to an address, or nil. The caller holds the lock.
 func (m *Machine) listenerAt(address net.Addr) *listener {
 	for _, l := range m.listeners {
 		if overlap(l.address, address) {
@@ -58,7 +58,8 @@ func (m *Machine) listenerAt(address net.Addr) *listener {
 	return nil
 }
 
-// overlap says whether two addresses of one machine are the same, or one is the other's port at 0.0.0.0.
+// overlap reports whether two addresses on one machine conflict: they are equal, or have the same port and one is
+// 0.0.0.0.
 func overlap(a, b net.Addr) bool {
 	x, isTCP := a.(*net.TCPAddr)
 	y, alsoTCP := b.(*net.TCPAddr)
@@ -68,7 +69,7 @@ func overlap(a, b net.Addr) bool {
 	return x.Port == y.Port && (x.IP.Equal(y.IP) || x.IP.IsUnspecified() || y.IP.IsUnspecified())
 }
 
-// listener has a queue without a limit. The network's lock guards it.
+// listener is a net.Listener with an unbounded accept queue. The network's mutex guards it.
 type listener struct {
 	process *Process
 	address net.Addr
@@ -79,7 +80,7 @@ type listener struct {
 
 func (l *listener) Addr() net.Addr { return l.address }
 
-// enqueue offers a connection to Accept. The caller holds the lock.
+// enqueue adds a connection to the accept queue. The caller holds the lock.
 func (l *listener) enqueue(c *conn) {
 	c.unaccepted = true
 	l.waiting = append(l.waiting, c)
@@ -115,7 +116,7 @@ func (l *listener) closedError(op string) error {
 	return &net.OpError{Op: op, Net: l.address.Network(), Addr: l.address, Err: net.ErrClosed}
 }
 
-// shut closes a listener that is open. The caller holds the lock.
+// closeLocked closes an open listener. The caller holds the lock.
 func (l *listener) shut() {
 	m := l.process.machine
 	l.closed = true

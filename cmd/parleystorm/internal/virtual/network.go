@@ -17,48 +17,49 @@ import (
 	"time"
 )
 
-// Network is machines with names, and the TCP connections between their processes. It is safe for concurrent use.
+// Network simulates named machines and the TCP connections between their processes. It is safe for concurrent use.
 type Network struct {
-	// Inspect, if set, sees the first bytes that a dialer writes to each TCP connection. It must not call the network.
+	// Inspect, if set, is called with the first bytes that a dialer writes to each TCP connection. It must not call
+	// into the network.
 	Inspect func(to *Machine, first []byte)
 
-	delay time.Duration // of a link that is well
+	delay time.Duration // one-way latency of a healthy link
 
-	mu        sync.Mutex // of the network, and of all its machines, processes and connections
+	mu        sync.Mutex // also guards all machines, processes and connections
 	names     map[string][]*Machine
 	machines  map[netip.Addr]*Machine
-	addresses int // that were handed out
-	dialed    int // TCP connections so far
+	addresses int // number of IP addresses allocated
+	dialed    int // number of TCP connections so far
 	ends      map[*conn]struct{}
-	busyUntil map[route]time.Time          // when the queue of each Path.Bottleneck is empty
-	shape     func(from, to *Machine) Link // nil: all links are well
-	hindered  bool                         // the present shape has held something back
+	busyUntil map[route]time.Time          // when the queue of each Path.Bottleneck will be empty
+	shape     func(from, to *Machine) Link // nil if all links are healthy
+	hindered  bool                         // the current shape has affected some traffic
 }
 
-// Link is the way from one machine to another. The zero value is a link that is well.
+// Link describes one direction between two machines. The zero value is a healthy link.
 type Link struct {
 	State          LinkState
-	Delay          time.Duration // beyond the usual
-	BytesPerSecond int           // of each connection; 0: no limit
+	Delay          time.Duration // added to the network's base delay
+	BytesPerSecond int           // per connection; 0 means no limit
 	Path
 }
 
-// LinkState says what becomes of packets.
+// LinkState determines what happens to packets on a link.
 type LinkState uint8
 
-// The states of a link.
+// These are the link states.
 const (
 	Open LinkState = iota
-	// Holding is a proxy that hangs. It accepts connections and acknowledges bytes, and passes them on
-	// only when it is well again.
+	// Holding models a hung proxy. It accepts connections and acknowledges data, but forwards the data only after it
+	// recovers.
 	Holding
-	// Dropping is a broken cable. Acknowledgements are lost too, so it stops both directions, and TCP gives up after a
-	// while. After a heal, lost bytes wait for their next retransmission: about as long as they have waited already,
-	// and at most 2 minutes.
+	// Dropping models a broken cable. Acknowledgements are lost too, so it stops both directions, and TCP eventually
+	// times out. After the link heals, lost data waits for its next retransmission, which takes about as long as it has
+	// already waited, up to 2 minutes.
 	Dropping
 )
 
-// NewNetwork returns a network whose packets take the given time, which must be above 0.
+// NewNetwork returns a network with the given one-way delay, which must be positive.
 func NewNetwork(delay time.Duration) *Network {
 	if delay <= 0 {
 		panic(fmt.Sprintf("virtual: the network's delay is %v, and must be above 0", delay))
@@ -68,9 +69,9 @@ func NewNetwork(delay time.Duration) *Network {
 		busyUntil: map[route]time.Time{}}
 }
 
-// Shape decides from now on how each link is; nil makes all of them well. That includes bytes that are on their way.
-// It reports whether the shape before has delayed, held or dropped anything, or ended a connection. shape
-// must not call the network.
+// Shape sets the function that determines the state of each link, including for data already in flight. nil makes all
+// links healthy. It reports whether the previous shape delayed, held or dropped anything, or broke a connection. shape
+// must not call into the network.
 func (n *Network) Shape(shape func(from, to *Machine) Link) (hindered bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -81,8 +82,8 @@ func (n *Network) Shape(shape func(from, to *Machine) Link) (hindered bool) {
 	return hindered
 }
 
-// BreakHindered resets the connections that the shape holds or drops in some direction. What they have on
-// its way is lost.
+// BreakHindered resets the connections that the current shape holds or drops in either direction. Their data in flight
+// is lost.
 func (n *Network) BreakHindered() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -95,7 +96,7 @@ func (n *Network) BreakHindered() {
 	}
 }
 
-// shaped returns the link that the shape gives two machines. The caller holds the lock.
+// shapedLink returns the link between two machines according to the current shape. The caller holds the lock.
 func (n *Network) shaped(from, to *Machine) Link {
 	if n.shape == nil || from == to {
 		return Link{}
@@ -107,7 +108,8 @@ func (n *Network) shaped(from, to *Machine) Link {
 	return link
 }
 
-// between is shaped, with the usual delay and with the machines that are off. The caller holds the lock.
+// effectiveLink is like shapedLink, but adds the base delay and accounts for machines that are off. The caller holds
+// the lock.
 func (n *Network) between(from, to *Machine) Link {
 	link := n.shaped(from, to)
 	if from != to && (from.off || to.off) {
@@ -117,19 +119,19 @@ func (n *Network) between(from, to *Machine) Link {
 	return link
 }
 
-// noteUse records, for the result of Shape, that something needs the link now. The caller holds the lock.
+// noteUse records that a link is carrying traffic, for the result of Shape. The caller holds the lock.
 func (n *Network) noteUse(from, to *Machine) {
 	n.hindered = n.hindered || n.shaped(from, to) != Link{}
 }
 
-// advanceAll has each connection look at its link again. The caller holds the lock.
+// advanceAll makes every connection re-evaluate its link. The caller holds the lock.
 func (n *Network) advanceAll() {
 	for c := range n.ends {
 		c.advance()
 	}
 }
 
-// Alias adds a machine to those that a name stands for.
+// Alias adds a machine to the DNS records for a name.
 func (n *Network) Alias(name string, m *Machine) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -143,7 +145,7 @@ func (n *Network) Unalias(name string, m *Machine) {
 	n.names[name] = slices.DeleteFunc(n.names[name], func(other *Machine) bool { return other == m })
 }
 
-// Machine has a name and one IP address.
+// Machine is a virtual host with a name and one IP address.
 type Machine struct {
 	Name string
 
@@ -153,8 +155,8 @@ type Machine struct {
 	dnsDown   bool
 	received  int
 	lastPort  uint16
-	listeners []*listener               // that are open
-	stale     map[*Machine]staleAddress // what others still take for its address
+	listeners []*listener               // open listeners
+	stale     map[*Machine]staleAddress // its old address, as cached by each other machine
 }
 
 type staleAddress struct {
@@ -162,7 +164,7 @@ type staleAddress struct {
 	until time.Time
 }
 
-// Add makes a machine that is on.
+// Add creates a machine that is switched on.
 func (n *Network) Add(name string) *Machine {
 	m := &Machine{Name: name, network: n, stale: map[*Machine]staleAddress{}}
 	n.mu.Lock()
@@ -180,8 +182,9 @@ func (m *Machine) takeAddress() {
 	n.machines[m.ip] = m
 }
 
-// Renumber gives the machine a new address, as a new pod gets. Nothing answers at the old one. Each other machine goes
-// on finding the old one under the name, for as long as cachedFor says. cachedFor must not call the network.
+// Renumber gives the machine a new address, as happens to a restarted pod. The old address stops responding. Each other
+// machine keeps resolving the name to the old address for the duration that cachedFor returns. cachedFor must not call
+// into the network.
 func (m *Machine) Renumber(cachedFor func(asker *Machine) time.Duration) {
 	n := m.network
 	n.mu.Lock()
@@ -195,7 +198,8 @@ func (m *Machine) Renumber(cachedFor func(asker *Machine) time.Duration) {
 	n.advanceAll()
 }
 
-// inOrder lists the machines by name, so that random draws for them repeat. The caller holds the lock.
+// sortedMachines returns the machines sorted by name, so that random draws for them are reproducible. The caller holds
+// the lock.
 func (n *Network) inOrder() []*Machine {
 	return slices.SortedFunc(maps.Values(n.machines), func(a, b *Machine) int {
 		return strings.Compare(a.Name, b.Name)
@@ -209,7 +213,7 @@ func (m *Machine) addressFor(asker *Machine) netip.Addr {
 	return m.ip
 }
 
-// SetOff takes the machine off the network, or puts it back. Its processes live on: see Process.Vanish.
+// SetOff disconnects or reconnects the machine. Its processes keep running: see Process.Vanish.
 func (m *Machine) SetOff(off bool) {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()

@@ -10,9 +10,9 @@ import (
 // A lost packet delays its stream by one retransmission timeout. Congestion control is not modelled, and loss never
 // breaks an established connection.
 type Path struct {
-	Jitter     time.Duration // each segment takes up to this much longer
-	Loss       float64       // the probability for each packet, below 1
-	Bottleneck int           // bytes per second, shared by all connections through an unlimited queue; 0: no limit
+	Jitter     time.Duration // maximum extra delay per segment
+	Loss       float64       // loss probability per packet; must be below 1
+	Bottleneck int           // bytes per second shared by all connections, with an unbounded queue; 0 means no limit
 }
 
 const packetSize = 1448
@@ -59,7 +59,7 @@ func (c *conn) TCPState() (rtt, minRTT time.Duration, unacked int) {
 	return minRTT + c.queueing() + c.peer.queueing(), minRTT, c.flyingBytes
 }
 
-// queueing is how long a new segment would wait for bandwidth. The caller holds the lock.
+// queueing returns how long a new segment would wait for bandwidth. The caller holds the lock.
 func (c *conn) queueing() (wait time.Duration) {
 	link := c.link()
 	if link.Bottleneck > 0 {

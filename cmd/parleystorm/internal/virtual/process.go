@@ -12,7 +12,7 @@ import (
 
 var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
-// Process is the sockets of one process. It is a host.Network.
+// Process owns the sockets of one virtual process. It implements host.Network.
 type Process struct {
 	machine *Machine
 	frozen  bool
@@ -26,10 +26,10 @@ func (p *Process) Globals() *sync.Map { return &p.globals }
 // NewProcess returns a process that has no sockets yet.
 func (m *Machine) NewProcess() *Process { return &Process{machine: m} }
 
-// Exit closes the process's sockets, as the system does when a process ends. It can no longer dial or listen.
+// Exit closes the process's sockets, as the kernel does when a process exits. The process can no longer dial or listen.
 func (p *Process) Exit() { p.end((*conn).shut) }
 
-// Vanish is Exit in a power cut: the other ends learn nothing until they send bytes or a keepalive probe.
+// Vanish is like Exit, but models a power cut: peers notice nothing until they send data or a keepalive probe.
 func (p *Process) Vanish() {
 	p.end(func(c *conn) {
 		c.abort(errReset)
@@ -56,8 +56,8 @@ func (p *Process) end(endConn func(*conn)) {
 	n.advanceAll()
 }
 
-// SetFrozen holds all bytes from and to the process, or lets them go on. Its machine still accepts connections.
-// A process that has ended cannot be frozen.
+// SetFrozen holds or releases all data to and from the process. Its machine still accepts connections while it is
+// frozen. A process that has exited cannot be frozen.
 func (p *Process) SetFrozen(frozen bool) {
 	n := p.machine.network
 	n.mu.Lock()
@@ -100,10 +100,10 @@ func (p *Process) RouteTo(ctx context.Context, address string) (string, error) {
 	return p.machine.sourceFor(list[0].Addr()).String(), nil
 }
 
-// isLocal says whether an address means "this machine" on every machine.
+// isLocal reports whether ip is a loopback or unspecified address, which always refers to the local machine.
 func isLocal(ip netip.Addr) bool { return ip.IsLoopback() || ip.IsUnspecified() }
 
-// sourceFor returns the address from which the machine sends to another. The caller holds the lock.
+// sourceFor returns the source address that the machine uses for a destination. The caller holds the lock.
 func (m *Machine) sourceFor(to netip.Addr) netip.Addr {
 	if isLocal(to) {
 		return loopback
@@ -128,7 +128,7 @@ func (p *Process) resolve(ctx context.Context, address string) (list []netip.Add
 	return list, err
 }
 
-// socketAddresses returns what the arguments of net.Dial or net.Listen stand for: at least one address, or an error.
+// socketAddresses resolves the arguments of net.Dial or net.Listen. It returns at least one address or an error.
 func (p *Process) socketAddresses(ctx context.Context, network, address string) (list []net.Addr, err error) {
 	if network == "unix" {
 		return []net.Addr{&net.UnixAddr{Net: network, Name: address}}, nil

@@ -1,7 +1,7 @@
 package virtual
 
-// This file is the system's part of a connection: when segments arrive, and when TCP gives up.
-// There are no acknowledgements. A segment stays with its sender until it arrives. All callers hold the network's lock.
+// This file models the kernel's side of a connection: when segments arrive, and when TCP times out. ACKs are not
+// modelled. Instead, a segment stays with its sender until it arrives. All callers hold the network's lock.
 
 import (
 	"cmp"
@@ -10,17 +10,16 @@ import (
 )
 
 const (
-	// window is how many bytes a writer may be ahead of the reader: both sockets' buffers together.
+	// window is how many bytes a writer may be ahead of the reader. It represents both sockets' buffers.
 	window     = 512 << 10
 	maxSegment = 16 << 10
 
-	// Go turns on TCP's keepalive: a silent connection is probed every 15 s, and ends after nine probes
-	// without an answer.
+	// Go enables TCP keepalive: an idle connection is probed every 15 s, and closed after nine unanswered probes.
 	probeEvery      = 15 * time.Second
 	keepaliveWithin = 10 * probeEvery
 
-	// Linux retransmits after a round trip and 200 ms. It doubles that pause up to 2 minutes, and gives
-	// up after about 15.
+	// Linux first retransmits after one round trip plus 200 ms. It doubles that timeout up to 2 minutes, and gives up
+	// after about 15 minutes.
 	shortestPause = 200 * time.Millisecond
 	longestPause  = 2 * time.Minute
 	repeatFor     = 15 * time.Minute
@@ -31,18 +30,18 @@ const (
 	errTimedOut = syscall.ETIMEDOUT
 )
 
-// sender is the direction from one end to its peer. A time that is zero does not apply at present.
+// sender is the state of one direction of a connection. A zero time means that the field does not currently apply.
 type sender struct {
 	flying      []segment // oldest first
 	flyingBytes int
 	timer       *time.Timer // calls advance
 	timerAt     time.Time
 
-	openSince   time.Time // when segments began to move
-	lastArrival time.Time // of the segment before flying[0]
+	openSince   time.Time // when the link last became open
+	lastArrival time.Time // arrival time of the segment before inFlight[0]
 	silentSince time.Time // when the peer stopped acknowledging
-	repeatAt    time.Time // the first retransmission after a heal
-	fullSince   time.Time // see awaitReader
+	repeatAt    time.Time // the first retransmission after the link healed
+	fullSince   time.Time // see checkZeroWindow
 	probeAt     time.Time // see probe
 }
 
@@ -61,7 +60,7 @@ const (
 	reset
 )
 
-// room is how many bytes may be written without waiting.
+// sendWindow returns how many bytes can be written without blocking.
 func (c *conn) room() int { return window - c.flyingBytes - c.peer.received.Len() }
 
 func (c *conn) link() Link {
@@ -91,8 +90,8 @@ func (c *conn) send(kind segmentKind, b []byte) {
 	}
 }
 
-// advance delivers what is due, gives up on a peer that has been silent for too long, and sets the timer for the next
-// of these. Whatever changes a link calls it.
+// advance delivers the segments that are due, times out a peer that has been silent for too long, and sets the timer
+// for the next such event. It must be called whenever a link changes.
 func (c *conn) advance() {
 	link := c.link()
 	if len(c.flying) > 0 {
@@ -142,7 +141,7 @@ func (c *conn) deliver(link Link) {
 	c.probe()
 }
 
-// arrival returns when the oldest segment arrives, if the link stays as it is.
+// arrival returns when the oldest segment will arrive if the link does not change.
 func (c *conn) arrival(s segment, link Link) time.Time {
 	if link.Path != (Path{}) {
 		link.Delay += s.lag
@@ -154,7 +153,7 @@ func (c *conn) arrival(s segment, link Link) time.Time {
 	return due
 }
 
-// take receives a segment. An end that is gone answers bytes with a reset.
+// receiveSegment handles an incoming segment. A closed or failed end responds to data with a reset.
 func (c *conn) take(s segment) {
 	switch {
 	case s.kind == reset:
@@ -170,7 +169,8 @@ func (c *conn) take(s segment) {
 	c.changed.Broadcast()
 }
 
-// probe is keepalive on an open link. Only a probe that finds the peer gone has an effect, so no other is sent.
+// probe models keepalive on an open link. A probe has an effect only if the peer is gone, so only that case is
+// simulated.
 func (c *conn) probe() {
 	peerIsGone := c.peer.failure != 0 && len(c.peer.flying) == 0
 	if peerIsGone && c.failure == 0 && !c.closed {
@@ -179,7 +179,7 @@ func (c *conn) probe() {
 	}
 }
 
-// awaitAcks ends the connection when TCP would.
+// checkAckTimeout aborts the connection once TCP would have timed out waiting for acknowledgements.
 func (c *conn) awaitAcks() {
 	if c.failure != 0 && len(c.flying) == 0 {
 		return
@@ -188,7 +188,7 @@ func (c *conn) awaitAcks() {
 	switch {
 	case len(c.flying) > 0:
 		c.abortAt(c.firstLoss().Add(cmp.Or(c.ackWithin, repeatFor)), errTimedOut)
-	case c.ackWithin > 0: // it replaces the count of probes, but Linux looks at it only when the second probe is due
+	case c.ackWithin > 0: // this overrides the probe count, but Linux checks it only from the second probe
 		c.abortAt(c.silentSince.Add(max(c.ackWithin, 2*probeEvery)), errTimedOut)
 	default:
 		c.abortAt(c.silentSince.Add(keepaliveWithin), errTimedOut)
@@ -198,7 +198,7 @@ func (c *conn) awaitAcks() {
 // firstLoss returns when the oldest segment was first lost.
 func (c *conn) firstLoss() time.Time { return later(c.silentSince, c.flying[0].sent) }
 
-// planRepeat finds the retransmission that gets through when a link that has lost segments is healed.
+// planRetransmission computes the time of the first retransmission after a link that dropped segments has healed.
 func (c *conn) planRepeat(link Link) {
 	if link.State == Dropping || c.silentSince.IsZero() || len(c.flying) == 0 {
 		c.repeatAt = time.Time{}
@@ -213,8 +213,8 @@ func (c *conn) planRepeat(link Link) {
 	c.wakeAt(c.repeatAt)
 }
 
-// awaitReader ends a connection whose window stays full for ackWithin because the peer does not read (zero window).
-// See TCP_USER_TIMEOUT in tcp(7). Bytes that a link holds or delays do not count.
+// checkZeroWindow aborts a connection whose window stays full for ackTimeout because the peer is not reading. See
+// TCP_USER_TIMEOUT in tcp(7). Data that a link holds or delays does not count.
 func (c *conn) awaitReader() {
 	isFull := c.room() == 0 && (len(c.flying) == 0 || c.peer.process.frozen)
 	if !isFull || c.ackWithin == 0 || c.failure != 0 {
@@ -225,7 +225,7 @@ func (c *conn) awaitReader() {
 	c.abortAt(c.fullSince.Add(c.ackWithin), errTimedOut)
 }
 
-// abortAt aborts if that time has come. Otherwise it has advance decide again then.
+// abortAt aborts the connection if at has passed. Otherwise it schedules advance to re-evaluate at that time.
 func (c *conn) abortAt(at time.Time, why syscall.Errno) {
 	if time.Now().Before(at) {
 		c.wakeAt(at)
@@ -235,17 +235,17 @@ func (c *conn) abortAt(at time.Time, why syscall.Errno) {
 	c.abort(why)
 }
 
-// abort has the system forget the connection. The peer is not told.
+// abort makes the kernel drop the connection without notifying the peer.
 func (c *conn) abort(why syscall.Errno) {
 	c.failure = cmp.Or(c.failure, why)
 	c.flying = nil
 	c.flyingBytes = 0
 	c.silentSince = time.Time{}
 	c.changed.Broadcast()
-	c.peer.wakeAt(time.Now()) // it may have to probe
+	c.peer.wakeAt(time.Now()) // the peer may need to start probing
 }
 
-// wakeAt has advance called at that time, or earlier.
+// wakeAt schedules a call to advance no later than at.
 func (c *conn) wakeAt(at time.Time) {
 	if c.timerAt.IsZero() || at.Before(c.timerAt) {
 		c.timerAt = at

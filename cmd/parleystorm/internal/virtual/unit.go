@@ -10,22 +10,22 @@ import (
 	"time"
 )
 
-// Unit is what a systemd unit says about restarts. See systemd.service(5). It leaves out the time limit of a start.
+// Unit holds the restart settings of a systemd unit. See systemd.service(5). The start timeout is not modelled.
 type Unit struct {
 	RestartAfter time.Duration // RestartSec
-	StopWithin   time.Duration // TimeoutStopSec; then the process is killed
-	Switches     []string      // the flags of ExecStart that have no value
+	StopWithin   time.Duration // TimeoutStopSec, after which the process is killed
+	Switches     []string      // the flags in ExecStart that take no value
 
-	policy     string        // Restart
+	policy     string        // the value of Restart=
 	prevented  []int         // RestartPreventExitStatus
 	startLimit time.Duration // StartLimitIntervalSec
 }
 
-// Killed is the exit code of a process that a signal has ended.
+// Killed is the exit code of a process that was killed by a signal.
 const Killed = -1
 
-// ParseUnit reads the text of a unit. It refuses rules that Restarts does not know, so that the storm never follows
-// other rules than systemd.
+// ParseUnit parses a unit file. It rejects settings that Restarts does not model, so that the chaos test never behaves
+// differently from systemd.
 func ParseUnit(text string) (Unit, error) {
 	u := Unit{RestartAfter: 100 * time.Millisecond, StopWithin: 90 * time.Second, policy: "no",
 		startLimit: 10 * time.Second}
@@ -65,8 +65,8 @@ func unitLines(text string) (lines []string) {
 	return append(lines, joined)
 }
 
-// decidesRestarts matches the keys that change whether, when or how a service is stopped or started again.
-// set refuses those that it does not know, and those in a section where systemd would ignore them.
+// restartKeyPattern matches the keys that affect whether, when or how a service is stopped or restarted. set rejects
+// such a key if it is unsupported or in a section where systemd would ignore it.
 var decidesRestarts = regexp.MustCompile(`^(Restart.*|StartLimit.*|RuntimeMaxSec|Timeout(Stop.*|Sec)|WatchdogSec|` +
 	`Success(ExitStatus|Action)|FailureAction|RemainAfterExit|ExitType|ExecCondition|ExecStop|KillSignal|SendSIGKILL)$`)
 
@@ -86,7 +86,7 @@ func (u *Unit) set(section, key, value string) (err error) {
 	case "[Service]TimeoutStopSec", "[Service]TimeoutSec":
 		u.StopWithin, err = parseSpan(value)
 		if err == nil && u.StopWithin == 0 {
-			return errors.ErrUnsupported // it means no limit
+			return errors.ErrUnsupported // 0 would mean no limit
 		}
 	case "[Service]RestartPreventExitStatus":
 		return u.prevent(value)
@@ -108,7 +108,8 @@ func switchesIn(words []string) (switches []string) {
 	return switches
 }
 
-// prevent adds exit codes to the list. An empty value empties it. The names of codes and of signals are not supported.
+// addNoRestartCodes adds the exit codes in value to the list, or clears the list if value is empty. Symbolic names of
+// codes and signals are not supported.
 func (u *Unit) prevent(value string) error {
 	if value == "" {
 		u.prevented = nil
@@ -123,7 +124,7 @@ func (u *Unit) prevent(value string) error {
 	return nil
 }
 
-// parseSpan reads "2", "2s", "500ms" or "1min 30s".
+// parseSpan parses a systemd time span such as "2", "2s", "500ms" or "1min 30s".
 func parseSpan(text string) (sum time.Duration, err error) {
 	unsupported := fmt.Errorf("%q is no time such as 2s or 1min 30s: %w", text, errors.ErrUnsupported)
 	if text == "" {
@@ -142,7 +143,7 @@ func parseSpan(text string) (sum time.Duration, err error) {
 	return sum, nil
 }
 
-// Restarts says whether systemd starts the service again after it has ended with an exit code, or was Killed.
+// Restarts reports whether systemd restarts the service after it exits with code, which may be Killed.
 func (u Unit) Restarts(code int) bool {
 	if slices.Contains(u.prevented, code) {
 		return false

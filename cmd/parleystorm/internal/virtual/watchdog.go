@@ -8,29 +8,30 @@ import (
 	"time"
 )
 
-// Watchdog notices, in real time, that the clock of a bubble has stopped. That happens while one goroutine waits for a
-// mutex or a real socket, or never waits at all. The zero value is ready.
+// Watchdog detects, in real time, that a synctest bubble's clock has stopped. That happens while a goroutine is blocked
+// on a mutex or a real socket, or never blocks at all. The zero value is ready for use.
 type Watchdog struct {
 	ticks     atomic.Int64
 	skipUntil atomic.Int64 // Unix milliseconds in the bubble
 }
 
-// Tick shows the bubble's clock to the watchdog until ctx ends. Call it inside the bubble.
-// Its timer keeps synctest from seeing a deadlock, so every wait in the bubble needs a time limit of its own.
+// Tick reports the progress of the bubble's clock until ctx is done. Call it inside the bubble. Its timer prevents
+// synctest from detecting deadlocks, so every wait in the bubble needs its own timeout.
 func (w *Watchdog) Tick(ctx context.Context) {
 	for sleep(ctx, max(time.Second, time.Until(time.UnixMilli(w.skipUntil.Load())))) == nil {
 		w.ticks.Add(1)
 	}
 }
 
-// Sleep waits inside the bubble while nothing else runs. It saves the ticks, of which a week has 600,000.
+// Sleep waits inside the bubble while nothing else runs. It suppresses the ticks, of which a week would have 600,000.
 func (w *Watchdog) Sleep(d time.Duration) {
 	w.skipUntil.Store(time.Now().Add(d).UnixMilli())
 	time.Sleep(d)
 }
 
-// Watch returns the stacks of all goroutines when a second of the bubble has taken longer than patience, or nil when
-// ctx ends. Call it outside the bubble. It counts its own looks, so a process that was suspended blames nobody.
+// Watch returns the stacks of all goroutines if one second in the bubble takes longer than patience in real time, or
+// nil when ctx is done. Call it outside the bubble. It counts polls instead of elapsed time, so suspending the process
+// does not trigger it.
 func (w *Watchdog) Watch(ctx context.Context, patience time.Duration) (stacks []byte) {
 	const looks = 10
 	seen := w.ticks.Load()
@@ -47,7 +48,7 @@ func (w *Watchdog) Watch(ctx context.Context, patience time.Duration) (stacks []
 	return Stacks()
 }
 
-// Awake returns those of the stacks that keep a bubble's clock from moving.
+// Awake returns the stacks of the goroutines that keep a bubble's clock from advancing.
 func Awake(stacks []byte) string {
 	var awake []string
 	for stack := range strings.SplitSeq(string(stacks), "\n\n") {
