@@ -18,24 +18,24 @@ import (
 // these commands, so each is either acknowledged or rejected.
 
 // messageKey identifies a message by conversation ID, regardless of the name used to address it.
-type place struct {
+type messageKey struct {
 	in  chat.ConversationID
 	seq uint64
 }
 
 // activityChange is an acknowledged chat.React or chat.Pin, or the chat.Send of a reply.
-type attachment struct {
-	at      raft.Index
-	by      string
-	seq     uint64 // the sequence number of a reply
-	command chat.Command
+type activityChange struct {
+	position raft.Index
+	by       string
+	seq      uint64 // the sequence number of a reply
+	command  chat.Command
 }
 
 var emoji = []string{"👍", "👍🏽", "🎉", "🇩🇪"}
 
 // pickTarget returns a message to reply or react to: the user's own, a popular one that others also target, or an old
 // one that the servers must read from disk.
-func (p *person) subject() message {
+func (p *person) pickTarget() message {
 	switch p.random.IntN(8) {
 	case 0:
 		old := firstOfGeneral
@@ -59,17 +59,17 @@ func (p *person) reaction(to message) chat.Command {
 }
 
 // changeActivityBurst sends several concurrent changes to one message's activity.
-func (p *person) attachMany() bool {
-	m := p.subject()
+func (p *person) changeActivityBurst() bool {
+	m := p.pickTarget()
 	commands := []chat.Command{}
 	for range 2 + p.random.IntN(4) {
 		commands = append(commands, p.reaction(m), p.reply(m))
 	}
-	return p.attach(commands...)
+	return p.changeActivity(commands...)
 }
 
 // changeActivity submits commands that change activities, and records those that succeed. It reports whether any did.
-func (p *person) attach(commands ...chat.Command) (succeeded bool) {
+func (p *person) changeActivity(commands ...chat.Command) (succeeded bool) {
 	var waits []func() replica.Reply
 	for _, c := range commands {
 		waits = append(waits, p.start(client.Request{Command: c}))
@@ -79,12 +79,13 @@ func (p *person) attach(commands ...chat.Command) (succeeded bool) {
 		if r.Code != "" {
 			continue
 		}
-		subject := place{r.Result.Conversation, r.Result.Seq}
+		subject := messageKey{r.Result.Conversation, r.Result.Seq}
 		if reply, ok := commands[i].(chat.Send); ok {
 			subject.seq = reply.ReplyTo
 		}
 		p.mu.Lock()
-		p.attached[subject] = append(p.attached[subject], attachment{r.Pos.Index, p.name, r.Result.Seq, commands[i]})
+		p.activityChanges[subject] = append(p.activityChanges[subject],
+			activityChange{r.Pos.Index, p.name, r.Result.Seq, commands[i]})
 		p.mu.Unlock()
 		succeeded = true
 	}
@@ -95,8 +96,8 @@ func (p *person) attach(commands ...chat.Command) (succeeded bool) {
 func (t *team) lacksActivity() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.attached) < 5 {
-		return fmt.Errorf("only %d have one", len(t.attached))
+	if len(t.activityChanges) < 5 {
+		return fmt.Errorf("only %d have one", len(t.activityChanges))
 	}
 	return nil
 }
@@ -104,9 +105,9 @@ func (t *team) lacksActivity() error {
 // checkActivity verifies that a message's activity matches the acknowledged commands. All writes must have finished.
 func (p *person) checkActivity(in chat.ConversationID, m *chat.Message) {
 	p.mu.Lock()
-	list := slices.Clone(p.attached[place{in, m.Seq}])
+	list := slices.Clone(p.activityChanges[messageKey{in, m.Seq}])
 	p.mu.Unlock()
-	want := replay(list, p.name)
+	want := replayActivity(list, p.name)
 	if m.Unsent() {
 		want.Reactions = nil
 		want.PinnedBy = ""
@@ -115,7 +116,7 @@ func (p *person) checkActivity(in chat.ConversationID, m *chat.Message) {
 		p.failf("message %d of conversation %d has the activity\n  %s\nand the acknowledged commands have made\n  %s",
 			m.Seq, in, got, want)
 	} else if len(list) > 0 {
-		p.compared.Add(1)
+		p.activitiesChecked.Add(1)
 	}
 }
 
@@ -125,8 +126,8 @@ func describeActivity(a *chat.Activity) string {
 }
 
 // replayActivity sorts one message's changes by log position and returns the activity that viewer should see.
-func replay(list []attachment, viewer string) (a chat.Activity) {
-	slices.SortFunc(list, func(a, b attachment) int { return cmp.Compare(a.at, b.at) })
+func replayActivity(list []activityChange, viewer string) (a chat.Activity) {
+	slices.SortFunc(list, func(a, b activityChange) int { return cmp.Compare(a.position, b.position) })
 	for _, did := range list {
 		switch c := did.command.(type) {
 		case chat.Send:
@@ -138,13 +139,13 @@ func replay(list []attachment, viewer string) (a chat.Activity) {
 				a.PinnedBy = ""
 			}
 		case chat.React:
-			a.Reactions = react(a.Reactions, c, did.by, viewer)
+			a.Reactions = applyReaction(a.Reactions, c, did.by, viewer)
 		}
 	}
 	return a
 }
 
-func react(list []chat.Reaction, c chat.React, by, viewer string) []chat.Reaction {
+func applyReaction(list []chat.Reaction, c chat.React, by, viewer string) []chat.Reaction {
 	i := slices.IndexFunc(list, func(r chat.Reaction) bool { return r.Emoji == c.Emoji })
 	if i < 0 {
 		i = len(list)

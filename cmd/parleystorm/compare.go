@@ -16,7 +16,7 @@ import (
 )
 
 // storeContents is the content of a server's store after applying its whole log.
-type contents struct {
+type storeContents struct {
 	name string
 	end  raft.Mark
 	rows []row.Row // sorted by table and key
@@ -25,16 +25,16 @@ type contents struct {
 // compareRows kills the members once their logs are equal, and compares their rows directly instead of trusting their
 // digests.
 func (s *storm) compareRows() error {
-	var stores []contents
+	var stores []storeContents
 	err := s.await("the servers to stop at the same entry", func() error {
 		if err := s.sameLogs(); err != nil {
 			return err
 		}
-		restart, err := s.down(syscall.SIGKILL, s.members()...)
+		restart, err := s.stopServers(syscall.SIGKILL, s.members()...)
 		if err == nil {
 			stores, err = s.readStores()
 		}
-		if err == nil && slices.ContainsFunc(stores, func(c contents) bool {
+		if err == nil && slices.ContainsFunc(stores, func(c storeContents) bool {
 			return c.end.Index != stores[0].end.Index || c.end.Term != stores[0].end.Term
 		}) {
 			if err = restart(); err == nil {
@@ -54,7 +54,7 @@ func (s *storm) compareRows() error {
 			return err
 		}
 	}
-	s.figure("data", "%d rows at entry %d, equal on %v", len(stores[0].rows), stores[0].end.Index, s.members())
+	s.printStat("data", "%d rows at entry %d, equal on %v", len(stores[0].rows), stores[0].end.Index, s.members())
 	return nil
 }
 
@@ -70,9 +70,9 @@ func (s *storm) sameLogs() error {
 	return err
 }
 
-func (s *storm) readStores() (list []contents, err error) {
+func (s *storm) readStores() (list []storeContents, err error) {
 	for _, v := range s.members() {
-		c := contents{name: v.String()}
+		c := storeContents{name: v.String()}
 		err := realnet.ReadWhole(s.ctx, v.dir, s.dir, func(w *realnet.Whole) error {
 			spool, err := w.Store.Export()
 			if err != nil {
@@ -93,7 +93,7 @@ func (s *storm) readStores() (list []contents, err error) {
 	return list, nil
 }
 
-func firstDifference(a, b contents) error {
+func firstDifference(a, b storeContents) error {
 	for i := range max(len(a.rows), len(b.rows)) {
 		if i < min(len(a.rows), len(b.rows)) && a.rows[i].Table == b.rows[i].Table &&
 			slices.Equal(a.rows[i].Values, b.rows[i].Values) {
@@ -105,7 +105,7 @@ func firstDifference(a, b contents) error {
 	return nil
 }
 
-func (c contents) describe(i int) string {
+func (c storeContents) describe(i int) string {
 	if i >= len(c.rows) {
 		return c.name + " has no more rows"
 	}

@@ -42,8 +42,8 @@ func (p *person) addEmoji() bool {
 		Content: bytes.NewReader(picture.Bytes()),
 		Key:     p.random.Uint64() | 1}
 	var f chat.File
-	err := p.persist(func() (err error) {
-		f, err = p.via().Upload(p.ctx, u)
+	err := p.retryTransfer(func() (err error) {
+		f, err = p.transport().Upload(p.ctx, u)
 		return err
 	})
 	if err != nil || !p.do(chat.AddEmoji{Name: u.Name, File: f.ID}) {

@@ -22,13 +22,13 @@ import (
 // unique secret words, which are then erased in every supported way. The linearizability checker verifies the
 // responses, and at the end the test searches every byte of the members' data directories for the secrets.
 
-func (s *storm) erases() bool { return s.level >= chat.Teams && s.files == 0 }
+func (s *storm) testsErasure() bool { return s.level >= chat.Teams && s.files == 0 }
 
 const (
 	moderatorName = "mod"
 	// retentionRoom has a retention period of retentionSec seconds.
-	briefRoom = "#brief"
-	briefSec  = 3
+	retentionRoom = "#brief"
+	retentionSec  = 3
 	// keptSecret is never erased. It is a positive control for the search.
 	keptSecret = "secretkept1x"
 
@@ -41,7 +41,7 @@ var secretWord = regexp.MustCompile(`secret[a-z]+[0-9]+x`)
 var erasingWorkload = []operation{
 	{"short-lived", 16, func(p *person) bool {
 		secret := p.secret()
-		return p.forget(secret, p.send(p.shortLivedRoom(), secret))
+		return p.expectErased(secret, p.send(p.shortLivedRoom(), secret))
 	}},
 	{"short-lived-history", 8, func(p *person) bool {
 		return p.ask(replica.History{With: p.shortLivedRoom(), Limit: 5})
@@ -50,22 +50,22 @@ var erasingWorkload = []operation{
 		return p.ask(replica.ListConversations{Only: chat.Where{Name: p.shortLivedRoom()}})
 	}},
 	{"edit-secret", 2, func(p *person) bool {
-		return p.sayAndErase(p.anywhere().Name, func(m message) chat.Command {
+		return p.sendAndErase(p.randomConversation().Name, func(m message) chat.Command {
 			return chat.Edit{In: m.in, Seq: m.seq, Body: p.text()}
 		})
 	}},
 	{"unsend-secret", 2, func(p *person) bool {
-		return p.sayAndErase(p.anywhere().Name, func(m message) chat.Command {
+		return p.sendAndErase(p.randomConversation().Name, func(m message) chat.Command {
 			return chat.Unsend{In: m.in, Seq: m.seq}
 		})
 	}},
 	{"remove-message", 2, func(p *person) bool {
-		return p.ownRoom != "" && p.sayAndErase(p.ownRoom, func(m message) chat.Command {
+		return p.ownRoom != "" && p.sendAndErase(p.ownRoom, func(m message) chat.Command {
 			return chat.RemoveMessage{In: m.in, Seq: m.seq}
 		})
 	}},
 	{"report", 8, func(p *person) bool {
-		m := p.subject() // skip firstOfGeneral (no ID): only its sender may change its files' state
+		m := p.pickTarget() // skip firstOfGeneral (no ID): only its sender may change its files' state
 		return m.in.ID != 0 && p.do(chat.ReportMessage{In: m.in, Seq: m.seq, Reason: p.text()})
 	}},
 }
@@ -73,16 +73,16 @@ var erasingWorkload = []operation{
 // moderatorWorkload holds the operations of the moderator, who is the only administrator.
 var moderatorWorkload = []operation{
 	{"remove-reported", 3, func(p *person) bool {
-		return p.answerReport(func(in chat.Where, seq uint64) chat.Command {
+		return p.resolveReport(func(in chat.Where, seq uint64) chat.Command {
 			return chat.RemoveMessage{In: in, Seq: seq}
 		})
 	}},
 	{"dismiss", 3, func(p *person) bool {
-		return p.answerReport(func(in chat.Where, seq uint64) chat.Command {
+		return p.resolveReport(func(in chat.Where, seq uint64) chat.Command {
 			return chat.DismissReport{In: in, Seq: seq}
 		})
 	}},
-	{"expire", 1, func(p *person) bool { return p.brief().Erased > 0 }},
+	{"expire", 1, func(p *person) bool { return p.retentionRoomSummary().Erased > 0 }},
 	{"delete-room", 1, func(p *person) bool { return p.deleteRoom() && p.openShortLived("#"+p.text()) }},
 	{"erase-account", 1, (*person).eraseVisitor},
 }
@@ -90,7 +90,7 @@ var moderatorWorkload = []operation{
 func (p *person) secret() string { return "secret" + p.text() }
 
 // expectErased records, if erased is true, that secret must be gone by the end of the test. It returns erased.
-func (p *person) forget(secret string, erased bool) bool {
+func (p *person) expectErased(secret string, erased bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if erased {
@@ -99,18 +99,18 @@ func (p *person) forget(secret string, erased bool) bool {
 	return erased
 }
 
-func (p *person) sayAndErase(to string, erase func(message) chat.Command) bool {
+func (p *person) sendAndErase(to string, erase func(message) chat.Command) bool {
 	secret := p.secret()
-	return p.send(to, secret) && p.forget(secret, p.do(erase(p.sent[len(p.sent)-1])))
+	return p.send(to, secret) && p.expectErased(secret, p.do(erase(p.sent[len(p.sent)-1])))
 }
 
 func (p *person) shortLivedRoom() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.doomedRoom == "" || p.random.IntN(2) == 0 {
-		return briefRoom
+	if p.roomToDelete == "" || p.random.IntN(2) == 0 {
+		return retentionRoom
 	}
-	return p.doomedRoom
+	return p.roomToDelete
 }
 
 // startModerator creates the administrator and starts its workload. The other users must have signed up.
@@ -122,13 +122,13 @@ func (s *storm) startModerator() error {
 	}
 	t.moderator = p
 	p.random = rand.New(rand.NewPCG(s.seed, uint64(len(names)+1)))
-	s.tellSenders()
+	s.updateWebhookURLs()
 	promoted := make(chan struct{})
 	t.writers.Add(1)
 	t.done.Go(func() { p.moderate(promoted) })
 	defer close(promoted)
 	return s.await("an administrator", func() error { // not recorded: the checker doesn't track roles
-		_, err := realnet.Operate(s.beside(s.servers[0]), s.servers[0].dir,
+		_, err := realnet.Operate(s.machineContext(s.servers[0]), s.servers[0].dir,
 			chat.SetRole{Name: moderatorName, Admin: true})
 		return err
 	})
@@ -138,27 +138,28 @@ func (s *storm) startModerator() error {
 func (p *person) moderate(promoted <-chan struct{}) {
 	p.signUp()
 	<-promoted
-	if !p.do(chat.Send{To: p.name, Body: keptSecret}) || !p.openShortLived(briefRoom) ||
-		!p.do(chat.SetRetention{Room: p.brief().ID, Seconds: briefSec}) || !p.openShortLived("#"+p.text()) {
+	if !p.do(chat.Send{To: p.name, Body: keptSecret}) || !p.openShortLived(retentionRoom) ||
+		!p.do(chat.SetRetention{Room: p.retentionRoomSummary().ID, Seconds: retentionSec}) || !p.openShortLived("#"+p.text()) {
 		p.failf("the short-lived rooms cannot be made")
 	}
 	p.startSenders()
 	if p.isEveryday {
-		p.startGroupKeeper(p.seed, plannerStreams+uint64(len(names)))
+		p.startGroupAdmin(p.seed, plannerStreams+uint64(len(names)))
 	}
 	p.work(moderatorWorkload, maxModeratorThinking)
 	p.deleteRoom()
 	p.stopWriting()
 	p.checkPosts(p.generalAfter(0))
-	for room := p.brief(); room.Erased < room.Last && p.think(100*time.Millisecond); room = p.brief() {
+	for room := p.retentionRoomSummary(); room.Erased < room.Last &&
+		p.think(100*time.Millisecond); room = p.retentionRoomSummary() {
 	}
 	p.finished.Store(true)
 }
 
-func (p *person) brief() chat.Summary {
-	r := p.request(client.Request{Query: replica.ListConversations{Only: chat.Where{Name: briefRoom}}})
+func (p *person) retentionRoomSummary() chat.Summary {
+	r := p.request(client.Request{Query: replica.ListConversations{Only: chat.Where{Name: retentionRoom}}})
 	if r.Listing == nil || len(r.Listing.Conversations) != 1 {
-		p.failf("%s cannot be found: %s", briefRoom, r.Code)
+		p.failf("%s cannot be found: %s", retentionRoom, r.Code)
 		return chat.Summary{}
 	}
 	return r.Listing.Conversations[0]
@@ -175,7 +176,7 @@ func (p *person) openShortLived(name string) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.doomedRoom = name
+	p.roomToDelete = name
 	p.ownRoomID = r.Result.Conversation
 	return r.Code == ""
 }
@@ -189,7 +190,7 @@ func (p *person) deleteRoom() bool {
 }
 
 // resolveReport submits a command for the oldest open report, if there is one.
-func (p *person) answerReport(command func(in chat.Where, seq uint64) chat.Command) bool {
+func (p *person) resolveReport(command func(in chat.Where, seq uint64) chat.Command) bool {
 	list := p.request(client.Request{Query: replica.ListReports{}}).Reports
 	if list == nil || len(list.Reports) == 0 {
 		return false
@@ -209,14 +210,14 @@ func (p *person) eraseVisitor() bool {
 	defer v.client.Close() // cannot fail without an outbox file
 	v.random = p.random
 	uid := v.signUp()
-	for _, to := range []string{p.somebody(), chat.General} {
+	for _, to := range []string{p.randomUser(), chat.General} {
 		secret := p.secret()
-		p.forget(secret, v.send(to, secret))
+		p.expectErased(secret, v.send(to, secret))
 	}
 	first := v.message()
 	secret := p.secret()
-	liked := p.subject()
-	p.forget(secret, v.do(chat.Edit{In: first.in, Seq: first.seq, Body: secret}))
+	liked := p.pickTarget()
+	p.expectErased(secret, v.do(chat.Edit{In: first.in, Seq: first.seq, Body: secret}))
 	v.do(chat.React{In: liked.in, Seq: liked.seq, Emoji: "👀"})
 	if p.random.IntN(2) == 0 {
 		_, _ = v.client.Do(p.ctx, chat.DeleteAccount{Erase: true}) // the outcome is checked from the history
@@ -246,7 +247,7 @@ func (s *storm) searchSecrets() error {
 			return fmt.Errorf("%v says that it has purged everything, but %w", v, err)
 		}
 	}
-	s.figure("erased", "%d secrets are in no file of %v (%.1f MB searched), after waiting %v for the purge",
+	s.printStat("erased", "%d secrets are in no file of %v (%.1f MB searched), after waiting %v for the purge",
 		len(s.team.secrets), s.members(), float64(size)/1e6, waited.Round(100*time.Millisecond))
 	return nil
 }

@@ -36,23 +36,23 @@ const (
 )
 
 var faults = []fault{
-	{name: "kill", begin: func(s *storm, r *round) (func() error, error) { return s.down(syscall.SIGKILL, r.victim) }},
+	{name: "kill", begin: func(s *storm, r *round) (func() error, error) { return s.stopServers(syscall.SIGKILL, r.victim) }},
 	{name: "kill-all", outage: true, begin: func(s *storm, _ *round) (func() error, error) {
-		return s.down(syscall.SIGKILL, s.members()...)
+		return s.stopServers(syscall.SIGKILL, s.members()...)
 	}},
-	{name: "stop", begin: func(s *storm, r *round) (func() error, error) { return s.down(syscall.SIGTERM, r.victim) }},
+	{name: "stop", begin: func(s *storm, r *round) (func() error, error) { return s.stopServers(syscall.SIGTERM, r.victim) }},
 	{name: "freeze", begin: func(s *storm, r *round) (func() error, error) { return s.freeze(r.victim), nil }},
-	{name: "isolate", begin: cutting(func(r *round, from, to party) bool { return r.hits(from) || r.hits(to) })},
-	{name: "cut-peers", begin: cutting(func(r *round, from, to party) bool {
+	{name: "isolate", begin: partitionFault(func(r *round, from, to endpointID) bool { return r.hits(from) || r.hits(to) })},
+	{name: "cut-peers", begin: partitionFault(func(r *round, from, to endpointID) bool {
 		return from != clients && to != clients && (r.hits(from) || r.hits(to))
 	})},
-	{name: "cut-link", begin: cutting(func(r *round, from, to party) bool {
-		return (r.hits(from) && to == r.partner.party()) || (r.hits(to) && from == r.partner.party())
+	{name: "cut-link", begin: partitionFault(func(r *round, from, to endpointID) bool {
+		return (r.hits(from) && to == r.partner.endpointID()) || (r.hits(to) && from == r.partner.endpointID())
 	})},
-	{name: "cut-outgoing", begin: cutting(func(r *round, from, to party) bool {
+	{name: "cut-outgoing", begin: partitionFault(func(r *round, from, to endpointID) bool {
 		return r.hits(from) && (to != clients || r.clientsToo)
 	})},
-	{name: "cut-incoming", begin: cutting(func(r *round, from, to party) bool {
+	{name: "cut-incoming", begin: partitionFault(func(r *round, from, to endpointID) bool {
 		return r.hits(to) && (from != clients || r.clientsToo)
 	})},
 	{name: "damage", mild: true, level: chat.Teams, begin: (*storm).damage},
@@ -87,9 +87,9 @@ func faultNames(list []*fault, separator string) string {
 }
 
 // partitionFault returns a fault that holds back traffic in the directions for which blocks returns true.
-func cutting(blocks func(r *round, from, to party) bool) func(*storm, *round) (func() error, error) {
+func partitionFault(blocks func(r *round, from, to endpointID) bool) func(*storm, *round) (func() error, error) {
 	return func(s *storm, r *round) (func() error, error) {
-		heal := s.cut(r, func(from, to party) bool { return blocks(r, from, to) })
+		heal := s.cut(r, func(from, to endpointID) bool { return blocks(r, from, to) })
 		return func() error {
 			r.noEffect = !heal()
 			return nil
@@ -101,9 +101,9 @@ func cutting(blocks func(r *round, from, to party) bool) func(*storm, *round) (f
 // does not control which server is the leader.
 type round struct {
 	fault       *fault
-	lasts       time.Duration // the fault lasts at least this long
+	minDuration time.Duration // the fault lasts at least this long
 	leader      bool          // the victim is the leader
-	pick        uint64        // seed for choosing the other servers
+	pickSeed    uint64        // seed for choosing the other servers
 	secondFault bool          // a second server also fails, so there may be no majority
 	clientsToo  bool          // a one-way partition also affects clients
 	// reset makes a partition end by breaking its connections. Otherwise the held data arrives late.
@@ -119,7 +119,7 @@ type round struct {
 	noEffect        bool
 }
 
-func (r *round) hits(p party) bool { return p == r.victim.party() }
+func (r *round) hits(p endpointID) bool { return p == r.victim.endpointID() }
 
 // leavesMajority reports whether a majority of a cluster of the given size keeps working throughout the round.
 func (r *round) leavesMajority(members int) bool {
@@ -133,7 +133,7 @@ func (r *round) leavesMajority(members int) bool {
 }
 
 // targetName returns the name of the server or client that the round affects, or "all".
-func (r *round) whom() string {
+func (r *round) targetName() string {
 	if r.all {
 		return "all"
 	}
@@ -146,14 +146,14 @@ func schedule(seed uint64, kinds []*fault) iter.Seq[round] {
 		random := rand.New(rand.NewPCG(seed, 0))
 		for pass := 0; ; pass++ {
 			for _, f := range shuffled(random, kinds) {
-				r := round{fault: f, lasts: 100*time.Millisecond + time.Duration(random.Int64N(2000))*time.Millisecond,
-					leader: random.IntN(3) > 0,
-					pick:   random.Uint64(), secondFault: random.IntN(4) == 0, clientsToo: random.IntN(2) == 0,
+				r := round{fault: f, minDuration: 100*time.Millisecond + time.Duration(random.Int64N(2000))*time.Millisecond,
+					leader:   random.IntN(3) > 0,
+					pickSeed: random.Uint64(), secondFault: random.IntN(4) == 0, clientsToo: random.IntN(2) == 0,
 					reset: random.IntN(2) == 0}
 				if pass > 0 && random.IntN(10) == 0 {
 					// This is long enough for keepalives to close connections, and for the leader to stop retaining log
 					// entries for an absent server.
-					r.lasts += 13 * time.Second
+					r.minDuration += 13 * time.Second
 				}
 				if !yield(r) {
 					return
@@ -177,12 +177,12 @@ func shuffled(random *rand.Rand, kinds []*fault) []*fault {
 
 // runRound injects a fault and ends it. Users must make progress afterwards, and also during the fault if a majority
 // remains.
-func (s *storm) play(r round) error {
+func (s *storm) runRound(r round) error {
 	leader, err := s.leader()
 	if err != nil {
 		return err
 	}
-	random := rand.New(rand.NewPCG(r.pick, 0))
+	random := rand.New(rand.NewPCG(r.pickSeed, 0))
 	choose := func(but *server) *server {
 		list := slices.DeleteFunc(s.members(), func(v *server) bool { return v == but })
 		if len(list) == 0 {
@@ -199,32 +199,32 @@ func (s *storm) play(r round) error {
 	}
 	r.partner = choose(r.victim)
 	r.keepsMajority = r.leavesMajority(len(s.members()))
-	what := r.fault.name + " " + r.whom()
-	s.say("%-20s leader %v, partner %v, for %v", what, leader, r.partner, r.lasts)
+	what := r.fault.name + " " + r.targetName()
+	s.logStep("%-20s leader %v, partner %v, for %v", what, leader, r.partner, r.minDuration)
 	end, err := r.fault.begin(s, &r)
 	if err != nil {
 		return err
 	}
-	if err := s.endure(&r, choose(r.victim), what); err != nil {
+	if err := s.holdFault(&r, choose(r.victim), what); err != nil {
 		return err
 	}
 	if err := end(); err != nil {
 		return err
 	}
 	if !r.noEffect {
-		s.happened[r.fault.name]++
+		s.effectiveFaults[r.fault.name]++
 	}
-	s.tellClients()
+	s.updateClients()
 	return s.awaitAllProgress("after " + what)
 }
 
 // updateClients passes the current members' addresses to new devices and webhook senders.
-func (s *storm) tellClients() {
+func (s *storm) updateClients() {
 	// On error, the old keys still include some member.
 	if keys, err := realnet.ReadKeys(s.members()[0].dir); err == nil {
 		s.team.keys.Store(&keys)
 	}
-	s.tellSenders()
+	s.updateWebhookURLs()
 }
 
 // awaitAllProgress is like awaitProgress, but also waits for an upload and a webhook post.
@@ -239,8 +239,8 @@ func (s *storm) awaitAllProgress(when string) error {
 }
 
 // holdFault keeps a fault in place for the round's duration, injecting the second fault if there is one.
-func (s *storm) endure(r *round, other *server, what string) error {
-	until := time.Now().Add(r.lasts)
+func (s *storm) holdFault(r *round, other *server, what string) error {
+	until := time.Now().Add(r.minDuration)
 	endSecond := func() error { return nil }
 	if r.secondFault && !r.fault.outage {
 		var err error
@@ -253,7 +253,7 @@ func (s *storm) endure(r *round, other *server, what string) error {
 			return err
 		}
 	}
-	if err := s.outlast(time.Until(until)); err != nil {
+	if err := s.waitDuringFault(time.Until(until)); err != nil {
 		return err
 	}
 	return endSecond()
@@ -263,12 +263,12 @@ func (s *storm) beginSecondFault(r *round, other *server) (end func() error, err
 	if r.fault.beginSecond != nil {
 		return r.fault.beginSecond(r, other)
 	}
-	s.say("  and kill %v", other)
-	return s.down(syscall.SIGKILL, other)
+	s.logStep("  and kill %v", other)
+	return s.stopServers(syscall.SIGKILL, other)
 }
 
 // formatCounts formats counts by name, such as "3 edit, 5 send".
-func counts(byName map[string]int) string {
+func formatCounts(byName map[string]int) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		parts = append(parts, fmt.Sprint(byName[name], " ", name))

@@ -28,15 +28,15 @@ type sharedFile struct {
 	by      *person
 	message message
 
-	fate      atomic.Int32
-	readAgain atomic.Bool // set during the final read
+	state           atomic.Int32
+	downloadedAtEnd atomic.Bool // set during the final read
 }
 
 // These are the states of a sharedFile. Only its sender changes the state.
 const (
-	named      = iota
-	takingBack // the Unsend command is in flight
-	takenBack
+	fileAttached = iota
+	fileDeleting // the Unsend command is in flight
+	fileDeleted
 )
 
 func contentOf(seed uint64, size int64) []byte {
@@ -48,7 +48,7 @@ func contentOf(seed uint64, size int64) []byte {
 }
 
 // isInDM reports whether the file is in a DM, where read access never changes.
-func (f *sharedFile) direct() bool { return !chat.IsRoom(f.message.to) }
+func (f *sharedFile) isInDM() bool { return !chat.IsRoom(f.message.to) }
 
 // fileWorkload runs concurrently with each user's chat workload, from feature level chat.Teams. It is separate because
 // a transfer can take seconds to fail over from an unresponsive server, and messages must not wait for that.
@@ -59,7 +59,7 @@ var fileWorkload = []operation{
 		m, ok := p.messageWithFiles()
 		return ok && p.do(chat.Edit{In: m.in, Seq: m.seq, Body: p.text()})
 	}},
-	{"take-back", 3, (*person).takeBack},
+	{"take-back", 3, (*person).deleteSharedMessage},
 	{"drop-upload", 1, func(p *person) bool { f := p.upload(); return f != nil && p.do(chat.DropFile{File: f.ID}) }},
 }
 
@@ -90,8 +90,8 @@ func (p *person) uploadOf(size int64) *sharedFile {
 	f := &sharedFile{seed: p.random.Uint64(), by: p}
 	u := client.Upload{Name: p.text() + ".bin", Size: size, Content: bytes.NewReader(contentOf(f.seed, size)),
 		Key: f.seed | 1}
-	err := p.persist(func() (err error) {
-		f.File, err = p.via().Upload(p.ctx, u)
+	err := p.retryTransfer(func() (err error) {
+		f.File, err = p.transport().Upload(p.ctx, u)
 		return err
 	})
 	if err != nil || f.Name != u.Name || f.Size != size || f.State != chat.FileStored {
@@ -106,19 +106,19 @@ func (p *person) uploadOf(size int64) *sharedFile {
 }
 
 // retryTransfer retries a transfer until it succeeds or fails permanently.
-func (p *person) persist(transfer func() error) error {
+func (p *person) retryTransfer(transfer func() error) error {
 	for {
-		if err := transfer(); !p.mayPass(err) || !p.think(pollEvery) {
+		if err := transfer(); !p.isTransient(err) || !p.think(pollEvery) {
 			return err
 		}
 	}
 }
 
 // isTransient reports whether a transfer's error can be explained by an injected fault.
-func (t *team) mayPass(err error) bool {
+func (t *team) isTransient(err error) bool {
 	refusal, isRefusal := errors.AsType[*client.FileError](err)
 	if isRefusal && refusal.Code == string(replica.NoSpace) {
-		return t.noRoom.Load()
+		return t.majorityDiskFull.Load()
 	}
 	failure, isTemporary := errors.AsType[*client.NotAppliedError](err)
 	if isTemporary && failure.Code == string(replica.NoSpace) {
@@ -129,10 +129,10 @@ func (t *team) mayPass(err error) bool {
 
 func (p *person) shareSome() bool {
 	if len(p.sent) >= maxShared {
-		p.takeBack()
+		p.deleteSharedMessage()
 		return false
 	}
-	to := p.somebody()
+	to := p.randomUser()
 	if p.random.IntN(4) == 0 {
 		to = p.room().Name
 	}
@@ -169,43 +169,43 @@ func (p *person) share(to string, count int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.shared = append(p.shared, files...)
-	p.filesAt[place{m.in.ID, m.seq}] = files
+	p.filesAt[messageKey{m.in.ID, m.seq}] = files
 	return true
 }
 
 func (p *person) messageWithFiles() (m message, ok bool) { return p.message(), len(p.sent) > 0 }
 
-func (t *team) filesOf(at place) []*sharedFile {
+func (t *team) filesOf(at messageKey) []*sharedFile {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.filesAt[at]
 }
 
 // filesInState returns the shared files that are in the given state, oldest first.
-func (t *team) filesWith(fate int32) []*sharedFile {
+func (t *team) filesInState(fate int32) []*sharedFile {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(t.shared), func(f *sharedFile) bool { return f.fate.Load() != fate })
+	return slices.DeleteFunc(slices.Clone(t.shared), func(f *sharedFile) bool { return f.state.Load() != fate })
 }
 
-func (p *person) takeBack() bool {
+func (p *person) deleteSharedMessage() bool {
 	m, ok := p.messageWithFiles()
 	if !ok {
 		return false
 	}
 	decide := func(fate int32) {
-		for _, f := range p.filesOf(place{m.in.ID, m.seq}) {
-			f.fate.Store(fate)
+		for _, f := range p.filesOf(messageKey{m.in.ID, m.seq}) {
+			f.state.Store(fate)
 		}
 	}
 	// If the Unsend is rejected, the message is kept permanently.
 	p.sent = slices.DeleteFunc(p.sent, func(other message) bool { return other == m })
-	decide(takingBack)
+	decide(fileDeleting)
 	if !p.do(chat.Unsend{In: m.in, Seq: m.seq}) {
-		decide(named)
+		decide(fileAttached)
 		return false
 	}
-	decide(takenBack)
+	decide(fileDeleted)
 	return true
 }
 
@@ -223,11 +223,11 @@ func (p *person) downloadSome() bool {
 // download downloads a file and verifies its content or, if the download is rejected, that the rejection is correct. It
 // reports whether the user got the file. It is safe to call from any goroutine.
 func (p *person) download(f *sharedFile) bool {
-	wasTakenBack := f.fate.Load() == takenBack
+	wasTakenBack := f.state.Load() == fileDeleted
 	var got bytes.Buffer
-	err := p.persist(func() error {
+	err := p.retryTransfer(func() error {
 		got.Reset()
-		_, err := p.via().Download(p.ctx, client.Download{File: f.Key(), To: &got, Size: f.Size})
+		_, err := p.transport().Download(p.ctx, client.Download{File: f.Key(), To: &got, Size: f.Size})
 		return err
 	})
 	if wrong := f.checkDownload(p.name, wasTakenBack, got.Bytes(), err); wrong != nil {
@@ -240,7 +240,7 @@ func (p *person) download(f *sharedFile) bool {
 func (f *sharedFile) checkDownload(reader string, wasTakenBack bool, got []byte, err error) error {
 	party := reader == f.by.name || reader == f.message.to
 	if refusal, ok := errors.AsType[*client.FileError](err); ok && refusal.Code == string(chat.NoSuchFile) {
-		if f.direct() && party && f.fate.Load() == named {
+		if f.isInDM() && party && f.state.Load() == fileAttached {
 			return fmt.Errorf("is refused with %s", refusal.Code)
 		}
 		return nil
@@ -252,7 +252,7 @@ func (f *sharedFile) checkDownload(reader string, wasTakenBack bool, got []byte,
 		return fmt.Errorf("fails: %w", err)
 	case wasTakenBack:
 		return errors.New("works after its message was taken back")
-	case f.direct() && !party:
+	case f.isInDM() && !party:
 		return errors.New("works for somebody else")
 	}
 	return nil
@@ -265,8 +265,8 @@ func (p *person) checkFiles(in chat.ConversationID, m *chat.Message) {
 	if m.Files != nil {
 		got = m.Files.List
 	}
-	files := slices.DeleteFunc(slices.Clone(p.filesOf(place{in, m.Seq})), func(f *sharedFile) bool {
-		return f.fate.Load() != named
+	files := slices.DeleteFunc(slices.Clone(p.filesOf(messageKey{in, m.Seq})), func(f *sharedFile) bool {
+		return f.state.Load() != fileAttached
 	})
 	for _, f := range files {
 		want = append(want, f.File)
@@ -277,9 +277,9 @@ func (p *person) checkFiles(in chat.ConversationID, m *chat.Message) {
 		return
 	}
 	for _, f := range files {
-		if !f.readAgain.Swap(true) && !p.download(f) {
+		if !f.downloadedAtEnd.Swap(true) && !p.download(f) {
 			p.failf("file %d is refused, although its message can be read", f.ID)
 		}
-		p.pages.Add(1)
+		p.finalReadProgress.Add(1)
 	}
 }

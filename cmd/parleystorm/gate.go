@@ -13,21 +13,21 @@ import (
 
 // restoreGate lets only messages and reads stay in flight across a restore. A client that follows a restore abandons
 // some other commands and renumbers the rest, which the recorded history cannot express. The zero value is open.
-type gate struct {
-	mu     sync.Mutex
-	opened chan struct{} // closed when the gate opens; nil while it is open
-	inside int           // commands that have passed the gate and have no outcome yet
-	epoch  uint64        // the epoch of the last restore
+type restoreGate struct {
+	mu       sync.Mutex
+	opened   chan struct{} // closed when the gate opens; nil while it is open
+	inFlight int           // commands that have passed the gate and have no outcome yet
+	epoch    uint64        // the epoch of the last restore
 }
 
-func (g *gate) close() {
+func (g *restoreGate) close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.opened = make(chan struct{})
 }
 
 // open opens the gate. A client must reach epoch before its commands pass.
-func (g *gate) open(epoch uint64) {
+func (g *restoreGate) open(epoch uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	close(g.opened)
@@ -35,29 +35,29 @@ func (g *gate) open(epoch uint64) {
 	g.epoch = max(g.epoch, epoch)
 }
 
-func (g *gate) drained() error {
+func (g *restoreGate) drained() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.inside > 0 {
-		return fmt.Errorf("%d have no outcome", g.inside)
+	if g.inFlight > 0 {
+		return fmt.Errorf("%d have no outcome", g.inFlight)
 	}
 	return nil
 }
 
 // tryEnter admits a command if the gate is open. Otherwise it returns a channel that is closed when the gate opens.
-func (g *gate) tryEnter() (opened <-chan struct{}, epoch uint64) {
+func (g *restoreGate) tryEnter() (opened <-chan struct{}, epoch uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.opened == nil {
-		g.inside++
+		g.inFlight++
 	}
 	return g.opened, g.epoch
 }
 
-func (g *gate) leave() {
+func (g *restoreGate) leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.inside--
+	g.inFlight--
 }
 
 // passGate blocks until the user may submit a command. Call leave when the command has an outcome.

@@ -25,7 +25,7 @@ func (s *storm) members() []*server {
 func (s *storm) newServer() (*server, error) {
 	v := &server{id: raft.ID(len(s.servers) + 1), number: len(s.servers) + 1}
 	v.dir = filepath.Join(s.dir, v.String())
-	if err := s.place(v); err != nil {
+	if err := s.assignAddresses(v); err != nil {
 		return nil, err
 	}
 	s.servers = append(s.servers, v)
@@ -41,7 +41,7 @@ func initOpen(first *server) []string {
 
 // bootstrap creates a cluster of three servers, or of one if s.single is set. begin returns the arguments that create
 // the first server.
-func (s *storm) found(begin func(first *server) []string) error {
+func (s *storm) bootstrap(begin func(first *server) []string) error {
 	first, err := s.newServer()
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func (s *storm) join(member, old *server) error {
 	}
 	v.id = home.ID
 	if s.team != nil {
-		s.tellClients()
+		s.updateClients()
 	}
 	return s.start(v)
 }
@@ -132,7 +132,7 @@ func (s *storm) awaitMembers() error {
 		}
 		statuses, err := s.statuses()
 		for _, status := range statuses {
-			if got := roles(status); got != want {
+			if got := formatMembers(status); got != want {
 				return fmt.Errorf("n%d has %s", status.GetId(), got)
 			}
 		}
@@ -141,7 +141,7 @@ func (s *storm) awaitMembers() error {
 }
 
 // formatMembers formats a server's view of the membership, such as "[n1 n2 n3:leaving n4:learner]".
-func roles(status *wire.StatusReply) string {
+func formatMembers(status *wire.StatusReply) string {
 	var list []string
 	for _, m := range status.GetMembers() {
 		name := realnet.NodeName(raft.ID(m.GetId()))
@@ -168,7 +168,7 @@ func (s *storm) statuses() (list []*wire.StatusReply, err error) {
 }
 
 func (s *storm) statusOf(v *server) (*wire.StatusReply, error) {
-	ctx, cancel := context.WithTimeout(s.beside(v), 20*time.Second)
+	ctx, cancel := context.WithTimeout(s.machineContext(v), 20*time.Second)
 	defer cancel()
 	keys, err := realnet.ReadKeys(v.dir)
 	if err != nil {

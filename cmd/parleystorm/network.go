@@ -14,10 +14,10 @@ import (
 )
 
 // endpointID identifies one end of a connection: a server by its number, or clients.
-type party uint64
+type endpointID uint64
 
 // clients stands for everything that is not a server: the simulated users and parleyd's operator commands.
-const clients party = 0
+const clients endpointID = 0
 
 // network runs a TCP proxy at each server's advertised address. A partition ("cut") silently holds back data, like a
 // broken cable. The proxies do not decrypt.
@@ -28,27 +28,27 @@ type network struct {
 
 	mu        sync.Mutex
 	changed   *sync.Cond // signalled when blocks changes or a connection closes
-	listeners map[party]net.Listener
-	pids      map[party]int
-	conns     map[*connection]bool      // open connections
-	blocks    func(from, to party) bool // nil if there is no partition
-	held      bool                      // the current partition has held back data
+	listeners map[endpointID]net.Listener
+	pids      map[endpointID]int
+	conns     map[*connection]bool           // open connections
+	blocks    func(from, to endpointID) bool // nil if there is no partition
+	held      bool                           // the current partition has held back data
 }
 
 // connection is a proxied connection.
 type connection struct {
-	from, to party
+	from, to endpointID
 	in, out  net.Conn
 }
 
 func newNetwork(fail func(error)) *network {
-	n := &network{fail: fail, listeners: map[party]net.Listener{}, pids: map[party]int{}, conns: map[*connection]bool{}}
+	n := &network{fail: fail, listeners: map[endpointID]net.Listener{}, pids: map[endpointID]int{}, conns: map[*connection]bool{}}
 	n.changed = sync.NewCond(&n.mu)
 	return n
 }
 
 // startProxy starts the proxy for a server. pid is the server's process ID.
-func (n *network) open(server party, pid int, address, target string) error {
+func (n *network) startProxy(server endpointID, pid int, address, target string) error {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		return notRunError{fmt.Errorf("start a proxy: %w", err)}
@@ -66,14 +66,14 @@ func (n *network) open(server party, pid int, address, target string) error {
 				}
 				return
 			}
-			n.done.Go(func() { n.carry(in, server, target) })
+			n.done.Go(func() { n.proxyConnection(in, server, target) })
 		}
 	})
 	return nil
 }
 
 // stopProxy stops the proxy of a server that has exited, so that connections to it are refused.
-func (n *network) shut(server party) {
+func (n *network) stopProxy(server endpointID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if l := n.listeners[server]; l != nil {
@@ -85,12 +85,12 @@ func (n *network) shut(server party) {
 
 // close closes the remaining connections and waits for their goroutines. All proxies must be stopped.
 func (n *network) close() {
-	n.cut(func(_, _ party) bool { return true })
+	n.cut(func(_, _ endpointID) bool { return true })
 	n.heal(true)
 	n.done.Wait()
 }
 
-func (n *network) cut(blocks func(from, to party) bool) {
+func (n *network) cut(blocks func(from, to endpointID) bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.blocks = blocks
@@ -120,13 +120,13 @@ func (n *network) drop(c *connection) {
 	n.changed.Broadcast()
 }
 
-func (n *network) carry(in net.Conn, to party, target string) {
+func (n *network) proxyConnection(in net.Conn, to endpointID, target string) {
 	out, err := net.Dial("tcp", target)
 	if err != nil { // the server is not listening yet
 		_ = in.Close()
 		return
 	}
-	c := &connection{from: n.dialer(in), to: to, in: in, out: out}
+	c := &connection{from: n.identifyDialer(in), to: to, in: in, out: out}
 	n.mu.Lock()
 	n.conns[c] = true
 	n.mu.Unlock()
@@ -142,7 +142,7 @@ func (n *network) carry(in net.Conn, to party, target string) {
 const tlsHandshake = 0x16 // the first byte of a TLS connection
 
 // copy forwards one direction of a connection. A partition holds back EOF as well as data.
-func (n *network) copy(c *connection, from, to party, source, sink net.Conn) {
+func (n *network) copy(c *connection, from, to endpointID, source, sink net.Conn) {
 	defer sink.(*net.TCPConn).CloseWrite()
 	buffer := make([]byte, 32<<10)
 	for first := source == c.in; ; first = false {
@@ -153,7 +153,7 @@ func (n *network) copy(c *connection, from, to party, source, sink net.Conn) {
 				n.fail(fmt.Errorf("a connection to n%d is in clear text: %.30q", to, buffer[:size]))
 			}
 		}
-		if !n.pass(c, from, to) || err != nil {
+		if !n.waitUntilUnblocked(c, from, to) || err != nil {
 			return
 		}
 		if _, err := sink.Write(buffer[:size]); err != nil {
@@ -163,7 +163,7 @@ func (n *network) copy(c *connection, from, to party, source, sink net.Conn) {
 }
 
 // waitUntilUnblocked blocks while a direction is partitioned, and reports whether the connection is still open.
-func (n *network) pass(c *connection, from, to party) bool {
+func (n *network) waitUntilUnblocked(c *connection, from, to endpointID) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for n.conns[c] && n.blocks != nil && n.blocks(from, to) {
@@ -175,7 +175,7 @@ func (n *network) pass(c *connection, from, to party) bool {
 
 // identifyDialer returns the endpoint that opened a connection. All connections come from 127.0.0.1 and are encrypted,
 // so it looks in /proc for the process that owns the socket.
-func (n *network) dialer(in net.Conn) party {
+func (n *network) identifyDialer(in net.Conn) endpointID {
 	n.mu.Lock()
 	pids := maps.Clone(n.pids)
 	n.mu.Unlock()

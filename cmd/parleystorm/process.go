@@ -23,15 +23,15 @@ import (
 // proxy.
 type processes struct {
 	*storm
-	program    string // path of the parleyd binary
-	serveFlags []string
-	takesHooks bool // the servers open their HTTP port
-	net        *network
-	releases   []func() // functions that release the reserved ports
+	program        string // path of the parleyd binary
+	serveFlags     []string
+	servesWebhooks bool // the servers open their HTTP port
+	net            *network
+	portReleases   []func() // functions that release the reserved ports
 }
 
-// place reserves a server's three ports.
-func (s *processes) place(v *server) error {
+// assignAddresses reserves a server's three ports.
+func (s *processes) assignAddresses(v *server) error {
 	addresses, release, err := loopback.Reserve(3)
 	if err != nil {
 		return notRunError{err}
@@ -39,7 +39,7 @@ func (s *processes) place(v *server) error {
 	v.listen = addresses[0]
 	v.advertised = addresses[1]
 	v.web = "http://" + addresses[2]
-	s.releases = append(s.releases, release)
+	s.portReleases = append(s.portReleases, release)
 	return nil
 }
 
@@ -49,21 +49,21 @@ func (s *processes) parleydAt(_ *server, stdin string, args ...string) (string, 
 	return s.output(cmd)
 }
 
-func (s *processes) beside(*server) context.Context { return s.ctx }
-func (s *processes) runs(v *server) bool            { return v.process != nil }
-func (s *processes) outlast(d time.Duration) error  { return s.pause(d) }
-func (s *processes) showStore(*server) error        { return nil }
-func (s *processes) connections() int64             { return s.net.accepted.Load() }
+func (s *processes) machineContext(*server) context.Context { return s.ctx }
+func (s *processes) runs(v *server) bool                    { return v.process != nil }
+func (s *processes) waitDuringFault(d time.Duration) error  { return s.pause(d) }
+func (s *processes) showStore(*server) error                { return nil }
+func (s *processes) connections() int64                     { return s.net.accepted.Load() }
 
-func (s *processes) cut(r *round, blocks func(from, to party) bool) (heal func() (held bool)) {
+func (s *processes) cut(r *round, blocks func(from, to endpointID) bool) (heal func() (held bool)) {
 	s.net.cut(blocks)
 	return func() bool { return s.net.heal(r.reset) }
 }
 
 // excuses attributes logged errors about a slow or full disk to the host that runs the test.
-func (s *processes) excuses(_ *server, logged []byte) bool { return machineTrouble.Match(logged) }
+func (s *processes) excuses(_ *server, logged []byte) bool { return hostDiskTrouble.Match(logged) }
 
-var machineTrouble = regexp.MustCompile(`the disk hangs|the disk has stalled|the disk is full|has run out of`)
+var hostDiskTrouble = regexp.MustCompile(`the disk hangs|the disk has stalled|the disk is full|has run out of`)
 
 // process is one run of parleyd serve.
 type process struct {
@@ -145,7 +145,7 @@ func (s *processes) chooseServeFlags() {
 	}
 	if strings.Contains(help, "--purge-after") && s.files == 0 {
 		s.serveFlags = append(s.serveFlags, "--purge-after", "2s")
-		s.takesHooks = true
+		s.servesWebhooks = true
 	}
 }
 
@@ -157,7 +157,7 @@ func (s *processes) start(v *server) error {
 	}
 	defer log.Close() // the process has its own descriptor
 	web := "off"
-	if s.takesHooks {
+	if s.servesWebhooks {
 		web = strings.TrimPrefix(v.web, "http://")
 	}
 	cmd := s.command(s.program, append([]string{"serve", "--data", v.dir, "--web", web}, s.serveFlags...)...)
@@ -173,7 +173,7 @@ func (s *processes) start(v *server) error {
 	}()
 	v.process = p
 	v.starts.Add(1)
-	return s.net.open(v.party(), cmd.Process.Pid, v.advertised, v.listen)
+	return s.net.startProxy(v.endpointID(), cmd.Process.Pid, v.advertised, v.listen)
 }
 
 // end sends a signal to all of the servers at once, and waits for them to exit.
@@ -190,11 +190,11 @@ func (s *processes) end(signal syscall.Signal, servers ...*server) (err error) {
 		}
 		v.process = nil // so that await does not treat the exit as a failure
 		if signal != syscall.SIGKILL {
-			err = errors.Join(err, s.await(fmt.Sprintf("%v to end on %v", v, signal), p.stillRuns))
+			err = errors.Join(err, s.await(fmt.Sprintf("%v to end on %v", v, signal), p.errIfRunning))
 			_ = p.Process.Kill()
 		}
 		<-p.ended
-		s.net.shut(v.party())
+		s.net.stopProxy(v.endpointID())
 		status := p.ProcessState.Sys().(syscall.WaitStatus)
 		if err == nil && status.Signal() != signal && (signal != syscall.SIGTERM || !p.ProcessState.Success()) {
 			err = v.explainExit(p)
@@ -203,7 +203,7 @@ func (s *processes) end(signal syscall.Signal, servers ...*server) (err error) {
 	return err
 }
 
-func (p *process) stillRuns() error {
+func (p *process) errIfRunning() error {
 	if p.running() {
 		return errors.New("it still runs")
 	}
@@ -226,7 +226,7 @@ func (s *processes) checkExit(v *server) error {
 		return nil
 	}
 	v.process = nil
-	s.net.shut(v.party())
+	s.net.stopProxy(v.endpointID())
 	return v.explainExit(p)
 }
 
@@ -234,11 +234,11 @@ func (s *processes) checkExit(v *server) error {
 // the cluster.
 func (v *server) explainExit(p *process) error {
 	code := p.ProcessState.ExitCode()
-	last := lastWords(v.logPath())
+	last := logExcerpt(v.logPath())
 	switch {
 	case v.wasRemoved(code, last):
 		return nil
-	case (code == exitcode.Disk || code == exitcode.TryAgain) && machineTrouble.MatchString(last):
+	case (code == exitcode.Disk || code == exitcode.TryAgain) && hostDiskTrouble.MatchString(last):
 		return notRunError{fmt.Errorf("%v gave up on this machine's disk:\n%s", v, last)}
 	}
 	return fmt.Errorf("%v ended without a cause (%v):\n%s", v, p.ProcessState, last)
@@ -266,7 +266,7 @@ func (s *processes) dumpGoroutines() {
 func (s *processes) close() {
 	_ = s.end(syscall.SIGKILL, s.servers...) // the test's result is already known
 	s.net.close()
-	for _, release := range s.releases {
+	for _, release := range s.portReleases {
 		release()
 	}
 }

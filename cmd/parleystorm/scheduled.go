@@ -32,10 +32,10 @@ const (
 // plannerWorkload runs concurrently with each user's chat workload, from feature level chat.Everyday.
 var plannerWorkload = slices.Concat([]operation{
 	{"schedule", 12, func(p *person) bool {
-		return p.schedule(chat.Schedule{Kind: chat.ScheduledMessage, To: p.anywhere().Name})
+		return p.schedule(chat.Schedule{Kind: chat.ScheduledMessage, To: p.randomConversation().Name})
 	}},
 	{"remind", 2, func(p *person) bool {
-		return p.schedule(chat.Schedule{Kind: chat.Reminder, To: p.anywhere().Name})
+		return p.schedule(chat.Schedule{Kind: chat.Reminder, To: p.randomConversation().Name})
 	}},
 	{"remind-me", 4, func(p *person) bool { return p.schedule(chat.Schedule{Kind: chat.Reminder}) }},
 	{"change-scheduled", 5, (*person).changeScheduled},
@@ -50,41 +50,41 @@ var plannerWorkload = slices.Concat([]operation{
 			client.Request{Command: chat.Schedule{Kind: chat.ScheduledMessage, To: p.name, Body: secret, Due: due}},
 		)
 		return r.Code == "" &&
-			p.forget(secret, p.do(chat.ManageScheduled{ID: chat.ScheduledID(r.Result.Seq), Op: chat.CancelScheduled}))
+			p.expectErased(secret, p.do(chat.ManageScheduled{ID: chat.ScheduledID(r.Result.Seq), Op: chat.CancelScheduled}))
 	}},
 }, mentionWorkload, emojiWorkload)
 
 // scheduleChecker records all scheduled items and the messages that users have seen for them.
-type agenda struct {
+type scheduleChecker struct {
 	mu          sync.Mutex
-	items       []*item
+	items       []*scheduledItem
 	seen        map[string]map[uint64]delivery // keyed by text, then log position
 	notices     map[string][]chat.Message      // notices from the servers, keyed by recipient
 	overdue     map[string]string              // what each author is still waiting for at the end
 	wrongClocks bool                           // a majority of clocks ran ahead at some point, so items may be early
-	restores    []restoration
+	restores    []restoreRecord
 
-	announcesNotes bool // the cluster is at level chat.Safeguards
+	notifiesSelfMessages bool // the cluster is at level chat.Safeguards
 }
 
 // restoreRecord describes a restore or recovery, after which the cluster holds the scheduled items that it inherited.
-type restoration struct {
+type restoreRecord struct {
 	fork                    uint64 // the last log position that survived
 	confirmFrom, confirmEnd int64  // when parleyd confirm-restore ran, in Unix milliseconds
 }
 
 // scheduledItem is a scheduled message or reminder. Only its author modifies it.
-type item struct {
+type scheduledItem struct {
 	id       chat.ScheduledID
-	to       string    // empty for a reminder to the author
-	versions []version // in log order
-	ended    uint64    // log position at which it was cancelled or marked as done
+	to       string        // empty for a reminder to the author
+	versions []itemVersion // in log order
+	ended    uint64        // log position at which it was cancelled or marked as done
 	sentNow  []uint64
 	listed   chat.Scheduled // its entry in the author's final list; zero if absent
 }
 
 // itemVersion is an item's text and due time, starting at a log position.
-type version struct {
+type itemVersion struct {
 	at, timedAt uint64 // positions of this command and of the last one that set the due time
 	text        string
 	due         int64
@@ -108,7 +108,7 @@ func (p *person) startPlanner(seed, stream uint64) {
 	})
 }
 
-func (p *person) due() int64 {
+func (p *person) randomDueTime() int64 {
 	ahead := time.Duration(p.random.Int64N(int64(nearAhead))) >> p.random.IntN(4)
 	if p.random.IntN(8) == 0 {
 		ahead = farAhead
@@ -118,33 +118,33 @@ func (p *person) due() int64 {
 
 func (p *person) schedule(c chat.Schedule) bool {
 	c.Body = "later" + p.text()
-	c.Due = p.due()
+	c.Due = p.randomDueTime()
 	r := p.request(client.Request{Command: c})
 	if r.Code != "" {
 		return false
 	}
 	at := uint64(r.Pos.Index)
-	it := &item{id: chat.ScheduledID(r.Result.Seq), to: c.To, versions: []version{{at, at, c.Body, c.Due}}}
+	it := &scheduledItem{id: chat.ScheduledID(r.Result.Seq), to: c.To, versions: []itemVersion{{at, at, c.Body, c.Due}}}
 	p.items = append(p.items, it)
-	p.agenda.mu.Lock()
-	defer p.agenda.mu.Unlock()
-	p.agenda.items = append(p.agenda.items, it)
+	p.scheduled.mu.Lock()
+	defer p.scheduled.mu.Unlock()
+	p.scheduled.items = append(p.scheduled.items, it)
 	return true
 }
 
 // recentItem returns one of the user's most recent items, or nil. The item may be due at this very moment.
-func (p *person) recentItem(mustBeOwn bool) *item {
-	list := slices.DeleteFunc(slices.Clone(p.items), func(it *item) bool { return mustBeOwn && it.to != "" })
+func (p *person) recentItem(mustBeOwn bool) *scheduledItem {
+	list := slices.DeleteFunc(slices.Clone(p.items), func(it *scheduledItem) bool { return mustBeOwn && it.to != "" })
 	if len(list) == 0 {
 		return nil
 	}
 	return list[len(list)-1-p.random.IntN(min(len(list), 3))]
 }
 
-func (it *item) newest() version { return it.versions[len(it.versions)-1] }
+func (it *scheduledItem) newest() itemVersion { return it.versions[len(it.versions)-1] }
 
 // versionAt returns the version in effect at a log position, or the first version if the item was created later.
-func (it *item) versionAt(position uint64) version {
+func (it *scheduledItem) versionAt(position uint64) itemVersion {
 	for _, v := range slices.Backward(it.versions) {
 		if v.at <= position {
 			return v
@@ -163,7 +163,7 @@ func (p *person) changeScheduled() bool {
 		c.Body = "later" + p.text()
 	}
 	if c.Parts&chat.ScheduledTime != 0 {
-		c.Due = p.due()
+		c.Due = p.randomDueTime()
 	}
 	r := p.request(client.Request{Command: c})
 	if r.Code == "" {
@@ -173,7 +173,7 @@ func (p *person) changeScheduled() bool {
 }
 
 // change records a new version. An empty text or a due time of 0 leaves that field unchanged.
-func (it *item) change(at uint64, text string, due int64) {
+func (it *scheduledItem) change(at uint64, text string, due int64) {
 	v := it.newest()
 	v.at = at
 	if text != "" {
@@ -191,7 +191,7 @@ func (p *person) manageScheduled(op chat.ScheduledOp) bool {
 	if it == nil {
 		return false
 	}
-	c := chat.ManageScheduled{ID: it.id, Op: op, Due: p.due()}
+	c := chat.ManageScheduled{ID: it.id, Op: op, Due: p.randomDueTime()}
 	r := p.request(client.Request{Command: c})
 	switch at := uint64(r.Pos.Index); {
 	case r.Code != "":
@@ -222,7 +222,7 @@ func (p *person) hasNothingDue() bool {
 		}
 		more = page.More
 	}
-	a := &p.agenda
+	a := &p.scheduled
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.overdue, p.name)
@@ -233,10 +233,10 @@ func (p *person) hasNothingDue() bool {
 		mayBeDropped := v.at != v.timedAt // editing the text cancels a pending failure notice
 		if isNear || it.listed.State == chat.SentLate {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s is lost: it was due at %s, and still waits",
-				it.id, p.name, dateText(v.due))
-		} else if it.listed.State == chat.Failed && !mayBeDropped && !a.isTold(p.name, it) {
+				it.id, p.name, formatTime(v.due))
+		} else if it.listed.State == chat.Failed && !mayBeDropped && !a.wasNotified(p.name, it) {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s has failed, and nobody has said so", it.id, p.name)
-		} else if a.announcesNotes && it.isDeliveredNote(p.name) && !a.isTold(p.name, it) {
+		} else if a.notifiesSelfMessages && it.isDeliveredNote(p.name) && !a.wasNotified(p.name, it) {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s is a note to self, and has arrived unnoticed", it.id, p.name)
 		}
 	}
@@ -245,15 +245,15 @@ func (p *person) hasNothingDue() bool {
 
 // isDeliveredNote reports whether the servers have delivered the item to its own author. The final read must then wait
 // for the accompanying notice.
-func (it *item) isDeliveredNote(writer string) bool {
+func (it *scheduledItem) isDeliveredNote(writer string) bool {
 	return it.to == writer && it.listed.ID == 0 && it.ended == 0 && len(it.sentNow) == 0
 }
 
-func dateText(date int64) string { return time.UnixMilli(date).Format("15:04:05.000") }
+func formatTime(date int64) string { return time.UnixMilli(date).Format("15:04:05.000") }
 
 // wasNotified reports whether the author has received a notice about an item. A notice lists only its first few items
 // by ID.
-func (a *agenda) isTold(writer string, it *item) bool {
+func (a *scheduleChecker) wasNotified(writer string, it *scheduledItem) bool {
 	names := regexp.MustCompile(fmt.Sprintf(`Scheduled [a-z]+ %d\b|And [0-9]+ more`, it.id))
 	return slices.ContainsFunc(a.notices[writer], func(m chat.Message) bool {
 		return m.Index > it.newest().at && names.MatchString(m.Body)
@@ -261,7 +261,7 @@ func (a *agenda) isTold(writer string, it *item) bool {
 }
 
 // overdueError returns an error that lists the items that their authors are still waiting for, or nil.
-func (a *agenda) waitsFor() error {
+func (a *scheduleChecker) overdueError() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.overdue) == 0 {
@@ -271,7 +271,7 @@ func (a *agenda) waitsFor() error {
 }
 
 // observe records a message from a feed or a page of history.
-func (a *agenda) note(reader string, m *chat.Message) {
+func (a *scheduleChecker) observe(reader string, m *chat.Message) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if m.Author == 0 && strings.HasPrefix(m.Body, "Scheduled ") {
@@ -290,13 +290,13 @@ func (a *agenda) note(reader string, m *chat.Message) {
 }
 
 // allowEarlyDelivery records that a majority of the clocks are ahead.
-func (a *agenda) excuseClocks() {
+func (a *scheduleChecker) allowEarlyDelivery() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.wrongClocks = true
 }
 
-func (a *agenda) noteRestore(r restoration) {
+func (a *scheduleChecker) noteRestore(r restoreRecord) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.restores = append(a.restores, r)
@@ -304,7 +304,7 @@ func (a *agenda) noteRestore(r restoration) {
 
 // checkHolding requires that an item is held if a restored cluster has inherited it and it was due before the restore
 // was confirmed, and that no other item is held.
-func (a *agenda) checkHolding(it *item, messages map[uint64]delivery) error {
+func (a *scheduleChecker) checkHolding(it *scheduledItem, messages map[uint64]delivery) error {
 	mayBeHeld := false
 	for _, r := range a.restores {
 		v := it.newest()
@@ -326,7 +326,7 @@ func (a *agenda) checkHolding(it *item, messages map[uint64]delivery) error {
 
 // check compares all items with the delivered messages. Every user must have finished the final read. sent counts the
 // messages that the servers sent when due, excluding those sent with "send now".
-func (a *agenda) check() (sent, failed int, err error) {
+func (a *scheduleChecker) check() (sent, failed int, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, it := range a.items {
@@ -353,7 +353,7 @@ func (a *agenda) check() (sent, failed int, err error) {
 }
 
 // check verifies one item against its delivered messages, which are keyed by log position.
-func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
+func (it *scheduledItem) check(messages map[uint64]delivery, wrongClocks bool) error {
 	used := map[uint64]uint64{} // maps the position that set a due time to that of its delivery
 	for _, at := range slices.Sorted(maps.Keys(messages)) {
 		m := messages[at]
@@ -368,7 +368,7 @@ func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
 			return fmt.Errorf("is sent as %q, and its text was %q by then", m.text, v.text)
 		case isEarly && !slices.Contains(it.sentNow, at):
 			return fmt.Errorf("is early: it was due at %s, was seen at %s, and has the date %s",
-				dateText(v.due), dateText(m.seen), dateText(m.date))
+				formatTime(v.due), formatTime(m.seen), formatTime(m.date))
 		}
 		used[v.timedAt] = at
 	}
@@ -378,7 +378,7 @@ func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
 	case it.ended != 0 && it.listed.ID != 0, wasSent && isKept:
 		return fmt.Errorf("is over, and its writer's list has %+v", it.listed)
 	case it.ended == 0 && !wasSent && !isKept:
-		return fmt.Errorf("is lost: it was due at %s, and is neither sent nor waiting", dateText(v.due))
+		return fmt.Errorf("is lost: it was due at %s, and is neither sent nor waiting", formatTime(v.due))
 	case isKept && it.listed.Body != v.text:
 		return fmt.Errorf("has the text %q in its writer's list, and not %q", it.listed.Body, v.text)
 	case it.listed.State == chat.Failed && !it.mayFailWith(it.listed.Cause, it.listed.Label):
@@ -391,7 +391,7 @@ func (it *item) check(messages map[uint64]delivery, wrongClocks bool) error {
 // mayFailWith reports whether the users' actions can explain an item failing with this error. Users archive and leave
 // rooms, remove members and restrict rooms to owners. Nobody blocks, suspends or deletes an author or recipient, and
 // the test never reaches a limit.
-func (it *item) mayFailWith(cause chat.Code, label string) bool {
+func (it *scheduledItem) mayFailWith(cause chat.Code, label string) bool {
 	isOwnersOnly := cause == chat.NotAllowed && label == chat.OwnersOnlyLabel
 	return chat.IsRoom(it.to) && (cause == chat.NoSuchRoom || cause == chat.NotMember || isOwnersOnly)
 }

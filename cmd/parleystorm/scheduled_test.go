@@ -29,7 +29,7 @@ func TestItemCheck(t *testing.T) {
 		"is over":               {messages: []delivery{right}, listed: chat.Pending},
 		`has the text ""`:       {listed: chat.Failed},
 	} {
-		it := item{versions: []version{{10, 10, "a", 5000}}, ended: c.ended, listed: chat.Scheduled{State: c.listed}}
+		it := scheduledItem{versions: []itemVersion{{10, 10, "a", 5000}}, ended: c.ended, listed: chat.Scheduled{State: c.listed}}
 		it.change(20, "b", 0)
 		messages := map[uint64]delivery{}
 		for _, m := range c.messages {
@@ -61,9 +61,9 @@ func TestFailedItems(t *testing.T) {
 		{"#ops", chat.NotMember, "", []uint64{30}, "no scheduled item at its time"},
 	} {
 		listed := chat.Scheduled{State: chat.Failed, Body: "a", Cause: c.cause, Label: c.label}
-		a := agenda{seen: map[string]map[uint64]delivery{"b": {30: {30, "b", 5000, 5001}}}, items: []*item{
-			{to: c.to, versions: []version{{10, 10, "a", 5000}}, listed: listed},
-			{to: "bob", versions: []version{{20, 20, "b", 5000}}, sentNow: c.sentNow},
+		a := scheduleChecker{seen: map[string]map[uint64]delivery{"b": {30: {30, "b", 5000, 5001}}}, items: []*scheduledItem{
+			{to: c.to, versions: []itemVersion{{10, 10, "a", 5000}}, listed: listed},
+			{to: "bob", versions: []itemVersion{{20, 20, "b", 5000}}, sentNow: c.sentNow},
 		}}
 		if _, _, err := a.check(); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%+v: got %v", c, err)
@@ -73,14 +73,15 @@ func TestFailedItems(t *testing.T) {
 
 // A mention at position 15 must reach Bob, who was a member then, and not Cat, who became one later.
 func TestRosterCheck(t *testing.T) {
-	for c, passes := range map[readCopy]bool{
+	for c, passes := range map[receivedMention]bool{
 		{"m", "bob", chat.Mentioned, true}: true, {"m", "bob", chat.NotMentioned, true}: false,
 		{"m", "bob", chat.MentionUntold, false}: false,
 		{"m", "cat", chat.NotMentioned, true}:   true, {"m", "cat", chat.Mentioned, false}: false,
 		{"m", "ann", chat.Mentioned, true}:     false,
 		{"m", "dan", chat.NotMentioned, false}: true, {"m", "dan", chat.NotMentioned, true}: false,
 	} {
-		r := roster{mentions: map[string]mention{"m": {15, "ann", []string{"dan"}}}, copies: map[readCopy]bool{c: true},
+		r := mentionChecker{mentions: map[string]mention{"m": {15, "ann", []string{"dan"}}},
+			copies: map[receivedMention]bool{c: true},
 			changes: []memberChange{{20, chat.SetUserGroupMembers, []string{"cat"}},
 				{10, chat.AddToUserGroup, []string{"ann", "bob", "dan"}}}}
 		if _, err := r.check(); (err == nil) != passes {
@@ -91,7 +92,7 @@ func TestRosterCheck(t *testing.T) {
 
 // A restore keeps the log up to position 20 and is confirmed at 6000. Only inherited items that were due by then are held.
 func TestHoldingAfterRestore(t *testing.T) {
-	a := agenda{restores: []restoration{{fork: 20, confirmFrom: 6000, confirmEnd: 6010}}}
+	a := scheduleChecker{restores: []restoreRecord{{fork: 20, confirmFrom: 6000, confirmEnd: 6010}}}
 	for _, c := range []struct {
 		madeAt uint64
 		due    int64
@@ -106,7 +107,7 @@ func TestHoldingAfterRestore(t *testing.T) {
 		{10, 7000, 0, "is held"},
 		{25, 5000, 0, "is held"},
 	} {
-		it := item{versions: []version{{c.madeAt, c.madeAt, "a", c.due}}}
+		it := scheduledItem{versions: []itemVersion{{c.madeAt, c.madeAt, "a", c.due}}}
 		messages := map[uint64]delivery{c.sentAt: {}}
 		if c.sentAt == 0 {
 			it.listed.State = chat.Held

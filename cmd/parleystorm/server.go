@@ -24,11 +24,11 @@ import (
 // (virtual_machines_test.go).
 type platform interface {
 	// assignAddresses allocates a new server's addresses.
-	place(v *server) error
+	assignAddresses(v *server) error
 	// parleydAt runs a parleyd command on a server's machine. If the command fails, the error has an ExitCode method.
 	parleydAt(v *server, stdin string, args ...string) (stdout string, err error)
 	// machineContext returns the test's context for calls that originate on a server's machine.
-	beside(v *server) context.Context
+	machineContext(v *server) context.Context
 
 	// start starts a server without waiting for it to be ready.
 	start(v *server) error
@@ -38,9 +38,9 @@ type platform interface {
 	freeze(v *server) (thaw func() error)
 	// cut holds back traffic in the directions for which blocks returns true. heal ends the partition and reports
 	// whether any data was held.
-	cut(r *round, blocks func(from, to party) bool) (heal func() (held bool))
+	cut(r *round, blocks func(from, to endpointID) bool) (heal func() (held bool))
 	// waitDuringFault waits for d while a fault is active, and then returns the test's failure, if any.
-	outlast(d time.Duration) error
+	waitDuringFault(d time.Duration) error
 
 	// checkExit returns an error if a server has exited unexpectedly.
 	checkExit(v *server) error
@@ -63,13 +63,13 @@ type server struct {
 	web        string // the URL for webhooks, which bypasses the proxy
 	leaving    bool   // removed or being removed
 	starts     atomic.Int64
-	logRead    int64    // bytes of its log that readLogs has already checked
+	logOffset  int64    // bytes of its log that readLogs has already checked
 	process    *process // only on the processes platform; nil while stopped
 }
 
-func (v *server) String() string  { return realnet.NodeName(v.id) }
-func (v *server) party() party    { return party(v.number) }
-func (v *server) logPath() string { return v.dir + ".log" }
+func (v *server) String() string         { return realnet.NodeName(v.id) }
+func (v *server) endpointID() endpointID { return endpointID(v.number) }
+func (v *server) logPath() string        { return v.dir + ".log" }
 
 // wasRemoved reports whether a server's exit code and final log lines show that it exited because the test removed it.
 func (v *server) wasRemoved(code int, last string) bool {
@@ -89,7 +89,7 @@ func exitCodeOf(err error) int {
 }
 
 // stopServers stops servers with a signal, and returns a function that restarts them.
-func (s *storm) down(signal syscall.Signal, servers ...*server) (restart func() error, err error) {
+func (s *storm) stopServers(signal syscall.Signal, servers ...*server) (restart func() error, err error) {
 	restart = func() (err error) {
 		for _, v := range servers {
 			err = errors.Join(err, s.start(v))
@@ -100,17 +100,17 @@ func (s *storm) down(signal syscall.Signal, servers ...*server) (restart func() 
 }
 
 var (
-	crash     = regexp.MustCompile(`(?m)^(panic: |fatal error: |WARNING: DATA RACE)`)
-	complaint = regexp.MustCompile(`(?m)^.* level=ERROR .*$`)
+	crashPattern     = regexp.MustCompile(`(?m)^(panic: |fatal error: |WARNING: DATA RACE)`)
+	errorLinePattern = regexp.MustCompile(`(?m)^.* level=ERROR .*$`)
 )
 
 // logExcerpt returns the start of the crash report in a log or, if there is none, the log's last lines.
-func lastWords(path string) string {
+func logExcerpt(path string) string {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return err.Error()
 	}
-	if at := crash.FindIndex(text); at != nil {
+	if at := crashPattern.FindIndex(text); at != nil {
 		lines := strings.Split(string(text[at[0]:]), "\n")
 		return strings.Join(lines[:min(len(lines), 12)], "\n")
 	}
@@ -122,27 +122,27 @@ func lastWords(path string) string {
 // corrupt data that a server has repaired.
 func (s *storm) readLogs() error {
 	for _, v := range s.servers {
-		text := v.newLines()
-		if crash.Match(text) {
-			return fmt.Errorf("%v crashed:\n%s", v, lastWords(v.logPath()))
+		text := v.unreadLog()
+		if crashPattern.Match(text) {
+			return fmt.Errorf("%v crashed:\n%s", v, logExcerpt(v.logPath()))
 		}
-		for _, line := range complaint.FindAll(text, -1) {
+		for _, line := range errorLinePattern.FindAll(text, -1) {
 			if !s.excuses(v, line) {
 				return fmt.Errorf("%v logged an error:\n%s", v, line)
 			}
 		}
-		v.logRead += int64(bytes.LastIndexByte(text, '\n') + 1)
+		v.logOffset += int64(bytes.LastIndexByte(text, '\n') + 1)
 	}
 	return nil
 }
 
 // unreadLog returns the server's log from logOffset on, or nil if the server never started.
-func (v *server) newLines() []byte {
+func (v *server) unreadLog() []byte {
 	file, err := os.Open(v.logPath())
 	if err != nil {
 		return nil
 	}
 	defer file.Close()
-	text, _ := io.ReadAll(io.NewSectionReader(file, v.logRead, 1<<40)) // the rest is read next time
+	text, _ := io.ReadAll(io.NewSectionReader(file, v.logOffset, 1<<40)) // the rest is read next time
 	return text
 }

@@ -36,20 +36,20 @@ type storm struct {
 	poll  time.Duration // the polling interval of await
 	// recoveryDeadline is the time at which every wait after a fault fails, regardless of --patience. It is zero unless
 	// the test runs in virtual time.
-	backBy time.Time
+	recoveryDeadline time.Time
 	// noRetries requires operator commands to succeed at the first attempt.
 	noRetries bool
 	single    bool // bootstrap creates one server instead of three
 
-	servers  []*server // all current and former servers, in creation order
-	team     *team
-	happened map[string]int // how often each fault took effect, by name
-	term     uint64         // the highest term that a server has reported
-	logsRead time.Time
+	servers         []*server // all current and former servers, in creation order
+	team            *team
+	effectiveFaults map[string]int // how often each fault took effect, by name
+	term            uint64         // the highest term that a server has reported
+	logsReadAt      time.Time
 }
 
 func newStorm(ctx context.Context, o options, dir string, out io.Writer) *storm {
-	s := &storm{options: o, dir: dir, out: out, level: chat.NewestLevel, poll: pollEvery, happened: map[string]int{}}
+	s := &storm{options: o, dir: dir, out: out, level: chat.NewestLevel, poll: pollEvery, effectiveFaults: map[string]int{}}
 	s.ctx, s.fail = context.WithCancelCause(ctx)
 	return s
 }
@@ -75,7 +75,7 @@ func runStorm(ctx context.Context, o options, dir string, out io.Writer) (err er
 		s.dumpGoroutines()
 	}
 	s.close()
-	err = s.withComplaint(err)
+	err = s.withLoggedErrors(err)
 	if err != nil {
 		fmt.Fprintln(log, err)
 	}
@@ -84,7 +84,7 @@ func runStorm(ctx context.Context, o options, dir string, out io.Writer) (err er
 
 // withLoggedErrors prepends any error from the servers' logs to err, because the log is usually closer to the root
 // cause.
-func (s *storm) withComplaint(err error) error {
+func (s *storm) withLoggedErrors(err error) error {
 	if logged := s.readLogs(); logged != nil && (err == nil || !strings.Contains(err.Error(), logged.Error())) {
 		return errors.Join(logged, err)
 	}
@@ -93,7 +93,7 @@ func (s *storm) withComplaint(err error) error {
 
 func (s *processes) run() error {
 	s.began = time.Now()
-	if err := s.found(initOpen); err != nil {
+	if err := s.bootstrap(initOpen); err != nil {
 		return err
 	}
 	if err := s.findLevel(); err != nil {
@@ -104,18 +104,18 @@ func (s *processes) run() error {
 		return notRunError{fmt.Errorf("files need feature level %d, and this parleyd has %d", chat.Teams, s.level)}
 	}
 	s.team = newTeam(s.ctx, workloadAt(s.level), s.fail)
-	trouble := s.makeFaults
+	trouble := s.injectFaults
 	if s.files > 0 {
 		trouble = s.drill
 	}
-	if err := s.record(func() error { return s.untilAllIsDone(trouble) }); err != nil {
+	if err := s.record(func() error { return s.runUntilCovered(trouble) }); err != nil {
 		if errors.As(err, new(*waitError)) { // a wrong response may explain why the users never finished
-			return errors.Join(err, s.judge(s.ctx))
+			return errors.Join(err, s.checkHistory(s.ctx))
 		}
 		return err
 	}
-	s.printFigures(counts)
-	if err := errors.Join(s.judge(s.ctx), s.compareStores()); err != nil || s.files == 0 {
+	s.printStats(formatCounts)
+	if err := errors.Join(s.checkHistory(s.ctx), s.compareStores()); err != nil || s.files == 0 {
 		return err
 	}
 	return s.restore()
@@ -126,7 +126,7 @@ func (s *storm) compareStores() (err error) {
 	if s.level >= chat.Teams {
 		err = s.compareFiles()
 	}
-	if err == nil && s.erases() {
+	if err == nil && s.testsErasure() {
 		err = s.searchSecrets()
 	}
 	if err == nil && s.files > 0 {
@@ -148,7 +148,7 @@ func (s *storm) findLevel() error {
 		statuses, err := s.statuses()
 		if err == nil {
 			s.level = uint8(statuses[0].GetLevel())
-			s.say("the cluster has feature level %d", s.level)
+			s.logStep("the cluster has feature level %d", s.level)
 		}
 		return err
 	})
@@ -178,12 +178,12 @@ func (s *storm) record(trouble func() error) error {
 
 func (s *storm) chatDuring(trouble func() error, recorder *recording.Recorder) error {
 	if s.files > 0 {
-		s.team.fileWorkload = drillWorkload(&s.team.due)
+		s.team.fileWorkload = drillWorkload(&s.team.uploadsDue)
 	} else if s.level >= chat.Teams {
 		s.team.workload = slices.Concat(s.team.workload, erasingWorkload)
 		s.team.fileWorkload = fileWorkload
 		s.team.isEveryday = s.level >= chat.Everyday
-		s.team.agenda.announcesNotes = s.level >= chat.Safeguards
+		s.team.scheduled.notifiesSelfMessages = s.level >= chat.Safeguards
 	}
 	if err := s.team.start(s.servers[0].dir, s.seed, recorder); err != nil {
 		return err
@@ -191,7 +191,7 @@ func (s *storm) chatDuring(trouble func() error, recorder *recording.Recorder) e
 	if err := s.awaitProgress("before any fault"); err != nil {
 		return err
 	}
-	if s.erases() {
+	if s.testsErasure() {
 		if err := s.startModerator(); err != nil {
 			return err
 		}
@@ -199,11 +199,11 @@ func (s *storm) chatDuring(trouble func() error, recorder *recording.Recorder) e
 	if err := trouble(); err != nil {
 		return err
 	}
-	s.say("people read everything again")
+	s.logStep("people read everything again")
 	if err := s.awaitTeam(); err != nil {
 		return err
 	}
-	if s.level >= chat.Teams && s.team.compared.Load() == 0 {
+	if s.level >= chat.Teams && s.team.activitiesChecked.Load() == 0 {
 		return errors.New("the storm did too little: nobody has read a message with reactions, replies or a pin")
 	}
 	recorder.Phase(lin.PhaseDrained)
@@ -216,26 +216,26 @@ func (s *storm) checkEveryday() error {
 	if !t.isEveryday {
 		return nil
 	}
-	sent, failed, err := t.agenda.check()
+	sent, failed, err := t.scheduled.check()
 	if err != nil {
 		return err
 	}
-	s.figure("scheduled", "%d items; the servers sent %d once and not early, %d failed and kept their texts",
-		len(t.agenda.items), sent, failed)
-	reached, err := t.roster.check()
+	s.printStat("scheduled", "%d items; the servers sent %d once and not early, %d failed and kept their texts",
+		len(t.scheduled.items), sent, failed)
+	reached, err := t.groupMentions.check()
 	if err == nil {
-		s.figure("mentions", "%d of a group that changed %d times; %d copies mention a member, and no other does",
-			len(t.roster.mentions), len(t.roster.changes), reached)
+		s.printStat("mentions", "%d of a group that changed %d times; %d copies mention a member, and no other does",
+			len(t.groupMentions.mentions), len(t.groupMentions.changes), reached)
 	}
 	return err
 }
 
 // runUntilCovered runs trouble, and then waits until every operation has succeeded and every kind of event has arrived.
-func (s *storm) untilAllIsDone(trouble func() error) error {
+func (s *storm) runUntilCovered(trouble func() error) error {
 	if err := trouble(); err != nil {
 		return err
 	}
-	return s.await("every operation to succeed and every kind of event to arrive", s.team.lacks)
+	return s.await("every operation to succeed and every kind of event to arrive", s.team.missingCoverage)
 }
 
 // maxRetries is the number of extra rounds allowed for a fault that has had no effect, such as a partition that no
@@ -243,21 +243,21 @@ func (s *storm) untilAllIsDone(trouble func() error) error {
 const maxRetries = 5
 
 // injectFaults follows the schedule until --time has elapsed and every kind of fault has taken effect.
-func (s *storm) makeFaults() error {
+func (s *storm) injectFaults() error {
 	begin := time.Now()
 	tried := map[string]int{}
 	for r := range schedule(s.seed, s.faults) {
 		name := r.fault.name
 		switch over := time.Since(begin) >= s.time; {
-		case over && len(s.happened) == len(s.faults):
+		case over && len(s.effectiveFaults) == len(s.faults):
 			return nil
-		case over && s.happened[name] > 0:
+		case over && s.effectiveFaults[name] > 0:
 			continue
-		case s.happened[name] == 0 && tried[name] > maxRetries:
+		case s.effectiveFaults[name] == 0 && tried[name] > maxRetries:
 			return fmt.Errorf("the storm did too little: the fault %s had no effect in %d rounds", name, tried[name])
 		}
 		tried[name]++
-		if err := s.play(r); err != nil {
+		if err := s.runRound(r); err != nil {
 			return err
 		}
 	}
@@ -274,9 +274,9 @@ func (s *storm) awaitProgress(when string) error {
 func (s *storm) awaitTeam() error {
 	s.team.finish()
 	for s.team.unfinished() != nil {
-		before := s.team.pages.Load()
+		before := s.team.finalReadProgress.Load()
 		err := s.await("people to finish", func() error {
-			if s.team.pages.Load() > before {
+			if s.team.finalReadProgress.Load() > before {
 				return nil
 			}
 			return s.team.unfinished()
@@ -304,7 +304,7 @@ func (s *storm) await(what string, obstacle func() error) error {
 			return failure
 		}
 		waited += min(time.Since(begin), time.Second)
-		overdue := !s.backBy.IsZero() && time.Now().After(s.backBy)
+		overdue := !s.recoveryDeadline.IsZero() && time.Now().After(s.recoveryDeadline)
 		if overdue || (waited >= s.patience && polls >= 10) {
 			return &waitError{s.patience, what, err}
 		}
@@ -339,8 +339,8 @@ func (s *storm) check() error {
 			s.fail(err)
 		}
 	}
-	if time.Since(s.logsRead) > time.Second {
-		s.logsRead = time.Now()
+	if time.Since(s.logsReadAt) > time.Second {
+		s.logsReadAt = time.Now()
 		if err := s.readLogs(); err != nil {
 			s.fail(err)
 		}
@@ -349,39 +349,39 @@ func (s *storm) check() error {
 }
 
 // logStep prints a step with the time of day, so that it can be matched with the servers' logs.
-func (s *storm) say(format string, args ...any) {
+func (s *storm) logStep(format string, args ...any) {
 	fmt.Fprintf(s.out, "%s  %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
 }
 
-func (s *storm) figure(name, format string, args ...any) {
+func (s *storm) printStat(name, format string, args ...any) {
 	fmt.Fprintf(s.out, "%-11s %s\n", name, fmt.Sprintf(format, args...))
 }
 
 // printStats prints the run's statistics. describe formats the counts of successful operations.
-func (s *storm) printFigures(describe func(byName map[string]int) string) {
+func (s *storm) printStats(describe func(byName map[string]int) string) {
 	t := s.team
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s.figure("time", "%v; the slowest command took %v",
+	s.printStat("time", "%v; the slowest command took %v",
 		time.Since(s.began).Round(time.Second), t.slowest.Round(time.Millisecond))
-	s.figure("faults", "%s", counts(s.happened))
-	s.figure("operations", "%s", describe(t.succeeded))
-	s.figure("events", "%s", counts(t.events))
-	s.figure("activities", "%d messages; %d reads of them were as the commands made them",
-		len(t.attached), t.compared.Load())
+	s.printStat("faults", "%s", formatCounts(s.effectiveFaults))
+	s.printStat("operations", "%s", describe(t.succeeded))
+	s.printStat("events", "%s", formatCounts(t.events))
+	s.printStat("activities", "%d messages; %d reads of them were as the commands made them",
+		len(t.activityChanges), t.activitiesChecked.Load())
 	if t.moderator != nil {
-		s.figure("posts", "%d were acknowledged, and each is there once", len(t.posts))
+		s.printStat("posts", "%d were acknowledged, and each is there once", len(t.posts))
 	}
 	var starts int64
 	for _, v := range s.servers {
 		starts += v.starts.Load()
 	}
-	s.figure("servers", "%d, started %d times; %d terms; %d TLS connections",
+	s.printStat("servers", "%d, started %d times; %d terms; %d TLS connections",
 		len(s.servers), starts, s.term, s.connections())
 }
 
 // checkHistory verifies the recorded history with Parley's linearizability checker and with Porcupine.
-func (s *storm) judge(ctx context.Context) error {
+func (s *storm) checkHistory(ctx context.Context) error {
 	file, err := os.Open(filepath.Join(s.dir, historyName))
 	if err != nil {
 		return notRunError{err}
@@ -403,13 +403,13 @@ func (s *storm) judge(ctx context.Context) error {
 			return fmt.Errorf("the judge says %s\nTo see it: go run ./cmd/parley check --html out.html %s",
 				text, file.Name())
 		}
-		s.figure("judge", "%s", text)
+		s.printStat("judge", "%s", text)
 	}
 	second := crosscheck.Check(history, crosscheck.Options{Whole: true})
 	if second.Verdict == lin.Illegal {
 		return fmt.Errorf("%v\nTo see it: go run ./cmd/parley check --porcupine --html out.html %s",
 			second, file.Name())
 	}
-	s.figure("porcupine", "%v", second)
+	s.printStat("porcupine", "%v", second)
 	return nil
 }

@@ -142,12 +142,12 @@ func TestOneWayCut(t *testing.T) {
 	defer server.Close()
 	n := newNetwork(func(err error) { t.Error(err) })
 	defer n.close()
-	defer n.shut(1)
-	defer n.shut(2)
-	must(n.open(1, 0, addresses[1], addresses[0]))
-	must(n.open(2, os.Getpid(), addresses[2], addresses[0])) // this process is n2
+	defer n.stopProxy(1)
+	defer n.stopProxy(2)
+	must(n.startProxy(1, 0, addresses[1], addresses[0]))
+	must(n.startProxy(2, os.Getpid(), addresses[2], addresses[0])) // this process is n2
 	asked := make(chan bool, 10)
-	n.cut(func(from, to party) bool {
+	n.cut(func(from, to endpointID) bool {
 		if from == 2 && to == 1 {
 			asked <- true
 		}
@@ -186,7 +186,7 @@ func TestTooLittle(t *testing.T) {
 	for _, kind := range expectedEvents[1:] {
 		team.count(team.events, kind)
 	}
-	if err := team.lacks(); err == nil ||
+	if err := team.missingCoverage(); err == nil ||
 		!strings.HasSuffix(err.Error(), "little: no operation direct, no event message") {
 		t.Errorf("lacks %v", err)
 	}
@@ -196,7 +196,7 @@ func TestTooLittle(t *testing.T) {
 	silent := progress()
 	ann.acked.Add(100)
 	deaf := progress()
-	ann.event.Add(100)
+	ann.lastEvent.Add(100)
 	if silent == nil || deaf == nil || progress() != nil {
 		t.Errorf("without answers: %v; without events: %v; with both: %v", silent, deaf, progress())
 	}
@@ -231,7 +231,7 @@ func TestCheckPosts(t *testing.T) {
 func TestCheckActivity(t *testing.T) {
 	var failure error
 	ann := &person{name: "ann", team: newTeam(t.Context(), nil, func(err error) { failure = err })}
-	ann.attached[place{9, 1}] = []attachment{
+	ann.activityChanges[messageKey{9, 1}] = []activityChange{
 		{4, "ann", 1, chat.React{Emoji: "👍"}}, {1, "bob", 1, chat.React{Emoji: "🎉"}},
 		{2, "bob", 1, chat.React{Emoji: "👍"}},
 		{3, "bob", 1, chat.React{Emoji: "👍"}}, {5, "bob", 1, chat.React{Emoji: "🎉", Remove: true}},
@@ -270,22 +270,22 @@ func TestCheckDownload(t *testing.T) {
 		err           error
 		want          string
 	}{
-		{"bob", "bob", named, named, right, nil, "<nil>"},
-		{"bob", "bob", named, takenBack, right, nil, "<nil>"},
-		{"bob", "bob", named, takingBack, nil, refused, "<nil>"},
-		{"cat", "bob", named, named, nil, refused, "<nil>"},
-		{"ann", "#left", named, named, nil, refused, "<nil>"},
-		{"bob", "bob", named, named, contentOf(8, 100), nil, "other bytes"},
-		{"bob", "bob", named, named, nil, client.ErrWrongBytes, "other bytes"},
-		{"bob", "bob", named, named, nil, refused, "is refused"},
-		{"bob", "#room", named, named, nil, &client.FileError{Code: string(chat.LostFile)}, "E_FILE_LOST"},
-		{"bob", "bob", takenBack, takenBack, right, nil, "was taken back"},
-		{"cat", "bob", named, named, right, nil, "somebody else"},
+		{"bob", "bob", fileAttached, fileAttached, right, nil, "<nil>"},
+		{"bob", "bob", fileAttached, fileDeleted, right, nil, "<nil>"},
+		{"bob", "bob", fileAttached, fileDeleting, nil, refused, "<nil>"},
+		{"cat", "bob", fileAttached, fileAttached, nil, refused, "<nil>"},
+		{"ann", "#left", fileAttached, fileAttached, nil, refused, "<nil>"},
+		{"bob", "bob", fileAttached, fileAttached, contentOf(8, 100), nil, "other bytes"},
+		{"bob", "bob", fileAttached, fileAttached, nil, client.ErrWrongBytes, "other bytes"},
+		{"bob", "bob", fileAttached, fileAttached, nil, refused, "is refused"},
+		{"bob", "#room", fileAttached, fileAttached, nil, &client.FileError{Code: string(chat.LostFile)}, "E_FILE_LOST"},
+		{"bob", "bob", fileDeleted, fileDeleted, right, nil, "was taken back"},
+		{"cat", "bob", fileAttached, fileAttached, right, nil, "somebody else"},
 	} {
 		f := &sharedFile{File: chat.File{Size: 100}, seed: 7, by: &person{name: "ann"}, message: message{to: c.to}}
-		f.fate.Store(c.after)
+		f.state.Store(c.after)
 		if got := fmt.Sprint(
-			f.checkDownload(c.reader, c.before == takenBack, c.got, c.err),
+			f.checkDownload(c.reader, c.before == fileDeleted, c.got, c.err),
 		); !strings.Contains(got, c.want) {
 			t.Errorf("%s reads what was sent to %s: got %s, want %s", c.reader, c.to, got, c.want)
 		}
@@ -297,8 +297,8 @@ func TestCheckFiles(t *testing.T) {
 	var failure error
 	ann := &person{name: "ann", team: newTeam(t.Context(), nil, func(err error) { failure = err })}
 	f := &sharedFile{File: chat.File{ID: 5, State: chat.FileStored}}
-	f.readAgain.Store(true)
-	ann.filesAt[place{9, 1}] = []*sharedFile{f}
+	f.downloadedAtEnd.Store(true)
+	ann.filesAt[messageKey{9, 1}] = []*sharedFile{f}
 	passes := func(files ...chat.File) bool {
 		failure = nil
 		ann.checkFiles(9, &chat.Message{Seq: 1, Files: &chat.Attachments{List: files}})
@@ -307,7 +307,7 @@ func TestCheckFiles(t *testing.T) {
 	if !passes(f.File) || passes() || passes(chat.File{ID: 5, State: chat.FileLost}) {
 		t.Error("the check is wrong about a message that stands")
 	}
-	f.fate.Store(takenBack)
+	f.state.Store(fileDeleted)
 	if passes(f.File) || !passes() {
 		t.Error("the check is wrong about a message that was taken back")
 	}
@@ -318,7 +318,7 @@ func TestSpoiledCopyIsWrong(t *testing.T) {
 	c := fileCopy{&sharedFile{File: chat.File{ID: 300, Size: 1}, seed: 7}, &server{dir: t.TempDir()}}
 	for turn := range 4 {
 		err := errors.Join(os.MkdirAll(filepath.Dir(c.path()), 0o700), os.WriteFile(c.path(), contentOf(7, 1), 0o600),
-			c.check(), c.spoil(turn))
+			c.check(), c.corrupt(turn))
 		if err != nil || c.check() == nil {
 			t.Errorf("turn %d: %v, and then the check says %v", turn, err, c.check())
 		}
@@ -349,14 +349,14 @@ func TestSearchFindsErasedText(t *testing.T) {
 // The comparison names the first row that differs, or that one server lacks.
 func TestFirstDifference(t *testing.T) {
 	table := &row.Table{Name: "message", Columns: []row.Column{{Name: "body", Kind: row.Text}}}
-	store := func(name string, bodies ...string) contents {
-		c := contents{name: name}
+	store := func(name string, bodies ...string) storeContents {
+		c := storeContents{name: name}
 		for _, body := range bodies {
 			c.rows = append(c.rows, row.Row{Table: table, Values: []row.Value{row.S(body)}})
 		}
 		return c
 	}
-	for want, other := range map[string]contents{"<nil>": store("n2", "a", "b"),
+	for want, other := range map[string]storeContents{"<nil>": store("n2", "a", "b"),
 		`n2 has message(body="c")`: store("n2", "a", "c"),
 		"n2 has no more rows":      store("n2", "a"), "n1 has no more rows": store("n2", "a", "b", "c")} {
 		if got := fmt.Sprint(firstDifference(store("n1", "a", "b"), other)); !strings.Contains(got, want) {

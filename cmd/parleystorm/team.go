@@ -29,7 +29,7 @@ import (
 var names = []string{"ann", "bob", "cat", "dan", "eve", "fay"}
 
 // maxThinkTime is the longest pause between two of a user's operations. It determines the load.
-const maxThinking = 40 * time.Millisecond
+const maxThinkTime = 40 * time.Millisecond
 
 // plannerStreams is the first random stream number for the workloads that need feature level chat.Everyday. Lower
 // numbers belong to the users' main workloads.
@@ -41,52 +41,52 @@ type team struct {
 	stop context.CancelFunc
 	fail func(error)
 	// keys holds the current members' addresses and public keys, for new devices.
-	keys  atomic.Pointer[realnet.ClusterKeys]
-	webs  atomic.Pointer[[]string]                    // webhook URLs of the current members
-	hooks *http.Transport                             // used by the webhook senders
-	equip func(name string, cfg *client.Config) error // customises a new device's client
+	keys            atomic.Pointer[realnet.ClusterKeys]
+	webhookURLs     atomic.Pointer[[]string]                    // webhook URLs of the current members
+	hooks           *http.Transport                             // used by the webhook senders
+	configureClient func(name string, cfg *client.Config) error // customises a new device's client
 	// Called when an upload is acknowledged; nil with real processes.
-	checkStored  func(*sharedFile)
-	record       func(client.Observation)
-	recorder     *recording.Recorder
-	workload     []operation
-	fileWorkload []operation // empty below feature level chat.Teams
-	people       []*person
-	pageUsers    []*person // users of the emulated web app; only in virtual time
-	moderator    *person   // nil if the run has no bulk erasure or webhooks
-	done         sync.WaitGroup
-	finishing    atomic.Bool
-	noRoom       atomic.Bool // a majority of the disks are or recently were full
-	someDiskFull atomic.Bool // any disk is or recently was full
-	pace         atomic.Pointer[pace]
-	promise      promise
-	gate         gate
-	writers      atomic.Int64 // goroutines that may still submit commands
-	pages        atomic.Int64 // history pages and files read, as a sign of progress
-	compared     atomic.Int64 // non-empty activities verified by checkActivity
-	uploaded     atomic.Int64 // acknowledged uploads
-	due          atomic.Int64 // uploads that the file storage test has yet to start
+	checkStored       func(*sharedFile)
+	record            func(client.Observation)
+	recorder          *recording.Recorder
+	workload          []operation
+	fileWorkload      []operation // empty below feature level chat.Teams
+	people            []*person
+	pageUsers         []*person // users of the emulated web app; only in virtual time
+	moderator         *person   // nil if the run has no bulk erasure or webhooks
+	done              sync.WaitGroup
+	finishing         atomic.Bool
+	majorityDiskFull  atomic.Bool // a majority of the disks are or recently were full
+	someDiskFull      atomic.Bool // any disk is or recently was full
+	pace              atomic.Pointer[pace]
+	availability      availabilityCheck
+	gate              restoreGate
+	writers           atomic.Int64 // goroutines that may still submit commands
+	finalReadProgress atomic.Int64 // history pages and files read, as a sign of progress
+	activitiesChecked atomic.Int64 // non-empty activities verified by checkActivity
+	uploaded          atomic.Int64 // acknowledged uploads
+	uploadsDue        atomic.Int64 // uploads that the file storage test has yet to start
 
-	mu        sync.Mutex
-	rooms     []string  // the newest rooms, which users post in
-	popular   []message // a few messages that all users react to, to cause contention
-	attached  map[place][]attachment
-	shared    []*sharedFile // in the order in which they were sent
-	filesAt   map[place][]*sharedFile
-	succeeded map[string]int // counts by operation name
-	events    map[string]int // counts by event kind
-	slowest   time.Duration  // the highest command latency
+	mu              sync.Mutex
+	rooms           []string  // the newest rooms, which users post in
+	popular         []message // a few messages that all users react to, to cause contention
+	activityChanges map[messageKey][]activityChange
+	shared          []*sharedFile // in the order in which they were sent
+	filesAt         map[messageKey][]*sharedFile
+	succeeded       map[string]int // counts by operation name
+	events          map[string]int // counts by event kind
+	slowest         time.Duration  // the highest command latency
 
-	doomedRoom string          // the moderator's current short-lived room
-	secrets    map[string]bool // words that must be on no server at the end
+	roomToDelete string          // the moderator's current short-lived room
+	secrets      map[string]bool // words that must be on no server at the end
 
 	posts map[string]uint64 // sequence numbers of acknowledged webhook posts, by text
 
-	isEveryday  bool // the chat.Everyday workloads are enabled
-	seed        uint64
-	agenda      agenda
-	roster      roster
-	customEmoji map[string]chat.FileID
+	isEveryday    bool // the chat.Everyday workloads are enabled
+	seed          uint64
+	scheduled     scheduleChecker
+	groupMentions mentionChecker
+	customEmoji   map[string]chat.FileID
 }
 
 // person is a simulated user: an account with one device. One goroutine runs its workload and another reads its feed.
@@ -98,17 +98,17 @@ type person struct {
 	page   requester // replaces client for a user of the emulated web app
 	random *rand.Rand
 
-	said      int                 // the number of unique texts generated so far
+	textCount int                 // the number of unique texts generated so far
 	sent      []message           // the user's most recent messages
 	ownRoom   string              // the room that the user created last, unless it is archived
 	ownRoomID chat.ConversationID // set only for the moderator
 	hook      hook                // set only for a webhook sender
-	items     []*item             // the items that the user has scheduled
+	items     []*scheduledItem    // the items that the user has scheduled
 	ownEmoji  []string
 
-	acked    atomic.Int64  // commands that have had a definite response
-	event    atomic.Uint64 // number of the last event from the feed
-	finished atomic.Bool
+	acked     atomic.Int64  // commands that have had a definite response
+	lastEvent atomic.Uint64 // number of the last event from the feed
+	finished  atomic.Bool
 }
 
 // requester sends a user's commands, queries and file transfers to the cluster.
@@ -118,7 +118,7 @@ type requester interface {
 	Download(context.Context, client.Download) (chat.File, error)
 }
 
-func (p *person) via() requester {
+func (p *person) transport() requester {
 	if p.page != nil {
 		return p.page
 	}
@@ -136,14 +136,14 @@ var firstOfGeneral = message{chat.Where{Name: "#general"}, 1, "#general"}
 
 func newTeam(ctx context.Context, workload []operation, fail func(error)) *team {
 	t := &team{fail: fail, workload: workload, rooms: []string{"#general"}, popular: []message{firstOfGeneral},
-		attached: map[place][]attachment{}, filesAt: map[place][]*sharedFile{}, succeeded: map[string]int{},
+		activityChanges: map[messageKey][]activityChange{}, filesAt: map[messageKey][]*sharedFile{}, succeeded: map[string]int{},
 		events:  map[string]int{},
 		secrets: map[string]bool{}, posts: map[string]uint64{}, hooks: hookTransport()}
-	t.agenda = agenda{seen: map[string]map[uint64]delivery{}, notices: map[string][]chat.Message{},
+	t.scheduled = scheduleChecker{seen: map[string]map[uint64]delivery{}, notices: map[string][]chat.Message{},
 		overdue: map[string]string{}}
-	t.roster = roster{mentions: map[string]mention{}, copies: map[readCopy]bool{}}
+	t.groupMentions = mentionChecker{mentions: map[string]mention{}, copies: map[receivedMention]bool{}}
 	t.customEmoji = map[string]chat.FileID{}
-	t.equip = func(string, *client.Config) error { return nil }
+	t.configureClient = func(string, *client.Config) error { return nil }
 	t.setPace(1)
 	t.ctx, t.stop = context.WithCancel(ctx)
 	return t
@@ -166,7 +166,7 @@ func (t *team) start(dir string, seed uint64, recorder *recording.Recorder) erro
 		}
 		p.random = rand.New(rand.NewPCG(seed, uint64(i+1)))
 		t.writers.Add(1)
-		t.done.Go(p.live)
+		t.done.Go(p.run)
 	}
 	return nil
 }
@@ -185,7 +185,7 @@ func (t *team) newPerson(name string, keys realnet.ClusterKeys, record func(clie
 	cfg := client.Config{Servers: invite.Servers, Keys: trust.NewKeyring(invite.ClusterKeys(), nil),
 		Secret: secretOf(name), Record: record}
 	copy(cfg.Device[:], name)
-	if err := t.equip(name, &cfg); err != nil {
+	if err := t.configureClient(name, &cfg); err != nil {
 		return nil, err
 	}
 	c, err := client.New(cfg)
@@ -199,13 +199,13 @@ func secretOf(name string) [32]byte { return sha256.Sum256([]byte(name)) }
 
 func (t *team) close() {
 	t.stop()
-	for _, p := range t.everybody() {
+	for _, p := range t.allUsers() {
 		_ = p.client.Close() // the test's result is already known
 	}
 	t.done.Wait()
 }
 
-func (t *team) everybody() []*person {
+func (t *team) allUsers() []*person {
 	if t.moderator == nil {
 		return t.people
 	}
@@ -218,18 +218,18 @@ func (t *team) progress() func() error {
 	var event []uint64
 	for _, p := range t.people {
 		acked = append(acked, p.acked.Load())
-		event = append(event, p.event.Load())
+		event = append(event, p.lastEvent.Load())
 	}
 	return func() error {
 		for i, p := range t.people {
-			if t.promise.exempts(p.name) {
+			if t.availability.exempts(p.name) {
 				continue
 			}
 			if p.acked.Load() < acked[i]+5 {
 				return fmt.Errorf("%s gets no answers", p.name)
 			}
-			if p.event.Load() < event[i]+5 {
-				return fmt.Errorf("the feed of %s stands at event %d", p.name, p.event.Load())
+			if p.lastEvent.Load() < event[i]+5 {
+				return fmt.Errorf("the feed of %s stands at event %d", p.name, p.lastEvent.Load())
 			}
 		}
 		return nil
@@ -248,7 +248,7 @@ func (t *team) fileProgress() func() error {
 }
 
 // missingCoverage returns an error that lists the operations and event kinds that have not occurred yet.
-func (t *team) lacks() error {
+func (t *team) missingCoverage() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	wanted := operationNames(t.workload, t.fileWorkload)
@@ -256,9 +256,9 @@ func (t *team) lacks() error {
 		wanted = append(wanted, operationNames(moderatorWorkload, senderWorkload)...)
 	}
 	if t.isEveryday {
-		wanted = append(wanted, operationNames(plannerWorkload, groupKeeperWorkload)...)
+		wanted = append(wanted, operationNames(plannerWorkload, groupAdminWorkload)...)
 	}
-	return tooLittle(wanted, t.succeeded, expectedEvents, t.events)
+	return coverageError(wanted, t.succeeded, expectedEvents, t.events)
 }
 
 func operationNames(workloads ...[]operation) (list []string) {
@@ -270,7 +270,7 @@ func operationNames(workloads ...[]operation) (list []string) {
 
 // coverageError returns an error that lists the operations that never succeeded and the event kinds that never arrived,
 // or nil if there are none.
-func tooLittle(operations []string, succeeded map[string]int, kinds []string, came map[string]int) error {
+func coverageError(operations []string, succeeded map[string]int, kinds []string, came map[string]int) error {
 	var missing []string
 	for _, name := range operations {
 		if succeeded[name] == 0 {
@@ -294,12 +294,12 @@ func (t *team) finish() {
 }
 
 func (t *team) unfinished() error {
-	if err := t.agenda.waitsFor(); err != nil {
+	if err := t.scheduled.overdueError(); err != nil {
 		return err
 	}
-	for _, p := range slices.Concat(t.everybody(), t.pageUsers) {
+	for _, p := range slices.Concat(t.allUsers(), t.pageUsers) {
 		if !p.finished.Load() {
-			return fmt.Errorf("%s still waits for an answer or an event; the feed stands at %d", p.name, p.event.Load())
+			return fmt.Errorf("%s still waits for an answer or an event; the feed stands at %d", p.name, p.lastEvent.Load())
 		}
 	}
 	return nil
@@ -333,24 +333,24 @@ func (p *person) stopWriting() {
 	}
 }
 
-func (p *person) live() {
+func (p *person) run() {
 	p.signUp()
 	feed, err := p.client.Watch(p.ctx, client.WatchFrom{Level: chat.NewestLevel})
 	if err != nil {
 		p.failf("open the feed: %w", err)
 		return
 	}
-	p.done.Go(func() { p.read(feed) })
+	p.done.Go(func() { p.readFeed(feed) })
 	if len(p.fileWorkload) > 0 {
 		twin := &person{team: p.team, name: p.name, client: p.client,
-			random: rand.New(rand.NewPCG(p.random.Uint64(), 0)), said: 1e8}
+			random: rand.New(rand.NewPCG(p.random.Uint64(), 0)), textCount: 1e8}
 		p.writers.Add(1)
 		p.done.Go(twin.handleFiles)
 	}
 	if p.isEveryday {
 		p.startPlanner(p.seed, plannerStreams+uint64(slices.Index(names, p.name)))
 	}
-	p.work(p.workload, maxThinking)
+	p.work(p.workload, maxThinkTime)
 	p.send(p.name, p.text()) // commands apply in order, so this settles any abandoned ones
 	p.stopWriting()
 	p.readEverything()
@@ -366,7 +366,7 @@ func (p *person) live() {
 func (p *person) startTwin(seed, stream uint64, do func(twin *person)) {
 	const firstText = 4e8 // above the numbers in the user's other texts
 	twin := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(seed, stream)),
-		said: firstText}
+		textCount: firstText}
 	p.writers.Add(1)
 	p.done.Go(func() {
 		defer p.writers.Add(-1)
@@ -393,9 +393,9 @@ func (p *person) sleep(d time.Duration) bool {
 	}
 }
 
-func (p *person) read(feed *client.Feed) {
+func (p *person) readFeed(feed *client.Feed) {
 	for {
-		for p.promise.exempts(p.name) && p.think(time.Second) { // the client hangs while its machine has a fault
+		for p.availability.exempts(p.name) && p.think(time.Second) { // the client hangs while its machine has a fault
 		}
 		push, err := feed.Next(p.ctx)
 		if err != nil {
@@ -403,11 +403,11 @@ func (p *person) read(feed *client.Feed) {
 			return
 		}
 		if m := push.Message; m != nil {
-			p.agenda.note(p.name, m)
-			p.roster.note(p.name, m, push.Event.Kind == chat.MessageEvent)
+			p.scheduled.observe(p.name, m)
+			p.groupMentions.observe(p.name, m, push.Event.Kind == chat.MessageEvent)
 		}
 		feed.Ack(push.Event.N)
-		p.event.Store(push.Event.N)
+		p.lastEvent.Store(push.Event.N)
 		p.count(p.events, transcribe.PushKind(&push))
 	}
 }
@@ -434,7 +434,7 @@ func (p *person) readEverything() {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(ids)) {
-		for page := (replica.History{Conversation: id, Limit: 500}); ; p.pages.Add(1) {
+		for page := (replica.History{Conversation: id, Limit: 500}); ; p.finalReadProgress.Add(1) {
 			t := p.request(client.Request{Query: page}).Thread
 			if t == nil || len(t.Messages) == 0 || t.Messages[len(t.Messages)-1].Seq <= page.After {
 				break // the checker verifies this response
@@ -442,8 +442,8 @@ func (p *person) readEverything() {
 			for i := range t.Messages {
 				p.checkActivity(id, &t.Messages[i])
 				p.checkFiles(id, &t.Messages[i])
-				p.agenda.note(p.name, &t.Messages[i])
-				p.roster.note(p.name, &t.Messages[i], false)
+				p.scheduled.observe(p.name, &t.Messages[i])
+				p.groupMentions.observe(p.name, &t.Messages[i], false)
 			}
 			page.After = t.Messages[len(t.Messages)-1].Seq
 		}
@@ -453,7 +453,7 @@ func (p *person) readEverything() {
 // drain waits until the user's event queue is empty.
 func (p *person) drain(feed *client.Feed) {
 	for p.sleep(pollEvery) {
-		_ = feed.Settle(p.ctx, p.event.Load()) // after a timeout, the check below finds a non-empty queue
+		_ = feed.Settle(p.ctx, p.lastEvent.Load()) // after a timeout, the check below finds a non-empty queue
 		if me := p.request(client.Request{Query: replica.Whoami{}}).Identity; me != nil && me.Queued == 0 {
 			return
 		}
@@ -466,18 +466,18 @@ func (p *person) start(r client.Request) (wait func() replica.Reply) {
 	leave := p.passGate(r.Command)
 	begin := time.Now()
 	outcome := make(chan client.Outcome, 1)
-	answered := p.expectAnswer(p.name, cmp.Or[any](r.Command, r.Query))
+	answered := p.expectResponse(p.name, cmp.Or[any](r.Command, r.Query))
 	r.Done = func(o client.Outcome) {
 		answered()
 		leave()
 		outcome <- o
 	}
-	p.via().Start(r)
+	p.transport().Start(r)
 	return func() replica.Reply {
 		select {
 		case o := <-outcome:
 			if o.Err == nil {
-				p.decided(r, time.Since(begin))
+				p.recordResponse(r, time.Since(begin))
 				return o.Reply
 			}
 			p.failf("%T fails: %w", cmp.Or[any](r.Command, r.Query), o.Err)
@@ -489,7 +489,7 @@ func (p *person) start(r client.Request) (wait func() replica.Reply) {
 
 func (p *person) request(r client.Request) replica.Reply { return p.start(r)() }
 
-func (p *person) decided(r client.Request, took time.Duration) {
+func (p *person) recordResponse(r client.Request, took time.Duration) {
 	if r.Command != nil {
 		p.acked.Add(1)
 		p.mu.Lock()

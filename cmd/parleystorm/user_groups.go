@@ -17,7 +17,7 @@ import (
 // Users mention a user group while others change its members. Every acknowledgement includes a log position, so at the
 // end the test can compute the members at each mention and check what each recipient was told.
 
-const dutyGroup = "oncall"
+const mentionedGroup = "oncall"
 
 var mentionWorkload = []operation{
 	{"mention-group", 8, (*person).mentionGroup},
@@ -26,12 +26,12 @@ var mentionWorkload = []operation{
 
 // groupAdminWorkload runs concurrently with the moderator's other work. The linearizability checker verifies that names
 // already in use are rejected.
-var groupKeeperWorkload = []operation{
+var groupAdminWorkload = []operation{
 	{"rename-group", 1, func(p *person) bool {
 		first := "g" + p.text()
 		second := "g" + p.text()
 		p.do(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: first})
-		p.do(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: first, NewName: p.somebody()})
+		p.do(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: first, NewName: p.randomUser()})
 		p.do(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: first, NewName: second})
 		p.do(chat.CreateBot{Name: second, Hash: chat.InviteHash(secretOf(second))})
 		return p.ask(replica.ListUserGroups{Only: second}) &&
@@ -40,11 +40,11 @@ var groupKeeperWorkload = []operation{
 }
 
 // mentionChecker records the membership changes and mentions of mentionedGroup.
-type roster struct {
+type mentionChecker struct {
 	mu       sync.Mutex
 	changes  []memberChange
 	mentions map[string]mention // keyed by message text
-	copies   map[readCopy]bool
+	copies   map[receivedMention]bool
 }
 
 type memberChange struct {
@@ -60,7 +60,7 @@ type mention struct {
 }
 
 // receivedMention is a message that mentions the group, as one user received it.
-type readCopy struct {
+type receivedMention struct {
 	text, reader string
 	mention      chat.Mention
 	pushed       bool // it came from the feed, so the user was in the conversation
@@ -68,54 +68,54 @@ type readCopy struct {
 
 // startGroupAdmin creates mentionedGroup, makes every user a manager of it, and starts groupAdminWorkload. p must be
 // the moderator.
-func (p *person) startGroupKeeper(seed, stream uint64) {
+func (p *person) startGroupAdmin(seed, stream uint64) {
 	p.startTwin(seed, stream, func(twin *person) {
-		create := chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: dutyGroup}
-		share := chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: dutyGroup, People: strings.Join(names, ",")}
+		create := chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: mentionedGroup}
+		share := chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: mentionedGroup, People: strings.Join(names, ",")}
 		if !twin.do(create) || !twin.do(share) {
-			twin.failf("the user group %s cannot be made", dutyGroup)
+			twin.failf("the user group %s cannot be made", mentionedGroup)
 		}
-		twin.work(groupKeeperWorkload, 5*maxModeratorThinking)
+		twin.work(groupAdminWorkload, 5*maxModeratorThinking)
 	})
 }
 
 func (p *person) changeGroup() bool {
 	op := []chat.UserGroupOp{chat.AddToUserGroup, chat.RemoveFromUserGroup, chat.SetUserGroupMembers}[p.random.IntN(3)]
-	people := []string{p.somebody(), p.somebody()}
+	people := []string{p.randomUser(), p.randomUser()}
 	r := p.request(
-		client.Request{Command: chat.ChangeUserGroup{Op: op, Name: dutyGroup, People: strings.Join(people, ",")}},
+		client.Request{Command: chat.ChangeUserGroup{Op: op, Name: mentionedGroup, People: strings.Join(people, ",")}},
 	)
-	p.roster.mu.Lock()
-	defer p.roster.mu.Unlock()
+	p.groupMentions.mu.Lock()
+	defer p.groupMentions.mu.Unlock()
 	if r.Code == "" {
-		p.roster.changes = append(p.roster.changes, memberChange{uint64(r.Pos.Index), op, people})
+		p.groupMentions.changes = append(p.groupMentions.changes, memberChange{uint64(r.Pos.Index), op, people})
 	}
 	return r.Code == ""
 }
 
 func (p *person) mentionGroup() bool {
-	text := "@" + dutyGroup + " " + p.text()
-	r := p.request(client.Request{Command: chat.Send{To: p.anywhere().Name, Body: text}})
-	p.roster.mu.Lock()
-	defer p.roster.mu.Unlock()
+	text := "@" + mentionedGroup + " " + p.text()
+	r := p.request(client.Request{Command: chat.Send{To: p.randomConversation().Name, Body: text}})
+	p.groupMentions.mu.Lock()
+	defer p.groupMentions.mu.Unlock()
 	if r.Code == "" {
 		unreached := strings.FieldsFunc(r.Result.Unreached, func(c rune) bool { return c == ',' })
-		p.roster.mentions[text] = mention{uint64(r.Pos.Index), p.name, unreached}
+		p.groupMentions.mentions[text] = mention{uint64(r.Pos.Index), p.name, unreached}
 	}
 	return r.Code == ""
 }
 
 // observe records a message from a feed or a page of history.
-func (r *roster) note(reader string, m *chat.Message, pushed bool) {
+func (r *mentionChecker) observe(reader string, m *chat.Message, pushed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if strings.HasPrefix(m.Body, "@"+dutyGroup) {
-		r.copies[readCopy{m.Body, reader, m.Mention, pushed}] = true
+	if strings.HasPrefix(m.Body, "@"+mentionedGroup) {
+		r.copies[receivedMention{m.Body, reader, m.Mention, pushed}] = true
 	}
 }
 
 // membersAt returns the group's members at a log position. r.changes must be sorted.
-func (r *roster) membersAt(at uint64) map[string]bool {
+func (r *mentionChecker) membersAt(at uint64) map[string]bool {
 	members := map[string]bool{}
 	for _, c := range r.changes {
 		if c.at > at {
@@ -134,7 +134,7 @@ func (r *roster) membersAt(at uint64) map[string]bool {
 // check verifies that each mention notified exactly the group's members at that position, except for those reported to
 // the sender as unreached. All writes must have finished. It returns the number of received copies that mention their
 // recipient.
-func (r *roster) check() (reached int, err error) {
+func (r *mentionChecker) check() (reached int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	slices.SortFunc(r.changes, func(a, b memberChange) int { return cmp.Compare(a.at, b.at) })

@@ -44,8 +44,8 @@ type bots struct {
 	boss  *person
 	token string // the bot's
 
-	places  map[int]place // of the messages to the bot, by number. One worker at a time acts for the boss, and owns it
-	flooded bool          // the bot has had its long backlog
+	places  map[int]messageKey // of the messages to the bot, by number. One worker at a time acts for the boss, and owns it
+	flooded bool               // the bot has had its long backlog
 
 	working, watching sync.WaitGroup
 	workers           atomic.Int64 // goroutines in working
@@ -56,7 +56,7 @@ type bots struct {
 
 func (b *bots) join(c *machines) error {
 	b.c = c
-	b.places = map[int]place{}
+	b.places = map[int]messageKey{}
 	c.bots = b
 	token, err := b.createBot(botName)
 	if err == nil {
@@ -67,7 +67,7 @@ func (b *bots) join(c *machines) error {
 	}
 	b.token = token
 	b.bot = socketbot.Start(c.ctx, socketbot.Config{Token: token, Transport: c.transport(botName), Fail: b.fail,
-		Servers: func() []string { return *c.team.webs.Load() },
+		Servers: func() []string { return *c.team.webhookURLs.Load() },
 		Count:   b.count, DiskIsFull: c.team.someDiskFull.Load})
 	b.watching.Go(b.watch)
 	b.startWorker(b.command)
@@ -136,16 +136,16 @@ func (b *bots) fail(err error) {
 }
 
 // serves says whether a client must get answers now.
-func (p *promise) serves(name string) bool {
+func (p *availabilityCheck) serves(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.within != 0 && p.away != name
+	return p.maxLatency != 0 && p.exemptUser != name
 }
 
 // watch gives the ledger the time. The promise may still be off when a fault is over, and the bot is served then too.
 func (b *bots) watch() {
 	for !b.closed.Load() && b.boss.sleep(time.Second) {
-		served := b.c.team.promise.serves(botName) || b.recovering.Load() || b.finishing.Load()
+		served := b.c.team.availability.serves(botName) || b.recovering.Load() || b.finishing.Load()
 		b.fail(b.bot.Note(func(l *socketbot.Ledger) error { return l.Tick(time.Now(), served) }))
 	}
 }
@@ -159,7 +159,7 @@ func (b *bots) think(random *rand.Rand, longest time.Duration) bool {
 func (b *bots) command() {
 	for random := b.boss.random; b.think(random, maxBossThinking); {
 		switch n := random.IntN(100); {
-		case !b.flooded && b.c.team.promise.exempts(botName):
+		case !b.flooded && b.c.team.availability.exempts(botName):
 			b.flooded = true
 			for range chat.RoomQueue/longChatter + 3 { // several pages beyond the feed
 				b.say(socketbot.Chatter, longChatter)
@@ -195,7 +195,7 @@ func (b *bots) say(kind socketbot.Kind, count int) {
 			b.boss.failf("number %d is refused with %s", first+i, r.Code)
 			return
 		}
-		b.places[first+i] = place{r.Result.Conversation, r.Result.Seq}
+		b.places[first+i] = messageKey{r.Result.Conversation, r.Result.Seq}
 		b.note(func(l *socketbot.Ledger) { l.Stored(time.Now(), first+i) })
 	}
 }
@@ -244,7 +244,7 @@ func (b *bots) progress() func() error {
 	next := b.given() + 1
 	chores := b.chores.Load()
 	return func() error {
-		if b.c.team.promise.exempts(botName) {
+		if b.c.team.availability.exempts(botName) {
 			return nil
 		}
 		b.recovering.Store(true)
@@ -317,7 +317,7 @@ func (b *bots) compareAnswers() error {
 					continue
 				}
 				number := socketbot.NumberIn(m.Body)
-				if at := (place{m.Conversation, m.ReplyTo}); at != b.places[number] {
+				if at := (messageKey{m.Conversation, m.ReplyTo}); at != b.places[number] {
 					return fmt.Errorf("number %d is answered in the thread of %v, want %v",
 						number, at, b.places[number])
 				}
@@ -345,7 +345,7 @@ func (b *bots) close() {
 // for Python whatever no listener matches.
 func (c *machines) leaveEnvelopes(r *round) (func() error, error) {
 	event := []string{socketbot.MentionEvent, socketbot.MessageEvent}[r.random().IntN(2)]
-	c.say("  %s acknowledges no %s", botName, event)
+	c.logStep("  %s acknowledges no %s", botName, event)
 	var left atomic.Bool
 	c.bots.bot.LeaveUnanswered(func(e socketbot.Envelope) bool {
 		if e.Event != event {

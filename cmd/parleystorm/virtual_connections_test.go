@@ -35,7 +35,7 @@ func breaksConnections(k kind) bool { return k.name == connectionsFault }
 func (p *plan) addConnectionsRound(seed uint64, kinds []kind) {
 	if i := slices.IndexFunc(kinds, breaksConnections); i >= 0 {
 		random := rand.New(rand.NewPCG(seed, 'n'))
-		r := round{lasts: time.Second, brief: true, leader: random.IntN(3) == 0, pick: random.Uint64()}
+		r := round{minDuration: time.Second, brief: true, leader: random.IntN(3) == 0, pickSeed: random.Uint64()}
 		p.rounds = slices.Insert(p.rounds, random.IntN(len(p.rounds)+1), plannedRound{round: r, kind: kinds[i]})
 	}
 }
@@ -49,7 +49,7 @@ func (c *machines) breakConnections(r *round) (func() error, error) {
 	}
 	list := c.net.Established()
 	random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-	c.say("  %d connections are reset, one at a time", len(list))
+	c.logStep("  %d connections are reset, one at a time", len(list))
 	for _, conn := range list {
 		resetOne(random, conn)
 		if err := c.pause(resetEvery); err != nil {
@@ -65,14 +65,14 @@ func resetOne(random *rand.Rand, conn virtual.Connection) {
 
 // silenceSome silences half of the connections of clients and of one server, so the other servers remain a majority.
 func (c *machines) silenceSome(random *rand.Rand, victim *server) error {
-	c.team.promise.give(silencedWithin, "")
+	c.team.availability.setBound(silencedWithin, "")
 	silenced := slices.DeleteFunc(c.net.Established(), func(conn virtual.Connection) bool {
 		from := c.partyOf(conn.Dialer().Machine())
 		to := c.partyOf(conn.Listener().Machine())
-		isEligible := from == clients || from == victim.party() || to == victim.party()
+		isEligible := from == clients || from == victim.endpointID() || to == victim.endpointID()
 		return !isEligible || random.IntN(2) == 0
 	})
-	c.say("  %d connections go silent", len(silenced))
+	c.logStep("  %d connections go silent", len(silenced))
 	for _, conn := range silenced {
 		conn.Silence(oneOf(random, virtual.Holding, virtual.Holding, virtual.Dropping))
 	}
@@ -125,7 +125,7 @@ func (f *flakyLinks) join(c *machines) error {
 
 func (f *flakyLinks) beginRound(r *round, k kind) {
 	f.close()
-	random := rand.New(rand.NewPCG(r.pick, 'l'))
+	random := rand.New(rand.NewPCG(r.pickSeed, 'l'))
 	if k.planned || breaksConnections(k) || random.IntN(2) == 0 {
 		return
 	}
@@ -133,7 +133,7 @@ func (f *flakyLinks) beginRound(r *round, k kind) {
 	for _, v := range f.c.members() {
 		machines = append(machines, f.c.byServer[v])
 	}
-	f.c.say("  with resets of single connections between servers")
+	f.c.logStep("  with resets of single connections between servers")
 	f.c.injected.permit("flapping-link broken-link")
 	ctx, stop := context.WithCancel(f.c.ctx)
 	f.stop = stop

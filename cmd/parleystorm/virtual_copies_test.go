@@ -91,7 +91,7 @@ func (a *archivist) beginRound(r *round, k kind) {
 	}
 	job := copyJob{copyFormat: oneOf(a.random, copyFormats...),
 		on:    a.c.byServer[oneOf(a.random, r.victim, oneOf(a.random, a.c.members()...))],
-		after: oneOf(a.random, 0, between(a.random, time.Millisecond, r.lasts+time.Second), r.lasts)}
+		after: oneOf(a.random, 0, between(a.random, time.Millisecond, r.minDuration+time.Second), r.minDuration)}
 	if a.random.IntN(4) == 0 {
 		job.patience = between(a.random, time.Millisecond, time.Second)
 	}
@@ -99,7 +99,7 @@ func (a *archivist) beginRound(r *round, k kind) {
 }
 
 func (a *archivist) start(job copyJob) {
-	ctx, cancel := context.WithCancel(a.c.beside(job.on.server))
+	ctx, cancel := context.WithCancel(a.c.machineContext(job.on.server))
 	a.busy.Add(1)
 	a.working.Go(func() {
 		defer a.busy.Add(-1)
@@ -223,17 +223,17 @@ func readBackup(content []byte, _ string) (*snapshot, error) {
 		return nil, err
 	}
 	s := &snapshot{position: b.Head.Index, texts: map[string]int{}, files: map[string][32]byte{}, keepsErased: true}
-	sent := map[place]string{}
-	edits := map[place]chat.Revision{}
+	sent := map[messageKey]string{}
+	edits := map[messageKey]chat.Revision{}
 	err = replica.ReadSnapshot(b.Snapshot, b.Load, replica.Catalogue(), func(r row.Row) error {
 		switch r.Table {
 		case chat.MessageAt(1).Table:
 			m, err := chat.MessageOf(r)
-			sent[place{m.Conversation, m.Seq}] = m.Body
+			sent[messageKey{m.Conversation, m.Seq}] = m.Body
 			return err
 		case chat.EditRange(1, 1, 1).Table:
 			e, err := chat.RevisionOf(r)
-			edits[place{e.Conversation, e.Seq}] = e
+			edits[messageKey{e.Conversation, e.Seq}] = e
 			return err
 		}
 		return nil
@@ -298,7 +298,7 @@ func readExport(content []byte, stdout string) (*snapshot, error) {
 // checkCopies is for a cluster whose clients have all left.
 func (c *machines) checkCopies() error {
 	for _, s := range c.snapshots {
-		if err := c.ledger.compare(s, c.team.filesWith(named)); err != nil {
+		if err := c.ledger.compare(s, c.team.filesInState(fileAttached)); err != nil {
 			return checkError{copiesAgree, err}
 		}
 	}
@@ -306,7 +306,7 @@ func (c *machines) checkCopies() error {
 	if err != nil {
 		return checkError{copiesAgree, err}
 	}
-	c.figure("copies", "%d backups and exports match %d messages; searches found all %d expected hits",
+	c.printStat("copies", "%d backups and exports match %d messages; searches found all %d expected hits",
 		len(c.snapshots), len(c.ledger.entries), found)
 	return nil
 }

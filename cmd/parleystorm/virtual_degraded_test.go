@@ -38,9 +38,9 @@ type degradedRun struct {
 	lead       *server     // at the last check; nil if there was no leader
 	isSlow     atomic.Bool // disks and links are degraded
 	slowSince  time.Time
-	isFull     atomic.Bool       // all disks
-	broken     map[[2]party]bool // directions between parties
-	reroutedBy time.Time         // when a server behind a broken link must serve again
+	isFull     atomic.Bool            // all disks
+	broken     map[[2]endpointID]bool // directions between parties
+	reroutedBy time.Time              // when a server behind a broken link must serve again
 	mendDisks  []func() bool
 	catchUp    *catchUp // nil if no server is catching up
 }
@@ -48,7 +48,7 @@ type degradedRun struct {
 func degradedPlan(k conditions) plan {
 	script := func(c *machines) error {
 		d := &degradedRun{machines: c, conditions: k, random: rand.New(rand.NewPCG(k.pick, 0)),
-			broken: map[[2]party]bool{}}
+			broken: map[[2]endpointID]bool{}}
 		err := d.run()
 		if errors.As(err, new(*waitError)) {
 			return checkError{slowIsNotDown, err}
@@ -66,11 +66,11 @@ func degradedPlan(k conditions) plan {
 func (d *degradedRun) run() error {
 	d.poll = time.Second
 	d.patience = backWithin + d.timeToStart() + d.timeToAdapt()
-	d.say("degraded %s, with %s", d.onset, d.incident)
+	d.logStep("degraded %s, with %s", d.onset, d.incident)
 	if d.onset == atFirstStart {
 		d.degrade()
 	}
-	if err := d.found(initOpen); err != nil {
+	if err := d.bootstrap(initOpen); err != nil {
 		return err
 	}
 	for len(d.servers) < len(d.syncs) {
@@ -98,8 +98,8 @@ func (d *degradedRun) run() error {
 	if err != nil {
 		return err
 	}
-	d.happened[degradedFault]++
-	d.happened[string(d.incident)]++
+	d.effectiveFaults[degradedFault]++
+	d.effectiveFaults[string(d.incident)]++
 	return d.compareRows()
 }
 
@@ -133,14 +133,14 @@ func (d *degradedRun) endure() (err error) {
 		return err
 	}
 	if d.dnsDown {
-		d.say("all connections are reset")
+		d.logStep("all connections are reset")
 		d.shapeLinks(virtual.Link{State: virtual.Dropping}, func(_, _ *virtual.Machine) bool { return true })
 		d.net.BreakHindered()
 	}
 	if d.cutClients {
 		clear(d.broken) // the envelope has one broken link
-		d.say("the only broken link is between clients and %v", d.lead)
-		d.breakLink(clients, d.lead.party())
+		d.logStep("the only broken link is between clients and %v", d.lead)
+		d.breakLink(clients, d.lead.endpointID())
 	}
 	d.shape()
 	return d.requireSteady(d.timeToAdapt())
@@ -150,7 +150,7 @@ func (d *degradedRun) degrade() {
 	if d.isSlow.Swap(true) {
 		return
 	}
-	d.say("%v", d.conditions)
+	d.logStep("%v", d.conditions)
 	d.slowSince = time.Now()
 	d.onPlaced = func(m *machine) {
 		d.mendDisks = append(d.mendDisks, m.troubleDisk(&diskTrouble{syncTime: d.syncs[m.server.id-1]}))
@@ -168,9 +168,9 @@ func (d *degradedRun) shape() {
 	isSlow := d.isSlow.Load()
 	d.net.Shape(func(from, to *virtual.Machine) virtual.Link {
 		switch a, b := d.partyOf(from), d.partyOf(to); {
-		case broken[[2]party{a, b}] && broken[[2]party{b, a}]:
+		case broken[[2]endpointID{a, b}] && broken[[2]endpointID{b, a}]:
 			return virtual.Link{State: virtual.Dropping}
-		case broken[[2]party{a, b}]:
+		case broken[[2]endpointID{a, b}]:
 			return virtual.Link{State: virtual.Holding}
 		case isSlow && a != clients && b != clients:
 			return d.link
@@ -179,27 +179,27 @@ func (d *degradedRun) shape() {
 	})
 	var webs []string
 	for _, v := range d.members() {
-		if d.runs(v) && !broken[[2]party{clients, v.party()}] && !broken[[2]party{v.party(), clients}] {
+		if d.runs(v) && !broken[[2]endpointID{clients, v.endpointID()}] && !broken[[2]endpointID{v.endpointID(), clients}] {
 			webs = append(webs, v.web)
 		}
 	}
 	if d.team != nil {
-		d.team.webs.Store(&webs)
+		d.team.webhookURLs.Store(&webs)
 	}
 }
 
 // breakLink breaks one direction or both.
-func (d *degradedRun) breakLink(a, b party) {
+func (d *degradedRun) breakLink(a, b endpointID) {
 	directions := d.random.IntN(3)
-	d.broken[[2]party{a, b}] = directions != 0
-	d.broken[[2]party{b, a}] = directions != 1
-	d.say("  outgoing is broken: %t; incoming: %t", directions != 0, directions != 1)
+	d.broken[[2]endpointID{a, b}] = directions != 0
+	d.broken[[2]endpointID{b, a}] = directions != 1
+	d.logStep("  outgoing is broken: %t; incoming: %t", directions != 0, directions != 1)
 }
 
 // setDNSDown spares the browser and the webhook sender, whose lookups Parley does not control.
 func (d *degradedRun) setDNSDown(down bool) {
 	if down {
-		d.say("DNS is down")
+		d.logStep("DNS is down")
 	}
 	for _, m := range d.byServer {
 		m.SetDNSDown(down)
@@ -214,15 +214,15 @@ func (d *degradedRun) follower() *server {
 }
 
 func (d *degradedRun) causeIncident(lagging *server) error {
-	d.say("%s while %v leads", d.incident, d.lead)
+	d.logStep("%s while %v leads", d.incident, d.lead)
 	switch d.incident {
 	case allRestart:
-		restart, err := d.down(syscall.SIGKILL, d.members()...)
+		restart, err := d.stopServers(syscall.SIGKILL, d.members()...)
 		return errors.Join(err, restart())
 	case linkBreaks:
 		other := d.follower()
-		d.say("  the link to %v", other)
-		d.breakLink(d.lead.party(), other.party())
+		d.logStep("  the link to %v", other)
+		d.breakLink(d.lead.endpointID(), other.endpointID())
 		d.reroutedBy = time.Now().Add(d.timeToAdapt() + d.timeToReroute())
 		d.shape()
 	case needsSnapshot:
@@ -243,19 +243,19 @@ func (d *degradedRun) fillDisks() (err error) {
 	d.isFull.Store(true)
 	d.team.someDiskFull.Store(true)
 	free := oneOf[int64](d.random, 0, 8<<20, 40<<20)
-	d.say("  %d MiB are left", free>>20)
+	d.logStep("  %d MiB are left", free>>20)
 	rest := d.members()
 	var victims []*server
 	if d.random.IntN(2) == 0 {
 		first := d.follower()
-		d.say("  %v fills up first", first)
+		d.logStep("  %v fills up first", first)
 		d.fill(d.byServer[first], free)
 		err = d.pause(answerWithin + 2*d.timeToRespond())
 		others := slices.DeleteFunc(rest, func(v *server) bool { return v == first || v == d.lead })
 		rest = append([]*server{d.lead}, others...)
 		victims = rest[:len(d.servers)/2]
 	}
-	d.team.noRoom.Store(true)
+	d.team.majorityDiskFull.Store(true)
 	for _, v := range rest {
 		d.fill(d.byServer[v], free)
 	}
@@ -294,7 +294,7 @@ func (d *degradedRun) loseMinority() (err error) {
 // takeDown stops a server until heal is called.
 func (d *degradedRun) takeDown(v *server, losesPower bool) error {
 	defer d.shape()
-	d.say("  %v goes down", v)
+	d.logStep("  %v goes down", v)
 	if !losesPower {
 		return d.end(syscall.SIGKILL, v)
 	}
@@ -352,7 +352,7 @@ func (p *person) sendBulk() (last replica.Reply) {
 }
 
 func (d *degradedRun) heal() (err error) {
-	d.say("all faults end")
+	d.logStep("all faults end")
 	for _, mend := range d.mendDisks {
 		mend()
 	}

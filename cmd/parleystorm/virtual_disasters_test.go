@@ -52,7 +52,7 @@ func (d *disaster) cutOffTeam(isolated ...*server) {
 	}
 	isCut := func(m *virtual.Machine) bool {
 		p := d.partyOf(m)
-		isIsolated := slices.ContainsFunc(isolated, func(v *server) bool { return v.party() == p })
+		isIsolated := slices.ContainsFunc(isolated, func(v *server) bool { return v.endpointID() == p })
 		return isIsolated || (p == clients && !slices.Contains(spared, m))
 	}
 	d.shapeLinks(virtual.Link{State: virtual.Dropping}, func(from, to *virtual.Machine) bool {
@@ -125,7 +125,7 @@ func (d *disaster) crashAfterWrite() error {
 	reply := d.x.writer.must(client.Request{Command: send})
 	d.x.letters = append(d.x.letters, letter{word: send.Body, text: send.Body, at: reply.Pos, seq: reply.Result.Seq})
 	time.Sleep(2 * d.plan.syncTime) // a leader can commit before its own disk has the entry
-	d.say("  all servers crash after entry %d", reply.Pos.Index)
+	d.logStep("  all servers crash after entry %d", reply.Pos.Index)
 	return d.end(syscall.SIGKILL, d.members()...)
 }
 
@@ -142,7 +142,7 @@ func (d *disaster) leaveFollowerBehind(leader *server) (*server, error) {
 	if err := d.awaitCommitted(follower, seen.GetCommit()); err != nil {
 		return nil, err
 	}
-	d.say("  %v misses the last writes, and survives", follower)
+	d.logStep("  %v misses the last writes, and survives", follower)
 	d.cutOffTeam(follower)
 	return follower, d.x.writeToLose()
 }
@@ -172,7 +172,7 @@ func (d *disaster) backUpAndLose() (b listedBackup, err error) {
 	if err != nil {
 		return b, err
 	}
-	d.say("  the last backup is %s", b.Path)
+	d.logStep("  the last backup is %s", b.Path)
 	return b, inOrder(d.x.writeToLose, func() error { return d.loseAllBut(d.victim) })
 }
 
@@ -220,7 +220,7 @@ func (d *disaster) resume() error {
 	}
 	v.id = home.ID
 	d.term = 0
-	d.say("  %v starts the cluster of epoch %d in %s", v, home.Epoch, filepath.Base(v.dir))
+	d.logStep("  %v starts the cluster of epoch %d in %s", v, home.Epoch, filepath.Base(v.dir))
 	for _, p := range d.team.pageUsers {
 		p.browser().ReloadAfterRestore(home.Epoch)
 	}
@@ -232,7 +232,7 @@ func (d *disaster) resume() error {
 	if _, err := d.machines.leader(); err != nil {
 		return err
 	}
-	d.tellClients()
+	d.updateClients()
 	return nil
 }
 
@@ -269,7 +269,7 @@ func (d *disaster) checkCorrespondence() error {
 func (d *disaster) confirm(fork uint64) error {
 	began := time.Now()
 	err := d.command(d.victim, "confirm-restore", "--yes")()
-	d.team.agenda.noteRestore(restoration{fork, began.UnixMilli(), time.Now().UnixMilli()})
+	d.team.scheduled.noteRestore(restoreRecord{fork, began.UnixMilli(), time.Now().UnixMilli()})
 	return err
 }
 
@@ -285,7 +285,7 @@ func (d *disaster) addServers() error {
 // returnOldServers starts all of them at once. They may be a majority of the old cluster, and must still shut down.
 func (d *disaster) returnOldServers() error {
 	for _, v := range d.old {
-		d.say("  the old %v returns from %s", v, filepath.Base(v.dir))
+		d.logStep("  the old %v returns from %s", v, filepath.Base(v.dir))
 		d.byServer[v].superseded = true
 		if err := d.start(v); err != nil {
 			return err
@@ -321,7 +321,7 @@ func (c *machines) rollBack(r *round) (func() error, error) {
 	d.cutOffTeam()
 	members := c.members()
 	snapshotOf := func(v *server) string { return v.dir + ".snapshot" }
-	restart, err := c.down(syscall.SIGTERM, members...)
+	restart, err := c.stopServers(syscall.SIGTERM, members...)
 	for _, v := range members {
 		err = errors.Join(err, replaceContents(snapshotOf(v), v.dir))
 	}

@@ -88,7 +88,7 @@ func (k kind) beginOn(c *machines, r *round) (end func() error, err error) {
 }
 
 // random returns the same values at each call. They decide the details of a fault.
-func (r *round) random() *rand.Rand { return rand.New(rand.NewPCG(r.pick, 1)) }
+func (r *round) random() *rand.Rand { return rand.New(rand.NewPCG(r.pickSeed, 1)) }
 
 // victims are the servers that a round hits.
 func (c *machines) victims(r *round) []*server {
@@ -127,14 +127,14 @@ func (c *machines) powerCut(r *round) (func() error, error) {
 	victims := c.victims(r)
 	random := r.random()
 	victim := c.byServer[r.victim]
-	extras := rand.New(rand.NewPCG(r.pick, 'x'))
+	extras := rand.New(rand.NewPCG(r.pickSeed, 'x'))
 	if extras.IntN(2) == 0 {
 		victim.failOneSync(between(extras, 100*time.Millisecond, time.Second))
 	}
 	victim.awaitSync()
 	err := c.strike(victims, func(m *machine) {
 		if lost := m.cutPower(random); lost {
-			c.say("  %v loses writes that were not synced", m.server)
+			c.logStep("  %v loses writes that were not synced", m.server)
 		}
 	})
 	stopped := c.stopServices(victims)
@@ -153,7 +153,7 @@ func (c *machines) powerCut(r *round) (func() error, error) {
 // failOneSync drops the data of the next sync, as Linux does after a write error, and then lets the server run for a
 // while. Later syncs succeed, so only a power cut shows whether the server has trusted them.
 func (m *machine) failOneSync(then time.Duration) {
-	m.cluster.say("  one sync fails on %v", m.server)
+	m.cluster.logStep("  one sync fails on %v", m.server)
 	m.diskWasBad.Store(true)
 	m.disk.Fail(platter.Failure{Kind: platter.Syncing, Nth: 1})
 	time.Sleep(then)
@@ -162,7 +162,7 @@ func (m *machine) failOneSync(then time.Duration) {
 
 // tearIndex corrupts the search index of a stopped server, because the index is not on the simulated disk.
 func (m *machine) tearIndex(random *rand.Rand) error {
-	m.cluster.say("  the search index of %v is cut short", m.server)
+	m.cluster.logStep("  the search index of %v is cut short", m.server)
 	path := filepath.Join(m.server.dir, "search", "index.db")
 	err := errors.Join(os.RemoveAll(path+"-wal"), os.Truncate(path, 1+random.Int64N(4096)))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -180,15 +180,15 @@ func (c *machines) stallDisk(r *round) (func() error, error) {
 
 func (c *machines) slowDisk(r *round) (func() error, error) {
 	syncTime := between(r.random(), 10*time.Millisecond, 2*time.Second)
-	c.say("  a sync takes %v", syncTime)
+	c.logStep("  a sync takes %v", syncTime)
 	return c.onEach(r, func(m *machine) func() bool { return m.troubleDisk(&diskTrouble{syncTime: syncTime}) })
 }
 
 // fillDisk leaves an amount on either side of each step of docs/reference/servers.md, or nothing.
 func (c *machines) fillDisk(r *round) (func() error, error) {
 	free := []int64{0, 0, 100 << 10, 8 << 20, 40 << 20, 100 << 20}[r.random().IntN(6)]
-	c.say("  %d KiB are left", free>>10)
-	c.team.noRoom.Store(!r.keepsMajority)
+	c.logStep("  %d KiB are left", free>>10)
+	c.team.majorityDiskFull.Store(!r.keepsMajority)
 	c.team.someDiskFull.Store(true)
 	return c.onEach(r, func(m *machine) func() bool {
 		m.diskWasBad.Store(true)
@@ -213,7 +213,7 @@ func (c *machines) slowLink(r *round) (func() error, error) {
 	random := r.random()
 	slow := virtual.Link{Delay: between(random, 5*time.Millisecond, time.Second),
 		BytesPerSecond: 32 << 10 << random.IntN(10)}
-	c.say("  a packet takes %v, and a connection carries %d KiB a second", slow.Delay, slow.BytesPerSecond>>10)
+	c.logStep("  a packet takes %v, and a connection carries %d KiB a second", slow.Delay, slow.BytesPerSecond>>10)
 	c.shapeLinks(slow, func(from, to *virtual.Machine) bool {
 		return r.all || r.hits(c.partyOf(from)) || r.hits(c.partyOf(to))
 	})
@@ -231,12 +231,12 @@ func (c *machines) endShape(r *round) func() error {
 // while the fault lasts.
 func (c *machines) newAddress(r *round) (func() error, error) {
 	random := r.random()
-	cachedFor := func(*virtual.Machine) time.Duration { return time.Duration(random.Int64N(int64(r.lasts))) }
+	cachedFor := func(*virtual.Machine) time.Duration { return time.Duration(random.Int64N(int64(r.minDuration))) }
 	return nothingToEnd, c.move(cachedFor, c.victims(r)...)
 }
 
 func (c *machines) move(cachedFor func(asker *virtual.Machine) time.Duration, servers ...*server) error {
-	restart, err := c.down(syscall.SIGTERM, servers...)
+	restart, err := c.stopServers(syscall.SIGTERM, servers...)
 	if err != nil {
 		return err
 	}
@@ -251,12 +251,12 @@ func (c *machines) wrongClock(r *round) (func() error, error) {
 	ahead := 0
 	return c.onEach(r, func(m *machine) func() bool {
 		skew := between(random, time.Second, 1000*24*time.Hour).Round(time.Second) * time.Duration(2*random.IntN(2)-1)
-		c.say("  the clock of %v is off by %v", m.server, skew)
+		c.logStep("  the clock of %v is off by %v", m.server, skew)
 		if skew > 0 {
 			ahead++
 		}
 		if ahead > len(c.members())/2 {
-			c.team.agenda.excuseClocks()
+			c.team.scheduled.allowEarlyDelivery()
 		}
 		m.clockSkew.Store(skew.Milliseconds())
 		return func() bool {
@@ -288,7 +288,7 @@ func (c *machines) stuckUpload(r *round) (func() error, error) {
 	const size = 3 << 20
 	random := r.random()
 	owner := c.team.people[slices.Index(names, r.client)]
-	twin := &person{team: c.team, name: owner.name, client: owner.client, random: random, said: 2e8 + random.IntN(1e8)}
+	twin := &person{team: c.team, name: owner.name, client: owner.client, random: random, textCount: 2e8 + random.IntN(1e8)}
 	laptop := c.device(owner.name).Machine
 	fromOwner := func(from, _ *virtual.Machine) bool { return from == laptop }
 	c.shapeLinks(virtual.Link{BytesPerSecond: size / 2}, fromOwner)

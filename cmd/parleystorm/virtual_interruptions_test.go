@@ -29,7 +29,7 @@ func (c *machines) interruptRequests(r *round) error {
 	defer o.exit()
 	return c.awaitCall("interrupted requests", func() {
 		c.interruptDownload(o)
-		if r.pick%3 == 0 && len(c.members()) > 1 {
+		if r.pickSeed%3 == 0 && len(c.members()) > 1 {
 			c.interruptForwarding(o, c.byServer[leader].Machine)
 		}
 	})
@@ -66,7 +66,7 @@ func (c *machines) interruptDownload(o *outsider) {
 // interruptForwarding cuts a client off from the leader, and resets the connections on which followers forward its
 // commands. The client gives up soon after each reset, and must never report a wrong outcome.
 func (c *machines) interruptForwarding(o *outsider, leader *virtual.Machine) {
-	c.say("  forwarded commands are interrupted")
+	c.logStep("  forwarded commands are interrupted")
 	laptop := c.device(outsidersDevice).Machine
 	c.shapeLinks(virtual.Link{State: virtual.Dropping}, func(from, to *virtual.Machine) bool {
 		return from == laptop && to == leader

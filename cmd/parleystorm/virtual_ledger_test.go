@@ -27,7 +27,7 @@ type ledger struct {
 // history is what was acknowledged. It continues across a restore, which loses none of it: see disaster.
 type history struct {
 	highest uint64 // the highest position of an acknowledged command
-	entries map[place]*entry
+	entries map[messageKey]*entry
 
 	expiring     map[chat.ConversationID]bool   // they have a retention period
 	deletedRooms map[chat.ConversationID]uint64 // with the position of the deletion
@@ -56,7 +56,7 @@ func (l *ledger) observe(name string, o *client.Observation) {
 	defer l.mu.Unlock()
 	if l.pending == nil {
 		l.pending = map[uint64]chat.Command{}
-		l.history = history{entries: map[place]*entry{}, expiring: map[chat.ConversationID]bool{},
+		l.history = history{entries: map[messageKey]*entry{}, expiring: map[chat.ConversationID]bool{},
 			deletedRooms: map[chat.ConversationID]uint64{}, erasedUsers: map[string]uint64{}}
 	}
 	switch o.Kind {
@@ -75,7 +75,7 @@ func (l *ledger) observe(name string, o *client.Observation) {
 		m := o.Push.Message
 		isPost := m != nil && m.Program && m.Edited == 0 && strings.HasPrefix(m.Body, "post")
 		if isPost {
-			l.entryAt(place{m.Conversation, m.Seq}).texts[m.Index] = gist(m.Body)
+			l.entryAt(messageKey{m.Conversation, m.Seq}).texts[m.Index] = gist(m.Body)
 		}
 	}
 }
@@ -83,7 +83,7 @@ func (l *ledger) observe(name string, o *client.Observation) {
 func (h *history) apply(name string, command chat.Command, r *replica.Reply) {
 	position := uint64(r.Pos.Index)
 	h.highest = max(h.highest, position)
-	at := place{r.Result.Conversation, r.Result.Seq}
+	at := messageKey{r.Result.Conversation, r.Result.Seq}
 	switch c := command.(type) {
 	case chat.Send:
 		e := h.entryAt(at)
@@ -92,7 +92,7 @@ func (h *history) apply(name string, command chat.Command, r *replica.Reply) {
 		e.texts[position] = gist(c.Body)
 		if c.Placement != chat.InConversation {
 			e.inThread = true
-			h.entryAt(place{at.in, c.ReplyTo}).inThread = true
+			h.entryAt(messageKey{at.in, c.ReplyTo}).inThread = true
 		}
 	case chat.Edit:
 		h.entryAt(at).texts[position] = gist(c.Body)
@@ -107,7 +107,7 @@ func (h *history) apply(name string, command chat.Command, r *replica.Reply) {
 	}
 }
 
-func (h *history) entryAt(at place) *entry {
+func (h *history) entryAt(at messageKey) *entry {
 	if h.entries[at] == nil {
 		h.entries[at] = &entry{texts: map[uint64]string{}}
 	}
@@ -143,17 +143,17 @@ func (e *entry) textAt(position uint64) (text string) {
 
 // mayBeErased reports whether a message can be missing at a position although nobody deleted it individually. A visitor
 // may erase their own account before the moderator does.
-func (h *history) mayBeErased(at place, position uint64) bool {
+func (h *history) mayBeErased(at messageKey, position uint64) bool {
 	return h.expiring[at.in] || h.erasedUsers[h.entries[at].author] != 0 || h.isErased(at, position)
 }
 
-func (h *history) isErased(at place, position uint64) bool {
+func (h *history) isErased(at messageKey, position uint64) bool {
 	since := cmp.Or(h.deletedRooms[at.in], h.erasedUsers[h.entries[at].author])
 	return since != 0 && since <= position
 }
 
-func (h *history) places() []place {
-	return slices.SortedFunc(maps.Keys(h.entries), func(a, b place) int {
+func (h *history) places() []messageKey {
+	return slices.SortedFunc(maps.Keys(h.entries), func(a, b messageKey) int {
 		return cmp.Or(cmp.Compare(a.in, b.in), cmp.Compare(a.seq, b.seq))
 	})
 }
@@ -187,7 +187,7 @@ func (h *history) compare(s *snapshot, files []*sharedFile) error {
 		}
 	}
 	for _, f := range files {
-		e := h.entries[place{f.message.in.ID, f.message.seq}]
+		e := h.entries[messageKey{f.message.in.ID, f.message.seq}]
 		isDue := s.files != nil && e != nil && e.hasFile && e.textAt(s.position) != ""
 		if isDue && s.files[f.Name] != f.Sum {
 			return fmt.Errorf("%s lacks file %d, or has other bytes than were uploaded", s.name, f.ID)

@@ -68,7 +68,7 @@ func (d *degradedRun) requireSteady(adaptWithin time.Duration) error {
 			clear(done)
 		}
 	}
-	d.say("  steady after %v (limit %v) and %d elections (limit %d)", since.Sub(began).Round(time.Second),
+	d.logStep("  steady after %v (limit %v) and %d elections (limit %d)", since.Sub(began).Round(time.Second),
 		adaptWithin.Round(time.Second), d.term-firstTerm, k.mostElections())
 	return nil
 }
@@ -124,7 +124,7 @@ func (d *degradedRun) checkCatchUp() error {
 		return livenessError("catch-up: %v has received %d bytes in %v (limit %v) for a snapshot of about %d",
 			u.server, received, elapsed, limit, bulkSize)
 	case u.goal != 0 && status.GetApplied() >= u.goal:
-		d.say("  %v has caught up after %v (limit %v) and %d bytes",
+		d.logStep("  %v has caught up after %v (limit %v) and %d bytes",
 			u.server, elapsed, limit.Round(time.Second), received)
 		d.catchUp = nil
 	case d.lead != nil:
@@ -139,7 +139,7 @@ func (d *degradedRun) requireFastFailover() error {
 	if err := d.pause(time.Minute); err != nil {
 		return err
 	}
-	d.team.noRoom.Store(false)
+	d.team.majorityDiskFull.Store(false)
 	d.team.someDiskFull.Store(false)
 	old, err := d.leader()
 	if err != nil {

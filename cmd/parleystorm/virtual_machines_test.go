@@ -152,7 +152,7 @@ func (c *machines) transport(name string) *http.Transport {
 	return &http.Transport{DialContext: c.device(name).DialContext, TLSClientConfig: &tls.Config{RootCAs: c.trusted}}
 }
 
-func (c *machines) place(v *server) error {
+func (c *machines) assignAddresses(v *server) error {
 	name := v.String() + "." + domain
 	v.listen = name + grpcPort
 	v.advertised = v.listen
@@ -160,16 +160,16 @@ func (c *machines) place(v *server) error {
 	m := newMachine(c, v, c.net.Add(name))
 	c.net.Alias(domain, m.Machine)
 	c.byServer[v] = m
-	c.parties.Store(m.Machine, v.party())
+	c.parties.Store(m.Machine, v.endpointID())
 	if c.onPlaced != nil {
 		c.onPlaced(m)
 	}
 	return nil
 }
 
-func (c *machines) partyOf(m *virtual.Machine) party {
+func (c *machines) partyOf(m *virtual.Machine) endpointID {
 	if p, isServer := c.parties.Load(m); isServer {
-		return p.(party)
+		return p.(endpointID)
 	}
 	return clients
 }
@@ -189,7 +189,7 @@ func (c *machines) serveFlags(m *machine) []string {
 		"--web", m.Name+webPort, "--web-cert", c.certFile, "--web-url", "https://"+domain, "--web-name", m.Name)
 }
 
-func (c *machines) beside(v *server) context.Context {
+func (c *machines) machineContext(v *server) context.Context {
 	return host.With(c.ctx, host.Host{Network: c.byServer[v].shell, SharesProcess: true})
 }
 
@@ -208,7 +208,7 @@ func (e *commandError) ExitCode() int { return e.code }
 
 func (c *machines) parleydAt(v *server, stdin string, args ...string) (string, error) {
 	var stdout, stderr strings.Builder
-	if code := parleydtest.Run(c.beside(v), args, strings.NewReader(stdin), &stdout, &stderr); code != 0 {
+	if code := parleydtest.Run(c.machineContext(v), args, strings.NewReader(stdin), &stdout, &stderr); code != 0 {
 		return "", &commandError{args, code, stdout.String() + stderr.String()}
 	}
 	return strings.TrimSpace(stdout.String()), nil
@@ -265,7 +265,7 @@ func (c *machines) freeze(v *server) (thaw func() error) {
 }
 
 // cut is a broken cable in half of the rounds in which it goes both ways, and otherwise a proxy that hangs.
-func (c *machines) cut(r *round, blocks func(from, to party) bool) (heal func() (held bool)) {
+func (c *machines) cut(r *round, blocks func(from, to endpointID) bool) (heal func() (held bool)) {
 	drops := r.random().IntN(2) == 0
 	c.net.Shape(func(from, to *virtual.Machine) virtual.Link {
 		switch a, b := c.partyOf(from), c.partyOf(to); {

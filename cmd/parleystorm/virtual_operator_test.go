@@ -24,7 +24,7 @@ func (c *machines) restartAll(*round) (func() error, error) {
 		if _, err := c.parleydAt(v, "", "status", "--can-stop", "--wait", "2m", "--data", v.dir); err != nil {
 			return nil, fmt.Errorf("a server may not stop in a cluster that is well: %w", err)
 		}
-		restart, err := c.down(syscall.SIGTERM, v)
+		restart, err := c.stopServers(syscall.SIGTERM, v)
 		if err == nil {
 			err = restart()
 		}
@@ -42,7 +42,7 @@ func (c *machines) shrink(r *round) (func() error, error) {
 	if err := inOrder(c.command(r.partner, "members", "remove", r.victim.String()), c.awaitMembers); err != nil {
 		return nil, err
 	}
-	c.tellClients()
+	c.updateClients()
 	r.victim = r.partner
 	return c.awaitMembers, inOrder(c.awaitCleanStatus, c.stopWhileAllowed, func() error { return c.join(r.partner, nil) })
 }
@@ -55,8 +55,8 @@ func (c *machines) stopWhileAllowed() error {
 		if _, refusal := c.parleydAt(v, "", "status", "--can-stop", "--data", v.dir); refusal != nil {
 			continue
 		}
-		c.say("  status says that %v may stop", v)
-		restart, err := c.down(syscall.SIGTERM, v)
+		c.logStep("  status says that %v may stop", v)
+		restart, err := c.stopServers(syscall.SIGTERM, v)
 		if err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func (c *machines) stopWhileAllowed() error {
 func (c *machines) rollout(r *round) (func() error, error) {
 	random := r.random()
 	cachedFor := func(asker *virtual.Machine) time.Duration {
-		cached := time.Duration(random.Int64N(int64(r.lasts)))
+		cached := time.Duration(random.Int64N(int64(r.minDuration)))
 		if c.partyOf(asker) == clients {
 			return 0
 		}
@@ -87,7 +87,7 @@ func (c *machines) rollout(r *round) (func() error, error) {
 		if err := c.await(fmt.Sprintf("%v to be ready", v), func() error { return c.askReadiness(v) }); err != nil {
 			return nil, err
 		}
-		c.say("  %v is ready at its new address", v)
+		c.logStep("  %v is ready at its new address", v)
 	}
 	return nothingToEnd, nil
 }
@@ -146,7 +146,7 @@ func (c *machines) doChores(r *round) (func() error, error) {
 // whileStopped stops a server, checks its data as an operator would, and has it changed. It returns what starts the
 // server again.
 func (c *machines) whileStopped(v *server, change func() error) (restart func() error, err error) {
-	if restart, err = c.down(syscall.SIGTERM, v); err != nil {
+	if restart, err = c.stopServers(syscall.SIGTERM, v); err != nil {
 		return nil, err
 	}
 	for _, args := range [][]string{{"verify", "--deep"}, {"log", "inspect"}} {
@@ -191,8 +191,8 @@ func (c *machines) rot(r *round) (func() error, error) {
 		if random.IntN(4) == 0 {
 			at %= headerSize
 		}
-		c.say("  bit %d of byte %d", r.pick%8, at)
-		content[at] ^= 1 << (r.pick % 8)
+		c.logStep("  bit %d of byte %d", r.pickSeed%8, at)
+		content[at] ^= 1 << (r.pickSeed % 8)
 		m.wasRotten.Store(true)
 		return os.WriteFile(path, content, 0o600)
 	})
@@ -218,7 +218,7 @@ func (c *machines) replaceUnlessItStarts(v, member *server) error {
 	if err != nil || c.runs(v) {
 		return err
 	}
-	c.say("  %v cannot repair its data, and the operator replaces it", v)
+	c.logStep("  %v cannot repair its data, and the operator replaces it", v)
 	if err := c.join(member, v); err != nil {
 		return err
 	}

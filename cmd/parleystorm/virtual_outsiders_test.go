@@ -335,7 +335,7 @@ func (x *correspondence) compare() error {
 				x.reader.failf("the feed delivers %q, which the cluster has lost", l.text)
 			}
 			if l.file != nil {
-				l.file.fate.Store(takenBack)
+				l.file.state.Store(fileDeleted)
 				x.reader.download(l.file)
 			}
 		}

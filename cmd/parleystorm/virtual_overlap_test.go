@@ -22,7 +22,7 @@ func (k kind) shapesNetwork() bool {
 // drawOverlap adds a second fault to one in five eligible rounds. It uses its own random stream, so it does not affect
 // later rounds.
 func (p *plannedRound) drawOverlap(kinds []kind) {
-	random := rand.New(rand.NewPCG(p.pick, 'o'))
+	random := rand.New(rand.NewPCG(p.pickSeed, 'o'))
 	hitsAll := p.all || p.kind.outage || p.kind.target == theCluster
 	if p.secondFault || hitsAll || random.IntN(5) != 0 {
 		return
@@ -39,10 +39,10 @@ func (p *plannedRound) drawOverlap(kinds []kind) {
 // beginOverlap injects k on another server while the round's own fault lasts.
 func (c *machines) beginOverlap(k *kind, r *round, other *server) (end func() error, err error) {
 	synctest.Wait() // a server that has just joined needs its process
-	c.say("  and %s %v", k.name, other)
+	c.logStep("  and %s %v", k.name, other)
 	second := *r
 	second.victim = other
 	second.partner = r.victim
-	second.pick = r.random().Uint64()
+	second.pickSeed = r.random().Uint64()
 	return k.beginOn(c, &second)
 }

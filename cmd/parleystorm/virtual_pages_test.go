@@ -124,12 +124,12 @@ func (u *pageUser) newBrowser(c *machines, number int, visible bool) *page.Page 
 	cfg.Record = func(o client.Observation) {
 		record(o)
 		if o.Kind == client.Pushed {
-			u.event.Store(o.N)
+			u.lastEvent.Store(o.N)
 			u.count(u.events, pagePush)
 		}
 	}
 	cfg.Suspend = func() {
-		for u.promise.exempts(u.name) && u.think(10*time.Millisecond) { // its browser is stuck, like its machine
+		for u.availability.exempts(u.name) && u.think(10*time.Millisecond) { // its browser is stuck, like its machine
 		}
 	}
 	return page.New(u.ctx, cfg)
@@ -152,15 +152,15 @@ func (all *pages) progress() func() error {
 
 func (u *pageUser) progress() func() error {
 	acked := u.acked.Load()
-	event := u.event.Load()
+	event := u.lastEvent.Load()
 	fetched := u.fetched.Load()
 	return func() error {
 		switch {
-		case u.promise.exempts(u.name):
+		case u.availability.exempts(u.name):
 		case u.acked.Load() < acked+3:
 			return fmt.Errorf("the page of %s gets no answers", u.name)
-		case u.event.Load() < event+3:
-			return fmt.Errorf("the feed of the page of %s stands at event %d", u.name, u.event.Load())
+		case u.lastEvent.Load() < event+3:
+			return fmt.Errorf("the feed of the page of %s stands at event %d", u.name, u.lastEvent.Load())
 		case u.fetched.Load() == fetched:
 			return fmt.Errorf("the page of %s gets no answers over HTTP", u.name)
 		}
@@ -170,7 +170,7 @@ func (u *pageUser) progress() func() error {
 
 func (u *pageUser) live() {
 	twin := &person{team: u.team, name: u.name, page: u.page,
-		random: rand.New(rand.NewPCG(u.random.Uint64(), 0)), said: 1e8}
+		random: rand.New(rand.NewPCG(u.random.Uint64(), 0)), textCount: 1e8}
 	u.done.Go(func() {
 		defer u.writers.Add(-1)
 		twin.work(u.countingFetches(), maxFetchThinking)
@@ -207,7 +207,7 @@ func (p *person) browser() *page.Page { return p.page.(*page.Page) }
 // openConversation reads the newest messages, and puts them on the screen.
 func (p *person) openConversation() bool {
 	t := p.request(
-		client.Request{Query: replica.History{With: p.anywhere().Name, Latest: true, WithoutReplies: true, Limit: 20}},
+		client.Request{Query: replica.History{With: p.randomConversation().Name, Latest: true, WithoutReplies: true, Limit: 20}},
 	).Thread
 	if t == nil || t.Conversation == 0 {
 		return false
@@ -218,7 +218,7 @@ func (p *person) openConversation() bool {
 
 // fetch repeats a request until a server decides it, and demands a status. false: the storm is over.
 func (p *person) fetch(r page.Request, status int) (a page.Answer, ok bool) {
-	err := p.persist(func() (err error) {
+	err := p.retryTransfer(func() (err error) {
 		a, err = p.browser().Fetch(p.ctx, r)
 		return err
 	})
@@ -270,7 +270,7 @@ func (p *person) previewPicture() bool {
 func (p *person) uploadPicture(content []byte, size image.Point) (f chat.File, ok bool) {
 	u := client.Upload{Name: p.text() + " ö.png", Size: int64(len(content)), Content: bytes.NewReader(content)}
 	u.Key = p.random.Uint64() | 1
-	err := p.persist(func() (err error) {
+	err := p.retryTransfer(func() (err error) {
 		f, err = p.page.Upload(p.ctx, u)
 		return err
 	})

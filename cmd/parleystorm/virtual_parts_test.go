@@ -41,7 +41,7 @@ func TestPlan(t *testing.T) {
 		servers := founders
 		for _, r := range p.rounds {
 			servers += map[string]int{addFault: 2, removeFault: -2}[r.kind.name]
-			tooLong := r.kind.longest != 0 && r.lasts > r.kind.longest
+			tooLong := r.kind.longest != 0 && r.minDuration > r.kind.longest
 			lacksPeer := p.single && (r.secondFault || slices.Contains(needsPeers, r.kind.name))
 			if tooLong || lacksPeer || servers < founders || servers > founders+2 {
 				t.Errorf("seed %d has the plan\n%s", seed, describe(p))
@@ -50,7 +50,7 @@ func TestPlan(t *testing.T) {
 			if r.overlap != nil {
 				overlaps[r.overlap.name] = true
 			}
-			lengths = append(lengths, r.lasts)
+			lengths = append(lengths, r.minDuration)
 		}
 	}
 	for _, k := range allKinds() {
@@ -141,9 +141,9 @@ func TestPromise(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, fail := context.WithCancelCause(t.Context())
 			team := newTeam(ctx, nil, fail)
-			team.promise.give(c.before, c.away)
-			answered := team.expectAnswer("ann", "a request")
-			team.promise.give(c.meanwhile, c.away)
+			team.availability.setBound(c.before, c.away)
+			answered := team.expectResponse("ann", "a request")
+			team.availability.setBound(c.meanwhile, c.away)
 			time.Sleep(c.takes)
 			answered()
 			time.Sleep(time.Hour)
@@ -187,7 +187,7 @@ func BenchmarkRestingTeam(b *testing.B) {
 		return nothingToEnd, nil
 	}}
 	p := plan{linkDelay: time.Millisecond, syncTime: time.Millisecond, purgeAfter: 30 * time.Second,
-		rounds: []plannedRound{{round: round{lasts: time.Hour}, kind: rest}}}
+		rounds: []plannedRound{{round: round{minDuration: time.Hour}, kind: rest}}}
 	all := newTally()
 	storm := func(t *testing.T) {
 		result := runVirtual(t, 1, p)

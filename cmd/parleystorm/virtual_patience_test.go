@@ -120,7 +120,7 @@ func (r *roamer) try(request roamerRequest) (succeeded bool) {
 	switch {
 	case err == nil:
 		r.count(r.succeeded, "roam-"+request.name)
-	case isUnknown, errors.As(err, new(*client.NotAppliedError)), ctx.Err() != nil, r.mayPass(err):
+	case isUnknown, errors.As(err, new(*client.NotAppliedError)), ctx.Err() != nil, r.isTransient(err):
 		r.count(r.succeeded, "roam-"+request.name+"-timeout")
 	default:
 		r.failf("a %s fails: %w", request.name, err)

@@ -56,7 +56,7 @@ func (c *machines) visitServer(m *machine) {
 		c.fail(checkError{everyServerServes, fmt.Errorf("a browser that reaches only %v: %w", m.server, err)})
 	})
 	defer own.close()
-	own.promise.give(answerWithin, "")
+	own.availability.setBound(answerWithin, "")
 	c.visits++
 	p := &person{team: own, name: pinnedName, random: rand.New(rand.NewPCG(c.seed, 'v'<<32+c.visits))}
 	browser := c.newPinnedBrowser(own.ctx, m)

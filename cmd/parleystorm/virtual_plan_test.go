@@ -38,7 +38,7 @@ type plannedRound struct {
 // length is how long the faults last together.
 func (p plan) length() (sum time.Duration) {
 	for _, r := range p.rounds {
-		sum += r.lasts
+		sum += r.minDuration
 	}
 	return sum + p.scriptLasts
 }
@@ -124,7 +124,7 @@ func (p *plan) addRareRound(seed uint64, kinds []kind) {
 	if !isDue {
 		return
 	}
-	r := plannedRound{kind: k, round: round{lasts: briskFor, brief: true, pick: seed}}
+	r := plannedRound{kind: k, round: round{minDuration: briskFor, brief: true, pickSeed: seed}}
 	if k.target == oneClient {
 		r.client = botName
 	}
@@ -136,9 +136,9 @@ func drawRound(random *rand.Rand, k kind) plannedRound {
 	if random.IntN(4) == 0 {
 		r.aftershock = between(random, time.Millisecond, 5*time.Second)
 	}
-	r.round = round{lasts: drawLength(random, k.longest), leader: random.IntN(3) > 0, pick: random.Uint64(),
+	r.round = round{minDuration: drawLength(random, k.longest), leader: random.IntN(3) > 0, pickSeed: random.Uint64(),
 		clientsToo: random.IntN(2) == 0, reset: random.IntN(2) == 0}
-	r.brief = r.lasts < 3*answerWithin
+	r.brief = r.minDuration < 3*answerWithin
 	switch k.target {
 	case oneServer:
 		r.secondFault = random.IntN(5) == 0
@@ -150,7 +150,7 @@ func drawRound(random *rand.Rand, k kind) plannedRound {
 		r.client = names[random.IntN(len(names))]
 	}
 	if k.target != oneServer && k.target != theCluster && !r.all {
-		r.secondFault = r.pick%5 == 0 // another draw would change the later rounds of existing seeds
+		r.secondFault = r.pickSeed%5 == 0 // another draw would change the later rounds of existing seeds
 	}
 	return r
 }

@@ -115,16 +115,16 @@ func (d *degradedRun) probeFeed(p *person) error {
 	if err != nil {
 		return err
 	}
-	p.done.Go(func() { p.read(feed) })
+	p.done.Go(func() { p.readFeed(feed) })
 	d.startProbe(p, &probe{name: "a send with a feed event", requests: 2, do: p.sendAndReceive})
 	return nil
 }
 
 // sendAndReceive sends a message, and waits until the user's feed has advanced.
 func (p *person) sendAndReceive() bool {
-	before := p.event.Load()
+	before := p.lastEvent.Load()
 	sent := p.send(chat.General, p.text())
-	for sent && p.event.Load() == before && p.sleep(100*time.Millisecond) {
+	for sent && p.lastEvent.Load() == before && p.sleep(100*time.Millisecond) {
 	}
 	return sent
 }
@@ -133,7 +133,7 @@ func (p *person) sendAndReceive() bool {
 // has only one URL.
 func (d *degradedRun) probeWebhook(p *person) error {
 	err := d.await("an administrator", func() error {
-		_, err := realnet.Operate(d.beside(d.servers[0]), d.servers[0].dir, chat.SetRole{Name: p.name, Admin: true})
+		_, err := realnet.Operate(d.machineContext(d.servers[0]), d.servers[0].dir, chat.SetRole{Name: p.name, Admin: true})
 		return err
 	})
 	if err == nil {
@@ -148,8 +148,8 @@ func (d *degradedRun) probeWebhook(p *person) error {
 			if d.isSlow.Load() {
 				within = 2 * d.timeToRespond()
 			}
-			webs := *p.webs.Load()
-			if p.attempt(webs[p.said%len(webs)], text, within, http.StatusOK) || !p.sleep(healthyFailover) {
+			webs := *p.webhookURLs.Load()
+			if p.attempt(webs[p.textCount%len(webs)], text, within, http.StatusOK) || !p.sleep(healthyFailover) {
 				return
 			}
 		}
@@ -170,7 +170,7 @@ func (d *degradedRun) probeTab() error {
 	u.done.Go(func() { u.failf("%w", browser.Run()) })
 	d.startProbe(u.person, &probe{name: "a send with a feed event in a browser tab", requests: 2, do: u.sendAndReceive})
 	return d.awaitCall("the tab's first event", func() {
-		for u.event.Load() == 0 && u.sleep(time.Second) {
+		for u.lastEvent.Load() == 0 && u.sleep(time.Second) {
 		}
 	})
 }

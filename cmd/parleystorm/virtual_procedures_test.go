@@ -168,5 +168,5 @@ func TestRestoreFromBucket(t *testing.T) {
 	restore, _ := findKind(disasters, restoreProcedure)
 	runVirtual(t, 1, plan{linkDelay: time.Millisecond, syncTime: time.Millisecond, purgeAfter: 10 * time.Second,
 		backups: &backupPlan{inBucket: true, encrypted: true},
-		rounds:  []plannedRound{{round: round{lasts: time.Second}, kind: restore}}}).report(t, false)
+		rounds:  []plannedRound{{round: round{minDuration: time.Second}, kind: restore}}}).report(t, false)
 }

@@ -28,7 +28,7 @@ import (
 // changePort follows "Change a server's address" in docs/operating/servers.md.
 func (c *machines) changePort(r *round) (func() error, error) {
 	v := r.victim
-	restart, err := c.down(syscall.SIGTERM, v)
+	restart, err := c.stopServers(syscall.SIGTERM, v)
 	m := c.byServer[v]
 	v.advertised = fmt.Sprint(m.Name, ":", 3000+v.starts.Load())
 	v.listen = v.advertised
@@ -165,7 +165,7 @@ func (c *machines) retrieveFromCopy(r *round) (func() error, error) {
 	if err := c.awaitCommitted(r.victim, uint64(x.letters[len(x.letters)-1].at.Index)); err != nil {
 		return nil, err
 	}
-	restart, err := c.down(syscall.SIGTERM, r.victim)
+	restart, err := c.stopServers(syscall.SIGTERM, r.victim)
 	if err == nil {
 		err = inOrder(func() error { return replaceContents(trial.dir, r.victim.dir) },
 			c.command(trial, "recover", "--trial", "--advertise", trial.advertised))
@@ -334,6 +334,6 @@ func (a *administration) wantSignedOut(o *outsider) error {
 
 // wantErased also has the final search of the disks look for the guest's message.
 func (a *administration) wantErased() error {
-	a.team.moderator.forget(a.text, true)
+	a.team.moderator.expectErased(a.text, true)
 	return a.wantRoom(a.owner, a.ownerText)
 }

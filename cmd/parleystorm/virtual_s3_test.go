@@ -92,7 +92,7 @@ func (c *machines) moveFiles(r *round) (func() error, error) {
 			func() error { return c.await("the files to return from the bucket", hasNoGaps) },
 			c.emptyFilesBucket)
 	}
-	files := c.team.filesWith(named)
+	files := c.team.filesInState(fileAttached)
 	return moveBack, inOrder(
 		c.command(r.victim, "files", "bucket", bucketURL(filesBucket)),
 		func() error {
@@ -128,7 +128,7 @@ func (c *machines) bucketLacks(files []*sharedFile) error {
 		if err == nil && !bytes.Equal(content, contentOf(f.seed, f.Size)) {
 			err = errWrongCopy
 		}
-		if err != nil && f.fate.Load() == named {
+		if err != nil && f.state.Load() == fileAttached {
 			return fmt.Errorf("file %d: %w", f.ID, err)
 		}
 	}

@@ -56,7 +56,7 @@ func (c *machines) scheduleBackups() error {
 	if b == nil {
 		return nil
 	}
-	c.say("backups are scheduled: %+v", *b)
+	c.logStep("backups are scheduled: %+v", *b)
 	first := c.members()[0]
 	return inOrder(c.changeBackupKey,
 		c.command(first, "set", "backup-keep", fmt.Sprint(backupsKept)),
@@ -97,7 +97,7 @@ func (c *machines) createBackup(v *server, r *round) (path string, err error) {
 	}
 	path = filepath.Join(dir, "chat.backup")
 	args := []string{"backup", "create", path}
-	if r.pick%2 == 0 {
+	if r.pickSeed%2 == 0 {
 		recipient, err := c.newBackupKey()
 		if err != nil {
 			return "", err
@@ -197,7 +197,7 @@ func (c *machines) saveOutput(v *server, path string, args []string) error {
 	}
 	var stderr strings.Builder
 	args = append(args, "--data", v.dir)
-	if code := parleydtest.Run(c.beside(v), args, strings.NewReader(""), file, &stderr); code != 0 {
+	if code := parleydtest.Run(c.machineContext(v), args, strings.NewReader(""), file, &stderr); code != 0 {
 		err = &commandError{args, code, stderr.String()}
 	}
 	return errors.Join(err, file.Close())
@@ -221,7 +221,7 @@ func (c *machines) checkLastBackups() error {
 	if err != nil {
 		return err
 	}
-	c.figure("schedule", "every member has good backups; the newest is %s", newest.Path)
+	c.printStat("schedule", "every member has good backups; the newest is %s", newest.Path)
 	return c.command(v, c.withKeys("backup", "verify", own[0].Path)...)()
 }
 

@@ -57,7 +57,7 @@ type searcher struct {
 	*machines
 	client   *client.Client
 	address  string
-	readable []place // the ledger's messages that the user may read
+	readable []messageKey // the ledger's messages that the user may read
 	hits     *int
 }
 
@@ -142,7 +142,7 @@ func (s *searcher) listReadable() error {
 		}
 		more = r.Listing.More
 	}
-	s.readable = slices.DeleteFunc(s.ledger.places(), func(at place) bool {
+	s.readable = slices.DeleteFunc(s.ledger.places(), func(at messageKey) bool {
 		from, isListed := first[at.in]
 		return !isListed || at.seq < from || s.ledger.mayBeErased(at, s.ledger.highest)
 	})
@@ -150,15 +150,15 @@ func (s *searcher) listReadable() error {
 }
 
 // find returns the gists of all hits.
-func (s *searcher) find(q replica.Search) (map[place]string, error) {
-	found := map[place]string{}
+func (s *searcher) find(q replica.Search) (map[messageKey]string, error) {
+	found := map[messageKey]string{}
 	for q.Limit = 100; ; {
 		r, err := s.ask(q)
 		if err != nil {
 			return nil, err
 		}
 		for _, hit := range r.Found.Hits {
-			at := place{hit.Message.Conversation, hit.Message.Seq}
+			at := messageKey{hit.Message.Conversation, hit.Message.Seq}
 			if _, twice := found[at]; twice {
 				return nil, fmt.Errorf("a search finds %.40q twice", hit.Message.Body)
 			}
@@ -194,7 +194,7 @@ func (s *searcher) wantAll(q replica.Search, matches func(e *entry, text string)
 // wantNoOldWords searches for some of the words that the user's edits have replaced, and for their replacements.
 func (s *searcher) wantNoOldWords(author string) error {
 	const mostEdited = 8
-	edited := slices.DeleteFunc(slices.Clone(s.readable), func(at place) bool {
+	edited := slices.DeleteFunc(slices.Clone(s.readable), func(at messageKey) bool {
 		e := s.ledger.entries[at]
 		return e.author != author || len(e.texts) < 2 || e.textAt(s.ledger.highest) == ""
 	})

@@ -162,7 +162,7 @@ func (m *machine) live(service context.Context) (code int, err error) {
 		code = parleydtest.Run(ctx, m.cluster.serveFlags(m), strings.NewReader(""), l.log, l.log)
 	})
 	m.cutOff(l)
-	ended := exit{code, service.Err() != nil, lastWords(m.server.logPath())}
+	ended := exit{code, service.Err() != nil, logExcerpt(m.server.logPath())}
 	time.Sleep(time.Millisecond) // goroutines that waited for the disk end now
 	m.checkBypasses()
 	if l.killed.Load() {

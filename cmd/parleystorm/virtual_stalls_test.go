@@ -60,7 +60,7 @@ var patientRequests = []string{"GET /readyz", "POST /api/auth.test", "POST /api/
 // beginRound sends requests from the victim's own machine, which no network fault separates from the server.
 func (s *stalls) beginRound(r *round, _ kind) {
 	m := s.c.byServer[r.victim]
-	after := between(rand.New(rand.NewPCG(r.pick, 'w')), time.Millisecond, min(r.lasts, briskFor)+time.Millisecond)
+	after := between(rand.New(rand.NewPCG(r.pickSeed, 'w')), time.Millisecond, min(r.minDuration, briskFor)+time.Millisecond)
 	for _, line := range patientRequests {
 		verb, path, _ := strings.Cut(line, " ")
 		request, _ := http.NewRequest(verb, m.server.web+path, strings.NewReader(`{"text": "x"}`)) // the URL is valid
@@ -139,9 +139,9 @@ func (s *stalls) finish() error {
 	s.socketPath = tab.browser().SocketPath()
 	err := c.awaitCall("files for the stalled downloads", func() {
 		const size = 1 << 20 // more than fits the buffers
-		s.viaHTTP = (&person{team: c.team, name: tab.name, page: tab.page, random: random, said: 7e8}).uploadOf(size)
+		s.viaHTTP = (&person{team: c.team, name: tab.name, page: tab.page, random: random, textCount: 7e8}).uploadOf(size)
 		user := c.team.people[0]
-		s.viaGRPC = (&person{team: c.team, name: user.name, client: user.client, random: random, said: 7e8}).uploadOf(size)
+		s.viaGRPC = (&person{team: c.team, name: user.name, client: user.client, random: random, textCount: 7e8}).uploadOf(size)
 		for s.header == nil && user.sleep(time.Millisecond*100) {
 			s.header = tab.browser().Header(s.on.server.web)
 		}
@@ -167,7 +167,7 @@ func (s *stalls) checkShutdown() error {
 	time.Sleep(time.Second / 2)
 	began := time.Now()
 	c.faultsEnded = began // the stop may interrupt a scheduled backup
-	restart, err := c.down(syscall.SIGTERM, s.on.server)
+	restart, err := c.stopServers(syscall.SIGTERM, s.on.server)
 	if took := time.Since(began); err == nil && took > stopWithin {
 		err = fmt.Errorf("it took %v", took)
 	}

@@ -71,9 +71,9 @@ func (c *machines) run() error {
 	c.noRetries = true
 	if c.plan.single {
 		c.single = true
-		c.happened[singleServer]++
+		c.effectiveFaults[singleServer]++
 	}
-	if err := inOrder(c.startS3, func() error { return c.found(initOpen) }, c.scheduleBackups); err != nil {
+	if err := inOrder(c.startS3, func() error { return c.bootstrap(initOpen) }, c.scheduleBackups); err != nil {
 		return err
 	}
 	before, err := c.calmHoldings()
@@ -84,10 +84,10 @@ func (c *machines) run() error {
 	if err := c.record(c.followPlan); err != nil {
 		return err
 	}
-	c.printFigures(total)
-	c.figure("bounds", "the slowest promised answer took %v, and the slowest return after a fault %v",
-		c.team.promise.slowestAnswer().Round(time.Millisecond), c.slowestReturn.Round(time.Second))
-	c.figure("glitches", "%d single file operations failed", c.glitches.Load())
+	c.printStats(total)
+	c.printStat("bounds", "the slowest promised answer took %v, and the slowest return after a fault %v",
+		c.team.availability.slowestResponse().Round(time.Millisecond), c.slowestReturn.Round(time.Second))
+	c.printStat("glitches", "%d single file operations failed", c.glitches.Load())
 	c.allowForRestores(before)
 	return inOrder(c.checkCopies, func() error { return c.checkLeaks(before) }, c.checkLastBackups,
 		c.stalls.checkShutdown, c.compareStores)
@@ -96,7 +96,7 @@ func (c *machines) run() error {
 func (c *machines) gatherTeam(workload []operation) {
 	c.team = newTeam(c.ctx, workload, c.fail)
 	c.team.setPace(brisk)
-	c.team.equip = c.equip
+	c.team.configureClient = c.equip
 	c.team.checkStored = c.checkStored
 	c.team.hooks = c.transport("senders")
 	c.team.hooks.DisableKeepAlives = true
@@ -181,13 +181,13 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 			return c.beginOverlap(p.overlap, r, other)
 		}
 	}
-	c.team.promise.give(p.answerWithin(len(c.members())), r.client)
+	c.team.availability.setBound(p.answerWithin(len(c.members())), r.client)
 	c.hasGlitches.Store(p.kind.allowsGlitches())
-	if err := c.play(r); err != nil {
+	if err := c.runRound(r); err != nil {
 		return err
 	}
 	c.hasGlitches.Store(false)
-	c.team.promise.includeAll()
+	c.team.availability.includeAll()
 	progress := []func() error{c.team.progress()}
 	for _, clients := range others {
 		progress = append(progress, clients.progress())
@@ -206,7 +206,7 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 // endRound ends a fault. Its aftershock is a crash or a power cut of any member.
 func (c *machines) endRound(r *round, end func() error, p plannedRound) error {
 	aftershock := p.aftershock
-	defer func() { c.backBy = time.Now().Add(backWithin) }()
+	defer func() { c.recoveryDeadline = time.Now().Add(backWithin) }()
 	err := end()
 	if err != nil || aftershock == 0 {
 		return err
@@ -216,7 +216,7 @@ func (c *machines) endRound(r *round, end func() error, p plannedRound) error {
 	}
 	random := r.random()
 	members := c.members()
-	shock := &round{victim: members[random.IntN(len(members))], pick: random.Uint64()}
+	shock := &round{victim: members[random.IntN(len(members))], pickSeed: random.Uint64()}
 	strike := (*machines).crash
 	what := "crashes"
 	if random.IntN(2) == 0 {
@@ -229,8 +229,8 @@ func (c *machines) endRound(r *round, end func() error, p plannedRound) error {
 		p.secondFault = true
 		within = p.answerWithin(len(members))
 	}
-	c.team.promise.give(within, r.client)
-	c.say("  and %v after its end, %v %s", aftershock, shock.victim, what)
+	c.team.availability.setBound(within, r.client)
+	c.logStep("  and %v after its end, %v %s", aftershock, shock.victim, what)
 	end, err = strike(c, shock)
 	if err != nil {
 		return err
@@ -264,8 +264,8 @@ func nameCheck(err error) error {
 	return checkError{comesBack, err}
 }
 
-// outlast lets people rest in the middle of a long fault.
-func (c *machines) outlast(d time.Duration) error {
+// waitDuringFault lets people rest in the middle of a long fault.
+func (c *machines) waitDuringFault(d time.Duration) error {
 	if d > 2*briskFor {
 		if err := c.pause(briskFor); err != nil {
 			return err
@@ -303,10 +303,10 @@ func (c *machines) awaitCleanStatus() error {
 	if err := c.readLogs(); err != nil {
 		return err
 	}
-	c.slowestReturn = max(c.slowestReturn, backWithin-time.Until(c.backBy))
-	c.backBy = time.Time{}
-	c.team.promise.give(answerWithin, "")
-	c.team.noRoom.Store(false)
+	c.slowestReturn = max(c.slowestReturn, backWithin-time.Until(c.recoveryDeadline))
+	c.recoveryDeadline = time.Time{}
+	c.team.availability.setBound(answerWithin, "")
+	c.team.majorityDiskFull.Store(false)
 	c.team.someDiskFull.Store(false)
 	for _, m := range c.byServer {
 		m.diskWasBad.Store(false)

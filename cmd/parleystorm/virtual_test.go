@@ -166,7 +166,7 @@ func runVirtual(t *testing.T, seed uint64, p plan) *outcome {
 	}, p.length()+time.Hour)
 	forgetCrashes()
 	if o.err == nil {
-		o.err = o.judge(t.Context())
+		o.err = o.checkHistory(t.Context())
 	}
 	if o.err != nil {
 		fmt.Fprintln(log, o.err)
@@ -227,7 +227,7 @@ func (s *storm) runOn(p plan, unit virtual.Unit, watchdog *virtual.Watchdog) err
 		err = errors.Join(first, err)
 	}
 	closed := c.close()
-	return s.withComplaint(cmp.Or(err, closed))
+	return s.withLoggedErrors(cmp.Or(err, closed))
 }
 
 const stacksName = "stacks.txt"
@@ -285,7 +285,7 @@ func (o *outcome) report(t *testing.T, whole bool) {
 		t.Error("\n" + describeFailure(o.err, o.story.String(), o.seed, o.dir))
 		return
 	}
-	text := fmt.Sprintf("PASS  seed %d: %s; %v of virtual time in %v", o.seed, counts(o.happened),
+	text := fmt.Sprintf("PASS  seed %d: %s; %v of virtual time in %v", o.seed, formatCounts(o.effectiveFaults),
 		o.virtualTime.Round(time.Second), o.realTime.Round(100*time.Millisecond))
 	if whole {
 		text = o.story.String() + text
@@ -329,7 +329,7 @@ func (a *tally) add(o *outcome) {
 	a.virtualTime += o.virtualTime
 	a.realTime += o.realTime
 	if o.err == nil {
-		addCounts(a.happened, o.happened)
+		addCounts(a.happened, o.effectiveFaults)
 		addCounts(a.succeeded, o.team.succeeded)
 		addCounts(a.events, o.team.events)
 	}
@@ -343,7 +343,7 @@ func addCounts(sums, more map[string]int) {
 
 func (a *tally) String() string {
 	return fmt.Sprintf("%d seeds: %v of virtual time in %v\nfaults: %s", a.seeds, a.virtualTime.Round(time.Minute),
-		a.realTime.Round(time.Second), counts(a.happened))
+		a.realTime.Round(time.Second), formatCounts(a.happened))
 }
 
 // lacks names what no storm has reached.
@@ -355,7 +355,7 @@ func (a *tally) lacks(kinds []kind) error {
 	}
 	operations := operationNames(workloadAt(chat.NewestLevel), erasingWorkload, fileWorkload,
 		moderatorWorkload, senderWorkload,
-		pageWorkload, fetchWorkload, plannerWorkload, groupKeeperWorkload)
-	return tooLittle(slices.Concat(operations, botOperations(), auditOperations()), a.succeeded,
+		pageWorkload, fetchWorkload, plannerWorkload, groupAdminWorkload)
+	return coverageError(slices.Concat(operations, botOperations(), auditOperations()), a.succeeded,
 		slices.Concat(expectedEvents, []string{pagePush}), a.events)
 }

@@ -118,7 +118,7 @@ func (in *injected) beginRound(p plannedRound) (end func()) {
 	}
 	in.isCut = p.kind.name == "isolate" || p.kind.name == "new-address" ||
 		(p.clientsToo && strings.HasPrefix(p.kind.name, "cut-"))
-	in.random = rand.New(rand.NewPCG(p.pick, 'v'))
+	in.random = rand.New(rand.NewPCG(p.pickSeed, 'v'))
 	return func() {
 		if p.aftershock != 0 {
 			in.permit("crash-loop")
@@ -170,21 +170,21 @@ func (c *machines) checkVerdictDuring(left time.Duration) (time.Duration, error)
 
 // killDuringRound suspends the bounds on latency, because the remaining majority may be slow.
 func (c *machines) killDuringRound(v *server) (restart func() error, err error) {
-	p := &c.team.promise
+	p := &c.team.availability
 	p.mu.Lock()
-	within := p.within
-	away := p.away
+	within := p.maxLatency
+	away := p.exemptUser
 	p.mu.Unlock()
-	p.give(0, away)
+	p.setBound(0, away)
 	if c.team.someDiskFull.Load() { // the majority may now have room for messages, but not for attachments
-		c.team.noRoom.Store(true)
+		c.team.majorityDiskFull.Store(true)
 	}
-	start, err := c.down(syscall.SIGKILL, v)
+	start, err := c.stopServers(syscall.SIGKILL, v)
 	return func() error {
 		if err := start(); err != nil || within == 0 {
 			return err
 		}
-		defer p.give(within, away)
+		defer p.setBound(within, away)
 		return c.await(fmt.Sprintf("%v to be ready", v), func() error { return c.probe(v, "https", webPort+"/readyz") })
 	}, err
 }
@@ -201,7 +201,7 @@ func (k *verdictCheck) run() error {
 		if mismatch = errors.Join(k.checkCauses(v), k.checkAvailability(v)); mismatch == nil {
 			break
 		}
-		k.say("  checking again: %v", mismatch)
+		k.logStep("  checking again: %v", mismatch)
 		if err := k.pause(between(k.random, 3*time.Second, 9*time.Second)); err != nil {
 			return err
 		}
@@ -209,8 +209,8 @@ func (k *verdictCheck) run() error {
 	if mismatch != nil {
 		return mismatch
 	}
-	k.say("  %v", v)
-	k.happened["verdict-"+v.State]++
+	k.logStep("  %v", v)
+	k.effectiveFaults["verdict-"+v.State]++
 	if v.CanLose == 0 || k.random.IntN(2) == 0 {
 		return nil
 	}
@@ -237,7 +237,7 @@ func (k *verdictCheck) ask() (v verdict, err error) {
 func (c *machines) verdictOn(observer *server) (verdict, error) {
 	var stdout, stderr strings.Builder
 	args := []string{"status", "--json", "--data", observer.dir}
-	parleydtest.Run(c.beside(observer), args, strings.NewReader(""), &stdout, &stderr)
+	parleydtest.Run(c.machineContext(observer), args, strings.NewReader(""), &stdout, &stderr)
 	var status struct{ Verdict verdict }
 	if err := json.Unmarshal([]byte(stdout.String()), &status); err != nil {
 		return verdict{}, verdictError("status on %v has no verdict: %w\n%s", observer, err, &stderr)
@@ -300,7 +300,7 @@ func (k *verdictCheck) checkRedundancy(v verdict) error {
 		victims = running
 	}
 	victim := oneOf(k.random, victims...)
-	k.say("  status says that the cluster can lose a server, so kill %v", victim)
+	k.logStep("  status says that the cluster can lose a server, so kill %v", victim)
 	k.injected.permit("crash-loop")
 	restart, err := k.kill(victim)
 	if err != nil {
@@ -310,15 +310,15 @@ func (k *verdictCheck) checkRedundancy(v verdict) error {
 		return errors.Join(k.check(),
 			verdictError("no message was acknowledged in %v after %v was killed, but %v", k.within, victim, v))
 	}
-	k.happened["verdict-kill"]++
+	k.effectiveFaults["verdict-kill"]++
 	return restart()
 }
 
 // sendWithin reports whether a new message is acknowledged in time. Otherwise the client keeps trying.
 func (k *verdictCheck) sendWithin(limit time.Duration) bool {
 	people := k.team.people
-	owner := people[slices.IndexFunc(people, func(p *person) bool { return !p.promise.exempts(p.name) })]
-	twin := &person{team: k.team, name: owner.name, client: owner.client, said: 4e8 + k.random.IntN(1e8),
+	owner := people[slices.IndexFunc(people, func(p *person) bool { return !p.availability.exempts(p.name) })]
+	twin := &person{team: k.team, name: owner.name, client: owner.client, textCount: 4e8 + k.random.IntN(1e8),
 		random: rand.New(rand.NewPCG(k.random.Uint64(), 0))}
 	sent := make(chan bool, 1)
 	k.team.writers.Add(1)

@@ -32,14 +32,14 @@ var occurrences = []struct {
 }{
 	{"sunday", "2027-03-21 02:30 +0100", nil},
 	{"monday", "2027-03-22 09:00 +0100", func(c *machines, leader *server, _ time.Time) error {
-		c.say("  the clock of %v, the leader, is an hour ahead", leader)
+		c.logStep("  the clock of %v, the leader, is an hour ahead", leader)
 		c.byServer[leader].clockSkew.Store(time.Hour.Milliseconds())
 		return nil
 	}},
 	{"sunday", "2027-03-28 03:00 +0200", nil}, // that day has no 2:30
 	{"monday", "2027-03-29 09:00 +0200", func(c *machines, leader *server, at time.Time) error {
 		time.Sleep(time.Until(at) + time.Millisecond) // it has just asked for the others' clocks
-		c.say("  %v, the leader, is killed", leader)
+		c.logStep("  %v, the leader, is killed", leader)
 		return c.end(syscall.SIGKILL, leader)
 	}},
 	{"sunday", "2027-04-04 02:30 +0200", nil},
@@ -78,7 +78,7 @@ func (c *machines) remindWeekly() error {
 	if err != nil {
 		return notRunError{err}
 	}
-	if err := c.found(initOpen); err != nil {
+	if err := c.bootstrap(initOpen); err != nil {
 		return err
 	}
 	file, err := os.Create(filepath.Join(c.dir, historyName))
@@ -90,7 +90,7 @@ func (c *machines) remindWeekly() error {
 	recorder.Phase(lin.PhaseWhole)
 	c.team = newTeam(c.ctx, nil, c.fail)
 	c.team.record = recorder.Observe
-	c.team.equip = c.equip
+	c.team.configureClient = c.equip
 	if err := c.visit("bob", func(p *person) { p.setWeeklyReminders(zone) }); err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (p *person) setWeeklyReminders(zone *time.Location) {
 
 // wakeAround stops the cluster until shortly before a time, and lets it run until shortly after.
 func (c *machines) wakeAround(at time.Time, fault func(*machines, *server, time.Time) error) error {
-	restart, err := c.down(syscall.SIGTERM, c.servers...)
+	restart, err := c.stopServers(syscall.SIGTERM, c.servers...)
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ func (c *machines) wakeAround(at time.Time, fault func(*machines, *server, time.
 	}
 	time.Sleep(startsWithin)
 	leader, err := c.leader()
-	c.say("the cluster runs on %s", at.Format("Monday 2 January"))
+	c.logStep("the cluster runs on %s", at.Format("Monday 2 January"))
 	if err == nil && fault != nil {
 		err = fault(c, leader, at)
 	}
@@ -163,7 +163,7 @@ func (c *machines) checkOccurrences(p *person, zone *time.Location) {
 	for m := range p.generalAfter(0) {
 		date := time.UnixMilli(m.Date).In(zone)
 		got = append(got, fmt.Sprintf("%s at %s", m.Body, date.Format(localLayout)))
-		c.figure("reminder", "%s  %s", date.Format("Mon 2 Jan 15:04:05.000 MST"), m.Body)
+		c.printStat("reminder", "%s  %s", date.Format("Mon 2 Jan 15:04:05.000 MST"), m.Body)
 	}
 	for _, o := range occurrences {
 		want = append(want, fmt.Sprintf("Reminder: %s at %s", o.text, o.local))

@@ -28,13 +28,13 @@ type operation struct {
 }
 
 var workload = []operation{
-	{"direct", 40, func(p *person) bool { return p.send(p.somebody(), p.text()) }},
+	{"direct", 40, func(p *person) bool { return p.send(p.randomUser(), p.text()) }},
 	{"room", 50, func(p *person) bool { return p.send(p.room().Name, p.text()) }},
 	{"long", 6, func(p *person) bool {
-		return p.send(p.anywhere().Name, p.text()+strings.Repeat(" löng", p.random.IntN(2500)))
+		return p.send(p.randomConversation().Name, p.text()+strings.Repeat(" löng", p.random.IntN(2500)))
 	}},
 	{"burst", 4, (*person).burst},
-	{"impatient", 6, (*person).giveUp},
+	{"impatient", 6, (*person).abandonSend},
 	{"edit", 16, func(p *person) bool {
 		m := p.message()
 		return p.do(chat.Edit{In: m.in, Seq: m.seq, Body: p.text()})
@@ -53,21 +53,21 @@ var workload = []operation{
 		m := p.message()
 		return p.ask(replica.History{Conversation: m.in.ID, With: m.in.Name, After: m.seq - 1, Limit: 20})
 	}},
-	{"unread", 10, func(p *person) bool { return p.ask(replica.ListConversations{Only: p.anywhere()}) }},
+	{"unread", 10, func(p *person) bool { return p.ask(replica.ListConversations{Only: p.randomConversation()}) }},
 	{"members", 4, func(p *person) bool { return p.ask(replica.ListMembers{Room: p.room()}) }},
 	{"search", 2, (*person).search},
 	{"create", 1, func(p *person) bool { return p.create(false) }},
 	{"create-private", 1, func(p *person) bool { return p.create(true) }},
 	{"join", 8, func(p *person) bool { return p.do(chat.ChangeRoom{Op: chat.JoinRoom, Room: p.room()}) }},
 	{"invite", 8, func(p *person) bool {
-		return p.do(chat.ChangeRoom{Op: chat.InviteMember, Room: p.room(), User: p.somebody()})
+		return p.do(chat.ChangeRoom{Op: chat.InviteMember, Room: p.room(), User: p.randomUser()})
 	}},
 	{"leave", 3, func(p *person) bool {
 		room := p.room() // every name of a room contains its owner's name
 		return !strings.Contains(room.Name, p.name) && p.do(chat.ChangeRoom{Op: chat.LeaveRoom, Room: room})
 	}},
 	{"remove", 4, func(p *person) bool {
-		who := p.somebody()
+		who := p.randomUser()
 		return who != p.name && p.manage(chat.ChangeRoom{Op: chat.RemoveMember, User: who})
 	}},
 	{"topic", 2, func(p *person) bool { return p.manage(chat.ChangeRoom{Op: chat.SetTopic, Topic: p.text()}) }},
@@ -86,36 +86,36 @@ func workloadAt(level uint8) []operation {
 
 // teamsWorkload needs feature level chat.Teams.
 var teamsWorkload = []operation{
-	{"reply", 20, func(p *person) bool { return p.attach(p.reply(p.subject())) }},
-	{"react", 20, func(p *person) bool { return p.attach(p.reaction(p.subject())) }},
+	{"reply", 20, func(p *person) bool { return p.changeActivity(p.reply(p.pickTarget())) }},
+	{"react", 20, func(p *person) bool { return p.changeActivity(p.reaction(p.pickTarget())) }},
 	{"pin", 4, func(p *person) bool {
-		m := p.subject()
-		return p.attach(chat.Pin{In: m.in, Seq: m.seq, Remove: p.random.IntN(3) == 0})
+		m := p.pickTarget()
+		return p.changeActivity(chat.Pin{In: m.in, Seq: m.seq, Remove: p.random.IntN(3) == 0})
 	}},
-	{"attach-burst", 4, (*person).attachMany},
+	{"attach-burst", 4, (*person).changeActivityBurst},
 	{"follow", 3, func(p *person) bool {
-		m := p.subject()
+		m := p.pickTarget()
 		return p.do(chat.Follow{In: m.in, Seq: m.seq, Stop: p.random.IntN(3) == 0})
 	}},
 	{"mark-thread", 3, func(p *person) bool {
-		m := p.subject()
+		m := p.pickTarget()
 		return p.do(chat.MarkThread{In: m.in, Root: m.seq, Seq: m.seq + p.random.Uint64N(50)})
 	}},
 	{"thread", 8, func(p *person) bool {
-		m := p.subject()
+		m := p.pickTarget()
 		return p.ask(replica.History{Conversation: m.in.ID, With: m.in.Name, Root: m.seq,
 			Latest: p.random.IntN(2) == 0, Limit: 5})
 	}},
 	{"without-replies", 8, func(p *person) bool {
-		m := p.subject()
+		m := p.pickTarget()
 		return p.ask(replica.History{Conversation: m.in.ID, With: m.in.Name, WithoutReplies: true, After: m.seq - 1,
 			Latest: p.random.IntN(2) == 0, Limit: 10})
 	}},
 	{"group", 10, func(p *person) bool {
-		return p.send(p.somebody()+","+p.somebody()+","+p.name+","+p.somebody(), p.text())
+		return p.send(p.randomUser()+","+p.randomUser()+","+p.name+","+p.randomUser(), p.text())
 	}},
 	{"notify-level", 3, func(p *person) bool {
-		return p.do(chat.SetNotifyLevel{In: p.anywhere(), Level: chat.NotifyLevel(p.random.IntN(4))})
+		return p.do(chat.SetNotifyLevel{In: p.randomConversation(), Level: chat.NotifyLevel(p.random.IntN(4))})
 	}},
 	{"notify-settings", 2, func(p *person) bool {
 		return p.do(chat.SetNotify{Parts: chat.NotifyText,
@@ -140,7 +140,7 @@ var upkeepWorkload = []operation{
 			Option: chat.RoomOption(1 + p.random.IntN(2)), On: p.random.IntN(3) == 0})
 	}},
 	{"choice", 2, func(p *person) bool {
-		return p.do(chat.SetChoice{Key: "star:" + p.somebody(), Value: "1"[:p.random.IntN(2)]})
+		return p.do(chat.SetChoice{Key: "star:" + p.randomUser(), Value: "1"[:p.random.IntN(2)]})
 	}},
 }
 
@@ -165,11 +165,11 @@ func (p *person) ask(q replica.Query) bool { return p.request(client.Request{Que
 
 // text returns a word that is unique in this run.
 func (p *person) text() string {
-	p.said++
-	return fmt.Sprintf("%s%dx", p.name, p.said)
+	p.textCount++
+	return fmt.Sprintf("%s%dx", p.name, p.textCount)
 }
 
-func (p *person) somebody() string { return names[p.random.IntN(len(names))] }
+func (p *person) randomUser() string { return names[p.random.IntN(len(names))] }
 
 // room returns one of the newest rooms. The user might not be a member.
 func (p *person) room() chat.Where {
@@ -178,11 +178,11 @@ func (p *person) room() chat.Where {
 	return chat.Where{Name: p.rooms[p.random.IntN(len(p.rooms))]}
 }
 
-func (p *person) anywhere() chat.Where {
+func (p *person) randomConversation() chat.Where {
 	if p.random.IntN(2) == 0 {
 		return p.room()
 	}
-	return chat.Where{Name: p.somebody()}
+	return chat.Where{Name: p.randomUser()}
 }
 
 // message returns one of the user's recent messages.
@@ -212,7 +212,7 @@ func (p *person) send(to, text string) bool {
 func (p *person) burst() (succeeded bool) {
 	var waits []func() replica.Reply
 	for range 2 + p.random.IntN(20) {
-		waits = append(waits, p.start(client.Request{Command: chat.Send{To: p.anywhere().Name, Body: p.text()}}))
+		waits = append(waits, p.start(client.Request{Command: chat.Send{To: p.randomConversation().Name, Body: p.text()}}))
 	}
 	for _, wait := range waits {
 		succeeded = wait().Code == "" || succeeded
@@ -222,10 +222,10 @@ func (p *person) burst() (succeeded bool) {
 
 // abandonSend sends a message with a very short timeout, and sometimes voids it afterwards. It succeeds if the outcome
 // was unknown.
-func (p *person) giveUp() bool {
+func (p *person) abandonSend() bool {
 	ctx, cancel := context.WithTimeout(p.ctx, 100*time.Microsecond<<p.random.IntN(12))
 	defer cancel()
-	_, err := p.client.Do(ctx, chat.Send{To: p.somebody(), Body: p.text()})
+	_, err := p.client.Do(ctx, chat.Send{To: p.randomUser(), Body: p.text()})
 	unknown, ok := errors.AsType[*client.UnknownError](err)
 	if ok && p.random.IntN(2) == 0 {
 		_, _ = p.client.Void(p.ctx, unknown.DSeq) // the outcome is checked from the history
@@ -262,14 +262,14 @@ func (p *person) create(private bool) bool {
 		return false
 	}
 	for range 3 {
-		p.manage(chat.ChangeRoom{Op: chat.InviteMember, User: p.somebody()})
+		p.manage(chat.ChangeRoom{Op: chat.InviteMember, User: p.randomUser()})
 	}
-	p.advertise()
+	p.publishRoom()
 	return true
 }
 
 // publishRoom adds the user's room, under its current name, to the rooms that everyone posts in.
-func (p *person) advertise() {
+func (p *person) publishRoom() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.rooms = append(p.rooms, p.ownRoom); len(p.rooms) > 5 {
@@ -284,7 +284,7 @@ func (p *person) rename() bool {
 		return false
 	}
 	p.ownRoom = name
-	p.advertise()
+	p.publishRoom()
 	return true
 }
 

@@ -26,7 +26,7 @@ var drillPlan = []struct {
 func drillWorkload(due *atomic.Int64) []operation {
 	return []operation{{"share", 1, func(p *person) bool {
 		left := due.Load()
-		return left > 0 && due.CompareAndSwap(left, left-1) && p.share(p.somebody(), 1)
+		return left > 0 && due.CompareAndSwap(left, left-1) && p.share(p.randomUser(), 1)
 	}}}
 }
 
@@ -46,53 +46,53 @@ func (s *storm) drill() error {
 			r.victim = s.servers[plan.victim-1]
 		}
 		more := s.files*step/len(drillPlan) - begun
-		s.team.due.Add(int64(more))
+		s.team.uploadsDue.Add(int64(more))
 		if err := s.awaitShared(begun + more/10); err != nil {
 			return err
 		}
-		if err := s.play(r); err != nil {
+		if err := s.runRound(r); err != nil {
 			return err
 		}
 		begun += more
 		if err := s.awaitShared(begun); err != nil {
 			return err
 		}
-		s.say("  %d files are acknowledged and sent; the members are %v", begun, s.members())
+		s.logStep("  %d files are acknowledged and sent; the members are %v", begun, s.members())
 	}
-	return s.damageOne()
+	return s.damageLeader()
 }
 
 func (s *storm) awaitShared(count int) error {
 	return s.await(fmt.Sprintf("%d files to be shared", count), func() error {
-		if n := len(s.team.filesWith(named)); n < count {
+		if n := len(s.team.filesInState(fileAttached)); n < count {
 			return fmt.Errorf("%d are", n)
 		}
 		return nil
 	})
 }
 
-func (s *storm) damageOne() error {
-	if err := s.awaitCopies(s.team.filesWith(named)); err != nil {
+func (s *storm) damageLeader() error {
+	if err := s.awaitCopies(s.team.filesInState(fileAttached)); err != nil {
 		return err
 	}
 	v, err := s.leader()
 	if err != nil {
 		return err
 	}
-	spoiled, err := s.spoilCopies(max(s.files/10, 4), v)
+	spoiled, err := s.corruptCopies(max(s.files/10, 4), v)
 	if err != nil {
 		return err
 	}
-	s.say("%d copies on the leader %v are changed, cut short or removed", len(spoiled), v)
+	s.logStep("%d copies on the leader %v are changed, cut short or removed", len(spoiled), v)
 	half := spoiled[:len(spoiled)/2]
 	if err := s.downloadAll(half); err != nil {
 		return err
 	}
-	s.say("  %d of these files are downloaded, with the right bytes", len(half))
+	s.logStep("  %d of these files are downloaded, with the right bytes", len(half))
 	if err := s.repair(spoiled); err != nil {
 		return err
 	}
-	s.say("  after parleyd verify, all %d copies are right again", len(spoiled))
+	s.logStep("  after parleyd verify, all %d copies are right again", len(spoiled))
 	return nil
 }
 
@@ -104,7 +104,7 @@ func (s *storm) backUp() error {
 	}
 	info, err := os.Stat(s.backupPath())
 	if err == nil {
-		s.figure("backup", "%.1f MB, from %v", float64(info.Size())/1e6, s.members()[0])
+		s.printStat("backup", "%.1f MB, from %v", float64(info.Size())/1e6, s.members()[0])
 	}
 	return err
 }
@@ -126,22 +126,22 @@ func (s *processes) restore() (err error) {
 	if err := os.Mkdir(next.dir, 0o700); err != nil {
 		return notRunError{err}
 	}
-	err = next.found(func(first *server) []string {
+	err = next.bootstrap(func(first *server) []string {
 		return []string{"backup", "restore", s.backupPath(), "--name", first.String(), "--peers",
 			first.String() + "=" + first.advertised}
 	})
 	if err != nil {
 		return err
 	}
-	files := s.team.filesWith(named)
+	files := s.team.filesInState(fileAttached)
 	if err := next.awaitCopies(files); err != nil {
 		return err
 	}
 	if err := next.downloadAgain(files); err != nil {
 		return err
 	}
-	s.figure("restored", "%s equal on the new %v; all downloaded there, with the right bytes and SHA-256",
-		amount(files), next.members())
+	s.printStat("restored", "%s equal on the new %v; all downloaded there, with the right bytes and SHA-256",
+		describeFiles(files), next.members())
 	return nil
 }
 

@@ -28,10 +28,10 @@ import (
 // sequence number.
 
 const (
-	senders           = 2
+	webhookSenders    = 2
 	maxSenderThinking = 300 * time.Millisecond
 	// firstAttemptTimeout is the timeout of a post's first attempt. It grows with each retry.
-	firstAttempt = 300 * time.Millisecond
+	firstAttemptTimeout = 300 * time.Millisecond
 )
 
 // senderWorkload holds a webhook sender's operations. A sender is a person that shares the moderator's device.
@@ -46,7 +46,7 @@ var senderWorkload = []operation{
 	{"post-everywhere", 3, func(p *person) bool {
 		return p.post(func(text string) {
 			var attempts sync.WaitGroup
-			for _, address := range *p.webs.Load() {
+			for _, address := range *p.webhookURLs.Load() {
 				within := 200 * time.Microsecond << p.random.IntN(10)
 				attempts.Go(func() { p.attempt(address, text, within, http.StatusOK) })
 			}
@@ -75,10 +75,10 @@ var senderWorkload = []operation{
 
 // hook is a sender's webhook.
 type hook struct {
-	id    chat.UID
-	token string
-	hash  chat.InviteHash
-	read  uint64 // the sender's next post must come after this message
+	id          chat.UID
+	token       string
+	hash        chat.InviteHash
+	lastSeenSeq uint64 // the sender's next post must come after this message
 }
 
 // hookTransport returns a transport without a proxy or keep-alives, so that an abandoned attempt closes its connection
@@ -86,19 +86,19 @@ type hook struct {
 func hookTransport() *http.Transport { return &http.Transport{DisableKeepAlives: true} }
 
 // updateWebhookURLs gives the webhook senders the URLs of the current members.
-func (s *storm) tellSenders() {
+func (s *storm) updateWebhookURLs() {
 	var list []string
 	for _, v := range s.members() {
 		list = append(list, v.web)
 	}
-	s.team.webs.Store(&list)
+	s.team.webhookURLs.Store(&list)
 }
 
 // startSenders starts the webhook senders. p must be the moderator, who may add webhooks to #general.
 func (p *person) startSenders() {
-	for i := range senders {
+	for i := range webhookSenders {
 		sender := &person{team: p.team, name: p.name, client: p.client,
-			random: rand.New(rand.NewPCG(p.random.Uint64(), 0)), said: (i + 1) * 1e8}
+			random: rand.New(rand.NewPCG(p.random.Uint64(), 0)), textCount: (i + 1) * 1e8}
 		p.writers.Add(1)
 		p.done.Go(func() {
 			defer p.writers.Add(-1)
@@ -140,8 +140,8 @@ func (p *person) post(send func(text string)) bool {
 }
 
 func (p *person) findPost(text string) (chat.Message, bool) {
-	for m := range p.generalAfter(p.hook.read) {
-		p.hook.read = m.Seq
+	for m := range p.generalAfter(p.hook.lastSeenSeq) {
+		p.hook.lastSeenSeq = m.Seq
 		if m.Body == text {
 			return m, true
 		}
@@ -152,7 +152,7 @@ func (p *person) findPost(text string) (chat.Message, bool) {
 // generalAfter iterates over the messages in #general after seq.
 func (p *person) generalAfter(seq uint64) iter.Seq[chat.Message] {
 	return func(yield func(chat.Message) bool) {
-		for ; ; p.pages.Add(1) {
+		for ; ; p.finalReadProgress.Add(1) {
 			t := p.request(client.Request{Query: replica.History{With: chat.General, After: seq, Limit: 100}}).Thread
 			if t == nil || len(t.Messages) == 0 || t.Messages[len(t.Messages)-1].Seq <= seq {
 				return // the checker verifies this response
@@ -169,8 +169,8 @@ func (p *person) generalAfter(seq uint64) iter.Seq[chat.Message] {
 
 // deliver retries a post at random servers until one gives a definite response, which must have the status want.
 func (p *person) deliver(text string, want int) {
-	for within := firstAttempt; ; within += within / 4 {
-		webs := *p.webs.Load()
+	for within := firstAttemptTimeout; ; within += within / 4 {
+		webs := *p.webhookURLs.Load()
 		if p.attempt(webs[p.random.IntN(len(webs))], text, within, want) || !p.think(pollEvery) {
 			return
 		}

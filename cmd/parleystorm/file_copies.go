@@ -45,7 +45,7 @@ func (c fileCopy) check() error {
 }
 
 // corrupt flips a byte of the copy, truncates it or deletes it, depending on turn.
-func (c fileCopy) spoil(turn int) error {
+func (c fileCopy) corrupt(turn int) error {
 	at := int64(c.seed % uint64(c.Size))
 	switch turn % 4 {
 	case 1:
@@ -68,7 +68,7 @@ func (s *storm) damage(r *round) (end func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
-	spoiled, err := s.spoilCopies(8, leader, r.victim)
+	spoiled, err := s.corruptCopies(8, leader, r.victim)
 	r.noEffect = len(spoiled) == 0
 	return func() error {
 		if err := s.downloadAll(spoiled); err != nil {
@@ -80,8 +80,8 @@ func (s *storm) damage(r *round) (end func() error, err error) {
 
 // corruptCopies corrupts one copy of each of the newest files, alternating between servers. It never corrupts a file's
 // only good copy.
-func (s *storm) spoilCopies(count int, servers ...*server) (spoiled []fileCopy, err error) {
-	for _, f := range slices.Backward(s.team.filesWith(named)) {
+func (s *storm) corruptCopies(count int, servers ...*server) (spoiled []fileCopy, err error) {
+	for _, f := range slices.Backward(s.team.filesInState(fileAttached)) {
 		n := len(spoiled)
 		if n == count {
 			break
@@ -91,9 +91,9 @@ func (s *storm) spoilCopies(count int, servers ...*server) (spoiled []fileCopy, 
 		if c.check() != nil || !slices.ContainsFunc(s.members(), hasAnother) {
 			continue
 		}
-		if err := c.spoil(n / len(servers)); err == nil {
+		if err := c.corrupt(n / len(servers)); err == nil {
 			spoiled = append(spoiled, c)
-		} else if f.fate.Load() == named {
+		} else if f.state.Load() == fileAttached {
 			return nil, notRunError{fmt.Errorf("damage %v: %w", c, err)}
 		}
 	}
@@ -130,7 +130,7 @@ func (s *storm) repair(spoiled []fileCopy) error {
 	for _, c := range spoiled {
 		err := s.await("a repair", func() error {
 			wrong := c.check()
-			if wrong == nil || c.fate.Load() == takenBack {
+			if wrong == nil || c.state.Load() == fileDeleted {
 				return nil
 			}
 			if !verified[c.at] {
@@ -169,8 +169,8 @@ func (s *storm) awaitCopies(files []*sharedFile) error {
 // compareFiles verifies that every member has the attachments of existing messages, and has removed those of deleted
 // messages.
 func (s *storm) compareFiles() error {
-	kept := s.team.filesWith(named)
-	gone := s.team.filesWith(takenBack)
+	kept := s.team.filesInState(fileAttached)
+	gone := s.team.filesInState(fileDeleted)
 	if err := s.awaitCopies(kept); err != nil {
 		return err
 	}
@@ -189,22 +189,22 @@ func (s *storm) compareFiles() error {
 	}
 	read := 0
 	for _, f := range kept {
-		if f.readAgain.Load() {
+		if f.downloadedAtEnd.Load() {
 			read++
-		} else if f.direct() { // for a room, the linearizability checker decides who may still read it
+		} else if f.isInDM() { // for a room, the linearizability checker decides who may still read it
 			return fmt.Errorf("file %d is in no message that %s has read", f.ID, f.by.name)
 		}
 	}
 	if read == 0 {
 		return errors.New("the storm did too little: nobody has downloaded a file at the end")
 	}
-	s.figure("files", "%d uploaded; %d taken back and deleted; %s equal on %v, %d downloaded at the end",
-		s.team.uploaded.Load(), len(gone), amount(kept), s.members(), read)
+	s.printStat("files", "%d uploaded; %d taken back and deleted; %s equal on %v, %d downloaded at the end",
+		s.team.uploaded.Load(), len(gone), describeFiles(kept), s.members(), read)
 	return nil
 }
 
 // describeFiles formats a count and total size, such as "12 files (3.4 MB)".
-func amount(files []*sharedFile) string {
+func describeFiles(files []*sharedFile) string {
 	var size int64
 	for _, f := range files {
 		size += f.Size

@@ -27,61 +27,61 @@ func (e checkError) Error() string { return e.check + ": " + e.error.Error() }
 
 // availabilityCheck bounds the response time of requests while a majority is healthy. It implements the check
 // minorityIsEnough. The zero value imposes no bound.
-type promise struct {
-	mu      sync.Mutex
-	within  time.Duration // 0 if there may be no majority
-	changes int           // incremented when the bound changes, which exempts earlier requests
-	away    string        // the user whose own machine has a fault
-	slowest time.Duration // the slowest response that was subject to the bound
+type availabilityCheck struct {
+	mu         sync.Mutex
+	maxLatency time.Duration // 0 if there may be no majority
+	generation int           // incremented when the bound changes, which exempts earlier requests
+	exemptUser string        // the user whose own machine has a fault
+	slowest    time.Duration // the slowest response that was subject to the bound
 }
 
 // setBound requires a response to every new request within the given time, or removes the bound if within is 0. away
 // names a user to exempt, and may be empty.
-func (p *promise) give(within time.Duration, away string) {
+func (p *availabilityCheck) setBound(within time.Duration, away string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if within != p.within || away != p.away {
-		p.changes++
+	if within != p.maxLatency || away != p.exemptUser {
+		p.generation++
 	}
-	p.within = within
-	p.away = away
+	p.maxLatency = within
+	p.exemptUser = away
 }
 
 // includeAll ends the exemption of the user whose machine had a fault.
-func (p *promise) includeAll() {
+func (p *availabilityCheck) includeAll() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.away = ""
+	p.exemptUser = ""
 }
 
-func (p *promise) slowestAnswer() time.Duration {
+func (p *availabilityCheck) slowestResponse() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.slowest
 }
 
-func (p *promise) exempts(name string) bool {
+func (p *availabilityCheck) exempts(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.away == name
+	return p.exemptUser == name
 }
 
 // expectResponse fails the test unless answered is called within the current bound.
-func (t *team) expectAnswer(who string, request any) (answered func()) {
-	p := &t.promise
+func (t *team) expectResponse(who string, request any) (answered func()) {
+	p := &t.availability
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.within == 0 || p.away == who {
+	if p.maxLatency == 0 || p.exemptUser == who {
 		return func() {}
 	}
 	begin := time.Now()
-	changes := p.changes
-	overdue := time.AfterFunc(p.within, func() {
+	changes := p.generation
+	overdue := time.AfterFunc(p.maxLatency, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if p.changes == changes && t.ctx.Err() == nil {
+		if p.generation == changes && t.ctx.Err() == nil {
 			err := fmt.Errorf("%s has waited %v for the answer to a %T, while a majority was well",
-				who, p.within, request)
+				who, p.maxLatency, request)
 			t.fail(checkError{minorityIsEnough, err})
 		}
 	})
@@ -89,7 +89,7 @@ func (t *team) expectAnswer(who string, request any) (answered func()) {
 		overdue.Stop()
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if p.changes == changes {
+		if p.generation == changes {
 			p.slowest = max(p.slowest, time.Since(begin))
 		}
 	}
