@@ -25,10 +25,10 @@ type connection struct {
 
 	// socket is the main connection, and inquiry is a second one to a standby server. Each is nil unless it is open or
 	// opening.
-	socket, inquiry *socket
-	search          []context.CancelFunc // cancels the requests of the current server search
-	endCookies      context.CancelFunc   // nil until the first cookie update
-	epoch           uint64               // the cluster's epoch
+	socket, inquiry    *socket
+	search             []context.CancelFunc // cancels the requests of the current server search
+	cancelCookieUpdate context.CancelFunc   // nil until the first cookie update
+	epoch              uint64               // the cluster's epoch
 }
 
 // socket is a WebSocket that is opening or open.
@@ -39,15 +39,15 @@ type socket struct {
 	serverID uint64      // from the server's hello
 	outgoing chan []byte // buffered, because a browser never blocks on a write
 
-	calls    []openCall // oldest first
+	calls    []pendingCall // oldest first
 	lastCall uint64
 	anchored bool // the cluster has accepted the outbox's anchor (log checksum) on this socket
 }
 
-type openCall struct {
-	id    uint64
-	since time.Duration
-	then  func(*replica.Reply)
+type pendingCall struct {
+	id      uint64
+	since   time.Duration
+	onReply func(*replica.Reply)
 }
 
 const (
@@ -57,11 +57,11 @@ const (
 )
 
 // socketClosedReply is the reply to a call whose socket has closed.
-var lost = replica.Reply{Class: session.Unknown, Code: string(replica.Unavailable)}
+var socketClosedReply = replica.Reply{Class: session.Unknown, Code: string(replica.Unavailable)}
 
 func (p *Page) now() time.Duration { return time.Since(p.began) }
 
-func (p *Page) followRules(servers []string, home int) {
+func (p *Page) resetRules(servers []string, home int) {
 	p.servers = servers
 	p.rules = pagerules.New(pagerules.Config{Servers: len(servers), Home: home,
 		Visible: p.cfg.Visible, Seed: p.cfg.Seed})
@@ -76,11 +76,11 @@ func (p *Page) learnServers(servers []string, own string) {
 	if slices.Equal(servers, p.servers) {
 		return
 	}
-	p.followRules(servers, slices.Index(servers, own))
+	p.resetRules(servers, slices.Index(servers, own))
 	var done pagerules.Output
 	p.rules.Step(p.now(), pagerules.Connect{}, &done)
 	p.rules.Step(p.now(), pagerules.Opened{}, &done)
-	p.tellBusy()
+	p.reportBusy()
 	p.step(pagerules.Frame{Attached: true})
 	p.updateCookies()
 }
@@ -112,14 +112,14 @@ func (p *Page) step(in pagerules.Input) {
 		}
 	case out.Inquire:
 		p.inquiry = p.dial(p.servers[p.rules.Standby()])
-		p.askForBeats(p.inquiry, pagerules.VisibleBeat)
+		p.requestHeartbeats(p.inquiry, pagerules.VisibleBeat)
 	case out.Adopt:
 		p.socket = p.inquiry
 		p.inquiry = nil
 		p.identify()
 	}
 	if out.Beats > 0 && p.socket != nil {
-		p.askForBeats(p.socket, out.Beats)
+		p.requestHeartbeats(p.socket, out.Beats)
 	}
 	if out.Probe {
 		p.send(p.socket, &wire.ClientFrame{Calls: []*wire.Call{whoami()}})
@@ -133,7 +133,7 @@ func whoami() *wire.Call {
 	return &wire.Call{Id: probeID, What: &wire.Call_Whoami{Whoami: &wire.Whoami{}}}
 }
 
-func (p *Page) askForBeats(s *socket, every time.Duration) {
+func (p *Page) requestHeartbeats(s *socket, every time.Duration) {
 	p.send(s, &wire.ClientFrame{Beats: &wire.Beats{EveryMs: uint32(every.Milliseconds())}})
 }
 
@@ -142,7 +142,7 @@ func (p *Page) startRequest(r pagerules.Request) {
 	p.search = append(p.search, cancel)
 	address := p.servers[r.Server]
 	p.workers.Go(func() {
-		verdict := p.askSession(ctx, address)
+		verdict := p.probeSession(ctx, address)
 		p.post(ctx, func() { p.step(pagerules.Answered{Request: r, Verdict: verdict}) })
 	})
 }
@@ -211,7 +211,7 @@ func (p *Page) dropSocket() {
 	p.socket = nil
 	p.closeFeed("the socket has ended")
 	for _, c := range s.calls {
-		c.then(&lost)
+		c.onReply(&socketClosedReply)
 	}
 }
 
@@ -225,7 +225,7 @@ func (p *Page) identify() {
 		case who.Code != "":
 			p.step(pagerules.Frame{Ended: true}) // the server search will find the cause
 		default:
-			p.askForFeed(who.Pos)
+			p.subscribe(who.Pos)
 		}
 	})
 }
@@ -246,12 +246,12 @@ func (p *Page) call(c replica.Call, then func(*replica.Reply)) {
 		p.failf("encode a call: %w", err)
 		return
 	}
-	s.calls = append(s.calls, openCall{c.ID, p.now(), then})
+	s.calls = append(s.calls, pendingCall{c.ID, p.now(), then})
 	p.send(s, &wire.ClientFrame{Calls: []*wire.Call{w}})
-	p.tellBusy()
+	p.reportBusy()
 }
 
-func (p *Page) tellBusy() {
+func (p *Page) reportBusy() {
 	busy := pagerules.Busy{Since: pagerules.Never}
 	if calls := p.socket.calls; len(calls) > 0 {
 		busy.Since = calls[0].since
@@ -288,10 +288,10 @@ func (p *Page) receive(s *socket, text []byte) {
 		p.openFeed(a.GetAfter())
 		p.resume()
 	}
-	p.takePushes(f.Pushes)
+	p.handlePushes(f.Pushes)
 	for _, r := range f.Replies {
 		if s == p.socket {
-			p.takeReply(r)
+			p.handleReply(r)
 		}
 	}
 	for _, c := range f.Closings {
@@ -310,7 +310,7 @@ func (p *Page) notePosition(index, check uint64) {
 	}
 }
 
-func (p *Page) takeReply(w *wire.Reply) {
+func (p *Page) handleReply(w *wire.Reply) {
 	s := p.socket
 	r, _, err := wire.DecodeReply(w)
 	if err != nil {
@@ -331,12 +331,12 @@ func (p *Page) takeReply(w *wire.Reply) {
 		p.step(pagerules.Frame{Probe: verdict})
 		return
 	}
-	i := slices.IndexFunc(s.calls, func(c openCall) bool { return c.id == r.ID })
+	i := slices.IndexFunc(s.calls, func(c pendingCall) bool { return c.id == r.ID })
 	if i < 0 {
 		return
 	}
-	then := s.calls[i].then
+	then := s.calls[i].onReply
 	s.calls = slices.Delete(s.calls, i, i+1)
-	p.tellBusy()
+	p.reportBusy()
 	then(&r)
 }

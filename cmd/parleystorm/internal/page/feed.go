@@ -20,9 +20,9 @@ const (
 )
 
 type feed struct {
-	stretch  uint64 // identifies this subscription in the history; 0 if there is none
-	n, acked uint64 // the last event received, and the last one acknowledged
-	screen   []uint64
+	historyID        uint64 // identifies this subscription in the history; 0 if there is none
+	lastEvent, acked uint64 // the last event received, and the last one acknowledged
+	screen           []uint64
 }
 
 // Show tells the servers which conversation is on screen. It does nothing if the page is hidden.
@@ -30,41 +30,41 @@ func (p *Page) Show(id chat.ConversationID) {
 	p.post(p.ctx, func() {
 		if p.cfg.Visible {
 			p.screen = []uint64{uint64(id)}
-			p.tellScreen()
+			p.sendScreen()
 		}
 	})
 }
 
-func (p *Page) tellScreen() {
+func (p *Page) sendScreen() {
 	if p.rules.Online() {
 		p.send(p.socket, &wire.ClientFrame{Screen: &wire.Screen{Conversations: p.screen}})
 	}
 }
 
-func (p *Page) askForFeed(from replica.Pos) {
+func (p *Page) subscribe(from replica.Pos) {
 	attach := &wire.Attach{Sub: feedSub, FromCursor: true, Epoch: from.Epoch, Index: uint64(from.Index),
 		Rooms: true, Reads: true, Live: true, Level: uint32(chat.NewestLevel)}
 	p.send(p.socket, &wire.ClientFrame{Attaches: []*wire.Attach{attach}})
 }
 
 func (p *Page) openFeed(after uint64) {
-	p.stretch = newRecordID()
-	p.n = after
+	p.historyID = newRecordID()
+	p.lastEvent = after
 	p.acked = after
-	p.record(client.Observation{Kind: client.FeedOpened, Feed: p.stretch, After: after, Server: p.socket.address})
-	p.tellScreen()
+	p.record(client.Observation{Kind: client.FeedOpened, Feed: p.historyID, After: after, Server: p.socket.address})
+	p.sendScreen()
 }
 
 func (p *Page) closeFeed(why string) {
-	if p.stretch != 0 {
-		p.record(client.Observation{Kind: client.FeedClosed, Feed: p.stretch, Why: why})
-		p.stretch = 0
+	if p.historyID != 0 {
+		p.record(client.Observation{Kind: client.FeedClosed, Feed: p.historyID, Why: why})
+		p.historyID = 0
 	}
 }
 
 // handlePushes records pushed events. It acknowledges them immediately unless they are all room messages.
-func (p *Page) takePushes(pushes []*wire.Push) {
-	settled := p.n == p.acked
+func (p *Page) handlePushes(pushes []*wire.Push) {
+	settled := p.lastEvent == p.acked
 	mayWait := uint64(ackEvents)
 	var marks []chat.Mark
 	for _, w := range pushes {
@@ -78,12 +78,12 @@ func (p *Page) takePushes(pushes []*wire.Push) {
 			continue
 		}
 		e := push.Event
-		if e.N != p.n+1 {
-			p.failf("%s sends event %d after event %d", p.socket.address, e.N, p.n)
+		if e.N != p.lastEvent+1 {
+			p.failf("%s sends event %d after event %d", p.socket.address, e.N, p.lastEvent)
 			return
 		}
-		p.n = e.N
-		p.record(client.Observation{Kind: client.Pushed, Feed: p.stretch, N: e.N, Push: &push})
+		p.lastEvent = e.N
+		p.record(client.Observation{Kind: client.Pushed, Feed: p.historyID, N: e.N, Push: &push})
 		if push.Room == "" && (e.Kind == chat.MessageEvent || e.Kind == chat.CatchUpEvent) {
 			marks = append(marks, chat.Mark{Conversation: e.Conversation, Seq: e.To})
 		}
@@ -95,20 +95,20 @@ func (p *Page) takePushes(pushes []*wire.Push) {
 			marks = nil
 		}
 	}
-	if p.n-p.acked > mayWait {
+	if p.lastEvent-p.acked > mayWait {
 		p.acknowledge(marks)
-	} else if settled && p.n > p.acked {
+	} else if settled && p.lastEvent > p.acked {
 		spread := ackAfter * time.Duration(pagerules.Chance(p.cfg.Seed, p.now())) / pagerules.Chances
 		p.after(p.socket.ctx, ackAfter+spread, func() { p.acknowledge(nil) })
 	}
 }
 
 func (p *Page) acknowledge(marks []chat.Mark) {
-	if p.n == p.acked {
+	if p.lastEvent == p.acked {
 		return
 	}
-	p.acked = p.n
-	p.record(client.Observation{Kind: client.Acked, Feed: p.stretch, N: p.n})
+	p.acked = p.lastEvent
+	p.record(client.Observation{Kind: client.Acked, Feed: p.historyID, N: p.lastEvent})
 	p.send(p.socket,
-		&wire.ClientFrame{Acks: []*wire.Ack{wire.EncodeAck(&replica.Ack{Sub: feedSub, N: p.n, Marks: marks})}})
+		&wire.ClientFrame{Acks: []*wire.Ack{wire.EncodeAck(&replica.Ack{Sub: feedSub, N: p.lastEvent, Marks: marks})}})
 }

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	beyondAll   = 1 << 52         // the reply to a Void with this number reveals the device's next one
-	repeatAfter = 3 * time.Second // if there is no response
-	shortPause  = 250 * time.Millisecond
-	maxPause    = 10 * time.Second
-	maxHistory  = 100 // maximum messages in one response to the web app
+	probeSeq   = 1 << 52         // the reply to a Void with this number reveals the device's next one
+	retryAfter = 3 * time.Second // if there is no response
+	shortPause = 250 * time.Millisecond
+	maxPause   = 10 * time.Second
+	maxHistory = 100 // maximum messages in one response to the web app
 )
 
 type outbox struct {
@@ -50,7 +50,7 @@ func (p *Page) Start(r client.Request) {
 			return
 		}
 		p.commands = append(p.commands, &request{Request: r})
-		p.pump()
+		p.sendNext()
 	})
 }
 
@@ -110,19 +110,19 @@ func (p *Page) ask(r *request) {
 
 // sendNext sends the next attempt, if one is due. On each new socket, it first sends a probe that presents the anchor
 // and fetches the next sequence number.
-func (p *Page) pump() {
+func (p *Page) sendNext() {
 	switch s := p.socket; {
 	case !p.rules.Online() || p.pause != nil:
 	case !s.anchored:
-		p.pauseFor(repeatAfter)
-		probe := replica.Call{Command: chat.Void{}, DSeq: beyondAll}
-		p.call(p.anchoredCall(probe), func(reply *replica.Reply) { p.takeNumber(s, reply) })
+		p.pauseFor(retryAfter)
+		probe := replica.Call{Command: chat.Void{}, DSeq: probeSeq}
+		p.call(p.anchoredCall(probe), func(reply *replica.Reply) { p.handleProbeReply(s, reply) })
 	case len(p.commands) > 0:
 		r := p.commands[0]
 		p.begin(r, p.next)
-		p.pauseFor(repeatAfter)
+		p.pauseFor(retryAfter)
 		attempt := replica.Call{Command: r.Command, DSeq: p.next, Through: p.next - 1}
-		p.call(p.anchoredCall(attempt), func(reply *replica.Reply) { p.takeAnswer(r, reply) })
+		p.call(p.anchoredCall(attempt), func(reply *replica.Reply) { p.handleCommandReply(r, reply) })
 	}
 }
 
@@ -144,10 +144,10 @@ func (p *Page) endPause() {
 		p.pause.Stop()
 	}
 	p.pause = nil
-	p.pump()
+	p.sendNext()
 }
 
-func (p *Page) takeNumber(s *socket, reply *replica.Reply) {
+func (p *Page) handleProbeReply(s *socket, reply *replica.Reply) {
 	switch session.Code(reply.Code) {
 	case session.SeqGap:
 		s.anchored = true
@@ -162,7 +162,7 @@ func (p *Page) takeNumber(s *socket, reply *replica.Reply) {
 
 // handleCommandReply handles the reply to any attempt of a command. Only this page numbers the device's commands, and
 // no restore loses one, so a lost or reused sequence number is a failure.
-func (p *Page) takeAnswer(r *request, reply *replica.Reply) {
+func (p *Page) handleCommandReply(r *request, reply *replica.Reply) {
 	misnumbered := slices.Contains([]session.Code{session.SeqGap, session.SeqReused, session.Window},
 		session.Code(reply.Code))
 	switch {

@@ -74,7 +74,7 @@ func (p *Page) Run() error {
 	p.began = time.Now()
 	p.timer = time.NewTimer(pagerules.Never)
 	defer p.timer.Stop()
-	p.followRules([]string{p.cfg.URL}, 0) // the servers' own addresses arrive on the socket
+	p.resetRules([]string{p.cfg.URL}, 0) // the servers' own addresses arrive on the socket
 	p.step(pagerules.Connect{})
 	for {
 		var do func()

@@ -22,7 +22,7 @@ func (p *Page) ReloadAfterRestore(epoch uint64) {
 			p.inquiry.close()
 			p.inquiry = nil
 		}
-		p.followRules([]string{p.cfg.URL}, 0)
+		p.resetRules([]string{p.cfg.URL}, 0)
 		if p.socket != nil {
 			p.dropSocket()
 		}
@@ -32,8 +32,8 @@ func (p *Page) ReloadAfterRestore(epoch uint64) {
 
 // forgetSealedCookies removes the cookies for the servers' own host names, which the restored cluster cannot decrypt.
 func (p *Page) forgetSealedCookies() {
-	if p.endCookies != nil {
-		p.endCookies()
+	if p.cancelCookieUpdate != nil {
+		p.cancelCookieUpdate()
 	}
 	for _, address := range p.servers {
 		host, err := url.Parse(address)

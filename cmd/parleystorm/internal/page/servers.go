@@ -25,11 +25,11 @@ import (
 )
 
 const (
-	requestWithin = 45 * time.Second
-	cookieWithin  = 8 * time.Second
-	loadWithin    = 8 * time.Second
+	requestTimeout = 45 * time.Second
+	cookieTimeout  = 8 * time.Second
+	loadTimeout    = 8 * time.Second
 	// minBytesPerSecond is the transfer rate used to extend the timeout of a large request or response.
-	slowestLine = 16 << 10
+	minBytesPerSecond = 16 << 10
 )
 
 // Request is an HTTP request from the page.
@@ -50,8 +50,8 @@ type Answer struct {
 func (a Answer) String() string { return fmt.Sprintf("%d %.200q", a.Status, a.Body) }
 
 // doRequest sends one request as a browser would. An error means that no complete response arrived.
-func (p *Page) exchange(ctx context.Context, address string, r Request, within time.Duration) (Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, within+time.Duration(int64(len(r.Body))+r.Expected)*time.Second/slowestLine)
+func (p *Page) doRequest(ctx context.Context, address string, r Request, within time.Duration) (Answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, within+time.Duration(int64(len(r.Body))+r.Expected)*time.Second/minBytesPerSecond)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, r.Method, address+r.Path, bytes.NewReader(r.Body))
 	if err != nil {
@@ -119,13 +119,13 @@ func (p *Page) Fetch(ctx context.Context, r Request) (Answer, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()
-	return markRetryable(p.exchange(ctx, s.address, r, requestWithin))
+	return markRetryable(p.doRequest(ctx, s.address, r, requestTimeout))
 }
 
 // Load is like Fetch, but uses the shared URL, which is the only one that serves the web app's static files.
 func (p *Page) Load(ctx context.Context, path string, header http.Header) (Answer, error) {
-	return markRetryable(p.exchange(ctx, p.cfg.URL, Request{Method: http.MethodGet, Path: path, Header: header},
-		loadWithin))
+	return markRetryable(p.doRequest(ctx, p.cfg.URL, Request{Method: http.MethodGet, Path: path, Header: header},
+		loadTimeout))
 }
 
 // temporaryStatuses lists the HTTP statuses that the real web app retries.
@@ -156,8 +156,8 @@ func (p *Page) SignIn(command chat.Command) error {
 	const first = 1
 	op := newRecordID()
 	p.record(client.Observation{Kind: client.Called, Op: op, DSeq: first, Command: command})
-	a, err := p.exchange(p.ctx, p.cfg.URL, Request{Method: http.MethodPost, Path: "/api/session", Body: encode(call)},
-		requestWithin)
+	a, err := p.doRequest(p.ctx, p.cfg.URL, Request{Method: http.MethodPost, Path: "/api/session", Body: encode(call)},
+		requestTimeout)
 	if err != nil {
 		return fmt.Errorf("sign in: %w", err)
 	}
@@ -178,10 +178,10 @@ func (p *Page) SignIn(command chat.Command) error {
 
 // probeSession sends one request of a server search. The state machine assumes that every server has a cookie, so a
 // server without one counts as unresponsive.
-func (p *Page) askSession(ctx context.Context, address string) pagerules.Verdict {
+func (p *Page) probeSession(ctx context.Context, address string) pagerules.Verdict {
 	host, _ := url.Parse(address) // an invalid URL also fails the request
 	hasCookie := host != nil && len(p.browser.Jar.Cookies(host)) > 0
-	a, err := p.exchange(ctx, address, Request{Method: http.MethodGet, Path: "/api/session"}, requestWithin)
+	a, err := p.doRequest(ctx, address, Request{Method: http.MethodGet, Path: "/api/session"}, requestTimeout)
 	var told struct {
 		Hello        json.RawMessage
 		Code, Device string
@@ -208,11 +208,11 @@ func (p *Page) askSession(ctx context.Context, address string) pagerules.Verdict
 // updateCookies sets the device's cookie for every other host name, using tickets issued by the current server. It
 // retries until all have the cookie.
 func (p *Page) updateCookies() {
-	if p.endCookies != nil {
-		p.endCookies()
+	if p.cancelCookieUpdate != nil {
+		p.cancelCookieUpdate()
 	}
 	var ctx context.Context
-	ctx, p.endCookies = context.WithCancel(p.ctx)
+	ctx, p.cancelCookieUpdate = context.WithCancel(p.ctx)
 	isCurrent := func(address string) bool { return address == p.socket.address }
 	p.passTickets(ctx, slices.DeleteFunc(append(slices.Clone(p.servers), p.cfg.URL), isCurrent), time.Second)
 }
@@ -265,8 +265,8 @@ func (p *Page) setCookies(ctx context.Context, issuer string, addresses []string
 // postJSON posts body and decodes the response into answer. On failure, answer is unchanged.
 func (p *Page) postJSON(ctx context.Context, address, path string, body, answer any) {
 	text, _ := json.Marshal(body) // cannot fail for these types
-	if a, err := p.exchange(
-		ctx, address, Request{Method: http.MethodPost, Path: path, Body: text}, cookieWithin,
+	if a, err := p.doRequest(
+		ctx, address, Request{Method: http.MethodPost, Path: path, Body: text}, cookieTimeout,
 	); err == nil {
 		_ = json.Unmarshal(a.Body, answer)
 	}
