@@ -24,9 +24,9 @@ import (
 
 const (
 	// pingTimeout is how long Slack's libraries wait for a ping before they consider a socket dead.
-	silentFor = 30 * time.Second
+	pingTimeout = 30 * time.Second
 	// maxConcurrentReplies limits the replies that are in flight.
-	handlers = 4
+	maxConcurrentReplies = 4
 )
 
 // Config configures a Bot.
@@ -49,24 +49,24 @@ type LedgerError struct{ error }
 // Bot replies to each command in the command's thread. A command is a DM or mention that ends with its number. A Bot is
 // safe for concurrent use.
 type Bot struct {
-	cfg     Config
-	ctx     context.Context
-	stop    context.CancelFunc
-	running sync.WaitGroup
-	turns   chan struct{} // semaphore for replies in flight
+	cfg        Config
+	ctx        context.Context
+	stop       context.CancelFunc
+	running    sync.WaitGroup
+	replySlots chan struct{} // semaphore for replies in flight
 
 	mu         sync.Mutex // never held while blocking, which would stop the virtual clock
 	ledger     Ledger
 	socket     *websocket.Conn      // nil while disconnected
-	skips      func(Envelope) bool  // selects new envelopes to leave unacknowledged; may be nil
-	unanswered map[string]bool      // has the event_id of every envelope seen; true if it is skipped
-	turn       int                  // round-robin counter
+	skipAck    func(Envelope) bool  // selects new envelopes to leave unacknowledged; may be nil
+	neverAck   map[string]bool      // has the event_id of every envelope seen; true if it is skipped
+	nextServer int                  // round-robin counter
 	failedAt   map[string]time.Time // time of each server's last failure
 }
 
 // Start returns a bot that keeps a socket open until Close is called or ctx is done.
 func Start(ctx context.Context, cfg Config) *Bot {
-	b := &Bot{cfg: cfg, turns: make(chan struct{}, handlers), unanswered: map[string]bool{},
+	b := &Bot{cfg: cfg, replySlots: make(chan struct{}, maxConcurrentReplies), neverAck: map[string]bool{},
 		failedAt: map[string]time.Time{}}
 	b.ctx, b.stop = context.WithCancel(ctx)
 	b.running.Go(b.stayConnected)
@@ -95,7 +95,7 @@ func (b *Bot) Note(use func(*Ledger) error) error {
 func (b *Bot) LeaveUnanswered(skips func(Envelope) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.skips = skips
+	b.skipAck = skips
 }
 
 // Reconnect drops the socket, as a restart of the bot would. The bot then opens a new one.
@@ -133,7 +133,7 @@ func (b *Bot) stayConnected() {
 		silence.Stop()
 		b.takeSocket()
 		_ = socket.CloseNow() // it may already be closed
-		if time.Since(opened) > longestPause {
+		if time.Since(opened) > maxBackoff {
 			failures = 0
 		}
 	}
@@ -147,10 +147,10 @@ func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 		return nil, nil, err
 	}
 	server := b.chooseServer()
-	ctx, cancel := context.WithTimeout(b.ctx, attemptWithin)
+	ctx, cancel := context.WithTimeout(b.ctx, attemptTimeout)
 	defer cancel()
 	pinged := func(context.Context, []byte) bool { // called only while listen is reading
-		silence.Reset(silentFor)
+		silence.Reset(pingTimeout)
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.ledger.Pinged(time.Now())
@@ -159,7 +159,7 @@ func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 	options := &websocket.DialOptions{HTTPClient: &http.Client{Transport: b.cfg.Transport}, OnPingReceived: pinged}
 	socket, response, err := websocket.Dial(ctx, server+pathOf(opened.text("url")), options)
 	if err == nil {
-		silence = time.AfterFunc(silentFor, func() { _ = socket.CloseNow() }) // makes listen return
+		silence = time.AfterFunc(pingTimeout, func() { _ = socket.CloseNow() }) // makes listen return
 		return socket, silence, nil
 	}
 	b.avoid(server)
@@ -188,14 +188,14 @@ func (b *Bot) listen(socket *websocket.Conn, silence *time.Timer) error {
 		if err != nil {
 			return nil
 		}
-		silence.Reset(silentFor)
+		silence.Reset(pingTimeout)
 		var f frame
 		err = json.Unmarshal(text, &f)
 		switch {
 		case err == nil && !greeted && f.Type == "hello":
-			b.greet(socket)
+			b.handleHello(socket)
 		case err == nil && greeted && f.Type == "events_api":
-			if err := b.take(socket, f); err != nil {
+			if err := b.handleEnvelope(socket, f); err != nil {
 				return fmt.Errorf("%w\n%s", err, text)
 			}
 		case err == nil && f.Type == "disconnect" && f.Reason != "link_disabled":
@@ -208,7 +208,7 @@ func (b *Bot) listen(socket *websocket.Conn, silence *time.Timer) error {
 	}
 }
 
-func (b *Bot) greet(socket *websocket.Conn) {
+func (b *Bot) handleHello(socket *websocket.Conn) {
 	b.cfg.Count("socket")
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -224,7 +224,7 @@ func NumberIn(text string) int {
 
 // handleEnvelope handles an envelope. It acknowledges even-numbered commands before replying, as Bolt does, and
 // odd-numbered ones after replying, as the manual's Python bot does.
-func (b *Bot) take(socket *websocket.Conn, f frame) error {
+func (b *Bot) handleEnvelope(socket *websocket.Conn, f frame) error {
 	event := f.Payload.Event
 	e := Envelope{Number: NumberIn(event.Text), Event: event.Type, ID: f.Payload.EventID}
 	repeated, err := b.noteArrival(e, f.Attempt)
@@ -253,9 +253,9 @@ func (b *Bot) take(socket *websocket.Conn, f frame) error {
 
 func (b *Bot) noteArrival(e Envelope, attempt int) (repeated bool, err error) {
 	err = b.Note(func(l *Ledger) error {
-		_, repeated = b.unanswered[e.ID]
+		_, repeated = b.neverAck[e.ID]
 		if !repeated {
-			b.unanswered[e.ID] = b.skips != nil && b.skips(e)
+			b.neverAck[e.ID] = b.skipAck != nil && b.skipAck(e)
 		}
 		return l.Arrived(time.Now(), e, attempt)
 	})
@@ -264,7 +264,7 @@ func (b *Bot) noteArrival(e Envelope, attempt int) (repeated bool, err error) {
 
 func (b *Bot) acknowledge(socket *websocket.Conn, e Envelope, envelopeID string) {
 	b.mu.Lock()
-	sends := b.socket == socket && !b.unanswered[e.ID]
+	sends := b.socket == socket && !b.neverAck[e.ID]
 	if sends {
 		b.ledger.Acknowledged(time.Now(), e)
 	}
@@ -282,14 +282,14 @@ const AnswerPrefix = "done "
 // prevents a duplicate message.
 func (b *Bot) answer(e Envelope, channel, ts string) error {
 	select {
-	case b.turns <- struct{}{}:
-		defer func() { <-b.turns }()
+	case b.replySlots <- struct{}{}:
+		defer func() { <-b.replySlots }()
 	case <-b.ctx.Done():
 		return b.ctx.Err()
 	}
 	text := fmt.Sprint(AnswerPrefix, e.Number)
 	posted, err := b.call("chat.postMessage",
-		arguments{"channel": channel, "thread_ts": ts, "text": text, keyArgument: e.ID})
+		arguments{"channel": channel, "thread_ts": ts, "text": text, idempotencyKeyArg: e.ID})
 	if err != nil {
 		return err
 	}

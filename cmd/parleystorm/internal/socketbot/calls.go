@@ -15,14 +15,14 @@ import (
 
 const (
 	// attemptTimeout is how long the bot waits for one server, which may hold a call for about 8 seconds.
-	attemptWithin = 15 * time.Second
+	attemptTimeout = 15 * time.Second
 	// avoidFor is how long the bot avoids a server after a failure.
 	avoidFor = 30 * time.Second
 
-	firstPause   = 100 * time.Millisecond
-	longestPause = 5 * time.Second
+	minBackoff = 100 * time.Millisecond
+	maxBackoff = 5 * time.Second
 
-	keyArgument = "client_msg_id"
+	idempotencyKeyArg = "client_msg_id"
 )
 
 // arguments holds the arguments of a Web API method.
@@ -64,7 +64,7 @@ func (b *Bot) call(method string, args arguments) (reply, error) {
 
 // try retries a call until a server gives a definite response, which may be a rejection.
 func (b *Bot) try(method string, args arguments) (r reply, _ error) {
-	if args[keyArgument] != "" {
+	if args[idempotencyKeyArg] != "" {
 		b.mu.Lock()
 		b.ledger.Changing()
 		b.mu.Unlock()
@@ -122,7 +122,7 @@ func (b *Bot) isTemporary(status int) bool {
 }
 
 func (b *Bot) attempt(verb, address, contentType string, body []byte) (status int, text []byte, _ error) {
-	ctx, cancel := context.WithTimeout(b.ctx, attemptWithin)
+	ctx, cancel := context.WithTimeout(b.ctx, attemptTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, verb, address, bytes.NewReader(body))
 	if err != nil {
@@ -144,7 +144,7 @@ func (b *Bot) attempt(verb, address, contentType string, body []byte) (status in
 func (b *Bot) backOff(failures int) bool {
 	if failures > 0 {
 		select {
-		case <-time.After(min(firstPause<<min(failures-1, 10), longestPause)):
+		case <-time.After(min(minBackoff<<min(failures-1, 10), maxBackoff)):
 		case <-b.ctx.Done():
 		}
 	}
@@ -157,8 +157,8 @@ func (b *Bot) chooseServer() (server string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for range len(servers) + 1 { // if all have failed recently, this ends on the next in turn
-		b.turn++
-		server = servers[b.turn%len(servers)]
+		b.nextServer++
+		server = servers[b.nextServer%len(servers)]
 		if time.Since(b.failedAt[server]) > avoidFor {
 			break
 		}

@@ -93,7 +93,7 @@ func (w *Workshop) read(method string, args arguments, want ...string) (r reply)
 func (w *Workshop) change(method string, args arguments, want ...string) reply {
 	w.keys++
 	args = maps.Clone(args)
-	args[keyArgument] = fmt.Sprint("chore-", w.keys)
+	args[idempotencyKeyArg] = fmt.Sprint("chore-", w.keys)
 	r := w.read(method, args, want...)
 	if w.random.IntN(4) == 0 {
 		w.read(method, args, append(want, "ts", r.text("ts"))...)
@@ -219,13 +219,13 @@ func (w *Workshop) lookUpPeople() {
 	w.read("users.lookupByEmail", arguments{"email": "ada@example.com"}, "error", "users_not_found")
 	w.read("conversations.open", arguments{"users": w.partner}, "channel.user", w.partner)
 	everybody := w.list("users.list", arguments{}, "members", "id")
-	w.wantList("the bots among all users", only(everybody, w.self, w.partner), sorted(w.self, w.partner)...)
+	w.wantList("the bots among all users", filterIDs(everybody, w.self, w.partner), sorted(w.self, w.partner)...)
 }
 
 func sorted(ids ...string) []string { return slices.Sorted(slices.Values(ids)) }
 
 // filterIDs returns the items of list that are in ids, sorted.
-func only(list []string, ids ...string) []string {
+func filterIDs(list []string, ids ...string) []string {
 	return slices.DeleteFunc(sorted(list...), func(id string) bool { return !slices.Contains(ids, id) })
 }
 
@@ -246,7 +246,7 @@ func (w *Workshop) runRoom() {
 	w.read("conversations.info", arguments{"channel": id}, "channel.is_archived", "true")
 	active := w.list("conversations.list", arguments{"types": "private_channel", "exclude_archived": "true"},
 		"channels", "id")
-	w.wantList("the active ones of two rooms", only(active, id, w.room), w.room)
+	w.wantList("the active ones of two rooms", filterIDs(active, id, w.room), w.room)
 }
 
 func (w *Workshop) visitLobby() {

@@ -78,12 +78,12 @@ type Ledger struct {
 }
 
 type message struct {
-	kind        Kind
-	stored      time.Time // zero until the send is acknowledged
-	deliveries  []*delivery
-	changesThen int             // Ledger.changes when it first arrived
-	answers     map[string]bool // the ts of each acknowledged reply
-	keysLost    bool            // the cluster may have forgotten a reply's key before a retry
+	kind              Kind
+	stored            time.Time // zero until the send is acknowledged
+	deliveries        []*delivery
+	changesAtArrival  int             // Ledger.changes when it first arrived
+	answers           map[string]bool // the ts of each acknowledged reply
+	keyMayHaveExpired bool            // the cluster may have forgotten a reply's key before a retry
 }
 
 // delivery is the delivery state of one envelope.
@@ -98,16 +98,18 @@ type delivery struct {
 }
 
 // mustBeRedelivered reports whether the envelope was never acknowledged and the servers had no reason to abandon it.
-func (d *delivery) mustComeAgain() bool { return !d.everAcked && d.attempt < lastAttempt && !d.crowded }
-
-type socket struct {
-	number      int
-	opened      time.Time
-	settledUpTo time.Time   // Ledger.settledUpTo when the socket opened
-	owes        []*delivery // last delivered on an earlier socket, and must be redelivered
+func (d *delivery) mustBeRedelivered() bool {
+	return !d.everAcked && d.attempt < lastAttempt && !d.crowded
 }
 
-func clock(t time.Time) string { return t.Format("15:04:05.000") }
+type socket struct {
+	number              int
+	opened              time.Time
+	settledUpTo         time.Time   // Ledger.settledUpTo when the socket opened
+	awaitedRedeliveries []*delivery // last delivered on an earlier socket, and must be redelivered
+}
+
+func formatTime(t time.Time) string { return t.Format("15:04:05.000") }
 
 // Give records that a message is about to be sent, and returns its number.
 func (l *Ledger) Give(kind Kind) int {
@@ -125,8 +127,8 @@ func (l *Ledger) Stored(now time.Time, number int) { l.messages[number-1].stored
 func (l *Ledger) Opened(now time.Time) {
 	l.socket = socket{number: l.socket.number + 1, opened: now, settledUpTo: l.settledUpTo}
 	for _, d := range l.delivered {
-		if d.mustComeAgain() {
-			l.socket.owes = append(l.socket.owes, d)
+		if d.mustBeRedelivered() {
+			l.socket.awaitedRedeliveries = append(l.socket.awaitedRedeliveries, d)
 		} else if d.everAcked && d.acknowledged.IsZero() {
 			// An earlier acknowledgement may still take effect, so redelivery is not required.
 			d.acknowledged = now
@@ -141,7 +143,7 @@ func (l *Ledger) Pinged(now time.Time) {
 		l.settledUpTo = now.Add(-Shortly)
 	}
 	l.pingedAt = now
-	if l.mayWait() > maxWaiting {
+	if l.maxOutstanding() > maxWaiting {
 		for _, d := range l.delivered {
 			d.crowded = d.crowded || d.socket == l.socket.number
 		}
@@ -149,7 +151,7 @@ func (l *Ledger) Pinged(now time.Time) {
 }
 
 // maxOutstanding returns an upper bound on the envelopes that the current socket's server may consider unacknowledged.
-func (l *Ledger) mayWait() (n int) {
+func (l *Ledger) maxOutstanding() (n int) {
 	for _, m := range l.messages[l.done:] {
 		n += len(m.kind.events()) - len(m.deliveries)
 	}
@@ -185,7 +187,7 @@ func (l *Ledger) Arrived(now time.Time, e Envelope, attempt int) error {
 	if err := cmp.Or(l.checkRepeat(d), l.checkAttempt(now, d, attempt)); err != nil {
 		return err
 	}
-	l.socket.owes = slices.DeleteFunc(l.socket.owes, func(owed *delivery) bool { return owed == d })
+	l.socket.awaitedRedeliveries = slices.DeleteFunc(l.socket.awaitedRedeliveries, func(owed *delivery) bool { return owed == d })
 	d.attempt = attempt
 	d.last = now
 	d.socket = l.socket.number
@@ -199,7 +201,7 @@ func (l *Ledger) addDelivery(now time.Time, e Envelope) error {
 		return fmt.Errorf("%v has come again with another event_id", e)
 	}
 	if len(m.deliveries) == 0 {
-		m.changesThen = l.changes
+		m.changesAtArrival = l.changes
 	}
 	if l.byID == nil {
 		l.byID = map[string]*delivery{}
@@ -224,13 +226,13 @@ func (l *Ledger) checkRepeat(d *delivery) error {
 		if d.acknowledged.Sub(d.last) >= Shortly { // a late acknowledgement may have crossed with a retry
 			return nil
 		}
-		return fmt.Errorf("%v was acknowledged at %s, and has come again on the same socket", d, clock(d.acknowledged))
+		return fmt.Errorf("%v was acknowledged at %s, and has come again on the same socket", d, formatTime(d.acknowledged))
 	}
 	if d.acknowledged.After(l.socket.settledUpTo) {
 		return nil
 	}
 	return fmt.Errorf("%v was acknowledged at %s, and has come again on the socket of %s",
-		d, clock(d.acknowledged), clock(l.socket.opened))
+		d, formatTime(d.acknowledged), formatTime(l.socket.opened))
 }
 
 // checkAttempt verifies the retry count, and that attempts on one socket are a minute apart, allowing for the earlier
@@ -239,7 +241,7 @@ func (l *Ledger) checkAttempt(now time.Time, d *delivery, attempt int) error {
 	isEarly := now.Sub(d.last) < time.Minute-Shortly
 	isWrongHere := d.socket == l.socket.number && (isEarly || attempt != d.attempt+1)
 	if attempt > lastAttempt || isWrongHere {
-		return fmt.Errorf("%v has come as attempt %d, after attempt %d at %s", d, attempt, d.attempt, clock(d.last))
+		return fmt.Errorf("%v has come as attempt %d, after attempt %d at %s", d, attempt, d.attempt, formatTime(d.last))
 	}
 	return nil
 }
@@ -259,8 +261,8 @@ func (l *Ledger) Changing() { l.changes++ }
 func (l *Ledger) Answered(number int, ts string) error {
 	m := l.messages[number-1]
 	m.answers[ts] = true
-	m.keysLost = m.keysLost || l.changes-m.changesThen > KeptKeys
-	if len(m.answers) > 1 && !m.keysLost {
+	m.keyMayHaveExpired = m.keyMayHaveExpired || l.changes-m.changesAtArrival > KeptKeys
+	if len(m.answers) > 1 && !m.keyMayHaveExpired {
 		return fmt.Errorf("the answer to number %d was repeated with its key, and has got another ts, %s", number, ts)
 	}
 	return nil
@@ -276,7 +278,7 @@ func (l *Ledger) Tick(now time.Time, served bool) error {
 	if l.servedFor(now) < ArriveWithin {
 		return nil
 	}
-	if err := l.socket.debt(); err != nil && now.Sub(l.socket.opened) >= ArriveWithin {
+	if err := l.socket.missingRedelivery(); err != nil && now.Sub(l.socket.opened) >= ArriveWithin {
 		return err
 	}
 	if err := l.overdueRepeat(now); err != nil {
@@ -291,25 +293,25 @@ func (l *Ledger) Tick(now time.Time, served bool) error {
 		return nil
 	}
 	return fmt.Errorf("%w. The message was stored at %s, and the bot has been served for %v since%s",
-		err, clock(stored), ArriveWithin, l.describeUnanswered())
+		err, formatTime(stored), ArriveWithin, l.describeUnanswered())
 }
 
 func (l *Ledger) overdueRepeat(now time.Time) error {
 	for i := 0; l.servedFor(now) >= RepeatWithin && i < len(l.delivered); i++ {
-		if d := l.delivered[i]; d.mustComeAgain() && d.socket == l.socket.number &&
+		if d := l.delivered[i]; d.mustBeRedelivered() && d.socket == l.socket.number &&
 			l.pingedAt.Sub(d.last) > RepeatWithin {
-			return fmt.Errorf("%v came at %s, was not acknowledged, and is not repeated", d, clock(d.last))
+			return fmt.Errorf("%v came at %s, was not acknowledged, and is not repeated", d, formatTime(d.last))
 		}
 	}
 	return nil
 }
 
-func (s socket) debt() error {
-	if len(s.owes) == 0 {
+func (s socket) missingRedelivery() error {
+	if len(s.awaitedRedeliveries) == 0 {
 		return nil
 	}
 	return fmt.Errorf("%v was never acknowledged, and the socket of %s has not brought it again",
-		s.owes[0], clock(s.opened))
+		s.awaitedRedeliveries[0], formatTime(s.opened))
 }
 
 func (l *Ledger) describeUnanswered() string {
@@ -319,7 +321,7 @@ func (l *Ledger) describeUnanswered() string {
 	}
 	d := l.delivered[i]
 	return fmt.Sprintf(". The bot has not acknowledged %v, which came first at %s and last at %s",
-		d, clock(d.first), clock(d.last))
+		d, formatTime(d.first), formatTime(d.last))
 }
 
 // Lacks returns an error for the first missing envelope or reply among the messages up to number.
@@ -348,7 +350,7 @@ func (l *Ledger) Unsettled() error {
 			return fmt.Errorf("no socket has lived for %v since %v was acknowledged", Shortly, d)
 		}
 	}
-	return l.socket.debt()
+	return l.socket.missingRedelivery()
 }
 
 // Compare checks the command numbers of the replies found in the conversations at the end. Each acknowledged reply must
@@ -365,7 +367,7 @@ func (l *Ledger) Compare(found []int) error {
 		switch n := count[i+1]; {
 		case n < len(m.answers):
 			return fmt.Errorf("the answer to number %d was acknowledged, and is not there", i+1)
-		case n > 1 && !m.keysLost:
+		case n > 1 && !m.keyMayHaveExpired:
 			return fmt.Errorf("the answer to number %d is there %d times", i+1, n)
 		}
 	}
