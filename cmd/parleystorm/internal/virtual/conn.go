@@ -18,22 +18,22 @@ type conn struct {
 	ip          netip.Addr // the machine's address when the connection was opened
 	local       net.Addr
 	peer        *conn
-	ackWithin   time.Duration // TCP_USER_TIMEOUT; see host.Network
+	ackTimeout  time.Duration // TCP_USER_TIMEOUT; see host.Network
 	uninspected bool          // Network.Inspect has not seen its first write yet
 	unaccepted  bool          // waiting in a listener's accept queue
 	number      int           // numbers the dialing ends of TCP connections from 1; 0 for other ends
 	silenced    LinkState     // see Connection.Silence
 
-	changed     sync.Cond // signalled on any change that Read or Write waits for
-	writeEnded  sync.Cond
-	writing     bool // a Write is in progress; others wait so that data never interleaves
-	readLimit   deadline
-	writeLimit  deadline
-	closed      bool          // closed by its process
-	failure     syscall.Errno // why the kernel dropped the connection; 0 if it has not
-	failureTold bool          // a call has returned failure
-	received    bytes.Buffer
-	peerHasShut bool
+	changed         sync.Cond // signalled on any change that Read or Write waits for
+	writeEnded      sync.Cond
+	writing         bool // a Write is in progress; others wait so that data never interleaves
+	readDeadline    deadline
+	writeDeadline   deadline
+	closed          bool          // closed by its process
+	failure         syscall.Errno // why the kernel dropped the connection; 0 if it has not
+	failureReported bool          // a call has returned failure
+	received        bytes.Buffer
+	gotFIN          bool
 
 	sender
 }
@@ -48,8 +48,8 @@ func newConn(p *Process, local net.Addr) *conn {
 		c.timerAt = time.Time{}
 		c.advance()
 	})
-	c.readLimit.timer = c.stoppedTimer(c.changed.Broadcast)
-	c.writeLimit.timer = c.stoppedTimer(c.changed.Broadcast)
+	c.readDeadline.timer = c.stoppedTimer(c.changed.Broadcast)
+	c.writeDeadline.timer = c.stoppedTimer(c.changed.Broadcast)
 	n.ends[c] = struct{}{}
 	return c
 }
@@ -75,20 +75,20 @@ func (c *conn) Read(b []byte) (int, error) {
 		switch {
 		case c.closed:
 			return 0, c.opError("read", net.ErrClosed)
-		case c.readLimit.passed():
+		case c.readDeadline.passed():
 			return 0, c.opError("read", os.ErrDeadlineExceeded)
 		case c.received.Len() > 0 || len(b) == 0:
-			if c.peer.room() == 0 {
+			if c.peer.sendWindow() == 0 {
 				c.peer.fullSince = time.Time{}
 				c.peer.changed.Broadcast()
 			}
 			return c.received.Read(b)
-		case c.peerHasShut:
+		case c.gotFIN:
 			return 0, io.EOF
 		case c.failure != 0:
 			// Linux reports the error once and then returns io.EOF. Here the error persists, so that a broken stream
 			// never looks complete.
-			c.failureTold = true
+			c.failureReported = true
 			return 0, c.opError("read", os.NewSyscallError("read", c.failure))
 		}
 	}
@@ -116,19 +116,19 @@ func (c *conn) write(b []byte) (written int, err error) {
 		switch {
 		case c.closed:
 			return written, c.opError("write", net.ErrClosed)
-		case c.writeLimit.passed():
+		case c.writeDeadline.passed():
 			return written, c.opError("write", os.ErrDeadlineExceeded)
 		case c.failure != 0:
 			return written, c.opError("write", os.NewSyscallError("write", c.writeErrno()))
 		case written == len(b):
 			return written, nil
-		case c.room() == 0:
+		case c.sendWindow() == 0:
 			c.changed.Wait()
 		default:
-			size := min(len(b)-written, c.room(), maxSegment)
+			size := min(len(b)-written, c.sendWindow(), maxSegment)
 			c.send(data, bytes.Clone(b[written:written+size]))
 			written += size
-			c.awaitReader()
+			c.checkZeroWindow()
 		}
 	}
 }
@@ -136,10 +136,10 @@ func (c *conn) write(b []byte) (written int, err error) {
 // writeErrno returns the error for a write to a failed connection. Linux returns EPIPE if it has already reported the
 // failure, or if the reset followed a FIN.
 func (c *conn) writeErrno() syscall.Errno {
-	if c.failureTold || (c.peerHasShut && c.failure == errReset) {
+	if c.failureReported || (c.gotFIN && c.failure == errReset) {
 		return syscall.EPIPE
 	}
-	c.failureTold = true
+	c.failureReported = true
 	return c.failure
 }
 
@@ -153,13 +153,13 @@ func (c *conn) Close() error {
 	if c.closed {
 		return c.opError("close", net.ErrClosed)
 	}
-	c.shut()
+	c.closeLocked()
 	return nil
 }
 
 // closeLocked implements Close for a caller that holds the lock. As on Linux, it sends a reset if there is unread data
 // or the connection was never accepted.
-func (c *conn) shut() {
+func (c *conn) closeLocked() {
 	if c.closed {
 		return
 	}
@@ -172,8 +172,8 @@ func (c *conn) shut() {
 	if c.failure == 0 {
 		c.send(last, nil)
 	}
-	c.readLimit.set(time.Time{})
-	c.writeLimit.set(time.Time{})
+	c.readDeadline.set(time.Time{})
+	c.writeDeadline.set(time.Time{})
 	c.changed.Broadcast()
 	c.advance()
 }
@@ -195,10 +195,10 @@ func (d *deadline) set(at time.Time) {
 	}
 }
 
-func (c *conn) SetReadDeadline(at time.Time) error  { return c.setDeadlines(at, &c.readLimit) }
-func (c *conn) SetWriteDeadline(at time.Time) error { return c.setDeadlines(at, &c.writeLimit) }
+func (c *conn) SetReadDeadline(at time.Time) error  { return c.setDeadlines(at, &c.readDeadline) }
+func (c *conn) SetWriteDeadline(at time.Time) error { return c.setDeadlines(at, &c.writeDeadline) }
 func (c *conn) SetDeadline(at time.Time) error {
-	return c.setDeadlines(at, &c.readLimit, &c.writeLimit)
+	return c.setDeadlines(at, &c.readDeadline, &c.writeDeadline)
 }
 
 func (c *conn) setDeadlines(at time.Time, list ...*deadline) error {

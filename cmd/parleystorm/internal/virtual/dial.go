@@ -13,11 +13,11 @@ import (
 
 const (
 	// Linux retransmits a SYN after one second, doubles the interval each time, and gives up after about two minutes.
-	firstRepeat   = time.Second
-	connectWithin = 127 * time.Second
+	firstSYNRetry  = time.Second
+	connectTimeout = 127 * time.Second
 
 	// minAddressTimeout is the minimum time that net.Dialer allows for each address of a host name.
-	leastShare = 2 * time.Second
+	minAddressTimeout = 2 * time.Second
 )
 
 // errNoAnswer means that a handshake packet was lost.
@@ -37,7 +37,7 @@ func (p *Process) Dial(ctx context.Context, network, address string, ackWithin t
 	}
 	var first error
 	for i, to := range list {
-		share, cancel := shareOf(ctx, len(list)-i)
+		share, cancel := partialDeadline(ctx, len(list)-i)
 		c, err := p.connect(share, to, ackWithin)
 		cancel()
 		if err == nil {
@@ -55,17 +55,17 @@ func (p *Process) Dial(ctx context.Context, network, address string, ackWithin t
 
 // partialDeadline divides the time left in ctx among the remaining addresses, so that an unresponsive one does not use
 // all of it.
-func shareOf(ctx context.Context, left int) (context.Context, context.CancelFunc) {
+func partialDeadline(ctx context.Context, left int) (context.Context, context.CancelFunc) {
 	end, has := ctx.Deadline()
 	if !has || left == 1 {
 		return ctx, func() {}
 	}
-	return context.WithTimeout(ctx, max(time.Until(end)/time.Duration(left), leastShare))
+	return context.WithTimeout(ctx, max(time.Until(end)/time.Duration(left), minAddressTimeout))
 }
 
 func (p *Process) connect(ctx context.Context, to net.Addr, ackWithin time.Duration) (*conn, error) {
-	end := time.Now().Add(cmp.Or(ackWithin, connectWithin))
-	for pause := firstRepeat; time.Now().Before(end); pause *= 2 {
+	end := time.Now().Add(cmp.Or(ackWithin, connectTimeout))
+	for pause := firstSYNRetry; time.Now().Before(end); pause *= 2 {
 		next := time.Now().Add(min(pause, time.Until(end)))
 		c, err := p.handshake(ctx, to, ackWithin, end)
 		if !errors.Is(err, errNoAnswer) {
@@ -108,8 +108,8 @@ func (p *Process) roundTrip(to net.Addr) (trip time.Duration, answers bool) {
 	}
 	n.noteUse(p.machine, m)
 	n.noteUse(m, p.machine)
-	there := n.between(p.machine, m)
-	return there.Delay + n.between(m, p.machine).Delay, there.State != Dropping && !there.losesPacket()
+	there := n.effectiveLink(p.machine, m)
+	return there.Delay + n.effectiveLink(m, p.machine).Delay, there.State != Dropping && !there.losesPacket()
 }
 
 func (p *Process) establish(to net.Addr, ackWithin time.Duration) (*conn, error) {
@@ -130,7 +130,7 @@ func (p *Process) establish(to net.Addr, ackWithin time.Duration) (*conn, error)
 	dialer := newConn(p, to)
 	if tcp, is := to.(*net.TCPAddr); is {
 		dialer.local = net.TCPAddrFromAddrPort(netip.AddrPortFrom(p.machine.sourceFor(ipOf(tcp)), p.machine.nextPort()))
-		dialer.ackWithin = ackWithin
+		dialer.ackTimeout = ackWithin
 		dialer.uninspected = true
 		n.dialed++
 		dialer.number = n.dialed

@@ -108,7 +108,7 @@ func (l *listener) Close() error {
 	if l.closed {
 		return l.closedError("close")
 	}
-	l.shut()
+	l.closeLocked()
 	return nil
 }
 
@@ -117,12 +117,12 @@ func (l *listener) closedError(op string) error {
 }
 
 // closeLocked closes an open listener. The caller holds the lock.
-func (l *listener) shut() {
+func (l *listener) closeLocked() {
 	m := l.process.machine
 	l.closed = true
 	m.listeners = slices.DeleteFunc(m.listeners, func(other *listener) bool { return other == l })
 	for _, c := range l.waiting {
-		c.shut()
+		c.closeLocked()
 	}
 	l.waiting = nil
 	l.changed.Broadcast()

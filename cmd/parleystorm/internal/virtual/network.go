@@ -25,15 +25,15 @@ type Network struct {
 
 	delay time.Duration // one-way latency of a healthy link
 
-	mu        sync.Mutex // also guards all machines, processes and connections
-	names     map[string][]*Machine
-	machines  map[netip.Addr]*Machine
-	addresses int // number of IP addresses allocated
-	dialed    int // number of TCP connections so far
-	ends      map[*conn]struct{}
-	busyUntil map[route]time.Time          // when the queue of each Path.Bottleneck will be empty
-	shape     func(from, to *Machine) Link // nil if all links are healthy
-	hindered  bool                         // the current shape has affected some traffic
+	mu             sync.Mutex // also guards all machines, processes and connections
+	names          map[string][]*Machine
+	machines       map[netip.Addr]*Machine
+	addresses      int // number of IP addresses allocated
+	dialed         int // number of TCP connections so far
+	ends           map[*conn]struct{}
+	busyUntil      map[route]time.Time          // when the queue of each Path.Bottleneck will be empty
+	shape          func(from, to *Machine) Link // nil if all links are healthy
+	shapeHadEffect bool                         // the current shape has affected some traffic
 }
 
 // Link describes one direction between two machines. The zero value is a healthy link.
@@ -75,9 +75,9 @@ func NewNetwork(delay time.Duration) *Network {
 func (n *Network) Shape(shape func(from, to *Machine) Link) (hindered bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	hindered = n.hindered
+	hindered = n.shapeHadEffect
 	n.shape = shape
-	n.hindered = false
+	n.shapeHadEffect = false
 	n.advanceAll()
 	return hindered
 }
@@ -88,8 +88,8 @@ func (n *Network) BreakHindered() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for c := range n.ends {
-		if n.shaped(c.process.machine, c.peer.process.machine).State != Open {
-			n.hindered = true
+		if n.shapedLink(c.process.machine, c.peer.process.machine).State != Open {
+			n.shapeHadEffect = true
 			c.abort(errReset)
 			c.peer.abort(errReset)
 		}
@@ -97,7 +97,7 @@ func (n *Network) BreakHindered() {
 }
 
 // shapedLink returns the link between two machines according to the current shape. The caller holds the lock.
-func (n *Network) shaped(from, to *Machine) Link {
+func (n *Network) shapedLink(from, to *Machine) Link {
 	if n.shape == nil || from == to {
 		return Link{}
 	}
@@ -110,8 +110,8 @@ func (n *Network) shaped(from, to *Machine) Link {
 
 // effectiveLink is like shapedLink, but adds the base delay and accounts for machines that are off. The caller holds
 // the lock.
-func (n *Network) between(from, to *Machine) Link {
-	link := n.shaped(from, to)
+func (n *Network) effectiveLink(from, to *Machine) Link {
+	link := n.shapedLink(from, to)
 	if from != to && (from.off || to.off) {
 		link.State = Dropping
 	}
@@ -121,7 +121,7 @@ func (n *Network) between(from, to *Machine) Link {
 
 // noteUse records that a link is carrying traffic, for the result of Shape. The caller holds the lock.
 func (n *Network) noteUse(from, to *Machine) {
-	n.hindered = n.hindered || n.shaped(from, to) != Link{}
+	n.shapeHadEffect = n.shapeHadEffect || n.shapedLink(from, to) != Link{}
 }
 
 // advanceAll makes every connection re-evaluate its link. The caller holds the lock.
@@ -189,7 +189,7 @@ func (m *Machine) Renumber(cachedFor func(asker *Machine) time.Duration) {
 	n := m.network
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, asker := range n.inOrder() {
+	for _, asker := range n.sortedMachines() {
 		if asker != m {
 			m.stale[asker] = staleAddress{m.addressFor(asker), time.Now().Add(cachedFor(asker))}
 		}
@@ -200,7 +200,7 @@ func (m *Machine) Renumber(cachedFor func(asker *Machine) time.Duration) {
 
 // sortedMachines returns the machines sorted by name, so that random draws for them are reproducible. The caller holds
 // the lock.
-func (n *Network) inOrder() []*Machine {
+func (n *Network) sortedMachines() []*Machine {
 	return slices.SortedFunc(maps.Values(n.machines), func(a, b *Machine) int {
 		return strings.Compare(a.Name, b.Name)
 	})

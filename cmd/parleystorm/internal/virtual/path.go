@@ -38,7 +38,7 @@ func (c *conn) enterPath(size int) (lag time.Duration) {
 		}
 		losses = max(losses, inARow)
 	}
-	lag = rand.N(link.Jitter+1) + time.Duration(losses)*(shortestPause+2*link.Delay)
+	lag = rand.N(link.Jitter+1) + time.Duration(losses)*(minRTO+2*link.Delay)
 	if link.Bottleneck > 0 {
 		busyUntil := c.process.machine.network.busyUntil
 		r := c.route()
@@ -56,7 +56,7 @@ func (c *conn) TCPState() (rtt, minRTT time.Duration, unacked int) {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()
 	minRTT = c.link().Delay + c.peer.link().Delay
-	return minRTT + c.queueing() + c.peer.queueing(), minRTT, c.flyingBytes
+	return minRTT + c.queueing() + c.peer.queueing(), minRTT, c.inFlightBytes
 }
 
 // queueing returns how long a new segment would wait for bandwidth. The caller holds the lock.
@@ -66,7 +66,7 @@ func (c *conn) queueing() (wait time.Duration) {
 		wait = max(0, time.Until(c.process.machine.network.busyUntil[c.route()]))
 	}
 	if link.BytesPerSecond > 0 {
-		wait += time.Duration(c.flyingBytes) * time.Second / time.Duration(link.BytesPerSecond)
+		wait += time.Duration(c.inFlightBytes) * time.Second / time.Duration(link.BytesPerSecond)
 	}
 	return wait
 }
@@ -75,6 +75,6 @@ func (c *conn) queueing() (wait time.Duration) {
 func (c *conn) SetAckTimeout(d time.Duration) {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()
-	c.ackWithin = d
+	c.ackTimeout = d
 	c.advance()
 }

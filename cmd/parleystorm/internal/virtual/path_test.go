@@ -32,7 +32,7 @@ func TestLossAndJitterDelayPackets(t *testing.T) {
 			began := time.Now()
 			s.write(near, "x")
 			s.want(readFull(far, make([]byte, 1)), nil)
-			if took := time.Since(began); took > shortestPause {
+			if took := time.Since(began); took > minRTO {
 				lost++
 			} else if took > 6*delay {
 				jittered++

@@ -27,13 +27,13 @@ func (p *Process) Globals() *sync.Map { return &p.globals }
 func (m *Machine) NewProcess() *Process { return &Process{machine: m} }
 
 // Exit closes the process's sockets, as the kernel does when a process exits. The process can no longer dial or listen.
-func (p *Process) Exit() { p.end((*conn).shut) }
+func (p *Process) Exit() { p.end((*conn).closeLocked) }
 
 // Vanish is like Exit, but models a power cut: peers notice nothing until they send data or a keepalive probe.
 func (p *Process) Vanish() {
 	p.end(func(c *conn) {
 		c.abort(errReset)
-		c.shut()
+		c.closeLocked()
 	})
 }
 
@@ -50,7 +50,7 @@ func (p *Process) end(endConn func(*conn)) {
 	}
 	for _, l := range slices.Clone(p.machine.listeners) {
 		if l.process == p {
-			l.shut()
+			l.closeLocked()
 		}
 	}
 	n.advanceAll()

@@ -15,14 +15,14 @@ const (
 	maxSegment = 16 << 10
 
 	// Go enables TCP keepalive: an idle connection is probed every 15 s, and closed after nine unanswered probes.
-	probeEvery      = 15 * time.Second
-	keepaliveWithin = 10 * probeEvery
+	probeEvery       = 15 * time.Second
+	keepaliveTimeout = 10 * probeEvery
 
 	// Linux first retransmits after one round trip plus 200 ms. It doubles that timeout up to 2 minutes, and gives up
 	// after about 15 minutes.
-	shortestPause = 200 * time.Millisecond
-	longestPause  = 2 * time.Minute
-	repeatFor     = 15 * time.Minute
+	minRTO            = 200 * time.Millisecond
+	maxRTO            = 2 * time.Minute
+	retransmitTimeout = 15 * time.Minute
 )
 
 const (
@@ -32,17 +32,17 @@ const (
 
 // sender is the state of one direction of a connection. A zero time means that the field does not currently apply.
 type sender struct {
-	flying      []segment // oldest first
-	flyingBytes int
-	timer       *time.Timer // calls advance
-	timerAt     time.Time
+	inFlight      []segment // oldest first
+	inFlightBytes int
+	timer         *time.Timer // calls advance
+	timerAt       time.Time
 
-	openSince   time.Time // when the link last became open
-	lastArrival time.Time // arrival time of the segment before inFlight[0]
-	silentSince time.Time // when the peer stopped acknowledging
-	repeatAt    time.Time // the first retransmission after the link healed
-	fullSince   time.Time // see checkZeroWindow
-	probeAt     time.Time // see probe
+	openSince    time.Time // when the link last became open
+	lastArrival  time.Time // arrival time of the segment before inFlight[0]
+	silentSince  time.Time // when the peer stopped acknowledging
+	retransmitAt time.Time // the first retransmission after the link healed
+	fullSince    time.Time // see checkZeroWindow
+	probeAt      time.Time // see probe
 }
 
 type segment struct {
@@ -61,12 +61,12 @@ const (
 )
 
 // sendWindow returns how many bytes can be written without blocking.
-func (c *conn) room() int { return window - c.flyingBytes - c.peer.received.Len() }
+func (c *conn) sendWindow() int { return window - c.inFlightBytes - c.peer.received.Len() }
 
 func (c *conn) link() Link {
 	from := c.process.machine
 	to := c.peer.process.machine
-	link := from.network.between(from, to)
+	link := from.network.effectiveLink(from, to)
 	switch {
 	case from != to && (from.ip != c.ip || to.ip != c.peer.ip):
 		link.State = Dropping
@@ -83,9 +83,9 @@ func (c *conn) noteUse() {
 }
 
 func (c *conn) send(kind segmentKind, b []byte) {
-	c.flying = append(c.flying, segment{kind: kind, bytes: b, sent: time.Now(), lag: c.enterPath(len(b))})
-	c.flyingBytes += len(b)
-	if len(c.flying) == 1 {
+	c.inFlight = append(c.inFlight, segment{kind: kind, bytes: b, sent: time.Now(), lag: c.enterPath(len(b))})
+	c.inFlightBytes += len(b)
+	if len(c.inFlight) == 1 {
 		c.advance()
 	}
 }
@@ -94,14 +94,14 @@ func (c *conn) send(kind segmentKind, b []byte) {
 // for the next such event. It must be called whenever a link changes.
 func (c *conn) advance() {
 	link := c.link()
-	if len(c.flying) > 0 {
+	if len(c.inFlight) > 0 {
 		c.noteUse()
 	}
-	c.planRepeat(link)
+	c.planRetransmission(link)
 	switch {
-	case link.State == Dropping || time.Now().Before(c.repeatAt):
+	case link.State == Dropping || time.Now().Before(c.retransmitAt):
 		c.openSince = time.Time{}
-		c.awaitAcks()
+		c.checkAckTimeout()
 	case link.State == Holding:
 		c.openSince = time.Time{}
 		c.silentSince = time.Time{}
@@ -110,14 +110,14 @@ func (c *conn) advance() {
 		c.silentSince = time.Time{}
 		c.deliver(link)
 	}
-	c.awaitReader()
+	c.checkZeroWindow()
 	if c.isDone() && c.peer.isDone() {
 		c.forget()
 		c.peer.forget()
 	}
 }
 
-func (c *conn) isDone() bool { return c.closed && len(c.flying) == 0 }
+func (c *conn) isDone() bool { return c.closed && len(c.inFlight) == 0 }
 
 func (c *conn) forget() {
 	c.timer.Stop()
@@ -125,18 +125,18 @@ func (c *conn) forget() {
 }
 
 func (c *conn) deliver(link Link) {
-	for len(c.flying) > 0 {
-		s := c.flying[0]
+	for len(c.inFlight) > 0 {
+		s := c.inFlight[0]
 		due := c.arrival(s, link)
 		if time.Now().Before(due) {
 			c.wakeAt(due)
 			return
 		}
 		c.lastArrival = due
-		c.flying[0] = segment{}
-		c.flying = c.flying[1:]
-		c.flyingBytes -= len(s.bytes)
-		c.peer.take(s)
+		c.inFlight[0] = segment{}
+		c.inFlight = c.inFlight[1:]
+		c.inFlightBytes -= len(s.bytes)
+		c.peer.receiveSegment(s)
 	}
 	c.probe()
 }
@@ -154,14 +154,14 @@ func (c *conn) arrival(s segment, link Link) time.Time {
 }
 
 // receiveSegment handles an incoming segment. A closed or failed end responds to data with a reset.
-func (c *conn) take(s segment) {
+func (c *conn) receiveSegment(s segment) {
 	switch {
 	case s.kind == reset:
 		c.abort(errReset)
 	case c.failure != 0 || (c.closed && s.kind == data):
 		c.send(reset, nil)
 	case s.kind == fin:
-		c.peerHasShut = true
+		c.gotFIN = true
 	default:
 		c.received.Write(s.bytes)
 		c.process.machine.received += len(s.bytes)
@@ -172,7 +172,7 @@ func (c *conn) take(s segment) {
 // probe models keepalive on an open link. A probe has an effect only if the peer is gone, so only that case is
 // simulated.
 func (c *conn) probe() {
-	peerIsGone := c.peer.failure != 0 && len(c.peer.flying) == 0
+	peerIsGone := c.peer.failure != 0 && len(c.peer.inFlight) == 0
 	if peerIsGone && c.failure == 0 && !c.closed {
 		c.probeAt = cmp.Or(c.probeAt, time.Now().Add(probeEvery))
 		c.abortAt(c.probeAt, errReset)
@@ -180,49 +180,49 @@ func (c *conn) probe() {
 }
 
 // checkAckTimeout aborts the connection once TCP would have timed out waiting for acknowledgements.
-func (c *conn) awaitAcks() {
-	if c.failure != 0 && len(c.flying) == 0 {
+func (c *conn) checkAckTimeout() {
+	if c.failure != 0 && len(c.inFlight) == 0 {
 		return
 	}
 	c.silentSince = cmp.Or(c.silentSince, time.Now())
 	switch {
-	case len(c.flying) > 0:
-		c.abortAt(c.firstLoss().Add(cmp.Or(c.ackWithin, repeatFor)), errTimedOut)
-	case c.ackWithin > 0: // this overrides the probe count, but Linux checks it only from the second probe
-		c.abortAt(c.silentSince.Add(max(c.ackWithin, 2*probeEvery)), errTimedOut)
+	case len(c.inFlight) > 0:
+		c.abortAt(c.firstLoss().Add(cmp.Or(c.ackTimeout, retransmitTimeout)), errTimedOut)
+	case c.ackTimeout > 0: // this overrides the probe count, but Linux checks it only from the second probe
+		c.abortAt(c.silentSince.Add(max(c.ackTimeout, 2*probeEvery)), errTimedOut)
 	default:
-		c.abortAt(c.silentSince.Add(keepaliveWithin), errTimedOut)
+		c.abortAt(c.silentSince.Add(keepaliveTimeout), errTimedOut)
 	}
 }
 
 // firstLoss returns when the oldest segment was first lost.
-func (c *conn) firstLoss() time.Time { return later(c.silentSince, c.flying[0].sent) }
+func (c *conn) firstLoss() time.Time { return later(c.silentSince, c.inFlight[0].sent) }
 
 // planRetransmission computes the time of the first retransmission after a link that dropped segments has healed.
-func (c *conn) planRepeat(link Link) {
-	if link.State == Dropping || c.silentSince.IsZero() || len(c.flying) == 0 {
-		c.repeatAt = time.Time{}
+func (c *conn) planRetransmission(link Link) {
+	if link.State == Dropping || c.silentSince.IsZero() || len(c.inFlight) == 0 {
+		c.retransmitAt = time.Time{}
 		return
 	}
-	if c.repeatAt.IsZero() {
-		c.repeatAt = c.firstLoss()
-		for pause := shortestPause + 2*link.Delay; !c.repeatAt.After(time.Now()); pause = min(2*pause, longestPause) {
-			c.repeatAt = c.repeatAt.Add(pause)
+	if c.retransmitAt.IsZero() {
+		c.retransmitAt = c.firstLoss()
+		for pause := minRTO + 2*link.Delay; !c.retransmitAt.After(time.Now()); pause = min(2*pause, maxRTO) {
+			c.retransmitAt = c.retransmitAt.Add(pause)
 		}
 	}
-	c.wakeAt(c.repeatAt)
+	c.wakeAt(c.retransmitAt)
 }
 
 // checkZeroWindow aborts a connection whose window stays full for ackTimeout because the peer is not reading. See
 // TCP_USER_TIMEOUT in tcp(7). Data that a link holds or delays does not count.
-func (c *conn) awaitReader() {
-	isFull := c.room() == 0 && (len(c.flying) == 0 || c.peer.process.frozen)
-	if !isFull || c.ackWithin == 0 || c.failure != 0 {
+func (c *conn) checkZeroWindow() {
+	isFull := c.sendWindow() == 0 && (len(c.inFlight) == 0 || c.peer.process.frozen)
+	if !isFull || c.ackTimeout == 0 || c.failure != 0 {
 		c.fullSince = time.Time{}
 		return
 	}
 	c.fullSince = cmp.Or(c.fullSince, time.Now())
-	c.abortAt(c.fullSince.Add(c.ackWithin), errTimedOut)
+	c.abortAt(c.fullSince.Add(c.ackTimeout), errTimedOut)
 }
 
 // abortAt aborts the connection if at has passed. Otherwise it schedules advance to re-evaluate at that time.
@@ -238,8 +238,8 @@ func (c *conn) abortAt(at time.Time, why syscall.Errno) {
 // abort makes the kernel drop the connection without notifying the peer.
 func (c *conn) abort(why syscall.Errno) {
 	c.failure = cmp.Or(c.failure, why)
-	c.flying = nil
-	c.flyingBytes = 0
+	c.inFlight = nil
+	c.inFlightBytes = 0
 	c.silentSince = time.Time{}
 	c.changed.Broadcast()
 	c.peer.wakeAt(time.Now()) // the peer may need to start probing

@@ -16,9 +16,9 @@ type Unit struct {
 	StopWithin   time.Duration // TimeoutStopSec, after which the process is killed
 	Switches     []string      // the flags in ExecStart that take no value
 
-	policy     string        // the value of Restart=
-	prevented  []int         // RestartPreventExitStatus
-	startLimit time.Duration // StartLimitIntervalSec
+	policy         string        // the value of Restart=
+	noRestartCodes []int         // RestartPreventExitStatus
+	startLimit     time.Duration // StartLimitIntervalSec
 }
 
 // Killed is the exit code of a process that was killed by a signal.
@@ -67,7 +67,7 @@ func unitLines(text string) (lines []string) {
 
 // restartKeyPattern matches the keys that affect whether, when or how a service is stopped or restarted. set rejects
 // such a key if it is unsupported or in a section where systemd would ignore it.
-var decidesRestarts = regexp.MustCompile(`^(Restart.*|StartLimit.*|RuntimeMaxSec|Timeout(Stop.*|Sec)|WatchdogSec|` +
+var restartKeyPattern = regexp.MustCompile(`^(Restart.*|StartLimit.*|RuntimeMaxSec|Timeout(Stop.*|Sec)|WatchdogSec|` +
 	`Success(ExitStatus|Action)|FailureAction|RemainAfterExit|ExitType|ExecCondition|ExecStop|KillSignal|SendSIGKILL)$`)
 
 func (u *Unit) set(section, key, value string) (err error) {
@@ -89,9 +89,9 @@ func (u *Unit) set(section, key, value string) (err error) {
 			return errors.ErrUnsupported // 0 would mean no limit
 		}
 	case "[Service]RestartPreventExitStatus":
-		return u.prevent(value)
+		return u.addNoRestartCodes(value)
 	default:
-		if decidesRestarts.MatchString(key) {
+		if restartKeyPattern.MatchString(key) {
 			return errors.ErrUnsupported
 		}
 	}
@@ -110,16 +110,16 @@ func switchesIn(words []string) (switches []string) {
 
 // addNoRestartCodes adds the exit codes in value to the list, or clears the list if value is empty. Symbolic names of
 // codes and signals are not supported.
-func (u *Unit) prevent(value string) error {
+func (u *Unit) addNoRestartCodes(value string) error {
 	if value == "" {
-		u.prevented = nil
+		u.noRestartCodes = nil
 	}
 	for word := range strings.FieldsSeq(value) {
 		code, err := strconv.ParseUint(word, 10, 8)
 		if err != nil {
 			return fmt.Errorf("%q is no number from 0 to 255: %w", word, errors.ErrUnsupported)
 		}
-		u.prevented = append(u.prevented, int(code))
+		u.noRestartCodes = append(u.noRestartCodes, int(code))
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func parseSpan(text string) (sum time.Duration, err error) {
 
 // Restarts reports whether systemd restarts the service after it exits with code, which may be Killed.
 func (u Unit) Restarts(code int) bool {
-	if slices.Contains(u.prevented, code) {
+	if slices.Contains(u.noRestartCodes, code) {
 		return false
 	}
 	return u.policy == "always" || (u.policy == "on-failure" && code != 0)
