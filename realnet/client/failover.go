@@ -156,7 +156,7 @@ func (c *Client) trySpare(l *clientLink) {
 	}
 	lost := c.machine.Server() == l.server
 	c.dropLink(l, errRedirected)
-	c.servers[l.server].trouble = nil
+	c.servers[l.server].failing = false
 	if lost && c.machine.Idle() { // as in failOver
 		c.Start(Request{Query: replica.Whoami{}, Timeout: c.cfg.Timeout})
 	}
@@ -211,7 +211,7 @@ func (c *Client) wantTrunk(s place, l *clientLink, now time.Duration) (t *trunk)
 // client's requests have just left without an answer.
 func (c *Client) feedServer() int {
 	i := int(c.cfg.Device[0]) % len(c.servers)
-	if s := c.servers[i]; s.trouble != nil || (s.link != nil && len(s.link.sent) > 0) {
+	if s := c.servers[i]; s.failing || (s.link != nil && len(s.link.sent) > 0) {
 		return c.machine.Server()
 	}
 	return i

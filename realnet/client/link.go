@@ -60,7 +60,7 @@ func (e linkGreeted) happen(c *Client) {
 		return
 	}
 	if err := c.greet(l, l.trunk.hello); err != nil {
-		c.dropLink(l, err)
+		c.dropLink(l, linkError(l.trunk.key.Address, err))
 	}
 }
 
@@ -239,7 +239,7 @@ func (c *Client) closeLink(l *clientLink, err error) {
 		c.undialable = l.trunk.key.Address
 	}
 	s := &c.servers[l.server]
-	s.link, s.lost, s.trouble = nil, true, err
+	s.link, s.lost, s.failing = nil, true, true
 	c.replace(l.server)
 	c.redialLater()
 	c.spareFailed()
@@ -259,7 +259,7 @@ func (c *Client) greet(l *clientLink, h *wire.ServerHello) error {
 		c.dropLink(l, &VersionError{l.trunk.key.Address, fmt.Sprintf("another cluster answers there, %q", h.GetClusterName())})
 		return nil
 	}
-	c.servers[l.server].trouble = nil
+	c.servers[l.server].failing = false
 	delete(c.reach.failed, l.trunk.key.Address)
 	c.learnMembers(l, h)
 	if !c.watcher.Outdated(h.GetEpoch()) {
@@ -321,7 +321,7 @@ func (c *Client) answer(l *clientLink, w *wire.Reply) error {
 		c.passOver(l)
 	case r.Code == string(replica.Unavailable) && len(c.spare) > 0: // it may be cut off, and the others well
 		c.dropLink(l, errRedirected)
-		c.servers[l.server].trouble = nil
+		c.servers[l.server].failing = false
 	}
 	return nil
 }

@@ -62,8 +62,8 @@ type clientState struct {
 type place struct {
 	address string
 	link    *clientLink
-	lost    bool  // it was tried in vain, or lost
-	trouble error // why there is no connection, since it was last tried; nil: there is, or it was not tried
+	lost    bool // it was tried in vain, or lost
+	failing bool // its last link has failed, perhaps at an earlier address. reach has the errors
 }
 
 // op is a request that somebody waits for.

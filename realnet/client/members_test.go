@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"parley/realnet/internal/testport"
@@ -68,5 +69,43 @@ func TestClientTriesSpareServers(t *testing.T) {
 	cluster.servers[1].kill()
 	if lost, out := <-c.Events(), <-c.Events(); lost.Kind != ServerLost || out.Kind != NoMajority {
 		t.Errorf("told %+v, then %+v", lost, out)
+	}
+}
+
+// During an outage, each error goes with the server that caused it, and a running server is not called unreachable.
+func TestOutageNamesTheRightServers(t *testing.T) {
+	t.Parallel()
+	for _, given := range [][]int{{0}, {1}, {0, 2}, {1, 2}, {0, 1, 2}} {
+		for _, stopped := range [][]int{{1, 2}, {0, 1, 2}} {
+			cluster := newFakeCluster(t, 3)
+			cluster.setLeader(1)
+			var servers []string
+			for _, i := range given {
+				servers = append(servers, cluster.servers[i].address)
+			}
+			c := newTestClient(t, Config{Servers: servers})
+			mustDo(t, c, send("before"))
+			for _, i := range stopped {
+				cluster.servers[i].kill()
+			}
+			for c.Start(Request{Command: send("during")}); ; {
+				n := <-c.Events()
+				if n.Kind != NoMajority {
+					continue
+				}
+				if len(stopped) < 3 && n.Unreachable != nil {
+					t.Errorf("given %v, stopped %v: unreachable are %v", given, stopped, n.Unreachable)
+				}
+				if len(stopped) == 3 && len(given) == 3 && len(n.Unreachable) != 3 {
+					t.Errorf("all servers have stopped, but unreachable are %v", n.Unreachable)
+				}
+				for _, u := range n.Unreachable {
+					if !strings.HasPrefix(u.Err.Error(), u.Server) {
+						t.Errorf("given %v: %s has the error %q", given, u.Server, u.Err)
+					}
+				}
+				break
+			}
+		}
 	}
 }

@@ -20,13 +20,19 @@ type Unreachable struct {
 	Err    error
 }
 
-// unreachable gives all servers, if none of them can be reached.
+// unreachable returns the servers in all places, if neither they nor the spare servers can be reached.
+// Errors are looked up by address, because a place passes to a spare server when its link fails.
 func (c *Client) unreachable() (list []Unreachable) {
+	hasJustAnswered := errors.Is(c.trouble, errRedirected)
+	if hasJustAnswered || slices.ContainsFunc(c.spare, func(a string) bool { return c.reach.failed[a] == nil }) {
+		return nil
+	}
 	for _, s := range c.servers {
-		if s.trouble == nil {
+		err := c.reach.failed[s.address]
+		if err == nil {
 			return nil
 		}
-		list = append(list, Unreachable{s.address, s.trouble})
+		list = append(list, Unreachable{s.address, err})
 	}
 	return list
 }
