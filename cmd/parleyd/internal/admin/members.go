@@ -140,8 +140,7 @@ func askToChange(ctx context.Context, data string, call func(context.Context) er
 	case errors.Is(err, realnet.ErrUndecided) && errors.As(err, new(*cli.FullDisksError)):
 		return cli.Fail(cli.ExitNobody, err, "parleyd status names the ways to make room")
 	case errors.Is(err, realnet.ErrUndecided):
-		return cli.Fail(cli.ExitNobody, err, "if parleyd status shows a leader, the cluster is only slow: "+
-			"run this command again. Otherwise parleyd members shows who is missing. "+cli.MajorityRemedy)
+		return cli.Fail(cli.ExitNobody, err, cli.UndecidedRemedy(ctx, data))
 	default:
 		return err
 	}

@@ -64,28 +64,29 @@ func (e *FullDisksError) Unwrap() error { return e.Err }
 
 const statusTimeout = time.Second
 
-// askMembers returns the status of each member, or nil for a member that doesn't respond. ctx may have expired.
-func askMembers(ctx context.Context, data string) []*wire.StatusReply {
+// askMembers returns the status of each member, or nil and an error if it doesn't respond. ctx may have expired.
+func askMembers(ctx context.Context, data string) ([]*wire.StatusReply, []error) {
 	home, err := realnet.LoadHome(data)
 	keys, keysErr := realnet.ReadKeys(data)
 	if errors.Join(err, keysErr) != nil {
-		return nil
+		return nil, nil
 	}
 	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout)
 	defer stop()
 	servers := home.Servers()
 	replies := make([]*wire.StatusReply, len(servers))
+	errs := make([]error, len(servers))
 	var asking sync.WaitGroup
 	for i, server := range servers {
-		asking.Go(func() { replies[i], _ = keys.AskStatus(ctx, server.Address) })
+		asking.Go(func() { replies[i], errs[i] = keys.AskStatus(ctx, server.Address) })
 	}
 	asking.Wait()
-	return replies
+	return replies, errs
 }
 
 // blameFullDisks explains a call that got no answer, if full disks are the cause. Otherwise it returns nil.
 func blameFullDisks(ctx context.Context, data string, unanswered error) error {
-	servers := askMembers(ctx, data)
+	servers, _ := askMembers(ctx, data)
 	var full []string
 	for _, r := range servers {
 		if r.GetFull() && r.GetLeader() != 0 {

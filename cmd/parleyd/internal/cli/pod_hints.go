@@ -63,6 +63,7 @@ var podHints = []struct{ pattern, instead string }{
 		"hold their pods too, and recover the one whose log ends latest (parleyd log inspect in each)"},
 	{`start this server again, or stop that one and recover there`,
 		"end this pod's hold, or hold that pod and recover there"},
+	{`(has a leader, so )start this server again`, "${1}end this pod's hold"},
 	{`start the server that is to be believed`, "end the hold of the pod that is to be believed"},
 	{`parleyd condemn --help`, "hold the pods that are wrong, and see parleyd help condemn"},
 	{`parleyd join --data NEW_DIR here(, with an empty directory)?`,

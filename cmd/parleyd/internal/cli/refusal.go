@@ -46,13 +46,10 @@ var (
 		"one has: parleyd backup create FILE, then " + restoreCommand
 )
 
-// MajorityRemedy says how to go on without a majority.
-const MajorityRemedy = "If the majority is gone for good, stop the rest: parleyd recover --data BEST_DIR goes on with the directory that has most"
-
 // replaceRemedy follows what is said of a server that must stay off. It cannot know whether the others go on.
 func replaceRemedy(h *realnet.Home) string {
 	return fmt.Sprintf(".\nIf a majority of the servers runs, bring this machine back as a new member: parleyd invite server --instead-of %s on one of them, "+
-		"and %s.\n%s", realnet.NodeName(h.ID), joinHere, MajorityRemedy)
+		"and %s.\n%s", realnet.NodeName(h.ID), joinHere, UnknownMajorityRemedy)
 }
 
 // ExplainDataError says what to do about what ended the server in dir, or keeps a command from its data: whether a person must look

@@ -47,7 +47,8 @@ func (c lateDeadline) Err() error {
 
 // slowestSync returns the longest typical sync time among the servers that have a leader.
 func slowestSync(ctx context.Context, data string) (slowest time.Duration) {
-	for _, r := range askMembers(ctx, data) {
+	replies, _ := askMembers(ctx, data)
+	for _, r := range replies {
 		if r.GetLeader() != 0 {
 			slowest = max(slowest, time.Duration(r.GetMedianSyncUs())*time.Microsecond)
 		}

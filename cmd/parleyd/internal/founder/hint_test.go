@@ -3,6 +3,7 @@
 package founder
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -21,5 +22,10 @@ func TestHintForEmptyFounderNeedsNoLostMajority(t *testing.T) {
 		if !strings.Contains(got, want) || strings.Contains(got, "invite") == strings.Contains(got, "recover") {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+	silent := reply{err: context.DeadlineExceeded}
+	cutOff := reply{status: &wire.StatusReply{Id: 3, Members: members}}
+	if got := howToJoin("a:1", []reply{{}, silent, cutOff, silent, silent}); strings.Contains(got, "recover") {
+		t.Errorf("the silent servers may have a leader, but the hint is %q", got)
 	}
 }

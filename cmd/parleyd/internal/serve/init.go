@@ -147,7 +147,7 @@ func (f *initFlags) makeFirst(ctx context.Context, io cli.Stdio, dir string) err
 		return cli.Misconfigured(fmt.Errorf("%s holds no server, but %s has the token of a cluster that was made before", dir, f.tokenFile),
 			"to bring this server back: parleyd invite server --instead-of n1 --token-file FILE on another server, and "+
 				"parleyd join --token-file FILE --data DIR here. That needs a majority of the other servers. "+
-				cli.MajorityRemedy+". To begin a new cluster, delete the file")
+				cli.UnknownMajorityRemedy+". To begin a new cluster, delete the file")
 	}
 	if _, err := realnet.CreateFirst(dir, realnet.Home{Birth: birth, ID: 1, Listen: cmp.Or(f.Listen, address)}); err != nil {
 		return setup.ExplainNotMade(dir, err, initExists)

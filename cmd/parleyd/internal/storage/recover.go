@@ -360,6 +360,7 @@ func (r *recovery) checkOtherServers(ctx context.Context, home *realnet.Home,
 	ctx, cancel := context.WithTimeout(ctx, status.AnswerSlowlyWithin)
 	defer cancel()
 	var running []string
+	hasLeader := false
 	for _, s := range c.Status(ctx) {
 		switch ours := s.ClusterID == hex.EncodeToString(home.Cluster[:]); {
 		case s.Err != nil:
@@ -368,17 +369,20 @@ func (r *recovery) checkOtherServers(ctx context.Context, home *realnet.Home,
 				"join it: parleyd invite server there, parleyd join --data NEW_DIR here. --force makes a second cluster")
 		case !r.force && ours && s.Commit > uint64(end):
 			return nil, cli.Misconfigured(fmt.Errorf("the server at %s has more than this one", s.Address),
-				"start this server again, or stop that one and recover there. --force gives up what it has")
+				cli.Either(s.Leader != 0, "the cluster has a leader, so start this server again. --force would split it",
+					"start this server again, or stop that one and recover there. --force gives up what it has"))
 		case ours:
 			running = append(running, s.Address)
+			hasLeader = hasLeader || s.Leader != 0
 		}
 	}
 	if len(running) > 0 && !r.force {
+		start := "start it: " + cli.DirOf(r.data).StartCommand()
 		return nil, cli.Misconfigured(fmt.Errorf("servers of this cluster still run, at %s",
-			strings.Join(running, ", ")),
-			"if they are a majority with this one, start it: "+cli.DirOf(r.data).StartCommand()+
-				"; then parleyd members remove NAME drops a lost one. "+
-				"If not, stop them, and recover the one whose log ends latest (parleyd log inspect --data EACH_DIR). --force goes on all the same")
+			strings.Join(running, ", ")), cli.Either(hasLeader,
+			"they have a leader, so --force would split the cluster. To bring this server back, "+start,
+			"if they are a majority with this one, "+start+"; then parleyd members remove NAME drops a lost one. "+
+				"If not, stop them, and recover the one whose log ends latest (parleyd log inspect --data EACH_DIR). --force goes on all the same"))
 	}
 	for _, m := range home.Servers() {
 		if slices.Contains(running, m.Address) {
