@@ -19,6 +19,8 @@ type Finding struct {
 	Cause   Cause
 	Servers []raft.ID // empty if it affects no particular server, or if the server's name is unknown
 	Text    string    // a sentence in lower case, without a full stop
+	// IsLocal means that only the machine that collected the evidence has trouble reaching the servers.
+	IsLocal bool
 }
 
 // Cause is the kind of a Finding. Its values appear in JSON and in metrics.
@@ -68,7 +70,7 @@ func (c *cluster) findings() (list []Finding) {
 	for _, m := range c.Reports.Members() {
 		id := raft.ID(m.GetId())
 		add := func(cause Cause, format string, args ...any) {
-			list = append(list, Finding{cause, []raft.ID{id}, fmt.Sprintf(format, args...)})
+			list = append(list, Finding{Cause: cause, Servers: []raft.ID{id}, Text: fmt.Sprintf(format, args...)})
 		}
 		switch {
 		case !c.isCrashLooping(id):
@@ -92,7 +94,8 @@ func (c *cluster) findings() (list []Finding) {
 	for _, id := range c.voters {
 		isExplained := slices.ContainsFunc(list, func(f Finding) bool { return slices.Contains(f.Servers, id) })
 		if c.leader.ID != 0 && !c.follows(id, c.leader) && !isExplained {
-			list = append(list, Finding{CatchingUp, []raft.ID{id}, id.String() + " is not following the leader yet"})
+			list = append(list, Finding{Cause: CatchingUp, Servers: []raft.ID{id},
+				Text: id.String() + " is not following the leader yet"})
 		}
 	}
 	if c.leader.ID == 0 && len(c.Reports) > 0 && len(list) == 0 {

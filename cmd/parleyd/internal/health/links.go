@@ -76,7 +76,8 @@ func (c *cluster) linkFindings() (list []Finding) {
 	}
 	for _, cause := range Causes {
 		if affected := links[cause]; len(affected) > 0 {
-			list = append(list, Finding{cause, endsOf(affected), first[cause] + likewise(affected[1:])})
+			list = append(list, Finding{Cause: cause, Servers: endsOf(affected),
+				Text: first[cause] + likewise(affected[1:])})
 		}
 	}
 	return append(list, c.hiddenFindings(running, endsOf(slices.Concat(links[PacketLoss], links[SlowLink])))...)
@@ -140,5 +141,6 @@ func (c *cluster) hiddenFindings(running, slow []raft.ID) []Finding {
 	if len(hidden) == 0 {
 		return nil
 	}
-	return []Finding{{BrokenLink, hidden, "this machine cannot reach " + JoinIDs(hidden) + ", although other servers can"}}
+	return []Finding{{Cause: BrokenLink, Servers: hidden, IsLocal: true,
+		Text: "this machine cannot reach " + JoinIDs(hidden) + ", although other servers can"}}
 }

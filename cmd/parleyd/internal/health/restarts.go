@@ -19,11 +19,11 @@ func (c *cluster) restartFindings() (list []Finding) {
 		votes := func(peer raft.ID) bool { return !member(r, peer).GetLearner() }
 		switch {
 		case len(ahead) > 0 && !slices.ContainsFunc(ahead, votes):
-			list = append(list, Finding{LearnerAhead, ahead, fmt.Sprintf(
+			list = append(list, Finding{Cause: LearnerAhead, Servers: ahead, Text: fmt.Sprintf(
 				"%v is missing messages that the learner %s has, probably because its disk was rolled back. "+
 					"A learner cannot be elected", id, JoinIDs(ahead))})
 		case len(awaited) > 0:
-			list = append(list, Finding{RestartWait, awaited, fmt.Sprintf(
+			list = append(list, Finding{Cause: RestartWait, Servers: awaited, Text: fmt.Sprintf(
 				"%v is waiting for %s before it votes, to make sure that a restart loses no messages",
 				id, JoinIDs(awaited))})
 		}

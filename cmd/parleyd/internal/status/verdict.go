@@ -37,8 +37,12 @@ func (v *View) describeVerdict() verdictView {
 	view := verdictView{State: v.judged.State, Summary: v.summary(), CanLose: v.judged.CanLose,
 		Spare: namesOf(v.judged.Spare), Findings: []findingView{}}
 	for _, f := range v.judged.Findings {
+		next := v.nextStep(f.Cause)
+		if f.Cause == health.BrokenLink {
+			next = brokenLinkStep(f)
+		}
 		view.Findings = append(view.Findings,
-			findingView{f.Cause, namesOf(f.Servers), cli.OneLine(f.Text), v.nextStep(f.Cause), v.isInProblems(f)})
+			findingView{f.Cause, namesOf(f.Servers), cli.OneLine(f.Text), next, v.isInProblems(f)})
 	}
 	return view
 }
@@ -128,8 +132,7 @@ func (v *View) nextStep(cause health.Cause) string {
 	case health.Rejected:
 		return "read the logs of " + servers + ", and compare their versions and addresses"
 	case health.BrokenLink:
-		return cli.Either(len(ids) > 1, "check the network between ", "check the network to ") + servers +
-			", and that no firewall is in the way"
+		return v.brokenLinkSteps()
 	case health.FlappingLink, health.PacketLoss, health.SlowLink:
 		return "check the network between " + servers + " for congestion and faults"
 	case health.Repairing:
@@ -144,6 +147,22 @@ func (v *View) nextStep(cause health.Cause) string {
 		return "try again in a few seconds. If there is still no leader, read the servers' logs"
 	}
 	return ""
+}
+
+// brokenLinkSteps keeps the links between servers apart from this machine's own connections.
+func (v *View) brokenLinkSteps() string {
+	var steps []string
+	for _, f := range v.judged.Findings {
+		if f.Cause == health.BrokenLink {
+			steps = append(steps, brokenLinkStep(f))
+		}
+	}
+	return strings.Join(steps, ". Also ")
+}
+
+func brokenLinkStep(f health.Finding) string {
+	return "check the network " + cli.Either(f.IsLocal, "from this machine to ", "between ") +
+		health.JoinIDs(f.Servers) + ", and that no firewall is in the way"
 }
 
 // remedy is the next step for the most serious finding. Without a leader, it covers the stopped servers too.
@@ -169,7 +188,7 @@ func (v *View) remedy() string {
 	}
 	if v.judged.MajorityStopped { // they may be working behind a firewall, so this must not suggest parleyd recover
 		steps = append(steps, "A firewall can make a running server look stopped, so check on its own machine",
-			"If most servers are permanently lost, see docs/operating/troubleshooting.md")
+			cli.UnknownMajorityRemedy)
 	}
 	return strings.Join(steps, ". ")
 }

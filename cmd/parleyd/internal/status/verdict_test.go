@@ -107,6 +107,36 @@ func TestNextStepMentionsReplacement(t *testing.T) {
 	}
 }
 
+// If only this machine cannot reach some servers, the next step concerns this machine and not the links between them.
+func TestNextStepForHiddenServersConcernsThisMachine(t *testing.T) {
+	const between = "check the network between n1 and n2, and that no firewall is in the way"
+	for _, c := range []struct {
+		hidden    []uint64
+		linkError string
+		want      []string
+	}{
+		{[]uint64{2, 3}, "", []string{"check the network from this machine to n2 and n3,"}},
+		{[]uint64{3}, "", []string{"check the network from this machine to n3,"}},
+		{[]uint64{3}, "timeout", []string{between, "check the network from this machine to n3,"}},
+	} {
+		replies := mixedReplies(chat.NewestLevel, "nnn")
+		for _, m := range replies[1].Members {
+			m.Linked = true
+		}
+		replies[2].Members[0].LinkError = c.linkError
+		for _, id := range c.hidden {
+			delete(replies, id)
+		}
+		v := judgeReplies(replies)
+		findings := v.describeVerdict().Findings
+		for i, want := range c.want {
+			if i >= len(findings) || !strings.HasPrefix(findings[i].Next, want) || !strings.Contains(v.remedy(), want) {
+				t.Errorf("want %q, got %+v and %q", want, findings, v.remedy())
+			}
+		}
+	}
+}
+
 // A name server that refuses the connection is not a stopped server.
 func TestFailureOfLookupIsNoRefusal(t *testing.T) {
 	for text, want := range map[string]health.Failure{
