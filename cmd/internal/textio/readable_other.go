@@ -9,5 +9,5 @@ import (
 	"golang.org/x/term"
 )
 
-// readable can't poll on this platform. It assumes that files and pipes have more input and that terminals don't.
-func readable(f *os.File, _ time.Duration) bool { return !term.IsTerminal(int(f.Fd())) }
+// Readable can't poll on this platform. It assumes that files and pipes have more input and that terminals don't.
+func Readable(f *os.File, _ time.Duration) bool { return !term.IsTerminal(int(f.Fd())) }

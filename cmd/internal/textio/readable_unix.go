@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readable reports whether f becomes readable within the timeout. It consumes no input, so a later prompt receives
+// Readable reports whether f becomes readable within the timeout. It consumes no input, so a later prompt receives
 // everything that was typed.
-func readable(f *os.File, within time.Duration) bool {
+func Readable(f *os.File, within time.Duration) bool {
 	fds := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLIN}}
 	for {
 		n, err := unix.Poll(fds, int(within.Milliseconds()))

@@ -106,7 +106,7 @@ func (r *Reader) Pending(within time.Duration) bool {
 		return true
 	}
 	hasBuffered := len(r.unread) > 0 || (r.in != nil && r.in.Buffered() > 0)
-	if hasBuffered || readable(f, within) {
+	if hasBuffered || Readable(f, within) {
 		return true
 	}
 	// A terminal buffers a line until its newline, which the last line of a paste often lacks. Switching to raw mode
@@ -116,7 +116,7 @@ func (r *Reader) Pending(within time.Duration) bool {
 		return false
 	}
 	defer term.Restore(int(f.Fd()), before)
-	return readable(f, 0)
+	return Readable(f, 0)
 }
 
 // Discard drops input until none arrives within the timeout.

@@ -50,6 +50,7 @@ func (b servers) runEditor(at profile.SavedPlace, text string, done func(profile
 	cmd := exec.CommandContext(b.ctx, words[0], append(words[1:], e.Path())...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it restores the terminal
 	cmd.WaitDelay = time.Second
+	cmd.Stdin = b.Session.Stdin // a pasteInput would reach the editor as a pipe
 	return tea.ExecProcess(cmd, func(failed error) tea.Msg {
 		wasKilled := b.ctx.Err() != nil || (cmd.ProcessState != nil && !cmd.ProcessState.Exited())
 		err := e.Read(wasKilled)

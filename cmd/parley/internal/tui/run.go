@@ -79,7 +79,8 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 		signal.Stop(hangups)
 		screen.Leave()
 	}
-	t := newTerminal(m, ended, tea.WithInput(s.Stdin), tea.WithOutput(s.Stdout), tea.WithColorProfile(colours))
+	in, _, _ := s.Terminal() // Check has seen it
+	t := newTerminal(m, ended, tea.WithInput(newPasteInput(in)), tea.WithOutput(s.Stdout), tea.WithColorProfile(colours))
 	context.AfterFunc(ctx, t.quit) // the shell may be waiting for a server
 	_, _ = io.WriteString(s.Stdout, saveTitle)
 	err = screen.Run(t)
