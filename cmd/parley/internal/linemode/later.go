@@ -17,6 +17,9 @@ func (d *Dialogue) Draft() chat.Send {
 	return d.thread.place(pendingSend{to: d.to, uid: d.toUID, replyTo: d.thread.replyTo}, chat.InThread).command()
 }
 
+// AtTerminal reports whether a person reads the output, and can correct a line that is rejected.
+func (d *Dialogue) AtTerminal() bool { return d.terminal }
+
 // Whole is the conversation that a typed word names.
 func (d *Dialogue) Whole(word string) string { return d.whole(word) }
 

@@ -51,7 +51,12 @@ func remindCommand(a *app.App) *cobra.Command {
 		Long:        remindHelp,
 		Annotations: map[string]string{takesText: "TIME", keepsDashes: "yes"},
 		RunE: func(cmd *cobra.Command, list []string) (err error) {
-			words := o.takeArguments(list, cmd.Flags().Changed("at"))
+			var words []string
+			if a.CanAsk() {
+				words = o.takeArguments(list, cmd.Flags().Changed("at"))
+			} else {
+				words = o.takeScriptArguments(cmd, list)
+			}
 			if err := o.checkArguments(cmd, words); err != nil {
 				return err
 			}
@@ -102,11 +107,11 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 	var at typedTime
 	if len(list) == 1 { // all stands in one pair of quotes
 		var text string
-		if at, text = splitReminder(strings.TrimPrefix(list[0], "me ")); text != "" {
+		if at, text = o.at.grammar.splitReminder(strings.TrimPrefix(list[0], "me ")); text != "" {
 			words = []string{text}
 		}
 	} else {
-		at, words = splitArguments(list)
+		at, words = o.at.grammar.splitArguments(list)
 	}
 	o.at.text = at.text
 	o.at.separator = at.separator
@@ -115,17 +120,18 @@ func (o *scheduling) takeArguments(list []string, hasTime bool) (words []string)
 }
 
 // splitArguments finds the TIME at the beginning or at the end of a list. An argument in quotes is never split.
-func splitArguments(list []string) (at typedTime, words []string) {
+func (g grammar) splitArguments(list []string) (at typedTime, words []string) {
 	unquoted := singleWords(list)
-	first, _ := when.Cut(strings.Join(unquoted, " "))
+	first, _ := g.cut(strings.Join(unquoted, " "))
 	n := max(1, len(strings.Fields(first)))
 	at.text = strings.Join(list[:n], " ")
 	if len(unquoted) > 0 && n < len(list) {
 		at.separator = byWords
-		at.doubt = when.CheckEnd(at.text, strings.Join(unquoted[min(n, len(unquoted)):], " "))
+		at.doubt = g.checkEnd(at.text, strings.Join(unquoted[min(n, len(unquoted)):], " "))
 	}
 	hasQuotes := len(unquoted) < len(list)
-	if at.text == "" || (hasQuotes && (isTime(at.text) || at.readings() != nil)) {
+	isFirst := g == legacyGrammar || (hasQuotes && (at.isTime(at.text) || at.readings() != nil))
+	if at.text == "" || isFirst {
 		return at, list[n:]
 	}
 	line := strings.Join(list, " ")
@@ -136,7 +142,7 @@ func splitArguments(list []string) (at typedTime, words []string) {
 	if len(strings.Fields(rest[0])) > 1 { // the shell has removed the quotes that show where the text ends
 		line = `"` + rest[0] + `" ` + strings.Join(rest[1:], " ")
 	}
-	found, text := splitReminder(line)
+	found, text := g.splitReminder(line)
 	if found.text == first {
 		at.doubt = found.doubt
 		return at, list[n:]
@@ -168,7 +174,7 @@ func (o *scheduling) checkArguments(cmd *cobra.Command, words []string) error {
 		return wrongArguments(cmd, "a reminder needs a time and a text")
 	case cmd.Flags().Changed("at"):
 		return o.at.checkQuoted(words)
-	case o.To == "" && isNameBeforeTime(o.at.text, words):
+	case o.To == "" && o.at.isNameBeforeTime(words):
 		return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("%q is not a time", o.at.text),
 			Hint: fmt.Sprintf("to remind a person or a room, write @%[1]s or '#%[1]s'", o.at.text)}
 	}
@@ -176,9 +182,9 @@ func (o *scheduling) checkArguments(cmd *cobra.Command, words []string) error {
 }
 
 // isNameBeforeTime reports whether a name stands in the place of TIME, as it does in parley send.
-func isNameBeforeTime(first string, rest []string) bool {
+func (t typedTime) isNameBeforeTime(rest []string) bool {
 	next, _ := when.Cut(strings.Join(rest, " "))
-	return format.ValidName(first) && !isTime(first) && !isTime(first+" "+next) && isTime(next)
+	return format.ValidName(t.text) && !t.isTime(t.text) && !t.isTime(t.text+" "+next) && t.isTime(next)
 }
 
 // remind is the job of a reminder, which may be about a message. With mayAsk it puts a terminal's questions itself.
@@ -215,7 +221,7 @@ func typedRemind(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	} else {
 		rest = strings.TrimPrefix(strings.TrimLeft(rest, " "), "me ")
 	}
-	o.at, o.Body = splitReminder(rest)
+	o.at, o.Body = splitInLineMode(d, rest, grammar.splitReminder, true)
 	if o.at.text == "" || o.Body == "" {
 		return d.Invalid(c.Line,
 			`it is \remind TIME TEXT, as in \remind in 20 minutes tea; \remind #ROOM TIME TEXT reminds a room`)
@@ -236,7 +242,7 @@ func typedRemindAbout(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 		m = messageRef{name: name, seq: m.seq}
 	}
 	o := &scheduling{Schedule: chat.Schedule{Kind: chat.Reminder}}
-	o.at, o.Body = splitReminder(rest)
+	o.at, o.Body = splitInLineMode(d, rest, grammar.splitReminder, false)
 	switch err := o.check(false); {
 	case m.name == "":
 		return d.Invalid(c.Line, whichConversation)

@@ -42,7 +42,16 @@ func withTime(c chat.Schedule, due when.Time) chat.Schedule {
 	return c
 }
 
-func (o *scheduling) job(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
+func (o *scheduling) job(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+	return orFallback(timedText{o.at, o.Body}, func(split timedText) cluster.Job {
+		attempt := *o
+		attempt.at = split.at
+		attempt.Body = split.text
+		return attempt.submit
+	})(ctx, s)
+}
+
+func (o *scheduling) submit(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
 	due, done, err := o.at.readOnce(ctx, s, o.key)
 	defer done()
 	if err != nil {
@@ -116,7 +125,7 @@ func typedSchedule(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	if to != "" {
 		o.Schedule = scheduledSend(chat.Send{To: d.Whole(to)})
 	}
-	o.at, o.Body = cutTime(rest)
+	o.at, o.Body = splitInLineMode(d, rest, grammar.cutTime, true)
 	var paths []string
 	whole := true
 	if at, files, found := strings.Cut(rest, " --file "); found && !strings.Contains(at+" ", " -- ") &&

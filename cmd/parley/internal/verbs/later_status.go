@@ -19,7 +19,9 @@ import (
 // statusUntil sets a status that ends by itself. Without a text, the present status is meant.
 func statusUntil(at typedTime, text string) cluster.Job {
 	return func(ctx context.Context, s *cluster.Session) (r cluster.JobResult, _ error) {
-		at.text = when.OfStatusEnd(at.text)
+		if at.grammar == currentGrammar {
+			at.text = when.OfStatusEnd(at.text)
+		}
 		o := &scheduling{Schedule: chat.Schedule{Kind: chat.StatusEnd, Body: strings.TrimSpace(text)}, at: at}
 		if o.Body == "" {
 			page, err := directoryPage(ctx, s, replica.ListPeople{Only: s.Profile.Device.Account})
@@ -35,17 +37,20 @@ func statusUntil(at typedTime, text string) cluster.Job {
 		if err := statusPart.check(o.Body); err != nil {
 			return r, err
 		}
-		return o.job(ctx, s)
+		return o.submit(ctx, s)
 	}
 }
 
 // typedStatusUntil is \status-until TIME [TEXT].
 func typedStatusUntil(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
-	at, text := cutTime(c.Rest)
+	at, text := splitInLineMode(d, c.Rest, grammar.cutTime, false)
 	if at.text == "" {
 		return d.Invalid(c.Line, `it is \status-until TIME [TEXT], as in \status-until 14:00 at lunch`)
 	}
-	return at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action { return d.Run(statusUntil(at, text)) })
+	return at.confirmHalf(d, func(d *linemode.Dialogue) []linemode.Action {
+		jobFor := func(split timedText) cluster.Job { return statusUntil(split.at, split.text) }
+		return d.Run(orFallback(timedText{at, text}, jobFor))
+	})
 }
 
 // profileUntil is parley me with --until. The status comes first, so that a wrong time changes nothing.

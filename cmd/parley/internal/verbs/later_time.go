@@ -38,6 +38,8 @@ type typedTime struct {
 	separator separator
 	doubt     error       // a *when.Error that says why it may not be the whole time, or may include text
 	was       chat.Repeat // of the reminder that is being changed
+	grammar   grammar
+	fallback  *timedText // what a script's line means if this TIME is rejected
 }
 
 // separator says what marks the end of a TIME that has a text behind it.
@@ -50,23 +52,26 @@ const (
 )
 
 // cutTime splits a line into its TIME and its text.
-func cutTime(line string) (t typedTime, text string) {
-	t.text, text = when.Cut(line)
+func (g grammar) cutTime(line string) (t typedTime, text string) {
+	t.grammar = g
+	t.text, text = g.cut(line)
 	first, _, _ := strings.Cut(line, "\n")
 	switch {
 	case slices.Contains(strings.Split(first, " "), "--"):
 		t.separator = byDashes
 	case text != "":
 		t.separator = byWords
-		t.doubt = when.CheckEnd(t.text, text)
+		t.doubt = g.checkEnd(t.text, text)
 	}
 	return t, text
 }
 
 // splitReminder is cutTime for a reminder, whose TIME may also follow the text.
-func splitReminder(line string) (t typedTime, text string) {
-	t, _ = cutTime(line)
-	t.text, text, t.doubt = when.Split(line, format.Now())
+func (g grammar) splitReminder(line string) (t typedTime, text string) {
+	t, text = g.cutTime(line)
+	if g == currentGrammar {
+		t.text, text, t.doubt = when.Split(line, format.Now())
+	}
 	t.mayRepeat = true
 	return t, text
 }
@@ -168,7 +173,7 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	if noZone != nil && (t.zone != "" || needsZone(t.text, now)) {
 		return when.Time{}, noZone
 	}
-	due, err := when.ParseChange(t.text, now.In(zone), t.was)
+	due, err := t.parse(t.text, now.In(zone))
 	refusal, isRefused := errors.AsType[*when.Error](cmp.Or(err, t.doubt))
 	switch _, isNamed := cluster.LoadZone(due.Every.Zone); {
 	case isRefused:
@@ -183,7 +188,7 @@ func (t typedTime) read(ctx context.Context, s *cluster.Session, now time.Time) 
 	}
 	rules, _ := s.NotifyRules(ctx) // without an answer there is no name
 	if named, known := cluster.LoadZone(rules.Zone); known && sameOffsets(named, now.In(zone)) {
-		return when.ParseChange(t.text, now.In(named), t.was)
+		return t.parse(t.text, now.In(named))
 	}
 	return due, problem.BadConfig(nameTheZone,
 		"a repeat follows the summer time of a zone, and the name of this machine's zone is not known")
@@ -221,9 +226,10 @@ func (t typedTime) checkQuoted(words []string) error {
 		return nil
 	}
 	more := singleWords(words[:len(words)-1])
-	whole, _ := when.Cut(t.text + " " + strings.Join(more, " "))
-	withLast, _ := when.Cut(t.text + " " + strings.Join(singleWords(words), " ")) // as in --at 9:00 Central station
-	if min(len(whole), len(withLast)) <= len(t.text) || !isTime(whole) {
+	whole, _ := t.grammar.cut(t.text + " " + strings.Join(more, " "))
+	// The last word can show that the one before it is text, as in --at 9:00 Central station.
+	withLast, _ := t.grammar.cut(t.text + " " + strings.Join(singleWords(words), " "))
+	if min(len(whole), len(withLast)) <= len(t.text) || !t.isTime(whole) {
 		return nil
 	}
 	return &problem.Error{Exit: exit.Usage, Text: fmt.Sprintf("--at takes one argument, so it got only %q", t.text),
@@ -231,8 +237,8 @@ func (t typedTime) checkQuoted(words []string) error {
 }
 
 // isTime reports whether a text means an instant, even if one in the past.
-func isTime(text string) bool {
-	_, err := when.Parse(text, format.Now())
+func (t typedTime) isTime(text string) bool {
+	_, err := t.parse(text, format.Now())
 	refusal, isRefused := errors.AsType[*when.Error](err)
 	return !isRefused || refusal.Cause == when.Past
 }

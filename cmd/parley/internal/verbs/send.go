@@ -75,6 +75,9 @@ is missing the keys used since that backup.`,
 			if o.thread, err = thread(); err != nil {
 				return err
 			}
+			if !a.CanAsk() {
+				o.at.allowLegacyText(list[1:])
+			}
 			if err := o.check(list[1:]); err != nil {
 				return err
 			}
@@ -229,7 +232,7 @@ func isStdin(rest []string) bool { return len(rest) == 1 && rest[0] == "-" }
 // messageText is the text that arguments stand for.
 func messageText(a *app.App, rest []string) (string, error) {
 	if !isStdin(rest) {
-		return textinput.UnixLines(strings.Join(rest, " ")), nil
+		return joinWords(rest), nil
 	}
 	text, err := a.Input().All()
 	if err != nil {

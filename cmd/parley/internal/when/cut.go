@@ -15,6 +15,9 @@ var (
 	separatorPattern = regexp.MustCompile(`^([^\n]*?)(?:^| )--(?: |\n|$)`)
 	delayPartPattern = regexp.MustCompile(`(\d+ *|\ban? +)([a-z]+)`)
 
+	fromNowPattern      = regexp.MustCompile(`(?i),? +from +now$`)
+	afterFromNowPattern = regexp.MustCompile(`(?i)^ +(?:on|onwards?|until|till)(?:[\s,.:;!]|$)`)
+
 	// a time does not end with one of these
 	openers = slices.Concat(fillers, strings.Fields("in a an every next this around @"))
 
@@ -112,10 +115,17 @@ func Cut(line string) (at, text string) {
 		case slices.Contains(openers, strings.ToLower(line[bounds[i][0]:bounds[i][1]])):
 			continue
 		case isText || !partOfTimePattern().MatchString(words[i]):
-			end = cmp.Or(end, bounds[i][1])
-			return strings.TrimSpace(line[:end]), textAfter(line, end)
+			return cutAt(line, cmp.Or(end, bounds[i][1]))
 		}
 		end = bounds[i][1]
+	}
+	return cutAt(line, end)
+}
+
+// cutAt splits a line after the last word that can belong to its time. After a delay, "from now on" is text.
+func cutAt(line string, end int) (at, text string) {
+	if afterFromNowPattern.MatchString(line[end:]) && !strings.Contains(plain(line[:end]), " every ") {
+		end -= len(fromNowPattern.FindString(line[:end]))
 	}
 	return strings.TrimSpace(line[:end]), textAfter(line, end)
 }

@@ -110,20 +110,30 @@ func ParseChange(text string, now time.Time, was chat.Repeat) (Time, error) {
 
 // read also returns the parser, which knows which parts the text had.
 func read(text string, now time.Time, was chat.Repeat) (*parser, Time, error) {
-	p := &parser{typed: strings.Join(strings.Fields(text), " "), now: now, today: dayOf(now), clock: defaultClock,
-		was: was}
+	p := newParser(text, now)
+	p.was = was
+	t, err := p.read(text, p.parse)
+	return p, t, err
+}
+
+func newParser(text string, now time.Time) *parser {
+	return &parser{typed: strings.Join(strings.Fields(text), " "), now: now, today: dayOf(now), clock: defaultClock}
+}
+
+// read passes the words of a text to one of the two grammars, and checks the result.
+func (p *parser) read(text string, parse func(string) (Time, error)) (Time, error) {
 	if len(text) > maxTextBytes {
-		return p, Time{}, &Error{Unknown, "that is too long for a time", examples}
+		return Time{}, &Error{Unknown, "that is too long for a time", examples}
 	}
 	words := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == ',' })
-	t, err := p.parse(strings.TrimRight(strings.Join(words, " "), ".:;!"))
+	t, err := parse(strings.Join(words, " "))
 	if err == nil {
 		err = p.checkZone(t)
 	}
-	if err == nil && !t.At.After(now) {
+	if err == nil && !t.At.After(p.now) {
 		err = p.past(t.At)
 	}
-	return p, t, err
+	return t, err
 }
 
 // Readings returns a text such as "friday at 4:30" with am and with pm, if it has an early hour that could be either.
@@ -155,14 +165,9 @@ func OfStatusEnd(text string) string {
 }
 
 func (p *parser) parse(text string) (Time, error) {
+	text = strings.TrimRight(text, ".:;!")
 	if lower := strings.ToLower(text); instantPattern.MatchString(lower) {
-		at, err := time.Parse(time.RFC3339, strings.ToUpper(lower[:10]+"t"+lower[11:]))
-		if err != nil || badOffsetPattern.MatchString(lower) {
-			return Time{}, p.impossible("date or time")
-		}
-		p.hasClock = true
-		p.hasDay = true
-		return Time{At: at.In(p.now.Location())}, nil
+		return p.timestamp(lower)
 	}
 	text, err := p.takeZone(text)
 	if err != nil {
@@ -179,9 +184,27 @@ func (p *parser) parse(text string) (Time, error) {
 	if err != nil {
 		return Time{}, err
 	}
-	text = applyRules(wordOrders, strings.Join(slices.DeleteFunc(strings.Fields(text), func(word string) bool {
-		return slices.Contains(fillers, word)
-	}), " "))
+	return p.onDays(applyRules(wordOrders, withoutFillers(text)))
+}
+
+// timestamp reads a match of instantPattern.
+func (p *parser) timestamp(text string) (Time, error) {
+	at, err := time.Parse(time.RFC3339, strings.ToUpper(text[:10]+"t"+text[11:]))
+	if err != nil || badOffsetPattern.MatchString(text) {
+		return Time{}, p.impossible("date or time")
+	}
+	p.hasClock = true
+	p.hasDay = true
+	return Time{At: at.In(p.now.Location())}, nil
+}
+
+func withoutFillers(text string) string {
+	isFiller := func(word string) bool { return slices.Contains(fillers, word) }
+	return strings.Join(slices.DeleteFunc(strings.Fields(text), isFiller), " ")
+}
+
+// onDays reads a text without its time of day and without fillers.
+func (p *parser) onDays(text string) (Time, error) {
 	p.hasDay = text != ""
 	if p.midnight && p.hasDay && text != "every day" {
 		return Time{}, p.ambiguous("midnight may begin that day or end it", `"0:00" or "23:59"`)

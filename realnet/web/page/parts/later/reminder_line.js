@@ -187,6 +187,10 @@ function cutFirst(line, context) {
     if (isPart || !end) end = typed[i].index + typed[i][0].length;
     if (!isPart) break;
   }
+  // After a delay, "from now on" is text.
+  const isFromNowOn = /^ +(on|onwards?|until|till)([\s,.:;!]|$)/i.test(line.slice(end));
+  if (isFromNowOn && !plain(line.slice(0, end)).includes(' every '))
+    end = line.slice(0, end).replace(/,? +from +now$/i, '').length;
   return { at: line.slice(0, end).trim(), text: line.slice(end).replace(/^,?\s?/, '') };
 }
 

@@ -1,0 +1,145 @@
+package verbs
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"parley/cmd/parley/internal/cluster"
+	"parley/cmd/parley/internal/exit"
+	"parley/cmd/parley/internal/format"
+	"parley/cmd/parley/internal/linemode"
+	"parley/cmd/parley/internal/problem"
+	"parley/cmd/parley/internal/textinput"
+	"parley/cmd/parley/internal/when"
+)
+
+// A script cannot correct a line that is rejected, so its lines fall back to the legacy grammar of package when. A TIME
+// without a text needs no fallback, because the current grammar accepts every legacy time.
+
+// grammar selects the words that a TIME may contain.
+type grammar uint8
+
+const (
+	currentGrammar grammar = iota
+	legacyGrammar
+)
+
+func (g grammar) cut(line string) (at, text string) {
+	if g == legacyGrammar {
+		return when.CutLegacy(line)
+	}
+	return when.Cut(line)
+}
+
+func (g grammar) checkEnd(at, text string) error {
+	if g == legacyGrammar {
+		return when.CheckLegacyEnd(at)
+	}
+	return when.CheckEnd(at, text)
+}
+
+// parse reads a text in the grammar of t.
+func (t typedTime) parse(text string, now time.Time) (when.Time, error) {
+	if t.grammar == legacyGrammar {
+		return when.ParseLegacy(text, now)
+	}
+	return when.ParseChange(text, now, t.was)
+}
+
+// timedText is one way to split a line into a TIME and a text.
+type timedText struct {
+	at   typedTime
+	text string
+}
+
+// forScript returns the split to try first, with the other as its fallback if that may be needed. The legacy split also
+// wins if the current one takes words from the text that don't affect the time.
+func forScript(current, legacy timedText, isCurrentValid, isLegacyValid bool) timedText {
+	losesWords := !slices.Contains([]string{legacy.text, "", "-"}, current.text) // "" and "-" stand for another text
+	switch {
+	case !isLegacyValid || legacy.at.doubt != nil || !legacy.at.isTime(legacy.at.text):
+		return current
+	case !isCurrentValid, losesWords && when.AddsNothing(current.at.text, legacy.at.text, format.Now()):
+		return legacy
+	}
+	current.at.fallback = &legacy
+	return current
+}
+
+// orFallback runs the job for a split, and the job for its fallback if the split is rejected. The decision waits until
+// now because it depends on the time zone, and on when an idempotency key was first used.
+func orFallback(split timedText, jobFor func(timedText) cluster.Job) cluster.Job {
+	return func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+		r, err := jobFor(split)(ctx, s)
+		if split.at.fallback == nil || !isRejection(err) {
+			return r, err
+		}
+		if second, secondErr := jobFor(*split.at.fallback)(ctx, s); !isRejection(secondErr) {
+			return second, secondErr
+		}
+		return r, err
+	}
+}
+
+// isRejection reports whether a command was invalid, which means that it had no effect.
+func isRejection(err error) bool {
+	return err != nil && slices.Contains([]int{exit.Usage, exit.Data, exit.Config}, problem.From(err).Exit)
+}
+
+// splitInLineMode splits a line in the current grammar at a terminal, and applies forScript otherwise.
+func splitInLineMode(
+	d *linemode.Dialogue, line string, split func(grammar, string) (typedTime, string), needsText bool,
+) (typedTime, string) {
+	if d.AtTerminal() {
+		return split(currentGrammar, line)
+	}
+	var current, legacy timedText
+	current.at, current.text = split(currentGrammar, line)
+	legacy.at, legacy.text = split(legacyGrammar, line)
+	isValid := func(t timedText) bool {
+		return t.at.text != "" && (!needsText || textinput.CheckBody(t.text) == nil)
+	}
+	first := forScript(current, legacy, isValid(current), isValid(legacy))
+	return first.at, first.text
+}
+
+// takeScriptArguments is takeArguments for a script.
+func (o *scheduling) takeScriptArguments(cmd *cobra.Command, list []string) (words []string) {
+	legacy := *o
+	legacy.at.grammar = legacyGrammar
+	legacyWords := legacy.takeArguments(list, cmd.Flags().Changed("at"))
+	words = o.takeArguments(list, cmd.Flags().Changed("at"))
+	isValid := func(o scheduling, words []string) bool {
+		if isStdin(words) && (o.at.doubt != nil || !o.at.isTime(o.at.text)) { // decide before reading the input
+			return false
+		}
+		o.Body = joinWords(words)
+		return cmp.Or(o.checkArguments(cmd, words), o.check(!cmd.Flags().Changed("about"))) == nil
+	}
+	o.at = forScript(timedText{o.at, joinWords(words)}, timedText{legacy.at, joinWords(legacyWords)},
+		isValid(*o, words), isValid(legacy, legacyWords)).at
+	switch {
+	case o.at.grammar == legacyGrammar:
+		return legacyWords
+	case isStdin(legacyWords): // a fallback needs a known text
+		o.at.fallback = nil
+	}
+	return words
+}
+
+func joinWords(words []string) string { return textinput.UnixLines(strings.Join(words, " ")) }
+
+// allowLegacyText lets the words after a script's --at begin with one that only the current grammar takes for a part of
+// the time.
+func (t *typedTime) allowLegacyText(words []string) {
+	legacy := *t
+	legacy.grammar = legacyGrammar
+	if t.checkQuoted(words) != nil && legacy.checkQuoted(words) == nil && legacy.isTime(t.text) {
+		*t = legacy
+	}
+}
