@@ -2,7 +2,7 @@ package explore
 
 import "parley/core/raft"
 
-// group is a set of nodes, a bit for each id.
+// group is a set of nodes, represented as a bitmask of their IDs.
 type group uint8
 
 func (k *look) those(holds func(*node) bool) (g group) {
@@ -14,7 +14,8 @@ func (k *look) those(holds func(*node) bool) (g group) {
 	return g
 }
 
-// short gives how many of how many voters a group has in a half where that is no majority; of 0: there is no such half.
+// short finds a voter set of c, new or old, in which g has no majority. It returns how many of those voters are in g,
+// and the size of the set. Both are 0 if g is a quorum.
 func (g group) short(c *raft.Members) (has, of int) {
 	for _, half := range [...][]raft.ID{c.Voters, c.Old} {
 		has = 0
@@ -28,7 +29,8 @@ func (g group) short(c *raft.Members) (has, of int) {
 	return 0, 0
 }
 
-// backers are those who could elect a node now, by their logs, or acknowledge to it as a leader, by their terms.
+// possibleSupporters returns the nodes that could elect n now, judging by their logs, or acknowledge its entries as
+// leader, judging by their terms.
 func (k *look) backers(n *node) group {
 	st := &n.status
 	return k.those(func(o *node) bool {
@@ -39,7 +41,7 @@ func (k *look) backers(n *node) group {
 	})
 }
 
-// intersect: however the nodes are divided, this one and another cannot both decide.
+// intersect verifies that no split of the nodes gives both the current node and another node a quorum.
 func (k *look) intersect() {
 	a := k.now
 	for _, n := range k.all {

@@ -9,8 +9,8 @@ import (
 )
 
 // RunRollbacks explores one client whose cluster is rolled back or restored, and reports the result of each scope. name
-// is that of a scope, "quick" or "all". states is as Scope.States. A result's Scope has only a name, and Replay does
-// not take its path.
+// is a scope's name, "quick" or "all". states has the same meaning as Scope.States. A result's Scope has only a name,
+// and its path cannot be passed to Replay.
 func RunRollbacks(name string, states int, report func(Result)) error {
 	scopes, err := rollbackScopes(name)
 	for _, s := range scopes {
