@@ -13,11 +13,11 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "accounts": each command has the result that package chatmodel works out. A password opens an account
-// exactly while it is in force, and a device that nobody uses is closed after 90 days.
+// The "accounts" checker verifies that each command has the result that package chatmodel computes. A password grants
+// access exactly while it is the account's current password, and an unused device is signed out after 90 days.
 //
-// Every Signup and Passwd sets a password that no other does. People learn it when it is committed, so attempts that
-// are under way then carry the old one.
+// Every Signup and Passwd sets a unique password. Simulated users learn it when it is committed, so attempts that are
+// in flight at that time carry the old password.
 
 const ofAccounts = "accounts"
 
@@ -33,18 +33,18 @@ func accountsChecker() Checker {
 	}
 }
 
-// Password is one that an account has had.
+// Password is a current or former password of an account.
 type Password struct {
-	Text  string // empty: none opens the account
+	Text  string // empty if the account has no password
 	since raft.Index
 }
 
-// NewPassword is what the command under a number sets.
+// NewPassword returns the unique password that a device's command with the number dseq sets.
 func NewPassword(dev session.DeviceID, dseq uint64) string {
 	return fmt.Sprintf("%s.%d", describe.Device(dev), dseq)
 }
 
-// PasswordsFor lists the passwords of the account that a call is about, the newest last.
+// PasswordsFor returns the passwords of the account that a call refers to, oldest first.
 func (l *Ledger) PasswordsFor(c *replica.Call) []Password {
 	if login, ok := c.Command.(chat.Login); ok {
 		uid, _ := l.Chat.Lookup(login.Name)
@@ -56,7 +56,8 @@ func (l *Ledger) PasswordsFor(c *replica.Call) []Password {
 	return nil
 }
 
-// authorized looks at a command that has just run.
+// checkAuthorization verifies that a command which has just succeeded carried the current password, and records any
+// password that it sets.
 func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 	l := &k.Ledger
 	if !k.w.Plan().Password || !NeedsSecret(req.Command) || l.outcome.Result.Code != chat.OK {
@@ -75,7 +76,7 @@ func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 		return
 	}
 	k.Looked(ofAccounts)
-	// see the checker "sign-in"
+	// These authentication methods replace the password. The "sign-in" checker verifies them.
 	instead := []chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByFreshProof, chat.BySinglePassword}
 	if list := l.passwords[d.UID]; len(list) > 0 && !slices.Contains(instead, k.wayAt(at)) {
 		if right := list[len(list)-1]; right.Text == "" ||
@@ -90,7 +91,7 @@ func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 	}
 }
 
-// wrongPassword demands that a password which is refused was not in force all the time since its call came.
+// checkPasswordRejection fails if a server rejects a password that has been current ever since the call arrived.
 func (k *Checks) wrongPassword(s *view.Server, c *OpenCall) {
 	k.Looked(ofAccounts)
 	if list := k.Ledger.PasswordsFor(&c.Call); len(list) > 0 {
@@ -101,8 +102,8 @@ func (k *Checks) wrongPassword(s *view.Server, c *OpenCall) {
 	}
 }
 
-// IdleDevice names a device that is open though nobody has used it for too long. Up to the entry deserted
-// it may have listened.
+// IdleDevice describes a device that is still signed in although it has been unused for too long, or returns "".
+// Devices may have had an open feed until the entry deserted, so that counts as use.
 func (k *Checks) IdleDevice(deserted raft.Index) string {
 	for _, d := range k.Ledger.Open(0) {
 		if idle := k.between(max(d.used, deserted), raft.Index(len(k.Log))); idle > devicesKept+Day {
@@ -113,7 +114,7 @@ func (k *Checks) IdleDevice(deserted raft.Index) string {
 	return ""
 }
 
-// IsLogin says that a command opens a device: a signup, a login, a sign-in or the use of a reset link.
+// IsLogin reports whether a command signs a device in: a signup, a login, another sign-in or the use of a reset link.
 func IsLogin(cmd chat.Command) bool {
 	switch cmd.(type) {
 	case chat.Signup, chat.Login, chat.UseReset, chat.SignIn:
@@ -122,7 +123,7 @@ func IsLogin(cmd chat.Command) bool {
 	return false
 }
 
-// NeedsSecret says that a command goes with a password or another proof.
+// NeedsSecret reports whether a command is sent with a password or another credential.
 func NeedsSecret(cmd chat.Command) bool {
 	switch cmd.(type) {
 	case chat.Signup, chat.Login, chat.Passwd, chat.DeleteAccount, chat.ResetPassword, chat.UseReset, chat.SignIn,

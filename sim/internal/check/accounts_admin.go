@@ -12,19 +12,19 @@ import (
 	"parley/sim/internal/view"
 )
 
-// More of the checker "accounts": an operator's command takes effect at most once each time it is given, and its answer
-// is that of an entry made for it.
+// This file adds rules to the "accounts" checker. An operator's command takes effect at most once per call, and its
+// response comes from a log entry that was created for that call.
 
-// operatedRecord is a command of an operator that has run.
+// operatorRecord is an operator's command that has been applied.
 type operatedRecord struct {
 	at      raft.Index
-	command uint64 // its fingerprint
+	command uint64 // the command's fingerprint
 	code    chat.Code
 }
 
 func fingerprint(cmd chat.Command) uint64 { return chat.Fingerprint(chat.EncodeCommand(cmd)) }
 
-// operatorEntry looks at an entry of the leader's that has just been applied.
+// operatorEntry records an entry that has just been applied, if it contains an operator's command.
 func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
 	l := &k.Ledger
 	result := &k.Ledger.outcome.Result
@@ -41,7 +41,8 @@ func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
 	}
 }
 
-// operatorGave counts more calls with a command, or fewer, and demands that it has not run more often.
+// countOperatorCalls adds more, which may be negative, to the number of calls that may have caused cmd. It fails if cmd
+// has been applied more often than that.
 func (k *Checks) operatorGave(cmd chat.Command, more int) {
 	k.Looked(ofAccounts)
 	id := commandID{fingerprint: fingerprint(cmd)}
@@ -58,7 +59,7 @@ func (k *Checks) operatorGave(cmd chat.Command, more int) {
 	}
 }
 
-// operatorAnswered looks at what a server tells an operator.
+// operatorAnswered checks a server's response to an operator.
 func (k *Checks) operatorAnswered(s *view.Server, c *OpenCall, r *replica.Reply) {
 	if _, upgrade := c.Query.(replica.Require); upgrade {
 		k.attempts[upgradeAsked()] = attempts{}

@@ -8,12 +8,13 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// More of the checker "accounts": the settings are those that the log has set.
+// This file adds a rule to the "accounts" checker: the settings must have the values that the log has set.
 
-// OperatorSalt is the salt of the hashes that operators bring: see secrets in package world.
+// OperatorSalt is the salt of the password hashes that simulated operators supply. Package world creates those hashes.
 const OperatorSalt = "0$"
 
-// managed follows a command of an operator that has succeeded, and tells the judge.
+// recordOperatorCommand records a successful operator's command for the linearizability checker, and tracks any
+// password that it sets.
 func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	l := &k.Ledger
 	uid := k.Ledger.outcome.Result.UID
@@ -33,7 +34,8 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	case chat.CleanRooms, chat.CreateBot, chat.SetBotToken, chat.ImportAccount, chat.BeginImport,
 		chat.FinishImport, chat.FinishRestore,
 		chat.ChangeUserGroup:
-		if _, person := c.(chat.ImportAccount); person && uint64(uid) != uint64(e.Index) { // it has made no account
+		// The import matched an existing account and created none.
+		if _, person := c.(chat.ImportAccount); person && uint64(uid) != uint64(e.Index) {
 			return
 		}
 		call = describe.Call(c)
@@ -55,7 +57,8 @@ func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
 	k.operated = append(k.operated, OperatorCommand{call, e.Index, result})
 }
 
-// settingChanged demands that a Set shows in the settings, and that those set before stay.
+// settingChanged verifies that a Set command has changed its setting, and that settings changed earlier keep their
+// values.
 func (k *Checks) settingChanged(a Applied) {
 	l := &k.Ledger
 	switch unwrapped(a.Command).(type) {
@@ -77,19 +80,21 @@ func (k *Checks) settingChanged(a Applied) {
 	}
 }
 
-// OperatorCommand is a command of an operator or a post that has taken effect, in the words of the history.
+// OperatorCommand is an operator's command or a post that has taken effect, expressed as an event for the
+// linearizability checker.
 type OperatorCommand struct {
 	Call   lin.Event
 	At     raft.Index
-	Result chat.Result // where the judge needs it
+	Result chat.Result // set only where the linearizability checker needs it
 }
 
-// TakeOperatorCommands returns those since the last call. No client waits for them, so only the log can tell the judge.
+// TakeOperatorCommands returns the commands recorded since the last call. No simulated client waits for them, so the
+// linearizability checker can learn of them only from the log.
 func (k *Checks) TakeOperatorCommands() []OperatorCommand {
 	list := k.operated[k.operatedTaken:]
 	k.operatedTaken = len(k.operated)
 	return list
 }
 
-// OperatorCommands returns all that the log has.
+// OperatorCommands returns all commands recorded from the log.
 func (k *Checks) OperatorCommands() []OperatorCommand { return k.operated }

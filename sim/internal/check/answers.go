@@ -17,10 +17,10 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "answers" compares every answer with the ledger, when it leaves its server and whether or not anybody
-// waits for it. "Left no trace" is true if the attempt never takes effect. "Forgotten" is true if the device has
-// confirmed the answer, or has been closed for a week. A result is the one in the log, and a query gets exactly what
-// package chatmodel says that its account may see.
+// The "answers" checker compares every response with the ledger when the response leaves its server, whether or not a
+// client is waiting for it. "Left no trace" is correct if the attempt never takes effect. "Forgotten" is correct if the
+// device has confirmed the response, or was signed out at least a week ago. A command's result must be the one in the
+// log, and a query must return exactly what package chatmodel says that its account may see.
 
 const ofAnswers = "answers"
 
@@ -39,20 +39,20 @@ func answersChecker() Checker {
 	}
 }
 
-// OpenCall is a call that a server has not answered yet.
+// OpenCall is a call that a server has not responded to yet.
 type OpenCall struct {
 	replica.Call
 	command   commandID
 	password  string
-	committed raft.Index    // when it came
-	told      raft.Index    // the latest entry of which anybody had heard by then
-	applied   raft.Index    // by its server then
-	appliedAt time.Duration // when its server came to be there, on that server's clock
+	committed raft.Index    // the cluster's commit index when the call arrived
+	told      raft.Index    // the latest entry that any client had learned of when the call arrived
+	applied   raft.Index    // the server's applied index when the call arrived
+	appliedAt time.Duration // when the server reached that applied index, on its own clock
 	came      time.Duration
-	since     time.Duration // nothing has excused the server since: see latency.go
+	since     time.Duration // start of the period that counts towards the latency limit (latency.go)
 }
 
-// commandID names a command, whoever sends it and how often.
+// commandID identifies a command across all of its attempts.
 type commandID struct {
 	numbered
 	fingerprint uint64
@@ -62,13 +62,14 @@ func commandOf(req *replica.Request) commandID {
 	return commandID{numbered{req.Device, req.DSeq}, req.Fingerprint}
 }
 
-// attempts are those of one command.
+// attempts tracks the attempts of one command.
 type attempts struct {
-	standing  [plan.MaxMachines + 1]int // by server: that came there, and were not said to have left no trace
-	passwords []string                  // that came with them
+	// Unrejected counts, for each server, the attempts that arrived there and were not reported as not applied.
+	standing  [plan.MaxMachines + 1]int
+	passwords []string // the passwords that the attempts carried
 }
 
-// calls counts those that stand.
+// calls returns the number of attempts that were not reported as not applied.
 func (a attempts) calls() (n int) {
 	for _, there := range a.standing {
 		n += there
@@ -76,7 +77,7 @@ func (a attempts) calls() (n int) {
 	return n
 }
 
-// exchanged looks at what a step of a server tells clients.
+// checkClientOutput checks everything that a server's step sends to clients.
 func (k *Checks) exchanged(s *view.Server, in replica.Input) {
 	if int(s.Status.Applied) <= len(k.Log) && !k.found.Failed() {
 		k.watch(s).Stepped(in, &s.Out, uint64(s.Status.Applied))
@@ -94,7 +95,7 @@ func (k *Checks) exchanged(s *view.Server, in replica.Input) {
 	}
 }
 
-// Calling notes the calls that a server is about to take.
+// Calling records the calls that a server is about to receive.
 func (k *Checks) Calling(s *view.Server, in replica.Input) {
 	switch in := in.(type) {
 	case replica.Hangup:
@@ -160,8 +161,8 @@ func (k *Checks) truthful(s *view.Server, c *OpenCall, r *replica.Reply) {
 	}
 }
 
-// traceless looks at an attempt that is said to have left no trace. If the command takes effect, now or later, another
-// attempt must have brought it to the leader who wrote the entry.
+// checkNotApplied checks a response which says that an attempt left no trace. If the command takes effect, now or
+// later, another attempt must have delivered it to the leader that wrote the entry.
 func (k *Checks) traceless(s *view.Server, c *OpenCall, r *replica.Reply, was *Decision) {
 	a := k.attempts[c.command]
 	a.standing[s.ID]--
@@ -174,7 +175,8 @@ func (k *Checks) traceless(s *view.Server, c *OpenCall, r *replica.Reply, was *D
 	}
 }
 
-// executed is the other half of traceless: a command takes effect.
+// checkHasAttempt is the counterpart of checkNotApplied for a command that takes effect. The leader that wrote the
+// entry must not have reported all attempts as not applied.
 func (k *Checks) executed(e *raft.Entry, req *replica.Request) {
 	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].standing[by] == 0 {
 		k.fail(ofAnswers,

@@ -13,11 +13,14 @@ import (
 	"parley/sim/plan"
 )
 
-// More of the checker "answers": "not applied" is true for the calls that are no commands of devices. Each call has
-// some intents, which are the effects that it asks for. An intent may take effect only if a call with it stands: one
-// that was not answered "not applied". It does not matter whether the answer or the effect comes first. Callers often
-// repeat a call at another server, which would hide a wrong answer. So a server may also pass an intent on to the
-// leader only if a call stands at that server. TestEveryWayInHasIntents fails for a query that intentsOf lacks.
+// This file adds a rule to the "answers" checker: "not applied" must also be true for calls other than devices'
+// commands.
+//
+// Each call has intents, which are the effects that it requests. An intent may take effect only if it has a live call,
+// which is a call that was not rejected as "not applied". The response and the effect may come in either order. Callers
+// often retry at another server, which would hide a wrong response, so a server may also forward an intent to the
+// leader only if it has a live call at that server. TestEveryWayInHasIntents fails for a query that intentsOf doesn't
+// handle.
 
 const (
 	postNotApplied     plan.Mark = "post of a webhook or a bot answered not applied"
@@ -38,11 +41,12 @@ func notAppliedMarks() []plan.Mark {
 	}
 }
 
-// intent names an effect by what both its call and its entry have. Where that includes a date, it tells attempts apart.
+// intent identifies an effect by the fields that its call and its log entry have in common. If those include a date,
+// each attempt has its own intent.
 type intent struct {
 	way  string
 	name uint64
-	via  raft.ID // the server that passes it on to the leader; 0: it stands for the effect itself
+	via  raft.ID // the server that forwards the intent to the leader; 0 for the effect itself
 }
 
 func (in intent) through(server raft.ID) intent {
@@ -72,10 +76,10 @@ func uploadIntent(key uint64, sum [32]byte) intent {
 	return newIntent("an upload", key, string(sum[:]))
 }
 
-// wayIn is what the checker knows of a call.
+// callInfo describes the intents of a call and how to interpret its errors.
 type wayIn struct {
 	intents []intent
-	// with these, "not applied" means "not yet": the work goes on, and the caller is to ask again
+	// With these error codes, "not applied" means "not yet": the work continues, and the caller should retry.
 	goesOn []replica.Code
 	mark   plan.Mark
 }
@@ -92,25 +96,28 @@ func intentsOf(c *replica.Call) (w wayIn) {
 		for i := range q.List {
 			w.intents = append(w.intents, importIntent(&q.List[i]))
 		}
-	case replica.Operate: // below level Teams, its entry has no date
+	case replica.Operate:
+		// Below feature level Teams, the entry has no date.
 		w = wayIn{intents: []intent{operatorIntent(q.Command, c.Date), operatorIntent(q.Command, 0)},
 			mark: operatorNotApplied}
 	case replica.Require:
 		w = wayIn{[]intent{upgradeIntent(q.Level)}, []replica.Code{replica.Busy}, upgradeNotApplied}
-	case replica.Upload: // its row may be reserved by then, but nobody sees a file before a message carries it
+	case replica.Upload:
+		// The upload's row may already be reserved, but a file is invisible until it is attached to a message.
 		goesOn := []replica.Code{replica.Busy, replica.Unavailable, replica.NoSpace, replica.BucketFailed}
 		w = wayIn{[]intent{uploadIntent(q.Key, q.Sum)}, goesOn, uploadNotApplied}
-	case replica.TryNotify: // see testWasAccepted
+	case replica.TryNotify: // checked by testWasAccepted
 		w.mark = testNotApplied
-	case replica.Change: // see changeLeavesNoTrace
+	case replica.Change: // checked by changeLeavesNoTrace
 	case replica.Barrier, replica.FindAttachments, replica.MayUpload, replica.OpenFile, replica.PreviewForOperator,
 		replica.SurveyFiles:
-		// They only read.
+		// These calls are read-only.
 	}
 	return w
 }
 
-// intentOfCommand names the effect of a command that has succeeded, if only a call may have caused it.
+// intentOfCommand returns the intent that a successful command fulfils. It returns false if the command can occur
+// without a call.
 func intentOfCommand(cmd chat.Command) (intent, bool) {
 	switch c := cmd.(type) {
 	case chat.Post:
@@ -120,15 +127,15 @@ func intentOfCommand(cmd chat.Command) (intent, bool) {
 	case chat.ByOperator:
 		return operatorIntent(c.Command, c.Date), true
 	case chat.Raise:
-		return upgradeIntent(c.Level), c.Level > chat.Rooms // lower ones also come by themselves
+		return upgradeIntent(c.Level), c.Level > chat.Rooms // lower levels are also raised automatically
 	case chat.ReserveFile:
 		return uploadIntent(c.Key, c.Sum), true
 	}
 	return intent{}, false
 }
 
-// passedOn lists the commands that a message asks the leader to propose. It leaves out those of operators: they have
-// numbers, so a copy that was passed on is harmless once another command has taken its number.
+// forwardedCommands returns the commands that a peer message asks the leader to propose. It omits operators' commands,
+// because they are numbered, so a forwarded copy is harmless once another command has used its number.
 func passedOn(p *replica.PeerMessage) (list []chat.Command) {
 	switch {
 	case p.Reserve != nil:
@@ -143,11 +150,11 @@ func passedOn(p *replica.PeerMessage) (list []chat.Command) {
 	return list
 }
 
-// intentCheck holds the intents that have taken effect or were passed on. Checks.intended counts the
-// calls that stand for each.
+// intentCheck tracks the intents that have taken effect or were forwarded. Checks.intended counts the live calls for
+// each intent.
 type intentCheck struct {
 	k    *Checks
-	done map[intent]raft.Index // with the entry, or the length of the log at that time
+	done map[intent]raft.Index // the entry's index, or the log length at the time of forwarding
 }
 
 func (k *Checks) intend(s *view.Server, c *replica.Call) {
@@ -164,7 +171,8 @@ func (n *intentCheck) applied(a Applied) {
 	}
 }
 
-// checkStands fails if an intent has taken effect or was passed on, and no call stands for it.
+// checkHasLiveCall fails if an intent has taken effect or was forwarded, although all of its calls were rejected as not
+// applied.
 func (n *intentCheck) checkStands(in intent) {
 	n.k.Looked(ofAnswers)
 	switch at, done := n.done[in]; {
@@ -196,7 +204,7 @@ func (n *intentCheck) answered(a Answer) {
 	}
 }
 
-// stepped looks at what a server sends.
+// stepped checks the peer messages and test notifications that a server sends in a step.
 func (n *intentCheck) stepped(step view.Step) {
 	s := step.Server
 	for i := range s.Out.Sends {
@@ -219,7 +227,7 @@ func (n *intentCheck) stepped(step view.Step) {
 	}
 }
 
-// refusalOf returns the answer "not applied" that a server's last step has given to a call, or nil.
+// notAppliedReply returns the "not applied" response to a call in the server's last step, or nil.
 func refusalOf(s *view.Server, c *replica.Call) *replica.Reply {
 	for i := range s.Out.Replies {
 		if r := &s.Out.Replies[i]; r.Conn == c.Conn && r.ID == c.ID && r.Class == session.NotApplied {
@@ -229,8 +237,7 @@ func refusalOf(s *view.Server, c *replica.Call) *replica.Reply {
 	return nil
 }
 
-// testWasAccepted demands that a server which sends a test notification does not refuse all calls for it
-// in the same step.
+// testWasAccepted fails if a server sends a test notification and rejects all calls for it in the same step.
 func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
 	refused := false
 	for _, c := range n.k.Calls[s.ID] {
@@ -246,8 +253,9 @@ func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
 	}
 }
 
-// changeLeavesNoTrace demands that a server which refuses a change of members at once neither passes it on nor appends
-// it. E_BUSY means "not yet". Operators repeat a change until it is in force, so some call would always stand for it.
+// changeLeavesNoTrace fails if a server immediately rejects a membership change but still forwards or appends it.
+// E_BUSY is exempt because it means "not yet". Counting live calls would not work here, because operators retry a
+// change until it takes effect.
 func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 	change, ok := c.Query.(replica.Change)
 	if !ok {
@@ -268,7 +276,8 @@ func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 	}
 }
 
-// relayedChangeLeavesNoTrace demands the same of a leader that refuses a change which a follower has passed on.
+// relayedChangeLeavesNoTrace fails if a leader rejects a membership change that a follower has forwarded, but still
+// appends it.
 func (n *intentCheck) relayedChangeLeavesNoTrace(s *view.Server, from *replica.PeerMessage) {
 	refused := slices.ContainsFunc(s.Out.Sends, func(p replica.PeerMessage) bool {
 		isAnswer := p.Changed != nil && p.To == from.From && p.Changed.Nonce == from.Change.Nonce

@@ -10,8 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Availability is the checker of failovers as clients feel them. This file has the rules for single steps of a server.
-// Those for a cluster under load are in package load.
+// Availability is the name of the checker for failovers as clients experience them. This file contains the rules for
+// single steps of a server. The rules for a cluster under load are in package load.
 const Availability = "availability"
 
 const (
@@ -36,14 +36,15 @@ func availabilityChecker() Checker {
 	}
 }
 
-// feedFacts say how long a server may keep its feeds, by its own clock.
+// feedFacts holds the times, on a server's own clock, that determine how long it may keep its feeds.
 type feedFacts struct {
-	heard      time.Duration // the last message of raft
-	leaderless time.Duration // since when, if it knows no leader
-	drainAsked time.Duration // 0: never
+	heard      time.Duration // when the last Raft message arrived
+	leaderless time.Duration // when the server last lost its leader
+	drainAsked time.Duration // when the server was asked to drain; 0 if never
 }
 
-// announces demands that a server calls nobody lost whom it has just heard, because pages would leave that one.
+// checkLossAnnouncement fails if a server reports itself or a peer that it has just heard from as lost, because browser
+// tabs would then leave that server.
 func (k *Checks) announces(step view.Step, now time.Duration) {
 	in, ok := step.In.(replica.Peer)
 	if !ok || in.Message.Raft == nil {
@@ -61,7 +62,8 @@ func (k *Checks) announces(step view.Step, now time.Duration) {
 	}
 }
 
-// letsGo demands that a server without a leader ends its feeds, so that their readers go elsewhere.
+// checkLeaderlessFeeds verifies that a server without a leader closes its feeds in time, so that clients move to
+// another server.
 func (k *Checks) letsGo(step view.Step, now time.Duration) {
 	s := step.Server
 	f := &k.facts[step.Server.ID].feeds
@@ -82,7 +84,8 @@ func (k *Checks) letsGo(step view.Step, now time.Duration) {
 	}
 }
 
-// drains demands that only a planned stop moves feeds, that it takes no new ones, and that it ends.
+// checkDrain verifies that a server moves feeds away only during a graceful shutdown, accepts no new feeds during it,
+// and finishes draining in time.
 func (k *Checks) drains(s *view.Server, now time.Duration) {
 	asked := k.facts[s.ID].feeds.drainAsked
 	moves := slices.ContainsFunc(s.Out.Closings, func(c replica.Closing) bool { return c.Moved })

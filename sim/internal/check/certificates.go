@@ -11,7 +11,8 @@ import (
 
 const ofCertificates = "certificates"
 
-// The rules are those of docs/reference/proxies.md. Pauses that outlast a world are tested in core/chat.
+// certificatesChecker verifies the rules in docs/reference/proxies.md. Backoffs that are longer than a simulation run
+// are tested in core/chat instead.
 func certificatesChecker() Checker {
 	return Checker{
 		Name:   ofCertificates,
@@ -40,23 +41,23 @@ func certificatesChecker() Checker {
 	}
 }
 
-// domainModel is what the committed log has said of the domain.
+// domainModel is the expected state of the domain and its certificates, according to the committed log.
 type domainModel struct {
-	name, ca string // empty: there is none
+	name, ca string // empty if no domain is configured
 	names    []*nameModel
 }
 
 type nameModel struct {
 	name        string
-	have        chat.UpdateOrder // that has brought the certificate …
-	from        string           // … of this CA
+	have        chat.UpdateOrder // the command that delivered the current certificate
+	from        string           // the CA that issued the current certificate
 	begun       chat.BeginOrder
 	open        bool
 	token       string
 	last        time.Duration     // when the last order began or ended
-	failed      *chat.UpdateOrder // how it has failed
-	asked       bool              // an operator has asked for a new certificate
-	excused     bool              // the same, since the last failure
+	failed      *chat.UpdateOrder // the command that reported the last order's failure, or nil
+	asked       bool              // an operator has requested a new certificate
+	excused     bool              // an operator has requested a new certificate since the last failure
 	validations []time.Duration
 }
 
@@ -72,7 +73,8 @@ func (m *domainModel) of(name string) *nameModel {
 	return m.names[len(m.names)-1]
 }
 
-// follow takes a command that has succeeded or not, and says what is wrong with that.
+// apply updates the model with a command, and describes the violation if the command should not have succeeded or
+// failed. mine is false for commands that are unrelated to certificates.
 func (m *domainModel) follow(cmd chat.Command, now time.Duration, succeeded bool) (fault string, mine bool) {
 	switch c := cmd.(type) {
 	case chat.SetDomain:
@@ -121,7 +123,7 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 	entitled := m.name != "" && (c.Name == m.name || c.Name == fmt.Sprintf("n%d.%s", c.Server, m.name))
 	repeat := c.Order == n.begun.Order
 	spent := len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour
-	// half the time since the certificate ended
+	// After too many validations, an order may wait for half the time since the certificate expired.
 	pausing := spent && since < time.Duration(c.DateMs-n.have.NotAfterMs)*time.Millisecond/2
 	lastSucceeded := !n.open && n.failed == nil
 	lastFailed := !n.open && n.failed != nil
@@ -148,7 +150,8 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 	n.open = true
 	n.token = ""
 	n.last = now
-	m.names = slices.DeleteFunc(m.names, func(o *nameModel) bool { // what has ended, and nobody renews
+	// Forget names whose certificates have expired and are not being renewed.
+	m.names = slices.DeleteFunc(m.names, func(o *nameModel) bool {
 		return o.have.NotAfterMs < c.DateMs && now-o.last > max(Day, o.life())
 	})
 	return ""
@@ -169,7 +172,8 @@ func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bo
 		n.token = ""
 		n.last = now
 	case c.Error != "":
-		if n.token == "" && !c.Away { // a refusal counts like a validation
+		// A rejection by the CA counts as a validation.
+		if n.token == "" && !c.Away {
 			n.validations = append(n.validations, now)
 		}
 		n.failed = &c
@@ -184,7 +188,7 @@ func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bo
 	return ""
 }
 
-// differs compares what servers would serve.
+// differs describes the first difference between the model and the domain that servers would serve, or returns "".
 func (m *domainModel) differs(d *chat.Domain) string {
 	if d == nil {
 		d = &chat.Domain{}

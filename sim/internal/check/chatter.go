@@ -10,8 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "chatter": in the second phase, where nothing is lost inside the core, nobody floods anybody
-// and nobody is sent the same entries for ever.
+// The "chatter" checker runs in the liveness phase, in which no messages are lost among the healthy core of servers. It
+// verifies that no server floods another, or resends the same entries forever.
 
 const ofChatter = "chatter"
 
@@ -27,33 +27,36 @@ func chatterChecker() Checker {
 
 const (
 	chatterWindow = timing.ElectionBase
-	// A heartbeat and its answer come four times in a window. What else there is to say belongs to a call,
-	// an entry or a read of the window, and is said in a few messages; but who wakes from a long pause, or
-	// behind a clogged link, answers all that waited for it, once.
+	// A server may send a peer chatterIdle messages per window, plus chatterPerAct for each call, entry or read in the
+	// window. Heartbeats and their responses need only four round trips per window. The rest of chatterIdle allows for
+	// a server that wakes from a long pause, or is behind a congested link, and responds once to everything that was
+	// queued for it.
 	chatterIdle   = 200
 	chatterPerAct = 12
-	chatterAtMost = 3 // windows in a row with more than that
-	// Entries to one peer, in the whole phase, and four times the log: a peer that is probed may be sent a
-	// stretch again. Where packets overtake each other, each that does costs a stretch; production has streams.
+	chatterAtMost = 3 // consecutive windows over the limit that fail the run
+	// maxResentEntries, plus four times the length of the log, limits the entries that are resent to one peer in the
+	// whole phase. Some resends are normal, because a peer that is probed may receive a range again. The limit applies
+	// only to ordered streams, as in production, because each reordered packet causes a resend.
 	resendsAtMost = 2000
 )
 
-// chatter counts what one replica of the core says to another.
+// messageCounts counts the messages from one healthy replica to another.
 type chatter struct {
 	messages int
-	floods   int // windows in a row
+	floods   int // consecutive windows over the message limit
 	resends  int
 }
 
-// chatterCheck counts within one liveness phase.
+// chatterCheck holds the message counts of one liveness phase.
 type chatterCheck struct {
 	phase   int
 	acts    acts
-	between [plan.MaxMachines + 1][plan.MaxMachines + 1]chatter   // from, to
-	sent    [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark // from, to: the end of the last entries, in any phase
+	between [plan.MaxMachines + 1][plan.MaxMachines + 1]chatter // indexed by sender and receiver
+	// sent is the last entry of the most recent append, indexed by sender and receiver. It is kept across phases.
+	sent [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
 }
 
-// acts counts what there is to talk about.
+// activityWindow counts the calls, entries and other events in the current window that justify messages.
 type acts struct {
 	since time.Duration
 	n     int
@@ -100,7 +103,7 @@ func (k *Checks) chatters(step view.Step) {
 	}
 }
 
-// flooded ends a window, and looks who has said too much in it.
+// endChatterWindow checks the message counts of the current window, and starts a new window.
 func (k *Checks) flooded() {
 	l := &k.chatter
 	for from := range l.between {

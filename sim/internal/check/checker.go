@@ -21,56 +21,61 @@ import (
 	"parley/sim/plan"
 )
 
-// Checker is a set of rules under one name. Its file declares it, and list.go has a line for it.
+// Checker is a named set of rules. Each checker is declared in its own file and registered in list.go.
 type Checker struct {
-	Name   string      // under which it fails
-	Demand string      // what it wants to be true, for cards
-	Marks  []plan.Mark // that its file declares
-	// Begin is called when a world begins. After a restore or a rollback it is called again, and the entries that stay
-	// are committed and applied anew. So the checker's state belongs in what Begin makes. It may be nil.
+	Name   string      // the name that appears in failures
+	Demand string      // the property that it checks, for failure reports
+	Marks  []plan.Mark // the coverage points that its file declares
+	// Begin is called at the start of a simulation run. It is called again after a restore or a rollback, and the
+	// surviving entries are then committed and applied again. The checker's state should therefore be created by Begin.
+	// Begin may be nil.
 	Begin func(*Checks) Hooks
 }
 
-// Hooks are the events that a checker wants to see. Each may be nil.
+// Hooks are a checker's event handlers. Each may be nil.
 type Hooks struct {
-	// after every step, also of a replica that repairs its log or stops with this step
-	Output  func(view.Step)
-	Stepped func(view.Step)             // then, unless it does either
-	Writing func(*view.Server, row.Row) // for each row that such a step is about to store
-	// last, before the output is carried out; also while a replica repairs its log
+	// Output is called after every step, even if the replica is repairing its log or stops in this step.
+	Output func(view.Step)
+	// Stepped is called after Output, unless the replica is repairing its log or stops.
+	Stepped func(view.Step)
+	// Writing is called after Stepped, for each row that the step is about to store.
+	Writing func(*view.Server, row.Row)
+	// Replying is called last, before the step's output is carried out. It is also called while the replica is
+	// repairing its log.
 	Replying  func(view.Step)
 	Saved     func(*view.Server, replica.Saved)     // a disk has finished a save
-	Committed func(*raft.Entry)                     // once for each entry, before the ledger has it
-	Applied   func(Applied)                         // once for each command that runs, when the ledger has it
-	Answered  func(Answer)                          // a server answers a call, whether or not anybody waits
-	Pushed    func(session.DeviceID, *replica.Push) // a device is shown an event
-	Settled   func()                                // all has healed, and all replicas have applied the whole log
+	Committed func(*raft.Entry)                     // called once per entry, before the ledger is updated
+	Applied   func(Applied)                         // called once per executed command, after the ledger is updated
+	Answered  func(Answer)                          // a server responds to a call, even if no client is waiting
+	Pushed    func(session.DeviceID, *replica.Push) // a device receives an event
+	// All faults have healed, and all replicas have applied the whole log.
+	Settled func()
 }
 
-// Applied is a committed command that has just run on the ledger.
+// Applied is a committed command that has just been applied to the ledger.
 type Applied struct {
 	Entry   *raft.Entry
-	Command chat.Command  // of an operator: a chat.ByOperator
-	Outcome *chat.Outcome // valid during the hook
+	Command chat.Command  // an operator's command is wrapped in a chat.ByOperator
+	Outcome *chat.Outcome // valid only during the hook
 }
 
-// Answer is a reply that is about to leave a server.
+// Answer is a response that is about to leave a server.
 type Answer struct {
 	Server *view.Server
 	Call   *OpenCall
 	Reply  *replica.Reply
-	Device *Device // that the call names; nil: the log has none
+	Device *Device // the call's device; nil if it does not exist in the log
 }
 
-// Findings takes what checkers find. It is the only way in which they act on a world.
+// Findings receives the checkers' results. It is the only way in which checkers affect a simulation run.
 type Findings interface {
 	Fail(checker, text string)
 	Failed() bool
 	Mark(plan.Mark, plan.Target)
-	Tell(tape.Fact) // adds to the tape, if there is one
+	Tell(tape.Fact) // adds a fact to the run's recording, if there is one
 }
 
-// subscribers are the hooks of all checkers that are not nil, by event.
+// hookLists holds the non-nil hooks of all checkers, grouped by event.
 type subscribers struct {
 	output    []func(view.Step)
 	stepped   []func(view.Step)

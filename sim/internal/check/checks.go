@@ -16,32 +16,35 @@ import (
 	"parley/sim/plan"
 )
 
-// Checks are all checkers of one world. They know what no replica can know: all replicas at once, and all that ever
-// was. The exported fields are for reading.
+// Checks holds all checkers of one simulation run. Unlike a replica, the checkers can see all replicas at once, and the
+// whole history of the run. Other packages must not modify the exported fields.
 type Checks struct {
 	w      view.World
 	found  Findings
 	Counts *Counts
-	names  []string // of the checkers, as in Counts.Looks
+	names  []string // checker names, in the order of Counts.Looks
 	on     subscribers
 
-	Log           []raft.Entry                      // the committed log, written once …
-	since         []raft.Term                       // … and in which term each was first known to be committed …
-	CommittedAt   []time.Duration                   // … and when
-	book          book                              // all that anybody ever began to save
-	LeasesEnded   map[raft.Index][]chat.DeviceID    // leases that an entry ended
-	Configs       []*raft.Members                   // the founders, and all that were committed since
-	Calls         [plan.MaxMachines + 1][]*OpenCall // by server, oldest first
-	Owners        map[session.DeviceID]chat.UID     // as devices were told
-	Ledger        Ledger
-	attempts      map[commandID]attempts
-	intended      map[intent]int // calls that were not answered "not applied", also before a restore
-	LevelProposed uint8          // the highest that a leader has proposed
+	Log []raft.Entry // the committed log; each entry is written only once
+	// The term in which each entry of Log was first known to be committed.
+	since       []raft.Term
+	CommittedAt []time.Duration                   // when each entry of Log was first known to be committed
+	book        book                              // every entry that any server has started to save
+	LeasesEnded map[raft.Index][]chat.DeviceID    // the devices whose leases each entry ended
+	Configs     []*raft.Members                   // the initial configuration and all committed ones
+	Calls       [plan.MaxMachines + 1][]*OpenCall // open calls by server, oldest first
+	Owners      map[session.DeviceID]chat.UID     // the account that each device was told it belongs to
+	Ledger      Ledger
+	attempts    map[commandID]attempts
+	// intended counts the calls for each intent that were not rejected as not applied, including calls before a
+	// restore.
+	intended      map[intent]int
+	LevelProposed uint8 // the highest feature level that a leader has proposed
 	operated      []OperatorCommand
 	operatedTaken int
 
-	// The state of the checkers that look at each other's. Others keep theirs to themselves: see Checker.Begin.
-	facts       [plan.MaxMachines + 1]facts // by server: of its last life
+	// The following state is shared between checkers. Other checkers keep their state private (see Checker.Begin).
+	facts       [plan.MaxMachines + 1]facts // by server, for its latest incarnation
 	questions   map[question]asking
 	comparisons comparisons
 	order       orderCheck
@@ -54,27 +57,28 @@ type Checks struct {
 	repair      repairCheck
 	chatter     chatterCheck
 	files       filesCheck
-	notify      *notifyCheck // nil: the world has no notifications
+	notify      *notifyCheck // nil if the run has no notifications
 	erasure     erasureCheck
 	signIn      *signInCheck
-	workspaces  []*chatmodel.Workspace      // that importers have been given. They outlast a restore
-	posts       []replica.Post              // that servers have been given, also before a restore
-	shown       map[shownWith]*proofs.Proof // that people have shown, also before a restore
-	// entries are committed anew after a restore or a rollback, and the disks are not those of that time
+	workspaces  []*chatmodel.Workspace      // the exports given to importers; kept across restores
+	posts       []replica.Post              // all posts that servers have received; kept across restores
+	shown       map[shownWith]*proofs.Proof // credentials that users have presented; kept across restores
+	// rewinding is true while entries are committed again after a restore or a rollback. The disks then don't reflect
+	// the time of the original commit.
 	rewinding bool
 	contact   [plan.MaxMachines + 1]contact
-	hung      [plan.MaxMachines + 1]time.Duration // since when a server leads with a disk that hangs; 0: it does not
-	timed     time.Duration                       // when the checker "latency" looked last
+	hung      [plan.MaxMachines + 1]time.Duration // since when each server has led with a hung disk, or 0
+	timed     time.Duration                       // when the "latency" checker last ran
 }
 
-// Counts are what checkers add to the statistics of a run.
+// Counts are the checkers' contribution to the statistics of a run.
 type Counts struct {
-	Looks                 []uint64 // by checker, as in Evaluations
+	Looks                 []uint64 // rule evaluations per checker, in the order of Evaluations
 	Elections             uint64
-	LatencyHeat, HungHeat int // how near the run has come to these limits, in percent
+	LatencyHeat, HungHeat int // how close the run came to the latency and hung-disk limits, in percent
 }
 
-// New returns the checkers of a world that has not begun.
+// New returns the checkers for a simulation run that has not started yet.
 func New(w view.World, found Findings) *Checks {
 	k := &Checks{w: w, found: found, names: Names(), shown: map[shownWith]*proofs.Proof{},
 		Counts: &Counts{Looks: make([]uint64, len(checkers))}}
@@ -82,7 +86,7 @@ func New(w view.World, found Findings) *Checks {
 	return k
 }
 
-// reset forgets all but the counts, the workspaces, the posts and the proofs.
+// reset discards all state except the counts, the workspaces, the posts and the presented credentials.
 func (k *Checks) reset() {
 	p := k.w.Plan()
 	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces,
@@ -110,7 +114,7 @@ func (k *Checks) Output(step view.Step) {
 	}
 }
 
-// Stepped is called next, unless the replica repairs its log or stops.
+// Stepped is called after Output, unless the replica is repairing its log or stops.
 func (k *Checks) Stepped(step view.Step) {
 	s := step.Server
 	k.Looked(ofInvariant)
@@ -157,23 +161,23 @@ func (k *Checks) Saved(s *view.Server, saved replica.Saved) {
 	}
 }
 
-// Crashed is called when a life of a server has ended. Its calls get no answer any more.
+// Crashed is called when a server has crashed or stopped. Its open calls will never get a response.
 func (k *Checks) Crashed(s *view.Server) {
 	k.durable(s)
 	k.Calls[s.ID] = nil
 }
 
-// Panicked is called when a replica has broken an invariant of its own in the middle of a step.
+// Panicked is called when a replica has violated one of its own invariants in the middle of a step.
 func (k *Checks) Panicked(s *view.Server) { k.ordered(s, &s.Status.Raft) }
 
-// Pushed is called when a device is shown an event, on any subscription.
+// Pushed is called when a device receives an event on any subscription.
 func (k *Checks) Pushed(dev session.DeviceID, p *replica.Push) {
 	for _, look := range k.on.pushed {
 		look(dev, p)
 	}
 }
 
-// Settled is called when all has healed and all replicas have applied the whole log.
+// Settled is called when all faults have healed and all replicas have applied the whole log.
 func (k *Checks) Settled() {
 	if k.w.Excused() {
 		return
@@ -183,7 +187,7 @@ func (k *Checks) Settled() {
 	}
 }
 
-// commit takes an entry that was just committed.
+// commit passes a newly committed entry to the checkers, and applies it to the ledger.
 func (k *Checks) commit(e *raft.Entry) {
 	for _, look := range k.on.committed {
 		look(e)
@@ -197,7 +201,7 @@ func (k *Checks) applied(a Applied) {
 	}
 }
 
-// Looked counts that a checker has evaluated a rule.
+// Looked counts one evaluation of a rule by the named checker.
 func (k *Checks) Looked(checker string) {
 	i := slices.Index(k.names, checker)
 	if i < 0 {
@@ -212,12 +216,13 @@ func (k *Checks) fail(checker, format string, args ...any) {
 	}
 }
 
-// mark makes a mark about the cluster as a whole. A fault that waits for it strikes the first server.
+// mark records a coverage point for the cluster as a whole. A fault that is triggered by the point hits the first
+// server.
 func (k *Checks) mark(m plan.Mark) { k.found.Mark(m, "n1") }
 
 func (k *Checks) markIf(so bool, m plan.Mark) { k.markOn(so, m, "n1") }
 
-// markOn makes a mark about somebody, if something is so.
+// markOn records a coverage point for the target on, if so is true.
 func (k *Checks) markOn(so bool, m plan.Mark, on plan.Target) {
 	if so {
 		k.found.Mark(m, on)
@@ -226,12 +231,12 @@ func (k *Checks) markOn(so bool, m plan.Mark, on plan.Target) {
 
 func (k *Checks) server(id raft.ID) *view.Server { return k.w.Servers()[id-1] }
 
-// standing are the members that have not halted for good.
+// unhaltedMembers returns the members that have not halted permanently.
 func (k *Checks) standing() []*view.Server {
 	return slices.DeleteFunc(k.w.Members(), func(s *view.Server) bool { return s.Halted != "" })
 }
 
-// those are the servers of which something holds.
+// serversWhere returns the set of servers for which holds is true.
 func (k *Checks) those(holds func(*view.Server) bool) (g Group) {
 	for _, s := range k.w.Servers() {
 		if holds(s) {

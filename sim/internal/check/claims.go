@@ -24,7 +24,8 @@ func claimsChecker() Checker {
 	}
 }
 
-// reported demands that the log counts nothing as received that its device was not sent, or has not acknowledged.
+// checkReportedReceipts fails if an entry records something as received by a device, although it was not sent to the
+// device or the device has not acknowledged it.
 func (k *Checks) reported(e *raft.Entry, cmd chat.Command) {
 	heard, _ := cmd.(chat.Heard)
 	for i := range heard.Items {
@@ -36,7 +37,7 @@ func (k *Checks) reported(e *raft.Entry, cmd chat.Command) {
 	}
 }
 
-// entitled demands that nobody is served who shows the wrong token, or a position from before a restore.
+// checkCallerEntitled fails if a server serves a call that has the wrong token, or a position from before a restore.
 func (k *Checks) entitled(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	served := r.Class != session.NotApplied
 	if d != nil && d.Token != c.Token && served {

@@ -9,7 +9,8 @@ import (
 
 const ofCompleteness = "completeness"
 
-// completenessChecker has no hooks. The checker "raft" calls it for each new leader.
+// completenessChecker verifies Raft's leader completeness property. It has no hooks, because the "raft" checker calls
+// it for each new leader.
 func completenessChecker() Checker {
 	return Checker{
 		Name:   ofCompleteness,
@@ -17,7 +18,8 @@ func completenessChecker() Checker {
 	}
 }
 
-// complete: one may win an old term very late; what was committed in later ones it need not have.
+// checkLeaderCompleteness verifies that a new leader has all entries that were committed in earlier terms. A server can
+// win an old term very late, so it need not have entries that were committed in later terms.
 func (k *Checks) complete(s *view.Server, st *raft.Status) {
 	k.Looked(ofCompleteness)
 	for i := max(1, st.Compact.Index); int(i) <= len(k.Log) && k.since[i-1] < st.Role.Term; i++ {
@@ -29,11 +31,12 @@ func (k *Checks) complete(s *view.Server, st *raft.Status) {
 	}
 }
 
-// overlooked says whose logs were ahead of the winner's when they voted for it: then the election ignored
-// what was in them.
+// describeVotersAhead lists the servers that voted for the winner although their logs were more recent, which shows
+// that the election ignored their logs.
 func (k *Checks) overlooked(s *view.Server, st *raft.Status) string {
 	had := st.Last
-	for had.Term == st.Role.Term && had.Index > st.Compact.Index { // written since it won
+	// Skip the entries that the winner has written since the election.
+	for had.Term == st.Role.Term && had.Index > st.Compact.Index {
 		had, _ = s.Machine.Raft().Mark(had.Index - 1)
 	}
 	text := ""

@@ -13,17 +13,17 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "configuration":
+// The "configuration" checker verifies the safety of membership changes:
 //
-//   - Any two groups that could decide now have a server in common.
-//   - Each replica has the last configuration of its log in force, after cuts, snapshots and restarts, too.
-//   - A leader appends a configuration only when the one before and an entry of its own term are committed.
-//   - Voters change through a joint configuration, nobody gets a vote without rows, and no id is used twice. No token
-//     outlives a removal.
-//   - What an operator is told agrees with the committed log, and each configuration with the rules: see
+//   - Any two quorums that could make a decision now have a server in common.
+//   - Each replica uses the last configuration in its log, even after truncations, snapshots and restarts.
+//   - A leader appends a configuration only when the previous one and an entry of its own term are committed.
+//   - Voters change through a joint configuration, a server becomes a voter only when it has the data, and no ID is
+//     reused. Removing a server revokes all unused join tokens.
+//   - Responses to operators agree with the committed log, and each configuration follows the rules in
 //     configuration_rules.go.
 //
-// It counts majorities by itself, as do the other checkers: core's way to count is under test.
+// Like the other checkers, it computes majorities itself, because core's quorum logic is under test.
 
 const ofConfiguration = "configuration"
 
@@ -42,10 +42,10 @@ func configurationChecker() Checker {
 	}
 }
 
-// Members is the last committed configuration.
+// Members returns the last committed configuration.
 func (k *Checks) Members() *raft.Members { return k.Configs[len(k.Configs)-1] }
 
-// MembersAt is the configuration as of a committed entry.
+// MembersAt returns the configuration that was active at a committed entry.
 func (k *Checks) MembersAt(at raft.Index) *raft.Members {
 	i := len(k.Configs) - 1
 	for k.Configs[i].Index > at {
@@ -54,7 +54,7 @@ func (k *Checks) MembersAt(at raft.Index) *raft.Members {
 	return k.Configs[i]
 }
 
-// configured looks at the configuration of a replica after a step.
+// checkActiveConfig checks a replica's active configuration after a step.
 func (k *Checks) configured(s *view.Server, in replica.Input, st *raft.Status) {
 	w := k.w
 	was := &k.order.seen[s.ID-1]
@@ -95,7 +95,8 @@ func (k *Checks) lastInLog(s *view.Server, st *raft.Status) *raft.Members {
 	return k.MembersAt(st.Commit)
 }
 
-// backers are those who could elect a replica now, by their logs, or acknowledge to it as a leader, by their terms.
+// possibleSupporters returns the servers that could elect s now, judging by their logs, or acknowledge its entries as
+// leader, judging by their terms.
 func (k *Checks) backers(s *view.Server) Group {
 	if !s.Up || s.Machine.Raft() == nil || !s.InForce().Votes(s.ID) {
 		return 0
@@ -111,7 +112,7 @@ func (k *Checks) backers(s *view.Server) Group {
 	})
 }
 
-// intersect tries to divide the servers so that each side could decide.
+// checkQuorumsIntersect fails if the servers can be split into two disjoint sets that could each form a quorum.
 func (k *Checks) intersect() {
 	for i, a := range k.w.Servers() {
 		ofA := k.backers(a)
@@ -135,7 +136,7 @@ func (k *Checks) intersect() {
 	}
 }
 
-// appended looks at a configuration that a leader has just put into its log.
+// checkAppendedConfig checks a configuration that a leader has just appended to its log.
 func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, from, to *raft.Members) {
 	w := k.w
 	k.found.Tell(tape.Fact{Kind: tape.FactMembers, On: tape.Node(s.ID), N: uint64(to.Index), Text: to.String()})
@@ -187,11 +188,11 @@ func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, fro
 	}
 }
 
-// reconfigured notes a configuration that was just committed.
+// recordCommittedConfig records a configuration that has just been committed.
 func (k *Checks) reconfigured(e *raft.Entry) {
 	w := k.w
 	from := k.Members()
-	to, _ := raft.MembersOf(e) // a replica has read it
+	to, _ := raft.MembersOf(e) // cannot fail, because a replica has already decoded it
 	k.markOn(from.Joint() && !w.Healed(), coverage.ChangedInChaos, "")
 	for _, s := range w.Members() {
 		k.markOn(from.Votes(s.ID) && !to.Has(s.ID) && w.Broken(s), coverage.BrokenRemoved, s.Name)
@@ -205,7 +206,7 @@ func (k *Checks) reconfigured(e *raft.Entry) {
 	k.Configs = append(k.Configs, to)
 }
 
-// ChangeAnswered looks at an answer, if it is one that ends a change.
+// ChangeAnswered checks a response if it is the final response to a membership change.
 func (k *Checks) ChangeAnswered(s *view.Server, r *replica.Reply) {
 	isFinal := r.Class == session.Applied || r.Class == session.Rejected
 	for _, call := range k.Calls[s.ID] {

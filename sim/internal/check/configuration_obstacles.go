@@ -13,16 +13,17 @@ import (
 	"parley/sim/plan"
 )
 
-// More of the checker "configuration": a leader tells an operator to ask again only while something is in the way. The
-// checker finds the obstacles in the inputs that the leader took. The reason that the leader gives must be one of them.
+// This file adds a rule to the "configuration" checker: a leader may tell an operator to retry a change only while
+// something really blocks it. The checker derives the possible obstacles from the leader's inputs, and the leader's
+// stated reason must be one of them.
 
-// obstacle is something that keeps a leader from a change.
+// obstacle is a valid reason for a leader to defer a membership change.
 type obstacle struct {
-	says    string // the leader's reason has these words; empty: it needs to give none
-	servers Group  // that the reason may name after these words
+	says    string // text that the leader's reason must contain; empty if it gives no reason
+	servers Group  // the servers that the reason may name after the phrase
 }
 
-// The words by which the checker tells the leader's reasons apart.
+// The phrases by which the checker recognises the leader's reasons.
 const (
 	saysNoRoom     = "disks are full"
 	saysNoMajority = "no majority without"
@@ -32,10 +33,10 @@ const (
 	saysNoScan     = "has not read its folder"
 )
 
-// clockStep is more than a drifting clock of the simulator goes back between two readings.
+// clockStep exceeds the amount by which a drifting simulated clock can go back between two readings.
 const clockStep = time.Millisecond
 
-// putsOff looks at a leader's answer to a change that it has not carried out.
+// checkDeferredChange checks a leader's response to a membership change that it has not carried out.
 func (k *Checks) putsOff(s *view.Server, c *replica.Change, dateMs int64, code replica.Code, why string) {
 	f := &k.facts[s.ID]
 	from := s.InForce()
@@ -62,7 +63,7 @@ func (k *Checks) putsOff(s *view.Server, c *replica.Change, dateMs int64, code r
 	}
 }
 
-// namesObstacle demands that a reason is one of the obstacles.
+// checkDeferralReason fails unless the leader's reason, why, matches one of the obstacles.
 func (k *Checks) namesObstacle(s *view.Server, c *replica.Change, why string, obstacles []obstacle) {
 	k.Looked(ofConfiguration)
 	switch {
@@ -91,8 +92,8 @@ func (o obstacle) explains(why string) bool {
 	return found
 }
 
-// obstaclesToChange lists what keeps a leader from appending the configuration that a change leads to;
-// nil: it is in force.
+// obstaclesToChange returns the valid reasons for a leader not to append the configuration to. If to is nil, the change
+// is already in effect and there are none.
 func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.Members) (list []obstacle) {
 	if to == nil {
 		return nil
@@ -115,7 +116,7 @@ func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.M
 	return list
 }
 
-// obstaclesToLead lists what keeps a leader from saying that a voter leads.
+// obstaclesToLead returns the valid reasons for a leader not to confirm that leadership has moved to the voter id.
 func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
 	l := &k.facts[s.ID].leading
 	if k.mayBeAway(s)&GroupOf(id) != 0 {
@@ -129,14 +130,15 @@ func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
 	return list
 }
 
-// handsTo says that a leader has acted on the wish for a successor. One that is short of space may choose another in
-// the same step.
+// isTransferringTo reports whether a leader has acted on a request to transfer leadership to id. A leader that is low
+// on disk space may choose a different target in the same step.
 func (k *Checks) handsTo(s *view.Server, id raft.ID) bool {
 	to := s.Status.Raft.Transfer
 	return to == id || (to != 0 && k.facts[s.ID].short)
 }
 
-// silentTo are the peers that have not answered a leader for an election timeout, which is the least that it waits.
+// silentPeers returns the peers that have not responded to a leader for one election timeout, which is the shortest
+// time that a leader waits.
 func (k *Checks) silentTo(s *view.Server) Group {
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
@@ -145,8 +147,8 @@ func (k *Checks) silentTo(s *view.Server) Group {
 	})
 }
 
-// mayBeAway are the members on which a leader need not count. They are silent or full, lack the first entry of its
-// term, need a snapshot, or have yet to confirm where their logs agree with its own.
+// possiblyUnavailable returns the members that a leader may treat as unavailable. They are silent, have a full disk,
+// lack the first entry of its term, need a snapshot, or have not yet confirmed where their logs match the leader's.
 func (k *Checks) mayBeAway(s *view.Server) Group {
 	l := &k.facts[s.ID].leading
 	behind := k.those(func(o *view.Server) bool {

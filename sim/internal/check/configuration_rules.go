@@ -18,12 +18,13 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "configuration" has its own model of the rules in docs/operating/servers.md. Each configuration that a
-// leader appends must be what the model makes of the one before and of the request in that step. So tokens, addresses
-// and places in a configuration are never taken on trust. Each answer to an operator must be the model's for a
+// The "configuration" checker has its own model of the rules in docs/operating/servers.md. Each configuration that a
+// leader appends must equal the model's result for the previous configuration and the request in that step, so tokens,
+// addresses and replacements are never taken on trust. Each response to an operator must match the model for some
 // configuration that was committed during the call.
 
-// ruling is what the rules say to a change. With neither field set, it is in force already.
+// changeVerdict is the model's result for a membership change: either the next configuration or the reason for
+// rejecting the change. If neither field is set, the change is already in effect.
 type ruling struct {
 	to      *raft.Members
 	against string
@@ -31,7 +32,7 @@ type ruling struct {
 
 func against(format string, args ...any) ruling { return ruling{against: fmt.Sprintf(format, args...)} }
 
-// rule decides a change that is asked at a date, while a feature level is in force.
+// evaluateChange applies the rules to a change that is requested at the given date and feature level.
 func rule(from *raft.Members, c *replica.Change, dateMs int64, level uint8) ruling {
 	switch c.Kind {
 	case replica.Invite:
@@ -94,7 +95,7 @@ func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) 
 	}
 	t.UsedBy = append(t.UsedBy, c.Server.Key)
 	newcomer := raft.Server{ID: from.Next, Address: c.Server.Address, Key: c.Server.Key, InsteadOf: t.InsteadOf}
-	// a learner makes way at once, and hands on what it came for
+	// A learner is replaced immediately, and the newcomer inherits the replacement that the learner was meant for.
 	if old := from.Server(t.InsteadOf); !from.Votes(t.InsteadOf) {
 		newcomer.InsteadOf = old.InsteadOf
 		if old.ID != 0 {
@@ -114,7 +115,7 @@ func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) 
 	return ruling{to: to}
 }
 
-// sameAddress ignores capitals, and the final dot of a name.
+// sameAddress reports whether two addresses are equal, ignoring case and a trailing dot in the host name.
 func sameAddress(a, b string) bool {
 	a, portA, _ := strings.Cut(a, ":")
 	b, portB, _ := strings.Cut(b, ":")
@@ -123,7 +124,7 @@ func sameAddress(a, b string) bool {
 		[]byte(strings.TrimSuffix(b, ".")), sameLetter)
 }
 
-// removed takes servers out of a configuration, and cancels all unused tokens.
+// removeServers removes servers from c in place, and revokes all unused join tokens.
 func removed(c *raft.Members, ids ...raft.ID) *raft.Members {
 	c.Voters = (GroupOf(c.Voters...) &^ GroupOf(ids...)).IDs()
 	c.Servers = slices.DeleteFunc(c.Servers, func(s raft.Server) bool { return slices.Contains(ids, s.ID) })
@@ -142,7 +143,7 @@ func ticketIn(m *raft.Members, hash [32]byte) *raft.Ticket {
 	return nil
 }
 
-// KeyOwner is the member that has a key; 0: none has.
+// KeyOwner returns the member that has the given key, or 0.
 func KeyOwner(c *raft.Members, key raft.Key) raft.ID {
 	if i := slices.IndexFunc(c.Servers, func(s raft.Server) bool { return s.Key == key }); i >= 0 {
 		return c.Servers[i].ID
@@ -150,7 +151,7 @@ func KeyOwner(c *raft.Members, key raft.Key) raft.ID {
 	return 0
 }
 
-// WouldAdmit gives the join that an input brings to a leader, if the rules admit a new server for it; nil otherwise.
+// WouldAdmit returns the join request in a leader's input if the rules admit a new server for it, and nil otherwise.
 func WouldAdmit(s *view.Server, in replica.Input) *replica.Change {
 	c, dateMs, _ := changeRequested(s, in)
 	if c == nil || c.Kind != replica.Join || rule(s.InForce(), c, dateMs, s.Status.Level).to == nil {
@@ -159,7 +160,8 @@ func WouldAdmit(s *view.Server, in replica.Input) *replica.Change {
 	return c
 }
 
-// changeRequested gives the change that an input brings, and from which server; nil: it brings none.
+// changeRequested returns the membership change in an input, its date and the server that sent it. c is nil if the
+// input contains no change.
 func changeRequested(s *view.Server, in replica.Input) (c *replica.Change, dateMs int64, from raft.ID) {
 	switch in := in.(type) {
 	case replica.Peer:
@@ -174,7 +176,8 @@ func changeRequested(s *view.Server, in replica.Input) (c *replica.Change, dateM
 	return nil, 0, 0
 }
 
-// explained demands a cause for a configuration that a leader has appended in a step.
+// checkConfigFollowsRules verifies that a configuration which a leader has appended has a cause, and equals the model's
+// result for that cause.
 func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Members) {
 	c, dateMs, sender := changeRequested(s, in)
 	level := k.levels.at(s.Status.Applied)
@@ -250,7 +253,8 @@ func withAddress(c *raft.Members, id raft.ID, to raft.Server) *raft.Members {
 	return c
 }
 
-// viaJoint is the first configuration on the way from one to another. Voters that go stay members in it.
+// viaJoint returns the first configuration in the change between two configurations. If the voters differ, it is a
+// joint configuration in which the departing voters are still members.
 func viaJoint(from, to *raft.Members) *raft.Members {
 	if slices.Equal(from.Voters, to.Voters) {
 		return to
@@ -263,7 +267,8 @@ func viaJoint(from, to *raft.Members) *raft.Members {
 	return to
 }
 
-// promoted is what a configuration becomes when the learners get a vote that have one in the next; nil after a failure.
+// expectedPromotion returns the configuration that results from promoting the learners that are voters in to. It
+// returns nil if the promotion violates a rule.
 func (k *Checks) promoted(s *view.Server, from, to *raft.Members) *raft.Members {
 	gained := (GroupOf(to.Voters...) &^ GroupOf(from.Voters...)).IDs()
 	want := from.Clone()
@@ -299,11 +304,11 @@ func (k *Checks) promoted(s *view.Server, from, to *raft.Members) *raft.Members 
 	return want
 }
 
-// readyFor is how long a learner's word counts that it is ready.
+// readinessLifetime is how long a learner's report that it is ready remains valid.
 const readyFor = time.Second
 
-// majorityRemains demands that a majority of the new voters has just answered. If they were down, nothing could be
-// committed any more.
+// checkNewMajorityResponds verifies that a majority of the new voters has recently responded. If they were down, the
+// cluster could no longer commit anything.
 func (k *Checks) majorityRemains(s *view.Server, to *raft.Members) {
 	var answering Group
 	reasons := ""
@@ -320,7 +325,7 @@ func (k *Checks) majorityRemains(s *view.Server, to *raft.Members) {
 	}
 }
 
-// leaversOf are the members that a change is to take out.
+// leaversOf returns the members that a change is meant to remove.
 func leaversOf(c *replica.Change) []raft.ID {
 	if c.Kind == replica.Invite {
 		return []raft.ID{c.Ticket.InsteadOf}
@@ -328,8 +333,8 @@ func leaversOf(c *replica.Change) []raft.ID {
 	return c.IDs
 }
 
-// tooOldToChange are the members that keep a leader from appending a configuration. Those who are to leave do not, if
-// the others can commit it without them.
+// tooOldToChange returns the members whose old versions prevent a leader from appending a configuration. Departing
+// members don't count if the others can commit the configuration without them.
 func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []raft.ID) Group {
 	if k.levels.at(s.Status.Applied) >= chat.Members {
 		return 0
@@ -341,16 +346,17 @@ func (k *Checks) tooOldToChange(s *view.Server, from *raft.Members, leavers []ra
 	return older
 }
 
-// holdChange is how long a replica waits for the leader's answer to a change, by the slowest clock.
+// holdChange is how long a replica waits for the leader's response to a change, allowing for the slowest clock.
 const holdChange = timing.HoldCalls * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
-// changeLimit lets a change wait three times as long as the measured delays could make a read take.
+// changeLimit returns how long a change may wait for a response. On slow links, that is three times the read latency
+// that the measured delays could cause.
 func (k *Checks) changeLimit(s *view.Server) time.Duration {
 	return max(holdChange, min(scale(3*k.readTime(s), slowestClock), timing.LongestReadWait))
 }
 
-// changesStepped looks at what a step does with a change that it has not carried out, and at the members
-// that it gives its shell.
+// changesStepped checks how a step defers or forwards a membership change, and the configuration that the replica gives
+// to its shell.
 func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 	if given := s.Machine.Members(); given.Index != k.MembersAt(given.Index).Index ||
 		given.Index < k.MembersAt(s.Status.Raft.Commit).Index {
@@ -367,7 +373,7 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 	}
 	c, dateMs, _ := changeRequested(s, in)
 	for i := range s.Out.Replies {
-		// with a time, the caller has too many calls open
+		// A response with AfterMs means only that the caller has too many open calls.
 		if r := &s.Out.Replies[i]; c != nil && r.AfterMs == 0 && k.answersChange(s, r) && r.ID == calledWith(in) {
 			k.putsOff(s, c, dateMs, replica.Code(r.Code), r.Why)
 		}
@@ -389,7 +395,7 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 	}
 }
 
-// calledWith is the id of the first call of an input; 0: it has none.
+// firstCallID returns the ID of the first call in an input, or 0 if it has none.
 func calledWith(in replica.Input) uint64 {
 	if calls, ok := in.(replica.Calls); ok {
 		return calls.List[0].ID
@@ -397,7 +403,7 @@ func calledWith(in replica.Input) uint64 {
 	return 0
 }
 
-// answersChange says that a reply is for an operator's change.
+// answersChange reports whether r is the response to an operator's membership change.
 func (k *Checks) answersChange(s *view.Server, r *replica.Reply) bool {
 	return slices.ContainsFunc(k.Calls[s.ID], func(c *OpenCall) bool {
 		_, change := c.Query.(replica.Change)
@@ -405,7 +411,8 @@ func (k *Checks) answersChange(s *view.Server, r *replica.Reply) bool {
 	})
 }
 
-// ruledSo demands that the rules give an answer for some configuration that was committed during the call.
+// checkChangeResponse verifies that the rules produce the response r for some configuration that was committed during
+// the call.
 func (k *Checks) ruledSo(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
 	before := k.MembersAt(call.committed)
 	level := k.levels.at(raft.Index(len(k.Log)))
@@ -426,7 +433,7 @@ func (k *Checks) ruledSo(s *view.Server, call *OpenCall, c *replica.Change, r *r
 		s.ID, describe.Change(c), rule(k.Members(), c, call.Date, level).against, inFull(k.Members()))
 }
 
-// inFull shows all of a configuration but its keys.
+// describeConfig formats all fields of a configuration except its keys.
 func inFull(c *raft.Members) string {
 	text := fmt.Sprintf("%v, level %d, next %v", c, c.Level, c.Next)
 	for _, s := range c.Servers {

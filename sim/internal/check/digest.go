@@ -11,9 +11,9 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "digest": replicas that have applied the same are the same. Rows on disk are compared at
-// every save. State in memory costs a walk over all of it, so it is compared wherever a step ends at
-// every sixty-fourth entry, and at the end.
+// The "digest" checker verifies that replicas which have applied the same entries have the same state. Rows on disk are
+// compared at every save. Hashing the state in memory requires a full scan, so it is compared only when a step ends at
+// a multiple of 64 entries, and at the end of the run.
 
 const ofDigest = "digest"
 
@@ -36,7 +36,7 @@ type digestCheck struct {
 	origins [plan.MaxMachines + 1]origin // by server
 }
 
-// origin says where the state of a server's present life came from, before it applied entries to that.
+// stateOrigin records the state that a server's current incarnation started from before it applied further entries.
 type origin struct {
 	life     int
 	at       raft.Index
@@ -69,20 +69,20 @@ func newDigestCheck() digestCheck {
 	return digestCheck{rows: map[raft.Index]row.Digest{}, states: map[raft.Index]state{}}
 }
 
-// state stands for all that entries have made of a replica in memory.
+// stateHashes summarises the replicated state in a replica's memory.
 type state struct{ chat, sessions uint64 }
 
 func stateOf(m *replica.Machine) state { return state{m.Chat().Hash(), m.Sessions().Hash()} }
 
-// digestSaved: equal applied index, equal rows.
+// digestSaved verifies that replicas with the same applied index have saved the same rows.
 func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
 	k.Looked(ofDigest)
 	if s.Disk.RowDamage() != "" {
-		return // what it holds is not what it was told
+		return // a fault has corrupted the rows on this disk
 	}
 	at := s.Disk.Applied
 	if at == 0 && s.Joined != nil {
-		return // a newcomer has no rows of the cluster's birth
+		return // a newly joined server doesn't have the cluster's initial rows
 	}
 	saved.Digest = k.straightened(s.Disk, saved.Digest)
 	if first, ok := k.digest.rows[at]; ok && first != saved.Digest {
@@ -92,7 +92,7 @@ func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
 	k.digest.rows[at] = saved.Digest
 }
 
-// states: equal applied index, equal state.
+// checkStateHashes verifies that replicas with the same applied index have the same state in memory.
 func (k *Checks) states(s *view.Server) {
 	at := s.Status.Applied
 	if at%stateEvery != 0 || at == 0 || s.Status.Quarantine != "" || at == k.order.seen[s.ID-1].applied {
@@ -107,7 +107,8 @@ func (k *Checks) states(s *view.Server) {
 	k.digest.states[at] = now
 }
 
-// AllWritten demands that a replica that has written all it has applied would begin with the state that it has.
+// AllWritten is called when a replica has saved everything that it has applied. It verifies that a restart from its
+// disk would reproduce its current state.
 func (k *Checks) AllWritten(s *view.Server) {
 	k.Looked(ofDigest)
 	switch m, err := k.revived(s, s.Disk); {
@@ -120,7 +121,7 @@ func (k *Checks) AllWritten(s *view.Server) {
 	}
 }
 
-// unloadable describes how a replica that began with the disk of s would differ from s.
+// describeRestartDifference describes how a replica that was restarted from the disk of s differs from s.
 func (k *Checks) unloadable(s *view.Server, restarted *replica.Machine) string {
 	again := *s
 	again.Machine = restarted
@@ -129,7 +130,7 @@ func (k *Checks) unloadable(s *view.Server, restarted *replica.Machine) string {
 	return "\nif it were started again:" + k.rowDifference(inMemory, &again)
 }
 
-// equal: replicas that have applied the same are the same.
+// checkFinalStatesEqual verifies that all members that have not halted have the same state at the end of the run.
 func (k *Checks) equal() {
 	standing := k.standing()
 	one := standing[0]
@@ -143,7 +144,7 @@ func (k *Checks) equal() {
 
 }
 
-// straightened is the digest of a disk without the rows that went astray.
+// withoutInjectedRows returns a disk's digest without the wrong rows that a fault has injected.
 func (k *Checks) straightened(d *disk.Disk, digest row.Digest) row.Digest {
 	for _, r := range k.w.WrongRows() {
 		if d.Holds(r) {

@@ -13,11 +13,10 @@ import (
 	"parley/sim/internal/view"
 )
 
-// Two digests that differ say nothing of why. So the checkers "digest" and "replay" apply the committed log once more,
-// on a replica that no fault reaches, and name the first row in which a server differs from that. This runs only after
-// a failure.
+// A digest mismatch doesn't show its cause. After a failure, the "digest" and "replay" checkers therefore apply the
+// committed log again on a fault-free replica, and report the first row in which a server differs from it.
 
-// rowSource says where rows are taken from.
+// rowSource selects a server's rows on disk or in memory.
 type rowSource string
 
 const (
@@ -25,8 +24,8 @@ const (
 	inMemory rowSource = "in memory"
 )
 
-// rowDifference names the first row in which one of these servers differs from what the log makes, and the entry that
-// last wrote it. It returns whole lines, each with a line break before it.
+// rowDifference describes the first row in which one of the servers differs from the result of the log, and the entry
+// that last wrote that row. It examines the suspects first. Each line of the result starts with a line break.
 func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string {
 	for _, s := range append(suspects, k.standing()...) {
 		if text := k.differenceOf(s, where); text != "" {
@@ -36,8 +35,8 @@ func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string
 	return "\nno server differs from the log now, so the first one's rows were wrong only for a time, or were replaced since"
 }
 
-// StoredRows is rowDifference for the disk of one server, which other checkers accuse. It returns nothing
-// if the rows are right.
+// StoredRows is like rowDifference for the disk of a single server that another checker suspects. It returns "" if the
+// rows are correct.
 func (k *Checks) StoredRows(s *view.Server) string { return k.differenceOf(s, onDisk) }
 
 func (k *Checks) differenceOf(s *view.Server, where rowSource) string {
@@ -52,7 +51,7 @@ func (k *Checks) differenceOf(s *view.Server, where rowSource) string {
 	return ""
 }
 
-// rowsOf returns the sorted rows of a server and the entry that they are as of. They are nil if they mean nothing.
+// rowsOf returns a server's applied index and its sorted rows. The rows are nil if they are corrupt or unavailable.
 func (k *Checks) rowsOf(s *view.Server, where rowSource) (raft.Index, []row.Row) {
 	switch {
 	case where == onDisk && s.Disk.RowDamage() == "":
@@ -70,10 +69,11 @@ func memoryRows(m *replica.Machine) []row.Row {
 	return sorted(append(m.Chat().HotRows(), m.Sessions().Rows()...))
 }
 
-// rowsByLog returns the sorted rows that the committed log makes up to an entry.
+// expectedRows returns the sorted rows that result from applying the committed log up to the entry at.
 func (k *Checks) rowsByLog(s *view.Server, at raft.Index, where rowSource) (rows []row.Row, ok bool) {
 	defer func() {
-		if recover() != nil { // the bug may break an invariant here, too; the failure is told all the same
+		// The bug may violate an invariant here too, and the original failure must still be reported.
+		if recover() != nil {
 			rows = nil
 			ok = false
 		}
@@ -95,8 +95,8 @@ func (k *Checks) rowsByLog(s *view.Server, at raft.Index, where rowSource) (rows
 	if where == inMemory {
 		return memoryRows(m), m.Status().Applied == at
 	}
-	hot := memoryRows(m) // what a replica saves of these is in question, too
-	// Rows wait for company before they are saved. Each round either finishes a save or lets that time pass.
+	hot := memoryRows(m) // taken from memory, because saving them may be the bug
+	// A replica batches rows before it saves them. Each round either completes a save or lets the batching delay pass.
 	for now, round := time.Duration(0), 0; d.Applied < at && round < 100; round++ {
 		var in replica.Input = replica.Tick{}
 		if save := out.Save; save == nil {
@@ -139,8 +139,8 @@ func (k *Checks) describeDifference(
 	return text + fmt.Sprintf("\nn%d is in life %d, which %s", s.ID, s.Life, k.digest.origins[s.ID])
 }
 
-// disksOn says which of the disks that have applied an entry hold a row as that entry left it, and which do not. If
-// none does, the change is never saved. If all do, memory alone is wrong.
+// describeDisks lists which of the disks that have applied an entry hold the row as that entry wrote it, and which
+// don't. If none does, the change is never saved. If all do, only the state in memory is wrong.
 func (k *Checks) disksOn(key, wanted row.Row, entry raft.Index) string {
 	var right, wrong []raft.ID
 	for _, s := range k.standing() {
@@ -165,9 +165,9 @@ func (k *Checks) disksOn(key, wanted row.Row, entry raft.Index) string {
 	return fmt.Sprintf("\nit is wrong on the disks of %v, and right on those of %v", wrong, right)
 }
 
-// lastWritten finds the entry that gave a row the value that it has at an entry, and the row before that. It goes back
-// in ever larger steps and then bisects, so it may miss a value that lasted only briefly. The entry is 0 if it finds
-// none.
+// lastWritten returns the entry that gave a row the value that it has at the index at, and the row's previous value. It
+// searches backwards in exponentially growing steps and then bisects, so it may miss a short-lived value. The entry is
+// 0 if it finds none.
 func (k *Checks) lastWritten(
 	s *view.Server, at raft.Index, where rowSource, key, value row.Row,
 ) (entry raft.Index, before row.Row) {
@@ -201,7 +201,7 @@ func (k *Checks) lastWritten(
 	return same, before
 }
 
-// contrast shows the columns in which a row differs from another. A row without values is none.
+// differingColumns formats the columns in which r differs from other. A row without values represents a missing row.
 func contrast(r, other row.Row) string {
 	if r.Values == nil {
 		return "no such row"
@@ -211,7 +211,7 @@ func contrast(r, other row.Row) string {
 	})
 }
 
-// firstDifference returns the first row that only one of two sorted lists has in that form.
+// firstDifference returns the first row that differs between two sorted lists, or that only one of them contains.
 func firstDifference(a, b []row.Row) (row.Row, bool) {
 	for ; len(a) > 0 && len(b) > 0; a, b = a[1:], b[1:] {
 		if order := compareRows(a[0], b[0]); order > 0 {
@@ -226,7 +226,7 @@ func firstDifference(a, b []row.Row) (row.Row, bool) {
 	return row.Row{}, false
 }
 
-// find returns the row with the key of another from a sorted list, or a row without values.
+// findRow returns the row of a sorted list that has the same key as key, or a row without values.
 func find(rows []row.Row, key row.Row) row.Row {
 	if i, found := slices.BinarySearchFunc(rows, key, compareRows); found {
 		return rows[i]

@@ -5,8 +5,8 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "durable-ack": what a message promises is on the sender's disk before it leaves, and
-// what is committed is on the disks of a majority, not in their memories.
+// The "durable-ack" checker verifies that whatever a message promises is on the sender's disk before the message is
+// sent, and that committed entries are on the disks of a majority, not just in memory.
 
 const ofDurableAck = "durable-ack"
 
@@ -20,7 +20,7 @@ func durableAckChecker() Checker {
 	}
 }
 
-// first notes an entry that nobody has committed before.
+// recordFirstCommit adds a newly committed entry to the log, and verifies that a quorum has it on disk.
 func (k *Checks) first(s *view.Server, i raft.Index, m raft.Mark) {
 	k.Looked(ofDurableAck)
 	e := k.book.find(i, m.Chain)
@@ -28,7 +28,8 @@ func (k *Checks) first(s *view.Server, i raft.Index, m raft.Mark) {
 		k.fail(ofDurableAck, "n%d commits entry %d, which nobody began to save; %d are committed", s.ID, i, len(k.Log))
 		return
 	}
-	// A step that appends a configuration may have counted by the one before, and must have for that one's own entry.
+	// A step that appends a configuration may have counted the quorum with the previous configuration. It must have
+	// done so for entries up to the previous configuration's own entry.
 	disks := k.those(func(o *view.Server) bool { return k.w.HoldsEntry(o, i, m.Chain) })
 	c := s.InForce()
 	if before := k.order.seen[s.ID-1].members; before != nil &&
@@ -47,12 +48,12 @@ func (k *Checks) first(s *view.Server, i raft.Index, m raft.Mark) {
 	k.commit(e)
 }
 
-// sent: what a message promises is on the sender's disk before it leaves.
+// checkSentIsDurable verifies that the term, vote or entries that a message promises are on the sender's disk.
 func (k *Checks) sent(s *view.Server, m *raft.Message) {
 
 	hard := s.Disk.Durable().Hard
 	switch m.Kind {
-	case raft.PreVote, raft.PreVoteReply: // a pre-vote proposes a term, and promises nothing
+	case raft.PreVote, raft.PreVoteReply: // a pre-vote only proposes a term, and promises nothing
 		return
 	case raft.AppendReply:
 		k.acknowledged(s, m)
@@ -82,7 +83,7 @@ func (k *Checks) acknowledged(s *view.Server, m *raft.Message) {
 	}
 }
 
-// vote demands that a vote is on the voter's disk when it is told, and that it is its only one.
+// checkVote verifies that a vote is on the voter's disk when it is sent, and that the voter votes only once per term.
 func (k *Checks) vote(s *view.Server, t raft.Term, to raft.ID) {
 	k.Looked(ofDurableAck)
 	hard := s.Disk.Durable().Hard

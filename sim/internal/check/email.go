@@ -14,12 +14,13 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "email" is guarantee G25. It compares each attempt and each committed result with package chatmodel, and
-// never reads core's queue. It uses what the checker "notifications" knows about each server's term and clock.
+// The "email" checker verifies the email guarantee (G25). It compares each attempt and each committed result with
+// package chatmodel, and never reads core's queue. It uses the "notifications" checker's record of each server's term
+// and clock.
 
 const ofEmail = "email"
 
-// The moments at which simulation runs aim faults.
+// Coverage points that simulation runs also use to trigger faults.
 const (
 	EmailSent     plan.Mark = "email sent"
 	EmailAccepted plan.Mark = "email accepted, and the result not committed yet"
@@ -48,12 +49,12 @@ func emailChecker() Checker {
 	}
 }
 
-// The maps are looked up only.
+// emailCheck is the state of the "email" checker. Its maps are never iterated, so map order can't affect determinism.
 type emailCheck struct {
 	k        *Checks
 	attempts map[attemptID]mailAttempt
 	final    map[chat.LetterID]raft.Term // the term of an attempt that got a final response
-	batches  map[chat.UID]uint64         // the newest that was attempted
+	batches  map[chat.UID]uint64         // the newest batch that was attempted for each account
 }
 
 type attemptID struct {
@@ -100,7 +101,7 @@ func (c *emailCheck) stepped(step view.Step) {
 	}
 }
 
-// flaw names the first rule that an attempt breaks.
+// brokenRule describes the first rule that a delivery attempt violates, or returns "".
 func (c *emailCheck) flaw(v *view.Server, mail *replica.Mail) string {
 	m := c.k.Ledger.Model
 	s := &c.k.notify.senders[v.ID]
@@ -182,7 +183,7 @@ func wrongHour(a *chatmodel.Account, s *sender, pos uint64) string {
 	return ""
 }
 
-// committed demands that an email that is owed leaves the queue only after the relay's final response.
+// committed verifies that an email which must be sent leaves the queue only after the relay's final response.
 func (c *emailCheck) committed(e *raft.Entry) {
 	k := c.k
 	req, _ := k.RequestAt(e.Index)
@@ -205,13 +206,13 @@ func (c *emailCheck) isOwed(id chat.LetterID, now int64) bool {
 	return len(owed) > 0 && owed[0].Index < id.Entry
 }
 
-// clusterTimeBound allows for cluster time running on after the last entry.
+// clusterTimeBound returns an upper bound for the current cluster time, which keeps advancing after the last entry.
 func (k *Checks) clusterTimeBound() int64 {
 	return int64(k.Log[len(k.Log)-1].Time) + int64(10*time.Minute)
 }
 
-// EmailOwed describes an email whose result has yet to be committed, or returns "". It leaves out missed messages of
-// accounts that want silence at one of the dates.
+// EmailOwed describes an email whose result has yet to be committed, or returns "". It ignores missed messages of
+// accounts that have paused notifications or are in quiet hours at one of the dates.
 func (k *Checks) EmailOwed(dates ...int64) string {
 	m := k.Ledger.Model
 	if m.MailUnconfirmed(chatmodel.Now, k.w.Epoch()) {

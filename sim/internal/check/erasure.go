@@ -17,8 +17,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "erasure" has the rules about what servers store. Package chatmodel knows what is erased, and holds each
-// answer to that.
+// The "erasure" checker verifies that erased content disappears from the servers' storage, and that nothing else does.
+// Package chatmodel tracks what is erased, and checks each response against that.
 
 const ofErasure = "erasure"
 
@@ -42,24 +42,27 @@ func erasureChecker() Checker {
 
 type erasureCheck struct {
 	lives [plan.MaxMachines + 1]purgingLife
-	given map[string]int // how many commands have brought each text. A search leaves out those that repeat
+	// textCounts counts the commands that contained each text. Searches for erased texts skip texts that are not
+	// unique.
+	given map[string]int
 }
 
-// purgingLife follows one life of a server.
+// purgeState tracks the purges of one incarnation of a server.
 type purgingLife struct {
 	life     int
-	applied  []appliedTime // rising
+	applied  []appliedTime // in ascending order
 	purged   raft.Index
-	keepsLog bool // nothing but a purge compacts its log
+	keepsLog bool // only a purge compacts this server's log
 }
 
-// appliedTime is when a server had first applied so many entries.
+// appliedTime records when a server first reached an applied index.
 type appliedTime struct {
 	index raft.Index
 	at    time.Duration // on the server's clock
 }
 
-// appliedAt is when the server had applied an entry, or began with it.
+// appliedAt returns when the server applied an entry, or when it started if it already had the entry. It returns 0 if
+// the entry has not been applied.
 func (l *purgingLife) appliedAt(index raft.Index) time.Duration {
 	i, _ := slices.BinarySearchFunc(l.applied, index, func(a appliedTime, index raft.Index) int {
 		return int(a.index) - int(index)
@@ -70,7 +73,7 @@ func (l *purgingLife) appliedAt(index raft.Index) time.Duration {
 	return l.applied[i].at
 }
 
-// timeAt is the cluster time of a committed entry.
+// timeAt returns the cluster time of a committed entry.
 func (k *Checks) timeAt(pos uint64) int64 {
 	if pos == 0 {
 		return 0
@@ -78,7 +81,8 @@ func (k *Checks) timeAt(pos uint64) int64 {
 	return int64(k.Log[pos-1].Time)
 }
 
-// erasureApplied compares what core has erased with the model, and cluster time with the world's.
+// erasureApplied compares what core has erased with the model, and verifies that cluster time doesn't run ahead of
+// simulated time.
 func (k *Checks) erasureApplied(a Applied) {
 	if text := textOf(a.Command); text != "" && k.w.Plan().HasErasure() {
 		k.erasure.given[text]++
@@ -108,7 +112,8 @@ func (k *Checks) erasureApplied(a Applied) {
 	}
 }
 
-// walked demands that the last walk leaves nothing of an erased account. The walk for the next account would hide that.
+// checkSweepComplete verifies that a finished sweep leaves no text or reaction of an erased account. It must run
+// immediately, because the sweep for the next account would hide the leftovers.
 func (k *Checks) walked(at raft.Index) {
 	if k.Ledger.Model.Walking() {
 		return
@@ -141,7 +146,8 @@ func textOf(cmd chat.Command) string {
 	return ""
 }
 
-// purgeStepped demands that the log outlasts a short absence, and holds a server to each purge that its status claims.
+// purgeStepped verifies that a server keeps its log long enough for a briefly absent peer to catch up, and that each
+// purge claimed in its status has really removed the erased texts.
 func (k *Checks) purgeStepped(step view.Step) {
 	s := step.Server
 	if !k.w.Plan().HasErasure() || s.Out.Fatal != "" {
@@ -177,16 +183,16 @@ func (k *Checks) purgeStepped(step view.Step) {
 	l.purged = status.Purged
 }
 
-// holdsLog says that a server runs, and that no fault has changed what the log has made on its disk.
+// hasIntactDisk reports whether a server is running and no fault has altered its stored data.
 func (k *Checks) holdsLog(s *view.Server) bool {
 	return s.Up && !k.w.Damaged(s) && len(s.Disk.Scars) == 0 && s.Status.Quarantine == ""
 }
 
-// shortestSearched is the length from which a text is not met by chance, as "2" is in a row that encodes numbers.
+// minSearchedLength is the length below which a text can match by chance, as "2" does in a row that encodes numbers.
 const shortestSearched = 4
 
-// erasedTextOn searches a server for the texts that no row has from an entry on. It says where it has found which, or
-// nothing. A copy that was set aside for a repair may keep them.
+// erasedTextOn searches a server's storage for texts that were erased by the entries up to upTo. It describes the first
+// match, or returns "". It doesn't search a copy that was set aside for a repair, which may keep such texts.
 func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	texts := slices.DeleteFunc(k.Ledger.Model.ErasedTexts(), func(t chatmodel.ErasedText) bool {
 		return t.Gone > upTo || k.erasure.given[t.Text] != 1 || len(t.Text) < shortestSearched
@@ -210,7 +216,8 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	for i, entries := range [][]raft.Entry{d.Log, d.Freed.Entries} {
 		for _, e := range entries {
 			req, err := replica.DecodeRequest(e.Data)
-			// of a post or an import, and not counted as given
+			// An uncommitted copy of a post or an imported message may contain the text, and textCounts doesn't count
+			// it.
 			lateCopy := !req.Numbered && (int(e.Index) > len(k.Log) || k.Log[e.Index-1].Term != e.Term)
 			if e.Kind == raft.Command && err == nil && erased[textOf(req.Command)] && !lateCopy {
 				return fmt.Sprintf("%s\nit is entry %d: %s",
@@ -229,10 +236,11 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	return ""
 }
 
-// shortRetention is the longest that a world waits for.
+// shortRetention is the longest retention period that a simulation run waits for.
 const shortRetention = 10 * time.Second
 
-// Unerased says what the entries up to a position have left to expire, to be swept or to be purged, or nothing.
+// Unerased describes something that the entries up to upTo require to be expired, swept or purged, and that is still
+// pending. It returns "" if there is nothing.
 func (k *Checks) Unerased(upTo uint64) string {
 	m := k.Ledger.Model
 	for _, v := range m.Conversations() {
@@ -270,8 +278,8 @@ func (k *Checks) Unerased(upTo uint64) string {
 	return ""
 }
 
-// mustErase lists the healthy members. One that keeps files until others confirm its rows may wait for a member that
-// has halted for good.
+// mustErase returns the healthy members, which are required to complete erasure. It excludes a member that keeps files
+// until its peers confirm its rows if some member has halted permanently, because that confirmation may never come.
 func (k *Checks) mustErase() []*view.Server {
 	halted := len(k.standing()) < len(k.w.Members())
 	return slices.DeleteFunc(k.standing(), func(s *view.Server) bool {
@@ -280,8 +288,8 @@ func (k *Checks) mustErase() []*view.Server {
 	})
 }
 
-// AllErased is called when Unerased says nothing. No erased text is left then, no row of a swept message, and all other
-// messages are.
+// AllErased is called once Unerased returns "". It verifies that no erased text and no row of a swept message remains,
+// and that all other messages still exist.
 func (k *Checks) AllErased() {
 	m := k.Ledger.Model
 	for _, f := range m.Files() {
@@ -308,13 +316,14 @@ func (k *Checks) AllErased() {
 	}
 }
 
-// proposedBelowTeams goes by an entry's own level, its first byte. One that is proposed just behind a Raise has the
-// level before it.
+// proposedBelowTeams reports whether an entry was proposed below feature level Teams. It also checks the level in the
+// entry's first byte, because an entry that is proposed just after a Raise still has the previous level.
 func (k *Checks) proposedBelowTeams(index uint64) bool {
 	return k.LevelAt(raft.Index(index)) < chat.Teams || k.Log[index-1].Data[0] < chat.Teams
 }
 
-// isLeftOver goes by the names of columns, so it also knows tables that come later.
+// isLeftOver reports whether a row refers to a swept message and should have been deleted. It uses column names, so it
+// also covers tables that are added in the future.
 func (k *Checks) isLeftOver(r row.Row) bool {
 	column := func(name string) uint64 {
 		if i := slices.IndexFunc(r.Table.Columns, func(c row.Column) bool { return c.Name == name }); i >= 0 {
@@ -328,12 +337,13 @@ func (k *Checks) isLeftOver(r row.Row) bool {
 	seq := column("seq")
 	switch msg := m.MessageOf(column("message")); {
 	case r.Table.Name == "unsent", r.Table.Name == "erasure":
-		// the first goes after a day, and the second says how far a walk is
+		// Rows of "unsent" expire after a day, and "erasure" records the progress of a sweep.
 		return false
-	case r.Table.Name == "post": // a repeat must find its key, or it would bring the text back
+	case r.Table.Name == "post":
+		// A retried post must find its idempotency key, or it would bring the text back.
 		return false
 	case r.Table.Name == "edit_log" && k.proposedBelowTeams(column("index")):
-		// nothing leads there, and no more of them come
+		// These old rows can't be found from their message, and no more of them are written.
 		return false
 	case msg != nil:
 		id = msg.Conversation
@@ -346,7 +356,8 @@ func (k *Checks) isLeftOver(r row.Row) bool {
 	return seq != 0 && m.Conversation(id) != nil && seq <= m.Conversation(id).Swept()
 }
 
-// stands demands that a disk has a message with its present text, once it has all entries about it.
+// checkMessageStored verifies that a disk has a message with its current text, once the disk has applied all entries
+// about that message.
 func (k *Checks) stands(s *view.Server, msg *chatmodel.Message) {
 	want := msg.At(chatmodel.Now)
 	if max(want.Index, want.Edited) > uint64(s.Disk.Applied) {

@@ -13,30 +13,31 @@ import (
 	"parley/sim/internal/view"
 )
 
-// Checkers excuse a replica that is in quarantine, mends its log, resigns or lacks space. A replica that claimed such a
-// state without cause would switch them off. So the checkers keep these facts themselves, from the disk that a life
-// began with and from the inputs that it took. A Status that disagrees fails under the checker that it would have
-// misled.
+// Checkers exempt a replica that is in quarantine, is repairing its log, is shutting down or is out of space. A replica
+// that claimed such a state without cause would disable the checkers. They therefore derive these facts independently,
+// from the disk that an incarnation started with and from the inputs that it received. A Status that disagrees fails
+// under the checker that it would have misled.
 
-// facts is what is known of one life of a server without asking its replica.
+// serverFacts is what the checkers know about one incarnation of a server without asking its replica.
 type facts struct {
-	condemned   bool // its rows are of no use, or it has none yet
-	holes       bool // it began with damaged entries, and has not saved them again
+	condemned   bool // its rows are known to be wrong, or it has none yet
+	holes       bool // it started with corrupt entries, and has not rewritten them yet
 	resigning   bool
-	short, full bool // of space
-	copy        bool // its rows came in a snapshot, and no comparison has proven them
-	split       bool // it has heard that replicas differ, and nobody is known to be right
-	keepsAside  bool // it has repaired itself, and has not let go of what its store set aside
+	short, full bool // its disk is low on space, or full
+	copy        bool // its rows came from a snapshot, and no comparison has verified them
+	split       bool // it has learned that replicas differ, and none is known to be correct
+	keepsAside  bool // it has repaired itself, and still keeps the data that its store set aside
 
-	saving     *replica.Save // that it waits for …
-	busySince  time.Duration // … as it has for some save since then, by its own clock
-	scrubbing  bool          // it waits for the scrubber …
-	scrubStale bool          // … which may have read rows that were replaced since
-	rotten     raft.Index    // the scrubber has found entries up to here damaged
-	asideUpTo  raft.Index    // what was set aside may hold entries up to here
-	// the lowest in which the snapshot of an index was sent to it while it had holes
+	saving     *replica.Save // the save that it is waiting for
+	busySince  time.Duration // since when it has continuously waited for saves, on its own clock
+	scrubbing  bool          // it is waiting for the scrubber
+	scrubStale bool          // the running scrub may have read rows that have since been replaced
+	rotten     raft.Index    // the highest entry that the scrubber has found corrupt
+	asideUpTo  raft.Index    // the data that was set aside may contain entries up to this index
+	// snapshotTerms is, for each snapshot index, the lowest term in which that snapshot was sent to the server while
+	// its log had holes.
 	snapshotTerms map[raft.Index]raft.Term
-	began         remains // what its disk held
+	began         remains // what its disk held when it started
 
 	reads    readFacts
 	leading  leaderFacts
@@ -46,15 +47,15 @@ type facts struct {
 	files    fileFacts
 	feeds    feedFacts
 
-	in replica.Input // of the step that is being checked
+	in replica.Input // the input of the step that is being checked
 
-	// After its last step:
+	// The server's state after its previous step.
 	members *raft.Members
 	applied raft.Index
 	last    raft.Index
 }
 
-// Born is called when a life of a server has begun, before its first step.
+// Born is called when a server has started a new incarnation, before its first step.
 func (k *Checks) Born(s *view.Server) {
 	d := s.Disk
 	spoilt := d.RowDamage() != ""
@@ -69,20 +70,20 @@ func (k *Checks) Born(s *view.Server) {
 	k.opensLevel(s)
 }
 
-// RowsAreCopy says that the rows of a server came in a snapshot, and that no comparison has proven them.
+// RowsAreCopy reports whether a server's rows came from a snapshot and no comparison has verified them.
 func (k *Checks) RowsAreCopy(id raft.ID) bool { return k.facts[id].copy }
 
-// WritesStopped says that a server has heard that replicas differ, and that nobody is known to be right.
+// WritesStopped reports whether a server has learned that replicas differ and that none is known to be correct.
 func (k *Checks) WritesStopped(id raft.ID) bool { return k.facts[id].split }
 
-// KeepsAside says that a server has repaired itself, and has not let go of what its store set aside.
+// KeepsAside reports whether a server has repaired itself and still keeps the data that its store set aside.
 func (k *Checks) KeepsAside(id raft.ID) bool { return k.facts[id].keepsAside }
 
-// LogWasLonger says that somebody once saved an entry behind the last one that is committed.
+// LogWasLonger reports whether any server has ever started to save an entry beyond the last committed one.
 func (k *Checks) LogWasLonger() bool { return len(k.book.pages) > len(k.Log) }
 
-// statusAgrees follows a step of a server, and compares its Status with the facts. It comes before the
-// checkers that use them.
+// statusAgrees updates a server's facts from a step, and compares them with its Status. It runs before the checkers
+// that use the facts.
 func (k *Checks) statusAgrees(step view.Step) {
 	s := step.Server
 	in := step.In
@@ -145,10 +146,11 @@ func (k *Checks) statusAgrees(step view.Step) {
 	}
 }
 
-// mostBatches of rows may wait for the disk before entries wait for them. Each is of one entry at least.
+// maxPendingBatches is how many batches of rows may wait for the disk before the replica holds back entries. Each batch
+// covers at least one entry.
 const mostBatches = 8
 
-// took draws the facts that follow from an input.
+// recordInput updates a server's facts from an input.
 func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 	f := &k.facts[s.ID]
 	switch in := in.(type) {
@@ -210,7 +212,7 @@ func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 	}
 }
 
-// condemn notes that a replica has learnt that its rows are wrong.
+// condemn records that a replica has learned that its rows are wrong.
 func (k *Checks) condemn(s *view.Server) {
 	f := &k.facts[s.ID]
 	f.condemned = true
@@ -219,7 +221,8 @@ func (k *Checks) condemn(s *view.Server) {
 	k.comparisons.forget(s.ID, false)
 }
 
-// staysOut demands that nobody gets anything from condemned rows.
+// checkQuarantineIsolation verifies that a replica neither applies entries to rows that it knows to be wrong, nor
+// serves anything from them.
 func (k *Checks) staysOut(s *view.Server) {
 	if s.Status.Applied != k.facts[s.ID].applied {
 		k.fail(ofQuarantine, "n%d applies entry %d to rows that it has condemned", s.ID, s.Status.Applied)
@@ -227,7 +230,7 @@ func (k *Checks) staysOut(s *view.Server) {
 	if len(s.Out.Pushes)+len(s.Out.Attached)+len(s.Out.Fetches) > 0 {
 		k.fail(ofQuarantine, "n%d serves a feed or a read from rows that it has condemned", s.ID)
 	}
-	_, ofPushService := k.facts[s.ID].in.(replica.NotificationDone) // its answer to a test rests on no rows
+	_, ofPushService := k.facts[s.ID].in.(replica.NotificationDone) // a test's result doesn't depend on rows
 	for i := range s.Out.Replies {
 		if r := &s.Out.Replies[i]; conclusive(r.Class) && !k.answersChange(s, r) && !ofPushService {
 			k.fail(ofQuarantine, "n%d answers a call from rows that it has condemned", s.ID)
@@ -244,7 +247,8 @@ func (k *Checks) staysOut(s *view.Server) {
 	}
 }
 
-// mends demands that a replica with holes in its log promises nothing.
+// checkRepairInProgress verifies that a replica repairs its log only if the log has holes, and that it sends no Raft
+// messages meanwhile.
 func (k *Checks) mends(s *view.Server) {
 	k.Looked(ofRepair)
 	if !k.facts[s.ID].holes {
@@ -257,7 +261,8 @@ func (k *Checks) mends(s *view.Server) {
 	}
 }
 
-// mended demands that a repaired log has all that its server may have acknowledged (core/replica/mend.go).
+// checkRepairedLog verifies that a repaired log contains every entry that its server may have acknowledged
+// (core/replica/mend.go).
 func (k *Checks) mended(s *view.Server, save *replica.Save) {
 	k.Looked(ofRepair)
 	was := k.facts[s.ID].began
@@ -285,7 +290,7 @@ func (k *Checks) mended(s *view.Server, save *replica.Save) {
 	}
 }
 
-// lookedOver ends a step, when all checkers have seen it.
+// finishStep records the server's state after all checkers have seen a step.
 func (k *Checks) lookedOver(s *view.Server) {
 	f := &k.facts[s.ID]
 	f.applied = s.Status.Applied

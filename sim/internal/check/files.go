@@ -14,18 +14,17 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "files" has the rules of core/replica/file-safety.md. This file looks at the bytes:
+// The "files" checker verifies the rules of core/replica/file-safety.md. This file checks the stored bytes:
 //
-//   - A majority of the voters has synced each stored file, in every committed configuration, or a bucket has it. A
-//     copy that a fault has destroyed counts, and no other excuse does.
-//   - A replica deletes only what no row names, after the grace, and a cached copy of what the bucket has. It deletes
-//     nothing while its rows are in doubt.
-//   - A cluster changes nothing in a bucket that was set for another epoch, and fetches from there only what somebody
-//     asks for.
-//   - A replica serves only a copy that its shell has called good.
+//   - In every committed configuration, a majority of the voters has synced each stored file, unless a bucket has it. A
+//     copy that an injected fault has destroyed still counts, but there are no other exceptions.
+//   - A replica deletes only files that no row refers to, after the grace period, and cached copies of files in the
+//     bucket. It deletes nothing while its rows are unverified.
+//   - A cluster never modifies a bucket that was configured in another epoch, and fetches from it only on demand.
+//   - A replica serves only a copy that its shell has reported as good.
 //
-// files_decisions.go looks at what a leader knows when it decides. Package chatmodel has the rows, the
-// rights and the quotas.
+// files_decisions.go checks what a leader knows when it makes a decision. Package chatmodel checks the rows,
+// permissions and quotas.
 
 const ofFiles = "files"
 
@@ -58,13 +57,14 @@ func filesChecker() Checker {
 	}
 }
 
-// filesCheck is the state of the checker, beside the fileFacts of each server.
+// filesCheck is the state of the "files" checker, apart from each server's fileFacts.
 type filesCheck struct {
-	reports  map[reportID]*report
-	reported [plan.MaxMachines + 1]raft.Index // by server: the most that it had applied when it reported, in any life
+	reports map[reportID]*report
+	// reported is the highest applied index in any report of each server, across all of its incarnations.
+	reported [plan.MaxMachines + 1]raft.Index
 }
 
-// filesApplied looks at the files that an entry has made stored.
+// filesApplied checks the files that an entry has marked as stored.
 func (k *Checks) filesApplied(a Applied) {
 	if _, stores := a.Command.(chat.StoreFiles); !stores || k.rewinding {
 		return
@@ -76,12 +76,12 @@ func (k *Checks) filesApplied(a Applied) {
 	}
 }
 
-// votersCommitted looks at all stored files when a configuration is committed.
+// votersCommitted checks all stored files when a configuration is committed.
 func (k *Checks) votersCommitted(e *raft.Entry) {
 	if e.Kind != raft.Configuration || k.rewinding {
 		return
 	}
-	c, _ := raft.MembersOf(e) // a replica has read it
+	c, _ := raft.MembersOf(e) // cannot fail, because a replica has already decoded it
 	for _, f := range k.Ledger.Model.Files() {
 		if f.State(chatmodel.Now) != chat.FileStored {
 			continue
@@ -94,7 +94,8 @@ func (k *Checks) votersCommitted(e *raft.Entry) {
 	}
 }
 
-// isSafe demands that a stored file is where its row says, as of an entry. f is nil after another checker has failed.
+// checkFileDurable verifies that a stored file is in its bucket, or on a quorum of the configuration c. f can be nil
+// after another checker has failed.
 func (k *Checks) isSafe(f *chatmodel.File, c *raft.Members, at raft.Index) {
 	k.Looked(ofFiles)
 	if f == nil {
@@ -114,7 +115,7 @@ func (k *Checks) isSafe(f *chatmodel.File, c *raft.Members, at raft.Index) {
 	}
 }
 
-// filesStepped looks at what a step asks the shell to do, and at what it proposes.
+// filesStepped checks the file jobs that a step starts and the entries that it proposes.
 func (k *Checks) filesStepped(step view.Step) {
 	s := step.Server
 	f := &k.facts[step.Server.ID].files
@@ -162,13 +163,13 @@ func (k *Checks) beginsJob(s *view.Server, j *replica.FileJob) {
 	}
 }
 
-// deletes demands that a replica may delete a copy or an object.
+// checkDeletion verifies that a replica may delete a local copy or a bucket object.
 func (k *Checks) deletes(s *view.Server, j *replica.FileJob) {
 	m := k.Ledger.Model
 	facts := &k.facts[s.ID]
 	pos := uint64(s.Status.Applied)
 	f := m.File(j.Key.ID)
-	gone := uint64(j.Key.ID) // from this entry on no row can name it
+	gone := uint64(j.Key.ID) // from this entry on, no row can refer to the file
 	if f != nil && f.Key() == j.Key {
 		gone = f.Removed()
 	} else {
@@ -203,12 +204,12 @@ func (k *Checks) deletes(s *view.Server, j *replica.FileJob) {
 	}
 }
 
-// sinceApplied is how long ago a replica had applied an entry, and had read its folder.
+// sinceApplied returns the time since a replica had both applied the entry index and listed its files directory.
 func (f *fileFacts) sinceApplied(index raft.Index, now time.Duration) time.Duration {
 	return now - f.applied[slices.IndexFunc(f.applied, func(a appliedTime) bool { return a.index >= index })].at
 }
 
-// fileAnswered looks at the copies behind an answer. The model has the rest of it.
+// fileAnswered checks the copies on which a response relies. Package chatmodel checks the rest of the response.
 func (k *Checks) fileAnswered(a Answer) {
 	s := a.Server
 	r := a.Reply

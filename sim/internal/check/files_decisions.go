@@ -14,10 +14,12 @@ import (
 	"parley/sim/plan"
 )
 
-// More of the checker "files": a leader decides by the copies that the members had when they last reported to it. So a
-// copy that is known to be damaged counts for nothing, and one that is good keeps its file from being lost. The checker
-// does not read the lists in a report. It follows what each shell has told its replica, and notes that whenever a
-// report leaves.
+// This file adds a rule to the "files" checker: a leader must base its decisions on the copies that the members had
+// when they last reported to it. A copy that is known to be corrupt doesn't count, and a good copy keeps its file from
+// being declared lost.
+//
+// The checker doesn't trust the lists in a report. It tracks what each shell has told its replica, and takes a snapshot
+// of that whenever a report is sent.
 
 const (
 	changeWaitsForFiles plan.Mark = "change of members waits for files"
@@ -25,20 +27,21 @@ const (
 	lostInBucket        plan.Mark = "file declared lost, because the bucket lacks it"
 )
 
-// reportLife is how long a leader may go by a report, at least.
+// reportLifetime is the minimum time for which a leader relies on a report.
 const reportLife = 3*time.Second - clockStep
 
-// fileFacts are those of one life of a server.
+// fileFacts is what the checker knows about the files of one incarnation of a server.
 type fileFacts struct {
 	scanned     bool
-	away        bool // the disk of its files is not mounted
-	changeWaits bool // by its status. Only a mark rests on that
-	// copies that its shell has called good and durable. Reports share the list, so it is never written to
+	away        bool // the disk for files is not mounted
+	changeWaits bool // from the replica's status; used only for a coverage point
+	// good lists the copies that the shell has reported as intact and durable. Reports share the slice, so it is never
+	// modified in place.
 	good       []chat.FileKey
-	goodBefore []chat.FileKey // the same, before the present step began to delete
-	asked      []chat.FileID  // for a download
+	goodBefore []chat.FileKey // good as it was before the current step started deletions
+	asked      []chat.FileID  // files that clients have asked to download
 	jobs       []replica.FileJob
-	applied    []appliedTime // since the scan
+	applied    []appliedTime // recorded since the disk was listed
 	heard      [plan.MaxMachines + 1]heardReport
 }
 
@@ -47,17 +50,17 @@ type reportID struct {
 	boot, seq uint64
 }
 
-// report is how things stood with a server when it reported.
+// reportedState is the state of a server's files at the time when it sent a report.
 type report struct {
 	reportID
 	applied raft.Index
-	good    []chat.FileKey // as far as it knew
-	copies  disk.Copies    // in truth
+	good    []chat.FileKey // the copies that the server believed to be good
+	copies  disk.Copies    // the copies that were really on its disk
 }
 
 type heardReport struct {
-	*report               // nil: none has come
-	at      time.Duration // on the hearer's clock
+	*report               // nil if no report has arrived
+	at      time.Duration // arrival time on the receiver's clock
 }
 
 func (f *fileFacts) setGood(key chat.FileKey, good bool) {
@@ -68,7 +71,7 @@ func (f *fileFacts) setGood(key chat.FileKey, good bool) {
 	}
 }
 
-// followCopies draws the facts about files from a step.
+// updateFileFacts updates a server's fileFacts from a step, and checks the jobs and reports that the step produces.
 func (k *Checks) followCopies(step view.Step) {
 	s := step.Server
 	f := &k.facts[step.Server.ID].files
@@ -100,7 +103,7 @@ func (k *Checks) followCopies(step view.Step) {
 			f.asked = append(f.asked, q.ID)
 		}
 	case replica.Peer:
-		// not while it mends its log, or is stalled
+		// A replica ignores reports while it is repairing its log or its disk is stalled.
 		takesReports := k.facts[s.ID].members != nil && s.Status.Stalled == 0
 		if r := in.Message.Files; r != nil && takesReports {
 			f.hear(k.files.reports[reportID{in.Message.From, r.Boot, r.Seq}], k.w.LocalTime(s))
@@ -155,14 +158,14 @@ func (f *fileFacts) jobDone(in *replica.FileDone) {
 	}
 }
 
-// hear keeps the newest report of each peer.
+// hear records a report, unless a newer one from the same peer has already arrived.
 func (f *fileFacts) hear(r *report, now time.Duration) {
 	if old := f.heard[r.from]; old.report == nil || r.boot > old.boot || (r.boot == old.boot && r.seq > old.seq) {
 		f.heard[r.from] = heardReport{r, now}
 	}
 }
 
-// reporting are the servers of whose last report to s something holds. s itself needs none.
+// reportersWhere returns the servers whose latest report to s satisfies holds. For s itself, it uses the current state.
 func (k *Checks) reporting(s *view.Server, holds func(heardReport) bool) Group {
 	f := &k.facts[s.ID].files
 	return k.those(func(o *view.Server) bool {
@@ -175,12 +178,12 @@ func (k *Checks) reporting(s *view.Server, holds func(heardReport) bool) Group {
 	})
 }
 
-// holders are those whom s may take to have a file.
+// holders returns the servers that s may assume to have a file.
 func (k *Checks) holders(s *view.Server, key chat.FileKey) Group {
 	return k.reporting(s, func(r heardReport) bool { return slices.Contains(r.good, key) })
 }
 
-// proposes looks at the entries that a leader has appended in a step.
+// checkFileProposals checks the entries that a leader has appended in a step.
 func (k *Checks) proposes(step view.Step) {
 	s := step.Server
 	m := k.Ledger.Model
@@ -221,8 +224,8 @@ func (k *Checks) decidesOnFiles(s *view.Server, cmd chat.Command, c *raft.Member
 	}
 }
 
-// declaresLost demands that a file is not in its bucket, or that each member has reported, and had no
-// good copy that it knew of.
+// checkDeclaredLost verifies that a file which is declared lost is missing from its bucket, or that every member has
+// reported and had no good copy that it knew of.
 func (k *Checks) declaresLost(s *view.Server, f *chatmodel.File, c *raft.Members, at raft.Index) {
 	k.Looked(ofFiles)
 	key := f.Key()
@@ -245,7 +248,8 @@ func (k *Checks) declaresLost(s *view.Server, f *chatmodel.File, c *raft.Members
 	k.found.Mark(lostOnDisks, s.Name)
 }
 
-// changesVoters demands that a majority of the new voters has reported each stored file that needs the disks.
+// checkNewVotersHaveFiles verifies that a majority of the new voters has reported each stored file that is not in the
+// bucket.
 func (k *Checks) changesVoters(s *view.Server, joint *raft.Members) {
 	m := k.Ledger.Model
 	pos := uint64(s.Status.Applied)
@@ -263,8 +267,8 @@ func (k *Checks) changesVoters(s *view.Server, joint *raft.Members) {
 	}
 }
 
-// filesInTheWay lists the obstacles to new voters: a file that is stored or may soon be, and that no majority of them
-// has reported lately, knowing its row as it is.
+// fileObstacles returns the file-related reasons for deferring a change of voters. A file is an obstacle if it is
+// stored or may soon be, and no majority of the new voters has recently reported it on the basis of its current row.
 func (k *Checks) filesInTheWay(s *view.Server, voters []raft.ID) []obstacle {
 	m := k.Ledger.Model
 	pos := uint64(s.Status.Applied)
@@ -287,7 +291,7 @@ func (k *Checks) filesInTheWay(s *view.Server, voters []raft.ID) []obstacle {
 	return nil
 }
 
-// surveyed demands that operators are told of no copy that was not reported.
+// checkSurvey verifies that a survey for an operator lists only copies that members have reported.
 func (k *Checks) surveyed(s *view.Server, survey *replica.FileSurvey) {
 	for _, f := range survey.List {
 		k.Looked(ofFiles)

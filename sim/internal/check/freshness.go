@@ -10,8 +10,9 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "freshness": a read is served from a state that has all that anybody had been told of when
-// it was asked. It catches a stale read at once, whatever the read happened to be about.
+// The "freshness" checker verifies that a read is served from a state which includes every entry that any client had
+// learned of when the read was requested. It catches a stale read immediately, even if the read's result happens to be
+// unaffected.
 
 const ofFreshness = "freshness"
 
@@ -30,20 +31,21 @@ func freshnessChecker() Checker {
 }
 
 type freshCheck struct {
-	told raft.Index // the latest entry of which anybody has heard
+	told raft.Index // the latest entry that any client has learned of
 }
 
-// ReplyHeard notes what a client is told by an answer.
+// ReplyHeard records the log position that a client has learned from a response.
 func (k *Checks) ReplyHeard(r *replica.Reply) {
 	if r.Class == session.Applied || r.Class == session.Rejected {
 		k.EntryHeard(r.Pos.Index)
 	}
 }
 
-// EntryHeard notes that a client has been answered, or shown an event, of that entry.
+// EntryHeard records that a client has received a response or an event for the entry i.
 func (k *Checks) EntryHeard(i raft.Index) { k.fresh.told = max(k.fresh.told, i) }
 
-// ReadAnswered demands that the answer to a read knows of all that had been told when it was asked.
+// ReadAnswered verifies that the response to a read includes the entry asked, which is the latest entry that any client
+// had learned of when the read was requested.
 func (k *Checks) ReadAnswered(client int, asked raft.Index, r *replica.Reply) {
 	if r == nil || r.Class == session.NotApplied || r.Class == session.Unknown {
 		return
@@ -55,20 +57,23 @@ func (k *Checks) ReadAnswered(client int, asked raft.Index, r *replica.Reply) {
 	}
 }
 
-// The checker "freshness" also holds stale reads to Knobs.StaleFor, in both directions. It does not ask the replica
-// when it last had contact with a majority. That was no earlier than when a message last raised its commit index, and
-// no later than when it last took a message while it knew a leader.
+// The "freshness" checker also verifies that stale reads are served within Knobs.StaleFor and rejected after it. It
+// doesn't ask the replica when it last had contact with a majority. That time is no earlier than the last message that
+// raised its commit index, and no later than the last message that it received while it knew a leader.
 
-// contact bounds when a server last had contact with a majority, on the clock of its present life.
+// contactBounds brackets the time at which a server last had contact with a majority, on the clock of its current
+// incarnation.
 type contact struct{ earliest, latest time.Duration }
 
-// ClockShifted moves the bounds to the clock of a server's new life, which is so much ahead of the last one's.
+// ClockShifted converts a server's contact bounds to the clock of its new incarnation, which is ahead of the previous
+// clock by the given duration.
 func (k *Checks) ClockShifted(s *view.Server, by time.Duration) {
 	k.contact[s.ID].earliest += by
 	k.contact[s.ID].latest += by
 }
 
-// staleReads looks at a step of a server, which was as given before.
+// checkStaleReads checks whether a step was right to serve or reject stale reads. was is the Raft status before the
+// step.
 func (k *Checks) staleReads(s *view.Server, in replica.Input, was *raft.Status) {
 	c := &k.contact[s.ID]
 	now := k.w.LocalTime(s)
@@ -89,7 +94,8 @@ func (k *Checks) staleReads(s *view.Server, in replica.Input, was *raft.Status) 
 	calls, _ := in.(replica.Calls)
 	for i := range calls.List {
 		call := &calls.List[i]
-		if !isStale(call) || limit == 0 || s.Older { // the version before has no limit
+		// The previous release has no limit on staleness.
+		if !isStale(call) || limit == 0 || s.Older {
 			continue
 		}
 		r := replyTo(s, call)
@@ -106,13 +112,13 @@ func (k *Checks) staleReads(s *view.Server, in replica.Input, was *raft.Status) 
 	}
 }
 
-// isStale says that a server is to answer a call from what it has, without asking the leader.
+// isStale reports whether a server should respond to a call from its local state, without asking the leader.
 func isStale(c *replica.Call) bool {
 	_, typing := c.Query.(replica.Typing)
 	return c.Stale || typing
 }
 
-// replyTo finds the reply to a call in the last step's output.
+// replyTo returns the response to a call in the output of the server's last step, or nil.
 func replyTo(s *view.Server, c *replica.Call) *replica.Reply {
 	for i := range s.Out.Replies {
 		if r := &s.Out.Replies[i]; r.Conn == c.Conn && r.ID == c.ID {
@@ -122,5 +128,5 @@ func replyTo(s *view.Server, c *replica.Call) *replica.Reply {
 	return nil
 }
 
-// Told is the latest entry of which any client has heard.
+// Told returns the latest entry that any client has learned of.
 func (k *Checks) Told() raft.Index { return k.fresh.told }

@@ -12,39 +12,39 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "freshness" also counts the quorum behind each read (Raft dissertation §6.4). A leader may answer a read
-// only when a majority of each half of its configuration was still in its term after the read was asked. The evidence
-// is the time at which each answer left its follower: the rounds that leaders number are under test. A read with too
-// small a quorum fails here at once, even if no other leader has written anything yet. The answers to an operator's
-// changes are reads, too.
+// The "freshness" checker also verifies the quorum behind each read (Raft dissertation §6.4). A leader may respond to a
+// read only if a quorum of its configuration was still in its term after the read was requested. The evidence is the
+// time at which each follower sent its response, because the leader's numbered read rounds are under test. A read with
+// too small a quorum fails immediately, even if no other leader has written anything yet. Responses to operators'
+// membership changes count as reads too.
 
-// readFacts is what the packets that one server has got prove.
+// readFacts is the evidence for read quorums in the messages that one server has received.
 type readFacts struct {
-	followed [plan.MaxMachines + 1]inTerm // by peer: the newest answer that has arrived here
-	covered  time.Duration                // a quorum is behind all reads that were asked until then
+	followed [plan.MaxMachines + 1]inTerm // the newest response from each peer
+	covered  time.Duration                // a quorum has confirmed all reads that were requested up to this time
 }
 
-// inTerm says that a server was in a term at a time.
+// termSighting records that a server was in a term at a given time.
 type inTerm struct {
 	term raft.Term
 	at   time.Duration
 }
 
-// question is a request of a follower to its leader: for a read index, or for a change of members.
+// leaderRequest identifies a follower's request to its leader for a read index or a membership change.
 type question struct {
 	from   raft.ID
 	number uint64
 	change bool
 }
 
-// asking is the moment at which a question left.
+// requestSent records the time and the cluster's commit index when a leaderRequest was sent.
 type asking struct {
 	at        time.Duration
 	committed raft.Index
 }
 
-// Arriving is called when a message of raft reaches a server, with the time at which it was sent. An answer of a later
-// term proves nothing, and must not replace those that a paused leader will take before it.
+// Arriving is called when a Raft message reaches a server, with the time at which it was sent. A response from a later
+// term proves nothing, and must not replace earlier responses that a paused leader has yet to process.
 func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
 	k.timeTransit(m, sent)
 	was := &k.facts[s.ID].reads.followed[m.From]
@@ -54,10 +54,11 @@ func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
 	}
 }
 
-// showsTerm says that a message is one of a follower to its leader. Its sender was in its term when it left.
+// showsTerm reports whether m is a message from a follower to its leader, which proves that the sender was in m's term
+// when it sent m.
 func showsTerm(m *raft.Message) bool { return m.Kind == raft.AppendReply || m.Kind == raft.ReadIndex }
 
-// followersSince are the server and those that have answered it in its term since a time.
+// followersSince returns s and the peers that have sent it a response in its current term since the given time.
 func (k *Checks) followersSince(s *view.Server, since time.Duration) Group {
 	g := GroupOf(s.ID)
 	for id, f := range &k.facts[s.ID].reads.followed {
@@ -68,7 +69,8 @@ func (k *Checks) followersSince(s *view.Server, since time.Duration) Group {
 	return g
 }
 
-// coverReads moves a leader's time on as far as a quorum of a configuration allows.
+// advanceReadCoverage advances a leader's readFacts.covered to the latest time at which a quorum of c still followed
+// it.
 func (k *Checks) coverReads(s *view.Server, c *raft.Members) {
 	r := &k.facts[s.ID].reads
 	if GroupOf(s.ID).Decides(c) {
@@ -83,7 +85,8 @@ func (k *Checks) coverReads(s *view.Server, c *raft.Members) {
 	}
 }
 
-// readsStepped looks at the questions and the grants of a step.
+// readsStepped records the requests that a step sends to the leader, and checks the read indexes and change results
+// that it grants.
 func (k *Checks) readsStepped(step view.Step) {
 	s := step.Server
 	f := &k.facts[s.ID]
@@ -96,7 +99,8 @@ func (k *Checks) readsStepped(step view.Step) {
 		if (m != nil && showsTerm(m)) || c != f.members || len(c.Voters) == 1 {
 			k.coverReads(s, c)
 		}
-		if c != f.members && f.members != nil { // the step may have granted reads before it appended a configuration
+		// The step may have granted reads before it appended the new configuration.
+		if c != f.members && f.members != nil {
 			k.coverReads(s, f.members)
 		}
 	}
@@ -124,21 +128,22 @@ func (k *Checks) readsStepped(step view.Step) {
 
 func conclusive(c session.Class) bool { return c == session.Applied || c == session.Rejected }
 
-// readAnswered looks at an answer, if it is one that rests on a read.
+// readAnswered checks a response if it depends on a linearizable read.
 func (k *Checks) readAnswered(a Answer) {
 	s := a.Server
 	c := a.Call
 	r := a.Reply
 	refused := r.Code == string(session.NoSession) || r.Code == string(replica.BadPassword)
 	switch c.Query.(type) {
-	case nil: // a command is refused by a read, or by its entry
+	case nil:
+		// A command is rejected either by a read or by its log entry.
 		if !refused || s.Status.Applied != k.facts[s.ID].applied {
 			return
 		}
 	case replica.Operate:
 		return
 	case replica.Change:
-		// Any step may also give up a change whose time is over. That answer is Unknown, which no leader says.
+		// Any step may also time out a change. That response has the class Unknown, which never comes from the leader.
 		if p, ok := k.facts[s.ID].in.(replica.Peer); ok && p.Message.Changed != nil && r.Class != session.Unknown {
 			if asked := k.questions[question{s.ID, p.Message.Changed.Nonce, true}]; asked.at != c.came {
 				k.fail(ofFreshness, "n%d gives an operator the leader's answer to another change", s.ID)
@@ -153,11 +158,11 @@ func (k *Checks) readAnswered(a Answer) {
 		}
 	}
 	if q, ok := c.Query.(replica.Post); ok && q.Command != nil && k.appliesPost(s, q) {
-		return // like a device's command, it rests on its entry
+		return // like a device's command, the response comes from its log entry
 	}
 	k.quorumBehind(s, "a read", c.came)
 	_, post := c.Query.(replica.Post)
-	// that has the position of its message
+	// The response to a stored post has the position of its message, which may be older.
 	if stored := post && r.Class == session.Applied; r.Pos.Index < c.committed && !stored {
 		k.fail(ofFreshness,
 			"n%d answers a read from a state of %d entries, but %d were committed when it was asked\nit is %s",
@@ -165,7 +170,7 @@ func (k *Checks) readAnswered(a Answer) {
 	}
 }
 
-// appliesPost says that a server's present step has applied a post with that token and key.
+// appliesPost reports whether a server's current step has applied a post with the token and key of q.
 func (k *Checks) appliesPost(s *view.Server, q replica.Post) bool {
 	for at := k.facts[s.ID].applied + 1; at <= s.Status.Applied; at++ {
 		cmd, _ := k.Ledger.Model.Decided(uint64(at))
@@ -177,7 +182,8 @@ func (k *Checks) appliesPost(s *view.Server, q replica.Post) bool {
 	return false
 }
 
-// quorumBehind demands that a server may answer what was asked at a time.
+// checkReadQuorum verifies that a quorum has confirmed the leader since the time asked, so that s may respond to a
+// request from that time.
 func (k *Checks) quorumBehind(s *view.Server, what string, asked time.Duration) {
 	k.Looked(ofFreshness)
 	switch {

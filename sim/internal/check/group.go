@@ -6,10 +6,10 @@ import (
 	"parley/core/raft"
 )
 
-// Group is a set of servers, a bit for each id.
+// Group is a set of servers, represented as a bitmask of their IDs.
 type Group uint16
 
-// GroupOf returns the group of these servers.
+// GroupOf returns the group that consists of the given servers.
 func GroupOf(ids ...raft.ID) (g Group) {
 	for _, id := range ids {
 		g |= 1 << id
@@ -17,10 +17,10 @@ func GroupOf(ids ...raft.ID) (g Group) {
 	return g
 }
 
-// Size is how many servers the group has.
+// Size returns the number of servers in the group.
 func (g Group) Size() int { return bits.OnesCount16(uint16(g)) }
 
-// IDs lists the group's servers, the lowest id first.
+// IDs returns the group's servers in ascending order.
 func (g Group) IDs() (ids []raft.ID) {
 	for ; g != 0; g &= g - 1 {
 		ids = append(ids, raft.ID(bits.TrailingZeros16(uint16(g))))
@@ -28,7 +28,8 @@ func (g Group) IDs() (ids []raft.ID) {
 	return ids
 }
 
-// short gives how many of how many voters a group has in a half where that is no majority; of 0: there is no such half.
+// missingMajority finds a voter set of c, new or old, in which g has no majority. It returns how many of those voters
+// are in g, and the size of the set. Both are 0 if g is a quorum.
 func (g Group) short(c *raft.Members) (has, of int) {
 	for _, half := range [...][]raft.ID{c.Voters, c.Old} {
 		if has = (g & GroupOf(half...)).Size(); len(half) > 0 && 2*has <= len(half) {
@@ -38,13 +39,14 @@ func (g Group) short(c *raft.Members) (has, of int) {
 	return 0, 0
 }
 
-// Decides says that the group is a majority of a configuration: of both halves, if it is joint.
+// Decides reports whether the group is a quorum of c. A joint configuration needs majorities of both the old and the
+// new voters.
 func (g Group) Decides(c *raft.Members) bool {
 	_, of := g.short(c)
 	return of == 0
 }
 
-// SoleVoter says that a server decides alone.
+// SoleVoter reports whether id is the only voter in c.
 func SoleVoter(c *raft.Members, id raft.ID) bool {
 	return GroupOf(c.Voters...)|GroupOf(c.Old...) == GroupOf(id)
 }

@@ -11,7 +11,8 @@ func haltChecker() Checker {
 	}
 }
 
-// Halting is called when a replica stops for good. It says whether there is damage that explains it, and fails if not.
+// Halting is called when a replica halts permanently. It reports whether injected corruption explains the halt, and
+// fails the run if not.
 func (k *Checks) Halting(s *view.Server, why string) bool {
 	k.Looked(ofHalt)
 	if !k.w.MayHalt(s) {

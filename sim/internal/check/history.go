@@ -1,10 +1,10 @@
 package check
 
-// The checker "history" is package linearizability, which judges what the clients saw when a world has ended. It has a
-// model of the chat that shares no code with core.
+// The "history" checker is package linearizability, which checks the clients' observations at the end of a run. Its
+// model of the chat shares no code with core.
 const ofHistory = "history"
 
-// historyChecker has no hooks. The world calls the judge itself.
+// historyChecker has no hooks, because the simulation calls the linearizability checker directly.
 func historyChecker() Checker {
 	return Checker{
 		Name:   ofHistory,
@@ -12,6 +12,6 @@ func historyChecker() Checker {
 	}
 }
 
-// Certificate is the half of the checker "history" that believes the positions in the log that clients were
-// told. Without it the judge searches for any order, in every run.
+// Certificate names the part of the "history" checker that trusts the log positions in clients' responses. If it is
+// disabled, the linearizability checker searches for a valid order in every run.
 const Certificate = "certificate"

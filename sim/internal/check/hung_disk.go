@@ -20,8 +20,8 @@ func hungDiskChecker() Checker {
 	}
 }
 
-// hanging looks how long a leader has waited for its disk. One without room or rows hands over anyway, as
-// soon as it can.
+// checkHungLeader fails if a leader has waited too long for its disk without stepping down. A leader that is out of
+// space or in quarantine is exempt, because it transfers leadership as soon as it can anyway.
 func (k *Checks) hanging(s *view.Server) {
 	w := k.w
 	st := &s.Status
@@ -45,15 +45,15 @@ func (k *Checks) hanging(s *view.Server) {
 	}
 }
 
-// hangFacts extend the limit of a leader with adaptive timeouts, during one hang.
+// hangFacts holds the measurements that extend the limit for a leader with adaptive timeouts, during one disk hang.
 type hangFacts struct {
-	unrivalled time.Duration // for this long, no other voter was much faster
-	successor  time.Duration // the latency of the slowest server that it has tried to hand over to
+	unrivalled time.Duration // how long no other voter was much faster than the leader
+	successor  time.Duration // latency of the slowest server to which it has tried to transfer leadership
 }
 
-// hungLimit is how long a leader may wait for its disk. With adaptive timeouts it may wait until another voter has
-// outpaced it, because all disks may be slow. Two transfers follow at most, each with two phases of twice the
-// successor's latency.
+// hungLimit returns how long a leader may wait for its disk. With adaptive timeouts it may wait until another voter is
+// much faster, because all disks may be slow. At most two leadership transfers follow, each with two phases of twice
+// the target's latency.
 func (k *Checks) hungLimit(s *view.Server, waited time.Duration) time.Duration {
 	h := &k.facts[s.ID].leading.hang
 	if s.Adaptive && !k.isOutpaced(s, waited) {

@@ -12,9 +12,10 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "imports": a conversation appears equal to its export, however often its importer was killed. A server
-// tells an importer the truth about earlier runs, and about each batch. Package chatmodel hides what is not finished,
-// and gives an import no events, unread counts or notifications.
+// The "imports" checker verifies that an imported conversation equals its export when it becomes visible, however often
+// the importer was killed. Servers must report earlier import runs and the result of each batch accurately. Package
+// chatmodel checks that unfinished imports are hidden, and that imports cause no events, unread counts or
+// notifications.
 
 const ofImports = "imports"
 
@@ -28,7 +29,7 @@ func importsChecker() Checker {
 	}
 }
 
-// ImportBegins notes the export with which imported conversations are compared.
+// ImportBegins records the export with which imported conversations are compared.
 func (k *Checks) ImportBegins(ws *chatmodel.Workspace) { k.workspaces = append(k.workspaces, ws) }
 
 func (k *Checks) importApplied(a Applied) {
@@ -66,7 +67,8 @@ func (k *Checks) importApplied(a Applied) {
 	}
 }
 
-// stepApplied tells the judge of a step that has made or edited a message, by that message's number.
+// updateStepApplied records a step of an import update for the linearizability checker, if the step created or edited a
+// message. The event uses that message's sequence number.
 func (k *Checks) stepApplied(a Applied, c chat.ImportMessage) {
 	m := k.Ledger.Model
 	index := uint64(a.Entry.Index)
@@ -94,10 +96,11 @@ func (k *Checks) stepApplied(a Applied, c chat.ImportMessage) {
 	}
 }
 
-// importedFrom is where the numbers of imported messages begin in a history. No operator's command has one so high.
+// importDseqBase is the offset for the command numbers of imported messages in a linearizability history. No operator's
+// command has such a high number.
 const importedFrom = 1 << 32
 
-// unwrapped gives the command of an operator, or else the command itself.
+// unwrapped returns the command inside a chat.ByOperator, or cmd itself if it is not one.
 func unwrapped(cmd chat.Command) chat.Command {
 	if by, ok := cmd.(chat.ByOperator); ok {
 		return by.Command
@@ -120,7 +123,8 @@ func (k *Checks) equalsExport(v *chatmodel.Conversation) {
 	}
 }
 
-// SiteRead demands that a server tells an importer what the entries that it has applied have imported.
+// SiteRead verifies that the import state which a server reports to an importer matches the entries that the server has
+// applied.
 func (k *Checks) SiteRead(s *view.Server, site *chat.ImportSite) {
 	k.Looked(ofImports)
 	if diff := k.Ledger.Model.SiteDifference(site, uint64(s.Status.Applied)); diff != "" {
@@ -130,7 +134,8 @@ func (k *Checks) SiteRead(s *view.Server, site *chat.ImportSite) {
 	}
 }
 
-// batchAnswered demands that all of a batch is imported, or all before the message that an entry has refused.
+// batchAnswered verifies that an acknowledged batch is fully imported, and that a rejected batch is imported up to the
+// message that a log entry rejected.
 func (k *Checks) batchAnswered(a Answer) {
 	q, ok := a.Call.Query.(replica.ImportMessages)
 	if !ok || !conclusive(a.Reply.Class) {

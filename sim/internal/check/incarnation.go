@@ -8,7 +8,7 @@ import (
 
 const ofIncarnation = "incarnation"
 
-// incarnationChecker has no hooks. Clients tell it whose they are said to be.
+// incarnationChecker has no hooks. Simulated clients call OwnerTold with the account that a server has named as theirs.
 func incarnationChecker() Checker {
 	return Checker{
 		Name:   ofIncarnation,
@@ -16,8 +16,8 @@ func incarnationChecker() Checker {
 	}
 }
 
-// OwnerTold demands that a device belongs to one incarnation of one account for ever: a number of a feed
-// and a cursor mean nothing without it.
+// OwnerTold verifies that a device always belongs to the same incarnation of the same account, because event numbers
+// and cursors are meaningless otherwise. told names the source of the information.
 func (k *Checks) OwnerTold(dev session.DeviceID, uid chat.UID, told string) {
 	k.Looked(ofIncarnation)
 	switch was, known := k.Owners[dev]; {

@@ -12,7 +12,7 @@ func invariantChecker() Checker {
 	}
 }
 
-// invariants: each replica finds itself in order.
+// invariants runs each replica's own consistency check.
 func (k *Checks) invariants() {
 	for _, s := range k.standing() {
 		k.Looked(ofInvariant)

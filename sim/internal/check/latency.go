@@ -11,9 +11,10 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "latency": while a healthy leader stands, it and its healthy followers answer each call within a limit,
-// whatever goes wrong elsewhere. Any answer will do. A client that gets none asks another server, and so hides the loss
-// from all other checkers. Time counts only while nothing excuses the server, and begins anew after each excuse.
+// The "latency" checker verifies that while there is a healthy leader, it and its healthy followers respond to each
+// call within a limit, whatever goes wrong elsewhere. Any response counts. A client that gets none retries at another
+// server, which would hide the lost call from all other checkers. The timer runs only while the server has no excuse
+// for a delay, and restarts after each excuse.
 
 const ofLatency = "latency"
 
@@ -31,28 +32,29 @@ func latencyChecker() Checker {
 }
 
 const (
-	// backlog is how many entries a healthy replica may lack. Some worlds send one at a time.
+	// maxHealthyLag is how many entries a healthy replica may be behind. Some runs send only one entry at a time.
 	backlog = 8
 
-	// fileCallWaits is how long an upload or a download waits for bytes before it is told to ask again,
-	// by the slowest clock.
+	// fileCallWait is how long an upload or a download waits for its file before the caller is told to retry, allowing
+	// for the slowest clock.
 	fileCallWaits = 2 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
-	// testCallWaits is how long a test notification waits for its push service.
+	// testCallWait is how long a test notification waits for its push service.
 	testCallWaits = 3 * time.Second
 
-	// relayWaits is how long a server offers the leader what came without a device, before the caller is
-	// told to ask again.
+	// relayWait is how long a server keeps forwarding a call without a device to the leader before the caller is told
+	// to retry.
 	relayWaits = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
-	// latencyEvery is how often the checker looks. Whatever may be over sooner leaves a time behind:
-	// view.World.LinkClear, view.Server.Troubled.
+	// latencyEvery is the interval between checks. Shorter disturbances are not missed, because they leave a timestamp
+	// (see view.World.LinkClear and view.Server.Troubled).
 	latencyEvery = 10 * time.Millisecond
 )
 
-// answerLimit adds up. What was lost before is missed within a timeout and a heartbeat. Then come a probe, a read
-// index, two passwords, the backlog, and the entry itself, behind a save that is under way. Pages are read one after
-// the other.
+// answerLimit returns the latency limit for a call, as the sum of its worst-case delays. A message that was lost
+// earlier is detected within an election timeout plus heartbeats. That is followed by a probe, a read index, two
+// password checks, the follower's backlog, and the entry itself, which may wait for a running save. Pages of results
+// are read sequentially.
 func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 	w := k.w
 	exchange := 4*time.Duration(w.Plan().Network.DelayMax) +
@@ -64,10 +66,10 @@ func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 		limit += fileCallWaits
 	case replica.TryNotify:
 		limit += testCallWaits
-	case replica.ImportMessages: // it waits for a sweep, or behind other batches
+	case replica.ImportMessages: // may wait for an erasure sweep or for other batches
 		limit += relayWaits
 	case replica.Post, replica.Operate:
-		if w.Plan().Knobs.MaxUncommitted != 0 { // each offer may find the leader's log full
+		if w.Plan().Knobs.MaxUncommitted != 0 { // each forwarding attempt may find the leader's log full
 			limit += relayWaits
 		}
 	}
@@ -80,7 +82,7 @@ func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 	return limit
 }
 
-// punctual looks at all calls without an answer.
+// checkOpenCallLatency checks how long each open call has been waiting.
 func (k *Checks) punctual() {
 	w := k.w
 	last := k.timed
@@ -90,11 +92,11 @@ func (k *Checks) punctual() {
 	k.timed = w.Now()
 	lead, healthy := k.healthy(last)
 	for _, s := range w.Servers() {
-		// Reads wait in line for the memory of answers that somebody has not taken.
+		// Reads are queued while unconsumed responses occupy the server's memory budget.
 		crowded := w.AnswersUntaken(s, last)
 		for _, c := range k.Calls[s.ID] {
-			// A change is passed on once, and its operator repeats it.
-			// While replicas differ the leader drops what a follower passes on for an operator or a program, and the
+			// A membership change is exempt, because it is forwarded only once and its operator retries it. While
+			// replicas differ, the leader drops what a follower forwards for an operator, a bot or a webhook, and the
 			// follower may not know why.
 			_, operator := c.Query.(replica.Operate)
 			_, post := c.Query.(replica.Post)
@@ -119,12 +121,13 @@ func (k *Checks) punctual() {
 	}
 }
 
-// placeFacts say how far the log of a server went while it led. The version before answers a command that it has
-// proposed only when it applies that index, even if a later term has begun. A quiet log may take long to get there.
+// proposalFacts records how far a server's log reached while it was the leader. The previous release responds to a
+// command that it has proposed only when it applies that index, even if a later term has begun. On an idle cluster,
+// that can take a long time.
 type placeFacts struct {
-	term    raft.Term // that it leads; 0: none
+	term    raft.Term // the term that the server leads, or 0
 	last    raft.Index
-	earlier raft.Index // in terms that it leads no longer
+	earlier raft.Index // the last index in the terms that the server no longer leads
 }
 
 func (p *placeFacts) follow(s *view.Server) {
@@ -136,8 +139,8 @@ func (p *placeFacts) follow(s *view.Server) {
 	}
 }
 
-// healthy gives the leader, and by id with whom nothing has been wrong since a time: nobody, unless they are a majority
-// with the leader among them.
+// healthyServers returns the leader and, indexed by ID, the servers that have been healthy since the given time. If
+// those are not a quorum that includes the leader, no server counts as healthy.
 func (k *Checks) healthy(since time.Duration) (lead *view.Server, are [plan.MaxMachines + 1]bool) {
 	w := k.w
 	if lead = w.Leader(); lead == nil || !k.sound(lead, since) || lead.Status.Raft.Transfer != 0 {
@@ -158,7 +161,7 @@ func (k *Checks) healthy(since time.Duration) (lead *view.Server, are [plan.MaxM
 	return lead, are
 }
 
-// sound says that a server and its disk have worked, in one role, since a time.
+// isUndisturbed reports whether a server and its disk have worked without faults or role changes since the given time.
 func (k *Checks) sound(s *view.Server, since time.Duration) bool {
 	st := &s.Status
 	runs := s.Up && !s.Paused && s.Troubled < since && s.Stalled == 0

@@ -14,14 +14,14 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "later" is guarantee G23. Package chatmodel has the rules that the log alone decides: an item is sent
-// once, or fails, or is held; its writer is told; a change wins or is refused. This file has the rules about time. It
-// compares each entry that a leader proposes with the wall clocks of all servers, and with the calendar. It also limits
-// how long a due item may wait.
+// The "later" checker verifies the guarantee for scheduled messages (G23). Package chatmodel checks the rules that
+// depend only on the log: an item is sent once, fails or is held, its author is notified, and a concurrent change
+// either wins or is rejected. This file checks the rules about time. It compares each entry that a leader proposes with
+// the wall clocks of all servers and with the calendar. It also limits how long a due item may wait.
 
 const ofLater = "later"
 
-// The moments at which worlds aim faults.
+// Coverage points that simulation runs also use to trigger faults.
 const (
 	ItemComesDue plan.Mark = "leader reads its clock for a scheduled item that is due"
 	ItemProposed plan.Mark = "entry of a scheduled item proposed, and not committed yet"
@@ -40,8 +40,8 @@ const (
 	reminderLacksZone   plan.Mark = "repeating reminder due under a leader that lacks its zone"
 )
 
-// What core/chat/rules/later.md promises, by the slowest clock. The numbers are not taken from core,
-// where they could be wrong.
+// The time limits that core/chat/rules/later.md promises, allowing for the slowest clock. They are not imported from
+// core, where they could be wrong.
 const (
 	readingGoodFor = time.Second * slowestClock / 1_000_000
 	jumpNoticedIn  = 10 * time.Second * slowestClock / 1_000_000
@@ -69,29 +69,31 @@ func laterChecker() Checker {
 
 type laterCheck struct {
 	k        *Checks
-	readings [plan.MaxMachines + 1][]wallReading // by server, the oldest first
+	readings [plan.MaxMachines + 1][]wallReading // by server, oldest first
 
-	dueIn, proposedIn map[itemTime]raft.Term // the first term in which that happened; looked up only
+	// dueIn and proposedIn record the terms in which an item became due and was proposed. They are never iterated, so
+	// map order can't affect determinism.
+	dueIn, proposedIn map[itemTime]raft.Term
 
-	looked    time.Duration               // when punctual ran last
-	offsets   [plan.MaxMachines + 1]int64 // of the wall clocks from the world's time, then
-	irregular time.Duration               // when some clock last jumped, stood still or differed from another
+	looked    time.Duration               // when checkDueItems last ran
+	offsets   [plan.MaxMachines + 1]int64 // each wall clock's offset from simulated time at checkedAt
+	irregular time.Duration               // when a wall clock last jumped, stopped or differed from another
 	waiting   wait
 }
 
-// wallReading is what a server has read on its wall clock, and when in the world's time.
+// wallReading is a server's reading of its wall clock, with the simulated time at which it was taken.
 type wallReading struct {
 	date int64
 	at   time.Duration
 }
 
-// itemTime is one of the times of an item.
+// itemOccurrence identifies one due time of a scheduled item.
 type itemTime struct {
 	id  chat.ScheduledID
 	due int64
 }
 
-// wait says since when an item has been due under a healthy leader that has acted on no other item.
+// overdueItem records since when an item has been due under a healthy leader that has processed no other item.
 type wait struct {
 	item  *chatmodel.Item
 	since time.Duration
@@ -103,7 +105,7 @@ func (l *laterCheck) noteReading(step view.Step) {
 	}
 }
 
-// stepped looks at the entries that a leader has just added to its log.
+// stepped checks the entries that a leader has just appended to its log.
 func (l *laterCheck) stepped(step view.Step) {
 	s := step.Server
 	if s.Leads() == 0 || len(l.k.Ledger.Model.EverItems()) == 0 {
@@ -142,8 +144,8 @@ func (l *laterCheck) markDue(lead *view.Server, date int64) {
 	}
 }
 
-// proposed checks what Apply has to take on trust: the entry's date, where the restored cluster began,
-// and the next time.
+// checkProposal verifies the fields of a chat.Fire that Apply has to trust: the entry's date, the index at which a
+// restored cluster diverged, and the next due time.
 func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
 	k := l.k
 	k.Looked(ofLater)
@@ -167,9 +169,9 @@ func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
 	}
 }
 
-// shownByMajority is the latest date that a majority of the voters has read in the last second, in any configuration of
-// that time. A leader that was paused, or whose disk was slow, may have taken the item up at any earlier time. Troubled
-// also covers a new leader.
+// recentMajorityDate returns the latest date that a majority of the voters has read recently, in any configuration that
+// was active in that period. If the leader was paused, had a slow disk or is new (see view.Server.Troubled), it may
+// have picked up the item at any earlier time, so all readings count.
 func (l *laterCheck) shownByMajority(lead *view.Server) int64 {
 	k := l.k
 	from := k.w.Now() - k.readingLife(lead) - k.answerLimit(&OpenCall{})
@@ -192,7 +194,7 @@ func (l *laterCheck) shownByMajority(lead *view.Server) int64 {
 	return date
 }
 
-// majorityDate is the latest date that a majority of a configuration has reached. dates are by server.
+// majorityDate returns the latest date that a quorum of c has reached. dates is indexed by server ID.
 func majorityDate(c *raft.Members, dates [plan.MaxMachines + 1]int64) (latest int64) {
 	for _, date := range dates {
 		var reached Group
@@ -206,7 +208,7 @@ func majorityDate(c *raft.Members, dates [plan.MaxMachines + 1]int64) (latest in
 	return latest
 }
 
-// MajorityDate is the date that the wall clocks of a majority have reached, among the servers that are up.
+// MajorityDate returns the latest date that the wall clocks of a quorum have reached, counting only running servers.
 func (k *Checks) MajorityDate() int64 {
 	return k.majorityDateOf(k.Members(), func(s *view.Server) bool { return s.Up })
 }
@@ -221,8 +223,8 @@ func (k *Checks) majorityDateOf(c *raft.Members, counts func(*view.Server) bool)
 	return majorityDate(c, dates)
 }
 
-// checkNext demands the first time after the entry's date. So a reminder keeps its time of day, and makes
-// up for one time only.
+// checkNext verifies that a repeating reminder's next due time is its first occurrence after the entry's date. A
+// reminder therefore keeps its time of day, and fires only once for several missed occurrences.
 func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, date int64) {
 	k := l.k
 	var want chatmodel.Occurrence
@@ -242,8 +244,8 @@ func (l *laterCheck) checkNext(lead *view.Server, r chat.Repeat, c chat.Fire, da
 	}
 }
 
-// applied tells the judge of a message that no call has asked for. It also compares the items that an entry has
-// touched, and notes the leader's progress.
+// applied records deliveries for the linearizability checker, compares the items that an entry has changed with the
+// model, and notes the leader's progress.
 func (l *laterCheck) applied(a Applied) {
 	k := l.k
 	m := k.Ledger.Model
@@ -265,8 +267,9 @@ func (l *laterCheck) applied(a Applied) {
 	}
 }
 
-// noteDelivery gives the history a call for an entry in which the leader has sent a scheduled message, a reminder, or a
-// notice about them. It must see all of them, because the judge infers no delivery in a history that records one.
+// noteDelivery adds a synthetic call to the linearizability history for an entry that delivers a scheduled message, a
+// reminder or a notice about them. It must see every such entry, because the linearizability checker infers no
+// deliveries in a history that records any.
 func (k *Checks) noteDelivery(a Applied) {
 	msg := a.Outcome.Message
 	if msg == nil {
@@ -295,7 +298,8 @@ func (k *Checks) noteDelivery(a Applied) {
 		OperatorCommand{call, a.Entry.Index, chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}})
 }
 
-// punctual demands that a healthy leader goes on with the items that are due, by the clocks of its healthy followers.
+// checkDueItems verifies that a healthy leader makes progress on the items that are due according to the clocks of its
+// healthy followers.
 func (l *laterCheck) punctual() {
 	k := l.k
 	now := k.w.Now()
@@ -312,7 +316,8 @@ func (l *laterCheck) punctual() {
 	}
 	k.Looked(ofLater)
 	began := l.waiting.since
-	if l.irregular != 0 { // the leader may be asleep until a time that it has worked out from other dates
+	// The leader may be sleeping until a time that it computed from earlier clock readings.
+	if l.irregular != 0 {
 		began = max(began, min(began, l.irregular)+jumpNoticedIn)
 	}
 	if limit := l.limit(); now-began > limit {
@@ -322,7 +327,8 @@ func (l *laterCheck) punctual() {
 	}
 }
 
-// limit allows for a timer that is slow for a whole sleep, for the writer's rate, and for the commit.
+// limit returns how long a due item may wait. It allows for clock drift during a whole sleep, for the author's rate
+// limit, and for the commit.
 func (l *laterCheck) limit() time.Duration {
 	limit := ProposedWithin + (jumpNoticedIn - 10*time.Second) + l.k.answerLimit(&OpenCall{})
 	if rate := l.k.Ledger.Model.SendRate(); rate != 0 {
@@ -342,8 +348,8 @@ func (l *laterCheck) followClocks() {
 	}
 }
 
-// dueUnderHealthyLeader gives the first item that is due, if nothing has been wrong with the leader and a majority
-// since a time.
+// dueUnderHealthyLeader returns the first item that is due, provided that the leader and a majority have been healthy
+// since the given time. Otherwise it returns nil.
 func (l *laterCheck) dueUnderHealthyLeader(since time.Duration) *chatmodel.Item {
 	k := l.k
 	if !k.Ledger.Model.UsesScheduler() {

@@ -11,17 +11,17 @@ import (
 	"parley/sim/plan"
 )
 
-// Ledger is what the committed log has decided. It has its own idea of sessions and of how long they are kept, and
-// forgets nothing: so it can tell whether a replica that says "forgotten" is right. Each command runs on a chat.State
-// that no fault reaches, and on the model, which compares the two.
+// Ledger records the outcome of the committed log. It has its own implementation of sessions and their retention, and
+// never forgets anything, so it can tell whether a replica is right to respond "forgotten". Each command runs on a
+// fault-free chat.State and on the model, which compares the two.
 type Ledger struct {
 	Chat      *chat.State
 	Model     *chatmodel.Model
-	outcome   chat.Outcome // reused
+	outcome   chat.Outcome // buffer for the outcome of the current entry
 	Devices   map[session.DeviceID]*Device
-	All       []*Device         // in the order of their first contact
-	Settings  map[string]string // those that were set
-	Executed  []Executed        // in the order of the log
+	All       []*Device         // in the order of their first command
+	Settings  map[string]string // only the settings that have been changed
+	Executed  []Executed        // in log order
 	replaced  []Replacement
 	passwords map[chat.UID][]Password
 	operated  []operatedRecord
@@ -29,26 +29,26 @@ type Ledger struct {
 	flushed   flushedRows
 }
 
-// What docs/reference/protocol.md promises, in cluster time. The numbers are not taken from core, where
-// they could be wrong.
+// The retention periods that docs/reference/protocol.md promises, in cluster time. They are not imported from core,
+// where they could be wrong.
 const (
 	Day         = 24 * time.Hour
 	AnswersKept = 7 * Day
 	devicesKept = 90 * Day
 )
 
-// Device is a device whose first contact is in the log.
+// Device is a device whose first command is in the log.
 type Device struct {
 	ID        session.DeviceID
 	Token     session.Token
-	UID       chat.UID   // 0: its first contact was refused
-	Decisions []Decision // of its numbers, from 1 on
-	through   uint64     // it has confirmed the answers up to here
+	UID       chat.UID   // 0 if its first command was rejected
+	Decisions []Decision // the outcome of each command number, starting at 1
+	through   uint64     // the device has confirmed the responses up to this number
 
-	used, Closed raft.Index // the entries of its last command and of its end; 0: none
+	used, Closed raft.Index // the entries of its last successful command and of its sign-out, or 0
 }
 
-// Decision is what became of a number.
+// Decision is the outcome of one command number.
 type Decision struct {
 	At          raft.Index
 	Fingerprint uint64
@@ -65,7 +65,7 @@ func newLedger(k *Checks) Ledger {
 		Settings: map[string]string{}, passwords: map[chat.UID][]Password{}}
 }
 
-// Decided gives what became of a number, or nil. The device may be nil, too.
+// Decided returns the outcome of a command number, or nil if it is undecided. d may be nil.
 func (d *Device) Decided(dseq uint64) *Decision {
 	if d == nil || dseq == 0 || dseq > uint64(len(d.Decisions)) {
 		return nil
@@ -73,12 +73,12 @@ func (d *Device) Decided(dseq uint64) *Decision {
 	return &d.Decisions[dseq-1]
 }
 
-// openAt says that the device is open when the log is applied up to an entry.
+// openAt reports whether the device is signed in when the log is applied up to the entry i.
 func (d *Device) openAt(i raft.Index) bool {
 	return d != nil && d.Decisions[0].At <= i && (d.Closed == 0 || d.Closed > i)
 }
 
-// Open lists the open devices of an account; of all accounts if that is 0.
+// Open returns the signed-in devices of an account, or of all accounts if uid is 0.
 func (l *Ledger) Open(uid chat.UID) (list []*Device) {
 	for _, d := range l.All {
 		if d.Closed == 0 && (uid == 0 || d.UID == uid) {
@@ -88,17 +88,18 @@ func (l *Ledger) Open(uid chat.UID) (list []*Device) {
 	return list
 }
 
-// between is the cluster time from one committed entry to another.
+// clusterTimeBetween returns the cluster time from one committed entry to another.
 func (k *Checks) between(from, to raft.Index) time.Duration {
 	return time.Duration(k.Log[to-1].Time - k.Log[from-1].Time)
 }
 
-// expired says that the tombstone of a device is gone when the log is applied up to an entry.
+// tombstoneExpired reports whether a signed-out device's tombstone has expired when the log is applied up to the entry
+// at.
 func (k *Checks) expired(d *Device, at raft.Index) bool {
 	return d.Closed != 0 && d.Closed < at && k.between(d.Closed, at) > AnswersKept
 }
 
-// decide enters an entry that was just committed into the ledger.
+// applyToLedger applies a newly committed entry to the ledger.
 func (k *Checks) decide(e *raft.Entry) {
 	if e.Index > 1 && k.between(e.Index-1, e.Index) < 0 {
 		k.fail(ofOrder, "cluster time goes back by %v with entry %d", k.between(e.Index, e.Index-1), e.Index)
@@ -118,7 +119,7 @@ func (k *Checks) decide(e *raft.Entry) {
 		l.keepOutcome(e.Index, &req)
 		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	} else if d := l.executes(&req); d != nil {
-		evidence, _ := replica.EvidenceOf(e.Data) // replicas stop at what cannot be read
+		evidence, _ := replica.EvidenceOf(e.Data) // replicas halt on an entry that they cannot decode
 		k.run(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command, Numbered: true, Device: chat.DeviceID(d.ID),
 			Evidence: evidence})
 		l.record(d, &req, e.Index)
@@ -142,12 +143,14 @@ func (k *Checks) run(e *chatmodel.Entry) {
 	e.Term = uint64(k.Log[e.Index-1].Term)
 	e.Show = l.Chat.Activity
 	k.Looked(ofAccounts)
-	if !k.found.Failed() { // after a difference the model may lack a device or an account
+	// After a mismatch, the model may be missing a device or an account.
+	if !k.found.Failed() {
 		l.Model.Apply(e, &l.outcome)
 	}
 }
 
-// executes gives the device whose next number a request has, or nil if the request is not to run.
+// executingDevice returns the request's device if the request has that device's next command number, or nil if the
+// request must not run. It creates the device for a first sign-in.
 func (l *Ledger) executes(req *replica.Request) *Device {
 	d := l.Devices[req.Device]
 	if d == nil && req.DSeq == 1 && IsLogin(req.Command) {
@@ -172,7 +175,7 @@ func (l *Ledger) executes(req *replica.Request) *Device {
 	return d
 }
 
-// record keeps the outcome of a command that has run.
+// record stores the outcome of a command that has run.
 func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 	result := &l.outcome.Result
 	d.Decisions = append(d.Decisions, Decision{at, req.Fingerprint, result.Code})
@@ -193,18 +196,18 @@ func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 	}
 }
 
-// Replacement is a takeover at the limit of devices.
+// Replacement records that a new device has signed out an old one, because the account had reached its device limit.
 type Replacement struct{ New, Old session.DeviceID }
 
-// TakeReplacements returns the replacements since the last call. No answer names the old device, so only the log can
-// tell the judge.
+// TakeReplacements returns the replacements since the last call. No response names the old device, so the
+// linearizability checker can learn of them only from the log.
 func (l *Ledger) TakeReplacements() (list []Replacement) {
 	list = l.replaced
 	l.replaced = nil
 	return list
 }
 
-// RequestAt gives what the committed log has at an index.
+// RequestAt returns the request in the committed entry i. It returns false if that entry is not a committed command.
 func (k *Checks) RequestAt(i raft.Index) (replica.Request, bool) {
 	if i == 0 || int(i) > len(k.Log) || k.Log[i-1].Kind != raft.Command {
 		return replica.Request{}, false

@@ -11,21 +11,21 @@ import (
 	"parley/core/session"
 )
 
-// Executed is a command of the log that has run, and what core has made of it.
+// Executed is a command from the log that has run, with the result that core produced.
 type Executed struct {
 	At      raft.Index
 	Device  session.DeviceID
-	DSeq    uint64       // 0: it is the leader's or an operator's
-	Command chat.Command // without the envelope of an operator
+	DSeq    uint64       // 0 for a command of the leader or of an operator
+	Command chat.Command // unwrapped from chat.ByOperator
 	Result  chat.Result
 	Closed  []chat.DeviceID
 
-	Replaces    bool // it is a login under the policy multi that has closed a device to get its place
-	Claims      bool // it is a sign-in that has closed all other devices of its account
-	BeyondJudge bool // the judge cannot tell what it does to rooms
+	Replaces    bool // a sign-in under the policy "multi" that evicted another device
+	Claims      bool // a sign-in that signed out all other devices of its account
+	BeyondJudge bool // the linearizability checker cannot model its effect on rooms
 }
 
-// keepOutcome notes the command that has just run.
+// recordExecuted records the command that has just run.
 func (l *Ledger) keepOutcome(at raft.Index, req *replica.Request) {
 	e := Executed{At: at, Device: req.Device, DSeq: req.DSeq, Command: req.Command, Result: l.outcome.Result,
 		Closed: slices.Clone(l.outcome.Closed)}
@@ -41,8 +41,9 @@ func (l *Ledger) keepOutcome(at raft.Index, req *replica.Request) {
 	l.Executed = append(l.Executed, e)
 }
 
-// isBeyondJudge says that the judge has no rule for a command, or that its effect depends on the feature level at which
-// rooms and tokens were made. No history shows that.
+// isBeyondJudge reports whether the linearizability checker cannot model a command. Either it has no rule for the
+// command, or the effect depends on the feature level at which rooms and tokens were created, which a history doesn't
+// record.
 func (l *Ledger) isBeyondJudge(cmd chat.Command) bool {
 	switch c := cmd.(type) {
 	case chat.AdjustImport:
@@ -52,14 +53,14 @@ func (l *Ledger) isBeyondJudge(cmd chat.Command) bool {
 	case chat.Offboard:
 		return !c.KeepTokens && !l.Model.KnowsHolders()
 	case chat.DeleteAccount, chat.DeleteUser, chat.EraseUser:
-		// they archive the rooms that the account has made beyond its limit
+		// These commands archive the rooms that the account has created beyond its limit.
 		limit, _ := strconv.Atoi(l.Model.Setting("max-rooms"))
 		return !l.Model.KnowsMakers() && limit < len(l.Model.Conversations())
 	}
 	return false
 }
 
-// ExecutedAt returns the command that an entry has run, or nil.
+// ExecutedAt returns the command that the entry at has executed, or nil.
 func (l *Ledger) ExecutedAt(at raft.Index) *Executed {
 	i, found := slices.BinarySearchFunc(l.Executed, at, func(e Executed, at raft.Index) int {
 		return cmp.Compare(e.At, at)

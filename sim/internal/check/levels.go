@@ -9,13 +9,14 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "levels": the level in force is the one that the committed log says, on every replica and at every index.
-// It is refused only where a member is behind, and is there at the end. A level above Rooms comes only when an operator
-// asks for it.
+// The "levels" checker verifies that every replica, at every index, uses the feature level that the committed log
+// specifies. An upgrade is rejected only if a member runs an older version, and has taken effect by the end of the run.
+// A level above Rooms is activated only at an operator's request.
 
 const ofLevels = "levels"
 
-// AppliedAtOldRelease is made for each command that succeeds at the level of plan.OldRelease. Upgrades wait for it.
+// AppliedAtOldRelease is the coverage point for each command that succeeds at the feature level of plan.OldRelease.
+// Simulated upgrades wait for it.
 const AppliedAtOldRelease plan.Mark = "command applied at the level of an old release"
 
 const raisedInChaos plan.Mark = "level raised during the chaos, over what an old release has stored"
@@ -38,7 +39,8 @@ func levelsChecker() Checker {
 	}
 }
 
-// OldReleaseLevel is the feature level of the release that founds a plan's cluster, or 0 if that is this version.
+// OldReleaseLevel returns the feature level of the release that creates a plan's cluster, or 0 if that is the current
+// version.
 func OldReleaseLevel(p *plan.Plan) uint8 {
 	for _, f := range p.Faults {
 		if f.Kind == plan.OldRelease && len(p.Older) == 0 {
@@ -48,10 +50,10 @@ func OldReleaseLevel(p *plan.Plan) uint8 {
 	return 0
 }
 
-// NoLegacy is replica.Config.NoLegacy for a plan's servers. Consecutive seeds cycle through all combinations.
+// NoLegacy returns replica.Config.NoLegacy for a plan's servers. Consecutive seeds cycle through all combinations.
 func NoLegacy(p *plan.Plan) chat.LegacySet { return chat.LegacySet(p.Seed % 8) }
 
-// watchOldRelease returns the hook that makes the marks of an upgrade from an old release.
+// watchOldRelease returns the hook that records the coverage points of an upgrade from an old release.
 func (k *Checks) watchOldRelease() func(Applied) {
 	old := OldReleaseLevel(k.w.Plan())
 	stored := false
@@ -68,7 +70,7 @@ func (k *Checks) watchOldRelease() func(Applied) {
 	}
 }
 
-// levelCheck knows from which entry on which level is in force.
+// levelCheck lists the entries that have raised the feature level.
 type levelCheck []raised
 
 type raised struct {
@@ -86,13 +88,13 @@ func (l levelCheck) at(i raft.Index) uint8 {
 	return level
 }
 
-// upgradeAsked is among checks.attempts once an operator has asked for a level. Those outlast a restore,
-// as the level does.
+// upgradeAsked returns the key that is added to Checks.attempts once an operator has requested an upgrade. Like the
+// feature level, that map survives a restore.
 func upgradeAsked() commandID {
 	return commandID{fingerprint: chat.Fingerprint(chat.EncodeCommand(chat.Raise{Level: chat.NewestLevel}))}
 }
 
-// leveled looks at an entry that was just committed.
+// trackLevel checks the feature level of a newly committed entry, and records it if the entry raises the level.
 func (k *Checks) leveled(e *raft.Entry) {
 	if e.Kind == raft.Noop || len(e.Data) == 0 || e.Data[0] <= k.levels.at(e.Index) {
 		return
@@ -114,7 +116,7 @@ func (k *Checks) leveled(e *raft.Entry) {
 		e.Index, e.Data[0], k.levels.at(e.Index))
 }
 
-// inForce looks at the level that a replica has after a step.
+// checkActiveLevel checks a replica's feature level after a step. was is its applied index before the step.
 func (k *Checks) inForce(s *view.Server, was raft.Index) {
 	st := &s.Status
 	if st.Quarantine != "" || int(st.Applied) > len(k.Log) {
@@ -130,8 +132,8 @@ func (k *Checks) inForce(s *view.Server, was raft.Index) {
 	k.markOn(st.Level > k.levels.at(was), coverage.LevelRaised, s.Name)
 }
 
-// Level is the feature level that the committed log has put in force.
+// Level returns the feature level that the committed log has activated.
 func (k *Checks) Level() uint8 { return k.levels.at(raft.Index(len(k.Log))) }
 
-// LevelAt is the one that was in force at a committed entry.
+// LevelAt returns the feature level that was active at a committed entry.
 func (k *Checks) LevelAt(i raft.Index) uint8 { return k.levels.at(i) }

@@ -10,18 +10,20 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "levels" holds each replica to what it was told (docs/operating/upgrades.md):
+// The "levels" checker also verifies that each replica acts only on the levels that its peers have announced
+// (docs/operating/upgrades.md):
 //
-//   - A leader proposes a level only when every member, learners too, has last said that it knows it.
-//   - A level above Rooms needs a request from after that. One that was refused does not take effect later.
-//   - A refusal names servers that are behind, and no others.
-//   - A program neither opens nor applies what it does not know.
+//   - A leader proposes a level only when every member, including learners, has most recently announced support for it.
+//   - A level above Rooms needs an operator's request after those announcements. A rejected request does not take
+//     effect later.
+//   - A rejection names only servers that run an older version, and at least one.
+//   - A server neither opens nor applies data of a level that it doesn't support.
 
-// levelFacts is what one life of a replica has heard.
+// levelFacts is what one incarnation of a replica has learned about feature levels.
 type levelFacts struct {
-	knows uint8                       // its own program
-	told  [plan.MaxMachines + 1]uint8 // by member: the last level that it said to know
-	asked uint8                       // by an operator, while all were known to know it
+	knows uint8                       // the highest level that its own binary supports
+	told  [plan.MaxMachines + 1]uint8 // the level that each member last announced
+	asked uint8                       // the level that an operator requested while all members supported it
 }
 
 func (l *levelFacts) hear(in replica.Knows) {
@@ -31,7 +33,7 @@ func (l *levelFacts) hear(in replica.Knows) {
 	}
 }
 
-// behind are the members that are not known to know a level.
+// behind returns the members that are not known to support a level.
 func (l *levelFacts) behind(c *raft.Members, level uint8) (g Group) {
 	for _, s := range c.Servers {
 		if l.told[s.ID] < level {
@@ -41,7 +43,7 @@ func (l *levelFacts) behind(c *raft.Members, level uint8) (g Group) {
 	return g
 }
 
-// levelOfEntry is the level that a program needs to read an entry.
+// levelOfEntry returns the feature level that is needed to read an entry.
 func levelOfEntry(e *raft.Entry) uint8 {
 	if e.Kind == raft.Noop || len(e.Data) == 0 {
 		return chat.FirstLevel
@@ -49,7 +51,7 @@ func levelOfEntry(e *raft.Entry) uint8 {
 	return e.Data[0]
 }
 
-// levelInLog is the highest level among the entries that a replica has not applied.
+// levelInLog returns the highest feature level among the entries that a replica has not applied yet.
 func (k *Checks) levelInLog(s *view.Server) (level uint8) {
 	for i := s.Status.Applied + 1; i <= s.Status.Raft.Last.Index; i++ {
 		list, _ := s.Machine.Raft().Entries(i, 0)
@@ -58,7 +60,8 @@ func (k *Checks) levelInLog(s *view.Server) (level uint8) {
 	return level
 }
 
-// opensLevel looks at a life that has begun. One that mends its log has not read its data yet.
+// checkStoredLevel verifies that a server which has just started supports the level of its stored data. A server that
+// is repairing its log has not read its data yet.
 func (k *Checks) opensLevel(s *view.Server) {
 	if k.facts[s.ID].levels.knows == chat.NewestLevel || s.Disk.Hole() != 0 {
 		return
@@ -77,11 +80,11 @@ func (k *Checks) opensLevel(s *view.Server) {
 	}
 }
 
-// levelsStepped looks at the requests for a level that a step has taken, and at the levels that it proposes.
+// levelsStepped records the upgrade requests in a step, and checks the levels that the step proposes.
 func (k *Checks) levelsStepped(s *view.Server, in replica.Input) {
 	f := &k.facts[s.ID]
 	inForce := k.levels.at(s.Status.Applied)
-	// A server that waits for a repair applies nothing, and may have lost the row that names the level.
+	// A server that is waiting for a repair applies nothing, and may have lost the row that stores the level.
 	if inForce > f.levels.knows && s.Status.Quarantine+s.Status.Mending == "" {
 		k.fail(ofLevels, "n%d has applied entry %d under feature level %d, and its program knows only level %d",
 			s.ID, s.Status.Applied, inForce, k.facts[s.ID].levels.knows)
@@ -99,7 +102,7 @@ func (k *Checks) levelsStepped(s *view.Server, in replica.Input) {
 	}
 }
 
-// levelRequested is the level that an input asks for; 0: none.
+// levelRequested returns the feature level that an input requests, or 0.
 func levelRequested(in replica.Input) uint8 {
 	switch in := in.(type) {
 	case replica.Peer:
@@ -133,7 +136,7 @@ func (k *Checks) proposesLevel(s *view.Server, at raft.Index, level uint8) {
 	}
 }
 
-// UpgradeAnswered looks at the answer to who asked for the newest level.
+// UpgradeAnswered checks the response to a request for the newest feature level.
 func (k *Checks) UpgradeAnswered(s *view.Server, r *replica.Reply) {
 	k.Looked(ofLevels)
 	if r.Code == "" && s.Status.Level < chat.NewestLevel {

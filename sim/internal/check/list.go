@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// checkers are all there are. They look in this order, and the first to fail is the one that a world reports.
+// checkers lists all checkers. They run in this order, and a simulation run reports the first failure.
 var checkers = [...]func() Checker{
 	orderChecker,
 	raftChecker,
@@ -52,10 +52,11 @@ var checkers = [...]func() Checker{
 	emailChecker,
 }
 
-// Evaluations counts how often each checker has looked: one that never looks is blind.
+// Evaluations counts how often each checker has evaluated a rule. A checker with a count of zero cannot have found
+// anything.
 type Evaluations [len(checkers)]uint64
 
-// Of is how often the checker of that name has looked.
+// Of returns how often the named checker has evaluated a rule.
 func (e *Evaluations) Of(name string) uint64 {
 	if i := slices.Index(Names(), name); i >= 0 {
 		return e[i]
@@ -71,7 +72,7 @@ func (e *Evaluations) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// Names returns the names under which checkers fail.
+// Names returns the names of all checkers.
 func Names() (names []string) {
 	for _, checker := range checkers {
 		names = append(names, checker().Name)
@@ -79,7 +80,7 @@ func Names() (names []string) {
 	return names
 }
 
-// Marks returns the marks that checkers list as their own.
+// Marks returns the coverage points that the checkers declare.
 func Marks() (marks []plan.Mark) {
 	for _, checker := range checkers {
 		marks = append(marks, checker().Marks...)
@@ -87,7 +88,8 @@ func Marks() (marks []plan.Mark) {
 	return marks
 }
 
-// Demand says what the checker of that name wants to be true. It also knows the other names under which a world fails.
+// Demand describes the property that the named checker verifies. It also covers the other names under which a
+// simulation run can fail.
 func Demand(name string) string {
 	if i := slices.Index(Names(), name); i >= 0 {
 		return checkers[i]().Demand

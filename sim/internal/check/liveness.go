@@ -5,8 +5,8 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "liveness". Here are its rules for single steps. Its deadlines decide how long a world goes on, so
-// package world keeps them: see liveness.go there.
+// This file contains the "liveness" checker's rules for single steps. Its deadlines determine how long a simulation run
+// continues, so they are enforced in package world.
 
 const ofLiveness = "liveness"
 
@@ -20,7 +20,7 @@ func livenessChecker() Checker {
 	}
 }
 
-// askedToVote looks at what a replica makes of a request for its vote.
+// checkVoteRequest checks how a replica handles a request for its vote or pre-vote.
 func (k *Checks) askedToVote(step view.Step) {
 	switch m := raftMessage(step); {
 	case m == nil:
@@ -31,8 +31,8 @@ func (k *Checks) askedToVote(step view.Step) {
 	}
 }
 
-// unmoved: who cannot win keeps nobody from trying. A candidate that gets no vote does not put off the moment
-// at which the voter stands itself (https://github.com/tikv/raft-rs/issues/14).
+// checkTimerNotReset verifies that a server doesn't postpone its own election when it denies a vote. Otherwise a
+// candidate that cannot win could keep others from campaigning (https://github.com/tikv/raft-rs/issues/14).
 func (k *Checks) unmoved(s *view.Server, m *raft.Message, was *raft.Status) {
 	now := &s.Status.Raft
 	if was.Role.Kind == raft.Leader || (now.Vote == m.From && now.Role.Term == m.Term) {
@@ -45,8 +45,8 @@ func (k *Checks) unmoved(s *view.Server, m *raft.Message, was *raft.Status) {
 	}
 }
 
-// unhindered: who looks for a leader itself does not refuse another as if there were one, or two could hold each
-// other back for good (https://github.com/tikv/raft-rs/issues/84).
+// checkPreVoteGranted verifies that a pre-candidate doesn't reject another server's pre-vote as if it had a leader.
+// Otherwise two servers could block each other forever (https://github.com/tikv/raft-rs/issues/84).
 func (k *Checks) unhindered(s *view.Server, m *raft.Message, was *raft.Status) {
 	diverges := m.Chain != was.Last.Chain && m.Index == was.Last.Index
 	behind := m.LogTerm < was.Last.Term || (m.LogTerm == was.Last.Term && (m.Index < was.Last.Index || diverges))

@@ -9,8 +9,8 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checkers' own measurements of the delays that a run has inflicted on a server. Adaptive timeouts may grow only in
-// proportion to them. Times are on that server's clock.
+// This file contains the checkers' own measurements of the delays that a run has imposed on a server. Adaptive timeouts
+// may grow only in proportion to them. Times are on that server's clock.
 
 // scale multiplies d by a number of millionths. It divides first, because a server's clock can jump by days and the
 // product would overflow.
@@ -32,7 +32,7 @@ func (d *recentDelay) note(now, took time.Duration) {
 	}
 }
 
-// ackLatency is how long one follower takes to acknowledge appends. Its downtime does not count.
+// ackLatency measures how long one follower takes to acknowledge appends, excluding its downtime.
 type ackLatency struct {
 	recentDelay
 	pending []sentAppend
@@ -43,7 +43,7 @@ type sentAppend struct {
 	at    time.Duration
 }
 
-// responded takes a response that ends a silence.
+// responded records a follower's response, which arrived after the given silence.
 func (a *ackLatency) responded(m *raft.Message, now, silence time.Duration) {
 	if m.Reject || m.Full {
 		a.pending = nil
@@ -62,7 +62,7 @@ func (a *ackLatency) responded(m *raft.Message, now, silence time.Duration) {
 	a.pending = kept
 }
 
-// timeAppends notes the entries that a leader has just sent.
+// timeAppends records the entries that a leader has just sent.
 func (k *Checks) timeAppends(s *view.Server) {
 	acks := &k.facts[s.ID].leading.acks
 	for i := range s.Out.Sends {
@@ -72,18 +72,19 @@ func (k *Checks) timeAppends(s *view.Server) {
 	}
 }
 
-// ackTime is how slow a follower has recently been. It is 0 for a leader with fixed timeouts.
+// ackTime returns a follower's longest recent acknowledgement latency. It returns 0 for a leader with fixed timeouts.
 func (k *Checks) ackTime(s *view.Server, follower raft.ID) time.Duration {
 	return k.facts[s.ID].leading.acks[follower].value(k.w.LocalTime(s))
 }
 
-// transferWait is how long a leader may wait for its successor to catch up, and then again for the
-// successor's campaign.
+// transferWait returns how long a leader may wait for its transfer target to catch up, and then again for the target's
+// campaign.
 func (k *Checks) transferWait(s *view.Server) time.Duration {
 	return max(timing.ElectionBase, 2*k.ackTime(s, s.Status.Raft.Transfer))
 }
 
-// abandonsSilent demands that a leader does not wait for a successor that has stopped responding, however slow it was.
+// checkSilentTarget verifies that a leader stops waiting for a transfer target that no longer responds, however slow
+// that target was.
 func (k *Checks) abandonsSilent(s *view.Server, in replica.Input) {
 	l := &k.facts[s.ID].leading
 	silence := k.w.LocalTime(s) - max(l.answers[l.transfer].at, l.phaseAt)
@@ -93,8 +94,8 @@ func (k *Checks) abandonsSilent(s *view.Server, in replica.Input) {
 	}
 }
 
-// isOutpaced reports whether another voter has saved more than the leader, in a third of the time that
-// the leader has waited.
+// isOutpaced reports whether another voter has saved more entries than the leader, with a latency of at most a third of
+// the time that the leader has waited.
 func (k *Checks) isOutpaced(s *view.Server, waited time.Duration) bool {
 	waited = scale(waited, 1_000_000-timing.MaxDriftPpm)
 	for i, a := range k.facts[s.ID].leading.answers {
@@ -133,7 +134,7 @@ func (k *Checks) timeQuorum(step view.Step) {
 	}
 }
 
-// QuorumWait is how long a server's quorum check may have grown, by the slowest clock.
+// QuorumWait returns how long a server's adaptive quorum timeout may have become, allowing for the slowest clock.
 func (k *Checks) QuorumWait(s *view.Server) time.Duration {
 	if !s.Adaptive || !s.Up {
 		return 0
@@ -142,7 +143,7 @@ func (k *Checks) QuorumWait(s *view.Server) time.Duration {
 	return min(scale(3*waited, slowestClock), timing.LongestQuorumWait)
 }
 
-// clockLatency is how long voters take to report their wall clocks to a leader.
+// clockLatency measures how long voters take to report their wall clocks to a leader.
 type clockLatency struct {
 	recentDelay
 	round   uint64
@@ -163,7 +164,8 @@ func (k *Checks) timeClocks(step view.Step) {
 	}
 }
 
-// readingLife is how long a leader may rely on clock readings: a second, or twice as long as they took to arrive.
+// clockReadingLifetime returns how long a leader may rely on clock readings: one second, or twice their latency if that
+// is longer.
 func (k *Checks) readingLife(lead *view.Server) time.Duration {
 	c := &k.facts[lead.ID].leading.clocks
 	return max(readingGoodFor, scale(2*c.value(c.askedAt), slowestClock))
@@ -171,10 +173,12 @@ func (k *Checks) readingLife(lead *view.Server) time.Duration {
 
 // readLatency holds the delays that a linearizable read on one server has to wait for.
 type readLatency struct {
-	roundTrip recentDelay   // of its requests for a read index
-	transit   recentDelay   // of its appends and their responses, on the simulator's clock
-	settling  recentDelay   // until its term is saved, has a known leader and, on that leader, has a committed entry
-	since     time.Duration // when that wait began
+	roundTrip recentDelay // latency of the server's read index requests
+	transit   recentDelay // transit time of its appends and their responses, in simulated time
+	// settling is the wait until the server's term is saved, has a known leader and, on that leader, has a committed
+	// entry.
+	settling  recentDelay
+	since     time.Duration // when the current settling wait began
 	unsettled bool
 }
 
@@ -206,8 +210,8 @@ func (k *Checks) timeReads(step view.Step) {
 	r.unsettled = role.Leader == 0 || s.Disk.Hard.Term < role.Term || awaitsCommit
 }
 
-// readTime is how long a recent read can have taken, including a heartbeat's wait for the previous read. It is 0 for a
-// server with fixed timeouts.
+// readTime returns how long a recent read can have taken, including one heartbeat interval of waiting for the previous
+// read. It returns 0 for a server with fixed timeouts.
 func (k *Checks) readTime(s *view.Server) time.Duration {
 	if !s.Adaptive {
 		return 0

@@ -12,40 +12,42 @@ import (
 	"parley/sim/plan"
 )
 
-// Writes wait while a leader hands over, and each transfer is an election. So the checker "liveness" demands a cause
-// for every transfer, in all phases, and a successor that fits the cause. The checker "raft" sees to it that only who
-// was told to stand skips the pre-vote, and that learners never stand.
+// Writes wait during a leadership transfer, and each transfer causes an election. The "liveness" checker therefore
+// requires a cause for every transfer, in all phases of a run, and a target that fits the cause. The "raft" checker
+// verifies that only a server that received TimeoutNow skips the pre-vote, and that learners never campaign.
 
-// leaderFacts is what a server has heard that matters when it leads. Times are on its own clock.
+// leaderFacts is what a server has learned that matters when it is the leader. Times are on its own clock.
 type leaderFacts struct {
-	term     raft.Term // that it leads, or led last
-	first    raft.Index
-	wonAt    time.Duration
-	remote   bool                                // its first quorum took over two seconds, so it may hand over once
-	answers  [plan.MaxMachines + 1]lastAnswer    // by peer, in that term
-	ready    [plan.MaxMachines + 1]time.Duration // by learner: when it said so, if that was its last word
-	transfer raft.ID                             // under way after the last step
-	begunAt  time.Duration                       // when that server became the successor
-	tried    raft.ID                             // the last successor that an operator has asked for …
-	triedAt  time.Duration                       // … and when that transfer began
-	wished   [plan.MaxMachines + 1]time.Duration // by successor: when it last acted on an operator's wish
-	giveUpAt time.Duration                       // the transfer is over with the first tick from then on
-	ordered  bool                                // its successor was told to stand
+	term  raft.Term // the term that the server leads or most recently led
+	first raft.Index
+	wonAt time.Duration
+	// Its first quorum took over two seconds, so it may transfer leadership once.
+	remote   bool
+	answers  [plan.MaxMachines + 1]lastAnswer    // each peer's last response in term
+	ready    [plan.MaxMachines + 1]time.Duration // when each learner reported ready; 0 if its last report was not ready
+	transfer raft.ID                             // target of the transfer in progress after the last step
+	begunAt  time.Duration                       // when the current transfer began
+	tried    raft.ID                             // the last transfer target that an operator requested
+	triedAt  time.Duration                       // when the transfer to tried began
+	wished   [plan.MaxMachines + 1]time.Duration // when the leader last acted on an operator's request, by target
+	giveUpAt time.Duration                       // the first tick from this time on must abort the transfer
+	ordered  bool                                // the target has been sent TimeoutNow
 
 	phaseAt  time.Duration                    // when giveUpAt was set
-	acks     [plan.MaxMachines + 1]ackLatency // by peer, in that term
-	quorum   recentDelay                      // of waits for a quorum
-	quorumAt time.Duration                    // when the current wait began, or earlier
+	acks     [plan.MaxMachines + 1]ackLatency // each peer's latency in term
+	quorum   recentDelay                      // the longest recent wait for a quorum
+	quorumAt time.Duration                    // no later than the start of the current wait for a quorum
 	hang     hangFacts
 	clocks   clockLatency
 	reads    readLatency
 
-	// Raft's clock moves only with its own inputs, so it may judge who answers as of the last one.
+	// raftAt is the time of Raft's last input. Raft's clock advances only with its own inputs, so it may decide which
+	// peers are responsive as of that time.
 	raftAt   time.Duration
-	patience time.Duration // then
+	patience time.Duration // Raft's timeout at raftAt
 
-	toldFor raft.Term // a leader has told it to stand for this term
-	leader  raft.ID   // that it heard last …
+	toldFor raft.Term // the term for which a leader has told this server to campaign
+	leader  raft.ID   // the leader that it last heard from, at heardAt
 	heardAt time.Duration
 }
 
@@ -53,17 +55,17 @@ type lastAnswer struct {
 	at      time.Duration
 	saved   raft.Index
 	full    bool
-	probing bool // it has rejected entries since its last acknowledgement, or its link has broken
+	probing bool // the peer has rejected entries since its last ack, or its link has broken
 }
 
-// In election timeouts: how long an operator's transfer is not tried again, and how long a leader counts
-// as having just failed.
+// The delay before an operator's transfer is retried, and the time for which a leader counts as having just failed.
+// Both are in election timeouts.
 const (
 	transferEvery = 6
 	justFailed    = 16
 )
 
-// hears notes what an input tells a server about leaders, followers and learners.
+// updateLeaderFacts records what an input tells a server about leaders, followers and learners.
 func (k *Checks) hears(step view.Step) {
 	s := step.Server
 	in := step.In
@@ -82,11 +84,11 @@ func (k *Checks) hears(step view.Step) {
 		clear(l.answers[:])
 		clear(l.wished[:])
 		if l.wonAt-l.heardAt >= justFailed*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
-			l.leader = 0 // it has not just failed, or is back
+			l.leader = 0 // the previous leader failed long ago, or is back
 		}
 	}
 	if s.Leads() != 0 {
-		defer k.timeAppends(s) // the output follows the input
+		defer k.timeAppends(s) // record the step's output after its input
 	}
 	if down, ok := in.(replica.PeerDown); ok {
 		l.answers[down.Peer].probing = true
@@ -117,7 +119,7 @@ func (k *Checks) hears(step view.Step) {
 	case m.Kind == raft.AppendReply && s.Leads() != 0:
 		a := &l.answers[m.From]
 		silence := now - max(a.at, l.wonAt)
-		if a.saved == 0 && silence < timing.LongestQuorumWait { // it had to save the term first
+		if a.saved == 0 && silence < timing.LongestQuorumWait { // the peer had to save the new term first
 			silence = 0
 		}
 		l.acks[m.From].responded(m, now, silence)
@@ -126,13 +128,13 @@ func (k *Checks) hears(step view.Step) {
 		if !m.Reject {
 			a.saved = max(a.saved, m.Index)
 			a.probing = false
-		} else if m.Index >= a.saved { // else an acknowledgement has overtaken it
+		} else if m.Index >= a.saved { // otherwise a later ack has overtaken this rejection
 			a.probing = true
 		}
 	}
 }
 
-// unanswering says why a leader cannot count on a member just now, or nothing.
+// whyUnavailable explains why a leader cannot rely on a member now, or returns "" if it can.
 func (k *Checks) unanswering(s *view.Server, id raft.ID) string {
 	l := &k.facts[s.ID].leading
 	switch a := l.answers[id]; {
@@ -147,14 +149,14 @@ func (k *Checks) unanswering(s *view.Server, id raft.ID) string {
 	return ""
 }
 
-// transfers looks at a transfer that is under way after a step.
+// checkTransfer checks the leadership transfer that is in progress after a step, if any.
 func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	f := &k.facts[s.ID]
 	to := s.Status.Raft.Transfer
 	l := &f.leading
 	asked, _, _ := changeRequested(s, in)
 	if asked != nil && asked.Kind == replica.Lead && asked.IDs[0] != l.tried {
-		l.tried = 0 // only the last wish is remembered
+		l.tried = 0 // a leader remembers only the last request
 	}
 	begun := to != l.transfer
 	l.transfer = to
@@ -206,8 +208,8 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	}
 }
 
-// keptHandingOver says that one transfer was under way throughout a step. A resigning leader may give one up on a tick,
-// end a joint state, and begin the next transfer to the same successor.
+// keptHandingOver reports whether the same transfer was in progress throughout a step. Within one tick, a resigning
+// leader may abort a transfer, leave a joint configuration, and start a new transfer to the same target.
 func (k *Checks) keptHandingOver(s *view.Server, in replica.Input) bool {
 	f := &k.facts[s.ID]
 	_, tick := in.(replica.Tick)
@@ -215,8 +217,9 @@ func (k *Checks) keptHandingOver(s *view.Server, in replica.Input) bool {
 	return f.leading.transfer != 0 && f.leading.transfer == s.Status.Raft.Transfer && !mayBeNew
 }
 
-// givesUp demands that a transfer ends. A successor has an election timeout to catch up, and another from when it is
-// told to stand. A leader that has to go may give up and begin anew in one step.
+// checkTransferEnds verifies that a transfer is aborted in time. The target has at least one election timeout to catch
+// up, and another after it is sent TimeoutNow. A leader that must step down may abort and restart a transfer in one
+// step.
 func (k *Checks) givesUp(s *view.Server, in replica.Input, mayBeNew bool) {
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
@@ -235,12 +238,12 @@ func (k *Checks) givesUp(s *view.Server, in replica.Input, mayBeNew bool) {
 	}) {
 		l.giveUpAt = now + k.transferWait(s)
 		l.phaseAt = now
-		l.ordered = !mayBeNew // else it may be an order of the transfer before
+		l.ordered = !mayBeNew // otherwise the TimeoutNow may belong to the previous transfer
 	}
 	k.abandonsSilent(s, in)
 }
 
-// mayStand looks at a server that asks for a vote or a pre-vote.
+// checkMayCampaign verifies that a server which requests a vote or a pre-vote is allowed to do so.
 func (k *Checks) mayStand(s *view.Server, m *raft.Message) {
 	switch {
 	case m.Transfer && k.facts[s.ID].leading.toldFor != m.Term:

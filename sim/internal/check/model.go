@@ -12,15 +12,15 @@ import (
 	"parley/sim/plan"
 )
 
-// The rules of the chat are in package chatmodel.
+// This file connects the checkers to package chatmodel, which contains the rules of the chat.
 
-// modelObserver passes on what the model finds.
+// modelObserver forwards the model's failures and coverage points to the checkers.
 type modelObserver struct{ k *Checks }
 
 func (o modelObserver) Broken(checker, text string) { o.k.fail(checker, "%s", text) }
 func (o modelObserver) Met(m plan.Mark)             { o.k.mark(m) }
 
-// watched is the model's view of one life of a server.
+// modelServer is the model's view of one incarnation of a server.
 type watched struct {
 	life int
 	*chatmodel.Server
@@ -34,14 +34,14 @@ func (k *Checks) watch(s *view.Server) *chatmodel.Server {
 	return w.Server
 }
 
-// tellLosses tells the model which stored messages, and which rows that list them, a damaged disk has
-// lost without a trace.
+// reportLostRows tells the model which messages and index rows a corrupt disk has silently lost.
 func (k *Checks) tellLosses(s *view.Server) {
 	if len(s.Disk.Scars) == 0 {
 		return
 	}
 	for _, scar := range s.Disk.Scars {
-		if r := scar.Row; r.Table != nil { // a row that has moved has a higher bit set
+		// A row whose key was corrupted has a high bit set, which the conversions to uint32 remove.
+		if r := scar.Row; r.Table != nil {
 			message := len(r.Values) - 1
 			if r.Table.Name == "shared_mention" {
 				message = 1
@@ -57,7 +57,7 @@ func (k *Checks) tellLosses(s *view.Server) {
 	})
 }
 
-// Owed says what a running server has yet to do for its clients, or nothing.
+// Owed describes something that a running server has yet to do for its clients, or returns "".
 func (k *Checks) Owed(s *view.Server) string {
 	if calls := k.Calls[s.ID]; len(calls) > 0 {
 		return string(s.Name) + " has not answered " + calls[0].String()
@@ -65,7 +65,8 @@ func (k *Checks) Owed(s *view.Server) string {
 	return k.watch(s).Owed()
 }
 
-// stampOf reads the date from where core/replica/entry.go puts it.
+// stampOf returns an entry's index, time, feature level and date. It decodes the date itself, using the layout in
+// core/replica/entry.go.
 func stampOf(e *raft.Entry) chat.Stamp {
 	at := chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Level: e.Data[0]}
 	if e.Kind == raft.Command {
@@ -74,11 +75,11 @@ func stampOf(e *raft.Entry) chat.Stamp {
 	return at
 }
 
-// flushedRows are the hot rows that the ledger's chat.State has asked to store.
+// flushedRows holds the hot rows that the ledger's chat.State has flushed for storage.
 type flushedRows struct {
 	rows   map[flushedKey]row.Row
 	digest row.Digest
-	upTo   int // entries
+	upTo   int // length of the log at the last flush
 }
 
 type flushedKey struct {
@@ -99,8 +100,8 @@ func (f *flushedRows) apply(e row.Effect) {
 	}
 }
 
-// AllFlushed demands that each change of the chat's memory since the last call is among the rows to store. A restart
-// finds a forgotten row only if it comes before the next change of that row.
+// AllFlushed verifies that every change to the chat's in-memory state since the last call is among the flushed rows. A
+// restart would reveal an unflushed row only if it happened before the next change to that row.
 func (k *Checks) AllFlushed() {
 	l := &k.Ledger
 	if l.flushed.rows == nil {

@@ -16,13 +16,14 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "notifications" is guarantee G18. Package chatmodel says which messages notify whom. This file follows
-// what the push services have accepted, and what is still owed. notifications_requests.go holds each request to the
-// log. The deadlines are in package world. The checker reads neither core's alerts nor its subscriptions.
+// The "notifications" checker verifies the notification guarantee (G18). Package chatmodel determines which messages
+// notify which users. This file tracks what the push services have accepted and what still has to be sent.
+// notifications_requests.go checks each request against the log, and package world enforces the deadlines. The checker
+// reads neither core's alerts nor its subscriptions.
 
 const ofNotifications = "notifications"
 
-// The moments at which worlds aim faults.
+// Coverage points that simulation runs also use to trigger faults.
 const (
 	NotificationSent     plan.Mark = "notification sent"
 	NotificationAccepted plan.Mark = "notification accepted, and the position not committed yet"
@@ -44,14 +45,16 @@ const (
 	testNotified     plan.Mark = "test notification accepted"
 )
 
-// What core/chat/rules/notifications.md promises. The numbers are not taken from core, where they could be wrong.
+// The limits that core/chat/rules/notifications.md promises. They are not imported from core, where they could be
+// wrong.
 const (
 	alertsKept   = 7 * Day
-	mostSingle   = 3  // conversations that get a notification each …
-	lateAfter    = 30 // … unless one has waited for so many delays
+	mostSingle   = 3  // more conversations than this get one summary
+	lateAfter    = 30 // several conversations also get a summary after this many delays
 	clockGoodFor = 10 * time.Second
-	requestGap   = time.Second     // for one subscription, and the first pause after a failure
-	longestRetry = 5 * time.Minute // the pause doubles up to this
+	// requestGap is the minimum interval between requests for one subscription, and the first backoff after a failure.
+	requestGap   = time.Second
+	longestRetry = 5 * time.Minute // the backoff doubles up to this limit
 )
 
 func notificationsChecker() Checker {
@@ -74,46 +77,48 @@ func notificationsChecker() Checker {
 }
 
 type notifyCheck struct {
-	k        *Checks
-	senders  [plan.MaxMachines + 1]sender
-	accepted map[chat.DeviceID]handed // as any server has heard; looked up only
-	gone     []uint64                 // the subscriptions of which one has heard that
+	k       *Checks
+	senders [plan.MaxMachines + 1]sender
+	// accepted holds the notifications whose acceptance any server has seen. It is never iterated.
+	accepted map[chat.DeviceID]handed
+	gone     []uint64 // subscriptions that a push service has reported as gone
 }
 
-// handed are notifications that a service has accepted.
+// acceptedContents lists the notifications that a push service has accepted.
 type handed []replica.Content
 
-// covers says that one of them stands for a message: a summary, or the same or a later message of its conversation.
+// covers reports whether one of the notifications covers an alert. That can be a summary that includes it, or a
+// notification for the same or a later message of its conversation.
 func (h handed) covers(alert *chatmodel.Alert) bool {
 	return slices.ContainsFunc(h, func(c replica.Content) bool {
 		return alert.Index <= c.Index && (c.Kind == replica.OfSummary || c.Conversation == alert.Conversation)
 	})
 }
 
-// sender is what is known of one life of a server. Its times are those of its own clock.
+// senderFacts is what the checker knows about one incarnation of a server. Times are on that server's clock.
 type sender struct {
 	life      int
 	now       time.Duration
-	committed []logLength // the oldest first
+	committed []logLength // oldest first
 	readings  []reading
 	out       []request
-	done      replica.Notification // that the present step has heard to be accepted
+	done      replica.Notification // the notification whose acceptance the current step has received
 
-	applied   raft.Index // where the present step ended
+	applied   raft.Index // the applied index after the current step
 	appliedAt time.Duration
 
-	term    raft.Term     // that it leads; 0: none
-	ahead   time.Duration // cluster time is so far ahead of its clock
-	targets []*target     // in this term
+	term    raft.Term     // the term that the server leads, or 0
+	ahead   time.Duration // cluster time minus the server's clock
+	targets []*target     // state per subscription in the current term
 }
 
-// logLength says that so many entries were committed at a server's steps up to a time.
+// logLength records the length of the committed log at a server's steps up to the time until.
 type logLength struct {
 	entries int
 	until   time.Duration
 }
 
-// reading is what a shell has said of the wall clock.
+// clockReading is a wall clock reading that a shell has given to its replica.
 type reading struct {
 	date int64
 	at   time.Duration
@@ -121,17 +126,17 @@ type reading struct {
 
 type request struct {
 	replica.Notification
-	target *target // nil: it is a test
+	target *target // nil for a test notification
 }
 
-// target is what one leader has done for one subscription.
+// subscriptionFacts records what one leader has done for one subscription.
 type target struct {
 	subscription uint64
 	out, failed  bool
 	notBefore    time.Duration
 	accepted     handed
-	pause        time.Duration // after its last request, if that has failed …
-	pausedFor    uint64        // … and was about the message of this entry
+	pause        time.Duration // the backoff after the last request, if that request failed
+	pausedFor    uint64        // the log index of the message in the failed request
 }
 
 func (s *sender) target(subscription uint64) *target {
@@ -143,7 +148,7 @@ func (s *sender) target(subscription uint64) *target {
 	return s.targets[i]
 }
 
-// follow notes what a step has told a server, before the log has the entries that the step commits.
+// updateSenderFacts records a step's input. It runs before the entries that the step commits are added to the log.
 func (n *notifyCheck) follow(step view.Step) {
 	v := step.Server
 	s := &n.senders[v.ID]
@@ -178,10 +183,11 @@ func (n *notifyCheck) follow(step view.Step) {
 	}
 }
 
-// ended takes a push service's answer.
+// recordResult records a push service's response.
 func (n *notifyCheck) ended(v *view.Server, s *sender, in *replica.NotificationDone) {
 	i := slices.IndexFunc(s.out, func(r request) bool { return r.ID == in.ID })
-	if i < 0 { // the request was found wrong, and the checker is not heard
+	// The request violated a rule and was not recorded, but the run continues because this checker is disabled.
+	if i < 0 {
 		return
 	}
 	r := s.out[i]
@@ -206,7 +212,8 @@ func (n *notifyCheck) ended(v *view.Server, s *sender, in *replica.NotificationD
 		n.gone = append(n.gone, t.subscription)
 		t.notBefore = s.now + alertsKept
 	case replica.Failed:
-		if t.pausedFor != r.Content.Index { // the leader may have had nothing to send meanwhile, and begins anew then
+		// The leader may have had nothing to send in the meantime, which resets its backoff.
+		if t.pausedFor != r.Content.Index {
 			t.pause = 0
 		}
 		t.pausedFor = r.Content.Index
@@ -215,7 +222,8 @@ func (n *notifyCheck) ended(v *view.Server, s *sender, in *replica.NotificationD
 	}
 }
 
-// owed lists the alerts that a subscription must yet be sent, unless they have grown too old by a cluster time.
+// owed returns the alerts that still have to be sent to a subscription, except for alerts that have expired by the
+// cluster time now.
 func (n *notifyCheck) owed(sub *chatmodel.Subscription, pos uint64, now time.Duration) (list []*chatmodel.Alert) {
 	for _, alert := range sub.Alerts(pos) {
 		if sub.Owes(alert) && now-time.Duration(alert.Time) < alertsKept && !n.accepted[sub.Device.ID].covers(alert) {
@@ -225,7 +233,8 @@ func (n *notifyCheck) owed(sub *chatmodel.Subscription, pos uint64, now time.Dur
 	return list
 }
 
-// committed demands that a position moves only over what needs nothing more: no later leader looks behind it.
+// committed verifies that a subscription's position advances only past alerts that no longer need sending, because no
+// later leader looks at alerts before that position.
 func (n *notifyCheck) committed(e *raft.Entry) {
 	k := n.k
 	m := n.k.Ledger.Model
@@ -258,7 +267,7 @@ func (n *notifyCheck) committed(e *raft.Entry) {
 	}
 }
 
-// answered demands that a test succeeds exactly if its service has accepted it.
+// answered verifies that a test notification succeeds if and only if its push service has accepted it.
 func (n *notifyCheck) answered(a Answer) {
 	if _, test := a.Call.Query.(replica.TryNotify); !test {
 		return
@@ -273,15 +282,16 @@ func (n *notifyCheck) answered(a Answer) {
 	}
 }
 
-// NotificationOwed names a message up to an entry that is yet to be handed to a push service, or nothing. It leaves out
-// one service or endpoint, and the accounts that want silence at one of the dates.
+// NotificationOwed describes a message up to the entry upTo that still has to be sent to a push service, or returns "".
+// It ignores the service or endpoint named by except, and accounts that have paused notifications or are in quiet hours
+// at one of the dates.
 func (k *Checks) NotificationOwed(upTo uint64, except string, dates ...int64) string {
 	m := k.Ledger.Model
 	if m.PushUnconfirmed(chatmodel.Now, k.w.Epoch()) {
 		return ""
 	}
 	for _, sub := range m.Subscriptions() {
-		// Cluster time runs on behind the last entry.
+		// Allow for cluster time advancing after the last entry.
 		owed := k.notify.owed(sub, chatmodel.Now, time.Duration(k.Log[len(k.Log)-1].Time)+10*time.Minute)
 		silent := slices.ContainsFunc(dates, func(date int64) bool {
 			return sub.Device.Account.Silent(chatmodel.Now, date)

@@ -14,13 +14,14 @@ import (
 	"parley/sim/plan"
 )
 
-// More of the checker "notifications": each request is right by the entries that its server has applied, and these are
-// recent enough.
+// This file adds a rule to the "notifications" checker: each request must be correct for the entries that its server
+// has applied, and those entries must be recent enough.
 
-// staleAtMost is how long a leader may miss, by its own clock, what its successor has committed.
+// maxLeaderStaleness is how long, on its own clock, a deposed leader may be unaware of entries that its successor has
+// committed.
 const staleAtMost = 2 * timing.HoldCalls
 
-// sending is a request that is about to leave a server.
+// outgoingRequest is a push request that is about to leave a server, with the context needed to check it.
 type sending struct {
 	*notifyCheck
 	*replica.Notification
@@ -44,7 +45,8 @@ func (n *notifyCheck) stepped(step view.Step) {
 	}
 }
 
-// flaw names the first rule that the request breaks, and the evidence.
+// brokenRule returns the first rule that the request violates, and the evidence. If there is none, it records the
+// request.
 func (x *sending) flaw() (rule, why string) {
 	d := x.m.EverDevice(x.Device)
 	switch x.sub = d.Subscription(x.pos); {
@@ -112,15 +114,15 @@ func (s *sender) mustBeSilent(a *chatmodel.Account, pos uint64) bool {
 		!slices.ContainsFunc(s.readings, awake)
 }
 
-// age bounds how old a message is for the server, in cluster time. The server counts on from the last
-// entry that it has applied.
+// age returns bounds for the age of a message, in cluster time, as the server may compute it. The server extrapolates
+// from the last entry that it has applied.
 func (x *sending) age(alert *chatmodel.Alert) (least, most time.Duration) {
 	s := x.s
 	said := time.Duration(alert.Time)
 	return time.Duration(x.k.Log[x.pos-1].Time) + s.now - s.appliedAt - said, s.now + s.ahead - said
 }
 
-// alert is the newest that the request stands for, or nil.
+// alert returns the newest alert that the request covers, or nil.
 func (x *sending) alert() *chatmodel.Alert {
 	list := x.sub.Alerts(x.pos)
 	if i := slices.IndexFunc(list, func(alert *chatmodel.Alert) bool {
@@ -131,7 +133,7 @@ func (x *sending) alert() *chatmodel.Alert {
 	return nil
 }
 
-// objection says why the server must not send an alert now.
+// whyNotSendable returns the rule that forbids sending an alert now, or "" if the server may send it.
 func (x *sending) objection(alert *chatmodel.Alert) (rule, why string) {
 	switch least, most := x.age(alert); {
 	case x.m.Unwanted(alert, x.pos) != "":
@@ -170,8 +172,8 @@ func (x *sending) wrongMessage() (rule, why string) {
 	return "", ""
 }
 
-// wrongChoice looks at the other alerts that wait. Some are surely due. Others may have been passed over, or accepted
-// in an earlier term.
+// wrongChoice checks the request against the other pending alerts. Some of them are certainly due. Others are only
+// possibly due, because they may have been skipped, or accepted in an earlier term.
 func (x *sending) wrongChoice() (rule, why string) {
 	got := &x.Content
 	delay := x.m.PushDelay(x.pos)
@@ -224,7 +226,7 @@ func (b *dueAlerts) needsSummary() bool {
 	return len(b.conversations) > mostSingle || (len(b.conversations) > 1 && b.late)
 }
 
-// note remembers a request that is right, and makes its marks.
+// record stores a valid request, and records its coverage points.
 func (x *sending) note() {
 	t := x.s.target(x.sub.ID)
 	alert := x.alert()

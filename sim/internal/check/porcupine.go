@@ -1,13 +1,14 @@
 package check
 
-// Porcupine is the checker that package crosscheck makes. It sees the same history as the judge, but not
-// the positions in it.
+// Porcupine is the name of the checker that package crosscheck implements. It sees the same history as Parley's own
+// linearizability checker, but not the log positions in it.
 const Porcupine = "porcupine"
 
-// PorcupineBudget is in steps, for each name and conversation. It bounds the time that a world can spend on a search.
+// PorcupineBudget is the number of search steps allowed for each name and conversation. It bounds the time that a
+// simulation run spends on the search.
 const PorcupineBudget = 300_000
 
-// porcupineChecker has no hooks. The world calls Porcupine itself.
+// porcupineChecker has no hooks, because the simulation calls Porcupine directly.
 func porcupineChecker() Checker {
 	return Checker{
 		Name:   Porcupine,

@@ -23,7 +23,7 @@ func positionChecker() Checker {
 	}
 }
 
-// positions demands that all that clients are told says where in the log it stands.
+// checkPositions verifies that everything that a server sends to clients carries a log position in the current epoch.
 func (k *Checks) positions(s *view.Server) {
 	at := func(what string, p replica.Pos) bool {
 		k.Looked(ofPosition)

@@ -15,9 +15,9 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "programs": a post that a server acknowledges is stored, and one that it refuses has been refused by the
-// log or has no token. Package chatmodel stores only the first post with a key, none with a token that is revoked, and
-// marks each as a program's.
+// The "programs" checker covers bots and webhooks. It verifies that an acknowledged post is stored, and that a rejected
+// post was rejected by the log or has no valid token. Package chatmodel checks that only the first post with an
+// idempotency key is stored, that none is stored with a revoked token, and that each is attributed to a bot or webhook.
 
 const ofPrograms = "programs"
 
@@ -37,7 +37,8 @@ func programsChecker() Checker {
 	}
 }
 
-// TokenText is what a bot of a world types for the token with a hash. It is empty for none.
+// TokenText returns the secret that a simulated bot presents for the token with the given hash. It returns "" for the
+// zero hash.
 func TokenText(hash chat.InviteHash) string {
 	if hash == (chat.InviteHash{}) {
 		return ""
@@ -45,7 +46,7 @@ func TokenText(hash chat.InviteHash) string {
 	return fmt.Sprintf("%x", hash[:])
 }
 
-// programApplied makes a bot's token its password, and tells the judge of a post that is stored.
+// programApplied records a bot's token as its password, and records stored posts for the linearizability checker.
 func (k *Checks) programApplied(a Applied) {
 	l := &k.Ledger
 	result := a.Outcome.Result
@@ -90,7 +91,8 @@ func (k *Checks) programApplied(a Applied) {
 	}
 }
 
-// uploadsStayKnown demands that a bot finds the files of its new message by their uploads. msg may be nil.
+// checkUploadKeys verifies that the files of a bot's new message can still be found by their upload keys. msg may be
+// nil.
 func (k *Checks) uploadsStayKnown(msg *chatmodel.Message) {
 	if msg == nil {
 		return
@@ -102,8 +104,9 @@ func (k *Checks) uploadsStayKnown(msg *chatmodel.Message) {
 	}
 }
 
-// storedKey demands that no call takes effect twice, even if its key is forgotten meanwhile. It returns a key for the
-// judge, who forgets none, and does not know that a token may have been another program's.
+// storedKey verifies that no call takes effect twice, even if its idempotency key has expired in the meantime. It
+// returns a unique key for the linearizability checker, which never expires keys and doesn't know that a token may have
+// belonged to another bot.
 func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
 	p := k.Ledger.Model.Holder(c.Hash, at)
 	calls := 0
@@ -133,7 +136,7 @@ func (k *Checks) postAnswered(a Answer) {
 	}
 }
 
-// wrongPostAnswer names the rule that an answer breaks, or nothing.
+// wrongPostAnswer describes the rule that the response to a post violates, or returns "".
 func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	m := k.Ledger.Model
 	r := a.Reply
@@ -152,7 +155,7 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 		}
 		return ""
 	}
-	var p *chatmodel.Program // a token may go from one to another during the call
+	var p *chatmodel.Program // the token may change owners during the call
 	for at := a.Call.committed; at <= max(a.Call.committed, a.Server.Status.Applied); at++ {
 		if holder := m.Holder(q.Hash, uint64(at)); p == nil || (holder != nil && holder.Account.UID == r.Result.UID) {
 			p = holder
@@ -178,8 +181,8 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	return ""
 }
 
-// answersWithItsPost says that an answer names the entry of the post, or of one that it has repeated
-// within the bot's window.
+// answersWithItsPost reports whether a response refers to the entry of the post, or of an earlier post with the same
+// key within the bot's deduplication window.
 func answersWithItsPost(p *chatmodel.Program, q replica.Post, a Answer) bool {
 	return p.Answers(uint64(a.Reply.Pos.Index), q.Key, uint64(a.Call.applied), uint64(a.Server.Status.Applied))
 }
@@ -188,7 +191,7 @@ func carries(c chat.Post, q replica.Post) bool {
 	return c.Hash == q.Hash && c.Key == q.Key && chatmodel.Carried(c) == q.Command
 }
 
-// carriedApplied tells the judge of a bot's command that has taken effect.
+// botCommandApplied records a bot's command that has taken effect for the linearizability checker.
 func (k *Checks) carriedApplied(a Applied, c chat.Post) {
 	at := uint64(a.Entry.Index)
 	bot := k.Ledger.Model.Holder(c.Hash, at)
@@ -203,7 +206,7 @@ func (k *Checks) carriedApplied(a Applied, c chat.Post) {
 	k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
 }
 
-// wrongCarriedAnswer is wrongPostAnswer for a post with a command.
+// wrongBotCommandAnswer is like wrongPostAnswer for a post that carries a command.
 func (k *Checks) wrongCarriedAnswer(q replica.Post, a Answer) string {
 	m := k.Ledger.Model
 	r := a.Reply
@@ -228,7 +231,7 @@ func (k *Checks) wrongCarriedAnswer(q replica.Post, a Answer) string {
 	return ""
 }
 
-// isCutFrom says that a text is the one that was sent, or its beginning with the mark of a cut.
+// isTruncationOf reports whether text equals sent, or is a prefix of sent followed by an ellipsis.
 func isCutFrom(text, sent string) bool {
 	kept, cut := strings.CutSuffix(text, "…")
 	return text == sent || (cut && strings.HasPrefix(sent, kept))

@@ -9,9 +9,9 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "quarantine": a replica with wrong rows finds out as soon as all compare, and is refilled. No other takes
-// itself out for it. An election makes all compare, so the world ends with one if anybody is still wrong: see findAll
-// in package world.
+// The "quarantine" checker verifies that a replica with wrong rows detects that at the next digest comparison and is
+// repaired, and that no correct replica quarantines itself instead. An election triggers a comparison, so package world
+// ends a run with an election if any replica is still wrong.
 
 const ofQuarantine = "quarantine"
 
@@ -26,16 +26,17 @@ func quarantineChecker() Checker {
 	}
 }
 
-// quarantines is the state of the checker.
+// quarantineCheck is the state of the "quarantine" checker.
 type quarantines struct {
 	*Checks
-	// unopposed says that all voters have had wrong rows at a comparison. Learners have no voice, so the wrong rows
-	// could win against them, and copies of these rows could gain voices of their own. Each verdict still needs its
-	// evidence (compares).
+	// unopposed is true if all voters have had wrong rows at some comparison. Learners don't count in comparisons, so
+	// the wrong rows could then win against them, and copies of those rows could gain votes of their own. Each verdict
+	// still needs its evidence (see checkComparisons).
 	unopposed bool
 }
 
-// stepped demands that condemned rows are not handed on, and that nobody takes itself out whose rows are right.
+// stepped verifies that a quarantined replica sends no snapshots, and that no replica with correct rows quarantines
+// itself.
 func (k *quarantines) stepped(step view.Step) {
 	s := step.Server
 	wrong := k.w.WrongRows()
@@ -61,7 +62,7 @@ func (k *quarantines) stepped(step view.Step) {
 	}
 }
 
-// allVotersWrong says that each of the voters at an index holds a wrong or a damaged row.
+// allVotersWrong reports whether every voter at an index holds a wrong or corrupt row.
 func (k *quarantines) allVotersWrong(at raft.Index) bool {
 	wrong := k.those(func(s *view.Server) bool {
 		return slices.ContainsFunc(k.w.WrongRows(), s.Disk.Holds) ||

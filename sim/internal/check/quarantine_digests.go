@@ -10,50 +10,55 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker "quarantine" also follows the comparisons of rows (core/replica/digests.go). It knows which digests each
-// replica has heard, and counts their voices itself. A replica forgets old comparisons, so the rules have two
-// strengths:
+// The "quarantine" checker also follows the comparisons of row digests (core/replica/digests.go). It records which
+// digests each replica has received, and counts their votes itself. A replica forgets old comparisons, so there are two
+// rules of different strength:
 //
-//   - Whatever it concludes needs evidence among all that it has heard in this life.
-//   - From the newest comparison it must draw every conclusion at once.
+//   - Every conclusion that a replica draws needs evidence among all digests that it has received in this incarnation.
+//   - A replica must immediately draw every conclusion that follows from the newest comparison.
 
-// comparison is what was said of the rows at one index.
+// comparison records the digests that servers have reported for one log index.
 type comparison struct {
-	index   raft.Index
-	said    []replica.VoterDigest
-	differ  bool
-	unclear bool                        // somebody has said two things, and who has heard which is not kept
-	heard   [plan.MaxMachines + 1]Group // by listener: whose digests …
-	lives   [plan.MaxMachines + 1]int   // … in which of its lives
-	own     [plan.MaxMachines + 1]int   // … and of which of its rows it has told its own
+	index  raft.Index
+	said   []replica.VoterDigest
+	differ bool
+	// Ambiguous is true if a server has reported two different digests. The checker doesn't track which replica
+	// received which.
+	unclear bool
+	heard   [plan.MaxMachines + 1]Group // for each receiver, the servers whose digests it has received
+	lives   [plan.MaxMachines + 1]int   // for each receiver, the incarnation to which heard applies
+	own     [plan.MaxMachines + 1]int   // for each server, the generation of its rows whose digest it has sent
 }
 
 type comparisons struct {
 	at          map[raft.Index]*comparison
 	differing   []*comparison
-	lives, rows [plan.MaxMachines + 1]int // by server: how many it has had
+	lives, rows [plan.MaxMachines + 1]int // each server's current incarnation and generation of rows
 }
 
-// comparedFacts is one replica's part in them.
+// comparisonFacts is one replica's view of the comparisons.
 type comparedFacts struct {
 	newest *comparison
-	recent []*comparison // the last surelyKept that it has heard of, by index
-	unseen bool          // it has stopped writes, perhaps for a digest of its own that it had nobody to tell
-	// at which it has told the digest of the rows that it has, while they are a copy or it keeps one aside
+	recent []*comparison // the last surelyKept comparisons that it has learned of, sorted by index
+	// unseen is true if the replica has stopped writes, possibly because of its own digest, which it had no peer to
+	// send to.
+	unseen bool
+	// told lists the comparisons for which the replica has sent the digest of its current rows, while those are an
+	// unverified copy or it keeps data set aside.
 	told    []*comparison
-	shared  bool          // a majority is known to hold all that it keeps aside
-	splitAt *comparison   // the last at which it has found nobody to be right …
-	since   []*comparison // … and those from there on
-	unsaved bool          // they are proven, and its store does not know yet
+	shared  bool          // a majority is known to have everything that the replica keeps aside
+	splitAt *comparison   // the last comparison in which it found no replica to be correct
+	since   []*comparison // the comparisons from splitAt on
+	unsaved bool          // its rows are verified, but its store has not recorded that yet
 }
 
-// forget begins other rows of a server, or a new life.
+// forget starts a new generation of a server's rows and, if life is true, a new incarnation.
 func (all *comparisons) forget(id raft.ID, life bool) {
 	all.rows[id]++
 	all.lives[id] += int(bit(life))
 }
 
-// note adds a digest to what a server knows of an index.
+// note records that the server id knows the digest v in a comparison.
 func (all *comparisons) note(id raft.ID, c *comparison, v replica.VoterDigest) {
 	if c.lives[id] != all.lives[id] {
 		c.lives[id] = all.lives[id]
@@ -83,7 +88,7 @@ func (all *comparisons) of(index raft.Index) *comparison {
 	return c
 }
 
-// knownTo are those whose digests a server has at a comparison.
+// knownTo returns the servers whose digests the server id knows in a comparison.
 func (all *comparisons) knownTo(id raft.ID, c *comparison) (g Group) {
 	if c.lives[id] == all.lives[id] {
 		g = c.heard[id]
@@ -94,18 +99,19 @@ func (all *comparisons) knownTo(id raft.ID, c *comparison) (g Group) {
 	return g
 }
 
-// verdict is what a replica can conclude of its own rows.
+// verdict is what a replica can conclude about its own rows from a comparison.
 type verdict uint8
 
 const (
 	nothingKnown verdict = iota
-	nobodyRight          // most voters have told, and no digest has most of the voices
+	nobodyRight          // most voters have reported, and no digest has a majority of the votes
 	outvoted
-	proven // most voices agree with it
+	proven // a majority of the votes agrees with the replica
 )
 
-// verdictOf counts the voices that a server has heard. Each voter that has made its own rows has one, also if it has
-// not told. Copies have one together, if no such voter holds their digest.
+// verdictOf counts the votes in the digests that a server has received. Each voter that has computed its own rows has
+// one vote, even if it has not reported. Voters with copied rows share one vote per digest, if no voter with its own
+// rows has that digest.
 func (k *Checks) verdictOf(s *view.Server, c *comparison) verdict {
 	return k.verdictAmong(s, c, votersOf(k.MembersAt(c.index)))
 }
@@ -149,7 +155,7 @@ func (k *Checks) verdictAmong(s *view.Server, c *comparison, voters Group) verdi
 	return nothingKnown
 }
 
-// compares follows the digests of a step, and what the replica has concluded.
+// checkComparisons records the digests of a step, and checks what the replica has concluded from them.
 func (k *Checks) compares(s *view.Server, in replica.Input) {
 	f := &k.facts[s.ID]
 	st := &s.Status
@@ -161,7 +167,7 @@ func (k *Checks) compares(s *view.Server, in replica.Input) {
 	}) {
 		k.condemn(s)
 	}
-	alone := len(s.InForce().Servers) == 1 // it tells nobody what it compares
+	alone := len(s.InForce().Servers) == 1 // a single server sends no digests
 	if f.copy && !st.Copy &&
 		(alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool { return k.mayFind(s, c, proven) })) {
 		f.copy = false
@@ -187,12 +193,12 @@ func (k *Checks) compares(s *view.Server, in replica.Input) {
 	}
 }
 
-// mayFind says that a server has the evidence for a verdict on its rows.
+// hasEvidenceFor reports whether a server has the evidence for the verdict v on its rows.
 func (k *Checks) mayFind(s *view.Server, c *comparison, v verdict) bool {
 	return k.comparisons.knownTo(s.ID, c)&GroupOf(s.ID) != 0 && (c.unclear || k.verdictOf(s, c) == v)
 }
 
-// digestAt is what a server has heard of another's rows at a comparison.
+// digestAt returns the digest of the server of in a comparison, if s knows it.
 func (k *Checks) digestAt(s *view.Server, c *comparison, of raft.ID) (replica.VoterDigest, bool) {
 	i := slices.IndexFunc(c.said, func(v replica.VoterDigest) bool { return v.Voter == of })
 	if i < 0 || k.comparisons.knownTo(s.ID, c)&GroupOf(of) == 0 {
@@ -201,8 +207,8 @@ func (k *Checks) digestAt(s *view.Server, c *comparison, of raft.ID) (replica.Vo
 	return c.said[i], true
 }
 
-// releases demands that a replica lets go of what it has set aside only when it has heard that most voters hold its
-// rows, as of the end of that log or later.
+// checkAsideRelease verifies that a replica deletes the data that it has set aside only when it knows that most voters
+// have the same rows as it does, at or after the end of the log that was set aside.
 func (k *Checks) releases(s *view.Server, alone bool) {
 	f := &k.facts[s.ID]
 	f.compared.shared = f.compared.shared || alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool {
@@ -229,7 +235,8 @@ func (k *Checks) releases(s *view.Server, alone bool) {
 	}
 }
 
-// hearsDigests notes those that a step has taken and told, and says whether the newest comparison has grown.
+// recordDigests records the digests that a step has received and sent, and reports whether the replica has learned more
+// about its newest comparison.
 func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 	f := &k.facts[s.ID]
 	all := &k.comparisons
@@ -245,7 +252,7 @@ func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 		}
 		news = news || (c == f.compared.newest && before != all.knownTo(s.ID, c))
 	}
-	// a stalled server drops all messages
+	// A stalled server drops all messages.
 	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil && s.Status.Stalled == 0 {
 		c := all.of(p.Message.Digests.Index)
 		members := s.Machine.Raft().MembersAt(p.Message.Digests.Index)
@@ -289,7 +296,7 @@ func (k *Checks) tellsOwn(s *view.Server, v replica.VoterDigest, saved row.Diges
 	}
 }
 
-// concludes demands of a replica what follows from its newest comparison.
+// checkConclusion verifies that a replica has drawn the conclusion that follows from its newest comparison.
 func (k *Checks) concludes(s *view.Server, c *comparison) {
 	k.Looked(ofQuarantine)
 	f := &k.facts[s.ID]
@@ -317,8 +324,8 @@ func (k *Checks) concludes(s *view.Server, c *comparison) {
 	}
 }
 
-// writesStop demands that a leader takes no new command while nobody is known to be right. What it had
-// taken before may go on.
+// checkWritesStopped verifies that a leader accepts no new command while no replica is known to be correct. Commands
+// that it had already accepted may proceed.
 func (k *Checks) writesStop(s *view.Server, in replica.Input) {
 	calls, _ := in.(replica.Calls)
 	for i := k.facts[s.ID].last + 1; s.Leads() != 0 && len(calls.List) > 0 && i <= s.Status.Raft.Last.Index; i++ {

@@ -10,14 +10,15 @@ import (
 	"parley/sim/internal/view"
 )
 
-// More of the checker "quarantine". A split is a comparison at which most voters have told their digests, and no digest
-// has most of the voices. A replica stops writes for a split, for nothing else, and until a later comparison settles
-// it. Stopped writes excuse a cluster from liveness, so the checker demands the evidence for both the stop and its end.
+// This file adds rules to the "quarantine" checker. A split is a comparison in which most voters have reported their
+// digests and no digest has a majority of the votes. A replica stops writes only for a split, and only until a later
+// comparison settles it. Stopped writes exempt a cluster from the liveness checks, so the checker requires evidence for
+// both stopping and resuming.
 
-// surelyKept is fewer comparisons than a replica remembers.
+// surelyKept is a lower bound for the number of comparisons that a replica remembers.
 const surelyKept = 12
 
-// keep notes that a replica has heard of a comparison.
+// keep records that a replica has learned of a comparison.
 func (f *comparedFacts) keep(c *comparison) {
 	at, known := slices.BinarySearchFunc(f.recent, c, func(a, b *comparison) int {
 		return cmp.Compare(a.index, b.index)
@@ -28,14 +29,15 @@ func (f *comparedFacts) keep(c *comparison) {
 	}
 }
 
-// followsSplit looks at whether a replica has stopped writes after a step. One that is alone tells nobody its digests.
+// checkSplitState checks a replica's decision to stop or resume writes in a step. alone means that it is the only
+// member, and therefore sends no digests.
 func (k *Checks) followsSplit(s *view.Server, in replica.Input, alone bool) {
 	f := &k.facts[s.ID]
 	was := f.split
 	f.split = s.Status.Diverged
 	f.compared.unseen = f.split && (alone || f.compared.unseen)
 	p, _ := in.(replica.Peer)
-	// it does so only when it gets a digest
+	// A replica re-evaluates a split only when it receives a digest.
 	concluded := !was || (p.Message != nil && p.Message.Digests != nil && !f.condemned)
 	switch c := f.compared.splitAt; {
 	case f.split && concluded && !f.compared.unseen && !k.splitStands(s):
@@ -43,7 +45,8 @@ func (k *Checks) followsSplit(s *view.Server, in replica.Input, alone bool) {
 			"n%d stops writes because replicas differ, and by the digests that it has heard no split is open", s.ID)
 	case was && !f.split && c != nil:
 		f.compared.splitAt = nil
-		if !alone && !s.Older && !k.settled(s, f.compared.since) { // the version before forgets an old split
+		// The previous release forgets an old split.
+		if !alone && !s.Older && !k.settled(s, f.compared.since) {
 			k.fail(ofQuarantine,
 				"n%d lets writes go on, but it has not heard again from all who differed at entry %d, and none is known to be right",
 				s.ID, c.index)
@@ -51,18 +54,18 @@ func (k *Checks) followsSplit(s *view.Server, in replica.Input, alone bool) {
 	}
 }
 
-// votersKnown are those who vote at a comparison by a replica's log. The log may not have come that far, and the
-// replica cannot wait for it. The checker "configuration" holds the replica to its log.
+// votersKnown returns the voters of a comparison according to a replica's own log, which may not have reached that
+// index yet. The replica cannot wait for it. The "configuration" checker verifies that the replica follows its log.
 func votersKnown(s *view.Server, c *comparison) Group {
 	return votersOf(s.Machine.Raft().MembersAt(c.index))
 }
 
-// voicesHeard are the voters whose digests a replica has at a comparison.
+// votersHeard returns the voters whose digests a replica knows in a comparison.
 func (k *Checks) voicesHeard(s *view.Server, c *comparison) Group {
 	return k.comparisons.knownTo(s.ID, c) & votersKnown(s, c)
 }
 
-// differs says that a replica has heard two voters disagree at a comparison.
+// sawDisagreement reports whether a replica knows of two voters with different digests in a comparison.
 func (k *Checks) differs(s *view.Server, c *comparison) bool {
 	heard := k.voicesHeard(s, c)
 	said := slices.DeleteFunc(slices.Clone(c.said), func(v replica.VoterDigest) bool {
@@ -73,24 +76,25 @@ func (k *Checks) differs(s *view.Server, c *comparison) bool {
 	})
 }
 
-// maySplit says that a replica has heard most voters at a comparison, and that they differ.
+// maySplit reports whether a replica knows the digests of most voters in a comparison, and those digests differ.
 func (k *Checks) maySplit(s *view.Server, c *comparison) bool {
 	return 2*k.voicesHeard(s, c).Size() > votersKnown(s, c).Size() && k.differs(s, c)
 }
 
-// decides says that a replica knows whose rows are right at a comparison.
+// knowsWinner reports whether a comparison tells a replica which rows are correct.
 func (k *Checks) decides(s *view.Server, c *comparison) bool {
 	return k.verdictAmong(s, c, votersKnown(s, c)) >= outvoted
 }
 
-// heardAgain says that the rows of each voter of a split are compared again at a later comparison: its own, or the same
-// ones of another that is no copy. Nobody waits for a server that has lost its vote since.
+// heardAgain reports whether the later comparison c covers every voter of a split. A voter is covered by its own
+// digest, or by that of another voter which had the same rows in the split and doesn't hold a copy. A server that is no
+// longer a voter need not be covered.
 func (k *Checks) heardAgain(s *view.Server, split, c *comparison) bool {
 	voters := k.voicesHeard(s, split)
 	heard := k.voicesHeard(s, c)
 	return c != split && !slices.ContainsFunc((voters&votersKnown(s, c)&^heard).IDs(), func(id raft.ID) bool {
 		missing, _ := k.digestAt(s, split, id)
-		// the version before takes no other
+		// The previous release accepts no substitute.
 		return s.Older || !slices.ContainsFunc((voters&heard).IDs(), func(o raft.ID) bool {
 			before, _ := k.digestAt(s, split, o)
 			now, _ := k.digestAt(s, c, o)
@@ -99,7 +103,8 @@ func (k *Checks) heardAgain(s *view.Server, split, c *comparison) bool {
 	})
 }
 
-// splitStands says that a replica has heard of a split which none of the comparisons that it must remember has settled.
+// hasOpenSplit reports whether a replica knows of a split that is not settled by any of the comparisons that it must
+// remember.
 func (k *Checks) splitStands(s *view.Server) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
@@ -112,8 +117,8 @@ func (k *Checks) splitStands(s *view.Server) bool {
 	})
 }
 
-// settled says that a split may be over, by the comparisons from there on. A later split takes the place
-// of the one before.
+// splitMayBeSettled reports whether the comparisons since a split may have settled it. A later split supersedes an
+// earlier one.
 func (k *Checks) settled(s *view.Server, since []*comparison) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(since, func(split *comparison) bool {
@@ -127,8 +132,9 @@ func (k *Checks) settled(s *view.Server, since []*comparison) bool {
 	})
 }
 
-// SplitAwaits says that a server knows of a split which cannot be settled without one who is away. That one took part
-// in it, and nobody else stands for its rows: those who had the same ones are away too, or hold a copy.
+// SplitAwaits reports whether a server knows of a split that cannot be settled without one of the servers in away. That
+// server took part in the split, and no other server can substitute for it, because those that had the same rows are
+// also away or hold a copy.
 func (k *Checks) SplitAwaits(s *view.Server, away Group) bool {
 	return away != 0 && slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
 		if !split.unclear && k.verdictAmong(s, split, votersKnown(s, split)) != nobodyRight {

@@ -22,7 +22,7 @@ func raftChecker() Checker {
 
 type raftCheck struct {
 	leaders map[raft.Term]raft.ID
-	willing map[candidacy]Group // who would vote for it
+	willing map[candidacy]Group // the servers that have granted each candidate a pre-vote
 }
 
 type candidacy struct {
@@ -34,7 +34,7 @@ func newRaftCheck() raftCheck {
 	return raftCheck{leaders: map[raft.Term]raft.ID{}, willing: map[candidacy]Group{}}
 }
 
-// book is all entries that anybody ever began to save, by index. At one index there are few.
+// entriesByIndex holds every entry that any server has started to save. There are only a few entries per index.
 type book struct{ pages []page }
 
 type page struct {
@@ -42,7 +42,7 @@ type page struct {
 	more  []raft.Entry
 }
 
-// find gives the entry at an index with a chain; nil: nobody began to save such a one.
+// find returns the entry with the given index and chain checksum, or nil if no server has started to save it.
 func (b *book) find(i raft.Index, chain raft.Chain) *raft.Entry {
 	if i == 0 || int(i) > len(b.pages) {
 		return nil
@@ -59,7 +59,7 @@ func (b *book) find(i raft.Index, chain raft.Chain) *raft.Entry {
 	return nil
 }
 
-// add writes an entry down, and gives the other of its index and term, if there is one.
+// add records an entry. If a different entry with the same index and term exists, it returns that entry instead.
 func (b *book) add(e *raft.Entry) *raft.Entry {
 	for int(e.Index) > len(b.pages) {
 		b.pages = append(b.pages, page{})
@@ -85,8 +85,8 @@ func (b *book) add(e *raft.Entry) *raft.Entry {
 	return nil
 }
 
-// matches: the chain of an entry stands for the whole log up to it. So two entries of one index and term
-// with different chains are two logs that should be equal and are not.
+// checkLogMatching verifies Raft's log matching property. An entry's chain checksum covers the whole log up to it, so
+// two entries with the same index and term must have the same chain.
 func (k *Checks) matches(s *view.Server, e *raft.Entry) {
 	k.Looked(ofRaft)
 	if other := k.book.add(e); other != nil {
@@ -95,14 +95,14 @@ func (k *Checks) matches(s *view.Server, e *raft.Entry) {
 	}
 }
 
-// heard looks at what a replica makes of a leader's message.
+// checkLeaderMessage checks how a replica handles an append or a TimeoutNow.
 func (k *Checks) heard(step view.Step) {
 	if m := raftMessage(step); m != nil && (m.Kind == raft.Append || m.Kind == raft.TimeoutNow) {
 		k.obeyed(step.Server, m, step.Was)
 	}
 }
 
-// raftMessage is the message of raft that a step took, or nil.
+// raftMessage returns the Raft message that was a step's input, or nil.
 func raftMessage(step view.Step) *raft.Message {
 	if p, ok := step.In.(replica.Peer); ok && p.Message != nil {
 		return p.Message.Raft
@@ -110,7 +110,7 @@ func raftMessage(step view.Step) *raft.Message {
 	return nil
 }
 
-// logStepped looks at the role, the log and the votes of a replica after a step.
+// logStepped checks a replica's role, log and votes after a step.
 func (k *Checks) logStepped(step view.Step) {
 	s := step.Server
 	st := &step.Server.Status.Raft
@@ -124,7 +124,7 @@ func (k *Checks) logStepped(step view.Step) {
 	eachSent(s, k.asked)
 }
 
-// eachSent goes through the messages of raft that a server's last step sends.
+// eachSent calls look for each Raft message that a server's last step sends.
 func eachSent(s *view.Server, look func(*view.Server, *raft.Message)) {
 	for i := range s.Out.Sends {
 		if m := s.Out.Sends[i].Raft; m != nil {
@@ -133,17 +133,18 @@ func eachSent(s *view.Server, look func(*view.Server, *raft.Message)) {
 	}
 }
 
-// obeyed: a leader's word counts in its own term. Whoever has come to a later one only tells it so.
+// checkStaleLeaderIgnored verifies that a message from the leader of an earlier term changes neither the replica's role
+// nor its log.
 func (k *Checks) obeyed(s *view.Server, m *raft.Message, was *raft.Status) {
 	if m.Term >= was.Role.Term {
 		return
 	}
 	k.Looked(ofRaft)
 	now := &s.Status.Raft
-	writes := was.Role.Kind == raft.Leader // its log grows in any step, by what had to wait until then
+	writes := was.Role.Kind == raft.Leader // a leader may append queued proposals in any step
 	role := was.Role
 	if slices.ContainsFunc(s.Out.Notes, func(n replica.Note) bool { return n.Kind == replica.DiskStalled }) {
-		role = raft.Role{Kind: raft.Follower, Term: role.Term} // any step may be the one that notices a stall
+		role = raft.Role{Kind: raft.Follower, Term: role.Term} // any step may detect a disk stall
 	}
 	switch {
 	case now.Role == role && (writes || (now.Last == was.Last && now.Commit == was.Commit)):
@@ -155,8 +156,8 @@ func (k *Checks) obeyed(s *view.Server, m *raft.Message, was *raft.Status) {
 	}
 }
 
-// asked: nobody stands for election, and so ends the term of another, before a majority has said that it would
-// vote for it (Raft dissertation §9.6), or its leader has told it to stand.
+// checkPreVoteQuorum verifies that a server starts an election, which ends the current term, only after a majority has
+// granted it pre-votes (Raft dissertation §9.6) or its leader has sent TimeoutNow.
 func (k *Checks) asked(s *view.Server, m *raft.Message) {
 	if m.Kind == raft.PreVote || m.Kind == raft.Vote {
 		k.mayStand(s, m)
@@ -173,7 +174,8 @@ func (k *Checks) asked(s *view.Server, m *raft.Message) {
 	}
 }
 
-// leadership: one leader a term, elected, and it has every entry committed in an earlier one.
+// checkNewLeader verifies that there is at most one leader per term, that it was elected by a quorum, and that it has
+// every entry committed in earlier terms.
 func (k *Checks) leadership(s *view.Server, st *raft.Status) {
 	if st.Role.Kind != raft.Leader || k.order.seen[s.ID-1].led == st.Role.Term {
 		return
@@ -192,7 +194,7 @@ func (k *Checks) leadership(s *view.Server, st *raft.Status) {
 	k.complete(s, st)
 }
 
-// elected: a majority has voted for it.
+// checkElectionQuorum verifies that a quorum has voted for a new leader.
 func (k *Checks) elected(s *view.Server, st *raft.Status) {
 	k.Looked(ofRaft)
 	voted := k.those(func(o *view.Server) bool {
@@ -203,8 +205,8 @@ func (k *Checks) elected(s *view.Server, st *raft.Status) {
 	}
 }
 
-// committed: what is committed is written once, everywhere the same, and is on the disks of a
-// majority when it first becomes so.
+// checkCommits verifies that all replicas commit the same entries, and that an entry is on a majority of the disks when
+// it is first committed.
 func (k *Checks) committed(s *view.Server, st *raft.Status) {
 	was := &k.order.seen[s.ID-1]
 	for i := max(was.looked, st.Compact.Index) + 1; i <= st.Commit && !k.found.Failed(); i++ {
@@ -221,7 +223,7 @@ func (k *Checks) committed(s *view.Server, st *raft.Status) {
 			k.first(s, i, m)
 		}
 	}
-	// Raft dissertation §3.6.2: a leader commits by counting only entries of its own term.
+	// A leader may commit by counting replicas only for entries of its own term (Raft dissertation §3.6.2).
 	commitsAsLeader := st.Commit > was.commit && was.led == st.Role.Term && st.Role.Kind == raft.Leader
 	if m, ok := s.Machine.Raft().Mark(st.Commit); ok && commitsAsLeader && m.Term != st.Role.Term {
 		k.fail(ofRaft, "n%d leads term %d and commits up to entry %d of term %d", s.ID, st.Role.Term, st.Commit, m.Term)

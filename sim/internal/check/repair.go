@@ -28,24 +28,26 @@ func repairChecker() Checker {
 	}
 }
 
-// The checker "repair": repair deletes nothing that may be the only copy.
+// repairCheck is the state of the "repair" checker, which verifies that a repair deletes nothing that may be the only
+// copy:
 //
-//   - Who is found damaged is damaged.
-//   - What was set aside before a repair is let go only when a majority has had all of it that was committed, as rows
-//     on its disks.
-//   - Whose rows are condemned cuts nothing off the log, but for what another has rows instead of.
-//   - The store is told to condemn its rows when they are found wrong, and only then.
-//   - An orderly end leaves what a crash would.
-//   - Nobody stops for good whom the others could repair. In the end all is repaired: see finishRepairs
-//     in package world.
+//   - A store that is reported as corrupt really is corrupt.
+//   - Data that was set aside before a repair is deleted only after a majority has applied and saved all committed
+//     entries in it.
+//   - A replica whose rows are condemned compacts only entries that another replica has in its rows.
+//   - The store is told to condemn its rows if and only if they are found to be wrong.
+//   - A graceful shutdown leaves the same data on disk as a crash would.
+//   - No server halts permanently if its peers could repair it. Package world checks that everything is repaired at the
+//     end of the run.
 type repairCheck struct {
-	rowless [plan.MaxMachines + 1]bool       // by replica: its rows were condemned when its life began
-	reached [plan.MaxMachines + 1]raft.Index // … and up to where it ever had rows durably
-	// … and the last of those entries that it has called compacted, perhaps before its disk has dropped it
+	rowless [plan.MaxMachines + 1]bool       // by server: its rows were condemned when it last started
+	reached [plan.MaxMachines + 1]raft.Index // by server: the highest index whose rows it has ever saved durably
+	// reportedCompacted is, for each server, the highest durably applied entry that it has reported to a peer as
+	// compacted. Its disk may not have dropped that entry yet.
 	gone [plan.MaxMachines + 1]raft.Index
 }
 
-// Opened looks at what a store says of itself.
+// Opened checks a store's verdict on its own integrity when it is opened.
 func (k *Checks) Opened(s *view.Server, rec *replica.Recovered, damaged bool) {
 	k.Looked(ofRepair)
 	k.repair.rowless[s.ID] = rec.Condemned
@@ -54,15 +56,15 @@ func (k *Checks) Opened(s *view.Server, rec *replica.Recovered, damaged bool) {
 	}
 }
 
-// kept notes how far the rows on a disk have come. One that rots while nobody looks is damaged later, or
-// might as well be.
+// recordDurableRows records up to which index a disk has durable rows. Corruption that has not been detected yet is
+// treated as if it happened later.
 func (k *Checks) kept(s *view.Server) {
 	if d := s.Disk; d.Unsynced == nil && !d.Condemned {
 		k.repair.reached[s.ID] = max(k.repair.reached[s.ID], d.Applied)
 	}
 }
 
-// repairing looks at a Save that lets something go.
+// checkRepairSave checks a Save that discards data. save may be nil.
 func (k *Checks) repairing(s *view.Server, save *replica.Save) {
 	for i := range s.Out.Sends {
 		if e := s.Out.Sends[i].Entries; e != nil && e.Gone && e.From <= s.Disk.Durable().Applied {
@@ -100,7 +102,7 @@ func (k *Checks) repairing(s *view.Server, save *replica.Save) {
 	}
 }
 
-// committedIn is the last entry in what was set aside that is known to be committed.
+// committedIn returns the last entry in a set-aside disk image that is known to be committed.
 func (k *Checks) committedIn(d *disk.Image) raft.Index {
 	for i := min(d.Last(), raft.Index(len(k.Log))); i > d.Compact.Index; i-- {
 		if d.MarkAt(i).Chain == k.Log[i-1].Chain {
@@ -110,13 +112,14 @@ func (k *Checks) committedIn(d *disk.Image) raft.Index {
 	return d.Compact.Index
 }
 
-// having are those who have had all that is committed in what was set aside.
+// serversThatApplied returns the servers that have durably applied all committed entries in a set-aside disk image.
 func (k *Checks) having(d *disk.Image) Group {
 	top := k.committedIn(d)
 	return k.those(func(s *view.Server) bool { return k.repair.reached[s.ID] >= top })
 }
 
-// mostOfSome says that a group was most of the voters at an entry, or at a later one.
+// wasMajoritySince reports whether g was a majority of the voters in any configuration that was active at or after the
+// entry since.
 func (k *Checks) mostOfSome(g Group, since raft.Index) bool {
 	return slices.ContainsFunc(k.Configs[slices.Index(k.Configs, k.MembersAt(since)):], func(c *raft.Members) bool {
 		voters := GroupOf(c.Voters...) | GroupOf(c.Old...)
@@ -124,8 +127,9 @@ func (k *Checks) mostOfSome(g Group, since raft.Index) bool {
 	})
 }
 
-// missed gives an entry up to an index for which nobody else has rows instead; 0: there is none. A log may begin behind
-// its last damaged entry if another has compacted that away.
+// entryHeldByNoOther returns an entry up to upTo that s must not drop, because no other server is known to have it in
+// its rows, or 0 if there is none. A log may be cut after its last corrupt entry if another server has compacted that
+// entry.
 func (k *Checks) missed(s *view.Server, upTo raft.Index) raft.Index {
 	last := s.Disk.Compact.Index + 1
 	for i := last; i <= upTo; i++ {
@@ -141,7 +145,7 @@ func (k *Checks) missed(s *view.Server, upTo raft.Index) raft.Index {
 	return last
 }
 
-// remains is what can be told of a disk without reading all of it.
+// diskSummary describes a disk's contents without listing all of them.
 type remains struct {
 	seq          uint64
 	hard         raft.Hard
@@ -162,8 +166,8 @@ func remainsOf(d *disk.Disk) remains {
 	return remains{i.Seq, i.Hard, i.Compact, i.MarkAt(i.Last()), i.Applied, i.Digest, i.Aside, d.Unsynced == nil}
 }
 
-// Closing is called before a server that ends in order closes its store. The function that it returns is
-// called afterwards.
+// Closing is called before a server closes its store in a graceful shutdown. The caller must call the returned function
+// after the store is closed.
 func (k *Checks) Closing(s *view.Server) (closed func()) {
 	k.Looked(ofRepair)
 	was := remainsOf(s.Disk)

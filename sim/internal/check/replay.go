@@ -20,10 +20,10 @@ func replayChecker() Checker {
 	}
 }
 
-// replayEvery says that every other world replays its whole log at the end.
+// replayEvery makes every second simulation run replay its whole log at the end.
 const replayEvery = 2
 
-// replayed: the log from its beginning comes to the state that the replicas have.
+// checkReplay verifies that applying the whole log from the start produces the state that the replicas have.
 func (k *Checks) replayed() {
 	if k.found.Failed() || k.w.Plan().Seed%replayEvery != 0 || len(k.Log) == 0 {
 		return
@@ -34,7 +34,8 @@ func (k *Checks) replayed() {
 	}
 }
 
-// replay gives a replica that has applied a committed log from the cluster's birth on, or nil after a failure.
+// replay returns a new replica that has applied a committed log from the creation of the cluster on. It returns nil if
+// that fails.
 func (k *Checks) replay(s *view.Server, log []raft.Entry) *replica.Machine {
 	k.Looked(ofReplay)
 	d := k.w.FirstDisk()

@@ -10,9 +10,9 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "restore": a restored cluster holds just what the log had come to at the backup, and tells whoever shows
-// a position of the old one. What clients make of that is checked where their files are: see epilogue_restore.go in
-// package world.
+// The "restore" checker verifies that a restored cluster contains exactly the state of the log at the time of the
+// backup, and that it rejects clients that present a position from the old cluster. Package world checks how clients
+// react to that, because it has their files.
 
 const ofRestore = "restore"
 
@@ -26,7 +26,8 @@ func restoreChecker() Checker {
 	}
 }
 
-// Rewind makes the checkers forget all behind an entry, from which the log goes on with another chain.
+// Rewind makes the checkers forget everything after the entry to. The log continues from there with the given chain
+// checksum.
 func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	old := *k
 	if m := k.replay(k.w.Servers()[0], k.Log[:to]); m != nil {
@@ -52,14 +53,14 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	k.rewinding = false
 }
 
-// Founded makes the checkers forget everything, because a new cluster begins.
+// Founded makes the checkers forget everything, because a new cluster is created.
 func (k *Checks) Founded() {
 	k.workspaces = nil
 	k.posts = nil
 	k.reset()
 }
 
-// RolledBack makes the checkers forget all behind an entry, because every server was put back to a copy
+// RolledBack makes the checkers forget everything after the entry to, because every server was rolled back to a copy
 // that ends there.
 func (k *Checks) RolledBack(to raft.Index) {
 	configs := k.Configs
@@ -69,11 +70,11 @@ func (k *Checks) RolledBack(to raft.Index) {
 	k.book = book
 	k.Configs = configs
 	k.contact = contact
-	// they may be sent again
+	// Forget the lost messages, which may be sent again.
 	maps.DeleteFunc(k.once.messages, func(_ string, key int64) bool { return key>>16 > int64(to) })
 }
 
-// Restored compares what a founder begins with to what the log had come to.
+// Restored verifies that a server of the restored cluster starts with the state that the log had reached at the backup.
 func (k *Checks) Restored(s *view.Server) {
 	k.Looked(ofRestore)
 	at := raft.Index(len(k.Log))
@@ -85,10 +86,10 @@ func (k *Checks) Restored(s *view.Server) {
 	}
 }
 
-// outdated says that a position is from before the restore.
+// isFromOtherEpoch reports whether a position is from another epoch, such as the one before a restore.
 func (k *Checks) outdated(p replica.Pos) bool { return p.Epoch != 0 && p.Epoch != k.w.Epoch() }
 
-// attaching demands that a feed from before the restore is told so at once.
+// checkOldFeedRejected verifies that a feed with a position from before the restore is rejected immediately.
 func (k *Checks) attaching(step view.Step) {
 	s := step.Server
 	in, ok := step.In.(replica.Attach)

@@ -15,10 +15,10 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// The checker "sign-in": no way in is weaker than the account demands, and each proof works once. It looks at the
-// commands that have succeeded, and at what people have really shown with them. Of an entry's evidence it reads only
-// which way that was, so it also finds a leader that has checked the wrong thing. That good proofs are accepted is for
-// the model.
+// The "sign-in" checker verifies that no accepted authentication method is weaker than the account requires, and that
+// each credential proof works only once. It examines the commands that have succeeded, and the proofs that users really
+// presented with them. It reads only the authentication method from an entry's evidence, so it also catches a leader
+// that has verified the wrong thing. The model checks that valid proofs are accepted.
 
 const ofSignIn = "sign-in"
 
@@ -36,7 +36,7 @@ func signInChecker() Checker {
 	}
 }
 
-// strength is what a proof is worth.
+// authStrength classifies how strongly a proof authenticates a user.
 type strength string
 
 const (
@@ -46,29 +46,30 @@ const (
 	rescued      strength = "a rescue"
 )
 
-// permitLife is how long a proof is fresh, and how long an approval or a single-use password lasts.
+// permitLifetime is how long a proof counts as fresh, and how long an approval or a single-use password is valid.
 const permitLife = int64(10 * time.Minute)
 
-// permit is a proof that lasts for a while: on its device, or as a secret that opens another.
+// permit is a temporary authorisation. It is either a recent proof on one device, or a secret that signs in another
+// device.
 type permit struct {
 	strength
 	until  int64
 	secret chat.InviteHash
 }
 
-// credentials are what an account has beside its password.
+// credentials are an account's authentication methods other than its password.
 type credentials struct {
 	issuer, subject string
-	address         string     // that may claim it
-	signedIn        raft.Index // at the provider, last
-	admitted        bool       // by a rule of the provider, so it must stay within the rules
+	address         string     // the email address that may claim the account through SSO
+	signedIn        raft.Index // the entry of the last SSO sign-in
+	admitted        bool       // admitted by an SSO rule, so the user must keep matching the rules
 
 	factors  []factor
 	recovery string
-	permits  [chat.BySinglePassword + 1]permit // by way
+	permits  [chat.BySinglePassword + 1]permit // indexed by chat.Way
 }
 
-// factor is an app or a passkey.
+// factor is an authenticator app or a passkey.
 type factor struct {
 	id        raft.Index
 	seed, key string
@@ -81,17 +82,17 @@ type signInCheck struct {
 	provider chat.Provider
 	accounts map[chat.UID]*credentials
 	proved   map[session.DeviceID]permit
-	spent    map[string]raft.Index // proofs, with the entries that have used them
+	spent    map[string]raft.Index // the entry that used each single-use proof
 
-	tokens    map[uint64]*heldToken // by the entry that brought one, or the last answer about it
+	tokens    map[uint64]*heldToken // refresh tokens, keyed by the entry that last stored or updated them
 	exchanges []exchange
 	refreshes []*refresh
-	replaced  map[string]raft.Term // refresh tokens, with the term that has committed their replacement
+	replaced  map[string]raft.Term // the term that committed the replacement of each refresh token
 
-	entry *raft.Entry // that is looked at
+	entry *raft.Entry // the entry that is being checked
 }
 
-// shownWith names a proof. All attempts of a command that take one way have the same.
+// proofKey identifies a proof. All attempts of a command that use the same authentication method carry the same proof.
 type shownWith struct {
 	commandID
 	way chat.Way
@@ -101,15 +102,15 @@ func shownWithCall(c *replica.Call, way chat.Way) shownWith {
 	return shownWith{commandID{numbered{c.Device, c.DSeq}, fingerprint(c.Command)}, way}
 }
 
-// Show notes the proof that goes with a call.
+// Show records the proof that a call presents.
 func (k *Checks) Show(c *replica.Call, p *proofs.Proof) { k.shown[shownWithCall(c, p.Way)] = p }
 
-// Shown is the proof of an earlier attempt of the call's command, or nil.
+// Shown returns the proof from an earlier attempt of the call's command, or nil.
 func (k *Checks) Shown(c *replica.Call, way chat.Way) *proofs.Proof {
 	return k.shown[shownWithCall(c, way)]
 }
 
-// wayAt is the way that the command of a committed entry has taken.
+// authMethodAt returns the authentication method that the command in a committed entry has used.
 func (k *Checks) wayAt(i raft.Index) chat.Way {
 	if evidence, _ := replica.EvidenceOf(k.Log[i-1].Data); evidence.Proof != nil {
 		return evidence.Proof.Way
@@ -142,7 +143,8 @@ func (s *signInCheck) applied(a Applied) {
 	}
 	s.entry = a.Entry
 	switch a.Command.(type) {
-	case chat.ResetFactors, chat.Unlink: // of an administrator. An operator's command is wrapped
+	case chat.ResetFactors, chat.Unlink:
+		// These come from an administrator's device. An operator's command would be wrapped in chat.ByOperator.
 		req, _ := s.k.RequestAt(a.Entry.Index)
 		s.fresh(s.k.Ledger.Devices[req.Device], true)
 	}
@@ -235,7 +237,7 @@ func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
 	}
 }
 
-// entered looks at a command that has opened a device.
+// checkSignIn checks a command that has signed a device in.
 func (s *signInCheck) entered(d *Device, cmd chat.Command, p *proofs.Proof) {
 	_, passwordless := cmd.(chat.SignIn)
 	alone := slices.Contains([]chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByApproval, chat.ByRescue}, p.Way)
@@ -251,8 +253,8 @@ func (s *signInCheck) entered(d *Device, cmd chat.Command, p *proofs.Proof) {
 	}
 }
 
-// suffices demands a strength for an account. bySettings is false for the commands that add what the settings require,
-// such as a first factor.
+// checkStrength verifies that a proof of strength has is sufficient for an account. bySettings is false for commands
+// that add what the settings require, such as the account's first 2FA method.
 func (s *signInCheck) suffices(uid chat.UID, has strength, bySettings bool) {
 	m := s.k.Ledger.Model
 	c := s.of(uid)
@@ -267,7 +269,8 @@ func (s *signInCheck) suffices(uid chat.UID, has strength, bySettings bool) {
 	s.demand(has == needs, "%s is accepted for an account that demands %s", has, needs)
 }
 
-// fresh demands that a device has proved its person in the last ten minutes, and returns how.
+// checkFreshProof verifies that a device has authenticated its user in the last ten minutes, and returns the strength
+// of that proof.
 func (s *signInCheck) fresh(d *Device, bySettings bool) strength {
 	last := s.proved[d.ID]
 	s.demand(int64(s.entry.Time) < last.until, "a device changes the ways into its account without a fresh proof")
@@ -275,7 +278,8 @@ func (s *signInCheck) fresh(d *Device, bySettings bool) strength {
 	return last.strength
 }
 
-// verify demands that a proof is one of the device's account, and unused. Passwords are for the checker "accounts".
+// verify checks that a proof belongs to the device's account and is unused, and returns its strength. The "accounts"
+// checker verifies passwords.
 func (s *signInCheck) verify(d *Device, p *proofs.Proof) strength {
 	c := s.of(d.UID)
 	switch p.Way {

@@ -10,15 +10,16 @@ import (
 	"parley/sim/internal/view"
 )
 
-// More of the checker "sign-in": who is linked and admitted, and the leader's requests to the provider.
+// This file adds SSO rules to the "sign-in" checker. They cover which accounts are linked and admitted, and the
+// leader's requests to the identity provider.
 
-// exchange is a call whose authorization code a leader has sent to the provider.
+// codeExchange is a call whose authorization code a leader has sent to the identity provider.
 type exchange struct {
 	call *OpenCall
 	term raft.Term
 }
 
-// refresh is a request of a leader that is under way, or that has used up its token.
+// refreshRequest is a leader's token refresh that is in flight, or that has used up its token.
 type refresh struct {
 	id     uint64
 	server raft.ID
@@ -37,7 +38,8 @@ func (s *signInCheck) setProvider(p chat.Provider) {
 	}
 }
 
-// moveProvider leaves it to the model which identities are taken. Each account keeps its own subject.
+// moveProvider moves the linked accounts to a new issuer. Each account keeps its subject. The model checks which
+// identities are already taken.
 func (s *signInCheck) moveProvider(cmd chat.MoveProvider) {
 	s.setProvider(cmd.Provider)
 	m := s.k.Ledger.Model
@@ -55,7 +57,8 @@ func (s *signInCheck) admits(c chat.Claims) bool {
 	})
 }
 
-// excludes is false for a provider without rules, at which only invites admit.
+// excludes reports whether the provider's rules exclude a user. It returns false for a provider without rules, which
+// admits users only by invite.
 func (s *signInCheck) excludes(c chat.Claims) bool {
 	return len(s.provider.Domains)+len(s.provider.Groups) > 0 && !s.admits(c)
 }
@@ -66,8 +69,8 @@ func (s *signInCheck) isConfirmed(g *proofs.Grant) bool {
 	return confirmed
 }
 
-// claim looks at a company sign-in to an account that was not linked. Whether an invite or a reset link
-// is good is for the model.
+// claim checks an SSO sign-in to an account that was not linked yet. The model checks whether an invite or a reset link
+// is valid.
 func (s *signInCheck) claim(uid chat.UID, g *proofs.Grant) {
 	if !s.isConfirmed(g) {
 		return
@@ -112,8 +115,8 @@ func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
 	}
 }
 
-// stepped demands that a leader spends no code or token twice, because the provider would then end that sign-in. Only a
-// change of leaders, or an answer that is lost, may have that price.
+// stepped verifies that a leader uses no authorization code or refresh token twice, because the provider would then
+// revoke that session. Only a change of leader or a lost response may cause such a reuse.
 func (s *signInCheck) stepped(step view.Step) {
 	k := s.k
 	n := step.Server

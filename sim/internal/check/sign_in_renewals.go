@@ -14,19 +14,20 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// More of the checker "sign-in": who has left is out, and an outage locks nobody out (G22). It knows which tokens are
-// really dead, and takes from the model only which of them the cluster holds.
+// This file adds the SSO guarantee (G22) to the "sign-in" checker: a user who is removed at the identity provider is
+// signed out, and an outage of the provider locks nobody out. The checker knows which tokens are really revoked, and
+// takes from the model only which tokens the cluster holds.
 
-// heldToken is a refresh token, with what has happened since the cluster last saw it work.
+// heldToken is a refresh token that the cluster holds, with what has happened since it last worked.
 type heldToken struct {
 	grant    *proofs.Grant
 	owner    *credentials
-	brought  raft.Index // by a sign-in
-	expires  int64      // cluster time, as the provider has announced; 0: never
+	brought  raft.Index // the entry of the sign-in that created the token
+	expires  int64      // cluster time of the expiry that the provider announced; 0 if none
 	failed   raft.Index // the entry of its first failure, or 0
 	wasAlone bool       // at some time no other account had a token
-	version  uint64     // of the provider at its last renewal; 0: it has had none
-	interval int64      // the shortest between renewals that was set meanwhile
+	version  uint64     // version of the provider's configuration at the last renewal, or 0
+	interval int64      // the shortest refresh interval configured since then
 }
 
 func (s *signInCheck) hold(g *proofs.Grant, owner *credentials, told chat.Claims) *heldToken {
@@ -46,7 +47,7 @@ func (s *signInCheck) newestToken(a *chatmodel.Account) *heldToken {
 	return s.tokens[a.NewestToken()]
 }
 
-// doubtOf is the cluster time since which a token is in doubt, or 0.
+// unconfirmedSince returns the cluster time since which a token's renewals have been failing, or 0.
 func (s *signInCheck) doubtOf(t *heldToken) int64 {
 	if t.failed <= t.owner.signedIn {
 		return 0
@@ -58,7 +59,8 @@ func (s *signInCheck) isOverdue(t *heldToken, now int64) bool {
 	return s.doubtOf(t) != 0 && now-s.doubtOf(t) >= s.k.Ledger.Model.UnconfirmedMax()
 }
 
-// count says how many accounts have a newest token that works, and how many a dead one.
+// countTokens returns how many accounts have a valid newest token and how many have a revoked one, along with the last
+// token that it counted.
 func (s *signInCheck) count() (good, dead int, last *heldToken) {
 	for _, a := range s.k.Ledger.Model.Accounts() {
 		if t := s.newestToken(a); t != nil && t.grant.Revoked {
@@ -81,7 +83,8 @@ func (s *signInCheck) noteLoneAccount() {
 	}
 }
 
-// answered takes the token that an entry is about. It is nil if an earlier answer has overtaken this one.
+// takeToken removes and returns the token that an entry refers to. It returns nil if an earlier entry has already
+// replaced the token.
 func (s *signInCheck) answered(version uint64, out *chat.Outcome) *heldToken {
 	t := s.tokens[version]
 	delete(s.tokens, version)
@@ -119,7 +122,8 @@ func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
 	}
 }
 
-// refreshFailed demands that a good token ends devices only in the cases that G22 names.
+// refreshFailed verifies that the failure of a valid token signs out devices only in the cases that the SSO guarantee
+// (G22) allows.
 func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	t := s.answered(cmd.TokenVersion, out)
 	now := int64(s.entry.Time)
@@ -154,18 +158,19 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	s.devicesEnded(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
 }
 
-// What docs/reference/sso.md promises.
+// The intervals that docs/reference/sso.md promises.
 const (
 	usualInterval = int64(time.Hour)
-	longestPause  = int64(time.Minute) // after a failed renewal
+	longestPause  = int64(time.Minute) // longest wait after a failed renewal
 )
 
 func (s *signInCheck) interval() int64 {
 	return cmp.Or(s.provider.RefreshSec*int64(time.Second), usualInterval)
 }
 
-// waitedOutOutage looks at a good token that is given up. Only invalid_grant is believed before it has lasted for an
-// interval, and not by a leader that has just seen everybody refused. A token that is about to expire cannot wait.
+// checkOutageWaitedOut checks the decision to give up a valid token. Only invalid_grant may be trusted before it has
+// persisted for a refresh interval, and not by a leader that has just seen all accounts rejected. A token that is about
+// to expire is exempt.
 func (s *signInCheck) waitedOutOutage(t *heldToken, failure chat.TokenFailure) {
 	now := int64(s.entry.Time)
 	if t.expires != 0 && t.expires-now <= 2*longestPause {
@@ -183,16 +188,17 @@ func (s *signInCheck) offersOffboarding(out *chat.Outcome, uid chat.UID) bool {
 	return a != nil && out.Message != nil && strings.Contains(out.Message.Body, "user offboard "+a.Name+"`")
 }
 
-// renamedLoss is somebody who was signed out only because the domain and the group have another name.
+// renamedLoss is a user who was signed out only because their domain and group were renamed at the identity provider.
 type renamedLoss struct {
 	account chat.UID
 	person  *proofs.Person
-	version uint64 // of the provider whose rules had admitted them
+	version uint64 // version of the provider's configuration that had admitted the user
 	at      raft.Index
 	offered bool
 }
 
-// countRenamedLeavers demands that at most one of them is called a leaver: one who was alone cannot be told from one.
+// countRenamedLeavers verifies that at most one user affected by a rename is reported as having left. One is allowed,
+// because a rename that affects a single user is indistinguishable from a departure.
 func (s *signInCheck) countRenamedLeavers(out *chat.Outcome) {
 	m := s.k.Ledger.Model
 	offers := 0
@@ -207,7 +213,8 @@ func (s *signInCheck) countRenamedLeavers(out *chat.Outcome) {
 	s.demand(offers <= 1, "a renamed group is called the departure of its people")
 }
 
-// warned demands that the end of the warning about the rules names those of its people who have not come back.
+// checkRuleWarningEnd verifies that the message which ends a warning about the SSO rules lists the affected users who
+// have not signed in again.
 func (s *signInCheck) warned(cmd chat.Warn, out *chat.Outcome) {
 	if cmd.Topic != chat.RuleWarningTopic || cmd.Text != "" || out.Message == nil ||
 		s.k.Ledger.Chat.RuleWarning() != "" {
@@ -228,7 +235,8 @@ func (s *signInCheck) warned(cmd chat.Warn, out *chat.Outcome) {
 	}
 }
 
-// devicesEnded tells the judge if an account has lost all devices. After a removal it must have.
+// devicesEnded records for the linearizability checker that an account has lost all of its devices, if it has. After a
+// removal at the provider, it must have.
 func (s *signInCheck) devicesEnded(uid chat.UID, out *chat.Outcome, removed bool) {
 	c := s.of(uid)
 	l := &s.k.Ledger
@@ -245,8 +253,8 @@ func (s *signInCheck) devicesEnded(uid chat.UID, out *chat.Outcome, removed bool
 	}
 }
 
-// StillSignedIn names somebody whose sign-in the leader has yet to end or to doubt, or nobody. now is a cluster time.
-// During an outage it asks only for the end of a doubt that has lasted too long.
+// StillSignedIn describes a user whom the leader has yet to sign out or mark as unconfirmed, or returns "". now is a
+// cluster time. During an outage, it reports only users who have been unconfirmed for too long.
 func (k *Checks) StillSignedIn(now int64, outage bool) string {
 	s := k.signIn
 	good, dead, _ := s.count()

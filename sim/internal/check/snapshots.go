@@ -10,13 +10,13 @@ import (
 	"parley/sim/internal/view"
 )
 
-// The checker "snapshots": a state is the same whether it came by entries, from its rows or from a snapshot of them. A
-// snapshot that is read and written again is the same bytes. A run looks at its first export and then at every
-// sixteenth.
+// The "snapshots" checker verifies that a state is the same whether it was built from entries, loaded from rows or
+// installed from a snapshot. Installing a snapshot and exporting it again must produce the same bytes. A run checks its
+// first export and every sixteenth after that.
 
 const ofSnapshots = "snapshots"
 
-// snapshotsChecker has no hooks. The world tells it of exports and installs.
+// snapshotsChecker has no hooks, because the simulation reports exports and installs directly.
 func snapshotsChecker() Checker {
 	return Checker{
 		Name:   ofSnapshots,
@@ -26,7 +26,7 @@ func snapshotsChecker() Checker {
 
 const exportEvery = 16
 
-// Exported looks at a snapshot that a disk has just made: the nth of this world.
+// Exported checks a snapshot that a disk has just created, which is the nth of this run.
 func (k *Checks) Exported(s *view.Server, snap *replica.Held, nth uint64) {
 	if nth%exportEvery != 1 || k.w.Damaged(s) {
 		return
@@ -37,13 +37,13 @@ func (k *Checks) Exported(s *view.Server, snap *replica.Held, nth uint64) {
 	}
 }
 
-// ExportFailed is called when a disk on which nothing is damaged could not make a snapshot that is its state.
+// ExportFailed is called when an intact disk could not create a snapshot that matches its state.
 func (k *Checks) ExportFailed(s *view.Server, err error) {
 	k.Looked(ofSnapshots)
 	k.fail(ofSnapshots, "n%d has an intact disk, and its snapshot is not its state: %v", s.ID, err)
 }
 
-// SaveFailed demands that what a replica has its disk install is a snapshot.
+// SaveFailed fails the run if a save failed because the replica tried to install an invalid snapshot.
 func (k *Checks) SaveFailed(s *view.Server, save *replica.Save, err error) {
 	if save.Install == nil || disk.IsTrouble(err) || disk.IsDamage(err) {
 		return
@@ -87,7 +87,7 @@ func (k *Checks) restores(s *view.Server, snap *replica.Held) error {
 	return nil
 }
 
-// revived is what a replica would be that began with this disk now.
+// replicaFromDisk returns the replica that would result from starting s with the disk d now.
 func (k *Checks) revived(s *view.Server, d *disk.Disk) (*replica.Machine, error) {
 	rec, err := d.Recover()
 	if err != nil {
@@ -95,7 +95,8 @@ func (k *Checks) revived(s *view.Server, d *disk.Disk) (*replica.Machine, error)
 	}
 	cfg := k.w.Config(s)
 	cfg.Older = 0
-	if k.w.MembersMayChange() { // as a founder, which can apply the log from its beginning
+	// Start as an initial member, which can apply the log from its beginning.
+	if k.w.MembersMayChange() {
 		cfg.Raft.ID = 1
 		cfg.Raft.Joined = false
 	}

@@ -27,26 +27,30 @@ func stalledDiskChecker() Checker {
 	}
 }
 
-// saveWait follows the save that a server waits for, on that server's clock.
+// saveWait tracks the save that a server is waiting for, on that server's clock.
 type saveWait struct {
 	life       int
-	limit      time.Duration // 0: no save is out, or the server knows no stalls
-	ran        time.Duration // since the save left, without pauses
-	pauses     int           // since then
+	limit      time.Duration // 0 if no save is pending, or the server doesn't detect stalls
+	ran        time.Duration // time since the save started, excluding pauses
+	pauses     int           // number of process pauses since the save started
 	steppedAt  time.Duration
 	wasStalled bool
 
-	leastGrace, mostGrace time.Duration // what the previous save adds to the limit; pauses make that a range
+	// leastGrace and mostGrace bound the time that the previous save's duration adds to the limit. Pauses make it a
+	// range.
+	leastGrace, mostGrace time.Duration
 }
 
-// graceAfter extends the limit on a slow disk: a save may take seven times as long as the last, up to 40 s.
+// graceAfter returns the extension of the limit on a slow disk. A save may take seven times as long as the previous
+// one, up to 40 s.
 func graceAfter(took time.Duration) time.Duration {
 	return min(max(7*took, 20*time.Second), 40*time.Second) - 20*time.Second
 }
 
 func (v *saveWait) check(k *Checks, step view.Step) {
 	s := step.Server
-	slack := s.StallAfter / 10 // a longer time between two steps is a pause, of which so much may count
+	// A longer gap between two steps is a pause, and the replica may count at most this much of it.
+	slack := s.StallAfter / 10
 	v.advance(k.w.LocalTime(s), step.In, slack)
 	if _, answered := step.In.(replica.Stored); answered {
 		v.leastGrace = 0

@@ -39,7 +39,7 @@ func (t *teamSettings) applied(a Applied) {
 		return
 	}
 	var field *int
-	var allowed map[string]int // of the values that the workload has
+	var allowed map[string]int // the valid values among those that the workload uses
 	switch set.Name {
 	case "min-password":
 		field = &t.want.minPassword
@@ -67,7 +67,7 @@ func (t *teamSettings) applied(a Applied) {
 	}
 }
 
-// settled looks at servers that may have read the settings from their disks or from snapshots.
+// settled checks the servers' final settings, which they may have loaded from their disks or from snapshots.
 func (t *teamSettings) settled() {
 	for _, s := range t.k.w.Members() {
 		if s.Machine == nil || s.Machine.Settings() == (chat.Settings{}) {
