@@ -10,29 +10,29 @@ import (
 	"parley/sim/plan"
 )
 
-// Damage at rest. A scar says what is not as it was written, and keeps what was written beside it: a
-// row's sum, which covers its table and key as well; for an entry its chain. The store compares what
-// it reads with the sum, as a real one does for every row, and gives nothing out that differs. It
-// does not look at the log's chain: whoever takes the log over does.
+// This file models the corruption of stored data. A Scar records each corrupt item, together with evidence of what was
+// originally written: a row's checksum, which also covers its table and key, or an entry's chain checksum. Like a real
+// store, the disk verifies the checksum of every row that it reads, and never returns a row that fails. It doesn't
+// verify the log's chain, which is the job of the replica that loads the log.
 
-// Scar is one piece of data that is damaged or gone.
+// Scar records one piece of data that is corrupt or missing.
 type Scar struct {
-	Index raft.Index // of an entry; 0: it is a row, or the head
-	Mark  raft.Mark  // … as it was
-	Row   row.Row    // as it stands now, or as it was when it went; no table: not a row
-	sum   uint32     // … and the sum that stands beside it
+	Index raft.Index // index of the corrupt entry; 0 for a row or for the term and vote
+	Mark  raft.Mark  // the entry's original mark
+	Row   row.Row    // the row as it is now, or as it was when it vanished; no Table if not a row
+	sum   uint32     // the row's original checksum
 	Gone  bool
 }
 
-// damage is the word of a store that something is not as it was written. A person has to look.
+// corruptionError is a store's report that data differs from what was written. It requires an operator's attention.
 type damage struct{ text string }
 
 func (d damage) Error() string { return d.text }
 
-// IsDamage says that an error is about data that is not as it was written.
+// IsDamage reports whether an error is about corrupt data.
 func IsDamage(err error) bool { return errors.As(err, new(damage)) }
 
-// check looks at what there is before anything is opened.
+// check returns the errors that prevent the store from being opened at all.
 func (d *Disk) check() error {
 	if d.Wiped {
 		return damage{"there is no store here; restore it, or give the replica a new name"}
@@ -43,7 +43,7 @@ func (d *Disk) check() error {
 	return d.Trouble.open()
 }
 
-// HeadIntact looks at term and vote.
+// HeadIntact returns an error if the stored term and vote are corrupt.
 func (d *Disk) HeadIntact() error {
 	if slices.ContainsFunc(d.Scars, func(s Scar) bool { return s.Index == 0 && s.Row.Table == nil }) {
 		return damage{"the row of term and vote does not have the sum it was written with"}
@@ -51,7 +51,7 @@ func (d *Disk) HeadIntact() error {
 	return nil
 }
 
-// sums demands that damaged rows show.
+// checkRowChecksums returns an error if any corrupt row would pass its checksum.
 func (d *Disk) sums() error {
 	for i := range d.Scars {
 		if s := &d.Scars[i]; s.Row.Table != nil {
@@ -63,7 +63,7 @@ func (d *Disk) sums() error {
 	return nil
 }
 
-// shows demands of a row's sum that it is another one when the row is.
+// checkDetectable returns an error if the corrupt row still has its original checksum.
 func (s *Scar) shows() error {
 	if !s.Gone && s.Row.Sum() == s.sum {
 		return fmt.Errorf("table %s: a row that is not as it was written passes for intact", s.Row.Table.Name)
@@ -71,8 +71,8 @@ func (s *Scar) shows() error {
 	return nil
 }
 
-// RowDamage says what is wrong with the rows, all of which a store reads when it is opened: nothing, if they
-// are what was saved.
+// RowDamage describes what is wrong with the rows, or returns "" if they are as they were saved. A store reads all rows
+// when it is opened.
 func (d *Disk) RowDamage() string {
 	if d.Condemned {
 		return "its rows were condemned"
@@ -89,7 +89,7 @@ func (d *Disk) RowDamage() string {
 	return ""
 }
 
-// verify compares a row that is being read with the sum beside it.
+// verify checks a row that is being read against its stored checksum.
 func (d *Disk) verify(r row.Row) error {
 	for i := range d.Scars {
 		s := &d.Scars[i]
@@ -104,7 +104,7 @@ func (d *Disk) verify(r row.Row) error {
 	return nil
 }
 
-// intact says that the entry at an index can be read, if there is to be one.
+// intact returns an error if the entry at an index is corrupt.
 func (d *Disk) intact(at raft.Index) error {
 	if s := d.ScarAt(at); s != nil {
 		return damage{fmt.Sprintf("entry %d does not have the sum it was written with", at)}
@@ -112,7 +112,7 @@ func (d *Disk) intact(at raft.Index) error {
 	return nil
 }
 
-// ScarAt finds the damage to an entry.
+// ScarAt returns the corruption of the entry at an index, or nil.
 func (i *Image) ScarAt(at raft.Index) *Scar {
 	for k := range i.Scars {
 		if s := &i.Scars[k]; s.Index == at && at != 0 {
@@ -122,7 +122,7 @@ func (i *Image) ScarAt(at raft.Index) *Scar {
 	return nil
 }
 
-// Hole is the last entry that cannot be read; 0: all can.
+// Hole returns the index of the last unreadable entry, or 0 if all entries are readable.
 func (i *Image) Hole() (at raft.Index) {
 	for k := range i.Scars {
 		at = max(at, i.Scars[k].Index)
@@ -130,14 +130,14 @@ func (i *Image) Hole() (at raft.Index) {
 	return at
 }
 
-// LogIsReadable says that all entries are as they were written.
+// LogIsReadable reports whether all entries are intact.
 func (d *Disk) LogIsReadable() bool {
 	return !slices.ContainsFunc(d.Scars, func(s Scar) bool {
 		return d.Compact.Index < s.Index && s.Index <= d.Compact.Index+raft.Index(len(d.Log))
 	})
 }
 
-// Readable are the entries that are as they were written.
+// Readable returns the intact entries.
 func (d *Disk) Readable() []raft.Entry {
 	if d.LogIsReadable() {
 		return slices.Clone(d.Log)
@@ -151,7 +151,7 @@ func (d *Disk) Readable() []raft.Entry {
 	return list
 }
 
-// forget drops the scars of what is not there any more.
+// forget removes the scars for which which returns true, because their data no longer exists.
 func (d *Disk) forget(which func(*Scar) bool) {
 	if !slices.ContainsFunc(d.Scars, func(s Scar) bool { return which(&s) }) {
 		return
@@ -159,36 +159,36 @@ func (d *Disk) forget(which func(*Scar) bool) {
 	d.Scars = slices.DeleteFunc(slices.Clone(d.Scars), func(s Scar) bool { return which(&s) })
 }
 
-// rewriteHead makes an old damage to the head good: each save writes all of it.
+// rewriteHead clears any corruption of the term and vote, because every save rewrites both.
 func (d *Disk) rewriteHead() {
 	d.forget(func(s *Scar) bool { return s.Index == 0 && s.Row.Table == nil })
 }
 
-// AddScar notes damage. What is damaged is at rest, so all that was visible is on the disk by then: the next
-// power cut must not take the scar and leave the damage.
+// AddScar records corruption. Corruption affects data at rest, so everything that was visible becomes durable.
+// Otherwise the next power cut could remove the scar and leave the corrupt data.
 func (d *Disk) AddScar(s Scar) {
 	d.Unsynced = nil
 	d.Scars = append(slices.Clip(d.Scars), s)
 }
 
-// Rot is one way for data to go bad while nobody looks.
+// Rot is one kind of silent data corruption.
 type Rot struct {
 	Name    string
-	Spoil   func(d *Disk, r *plan.Roll) bool // false: there is nothing of the kind
-	Says    string                           // what is said when it is read
+	Spoil   func(d *Disk, r *plan.Roll) bool // corrupts the disk; returns false if it has no such data
+	Says    string                           // text in the error when the data is read
 	Outcome string
 }
 
-// Heals is what comes of damaged rows.
+// Heals describes the outcome for corrupt rows.
 const Heals = "stops when it is read; else the scrubber finds it, or the next start. A snapshot replaces all rows"
 
-// Refetched is what comes of damaged entries.
+// Refetched describes the outcome for corrupt entries.
 const Refetched = "found at the next start; the log begins behind it if all before is applied, else the others are asked"
 
-// Restored is what comes of both together.
+// Restored describes the outcome when both rows and entries are corrupt.
 const Restored = "found at the next start; the log is mended first, and then a snapshot replaces all rows"
 
-// Rots are all ways.
+// Rots returns all kinds of corruption.
 func Rots() []Rot {
 	const stays = "refuses to start, and stays down"
 	return []Rot{
@@ -198,7 +198,7 @@ func Rots() []Rot {
 		}), "", Refetched},
 		{"entry under another index", spoilEntry(func(d *Disk, at int, r *plan.Roll) {
 			other := (at + 1 + r.UpTo(max(1, len(d.Log)-1))) % len(d.Log)
-			if other == at { // there is only one: it came from further on
+			if other == at { // with only one entry, pretend that it came from a later index
 				d.Log[at].Index++
 				return
 			}
@@ -222,7 +222,7 @@ func Rots() []Rot {
 			return spoilEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true })(d, r) &&
 				LoseRow(d, r)
 		}, "", Restored},
-		// A store that is open knows its vote by heart, and writes it again with every save.
+		// An open store has its vote in memory, and rewrites it with every save.
 		{"vote changed", func(d *Disk, _ *plan.Roll) bool {
 			d.AddScar(Scar{})
 			return true
@@ -230,16 +230,16 @@ func Rots() []Rot {
 	}
 }
 
-// LoseRow takes a row away, as if it had never been.
+// LoseRow silently removes a random row.
 func LoseRow(d *Disk, r *plan.Roll) bool { return spoilRow(RemoveRow)(d, r) }
 
-// RemoveRow takes a row away behind the store's back, and returns the scar.
+// RemoveRow removes a row without updating the store's digest, and returns the scar.
 func RemoveRow(d *Disk, r row.Row) Scar {
 	d.table(r.Table).remove(r)
 	return Scar{Row: r, Gone: true}
 }
 
-// ChangeRow changes a row behind the store's back, and returns the scar.
+// ChangeRow alters a row without updating its checksum, and returns the scar.
 func ChangeRow(d *Disk, r row.Row) Scar {
 	was := r.Sum()
 	d.table(r.Table).remove(r)
@@ -248,7 +248,7 @@ func ChangeRow(d *Disk, r row.Row) Scar {
 	return Scar{Row: r, sum: was}
 }
 
-// spoilEntry does something to an entry, in a copy of the log.
+// corruptEntry returns a function that applies how to a random entry, in a copy of the log.
 func spoilEntry(how func(d *Disk, at int, r *plan.Roll)) func(*Disk, *plan.Roll) bool {
 	return func(d *Disk, r *plan.Roll) bool {
 		return len(d.Log) > 0 && spoilEntryAt(d, r.UpTo(len(d.Log)), r, how)
@@ -274,7 +274,7 @@ func spoilEntryAt(d *Disk, at int, r *plan.Roll, how func(d *Disk, at int, r *pl
 	return true
 }
 
-// spoilRow does something to a row, of any table that has some.
+// corruptRow returns a function that applies how to a random intact row of any table.
 func spoilRow(how func(d *Disk, r row.Row) Scar) func(*Disk, *plan.Roll) bool {
 	return func(d *Disk, r *plan.Roll) bool {
 		first := r.UpTo(len(d.Tables))
@@ -289,11 +289,11 @@ func spoilRow(how func(d *Disk, r row.Row) Scar) func(*Disk, *plan.Roll) bool {
 	}
 }
 
-// keysCopiedIn names the tables whose keys another table repeats, so that a reader notices a lost row.
+// keysCopiedIn maps a table to another table that repeats its keys, which lets a reader detect a lost row.
 var keysCopiedIn = map[string]string{"edit": "edited", "removal": "edited", "activity": "activity_key"}
 
-// CopyIsDamaged says that a row's key is stored twice, and that the other row is damaged. No reader could notice the
-// loss of both, so faults spare such a row.
+// CopyIsDamaged reports whether a row's key is stored twice and the other row is corrupt. No reader could detect the
+// loss of both, so faults skip such a row.
 func (d *Disk) CopyIsDamaged(r row.Row) bool {
 	return slices.ContainsFunc(d.Scars, func(s Scar) bool {
 		other := s.Row
@@ -305,7 +305,7 @@ func (d *Disk) CopyIsDamaged(r row.Row) bool {
 	})
 }
 
-// AnyRow draws a row of a table, if it has one.
+// AnyRow returns a random row of a table, if it has any.
 func (d *Disk) AnyRow(t *row.Table, r *plan.Roll) (row.Row, bool) {
 	l := d.table(t)
 	if len(l.runs) == 0 {
@@ -315,9 +315,9 @@ func (d *Disk) AnyRow(t *row.Table, r *plan.Roll) (row.Row, bool) {
 	return run[r.UpTo(len(run))], true
 }
 
-const bump = 1 << 40 // above all ids of a world
+const bump = 1 << 40 // higher than any ID in a simulation run
 
-// bumped is a row with another value in a column.
+// withAlteredColumn returns a copy of a row with a different value in one column.
 func bumped(r row.Row, col int) row.Row {
 	r.Values = slices.Clone(r.Values)
 	if r.Table.Columns[col].Kind == row.Int {

@@ -13,64 +13,63 @@ import (
 	"parley/sim/plan"
 )
 
-// The fault model of the disk. A Save is begun, takes its time, and is finished: from then on it is
-// durable. A crash in between leaves it whole or not at all, by the dice, or half written, which
-// recovery drops; nothing else is possible, because the store it stands for commits each Save in one
-// transaction (rule D1). Saves that were finished survive every crash and power cut (D2).
+// This file defines the disk's fault model. A Save begins, takes some time, and is durable once it has finished. After
+// a crash in between, the Save is either complete or absent, chosen at random, or half written, in which case recovery
+// discards it. Nothing else is possible, because the real store commits each Save in one transaction (rule D1).
+// Finished saves survive every crash and power cut (D2).
 //
-// A save may fail. If its sync did, it may be visible afterwards, because the operating system still
-// shows it, and yet not be durable: the next power cut takes it, and whatever was saved on top of it.
-// Opening a store therefore ends with a sync (D5). Any failure poisons the store until it is opened
-// again (D4).
+// A save may fail. If its sync has failed, it may still be visible in the operating system's cache without being
+// durable. The next power cut then discards it, along with everything that was saved after it. Opening a store
+// therefore ends with a sync (D5). Any failure poisons the store until it is reopened (D4).
 //
-// What is at rest may rot, or be gone (damage.go). Reading finds what a real store's sums would find, and while the
-// system cannot read, what SQLite says then (trouble.go).
+// Stored data may become corrupt or disappear (corruption.go). A read detects what a real store's checksums would
+// detect. While the disk is unreadable, a read fails as it would in SQLite (trouble.go).
 
-// Disk is one replica's store. It is a replica.Store whose Save may also be taken in two steps.
+// Disk is one replica's store. It implements replica.Store, and also lets a Save be split into Begin and Finish.
 type Disk struct {
 	Tables []*row.Table
-	Boot   uint64         // how often it was opened …
-	Lives  []replica.Life // … and what was drawn each time
-	Image                 // what is visible
+	Boot   uint64         // how often the store has been opened
+	Lives  []replica.Life // the random incarnation ID of each opening
+	Image                 // the visible contents
 
 	InFlight *replica.Save
-	poison   error        // after a failure nothing more is taken
-	Unsynced *Unsynced    // not nil: not all that is visible is durable
-	Torn     bool         // the last save is half there
+	poison   error        // the failure after which the store rejects all operations
+	Unsynced *Unsynced    // nil if all visible data is durable
+	Torn     bool         // the last save is half written
 	Wiped    bool         // the directory is empty
-	Foreign  raft.ID      // … or a copy of that server's; 0: it is not
-	Staged   replica.Held // the snapshot that is arriving
+	Foreign  raft.ID      // if not 0, the directory is a copy of that server's
+	Staged   replica.Held // the snapshot that is being received
 	Trouble  Troubles
-	Freed    Freed // what it has deleted, and not purged
+	Freed    Freed // deleted data that has not been purged
 
-	// Lies makes the disk report saves that it does not keep, Hasty makes it open without a sync, Tidy makes it write
-	// when it is closed. No seed draws that; it is there to show that the checkers would notice.
+	// Lies makes the disk acknowledge saves that it doesn't keep, Hasty makes it open without a sync, and Tidy makes it
+	// write when it is closed. No seed enables them. They exist to show that the checkers would detect such bugs.
 	Lies, Hasty, Tidy bool
 }
 
-// Unsynced is what was durable before a sync failed, and how to get back there.
+// Unsynced holds the contents that were durable before a sync failed, and the undo log that restores them.
 type Unsynced struct {
 	durable Image
 	undo    undo
 }
 
-// Image is what a store holds.
+// Image is the contents of a store.
 type Image struct {
 	Seq       uint64
 	Hard      raft.Hard
 	Compact   raft.Mark
-	Log       []raft.Entry // from compact.Index+1
+	Log       []raft.Entry // starts at Compact.Index+1
 	Applied   raft.Index
-	members   *raft.Members        // as of applied; nil: the founders
-	rows      map[*row.Table]*rows // looked up only
+	members   *raft.Members        // the configuration at Applied; nil for the initial one
+	rows      map[*row.Table]*rows // never iterated, so map order can't affect determinism
 	Digest    row.Digest
-	Scars     []Scar // what of it is not as it was written; never changed in place
-	Condemned bool   // the rows were condemned
-	Copied    bool   // they came in a snapshot, and nobody is known to hold the same
-	Aside     *Image // what was set aside before a repair; nil: nothing. It is never changed
+	Scars     []Scar // the corrupt data; never modified in place
+	Condemned bool   // the rows are marked as wrong
+	Copied    bool   // the rows came from a snapshot, and no comparison has verified them
+	Aside     *Image // the immutable copy that was set aside before a repair, or nil
 }
 
-// Durable is what a power cut would leave.
+// Durable returns the contents that a power cut would leave.
 func (d *Disk) Durable() *Image {
 	if d.Unsynced != nil {
 		return &d.Unsynced.durable
@@ -78,7 +77,7 @@ func (d *Disk) Durable() *Image {
 	return &d.Image
 }
 
-// New returns the disk of a server that has never run, with the rows of the cluster's birth.
+// New returns the disk of a server that has never run, with the cluster's initial rows.
 func New(chain raft.Chain, genesis []row.Row) *Disk {
 	d := &Disk{Tables: replica.Catalogue()}
 	d.rows = map[*row.Table]*rows{}
@@ -89,7 +88,7 @@ func New(chain raft.Chain, genesis []row.Row) *Disk {
 	return d
 }
 
-// FromBackup returns the disk of a server whose cluster begins with a backup.
+// FromBackup returns the disk of a server whose cluster is restored from a backup.
 func FromBackup(backup *replica.Held, chain raft.Chain) (*Disk, error) {
 	d := New(chain, nil)
 	begin := replica.Restored(backup.Of, chain)
@@ -102,7 +101,7 @@ func FromBackup(backup *replica.Held, chain raft.Chain) (*Disk, error) {
 	})
 }
 
-// Clone returns another disk that holds what is visible on d, and has none of its troubles.
+// Clone returns a disk with the visible contents of d and without its injected I/O errors.
 func (d *Disk) Clone() *Disk { return &Disk{Tables: d.Tables, Boot: d.Boot, Image: d.Copy()} }
 
 func (d *Disk) table(t *row.Table) *rows { return tableIn(d.rows, t) }
@@ -114,8 +113,8 @@ func tableIn(in map[*row.Table]*rows, t *row.Table) *rows {
 	return in[t]
 }
 
-// Reopen begins a new life of the store, in the order of a real one: look, make sure that what was
-// read is on the disk, and only then write, which is the boot number.
+// Reopen opens the store after a restart, in the same order as a real store. It inspects the data, syncs what it has
+// read, and only then writes the new boot number.
 func (d *Disk) Reopen() error {
 	d.InFlight = nil
 	d.poison = nil
@@ -141,7 +140,7 @@ func (d *Disk) Reopen() error {
 	return nil
 }
 
-// look is what a store finds that reads all it holds.
+// inspect returns the verdict of a store that reads all of its data.
 func (d *Disk) look() replica.Look {
 	switch why := d.RowDamage(); {
 	case !d.LogIsReadable():
@@ -153,7 +152,7 @@ func (d *Disk) look() replica.Look {
 	return replica.Look{}
 }
 
-// setAside keeps all that is there, unless something is kept already.
+// setAside keeps a copy of the current contents, unless a copy is already kept.
 func (d *Disk) setAside() {
 	if d.Aside == nil {
 		was := d.Copy()
@@ -161,8 +160,8 @@ func (d *Disk) setAside() {
 	}
 }
 
-// Recover gives what is on the disk, and what a real store finds when it reads all of it. Whether the log
-// chains is for whoever takes it over to see.
+// Recover returns the disk's contents, and the verdict of a real store that reads all of them. The caller must verify
+// the log's chain.
 func (d *Disk) Recover() (replica.Recovered, error) {
 	rec := replica.Recovered{
 		Raft: raft.Recovered{Hard: d.Hard, Compact: d.Compact, Entries: d.Readable(), Applied: d.Applied,
@@ -183,7 +182,7 @@ func (d *Disk) Recover() (replica.Recovered, error) {
 	return rec, err
 }
 
-// MarkAt is what is known of an entry: of a damaged one what its scar says.
+// MarkAt returns the mark of the entry at an index. For a corrupt entry, it returns the original mark.
 func (i *Image) MarkAt(at raft.Index) raft.Mark {
 	if s := i.ScarAt(at); s != nil {
 		return s.Mark
@@ -211,7 +210,7 @@ func (d *Disk) hot() ([]row.Row, error) {
 	return hot, nil
 }
 
-// Save is begin and finish at once, for the contract suite.
+// Save calls Begin and then Finish. The store contract tests use it.
 func (d *Disk) Save(s replica.Save) (replica.Saved, error) {
 	if err := d.Begin(&s); err != nil {
 		return replica.Saved{}, err
@@ -219,7 +218,7 @@ func (d *Disk) Save(s replica.Save) (replica.Saved, error) {
 	return d.Finish()
 }
 
-// Begin puts a save in flight.
+// Begin starts a save.
 func (d *Disk) Begin(s *replica.Save) error {
 	switch {
 	case d.poison != nil:
@@ -231,7 +230,7 @@ func (d *Disk) Begin(s *replica.Save) error {
 	return nil
 }
 
-// Finish makes the save in flight durable, whole or not at all.
+// Finish atomically makes the save in flight durable.
 func (d *Disk) Finish() (replica.Saved, error) {
 	s := d.InFlight
 	d.InFlight = nil
@@ -255,8 +254,8 @@ func (d *Disk) Finish() (replica.Saved, error) {
 	return saved, nil
 }
 
-// take carries out a save, whole or not at all. Without a sync it is visible and no more, and so is
-// all that follows.
+// applySave applies a save atomically. If visible is true, the save is not synced, so it and all later saves are
+// visible but not durable.
 func (d *Disk) take(s *replica.Save, visible bool) error {
 	was := d.Image
 	var undo undo
@@ -274,7 +273,8 @@ func (d *Disk) take(s *replica.Save, visible bool) error {
 	return nil
 }
 
-// FailSync ends the save in flight with an error: its outcome is unknown, though it may be visible.
+// FailSync fails the save in flight with an unknown outcome. If visible is true, the save is applied without being
+// durable.
 func (d *Disk) FailSync(visible bool) error {
 	s := d.InFlight
 	d.InFlight = nil
@@ -288,7 +288,7 @@ func (d *Disk) FailSync(visible bool) error {
 	return d.poison
 }
 
-// LosePower takes away what is not durable, and says whether there was such.
+// LosePower discards all data that is not durable, and reports whether there was any.
 func (d *Disk) LosePower() bool {
 	u := d.Unsynced
 	if u == nil {
@@ -300,13 +300,13 @@ func (d *Disk) LosePower() bool {
 	return true
 }
 
-// Tear ends a life in the middle of a save: half of it is there, and recovery sees that.
+// Tear simulates a crash in the middle of a save, which leaves a half-written save for recovery to detect.
 func (d *Disk) Tear() {
 	d.InFlight = nil
 	d.Torn = true
 }
 
-// Crash ends a life: the save in flight is there, whole, or it is not.
+// Crash simulates a process crash. The save in flight is applied completely if there is true, and is lost otherwise.
 func (d *Disk) Crash(there bool) error {
 	if d.InFlight == nil {
 		return nil
@@ -314,7 +314,7 @@ func (d *Disk) Crash(there bool) error {
 	if there {
 		_, err := d.Finish()
 		if IsTrouble(err) || IsDamage(err) {
-			return nil // then it is not there
+			return nil // the save is simply lost
 		}
 		return err
 	}
@@ -322,17 +322,17 @@ func (d *Disk) Crash(there bool) error {
 	return nil
 }
 
-// Last is the index of the last entry.
+// Last returns the index of the last entry.
 func (i *Image) Last() raft.Index { return i.Compact.Index + raft.Index(len(i.Log)) }
 
-// LastTerm is the term of the last entry.
+// LastTerm returns the term of the last entry.
 func (i *Image) LastTerm() raft.Term { return i.MarkAt(i.Last()).Term }
 
 func markOf(e raft.Entry) raft.Mark {
 	return raft.Mark{Index: e.Index, Term: e.Term, Chain: e.Chain, Time: e.Time}
 }
 
-// Entry gives what is held at an index.
+// Entry returns the entry at an index, if the log contains it.
 func (i *Image) Entry(at raft.Index) (raft.Entry, bool) {
 	if at <= i.Compact.Index || at > i.Last() {
 		return raft.Entry{}, false
@@ -340,7 +340,7 @@ func (i *Image) Entry(at raft.Index) (raft.Entry, bool) {
 	return i.Log[at-i.Compact.Index-1], true
 }
 
-// Rows answers ranges from the rows as they are durable now.
+// Rows returns the stored rows in each of the ranges.
 func (d *Disk) Rows(ranges []row.Range) (replica.Rows, error) {
 	if err := d.usable(); err != nil {
 		return replica.Rows{}, err
@@ -361,7 +361,7 @@ func (d *Disk) Rows(ranges []row.Range) (replica.Rows, error) {
 	return out, nil
 }
 
-// rangeable refuses a table whose key is not one or two integers.
+// checkRangeKey returns an error unless the table's key consists of one or two integers.
 func rangeable(t *row.Table) error {
 	bad := t.Key > 2
 	for _, c := range t.Columns[:t.Key] {
@@ -391,7 +391,8 @@ func (d *Disk) Scan(r row.Range) ([]row.Row, error) {
 		found = append(found, v)
 		return err == nil
 	}
-	if r.Desc { // called directly, so that nothing goes to the heap
+	// Call the iterators directly, so that nothing escapes to the heap.
+	if r.Desc {
 		list.back(to)(take)
 	} else {
 		list.from(from)(take)
@@ -402,7 +403,7 @@ func (d *Disk) Scan(r row.Range) ([]row.Row, error) {
 	return found, nil
 }
 
-// Copy is a copy of what is on the disk that later changes do not touch.
+// Copy returns a copy of the disk's contents that later changes don't affect.
 func (d *Disk) Copy() Image {
 	was := d.Image
 	was.Log = slices.Clone(d.Log)
@@ -415,7 +416,7 @@ func (d *Disk) Copy() Image {
 	return was
 }
 
-// usable says why nothing can be read.
+// readError returns the reason why the disk cannot be read, or nil.
 func (d *Disk) usable() error {
 	if d.poison != nil {
 		return d.poison
@@ -423,7 +424,8 @@ func (d *Disk) usable() error {
 	return d.Trouble.Read()
 }
 
-// Scrub reads everything at once: it is small. Damage is looked at twice here, too.
+// Scrub verifies the whole disk in one call, because it is small. Like Reopen, it confirms corruption with a second
+// read.
 func (d *Disk) Scrub(int) (found replica.Scrubbed, err error) {
 	if d.poison != nil {
 		return found, d.poison
@@ -439,7 +441,7 @@ func (d *Disk) Scrub(int) (found replica.Scrubbed, err error) {
 	return replica.Scrubbed{Verdict: seen.Verdict, Why: seen.Why, Entry: d.Hole()}, nil
 }
 
-// Close has nothing to do: what was saved is saved, and an orderly end leaves what a crash would.
+// Close writes nothing, so a graceful shutdown leaves the same data as a crash.
 func (d *Disk) Close() error {
 	if d.Tidy {
 		d.Unsynced = nil
@@ -447,13 +449,13 @@ func (d *Disk) Close() error {
 	return d.poison
 }
 
-// Holds says whether a disk holds just this row.
+// Holds reports whether the disk contains exactly this row.
 func (d *Disk) Holds(r row.Row) bool {
 	_, ok := d.find(r)
 	return ok
 }
 
-// LifeAt is what was drawn when the store was opened for the boot-th time.
+// LifeAt returns the incarnation ID that the store got when it was opened for the boot-th time.
 func (d *Disk) LifeAt(boot uint64) *replica.Life {
 	if boot >= uint64(len(d.Lives)) {
 		return new(replica.Life)

@@ -8,26 +8,26 @@ import (
 	"parley/sim/plan"
 )
 
-// Copy is a file in a folder or in a bucket.
+// Copy is an attachment's contents in a server's folder or in a bucket.
 type Copy struct {
 	Key   chat.FileKey
 	Bytes string
-	Aside bool // it was found to be wrong, and has another name now
+	Aside bool // it was found to be corrupt, and has been renamed
 }
 
-// Good says that the copy can be read, and has the bytes that its key promises.
+// Good reports whether the copy has not been set aside and matches the checksum in its key.
 func (c Copy) Good() bool { return !c.Aside && c.Key.Sum == SumOf(c.Bytes) }
 
-// SumOf stands for SHA-256. Replicas only compare sums.
+// SumOf is a cheap substitute for SHA-256. Replicas only compare checksums.
 func SumOf(bytes string) (sum [32]byte) {
 	binary.BigEndian.PutUint64(sum[:], plan.HashText(bytes))
 	return sum
 }
 
-// Copies has at most one copy for each key. No method writes to the list, so an assignment copies it.
+// Copies is a list with at most one copy per key. No method modifies it in place, so it can be copied by assignment.
 type Copies []Copy
 
-// Find returns the copy with a key.
+// Find returns the copy with the given key.
 func (list Copies) Find(key chat.FileKey) (Copy, bool) {
 	for i := range list {
 		if list[i].Key.ID == key.ID && list[i].Key == key {
@@ -37,43 +37,45 @@ func (list Copies) Find(key chat.FileKey) (Copy, bool) {
 	return Copy{}, false
 }
 
-// HasGood says that there is a good copy of a file.
+// HasGood reports whether the list has an intact copy of a file.
 func (list Copies) HasGood(key chat.FileKey) bool {
 	c, there := list.Find(key)
 	return there && c.Good()
 }
 
-// With returns the list with a copy in place of the one that has its key.
+// With returns a new list in which c replaces any copy with the same key.
 func (list Copies) With(c Copy) Copies { return append(list.Without(c.Key), c) }
 
-// Without returns the list without the copy of a file.
+// Without returns a new list without the copy of a file.
 func (list Copies) Without(key chat.FileKey) Copies {
 	return slices.DeleteFunc(slices.Clone(list), func(c Copy) bool { return c.Key == key })
 }
 
-// Folder is a server's folder of files. A change shows at once, and survives a crash. It survives a power cut only
-// after a sync. An assignment copies it.
+// Folder is a server's directory of attachments. A change is visible immediately and survives a crash, but survives a
+// power cut only after a sync. A Folder can be copied by assignment.
 type Folder struct {
-	Seen    Copies // by the server
+	Seen    Copies // the copies that are visible to the server
 	Durable Copies
-	Ruined  []chat.FileKey // files of which a fault has destroyed a good copy, and the server has not deleted one since
+	// Ruined lists the files whose good copy a fault has destroyed, and that the server has not deleted since.
+	Ruined []chat.FileKey
 }
 
-// Kept says that the folder has a good and durable copy, or would have without the faults that destroy one.
+// Kept reports whether the folder has an intact and durable copy, or would have one if no fault had destroyed it.
 func (f *Folder) Kept(key chat.FileKey) bool {
 	return f.Durable.HasGood(key) || slices.Contains(f.Ruined, key)
 }
 
-// Write puts a copy in place, and does not sync it.
+// Write stores a copy without syncing it.
 func (f *Folder) Write(c Copy) { f.Seen = f.Seen.With(c) }
 
-// Remove deletes a copy, and does not sync that.
+// Remove deletes a copy without syncing the deletion.
 func (f *Folder) Remove(key chat.FileKey) {
 	f.Seen = f.Seen.Without(key)
 	f.Ruined = slices.DeleteFunc(slices.Clone(f.Ruined), func(k chat.FileKey) bool { return k == key })
 }
 
-// Ruin changes a byte of a good copy, or has the copy vanish. It says false if there is none.
+// Ruin corrupts a byte of an intact copy, or deletes the copy if vanish is true. It returns false if there is no intact
+// copy.
 func (f *Folder) Ruin(key chat.FileKey, vanish bool) bool {
 	c, _ := f.Seen.Find(key)
 	if !f.Seen.HasGood(key) {
@@ -90,7 +92,7 @@ func (f *Folder) Ruin(key chat.FileKey, vanish bool) bool {
 	return true
 }
 
-// PutBack is a fault that leaves the folder with these copies.
+// PutBack is a fault that rolls the folder back to the given copies.
 func (f *Folder) PutBack(old Copies) {
 	for _, c := range f.Durable {
 		f.Ruined = append(slices.Clip(f.Ruined), c.Key)
@@ -99,7 +101,7 @@ func (f *Folder) PutBack(old Copies) {
 	f.Durable = old
 }
 
-// Sync makes durable what has become of one file.
+// Sync makes the changes to one file durable.
 func (f *Folder) Sync(key chat.FileKey) {
 	if c, there := f.Seen.Find(key); there {
 		f.Durable = f.Durable.With(c)
@@ -108,7 +110,7 @@ func (f *Folder) Sync(key chat.FileKey) {
 	}
 }
 
-// LosePower undoes what was not synced, and says whether there was any.
+// LosePower undoes the unsynced changes, and reports whether there were any.
 func (f *Folder) LosePower() bool {
 	lost := len(f.Seen) != len(f.Durable) || slices.ContainsFunc(f.Seen, func(c Copy) bool {
 		return !slices.Contains(f.Durable, c)

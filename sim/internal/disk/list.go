@@ -6,7 +6,7 @@ import (
 	"parley/core/row"
 )
 
-// AllRows returns the rows of all tables as they stand, damaged or not. They are not to be changed.
+// AllRows returns the rows of all tables, including corrupt ones. The caller must not modify them.
 func (d *Disk) AllRows() []row.Row {
 	var runs [][]row.Row
 	for _, t := range d.Tables {

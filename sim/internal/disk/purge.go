@@ -9,10 +9,10 @@ import (
 	"parley/core/row"
 )
 
-// Freed is what a store has deleted or overwritten. As in the free pages and the WAL of SQLite, it stays
+// Freed holds the data that a store has deleted or overwritten. Like data in SQLite's free pages and WAL, it remains
 // readable until a purge.
 type Freed struct {
-	Kept    bool // or it is forgotten at once, because nobody will look
+	Kept    bool // if false, freed data is discarded, because no checker will search it
 	Rows    []row.Row
 	Entries []raft.Entry
 }
@@ -29,8 +29,9 @@ func (f *Freed) entries(list []raft.Entry) {
 	}
 }
 
-// BeginPurge refuses what a correct machine never asks for. Otherwise it gives the function that ends the purge. That
-// removes what was freed before the beginning, and a staged snapshot from before the position.
+// BeginPurge starts a purge, and returns the function that completes it. The purge removes the data that was freed
+// before it started, and a staged snapshot that is older than through. BeginPurge returns an error for a request that a
+// correct replica never makes.
 func (d *Disk) BeginPurge(through raft.Index) (end func() error, err error) {
 	if d.Applied < through || d.Compact.Index < through {
 		return nil, fmt.Errorf("purge up to %d, but the rows are saved up to %d, and the log is compacted up to %d",

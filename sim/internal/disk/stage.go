@@ -8,11 +8,11 @@ import (
 	"parley/sim/plan"
 )
 
-// The stage holds the snapshot that is arriving. It is not synced: a crash leaves any part of its beginning. Trouble
-// with the disk costs the snapshot and nothing else.
+// This file exports snapshots and stages incoming ones. A staged snapshot is not synced, so a crash can leave any
+// prefix of it. A disk error during staging loses only the snapshot.
 
-// Export makes a snapshot of the rows as they are durable now. It checks them against the digest: a
-// row that is missing or stale is an error, not a snapshot.
+// Export creates a snapshot of the stored rows. It verifies them against the digest, so a missing or stale row causes
+// an error.
 func (d *Disk) Export() (replica.Spool, error) {
 	held, err := d.Snapshot()
 	if err != nil {
@@ -21,7 +21,7 @@ func (d *Disk) Export() (replica.Spool, error) {
 	return held, nil
 }
 
-// Snapshot is Export, with the snapshot in memory.
+// Snapshot is like Export, but returns the in-memory snapshot.
 func (d *Disk) Snapshot() (*replica.Held, error) {
 	if err := d.usable(); err != nil {
 		return nil, err
@@ -81,7 +81,7 @@ func (d *Disk) Stage(s replica.Snapshot, offset uint64, piece []byte) (uint64, e
 	return d.Staged.Stage(s, offset, piece, d.Tables)
 }
 
-// ForgetStaged is what a crash does to the stage: some of the beginning stays, by the dice.
+// ForgetStaged simulates a crash, which may truncate the staged snapshot at a random offset.
 func (d *Disk) ForgetStaged(r *plan.Roll) {
 	if n := len(d.Staged.Data); n > 0 && r.Ppm(500_000) {
 		d.Staged.Data = d.Staged.Data[:r.UpTo(n)]
