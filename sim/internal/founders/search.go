@@ -16,17 +16,17 @@ import (
 
 const mostFounders = 5
 
-// Scope bounds a search.
+// Scope defines the bounds of a search.
 type Scope struct {
 	Founders   int
-	Crashes    int // of processes, also just before or after a write
-	Losses     int // of volumes
-	Delays     int // requests that arrive after their sender has given up or died
-	Misdirects int // requests that reach another founder
-	Joins      int // an operator makes an empty volume a new member
+	Crashes    int // process crashes, including just before or after a write
+	Losses     int // lost volumes
+	Delays     int // requests that arrive after their sender has given up or crashed
+	Misdirects int // requests that reach the wrong founder
+	Joins      int // empty volumes that an operator adds as new members
 }
 
-// arrival says how a world was first reached.
+// parentLink records how a state was first reached.
 type arrival struct {
 	from  *arrival
 	move  string
@@ -42,7 +42,8 @@ func (a *arrival) String() string {
 	return strings.Join(lines, "\n")
 }
 
-// Search visits all states of a scope, and counts them. Its error has a broken rule, and a shortest way there.
+// Search visits all states of a scope and returns their number. Its error describes a violated rule and a shortest path
+// to the violation.
 func Search(scope Scope) (states int, err error) {
 	first := newWorld(scope)
 	seen := map[world]*arrival{first: nil}
@@ -65,7 +66,7 @@ func Search(scope Scope) (states int, err error) {
 	return len(seen), nil
 }
 
-// check returns a broken rule, if there is one. It works on a copy.
+// check describes a violated rule, or returns "". It works on a copy of the state.
 func (w world) check(scope Scope) string {
 	w.cluster()
 	if w.broken == "" && w.left.Losses == scope.Losses {
@@ -74,7 +75,7 @@ func (w world) check(scope Scope) string {
 	return w.broken
 }
 
-// tryMove applies a change to a copy of the world.
+// tryMove applies a change to a copy of the state.
 type tryMove func(place int, move string, change func(*world))
 
 func (w *world) moves(try tryMove) {
@@ -99,7 +100,7 @@ func (w *world) moves(try tryMove) {
 		if w.left.Losses > 0 {
 			try(i, "loses its volume", func(w *world) { w.loseVolume(i) })
 		}
-		// Nobody replaces a first founder that still hands out the cluster.
+		// Operators don't replace a first founder that is still distributing the cluster's configuration.
 		if w.left.Joins > 0 && empty && hasServer && w.places[i].disk.Cluster == "" {
 			try(i, "joins as a new member", func(w *world) {
 				w.left.Joins--
@@ -109,7 +110,7 @@ func (w *world) moves(try tryMove) {
 	}
 }
 
-// requestMoves has the fates of the first founder's request k.
+// requestMoves tries each possible outcome of the first founder's request k.
 func (w *world) requestMoves(try tryMove, k int, r founding.Request) {
 	var silence founding.Answer
 	w.withCrashes(try, r.Place, "is asked", func(w *world, c crash) { w.settle(0, k, w.step(r.Place, r, c)) })

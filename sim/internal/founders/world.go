@@ -6,31 +6,31 @@ import (
 	"parley/internal/founding"
 )
 
-// world is one state of the search. It is a plain value, so equal worlds are found in a map.
+// searchState is one state of the search. It is a comparable value, so it can be used as a map key.
 type world struct {
 	left   Scope
 	places [mostFounders]place
-	late   founding.Request // given up by its sender, and still on its way
-	broken string           // the rule that the last move broke
+	late   founding.Request // a request that its sender has given up, and that is still in flight
+	broken string           // the rule that the last move violated
 }
 
-// place is a founder's address, with the volume and the process that are there now.
+// founderSlot is a founder's address, with the volume and the process that are currently there.
 type place struct {
 	disk    founding.State
-	server  string // the cluster of the server that the volume holds; empty: it holds none
-	founded string // the last cluster of which any volume here was a founder
+	server  string // the cluster of the server on the volume; empty if it has no server
+	founded string // the last cluster that any volume at this address has founded
 	machine founding.Machine
 	round   round
 }
 
-// round is what a shell keeps until all its requests are answered or given up.
+// requestRound is a shell's state until all of its requests have a response or have timed out.
 type round struct {
 	size    int
 	open    [mostFounders - 1]founding.Request
 	answers [mostFounders - 1]founding.Answer
 }
 
-// crash says whether a process dies when it next writes to its volume.
+// crashPoint specifies whether a process crashes at its next write to its volume.
 type crash uint8
 
 const (
@@ -48,7 +48,7 @@ func newWorld(scope Scope) world {
 	return w
 }
 
-// start begins a new process. The first founder's cluster differs from that of each earlier one.
+// start starts a new process. Each process of the first founder proposes a different cluster ID.
 func (w *world) start(i int) {
 	p := &w.places[i]
 	cfg := founding.Config{Place: i, Founders: w.left.Founders, Cluster: fmt.Sprint(p.disk.Volume)}
@@ -72,7 +72,7 @@ func (w *world) loseVolume(i int) {
 	w.start(i)
 }
 
-// step is the shell: it gives a machine an input, and carries out the output.
+// step acts as the shell. It passes an input to a founder's state machine and carries out the output.
 func (w *world) step(i int, in founding.Input, c crash) founding.Answer {
 	p := &w.places[i]
 	if p.server != "" {
@@ -116,14 +116,14 @@ func (w *world) becomeServer(i int, cluster string) {
 	*p = place{disk: founding.State{Volume: p.disk.Volume}, server: cluster, founded: p.founded}
 }
 
-// settle ends request k of founder i.
+// completeRequest records the response to request k of founder i.
 func (w *world) settle(i, k int, a founding.Answer) {
 	r := &w.places[i].round
 	r.open[k] = founding.Request{}
 	r.answers[k] = a
 }
 
-// advance begins founder i's next round, or ends the one whose requests are all settled.
+// advance starts founder i's next round, or ends its current round if all requests have completed.
 func (w *world) advance(i int, c crash) {
 	switch r := w.places[i].round; {
 	case r.size == 0:
@@ -134,7 +134,7 @@ func (w *world) advance(i int, c crash) {
 	}
 }
 
-// cluster returns the cluster that the volumes know of, and notes if they know of two.
+// cluster returns the cluster that the volumes know of, and records a violation if they know of two.
 func (w *world) cluster() (only string) {
 	for i := range w.places {
 		switch known := w.places[i].server + w.places[i].disk.Cluster; {
@@ -147,7 +147,7 @@ func (w *world) cluster() (only string) {
 	return only
 }
 
-// finish lets all founders run without faults. Each must become a server.
+// checkCompletes runs all founders without faults, and verifies that each becomes a server.
 func (w *world) finish() {
 	const enoughRounds = 12
 	for range enoughRounds {
