@@ -9,13 +9,14 @@ import (
 	"parley/internal/pagerules"
 )
 
-// beats is how a server shows that it is of use, as in realnet/beats.go and transport.Freshness.
+// heartbeatState models the heartbeats with which a server tells browser tabs that it is usable. It mirrors realnet's
+// heartbeats and transport.Freshness.
 type beats struct {
 	ticks      int
 	current    bool      // a probe has succeeded since the last tick
-	lost       []raft.ID // as last announced
+	lost       []raft.ID // the unreachable members that were last announced
 	freshUntil time.Duration
-	probes     []func(current bool) // wait for one read
+	probes     []func(current bool) // callbacks that wait for the same barrier read
 }
 
 type beat struct {
@@ -68,7 +69,8 @@ func (p *process) tickBeats() {
 			}
 			c.quiet++
 			hasTurn := (p.ticks+c.page.number)%c.beatTicks == 0
-			// While the team is founded all get each beat, so that they begin like pages that have long been open.
+			// During setup, every tab gets every heartbeat, so that the tabs start out like tabs that have been open
+			// for a long time.
 			if c.quiet >= c.beatTicks || p.phase == founding || (hasTurn && c.lastBeat.Beat != beat.Beat) {
 				p.sendBeat(c, beat)
 			}
@@ -78,7 +80,8 @@ func (p *process) tickBeats() {
 	})
 }
 
-// announceLosses tells the pages without a feed, which have come to ask about another server.
+// announceLosses immediately reports a newly unreachable member to the tabs without a feed, which have connected to ask
+// about another server.
 func (p *process) announceLosses() {
 	lost := p.machine.Lost(p.now())
 	more := slices.ContainsFunc(lost, func(id raft.ID) bool { return !slices.Contains(p.lost, id) })

@@ -11,39 +11,40 @@ import (
 	"parley/sim/plan"
 )
 
-// checker demands that the cluster recovers by itself. sim/docs/load.md lists its rules, and limits.go has their times.
+// checker verifies that the cluster recovers from faults without intervention. sim/docs/load.md lists its rules, and
+// limits.go has their time limits.
 type checker struct {
 	*Cluster
 	done bool
 
-	elections, transfers int       // that the faults so far still explain
-	transferTerm         raft.Term // the last one for which a leader has named its successor
+	elections, transfers int       // how many more of each the faults so far can explain
+	transferTerm         raft.Term // the last term that a leader has started by sending TimeoutNow
 	electedAt            time.Duration
 
-	majorityLost time.Duration                     // since when; 0: a majority is healthy
-	mayLoseUntil [plan.MaxVoters + 1]time.Duration // pages may leave a server so long, though it is healthy again
-	changed      time.Duration                     // when a fault has last begun or ended
-	calmSince    time.Duration                     // no page has been away
+	majorityLost time.Duration                     // when the majority was lost; 0 while a majority is healthy
+	mayLoseUntil [plan.MaxVoters + 1]time.Duration // until when tabs may leave each server although it has recovered
+	changed      time.Duration                     // when a fault last began or ended
+	calmSince    time.Duration                     // since when no tab has been disconnected
 	returns      returns
 }
 
-// absence is a page's time without a feed at a healthy server.
+// absence is a period in which a tab has no feed at a healthy server.
 type absence struct {
-	since, due  time.Duration // 0: it has such a feed
-	connections int           // that it has begun meanwhile
+	since, due  time.Duration // start and deadline; 0 if the tab has such a feed
+	connections int           // connections that the tab has opened in this period
 }
 
-// returns sums up absences for the story.
+// reconnectStats summarises completed absences for the run's story.
 type returns struct {
 	pages, connections int
-	visible, hidden    time.Duration // the longest
+	visible, hidden    time.Duration // the longest absence of a visible and of a hidden tab
 }
 
 const lookEvery = 50 * time.Millisecond
 
 func (c *Cluster) fail(format string, args ...any) { c.host.Fail(check.Availability, format, args...) }
 
-// healthy counts the servers without a fault. quorum of them are a majority.
+// healthy returns the number of servers without a fault.
 func (k *checker) healthy() (n int) {
 	for _, s := range k.servers {
 		if s.fault == nil {
@@ -55,11 +56,11 @@ func (k *checker) healthy() (n int) {
 
 func (k *checker) quorum() int { return len(k.servers)/2 + 1 }
 
-// struck is called before a fault has its effect.
+// faultStarting is called before a fault takes effect.
 func (k *checker) struck(s *server) {
 	k.changed = k.now()
 	if leader := k.leader(); leader == s || leader == nil {
-		k.transfers++ // the winner may hand over to a lower voter
+		k.transfers++ // the new leader may hand over to a voter with a lower ID
 		if s.suffers(plan.Resign) {
 			k.transfers++
 		} else {
@@ -79,7 +80,7 @@ func (k *checker) struck(s *server) {
 	}
 }
 
-// healing is called before a fault ends.
+// faultEnding is called before a fault ends.
 func (k *checker) healing(s *server) {
 	k.changed = k.now()
 	k.mayLoseUntil[s.id] = k.now() + suspicionLasts
@@ -106,7 +107,7 @@ func (k *checker) healing(s *server) {
 	}
 }
 
-// mayFallApart says that the majority is gone for more than a short stall.
+// majorityOutageIsLong reports whether the majority is unavailable for more than a short stall.
 func (k *checker) mayFallApart() bool {
 	if k.majorityLost == 0 {
 		return false
@@ -124,7 +125,7 @@ func (k *checker) mayFallApart() bool {
 	return false
 }
 
-// expect gives a page at least so long from now to get a feed at a healthy server.
+// extendDeadline gives a tab at least the time within, from now, to get a feed at a healthy server.
 func (k *checker) expect(p *page, within time.Duration) {
 	if p.absence.due == 0 {
 		p.absence = absence{since: k.now()}
@@ -132,7 +133,7 @@ func (k *checker) expect(p *page, within time.Duration) {
 	p.absence.due = max(p.absence.due, k.now()+within)
 }
 
-// leaving is called when a page gives up its feed, or is told to.
+// leaving is called when a tab closes its feed, whether by its own decision or the server's.
 func (k *checker) leaving(p *page) {
 	switch s := p.feedAt; {
 	case p.absence.due != 0:
@@ -192,7 +193,7 @@ func (k *checker) roleChanged(p *process, role raft.Role) {
 	}
 }
 
-// stepped looks at what one step has sent.
+// stepped checks the peer messages that one step has sent.
 func (k *checker) stepped(p *process, in replica.Input, sends []replica.PeerMessage) {
 	for _, m := range sends {
 		if m.Raft != nil && m.Raft.Kind == raft.TimeoutNow {
@@ -204,8 +205,8 @@ func (k *checker) stepped(p *process, in replica.Input, sends []replica.PeerMess
 	}
 }
 
-// hurried is called when an acknowledgement asks for a commit of its own. Only a queue that is filling up
-// is worth that.
+// checkUrgentAck is called when an acknowledgement requests its own commit. That is justified only if the reader's
+// queue is filling up.
 func (k *checker) hurried(p *process, reader *page) {
 	feed, _ := p.machine.Chat().Attach(chat.DeviceID(reader.device))
 	if queued := feed.Length - feed.Cursor; queued < chat.RoomQueue/2 {
@@ -214,7 +215,7 @@ func (k *checker) hurried(p *process, reader *page) {
 	}
 }
 
-// saving demands that rows do not pile up while each commit needs this server's disk.
+// checkRowBacklog verifies that unsaved rows don't pile up while every commit depends on this server's disk.
 func (k *checker) saving(p *process, s *replica.Save) {
 	if len(s.Effects) == 0 || k.healthy() != k.quorum() || k.healthy() == len(k.servers) || p.fault != nil {
 		return
@@ -226,7 +227,7 @@ func (k *checker) saving(p *process, s *replica.Save) {
 	}
 	first := p.appliedAt[p.disk.Applied]
 	last := p.appliedAt[s.Applied-1]
-	knownAt := max(k.changed, k.electedAt) + lossKnownAfter // only a leader can tell that a silent server is lost
+	knownAt := max(k.changed, k.electedAt) + lossKnownAfter // only a leader can detect that a silent server is down
 	gathered := last - max(first, knownAt)
 	takes := p.scaled(times(len(s.Effects), rowCost))
 	if gathered > gatherAtMost && takes > holdUpAtMost {
@@ -235,7 +236,7 @@ func (k *checker) saving(p *process, s *replica.Save) {
 	}
 }
 
-// watch looks at the deadlines again and again, until all has been calm for a while.
+// watch checks the deadlines periodically, until the cluster has been stable for calmFor.
 func (k *checker) watch() {
 	k.host.Looked(check.Availability)
 	if stopping := k.watchServers(); k.majorityLost != 0 || k.watchPages() > 0 || stopping {
@@ -253,7 +254,8 @@ func (k *checker) watch() {
 	k.awaitMessages(k.now() + settleWithin)
 }
 
-// watchServers says whether a server is still moving its pages away.
+// watchServers checks that a partitioned server closes its feeds in time, and reports whether a server is still
+// draining.
 func (k *checker) watchServers() (stopping bool) {
 	for _, s := range k.servers {
 		switch {
@@ -296,7 +298,8 @@ func (k *checker) awaitMessages(until time.Duration) {
 	}
 }
 
-// missing names a page that waits for an answer, or that has not exactly the messages which were acknowledged.
+// describeMissing describes a tab that is waiting for a response, or whose messages differ from the acknowledged ones.
+// It returns "" if there is none.
 func (k *checker) missing() string {
 	for _, p := range k.pages {
 		if len(p.commands)+len(p.calls) > 0 {

@@ -6,39 +6,42 @@ import (
 	"parley/sim/plan"
 )
 
-// Processor time at a speed of 100 %. Each is a function's time in the profiles of real servers, divided by its count.
-// sim/docs/load.md says how to measure them again.
+// The CPU time of each operation at a speed of 100 %. Each value is a function's total time in profiles of real
+// servers, divided by its call count. sim/docs/load.md explains how to measure them again.
 const (
 	handshakeCost = 1408 * time.Microsecond
 	requestCost   = 536 * time.Microsecond
-	readCost      = 60 * time.Microsecond // a page's frame
+	readCost      = 60 * time.Microsecond // reading one frame from a tab
 	writeCost     = 36 * time.Microsecond
-	peerCost      = 24 * time.Microsecond // a message, at each end
+	peerCost      = 24 * time.Microsecond // one peer message, at each end
 	roundCost     = 12 * time.Microsecond
 	inputCost     = 16 * time.Microsecond
-	eventCost     = 8 * time.Microsecond // each replica adds it to its feed …
-	pushCost      = 4 * time.Microsecond // … and the reader's server pushes it
+	eventCost     = 8 * time.Microsecond // adding an event to a feed, on every replica
+	pushCost      = 4 * time.Microsecond // pushing an event, on the reader's server
 	saveCost      = 459 * time.Microsecond
 	rowCost       = 10 * time.Microsecond
 	fetchCost     = 276 * time.Microsecond
 )
 
-// Sums, for estimates.
+// Combined costs, used for estimates.
 const (
 	stepCost     = roundCost + inputCost
 	exchangeCost = 2*peerCost + stepCost
 	callCost     = readCost + stepCost + exchangeCost + writeCost
 
-	// A page asks whoami, for its feed, for beats and four queries. The feed and the history come from the store.
+	// A reconnecting tab calls whoami, attaches its feed, requests heartbeats and makes four queries. The feed and the
+	// history are read from the store.
 	returnCost = handshakeCost + requestCost + 7*callCost + 3*fetchCost
 )
 
-// mostUtilization is the load that survivors can carry, in percent. Beyond it, queues grow long even without a fault.
+// maxUtilization is the highest load, in percent, that the surviving servers are expected to handle. Above it, queues
+// grow long even without a fault.
 const mostUtilization = 60
 
 func times(n int, each time.Duration) time.Duration { return time.Duration(n) * each }
 
-// utilization estimates how busy the daily work keeps the slowest server, in percent, if it leads a bare majority.
+// utilization estimates the CPU load, in percent, that the normal workload puts on the slowest server if that server
+// leads a bare majority.
 func utilization(p *plan.Plan) int {
 	l := p.Load
 	survivors := p.Voters/2 + 1
@@ -46,7 +49,7 @@ func utilization(p *plan.Plan) int {
 	for _, k := range roomKinds {
 		deliveries += l.Messages * k.percent * min(k.members, l.Pages) / 100
 	}
-	commands := l.Messages + l.BusyRoom + deliveries/visibleEvery/len(roomKinds) // with read marks
+	commands := l.Messages + l.BusyRoom + deliveries/visibleEvery/len(roomKinds) // includes read marks
 	commits := min(commands, int(time.Second/groupAge))
 	beats := l.Pages / 2
 	second := times(deliveries, eventCost+2*rowCost) +
@@ -56,7 +59,7 @@ func utilization(p *plan.Plan) int {
 	return int(100 * 100 * second / times(capacity(p), time.Second))
 }
 
-// capacity is that of the slowest server, in percent of one measured processor.
+// capacity returns the CPU capacity of the slowest server, in percent of one reference processor.
 func capacity(p *plan.Plan) int {
 	slowest := p.Load.Speed(1)
 	for _, id := range p.VoterIDs() {

@@ -9,12 +9,12 @@ import (
 	"parley/sim/plan"
 )
 
-// outage is a fault that has struck.
+// outage is an active fault on a server.
 type outage struct {
 	kind  plan.FaultKind
 	began time.Duration
-	lasts time.Duration // a stopped server stays down so long
-	pages int           // that the server had
+	lasts time.Duration // for a crash or shutdown, how long the server stays down
+	pages int           // how many tabs had a feed at the server
 }
 
 func (s *server) suffers(kind plan.FaultKind) bool { return s.fault != nil && s.fault.kind == kind }
@@ -29,7 +29,7 @@ func (c *Cluster) scheduleFaults() {
 	}
 }
 
-// victim is nil if nobody fits.
+// victim returns the server that a fault targets, or nil if there is none.
 func (c *Cluster) victim(f plan.Fault) *server {
 	if kind, n := f.On.Place(); kind == 'n' {
 		return c.servers[n-1]
@@ -67,7 +67,7 @@ func (s *server) strike(f plan.Fault) {
 	}
 }
 
-// stopLimit is how long realnet waits for a replica that drains.
+// stopLimit is how long realnet waits for a replica to drain.
 const stopLimit = replica.DrainWithin + time.Second
 
 func (p *process) stopped() {

@@ -11,48 +11,52 @@ import (
 	"parley/internal/pagerules"
 )
 
-// gateway is a server's side of the pages' connections, as in realnet/gateway*.go.
+// gateway models the server side of the tabs' connections, as implemented in realnet's web gateway.
 type gateway struct {
 	acceptor, writer goroutine
-	backlog          []*connection                // wait to be accepted
-	connections      []*connection                // all, also closed ones until the next beat
-	byID             map[replica.Conn]*connection // those with a session; looked up only
-	forwards         []forward
+	backlog          []*connection // connections that are waiting to be accepted
+	// All connections, including closed ones until the next heartbeat tick.
+	connections []*connection
+	byID        map[replica.Conn]*connection // the connections with a session; never iterated
+	forwards    []forward
 }
 
-// ownConn is that of the server's own calls. Calls that a peer forwards have its id.
+// ownConn is the connection ID for the server's own calls. Calls that a peer forwards use the peer's server ID.
 const ownConn replica.Conn = 0
 
-// connection is a WebSocket, or one request of a search. Each has a handshake of its own.
+// connection is a WebSocket, or a single HTTP request with which a tab searches for a server. Each has its own
+// handshake.
 type connection struct {
 	id       replica.Conn
 	page     *page
-	process  *process           // nil: nothing listens
-	request  *pagerules.Request // nil: it is a socket
+	process  *process           // nil if the server is down
+	request  *pagerules.Request // nil for a WebSocket
 	up, down stream
-	left     bool // the page has closed it
+	left     bool
 
-	// Of the server:
+	// The remaining fields are the server's state.
 	closed    bool
 	reader    goroutine
-	outbox    *frame       // nil: nothing waits for the writer
-	command   replica.Call // the last one, in case it has to be forwarded
+	outbox    *frame       // the next frame to write, or nil
+	command   replica.Call // the last command, in case it has to be forwarded
 	hasFeed   bool
-	beatTicks int // 0: it wants no beats
+	beatTicks int // heartbeat interval in ticks; 0 if the tab wants no heartbeats
 	quiet     int // ticks since the last frame
 	lastBeat  *beat
 }
 
-// frame is what a page reads of a server's frame.
+// frame holds the parts of a server's WebSocket frame that a tab reads.
 type frame struct {
 	attached *replica.Attached
 	events   []chat.Event
 	replies  []reply
 	probe    pagerules.Verdict
 	beat     *beat
-	ended    bool // it closes the feed, with a reason
-	last     bool // the socket closes after it
-	moved    bool // its empty heartbeat tells the page to reconnect immediately, and no later one replaces it
+	ended    bool // the frame closes the feed, with a reason
+	last     bool // the socket closes after this frame
+	// moved means that the frame's empty heartbeat tells the tab to reconnect immediately. No later heartbeat replaces
+	// it.
+	moved bool
 }
 
 type reply struct {
@@ -62,19 +66,19 @@ type reply struct {
 	pos   replica.Pos
 }
 
-// forward is a command that waits for the leader's answer.
+// forwardedCommand is a command that is waiting for the leader's response.
 type forward struct {
 	conn   *connection
 	call   uint64
 	leader raft.ID
 }
 
-// toServer has something arrive at the server's kernel.
+// toServer runs do when a packet that is sent now reaches the server's kernel.
 func (c *connection) toServer(do func()) {
 	c.process.after(c.up.delay(c.page.now(), c.page.latency), do)
 }
 
-// send has the server read a frame.
+// send delivers a frame to the server, and runs do once the server has read it.
 func (c *connection) send(do func(*process)) {
 	c.toServer(func() {
 		c.process.work(&c.reader, readCost, func() {
@@ -93,10 +97,10 @@ func (c *connection) toPage(do func()) {
 	})
 }
 
-// reset tells the page that the connection is refused or has ended.
+// reset tells the tab that the connection was refused or has closed.
 func (c *connection) reset() { c.toPage(func() { c.page.closed(c) }) }
 
-// leave closes the page's side. c may be nil.
+// leave closes the tab's side of the connection. c may be nil.
 func (c *connection) leave() {
 	if c == nil || c.left {
 		return
@@ -115,7 +119,7 @@ func (p *process) hangUp(c *connection) {
 	}
 }
 
-// listen takes a connection that a page begins now. TCP needs three ways for that.
+// listen queues a connection that a tab opens now, after the three-way TCP handshake.
 func (p *process) listen(c *connection) {
 	p.connections = append(p.connections, c)
 	p.after(c.up.delay(p.now(), 3*c.page.latency), func() {
@@ -126,7 +130,8 @@ func (p *process) listen(c *connection) {
 	})
 }
 
-// accept asks core how long the first connection is to wait, which has been the first since then.
+// accept accepts the first connection in the backlog after the pause that core requires. since is when that connection
+// became the first.
 func (p *process) accept(since time.Duration) {
 	p.work(&p.acceptor, 0, func() {
 		pressure := replica.Pressure{
@@ -147,7 +152,7 @@ func (p *process) accept(since time.Duration) {
 }
 
 func (p *process) shakeHands(c *connection) {
-	if c.closed { // the page has given up while it stood in the backlog
+	if c.closed { // the tab gave up while it was in the backlog
 		return
 	}
 	p.work(&c.reader, handshakeCost, func() {
@@ -173,7 +178,7 @@ func (p *process) open(c *connection) {
 	}
 }
 
-// frameFor returns the next frame of a connection, which gathers until the writer comes to it.
+// frameFor returns the connection's next frame, which accumulates data until the writer goroutine sends it.
 func (p *process) frameFor(c *connection) *frame {
 	if c == nil || c.closed {
 		return &frame{}
@@ -196,7 +201,8 @@ func (p *process) write(c *connection) {
 	}
 }
 
-// searchingPages is as in realnet/web: a server with more gives no reason when it closes their feeds.
+// maxTabsToldReason mirrors a limit in realnet/web. A server with more tabs than this closes their feeds without giving
+// a reason.
 const searchingPages = 32
 
 func (p *process) handOutToClients(out *replica.Output) {

@@ -6,7 +6,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Generate fills an empty plan from its seed: a team, servers that can carry it, and one of the scenes.
+// Generate fills an empty plan from its seed with a team, servers that can handle its load, and one of the fault
+// scenarios.
 func Generate(p plan.Plan) plan.Plan {
 	r := plan.Dice(p.Seed).Roll(forPlans, 0)
 	p.Voters = oneOf(r, 3, 3, 3, 3, 5)
@@ -32,7 +33,8 @@ func Generate(p plan.Plan) plan.Plan {
 
 func oneOf[T any](r *plan.Roll, values ...T) T { return values[r.UpTo(len(values))] }
 
-// scene says what goes wrong. Seeds take them in turn, so that a few seeds have them all.
+// faultScenario selects a run's faults. Consecutive seeds cycle through the scenarios, so a few seeds cover all of
+// them.
 type scene int
 
 const (
@@ -42,13 +44,13 @@ const (
 	stallWhileDown
 	cutOff
 	cutOffWhileDown // the leader believes that the others need it
-	restartThenKill // the second server has half of all pages
+	restartThenKill // the second server to fail has half of all tabs
 	scenes
 )
 
 func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
 	const forGood = 10 * time.Minute
-	// at any moment between two batches of rows
+	// Start at a random time between two batches of rows.
 	at := plan.LoadBegins + r.Between(500*time.Millisecond, 3500*time.Millisecond)
 	add := func(kind plan.FaultKind, on plan.Target, lasts time.Duration) {
 		id := uint64(len(p.Faults) + 1)
@@ -60,7 +62,7 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
 	switch s {
 	case kill:
 		add(plan.Crash, anyone(), oneOf(r, forGood, forGood, time.Second))
-		if p.Load.Pages <= 1000 && r.UpTo(4) == 0 { // the only server restarts
+		if p.Load.Pages <= 1000 && r.UpTo(4) == 0 { // a single-server cluster that restarts
 			p.Voters = 1
 			p.Load.Speeds = p.Load.Speeds[:1]
 			p.Faults[0].On = plan.TheLeader
@@ -69,14 +71,15 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
 	case plannedStop:
 		add(plan.Resign, anyone(), oneOf(r, forGood, time.Second))
 	case freeze:
-		p.Load.OlderPages = 0 // half a minute in which nothing happens
+		p.Load.OlderPages = 0 // older tabs would need half a minute to notice the freeze
 		add(plan.Pause, anyone(), oneOf(r, forGood, forGood, forGood, r.Between(300*time.Millisecond, 3*time.Second)))
 	case stallWhileDown:
 		for range p.Voters / 2 {
 			add(plan.Crash, anyone(), forGood)
 		}
 		add(plan.Pause, oneOf(r, plan.TheNext, plan.TheNext, plan.TheLeader), r.Between(shortStall/2, shortStall))
-		if r.UpTo(4) == 0 { // the majority is lost, at a time when no page expects a rush
+		// Lose the majority, late enough that no tab still expects a reconnection rush.
+		if r.UpTo(4) == 0 {
 			const later = plan.Span(22 * time.Second)
 			stall := &p.Faults[len(p.Faults)-1]
 			stall.At += later
@@ -87,12 +90,12 @@ func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
 		add(plan.Isolate, plan.TheLeader, forGood)
 	case cutOffWhileDown:
 		add(plan.Crash, plan.TheNext, 0)
-		// it returns to a majority without the leader
+		// The crashed server comes back just after the leader is cut off, and forms a majority without it.
 		p.Faults[0].For = plan.Span(at+100*time.Millisecond) - p.Faults[0].At
 		add(plan.Isolate, plan.TheLeader, forGood)
 	case restartThenKill:
 		add(plan.Resign, anyone(), 500*time.Millisecond)
-		at += min(times(p.Load.Pages/p.Voters, spreadPerPage), stopWithin/2) // a drain is slower than a return
+		at += min(times(p.Load.Pages/p.Voters, spreadPerPage), stopWithin/2) // draining is slower than reconnecting
 		add(plan.Crash, plan.TheLeader, forGood)
 	}
 }

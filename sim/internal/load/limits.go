@@ -6,47 +6,53 @@ import (
 	"parley/sim/plan"
 )
 
-// The checker's times come from what people are promised and from what work costs. None is read from the rules that
-// are checked, so a worse rule cannot move its own limit.
+// The checker's time limits are derived from the promises to users and from the cost of work. None is imported from the
+// code under test, so a regression cannot move its own limit.
 const (
-	afterKill     = time.Second // includes the election
+	afterKill     = time.Second // reconnection after a crash, including the election
 	afterStop     = 500 * time.Millisecond
-	noticeVisible = time.Second // that a server is frozen; with afterKill, 2 s
+	noticeVisible = time.Second // for a visible tab to detect a frozen server; 2 s with afterKill
 	noticeHidden  = 9 * time.Second
-	letGoWithin   = 3 * time.Second // by a server that is cut off
+	letGoWithin   = 3 * time.Second // for a partitioned server
 
-	shortStall = 900 * time.Millisecond // of a server that the majority needs: the others keep their pages
+	// shortStall is the longest stall of a server that the majority needs during which the other servers must keep
+	// their tabs.
+	shortStall = 900 * time.Millisecond
 
-	spreadPerPage = 4 * time.Millisecond // hidden pages let the visible ones go first, and a stop takes its time
+	// spreadPerPage is how long reconnections are spread out, per tab. Hidden tabs let visible ones go first, and a
+	// graceful shutdown paces all tabs.
+	spreadPerPage = 4 * time.Millisecond
 	stopWithin    = 5 * time.Second
-	tripsToReturn = 6 // the end of the socket, TCP, TLS, HTTP, whoami and the attach
+	tripsToReturn = 6 // socket close, TCP, TLS, HTTP, whoami and attach
 
-	olderNoticeVisible = 4 * time.Second // pages of 0.4
+	olderNoticeVisible = 4 * time.Second // for tabs of release 0.4
 	olderNoticeHidden  = 32 * time.Second
 	olderSpread        = 4 * time.Second
 
-	longestRetry   = 5 * time.Second // a page's longest pause between searches, and its patience with a silent server
-	suspicionLasts = 2 * time.Second // a page may still act on a fault that is over
-	lossKnownAfter = time.Second     // by the other servers
+	longestRetry   = 5 * time.Second // a tab's longest backoff between searches, and its timeout for a silent server
+	suspicionLasts = 2 * time.Second // how long a tab may still react to a fault that has ended
+	lossKnownAfter = time.Second     // for the other servers to detect that a server is down
 
-	gatherAtMost = time.Second           // rows, if saving them then takes longer than …
-	holdUpAtMost = 20 * time.Millisecond // … this
+	// A batch of rows must not both accumulate for longer than maxRowBatchAge and take longer than maxRowSaveTime to
+	// save.
+	gatherAtMost = time.Second
+	holdUpAtMost = 20 * time.Millisecond
 
 	calmFor      = 1500 * time.Millisecond
 	settleWithin = 5 * time.Second
 )
 
-// limitAfter is how long a page may be away after a fault of its server. After a stop, it counts from when the page is
-// sent away.
+// limitAfter returns how long a tab may be disconnected after a fault of its server. After a graceful shutdown, the
+// time counts from when the tab is told to move.
 func (p *page) limitAfter(o *outage) time.Duration {
 	work := p.timeToTake(o.pages, returnCost)
 	spread := time.Duration(0)
 	if !p.visible {
 		spread = times(o.pages, spreadPerPage)
 	}
-	ahead := work // of this page
+	ahead := work // the work that is queued ahead of this tab
 	if p.visible && p.latency != phoneLatency {
-		ahead = 2 * work / visibleEvery // the visible pages, and as many hidden ones
+		ahead = 2 * work / visibleEvery // the visible tabs, and equally many hidden ones
 	}
 	limit := 2 * tripsToReturn * p.latency
 	if p.older && !p.visible {
@@ -81,18 +87,18 @@ func (p *page) noticesFreeze() time.Duration {
 	return noticeHidden
 }
 
-// limitOfSearch is for a page that meets a second fault. All pages may be searching then.
+// searchLimit returns the limit for a tab that is hit by a second fault. All tabs may be searching for a server then.
 func (p *page) limitOfSearch() time.Duration {
 	return longestRetry + 4*tripsToReturn*p.latency + p.timeToTake(len(p.pages), p.searchCost())
 }
 
-// searchCost is that of a return for which the page first asks each other server.
+// searchCost returns the CPU cost of a reconnection in which the tab first queries every other server.
 func (c *Cluster) searchCost() time.Duration {
 	return returnCost + times(len(c.servers)-1, handshakeCost+requestCost+callCost)
 }
 
-// timeToTake is how long the slowest survivor needs for its share of so many pages, in the time that its
-// daily work leaves.
+// timeToServe returns how long the slowest surviving server needs for its share of the given number of tabs, using the
+// CPU time that its normal workload leaves.
 func (c *Cluster) timeToTake(pages int, each time.Duration) time.Duration {
 	share := times(pages, each) / time.Duration(max(c.checker.healthy(), c.checker.quorum()))
 	return share * 100 * 100 / time.Duration(capacity(c.plan)*(100-utilization(c.plan)))

@@ -1,15 +1,15 @@
 // Package load simulates a cluster in which work takes time, with thousands of open browser tabs.
 //
-// The replicas are real, and the tabs follow the web app's rules (package pagerules). Between them is a model of
+// The replicas are real, and the tabs follow a Go model of the web app's failover rules. Between them is a model of
 // realnet in which every handshake, frame, step and save waits for a CPU and then occupies it. This reproduces feedback
 // loops: reconnecting tabs can delay a heartbeat, and a slow response can make more tabs reconnect.
 //
-//	costs.go, scheduler.go   the cost of work, and where it queues
-//	server.go, loop.go       a replica with its disk and links
-//	gateway.go, beats.go     the server side of the tabs' connections
-//	page*.go, team.go        the tabs and their users' activity
-//	generate.go, faults.go   the injected faults
-//	check.go, limits.go      the properties that must hold despite the faults
+//	costs.go, scheduler.go     the cost of work, and where it queues
+//	server.go, loop.go         a replica with its disk and links
+//	gateway.go, heartbeats.go  the server side of the tabs' connections
+//	tab*.go, team.go           the tabs and their users' activity
+//	generate.go, faults.go     the injected faults
+//	check.go, limits.go        the properties that must hold despite the faults
 package load
 
 import (
@@ -24,7 +24,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Host is the world that lends a cluster its time, and takes its findings.
+// Host is the simulation run that provides a Cluster with its clock and event queue, and receives its failures.
 type Host struct {
 	Now      func() time.Duration
 	After    func(d time.Duration, name string, who uint64, do func())
@@ -32,11 +32,11 @@ type Host struct {
 	Fail     func(checker, format string, args ...any)
 	Looked   func(checker string)
 	Struck   func(plan.Fault)
-	Tape     *tape.Tape // nil: nobody records
+	Tape     *tape.Tape // nil if the run is not recorded
 	Stats    *result.Stats
 }
 
-// Cluster is the servers and pages of one plan.
+// Cluster holds the servers and browser tabs of one plan.
 type Cluster struct {
 	host    Host
 	plan    *plan.Plan
@@ -44,9 +44,9 @@ type Cluster struct {
 	pages   []*page
 	rooms   []*room
 	phase   phase
-	lastID  uint64          // of connections and calls
-	log     []entry         // by index, as the last leader wrote it
-	founded []replica.Reply // answers to the founder, not read yet
+	lastID  uint64          // the last ID given to a connection or a call
+	log     []entry         // by index, as the most recent leader wrote it
+	founded []replica.Reply // unread responses to the calls that set up the team
 	checker checker
 	story   []string
 }
@@ -54,12 +54,12 @@ type Cluster struct {
 type phase uint8
 
 const (
-	founding phase = iota // people sign up and connect, and nothing costs time
+	founding phase = iota // users sign up and connect, and work costs no time
 	working
-	ending // nobody writes any more
+	ending // users have stopped sending messages
 )
 
-// Purposes of random values.
+// The purposes of random draws, each of which has its own stream.
 const (
 	forServers plan.Purpose = 100 + iota
 	forPages
@@ -67,7 +67,7 @@ const (
 	forPlans
 )
 
-// New makes the cluster of a plan that has a Load.
+// New returns the cluster for a plan that has a Load.
 func New(p *plan.Plan, host Host) *Cluster {
 	c := &Cluster{host: host, plan: p, lastID: uint64(founderConn)}
 	c.checker.Cluster = c
@@ -80,7 +80,7 @@ func New(p *plan.Plan, host Host) *Cluster {
 	return c
 }
 
-// Run founds the cluster, and lets people work until the plan's faults are over and all pages are back.
+// Run sets up the cluster, and runs the workload until the plan's faults are over and all tabs have reconnected.
 func (c *Cluster) Run() {
 	if busy := utilization(c.plan); busy > mostUtilization {
 		c.host.Fail("budget", "the slowest survivor would be %d %% busy, and recovery is demanded only up to %d %%: "+
@@ -98,7 +98,7 @@ func (c *Cluster) Run() {
 	c.host.RunUntil(time.Hour, func() bool { return c.checker.done })
 }
 
-// State describes each server in a line.
+// State returns one line that describes each server.
 func (c *Cluster) State() (lines []string) {
 	for _, s := range c.servers {
 		lines = append(lines, s.String())
@@ -106,7 +106,7 @@ func (c *Cluster) State() (lines []string) {
 	return lines
 }
 
-// Story lists the faults, the elections and the returns so far.
+// Story returns a description of the faults, elections and reconnections so far.
 func (c *Cluster) Story() []string { return slices.Clone(c.story) }
 
 func (c *Cluster) now() time.Duration { return c.host.Now() }
@@ -126,7 +126,7 @@ func (c *Cluster) say(format string, args ...any) {
 	c.host.Tape.Tell(tape.Fact{Kind: tape.FactNote, Text: text})
 }
 
-// leader is the server that leads the newest term, or nil.
+// leader returns the server that leads the newest term, or nil.
 func (c *Cluster) leader() (best *server) {
 	for _, s := range c.servers {
 		if s.process != nil && s.process.role.Kind == raft.Leader {
@@ -138,19 +138,20 @@ func (c *Cluster) leader() (best *server) {
 	return best
 }
 
-// stream is one direction of a connection.
+// stream is one direction of a connection, which delivers packets in order.
 type stream struct{ last time.Duration }
 
-// delay returns how long something takes that is sent now. It arrives after all that was sent before.
+// nextDelay returns the delay for a packet that is sent now, such that it arrives after all earlier packets.
 func (s *stream) delay(now, latency time.Duration) time.Duration {
 	s.last = max(s.last+1, now+latency)
 	return s.last - now
 }
 
-// alarm rings at the earliest time that it was set to. Its owner then looks what is due, and sets it again.
+// alarm is a timer that fires at the earliest time to which it was set. Its owner then handles what is due, and sets it
+// again.
 type alarm struct{ at time.Duration }
 
-// set says whether a new event is needed for the alarm to ring by that time.
+// set makes the alarm fire no later than at, and reports whether the caller must schedule a new event for that.
 func (a *alarm) set(now, at time.Duration) bool {
 	if at > now+time.Hour || (a.at != 0 && a.at <= at) {
 		return false
@@ -159,7 +160,7 @@ func (a *alarm) set(now, at time.Duration) bool {
 	return true
 }
 
-// rings says whether the event for that time still counts.
+// fires reports whether the event that was scheduled for at is still current, and clears the alarm if so.
 func (a *alarm) rings(at time.Duration) bool {
 	if a.at != at {
 		return false

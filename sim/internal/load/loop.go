@@ -9,24 +9,24 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// loop is the goroutine that steps the replica, as in realnet/loop.go. A round takes the inputs that have gathered,
-// and its outputs leave when all of it is paid for.
+// loop models the goroutine that steps the replica, as in realnet/loop.go. A round takes the queued inputs, and its
+// outputs are sent once the round's CPU time has elapsed.
 type loop struct {
 	stepper     goroutine
 	inRound     bool
-	inbox       []replica.Input // of peers and the disk, which go first
+	inbox       []replica.Input // inputs from peers and the disk, which take priority
 	fromClients []replica.Input
-	commands    []replica.Call // wait for their group
+	commands    []replica.Call // commands that are waiting to be proposed as a group
 	nextGroup   time.Duration
-	graceUntil  time.Duration // 0: a deadline that has passed counts
+	graceUntil  time.Duration // while not 0, an overdue Tick is deferred until this time
 	timer       alarm
 	out         replica.Output
 	applied     raft.Index
-	appliedAt   []time.Duration // of each entry, from the first
+	appliedAt   []time.Duration // when each entry was applied, starting with the first
 	feeds       int
 }
 
-// As in realnet's loop.go and gathered.go:
+// These constants mirror realnet's event loop and its batching of commands.
 const (
 	roundLimit        = 1024
 	stalledAfter      = 20 * time.Millisecond
@@ -36,9 +36,9 @@ const (
 	groupAge          = 5 * time.Millisecond
 )
 
-// entry is what the simulator knows of a log entry.
+// entry holds what the simulator needs to know about a log entry.
 type entry struct {
-	events int // that applying it adds to feeds
+	events int // number of events that applying the entry adds to feeds
 }
 
 func (p *process) post(in replica.Input) {
@@ -108,7 +108,8 @@ func (p *process) proposeGroup() {
 	p.commands = nil
 }
 
-// tick lets a process that has stalled first hear what came meanwhile, before it judges others by their silence.
+// tick delivers a Tick if one is due. After a stall, it first lets the process handle the messages that arrived in the
+// meantime, so that it doesn't suspect healthy peers.
 func (p *process) tick() {
 	switch now, due := p.now(), p.machine.Deadline(); {
 	case now < due:
@@ -121,7 +122,7 @@ func (p *process) tick() {
 	}
 }
 
-// newEvents counts the events of the entries that this round has applied.
+// countNewEvents returns the number of events in the entries that this round has applied.
 func (p *process) newEvents() (n int) {
 	status := p.machine.Status()
 	for ; p.applied < status.Applied && int(p.applied) < len(p.log); p.applied++ {
@@ -170,7 +171,7 @@ func (p *process) endRound() {
 	p.handOutToClients(out)
 	p.announceLosses()
 	if out.Idle {
-		p.work(&p.writer, 0, p.stopped) // behind the frames that it still has to write
+		p.work(&p.writer, 0, p.stopped) // queued behind the frames that are still to be written
 	}
 	out.Reset()
 	p.inRound = false

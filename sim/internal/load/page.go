@@ -12,12 +12,13 @@ import (
 	"parley/sim/plan"
 )
 
-// page is one person's open page. Its rules decide where it connects; this file gives them sockets and timers.
+// browserTab is one user's open tab of the web app. Its failover rules decide where it connects, and this file provides
+// their sockets and timers.
 type page struct {
 	*Cluster
 	number  int
 	visible bool
-	older   bool          // it is of version 0.4, which asks for no beats
+	older   bool          // it runs release 0.4, which requests no heartbeats
 	latency time.Duration // one way
 	random  *plan.Roll
 	device  session.DeviceID
@@ -28,15 +29,15 @@ type page struct {
 	rules    *pagerules.Page
 	timer    alarm
 	socket   *connection
-	inquiry  *connection // asks another server about that of socket
+	inquiry  *connection // asks another server whether the server of socket is down
 	requests []*connection
-	feedAt   *server // nil: the page knows that it has no feed
+	feedAt   *server // the server of its feed; nil if the tab knows that it has no feed
 	absence  absence
 
 	chatting
 }
 
-// One page in phoneEvery has a slow line.
+// One tab in phoneEvery has a slow connection.
 const (
 	phoneEvery   = 49
 	phoneLatency = 100 * time.Millisecond
@@ -58,7 +59,7 @@ func newPage(c *Cluster, number int) *page {
 		Servers: servers, Home: (number + number/(visibleEvery*servers)) % servers, Visible: p.visible, Old: p.older,
 		Seed: r.Next(),
 	})
-	p.dseq = 2 // the signup has 1
+	p.dseq = 2 // the signup used number 1
 	return p
 }
 

@@ -10,13 +10,14 @@ import (
 	"parley/internal/pagerules"
 )
 
-// chatting is what a page does on its socket. Its intervals are those of the real page.
+// chatState is a tab's state for the calls and the feed on its socket. The intervals in this file are those of the real
+// web app.
 type chatting struct {
 	calls    []openCall // oldest first
-	whoami   uint64     // the call whose answer lets it attach
+	whoami   uint64     // ID of the whoami call, whose response lets the tab attach its feed
 	commands []chat.Command
-	dseq     uint64 // of the first of them, which alone is sent
-	n, acked uint64 // the last event, and the last one that was acknowledged
+	dseq     uint64 // number of commands[0], the only command that is in flight
+	n, acked uint64 // the last event received, and the last one acknowledged
 	seen     [len(roomKinds)]uint64
 	marking  bool
 }
@@ -24,16 +25,16 @@ type chatting struct {
 type openCall struct {
 	id    uint64
 	since time.Duration
-	query replica.Query // nil: it has the first command
+	query replica.Query // nil if the call carries commands[0]
 }
 
 const (
-	ackAfter    = 7 * time.Second // or up to twice that
+	ackAfter    = 7 * time.Second // the actual delay is random, up to twice this
 	ackEvents   = 32
 	markAfter   = 400 * time.Millisecond
 	repeatAfter = 250 * time.Millisecond
 
-	recountWithin = 10 * time.Second // after a return
+	recountWithin = 10 * time.Second // unread rooms are fetched within this time after a reconnection
 )
 
 func (p *page) sign(c *connection, call replica.Call) replica.Call {
@@ -119,7 +120,7 @@ func (p *page) fetchUnread() {
 	}
 }
 
-// openKind is that of the room which the page shows.
+// openRoomKind returns the index in roomKinds of the room that the tab displays.
 func (p *page) openKind() int { return p.number / visibleEvery % len(roomKinds) }
 
 func (p *page) show(e chat.Event) {

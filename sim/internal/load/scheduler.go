@@ -2,25 +2,25 @@ package load
 
 import "time"
 
-// timeSlice is how long Go lets a goroutine run while others wait.
+// timeSlice is how long Go lets a goroutine run while others are waiting.
 const timeSlice = 10 * time.Millisecond
 
-// scheduler shares a server's processors among its goroutines, much as Go does: in the order in which they became
-// runnable, without priorities. A goroutine that wakes another and then waits leaves it the rest of its time slice.
+// scheduler shares a server's processors among its goroutines much as Go does, in FIFO order and without priorities. A
+// goroutine that wakes another and then blocks passes the rest of its time slice to that goroutine.
 type scheduler struct {
 	after    func(time.Duration, func())
-	idle     int // processors
+	idle     int // number of idle processors
 	runnable []*goroutine
-	busy     time.Duration // all processors together, so far
+	busy     time.Duration // total busy time of all processors
 }
 
-// goroutine does its jobs in order.
+// goroutine runs its jobs in order.
 type goroutine struct {
 	jobs   []job
-	active bool // it runs, or is runnable
+	active bool // it is running or runnable
 }
 
-// job occupies a processor, and has its effect at the end.
+// job occupies a processor for the time left, and then calls done.
 type job struct {
 	left time.Duration
 	done func()
@@ -39,7 +39,7 @@ func (s *scheduler) add(g *goroutine, cost time.Duration, done func()) {
 	g.active = true
 }
 
-// run has a processor work on the first job of g.
+// run runs the first job of g on a processor, for at most the given time slice.
 func (s *scheduler) run(g *goroutine, slice time.Duration) {
 	took := min(g.jobs[0].left, slice)
 	s.after(took, func() {
@@ -54,7 +54,7 @@ func (s *scheduler) run(g *goroutine, slice time.Duration) {
 	})
 }
 
-// runNext finds work for the processor that g has had.
+// runNext chooses the next goroutine for the processor on which g has been running.
 func (s *scheduler) runNext(g *goroutine, slice time.Duration, wokeAnother bool) {
 	g.active = len(g.jobs) > 0
 	if g.active && slice > 0 {

@@ -12,14 +12,14 @@ import (
 	"parley/sim/plan"
 )
 
-// server is a machine with its disk.
+// server is a simulated host with its disk.
 type server struct {
 	*Cluster
 	id      raft.ID
 	disk    *disk.Disk
 	random  *plan.Roll
-	process *process // nil: it is down
-	fault   *outage  // nil: it is healthy
+	process *process // nil while the server is down
+	fault   *outage  // nil while the server is healthy
 	links   [plan.MaxVoters + 1]stream
 }
 
@@ -31,9 +31,9 @@ type process struct {
 	began   time.Duration
 	cpu     scheduler
 	frozen  bool
-	overdue []func() // what came due while it was frozen
+	overdue []func() // events that became due while the process was frozen
 
-	keeper, reader     goroutine // of the store
+	keeper, reader     goroutine // the goroutines that write to and read from the store
 	senders, receivers [plan.MaxVoters + 1]goroutine
 
 	loop
@@ -49,7 +49,7 @@ func newServer(c *Cluster, id raft.ID) *server {
 	return &server{Cluster: c, id: id, disk: store, random: c.roll(forServers, int(id))}
 }
 
-// config is production's, but that the log is never compacted and the store never scrubbed.
+// config returns the production configuration, except that the log is never compacted and the store is never scrubbed.
 func (s *server) config() replica.Config {
 	return replica.Config{
 		Raft: raft.Config{
@@ -81,7 +81,7 @@ func (s *server) start() {
 	p.after(s.random.Between(0, beatTick), p.tickBeats)
 }
 
-// must is for errors that only a bug can cause, because these disks never fail. The world reports the panic.
+// must panics on an error that only a bug can cause, because these disks never fail. The simulation reports the panic.
 func (s *server) must(err error) {
 	if err != nil {
 		panic(fmt.Sprintf("n%d: %v", s.id, err))
@@ -101,7 +101,8 @@ func (p *process) exit() {
 	}
 }
 
-// after does something later, unless the process has ended. If it is frozen then, that waits until it wakes.
+// after schedules do, unless the process has exited by then. If the process is frozen at that time, do runs when it
+// wakes.
 func (p *process) after(d time.Duration, do func()) {
 	p.host.After(d, "server", uint64(p.id), func() {
 		switch {
@@ -124,7 +125,7 @@ func (p *process) wake() {
 	p.overdue = nil
 }
 
-// work gives a goroutine a job, which costs so much on the machine that was measured.
+// work queues a job on a goroutine. cost is its CPU time on the reference machine.
 func (p *process) work(g *goroutine, cost time.Duration, done func()) {
 	if p.phase == founding {
 		cost = 0
@@ -136,7 +137,7 @@ func (s *server) scaled(cost time.Duration) time.Duration {
 	return cost * 100 / time.Duration(s.plan.Load.Speed(s.id))
 }
 
-// between draws how long a packet or a sync takes.
+// randomDelay returns a random duration for a packet or a sync.
 func (s *server) between(least, most plan.Span) time.Duration {
 	if s.phase == founding {
 		return time.Microsecond
@@ -144,7 +145,7 @@ func (s *server) between(least, most plan.Span) time.Duration {
 	return s.random.Between(time.Duration(least), time.Duration(most))
 }
 
-// tell sends something to a peer. Both sides pay for that.
+// sendToPeer sends a message to a peer. It costs CPU time on both sides.
 func (p *process) tell(peer raft.ID, arrived func(to *process)) {
 	if to := p.servers[peer-1]; to.process != nil {
 		p.work(&p.senders[peer], peerCost, func() { p.transmit(to, arrived) })
@@ -195,7 +196,7 @@ func (p *process) fetch(f replica.Fetch) {
 	})
 }
 
-// outline notes a new state for the picture of the run.
+// recordState records the server's current state for the HTML report.
 func (p *process) outline() {
 	t := p.host.Tape
 	state := tape.Candidate

@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// The team is much like that of parleybench people. Everybody is in one room of each kind.
-// Only visible pages do anything.
+// roomKinds lists each room size and its share of the messages. The team resembles that of parleybench people. Every
+// user is in one room of each kind, and only visible tabs generate activity.
 var roomKinds = [...]struct{ members, percent int }{{20, 71}, {100, 22}, {1000, 7}}
 
 const (
@@ -25,14 +25,14 @@ type room struct {
 	id      chat.ConversationID
 	name    string
 	members []*page
-	sent    uint64 // messages that were acknowledged
+	sent    uint64 // number of acknowledged messages
 }
 
 func (c *Cluster) roomNamed(name string) *room {
 	return c.rooms[slices.IndexFunc(c.rooms, func(r *room) bool { return r.name == name })]
 }
 
-// found starts the servers, signs everybody up and opens the pages. It says whether all are online in time.
+// setUp starts the servers, signs up all users and opens their tabs. It reports whether all tabs are online in time.
 func (c *Cluster) found() bool {
 	for _, s := range c.servers {
 		s.start()
@@ -69,7 +69,8 @@ func (c *Cluster) signUp() bool {
 	return ok
 }
 
-// makeRooms imports them, because a thousand people who join one by one would make half a million events.
+// makeRooms creates the rooms by importing them, because a thousand users joining one by one would cause half a million
+// events.
 func (c *Cluster) makeRooms() bool {
 	var calls []replica.Call
 	for kind, k := range roomKinds {
@@ -83,7 +84,7 @@ func (c *Cluster) makeRooms() bool {
 			}
 		}
 	}
-	results, ok := c.callLeader(calls, 1) // an operator has one command open
+	results, ok := c.callLeader(calls, 1) // an operator can have only one command open
 	if !ok {
 		return false
 	}
@@ -99,7 +100,7 @@ func (c *Cluster) makeRooms() bool {
 	return ok
 }
 
-// callLeader makes calls that must succeed, some at a time, and returns their results in order.
+// callLeader makes calls that must succeed, at most atOnce at a time, and returns their results in order.
 func (c *Cluster) callLeader(calls []replica.Call, atOnce int) (results []chat.Result, ok bool) {
 	for some := range slices.Chunk(calls, atOnce) {
 		for _, call := range some {
@@ -136,10 +137,11 @@ func (c *Cluster) startHabits() {
 	})
 }
 
-// busyKind is that of the room of plan.Load.BusyRoom.
+// busyKind is the index in roomKinds of the room that plan.Load.BusyRoom applies to.
 const busyKind = 0
 
-// repeat does something at random times, however slowly the servers answer.
+// repeat calls do at random intervals, perSecond times a second on average, regardless of how slowly the servers
+// respond.
 func (c *Cluster) repeat(r *plan.Roll, perSecond int, do func(*plan.Roll)) {
 	if perSecond == 0 {
 		return
