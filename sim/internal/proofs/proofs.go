@@ -11,22 +11,22 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// Proof is what a person shows with a command, beside the password or in its place.
+// Proof is a credential that a user presents with a command, in addition to the password or instead of it.
 type Proof struct {
 	Way    chat.Way
-	Grant  *Grant          // whose authorization code it is; nil: a code that the provider never issued
-	Secret chat.InviteHash // of a rescue link, or a single-use password
+	Grant  *Grant          // the SSO grant of the authorization code; nil for a code that was never issued
+	Secret chat.InviteHash // the secret of a rescue link or a single-use password
 
-	// NewFactor is the app or passkey that has made the proof, or that it enrols. With ByRecoveryCode it
-	// has that one code.
+	// NewFactor is the authenticator app or passkey that produced the proof, or that the proof enrols. With
+	// ByRecoveryCode, it holds that one recovery code.
 	chat.NewFactor
-	Counter   uint64 // the step of a code, or the counter of a passkey
-	Challenge uint64 // the position at which a server has issued it
+	Counter   uint64 // the time step of a one-time code, or a passkey's signature counter
+	Challenge uint64 // the log position at which a server issued the passkey challenge
 	Mistyped  bool
 }
 
-// Next is the next good proof of an account in a way that needs no provider. If the account lacks that way, the proof
-// is a wrong one. pos is the end of the committed log, and nth chooses among several.
+// Next returns an account's next valid proof for an authentication method other than SSO. If the account doesn't have
+// that method, the proof is invalid. pos is the end of the committed log, and nth selects one of several credentials.
 func Next(a *chatmodel.Account, way chat.Way, pos uint64, nth int) *Proof {
 	p := &Proof{Way: way, Secret: a.Grant(way)}
 	own := a.Factors()
@@ -39,13 +39,14 @@ func Next(a *chatmodel.Account, way chat.Way, pos uint64, nth int) *Proof {
 	case way == chat.ByPasskey && len(own.Passkeys) > 0:
 		key := own.Passkeys[nth%len(own.Passkeys)]
 		p.Passkey = key.Passkey
-		p.Counter = key.Counter + min(key.Counter, 1) // some passkeys always say 0
+		p.Counter = key.Counter + min(key.Counter, 1) // some passkeys always report 0
 		p.Challenge = pos
 	}
 	return p
 }
 
-// Enrolment is a new app or passkey, with recovery codes. Its secrets are made of a unique number.
+// Enrolment returns a proof that enrols a new authenticator app or passkey, with recovery codes. Its secrets are
+// derived from the number unique.
 func Enrolment(unique uint64, passkey bool, pos uint64) *Proof {
 	p := &Proof{Way: chat.ByNewFactor, Counter: 1}
 	for i := range 10 {
@@ -62,7 +63,7 @@ func Enrolment(unique uint64, passkey bool, pos uint64) *Proof {
 	return p
 }
 
-// Check is a shell's answer about a second factor. Like the real libraries, it accepts the same proof again.
+// Check simulates a shell's verification of a 2FA proof. Like the real libraries, it doesn't reject a reused proof.
 func (p *Proof) Check(ask *replica.CheckProof) chat.Proof {
 	switch {
 	case p.Mistyped:

@@ -11,34 +11,34 @@ import (
 	"parley/core/replica"
 )
 
-// The domain and the group of the company's staff.
+// The domain and the group to which the company's staff belong.
 const (
 	Domain = "corp.example"
 	Group  = "staff"
 )
 
-// Provider is the company's OpenID Connect provider, under any issuer. It is as strict as real ones can be: a code or a
-// rotated refresh token that comes a second time revokes its grant.
+// Provider is a simulated OpenID Connect provider, which can serve any issuer. It is as strict as real providers can
+// be: reusing a code or a rotated refresh token revokes its grant.
 type Provider struct {
 	people   []*Person
 	grants   []*Grant
-	renewals int // that have worked
+	renewals int // number of successful renewals
 }
 
-// Person is an account at the provider.
+// Person is a user's account at the provider.
 type Person struct {
 	Subject, Name  string
-	Unverified     bool   // the address
-	Outsider       bool   // is neither in Domain nor in Group
-	NoRefreshToken bool   // further sign-ins get none
+	Unverified     bool   // the email address is not verified
+	Outsider       bool   // the user is in neither Domain nor Group
+	NoRefreshToken bool   // further sign-ins get no refresh token
 	OneSession     bool   // all sign-ins belong to one session, so the cluster keeps one token
-	TokenLifeSec   uint64 // that answers announce
-	RenamedTo      string // the name that Domain and Group have for now; see Provider.Rename
+	TokenLifeSec   uint64 // the token lifetime that responses announce
+	RenamedTo      string // the temporary name of Domain and Group; see Provider.Rename
 
-	Refusal chat.TokenFailure // how the provider refuses their dead tokens; 0: with invalid_grant
-	Outage  chat.TokenFailure // how it refuses all their tokens for now; 0: it does not
+	Refusal chat.TokenFailure // the error for the user's revoked tokens; 0 means invalid_grant
+	Outage  chat.TokenFailure // if not 0, the error with which all of the user's tokens are rejected
 
-	// OutageSeenIn is the term whose leader has seen everybody refused, less than an interval ago; 0: there is none.
+	// OutageSeenIn is the term whose leader has seen all accounts rejected less than one refresh interval ago, or 0.
 	OutageSeenIn uint64
 }
 
@@ -49,24 +49,24 @@ type Grant struct {
 	Session  string
 	IssuedAt int64
 	Revoked  bool
-	Denied   bool          // a refresh was refused, and rightly so
-	Disowned bool          // such a refusal has said that the person is gone
-	Told     []chat.Claims // to servers: first for the code, then for each refresh
+	Denied   bool          // a refresh was correctly rejected
+	Disowned bool          // such a rejection has said that the user was removed
+	Told     []chat.Claims // the claims sent to servers, for the code and then for each refresh
 
-	OldSession bool // the person was not asked to sign in again
+	OldSession bool // the user was not asked to authenticate again
 
-	// outages tells apart those in which its token was wrongly refused: each has the number of renewals that had worked
-	// before. They are listed by the entry that had stored the token last, because checkers read the log again after a
-	// rollback.
+	// outages lists the distinct outages in which the token was wrongly rejected. Each is identified by the number of
+	// successful renewals before it. The map is keyed by the entry that last stored the token, because checkers replay
+	// the log after a rollback.
 	outages map[raft.Index][]int
 	heldBy  raft.Index
-	// refusedSince is no later than the cluster time of the first of those refusals. It is listed in the same way.
+	// refusedSince is a lower bound for the cluster time of the first wrong rejection. It has the same keys as outages.
 	refusedSince map[raft.Index]int64
 
-	token string // the refresh token that works
+	token string // the currently valid refresh token
 }
 
-// Person finds somebody by subject, or adds them under that name.
+// Person returns the user with the given subject, and creates the user if necessary.
 func (p *Provider) Person(subject string) *Person {
 	if i := slices.IndexFunc(p.people, func(who *Person) bool { return who.Subject == subject }); i >= 0 {
 		return p.people[i]
@@ -75,7 +75,7 @@ func (p *Provider) Person(subject string) *Person {
 	return p.people[len(p.people)-1]
 }
 
-// Authorize signs a person in, and returns the code that the browser brings back.
+// Authorize signs a user in, and returns the authorization code that the browser passes to the server.
 func (p *Provider) Authorize(who *Person, issuer string) *Proof {
 	n := len(p.grants)
 	p.grants = append(p.grants,
@@ -83,21 +83,21 @@ func (p *Provider) Authorize(who *Person, issuer string) *Proof {
 	return &Proof{Way: chat.ByProvider, Grant: p.grants[n]}
 }
 
-// Remove revokes all codes and tokens of a person. A later Authorize stands for being hired again.
+// Remove revokes all of a user's codes and tokens. A later Authorize simulates rehiring the user.
 func (p *Provider) Remove(who *Person) {
 	for _, g := range p.grants {
 		g.Revoked = g.Revoked || g.Person == who
 	}
 }
 
-// Rename gives the company's domain and group another name, for all present people. With "" they get their own again.
+// Rename renames the company's domain and group for all existing users. An empty name restores the original names.
 func (p *Provider) Rename(to string) {
 	for _, who := range p.people {
 		who.RenamedTo = to
 	}
 }
 
-// Exchange redeems the code of a grant, which may be nil.
+// Exchange redeems the authorization code of a grant. g may be nil.
 func (g *Grant) Exchange(issuer string) chat.Proof {
 	switch {
 	case g == nil || g.Issuer != issuer:
@@ -109,8 +109,8 @@ func (g *Grant) Exchange(issuer string) chat.Proof {
 	return chat.Proof{Claims: g.tell(!g.Person.NoRefreshToken)}
 }
 
-// Refresh redeems a refresh token. Two grants in three rotate theirs. Unless outage is 0, every token is refused so.
-// The server that asks has reached the cluster time now.
+// Refresh redeems a refresh token. Two grants in three rotate their tokens. If outage is not 0, every token is rejected
+// with that error. now is the cluster time at the requesting server.
 func (p *Provider) Refresh(token string, outage chat.TokenFailure, now int64) replica.RefreshDone {
 	i := slices.IndexFunc(p.grants, func(g *Grant) bool { return strings.HasPrefix(token, g.Session+".") })
 	if i < 0 {
@@ -134,13 +134,13 @@ func (p *Provider) Refresh(token string, outage chat.TokenFailure, now int64) re
 	}
 }
 
-// Hold notes that an entry stores the grant's token.
+// Hold records that an entry stores the grant's token.
 func (g *Grant) Hold(entry raft.Index) { g.heldBy = entry }
 
-// Outages counts those that the token has met since then.
+// Outages returns the number of outages in which the token was rejected since the last Hold.
 func (g *Grant) Outages() int { return len(g.outages[g.heldBy]) }
 
-// RefusedSince is a cluster time before which none of them had begun for this token.
+// RefusedSince returns a lower bound for the cluster time at which the token was first rejected in those outages.
 func (g *Grant) RefusedSince() int64 { return g.refusedSince[g.heldBy] }
 
 func (g *Grant) noteOutage(renewals int, now int64) {
@@ -154,7 +154,7 @@ func (g *Grant) noteOutage(renewals int, now int64) {
 	g.outages[g.heldBy] = slices.Compact(append(g.outages[g.heldBy], renewals))
 }
 
-// Claims are what the provider would say of the person now.
+// Claims returns the claims that the provider would issue for the user now.
 func (who *Person) Claims() chat.Claims {
 	c := chat.Claims{Subject: who.Subject, Username: who.Name, Domain: cmp.Or(who.RenamedTo, Domain),
 		Groups: []string{"all", cmp.Or(who.RenamedTo, Group)}}
@@ -185,6 +185,6 @@ func (g *Grant) tell(newToken bool) chat.Claims {
 		c.RefreshToken = g.token
 	}
 	g.Told = append(g.Told, c)
-	c.Groups = slices.Clone(c.Groups) // the replica owns what it gets
+	c.Groups = slices.Clone(c.Groups) // the replica takes ownership of the claims
 	return c
 }
