@@ -11,12 +11,12 @@ import (
 	"parley/core/chat"
 )
 
-// Memory holds old values by their kind. Its zero value is empty.
+// Memory holds previously used values by kind. Its zero value is empty and ready to use.
 type Memory struct {
-	values map[string][]any // the last used last; looked up only
+	values map[string][]any // most recently used last; the map is never iterated
 }
 
-// Keep remembers the values of a command, a query, or a struct that holds one.
+// Keep remembers the values in a command, a query, or a struct that contains one.
 func (m *Memory) Keep(call any) {
 	if m.values == nil {
 		m.values = map[string][]any{}
@@ -29,7 +29,7 @@ func (m *Memory) Keep(call any) {
 	})
 }
 
-// WithOldValue returns the call with one of its values replaced by an old one of that kind, from any call.
+// WithOldValue returns a copy of the call in which one value is replaced by a remembered value of the same kind.
 func WithOldValue[T any](m *Memory, call T, upTo func(int) int) T {
 	places := 0
 	edit(call, func(kind string, _ reflect.Value) { places += min(1, len(m.values[kind])) })
@@ -44,7 +44,8 @@ func WithOldValue[T any](m *Memory, call T, upTo func(int) int) T {
 	})
 }
 
-// WithText returns the call with another text, if it has one. Checkers tell messages and searches apart by their texts.
+// WithText returns a copy of the call with its text, if it has one, replaced by unique. Checkers identify messages and
+// searches by their texts.
 func WithText[T any](call T, unique string) T {
 	return edit(call, func(kind string, field reflect.Value) {
 		if kind == text {
@@ -53,14 +54,15 @@ func WithText[T any](call T, unique string) T {
 	})
 }
 
-// Pick draws from a list that is not empty, with the newest item last. That one is as likely as the whole older half.
+// Pick returns a random item from a non-empty list that has its newest item last. The newest item is as likely as the
+// whole older half.
 func Pick[T any](list []T, upTo func(int) int) T {
 	least := 1 << upTo(bits.Len(uint(len(list))))
 	return list[len(list)-least-upTo(min(least, len(list)+1-least))]
 }
 
-// Repeatable says that people may give a command again at any time. The others set the cluster up, or are steps of an
-// import or an order, which their own workloads repeat.
+// Repeatable reports whether users may submit a command again at any time. The other commands configure the cluster, or
+// are steps of an import or a certificate order, which their own workloads repeat.
 func Repeatable(cmd chat.Command) bool {
 	switch cmd.(type) {
 	case chat.Set:
@@ -73,7 +75,8 @@ func Repeatable(cmd chat.Command) bool {
 
 const text = "text"
 
-// kindOf returns a name that all fields share whose values fit each other. It is empty for a field that names nothing.
+// kindOf returns a name that is shared by all fields with interchangeable values. It returns "" for a field that is
+// neither an identifier nor a text.
 func kindOf(in reflect.Type, f reflect.StructField) string {
 	switch reflect.Zero(f.Type).Interface().(type) {
 	case chat.InviteHash, chat.DeviceID, chat.UID, chat.ConversationID, chat.Where, chat.FileID,
@@ -92,7 +95,7 @@ func kindOf(in reflect.Type, f reflect.StructField) string {
 	return ""
 }
 
-// edit copies a call, and visits each field of the copy that has a kind and is not zero.
+// editFields copies a call, and visits each non-zero field of the copy that has a kind.
 func edit[T any](call T, visit func(kind string, field reflect.Value)) T {
 	walk(reflect.ValueOf(&call).Elem(), visit)
 	return call
