@@ -12,16 +12,16 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// pageCall is a call from its beginning to its answer, and all that happened to it.
+// pageCall is a client's call as the HTML report shows it, with every hop from its start to its response.
 type pageCall struct {
 	interval
 	On       string       `json:"on"`
 	Text     string       `json:"text"`
-	Body     string       `json:"body,omitempty"` // of a message
+	Body     string       `json:"body,omitempty"` // the text, if the call sends a message
 	Outcome  tape.Outcome `json:"outcome"`
 	Attempts int          `json:"attempts"`
 	Hops     []pageHop    `json:"hops"`
-	Read     []string     `json:"read,omitzero"` // the texts that a read has shown
+	Read     []string     `json:"read,omitzero"` // the texts that a read returned
 }
 
 type pageHop struct {
@@ -29,10 +29,10 @@ type pageHop struct {
 	At   int64        `json:"at"`
 	On   string       `json:"on"`
 	Text string       `json:"text"`
-	Word string       `json:"word"` // Text in brief
+	Word string       `json:"word"` // a short label for Text
 	Peer string       `json:"peer,omitempty"`
 	Sent int64        `json:"sent,omitempty"` // when Peer sent it
-	Lost bool         `json:"lost,omitempty"` // an attempt that never arrived, or an entry that is gone
+	Lost bool         `json:"lost,omitempty"` // an attempt that never arrived, or an entry that was lost
 }
 
 func (d *picturing) call(c *tape.Call) pageCall {
@@ -123,7 +123,7 @@ func newLeaderText(h tape.Hop, before []tape.Hop) string {
 	return fmt.Sprintf("The log of %v lacks it, but it was not acknowledged.", h.On)
 }
 
-// senderOf returns the server from which the entry of a save has come. It is zero for a leader's own entry.
+// senderOf returns the server from which a saved entry was received, or the zero value for a leader's own entry.
 func senderOf(save tape.Hop, before []tape.Hop) tape.Who {
 	for _, h := range slices.Backward(before) {
 		if h.Kind == tape.HopArrival && h.On == save.On && h.Entry == save.Entry {
@@ -133,7 +133,7 @@ func senderOf(save tape.Hop, before []tape.Hop) tape.Who {
 	return tape.Who{}
 }
 
-// listOf names servers, as in "n1, n2 and n3".
+// joinNames formats a list of servers, as in "n1, n2 and n3".
 func listOf[T any](servers []T) string {
 	var names []string
 	for _, s := range servers {

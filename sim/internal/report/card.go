@@ -12,13 +12,13 @@ import (
 	"parley/sim/plan"
 )
 
-// cardWidth is how wide a line of a card may be.
+// cardWidth is the maximum line width of a failure report.
 const cardWidth = 260
 
-// cardLines is how long a card may be.
+// cardLines is the maximum number of lines in a failure report.
 const cardLines = 40
 
-// cardText is a part of a card.
+// cardText builds a section of a failure report.
 type cardText struct {
 	c     *Case
 	lines []string
@@ -29,14 +29,15 @@ func (t *cardText) line(label, format string, args ...any) {
 	t.lines = append(t.lines, fmt.Sprintf("%-7s %s", label, describe.CutTo(text, cardWidth)))
 }
 
-// lastLines adds the end of a list, as far as it fits into so many lines in all.
+// lastLines appends as many of the last items of list as fit within a total of most lines.
 func (t *cardText) lastLines(label string, list []string, most int) {
 	for _, text := range list[max(0, len(list)-max(0, most-len(t.lines))):] {
 		t.line(label, "%s", text)
 	}
 }
 
-// Card tells a failure in at most forty lines. A short log comes on top of that.
+// Card returns the failure report for a case, in at most forty lines. If the committed log is short, it is included in
+// addition to those lines.
 func Card(c *Case) string {
 	f := c.Result.Failure
 	head, rest := c.shownFailure()
@@ -71,11 +72,11 @@ func Card(c *Case) string {
 		most += len(past)
 	}
 	top.lastLines("past", past, most)
-	top.lastLines("then", f.State, most) // of a rough restore's story, the end matters most
+	top.lastLines("then", f.State, most) // the last lines matter most, as in a restore scenario's story
 	return strings.Join(append(top.lines, end...), "\n") + "\n"
 }
 
-// cardEnd is the story, and what follows it.
+// cardEnd returns the last section of a failure report, which consists of the story and the lines after it.
 func (c *Case) cardEnd(withImpact bool) []string {
 	end := cardText{c: c}
 	for i, l := range c.Story() {
@@ -102,12 +103,12 @@ func (c *Case) cardEnd(withImpact bool) []string {
 	return end.lines
 }
 
-// verbatim is a line with a command or a path, in which nothing is a person's name.
+// verbatimLine formats a line with a command or a path, in which IDs must not be replaced with users' names.
 func verbatim(label, text string) string {
 	return fmt.Sprintf("%-7s %s", label, describe.CutTo(describe.OneLine(text), cardWidth))
 }
 
-// details writes what the checker says beside its rule, and the entries that it names. Each entry stands once.
+// details writes the checker's explanation of the failure, and the entries that it mentions. Each entry appears once.
 func (c *Case) details(line func(label, format string, args ...any), rest []string) {
 	label := "got"
 	entries := c.Result.Failure.Entries
@@ -125,8 +126,8 @@ func (c *Case) details(line func(label, format string, args ...any), rest []stri
 	}
 }
 
-// labelled takes the label from a detail such as "expected: E_FENCED". Only the list "since" has several
-// lines under one label.
+// splitLabel splits the label off a detail such as "expected: E_FENCED". before is the previous line's label. Only the
+// label "since" continues over several lines.
 func labelled(before, detail string) (label, text string) {
 	label, text, found := strings.Cut(detail, ": ")
 	switch {
@@ -141,7 +142,7 @@ func labelled(before, detail string) (label, text string) {
 	return label, strings.TrimSpace(text)
 }
 
-// headline is what is wrong, in one line, and what more there is to say about it.
+// headline returns a one-line description of the failure, and further lines with details.
 func (c *Case) headline() (string, []string) {
 	head, rest := c.shownFailure()
 	for i := range rest {
@@ -150,7 +151,7 @@ func (c *Case) headline() (string, []string) {
 	return c.withNames(head), rest
 }
 
-// said is headline with the ids that programs use.
+// rawHeadline is like headline, but keeps the IDs instead of replacing them with users' names.
 func (c *Case) said() (string, []string) {
 	f := c.Result.Failure
 	r := &c.Result.Report
@@ -172,7 +173,7 @@ func (c *Case) said() (string, []string) {
 	return gravest.Rule + ": " + gravest.Text, rest
 }
 
-// sizes are those of the plan, and of what it was made from.
+// sizes writes the size of the plan, and its original size if it was shrunk.
 func (c *Case) sizes(line func(label, format string, args ...any)) {
 	if c.Was == nil {
 		line("was", "%s", sizeOf(&c.Result.Plan))
@@ -186,12 +187,12 @@ func (c *Case) sizes(line func(label, format string, args ...any)) {
 	line("now", "%s   after %d runs%s", sizeOf(&c.Result.Plan), c.Was.Tried, more)
 }
 
-// faultCount says how many of the faults are left out of a story, if the plan was not shrunk.
+// faultCount writes how many faults occurred and how many of them may be relevant, if the plan was not shrunk.
 func (c *Case) faultCount(line func(label, format string, args ...any)) {
 	if c.Tape == nil || c.Was != nil {
 		return
 	}
-	// it fails at the end of the run, when no fault looks relevant
+	// Porcupine fails at the end of the run, when no fault looks relevant.
 	if !c.KeepIDs && failedBy(&c.Result, check.Porcupine) {
 		return
 	}

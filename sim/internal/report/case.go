@@ -8,27 +8,30 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// Case is a failure, ready to be told: to a terminal as a Card, line by line as a log, as a page.
+// Case is a simulation run, usually a failed one, that is ready to be presented as a failure report (Card), as a log or
+// as an HTML page.
 type Case struct {
-	Result result.Result  // of the run that is told
-	Tape   *tape.Tape     // of that run
-	Was    *shrink.Shrunk // how it was made small; nil: it is as it was found
-	Repro  string         // the command that repeats it
-	Report string         // where the page is; empty: nowhere
-	Log    string         // where the log is; empty: nowhere
-	Build  string         // commit and Go version; empty: not known
+	Result result.Result  // the result of the run
+	Tape   *tape.Tape     // the recording of the run
+	Was    *shrink.Shrunk // how the plan was shrunk; nil if it was not
+	Repro  string         // the command that reproduces the run
+	Report string         // path of the HTML report; empty if there is none
+	Log    string         // path of the log; empty if there is none
+	Build  string         // commit and Go version; empty if unknown
 
-	// KeepIDs makes the card say c0 for the first client and u0 for its account, as plans and histories do. Otherwise
-	// both are ada.
+	// KeepIDs makes the failure report use c0 for the first client and u0 for its account, as plans and histories do.
+	// Otherwise both are called ada.
 	KeepIDs bool
 
-	unchecked *Case // the same run with the checkers off, or the case itself; nil until SetUnchecked sets it
+	// unchecked is the same run with the checkers disabled, or the case itself. It is nil until SetUnchecked is called.
+	unchecked *Case
 }
 
-// withNames makes a text about the run fit for people.
+// withNames replaces the IDs in a text about the run with readable names.
 func (c *Case) withNames(text string) string { return c.withNamesOf(c, text) }
 
-// withNamesOf is withNames for a text about another run of the plan, which may have more devices and accounts.
+// withNamesOf is like withNames for a text about another run of the same plan, which may have more devices and
+// accounts.
 func (c *Case) withNamesOf(run *Case, text string) string {
 	if c.KeepIDs {
 		return run.Tape.WithClientNames(text)

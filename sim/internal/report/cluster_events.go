@@ -8,8 +8,8 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// clusterEvents tells what concerns all calls: crashes, restarts, elections, and links that return. The page puts
-// these and the faults between the hops of the call that it follows.
+// clusterEvents returns the events that affect all calls: crashes, restarts, elections and restored links. The HTML
+// report shows them, along with the faults, between the hops of the selected call.
 func (d *picturing) clusterEvents(o *tape.Outline) (events []pageHop) {
 	for i := range d.c.Tape.Facts {
 		f := &d.c.Tape.Facts[i]
@@ -27,7 +27,8 @@ func (d *picturing) clusterEvents(o *tape.Outline) (events []pageHop) {
 	return append(events, d.reconnections(o.Links)...)
 }
 
-// reconnections are the moments at which the last cut link returns. Each is drawn at the end that had lost more.
+// reconnections returns an event for each time that the last cut link is restored. The event is drawn at the end of
+// that link which had lost more links.
 func (d *picturing) reconnections(changes []tape.LinkChange) (events []pageHop) {
 	cut := 0
 	lost := map[tape.Who]int{}
@@ -57,7 +58,8 @@ func serverEventWords(t *tape.Tape, f *tape.Fact) (word, text string) {
 	isFault := func(g tape.Fact) bool { return g.Kind == tape.FactFault }
 	switch {
 	case f.On.Kind != 'n':
-	case f.Kind == tape.FactDied && !slices.ContainsFunc(t.FactsOf(f.Step), isFault): // a fault tells its own crash
+	case f.Kind == tape.FactDied && !slices.ContainsFunc(t.FactsOf(f.Step), isFault):
+		// A crash that a fault has caused is described by that fault.
 		return "down", fmt.Sprintf("%v goes down.", f.On)
 	case f.Kind == tape.FactBorn && f.N > 1:
 		return "restart", fmt.Sprintf("%v restarts. The log on its disk ends at entry %d.", f.On, f.M)

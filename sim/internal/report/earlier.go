@@ -11,17 +11,18 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// The story of a card tells the last steps, and its past the entries about the accounts and rooms of the failure. A
-// cause may lie in neither: a client has crashed, a question was asked before, a server was upgraded, or another
-// command had the same address.
+// A failure report's story covers the last steps, and its "past" lines cover the entries about the accounts and rooms
+// in the failure. The cause may be in neither: a client may have crashed, the same request may have been made before, a
+// server may have been upgraded, or another command may have used the same address. This file finds such events for the
+// "before" lines.
 
-// earlierEvent is one line "before" of a card.
+// earlierEvent is one "before" line of a failure report.
 type earlierEvent struct {
 	at   time.Duration
 	text string
 }
 
-// How many lines each kind of earlier event gets.
+// The maximum number of lines for each kind of earlier event.
 const (
 	relatedLines = 3
 	crashLines   = 2
@@ -29,7 +30,7 @@ const (
 	versionLines = 1
 )
 
-// earlier lists the events that touch what failed, the oldest first.
+// earlier returns the lines for earlier events that are related to the failure, oldest first.
 func (c *Case) earlier() (lines []string) {
 	if c.Tape == nil || len(c.Tape.Steps) == 0 {
 		return nil
@@ -48,8 +49,8 @@ func (c *Case) earlier() (lines []string) {
 
 func lastOf(events []earlierEvent, n int) []earlierEvent { return events[max(0, len(events)-n):] }
 
-// involved lists who takes the steps at which the failure shows, and whom its text and entries name, also by a device
-// or an account.
+// involved returns the servers and clients that take the steps in which the failure appears, and those that its text
+// and entries mention, directly or through a device or an account.
 func (c *Case) involved(crux []int) (list []tape.Who) {
 	head, rest := c.said()
 	list = tape.AllNamed(c.Tape, strings.Join(slices.Concat([]string{head}, rest, c.Result.Failure.Entries), "\n"))
@@ -64,7 +65,7 @@ func (c *Case) involved(crux []int) (list []tape.Who) {
 	return list
 }
 
-// relatedEntries are the best of those that share a value with the failure, and the upgrade.
+// relatedEntries returns the most relevant entries that share a value with the failure, and the entries of upgrades.
 func (c *Case) relatedEntries() (events []earlierEvent) {
 	o := tape.OutlineOf(c.Tape)
 	for _, r := range slices.Concat(o.Related[:min(len(o.Related), relatedLines)], o.Upgrades) {
@@ -78,11 +79,10 @@ func (c *Case) factsUpTo(step int) []tape.Fact {
 	return t.Facts[t.Steps[min(c.founding(), step)].Facts : t.Steps[step].Facts+len(t.FactsOf(step))]
 }
 
-// clientCrashes tells when the clients that are involved have crashed, what they had asked last, and when
-// they came back.
+// clientCrashes describes when the involved clients crashed, what they had last requested, and when they restarted.
 func (c *Case) clientCrashes(involved []tape.Who, last int) (events []earlierEvent) {
 	asked := map[tape.Who]string{}
-	down := map[tape.Who]int{} // a place in events, plus 1
+	down := map[tape.Who]int{} // index in events, plus 1
 	for _, f := range c.factsUpTo(last) {
 		if f.On.Kind != 'c' || !slices.Contains(involved, f.On) {
 			continue
@@ -101,7 +101,8 @@ func (c *Case) clientCrashes(involved []tape.Who, last int) (events []earlierEve
 	return events
 }
 
-// question is what a fact asks or answers, in the same words for each repeat. It is empty for other facts.
+// requestKey returns a text that identifies the request which a fact makes or responds to, and that is the same for
+// every retry. It returns "" for other facts.
 func question(f *tape.Fact) string {
 	switch f.Kind {
 	case tape.FactReply:
@@ -121,8 +122,8 @@ func question(f *tape.Fact) string {
 	return ""
 }
 
-// repeatedQuestions tells of each question in the failing step, or in the step that caused it, when it was asked or
-// answered before.
+// repeatedRequests describes, for each request in the failing step or in the step that caused it, when the same request
+// or response occurred before.
 func (c *Case) repeatedQuestions(last int) (events []earlierEvent) {
 	t := c.Tape
 	var told []string
@@ -146,7 +147,8 @@ func (c *Case) repeatedQuestions(last int) (events []earlierEvent) {
 	return events
 }
 
-// lastLike returns the last fact of f's kind in an earlier step that has the same question, and how many there are.
+// lastMatchingFact returns the last fact in an earlier step that has the kind of f and the request key q, and the
+// number of such facts.
 func (c *Case) lastLike(f *tape.Fact, q string) (last tape.Fact, n int) {
 	for _, g := range c.factsUpTo(f.Step) {
 		if g.Step < f.Step && g.Kind == f.Kind && question(&g) == q {
@@ -157,7 +159,7 @@ func (c *Case) lastLike(f *tape.Fact, q string) (last tape.Fact, n int) {
 	return last, n
 }
 
-// versionChanges tells when a server that is involved has started with another version than before.
+// versionChanges describes when an involved server restarted with a different version.
 func (c *Case) versionChanges(involved []tape.Who, last int) (events []earlierEvent) {
 	level := map[tape.Who]int{}
 	for _, v := range tape.OutlineOf(c.Tape).Versions {

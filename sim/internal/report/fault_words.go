@@ -7,17 +7,18 @@ import (
 	"parley/sim/plan"
 )
 
-// faultFamily is a group of faults, with a plain sentence for each kind. In a sentence, @ stands for the victim.
+// faultFamily is a group of fault kinds, with a one-sentence description of each. In a description, @ is replaced by
+// the fault's target.
 type faultFamily struct {
 	name  string
 	kinds map[plan.FaultKind]string
 }
 
-// scenarios is the family of the kinds that break nothing: they turn on a part of the world.
+// scenarios is the family of fault kinds that break nothing, and only enable a part of the simulation.
 const scenarios = "scenarios"
 
-// ExplainFault returns the family of a kind of fault, and what it does to a victim. The family is empty if the kind is
-// a caller's own.
+// ExplainFault returns the family of a fault kind, and a sentence that describes its effect on victim. The family is
+// empty for a user-defined kind.
 func ExplainFault(kind plan.FaultKind, victim string) (family, sentence string) {
 	for _, f := range faultFamilies {
 		if text, ok := f.kinds[kind]; ok {

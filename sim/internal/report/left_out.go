@@ -10,12 +10,12 @@ import (
 	"parley/sim/plan"
 )
 
-// mostLeftOut is how many faults, and how many timed operations, LeftOut names one by one. A generated
-// plan has more, on purpose.
+// maxListedLeftOut is how many faults, and how many timed operations, LeftOut lists individually. A generated plan
+// deliberately has more that don't happen.
 const mostLeftOut = 3
 
-// LeftOut says what the plan of a run that has passed asks for in vain: faults that never struck or were cut short, and
-// timed operations that did not happen.
+// LeftOut describes the parts of a passed run's plan that were not carried out: faults that never occurred or were cut
+// short, and timed operations that did not happen.
 func LeftOut(r *result.Result) (lines []string) {
 	never := 0
 	short := 0
@@ -45,7 +45,8 @@ func LeftOut(r *result.Result) (lines []string) {
 	return append(lines, skipped...)
 }
 
-// faultLeftOut says why a fault has not run as planned, or returns "", and whether it struck at all.
+// faultLeftOut explains why a fault did not run as planned, or returns "" if it did. struck reports whether the fault
+// occurred at all.
 func faultLeftOut(r *result.Result, f plan.Fault) (text string, struck bool) {
 	chaos := r.Plan.Chaos
 	name := fmt.Sprintf("fault %d (%s at %v)", f.ID, f.Kind, f.At)

@@ -2,23 +2,24 @@ package report
 
 import "strings"
 
-// A note of several lines makes its plan a lesson: a title, a text, and perhaps a line that begins with "Conclusion: ".
+// A plan whose note has several lines is a playground lesson. The note then consists of a title, a text, and optionally
+// a line that begins with "Conclusion: ".
 
 const (
 	conclusionPrefix = "Conclusion: "
 	changedText      = "This run was changed, so the text that came with it is left out: it may not be true any more."
 )
 
-// pageLesson is a note, taken apart.
+// pageLesson is the parsed note of a plan.
 type pageLesson struct {
-	Title      string   `json:"title"` // empty: the plan is no lesson
+	Title      string   `json:"title"` // empty if the plan is not a lesson
 	Text       []string `json:"text"`
 	Conclusion string   `json:"conclusion"`
 	Changed    bool     `json:"changed"`
 }
 
-// ChangedNote returns the note for a plan that was edited. A lesson keeps only its title, because its
-// text tells another run.
+// ChangedNote returns the note for a plan that was edited. A lesson keeps only its title, because its text describes a
+// different run.
 func ChangedNote(note string) string {
 	if title := lessonOf(note).Title; title != "" {
 		return title + "\n" + changedText

@@ -10,10 +10,11 @@ import (
 	"parley/sim/internal/result"
 )
 
-// exchange is a call of a history that has succeeded.
+// completedCall is a successful call in a history, with its response.
 type exchange struct{ call, answer lin.Event }
 
-// conversation tells conversations apart as the answers do: a direct one by its accounts, another by its id.
+// conversation returns a key for the call's conversation. As in responses, a direct conversation is identified by its
+// accounts, and any other by its ID.
 func (x *exchange) conversation() string {
 	switch x.call.Op {
 	case lin.OpSend:
@@ -24,13 +25,13 @@ func (x *exchange) conversation() string {
 	return fmt.Sprint(x.answer.Room)
 }
 
-// messageLog is what a history says about messages.
+// messageLog holds the sends and reads of messages in a history.
 type messageLog struct {
-	sends, pages []exchange        // in the order of their answers. The repeats of a program's post count once
-	calls        map[string]int    // by text: how many calls have sent it
-	owners       map[string]string // by device: the name of its account
-	healed       uint64            // when the faults ended; 0: never
-	drained      bool              // everybody has read everything in the end
+	sends, pages []exchange        // in the order of their responses; retries of a post count once
+	calls        map[string]int    // how many calls have sent each text
+	owners       map[string]string // the account name of each device
+	healed       uint64            // when the faults ended; 0 if they never did
+	drained      bool              // all clients read all messages at the end of the run
 }
 
 func readMessages(h *lin.History) *messageLog {
@@ -57,7 +58,7 @@ func readMessages(h *lin.History) *messageLog {
 				l.sends = append(l.sends, exchange{call, e})
 			}
 		case call.Op == lin.OpHistory, call.Kind == lin.RoomMessages && e.Last > 0:
-			// the page of a room that is gone is empty
+			// The condition on Last skips reads of deleted rooms, which return an empty page.
 			l.pages = append(l.pages, exchange{call, e})
 		}
 	}
@@ -74,7 +75,8 @@ func isSend(e *lin.Event) bool {
 
 func (l *messageLog) who(x *exchange) string { return cmp.Or(l.owners[x.call.Dev], "a program") }
 
-// messagesFate says in two lines what became of the messages of a run that has passed. It claims only what was checked.
+// summarizeMessages returns two lines about a passed run: how many messages were acknowledged, and whether any were
+// lost. It claims only what was checked.
 func messagesFate(r *result.Result) (count, fate string) {
 	l := readMessages(r.History)
 	if len(l.sends) == 0 {
@@ -97,8 +99,8 @@ func messagesFate(r *result.Result) (count, fate string) {
 	return count, "none was lost, repeated or reordered"
 }
 
-// Losses tells what people have lost in a run in which Porcupine finds no order: acknowledged messages that are gone or
-// shown twice, and reads that lack them.
+// Losses describes the user-visible effects in a run that Porcupine finds not linearizable: acknowledged messages that
+// are lost or duplicated, and reads that miss them.
 func Losses(c *Case) (lines []string) {
 	if Porcupine(c).Word != "Fail" {
 		return nil
@@ -113,7 +115,7 @@ func Losses(c *Case) (lines []string) {
 	return lines
 }
 
-// lossOf says what has gone wrong with an acknowledged send, or returns "".
+// lossOf describes what went wrong with the acknowledged send l.sends[i], or returns "".
 func (l *messageLog) lossOf(i int) string {
 	sent := &l.sends[i]
 	seq := sent.answer.Seq
@@ -122,7 +124,7 @@ func (l *messageLog) lossOf(i int) string {
 	lost := slices.ContainsFunc(l.sends[i+1:], func(x exchange) bool {
 		return x.answer.Seq == seq && x.conversation() == sent.conversation()
 	})
-	var lacking *exchange // the last page that lacks it
+	var lacking *exchange // the last read that misses the message
 	shownLater := false
 	for k := range l.pages {
 		page := &l.pages[k]

@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// overview is the part of a picture that shows the whole run. Times are in nanoseconds. page/types.d.ts has these types
-// for the scripts.
+// overview is the part of the HTML report's data that describes the whole run. Times are in nanoseconds.
+// page/types.d.ts declares the same types for the scripts.
 type overview struct {
 	World     string      `json:"world"`
 	Note      string      `json:"note"`
@@ -27,9 +27,9 @@ type overview struct {
 	Faults    []pageFault `json:"faults"`
 	Calls     []pageCall  `json:"calls"`
 	Cluster   []pageHop   `json:"cluster"`
-	Porcupine string      `json:"porcupine"` // its own page; empty: there is none
-	UnderLoad bool        `json:"underLoad"` // such a world records no calls, packets, links or logs
-	LoadStory []string    `json:"loadStory"` // what it tells instead
+	Porcupine string      `json:"porcupine"` // Porcupine's own HTML visualisation, if any
+	UnderLoad bool        `json:"underLoad"` // a load run, which records no calls, packets, links or logs
+	LoadStory []string    `json:"loadStory"` // the narrative that a load run records instead
 }
 
 type interval struct {
@@ -58,16 +58,16 @@ type pageCut struct {
 
 type pageFault struct {
 	interval
-	On    string `json:"on"` // empty: the cluster
+	On    string `json:"on"` // empty for the whole cluster
 	Kind  string `json:"kind"`
 	Text  string `json:"text"`
-	Faint bool   `json:"faint"` // it had no effect, or is a scenario
+	Faint bool   `json:"faint"` // the fault had no effect, or is a scenario
 
-	ID string `json:"id,omitempty"` // in the plan; a text, because JavaScript would round it
+	ID string `json:"id,omitempty"` // ID in the plan; a string, because JavaScript would round it
 }
 
-// distinctTimes gives each step a time of its own. Steps of one instant stand a nanosecond apart, so that the page can
-// spread them out.
+// distinctTimes assigns each step a unique time. Simultaneous steps are placed a nanosecond apart, so that the HTML
+// report can spread them out.
 func distinctTimes(t *tape.Tape) []int64 {
 	times := make([]int64, len(t.Steps))
 	last := int64(-1)
@@ -167,7 +167,7 @@ func (d *picturing) fault(f *tape.Fact) pageFault {
 	return shown
 }
 
-// lateFaults marks the faults that come after the chaos, where that ends.
+// lateFaults adds the faults that were planned for after the chaos phase, and places them at the end of that phase.
 func (d *picturing) lateFaults() {
 	r := &d.c.Result
 	for _, f := range r.Plan.Faults {
@@ -179,7 +179,7 @@ func (d *picturing) lateFaults() {
 	}
 }
 
-// WhyNotDone says why the fault or the timed send with this id has done nothing, or returns "".
+// WhyNotDone explains why the fault or timed send with the given ID had no effect, or returns "" if it had one.
 func WhyNotDone(t *tape.Tape, id uint64, isSend bool) string {
 	if isSend {
 		for _, s := range tape.OutlineOf(t).Skipped {

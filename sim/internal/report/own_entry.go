@@ -7,10 +7,10 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// A leader commits an entry of an earlier term only together with one of its own term (the Raft paper,
-// §5.4.2 and figure 8).
+// This file explains commits in the HTML report. A leader commits an entry of an earlier term only together with an
+// entry of its own term (Raft paper, §5.4.2 and figure 8).
 
-// commitText tells a commit by the entry whose copies the leader has counted.
+// commitText describes a commit in terms of the entry whose replicas the leader has counted.
 func commitText(h tape.Hop) string {
 	switch {
 	case h.Own.Index > 0:
@@ -23,7 +23,8 @@ func commitText(h tape.Hop) string {
 	return fmt.Sprintf("%v commits entry %d, which is on disk at %s.", h.On, h.Entry.Index, listOf(h.Disks))
 }
 
-// ownEntryText says why a new leader writes an entry of its own, if the call waits for that. It begins with a space.
+// ownEntryText explains why a new leader writes an entry of its own, if the call is waiting for that. A non-empty
+// result begins with a space.
 func ownEntryText(h tape.Hop, before []tape.Hop) string {
 	if h.Own.Index == 0 || slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Kind == tape.HopCommit }) {
 		return ""

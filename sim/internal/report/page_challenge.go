@@ -7,7 +7,8 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// ChallengePicture is Picture for a run that only Porcupine has judged. It also tells what people have lost.
+// ChallengePicture is like Picture for a playground challenge, which only Porcupine checks. It also lists the messages
+// that users have lost.
 func ChallengePicture(c *Case) ([]byte, error) {
 	porcupine, err := c.porcupinePage()
 	if err != nil {
@@ -24,7 +25,7 @@ func ChallengePicture(c *Case) ([]byte, error) {
 	}{p, Losses(c), p.Passed && slices.ContainsFunc(tape.OutlineOf(c.Tape).Calls, isLostByALeader)})
 }
 
-// isLostByALeader says that a message was acknowledged, and that a later leader's log lacks it.
+// isLostByALeader reports whether a message was acknowledged and is missing from a later leader's log.
 func isLostByALeader(call *tape.Call) bool {
 	answer := slices.IndexFunc(call.Hops, func(h tape.Hop) bool { return h.Kind == tape.HopAnswer && h.Code == "" })
 	lacksIt := func(h tape.Hop) bool { return h.Kind == tape.HopNewLeader && h.Entry.Index == 0 }

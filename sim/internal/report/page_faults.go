@@ -13,9 +13,9 @@ import (
 	"parley/sim/plan"
 )
 
-// The faults of a picture as its plan has them, so that the playground can remove one.
+// This file links the faults in the HTML report to their plan, so that the playground can remove one.
 
-// plannedFault is d.fault with what only the plan knows.
+// plannedFault is like fault, but adds the fault's ID and details from the plan.
 func (d *picturing) plannedFault(fact *tape.Fact) pageFault {
 	shown := d.fault(fact)
 	r := &d.c.Result
@@ -32,7 +32,8 @@ func (d *picturing) plannedFault(fact *tape.Fact) pageFault {
 	return shown
 }
 
-// linkWords names both ends of a cut link. It returns "" for other faults.
+// describeLinkFault returns a description that names the servers which a link cut, a client cut or a move affects. It
+// returns "" for other faults.
 func linkWords(p *plan.Plan, f plan.Fault) string {
 	_, n := f.On.Place()
 	switch machines := uint64(p.Machines()); {
@@ -58,7 +59,7 @@ func linkWords(p *plan.Plan, f plan.Fault) string {
 	return ""
 }
 
-// unstruckFaults lists the faults of the plan that the picture does not show, because they have not struck.
+// unstruckFaults returns the planned faults that the timeline doesn't show, because they never occurred.
 func (d *picturing) unstruckFaults() (list []pageFault) {
 	r := &d.c.Result
 	shown := map[string]bool{}

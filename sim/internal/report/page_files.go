@@ -11,31 +11,33 @@ import (
 //go:embed page/*.js page/*.css page/*.html
 var pageFiles embed.FS
 
-// sharedModules are the scripts of both pages. Each imports only those before it.
+// sharedModules lists the scripts that the report and the playground share. Each imports only scripts before it.
 const sharedModules = "elements.js run.js scale.js lanes.js packets.js follow.js moment.js logs.js narration.js texts.js " +
 	"player.js viewer.js"
 
-// playModules are the scripts that only the playground has.
+// playModules lists the scripts that only the playground uses.
 const playModules = "loading.js browser_simulator.js transport.js address.js aftermath.js controls.js play.js challenges.js start.js"
 
-// A report loads nothing. The playground asks its own host for runs, or for the simulator as WebAssembly.
+// The content security policies. A report loads nothing. The playground requests runs, or the simulator as WebAssembly,
+// from its own host.
 const (
 	reportPolicy = "connect-src 'none'; script-src 'unsafe-inline'"
 	playPolicy   = "connect-src 'self'; worker-src 'self'; script-src 'unsafe-inline' 'wasm-unsafe-eval'"
 )
 
-// WritePlayground writes the page of parleysim play. Its scripts begin with setup, and ask for pictures
-// as transport.js says.
+// WritePlayground writes the HTML page for parleysim play. Its scripts start with the data in setup, and request runs
+// as described in transport.js.
 func WritePlayground(w io.Writer, setup any) error {
 	return writePage(w, setup, playModules, pageFile("play.html")+challengeParts(), playPolicy)
 }
 
-// challengeParts are the dialogs and styles that only the playground has.
+// challengeParts returns the dialogs and styles that only the playground has.
 func challengeParts() string {
 	return pageFile("challenges.html") + "<style>\n" + pageFile("challenges.css") + "</style>\n"
 }
 
-// writePage joins all parts into one file. policy is the part of the Content-Security-Policy that is about scripts.
+// writePage combines the data, scripts and styles into a single HTML file. policy is the part of the
+// Content-Security-Policy that applies to scripts.
 func writePage(w io.Writer, data any, ownModules, controls, policy string) error {
 	text, err := json.Marshal(data)
 	if err != nil {
@@ -44,7 +46,8 @@ func writePage(w io.Writer, data any, ownModules, controls, policy string) error
 	var script strings.Builder
 	for name := range strings.FieldsSeq(sharedModules + " " + ownModules) {
 		for line := range strings.Lines(pageFile(name)) {
-			if !strings.HasPrefix(line, "import ") { // the modules become one, so each import must fit a line
+			// The modules are concatenated and their imports are dropped, so each import must fit on one line.
+			if !strings.HasPrefix(line, "import ") {
 				script.WriteString(line)
 			}
 		}

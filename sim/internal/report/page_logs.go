@@ -5,16 +5,16 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// pageEntry is a tape.LogEntry. A run has many, so its fields have short names.
+// pageEntry is the JSON form of a tape.LogEntry. A run has many entries, so the keys are short.
 type pageEntry struct {
 	Index    uint64 `json:"i"`
 	Term     uint64 `json:"m"`
 	Previous int    `json:"p"`
 	Text     string `json:"x"`
-	Call     int    `json:"c"` // a place among the calls; -1: none
+	Call     int    `json:"c"` // index in the list of calls, or -1
 }
 
-// pageLog is a tape.LogChange.
+// pageLog is the JSON form of a tape.LogChange.
 type pageLog struct {
 	At        int64  `json:"t"`
 	Last      int    `json:"l"`
@@ -23,7 +23,7 @@ type pageLog struct {
 	Commit    uint64 `json:"c"`
 }
 
-// logs adds the entries, and for each server the changes of its log.
+// logs adds the log entries, and the changes to each server's log, to the report.
 func (d *picturing) logs(o *tape.Outline) {
 	places := map[*tape.Call]int{nil: -1}
 	for i, call := range o.Calls {

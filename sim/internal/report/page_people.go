@@ -10,26 +10,26 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// pageOutage is a time in which a client is down.
+// pageOutage is a period in which a client is down.
 type pageOutage struct {
 	interval
 	On string `json:"on"`
 }
 
-// people adds the name of each client, and when it is down.
+// people adds each client's name and outages to the report.
 func (d *picturing) people() {
 	p := d.p
 	p.Names = map[string]string{}
 	for n := range d.c.Result.Plan.Clients {
 		p.Names[tape.Client(n).String()] = simnames.Person(n)
 	}
-	down := map[tape.Who]int{} // places in Outages
+	down := map[tape.Who]int{} // indexes in Outages
 	for i := range d.c.Tape.Facts {
 		f := &d.c.Tape.Facts[i]
 		if f.On.Kind != 'c' {
 			continue
 		}
-		p.Names[f.On.String()] = tape.Name(f.On) // probes are not in the plan
+		p.Names[f.On.String()] = tape.Name(f.On) // probe clients are not in the plan
 		at := d.times[f.Step]
 		switch place, isDown := down[f.On]; {
 		case f.Kind == tape.FactDied:
@@ -44,7 +44,7 @@ func (d *picturing) people() {
 	}
 }
 
-// named is Case.withNames, but quick for the many texts that name nobody.
+// named is like Case.withNames, with a fast path for the many texts that contain no IDs.
 func (d *picturing) named(text string) string {
 	for i := 1; i < len(text); i++ {
 		if tape.IsDigit(text[i]) && (text[i-1] == 'c' || text[i-1] == 'u') {
@@ -57,7 +57,7 @@ func (d *picturing) named(text string) string {
 	return text
 }
 
-// tellRead adds to the answer of a read which messages it shows.
+// addReadResult adds the messages that a read returned to the description of its response.
 func tellRead(shown *pageCall, texts []string) {
 	if texts == nil {
 		return

@@ -15,18 +15,18 @@ import (
 	"parley/sim/plan"
 )
 
-// Opinion is what Porcupine says of a run.
+// Opinion is Porcupine's verdict on a run.
 type Opinion struct {
 	Word string // Pass, Fail, Unknown or Skipped
 	Why  string
 }
 
-// SetUnchecked gives a failed case the same run with the checkers off, in which Porcupine sees what came of the bug.
-// It is no method, because package sim exports those of Case.
+// SetUnchecked attaches to a failed case the same run with the checkers disabled, in which Porcupine can see the bug's
+// consequences. It is not a method, because package sim exports the methods of Case.
 func SetUnchecked(c, unchecked *Case) { c.unchecked = unchecked }
 
-// seenByClients returns the run without checkers, or the case itself if that run got no further: a replica may break
-// down in both.
+// seenByClients returns the run without checkers, or the case itself if that run got no further, for example because a
+// replica crashes in both.
 func (c *Case) seenByClients() *Case {
 	u := c.unchecked
 	if u == nil || u.Result.History == nil || (u.isCutShort() && u.Result.Stats.Events <= c.Result.Stats.Events) {
@@ -35,19 +35,20 @@ func (c *Case) seenByClients() *Case {
 	return u
 }
 
-// isCutShort says that a run has stopped before its end, where the judge and Porcupine are asked.
+// isCutShort reports whether a run stopped before its end, where the linearizability checkers run.
 func (c *Case) isCutShort() bool {
 	r := &c.Result
 	return r.Stopped != "" || (r.Failure != nil && !failedBy(r, "history") && !failedBy(r, check.Porcupine))
 }
 
-// howFar limits Porcupine's Pass to the part of the run that it has seen. It is "" if that is all.
+// passScope returns a phrase that limits Porcupine's Pass to the part of the run that it has seen, or "" if it has seen
+// the whole run.
 func (c *Case) howFar() string {
 	seen := c.seenByClients()
 	return only(seen.isCutShort(), fmt.Sprintf(", until the run stopped at event %d", seen.Result.Stats.Events))
 }
 
-// crosschecked has Porcupine check the history of a case, as far as it goes. It is false if no client has recorded any.
+// crosschecked runs Porcupine on the recorded history of a case. It returns false if there is no history to check.
 func (c *Case) crosschecked() (crosscheck.Report, bool) {
 	if c.Result.History == nil || c.Result.Plan.Load != nil {
 		return crosscheck.Report{}, false
@@ -55,7 +56,7 @@ func (c *Case) crosschecked() (crosscheck.Report, bool) {
 	return crosscheck.Check(c.withFaultTimes(), crosscheck.Options{Budget: check.PorcupineBudget, Whole: true}), true
 }
 
-// Porcupine asks Porcupine about any case, also one that a checker has stopped.
+// Porcupine returns Porcupine's verdict on any case, including one that a checker has stopped.
 func Porcupine(c *Case) Opinion {
 	seen := c.seenByClients()
 	report, ok := seen.crosschecked()
@@ -72,7 +73,7 @@ func Porcupine(c *Case) Opinion {
 	return opinionOf(report.Counts)
 }
 
-// shownFailure is said for display. Unless ids are kept, Porcupine's finding is replaced by its explanation.
+// shownFailure is like rawHeadline, but replaces Porcupine's finding with its explanation unless KeepIDs is set.
 func (c *Case) shownFailure() (head string, rest []string) {
 	if !c.KeepIDs && failedBy(&c.Result, check.Porcupine) {
 		if o := Porcupine(c); o.Word == "Fail" {
@@ -83,7 +84,7 @@ func (c *Case) shownFailure() (head string, rest []string) {
 	return c.said()
 }
 
-// porcupinePage has Porcupine draw the history.
+// porcupinePage returns Porcupine's HTML visualisation of the history.
 func (c *Case) porcupinePage() (string, error) {
 	report, ok := c.seenByClients().crosschecked()
 	if !ok || report.Counts.Checked == 0 {
@@ -94,8 +95,8 @@ func (c *Case) porcupinePage() (string, error) {
 	return page.String(), err
 }
 
-// withFaultTimes returns a copy of the history in which each fault lasts until the line at which it has ended. A
-// recorder writes a fault before it knows that line. Scenarios break nothing, and are left out.
+// withFaultTimes returns a copy of the history in which each fault has its end time, which the recorder doesn't know
+// when it writes the fault. Scenarios break nothing, so they become phase markers.
 func (c *Case) withFaultTimes() *lin.History {
 	t := c.Tape
 	h := *c.Result.History
@@ -108,7 +109,7 @@ func (c *Case) withFaultTimes() *lin.History {
 		if e.E != lin.Fault {
 			continue
 		}
-		step := max(0, t.StepOfLine(i+2)) // lines count from 1, and the first is the header
+		step := max(0, t.StepOfLine(i+2)) // lines are numbered from 1, and the first is the header
 		facts := t.FactsOf(step)
 		k := slices.IndexFunc(facts, func(f tape.Fact) bool { return f.Kind == tape.FactFault && f.Text == e.Kind })
 		if family, _ := ExplainFault(plan.FaultKind(e.Kind), ""); family == scenarios {
@@ -120,16 +121,18 @@ func (c *Case) withFaultTimes() *lin.History {
 	return &h
 }
 
-// endOf is when a fault ends that strikes at a time for so long: with the chaos, at the latest.
+// endOf returns the end of a fault that starts at the time at and has the given length. A fault ends no later than the
+// chaos phase.
 func (c *Case) endOf(at, length time.Duration) time.Duration {
 	p := &c.Result.Plan
-	if chaos := time.Duration(p.Chaos); p.Load == nil && at <= chaos { // under load, the end of the chaos heals nothing
+	// In a load run, the end of the chaos phase heals nothing.
+	if chaos := time.Duration(p.Chaos); p.Load == nil && at <= chaos {
 		return min(at+length, chaos)
 	}
 	return at + length
 }
 
-// stampAt is the time stamp of the last line that the history had at a virtual time.
+// stampAt returns the timestamp of the last event that the history contained at a simulated time.
 func (c *Case) stampAt(at time.Duration) uint64 {
 	steps := c.Tape.Steps
 	events := c.Result.History.Events
@@ -137,20 +140,20 @@ func (c *Case) stampAt(at time.Duration) uint64 {
 		events = events[:min(len(events), steps[next].Lines)]
 	}
 	for _, e := range slices.Backward(events) {
-		if e.T != 0 { // the lines about the log have none
+		if e.T != 0 { // events about the log have no timestamp
 			return e.T
 		}
 	}
 	return 0
 }
 
-// leadsWithImpact reports whether a card starts with what clients see of the bug. A checker often fires long before
-// that, on an unrelated entry. Cards for scripts keep their released order.
+// leadsWithImpact reports whether a failure report starts with the bug's effect on clients. A checker often fires long
+// before that, on an unrelated entry. Reports for scripts (KeepIDs) keep their released order.
 func (c *Case) leadsWithImpact() bool {
 	return !c.KeepIDs && c.unchecked != nil && Porcupine(c).Word == "Fail"
 }
 
-// outside writes the lines of a card that tell what clients see of the bug.
+// writeClientImpact writes the lines of a failure report that describe the bug's effect on clients.
 func (c *Case) outside(line func(label, format string, args ...any)) {
 	if c.unchecked == nil {
 		return

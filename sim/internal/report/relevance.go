@@ -10,16 +10,17 @@ import (
 	"parley/sim/plan"
 )
 
-// A generated world has dozens of faults, and few of them have to do with its failure. Only shrinking can prove which.
-// Until then a card goes by whom a fault struck, and when.
+// A generated run has dozens of faults, and few of them are related to its failure. Only shrinking can prove which.
+// Until then, the failure report guesses from each fault's target and time.
 
-// aftermath is how long a fault that is over may still show: an election, and catching up.
+// faultRecoveryTime is how long a fault can have effects after it has ended, which allows for an election and for
+// catching up.
 const aftermath = time.Second
 
-// relevantFaults returns the steps of the faults that may bear on the failure, and how many faults there were. In a
-// plan that was shrunk all do. Otherwise a fault does if it struck somebody whom the failure names, and then lasted,
-// was on when the failure began, or ended the life before the one that fails. If the failure names no server, a fault
-// must be on and in its causal past.
+// relevantFaults returns the steps of the faults that may be relevant to the failure, and the total number of faults.
+// In a shrunk plan, all faults are relevant. Otherwise a fault is relevant if it hit a server or client that the
+// failure mentions, and had a lasting effect, was active when the failure began, or caused the last restart. A
+// temporary fault is also relevant if it was active then and is in the failure's causal past.
 func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]bool, all int) {
 	t := c.Tape
 	failure := c.Result.Failure
@@ -38,7 +39,7 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 		if f.Kind != tape.FactFault {
 			continue
 		}
-		if f.N == 0 { // a step of the epilogue
+		if f.N == 0 { // a step of the run's final phase
 			steps[f.Step] = true
 			continue
 		}
@@ -53,7 +54,7 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 		case c.Was != nil:
 			steps[f.Step] = true
 		case kind == plan.ClockJump || kind == plan.ClockFreeze:
-			// a wall clock decides little, such as the end of a join token
+			// Wall clocks affect little, apart from things like the expiry of a join token.
 		case c.endedLastLife(f, named):
 			steps[f.Step] = true
 		case aboutState:
@@ -65,7 +66,8 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 	return steps, all
 }
 
-// founding is the step with which the cluster began that has failed. Nothing before it bears on the failure.
+// clusterCreationStep returns the step that created the cluster which has failed. Nothing before it is relevant to the
+// failure.
 func (c *Case) founding() int {
 	i := slices.IndexFunc(c.Tape.Facts, func(f tape.Fact) bool {
 		return f.Kind == tape.FactFault && f.Text == tape.Founded
@@ -76,16 +78,16 @@ func (c *Case) founding() int {
 	return c.Tape.Facts[i].Step
 }
 
-// aboutState says that the failure lies in what committed entries come to. How they came to be committed
-// does not matter then.
+// aboutState reports whether the failure is in the state that results from the committed entries. It is then irrelevant
+// how they were committed.
 func (c *Case) aboutState() bool {
 	f := c.Result.Failure
 	return strings.Contains(f.Text, "the first row that differs") ||
 		(f.Checker != "history" && len(f.Entries) > 0 && len(c.named()) == 0)
 }
 
-// endedLastLife says that a fault has crashed a server that the failure names, and that this has been
-// started only once since.
+// causedLastRestart reports whether a fault has crashed a server that the failure mentions, and that server has
+// restarted at most once since.
 func (c *Case) endedLastLife(fault *tape.Fact, named []tape.Who) bool {
 	return slices.ContainsFunc(c.Tape.FactsOf(fault.Step), func(died tape.Fact) bool {
 		if died.Kind != tape.FactDied || !slices.Contains(named, died.On) {
@@ -101,10 +103,11 @@ func (c *Case) endedLastLife(fault *tape.Fact, named []tape.Who) bool {
 	})
 }
 
-// named lists the servers and clients that the failure is about.
+// named returns the servers and clients that the failure mentions.
 func (c *Case) named() (list []tape.Who) {
 	head, rest := c.said()
-	if c.Result.Failure.Checker == "liveness" { // it has a line for every server, also for those that are well
+	// A liveness failure has a line for every server, including the healthy ones.
+	if c.Result.Failure.Checker == "liveness" {
 		rest = slices.DeleteFunc(rest, func(line string) bool {
 			return !strings.Contains(line, "neither") && !strings.Contains(line, "; it ")
 		})
@@ -112,7 +115,7 @@ func (c *Case) named() (list []tape.Who) {
 			rest[i], _, _ = strings.Cut(rest[i], " ")
 		}
 	}
-	// disks that are compared
+	// Ignore the lines that only list disks for comparison.
 	rest = slices.DeleteFunc(rest, func(line string) bool { return strings.Contains(line, "those of [") })
 	for _, word := range strings.Fields(head + " " + strings.Join(rest, " ")) {
 		if who := tape.FirstNamed(word); who.Kind != 0 && !strings.ContainsAny(word, `."`) &&
@@ -123,7 +126,7 @@ func (c *Case) named() (list []tape.Who) {
 	return list
 }
 
-// moments are when the failure showed, and when an entry that it names was first saved.
+// failureTimes returns the times at which the failure appeared, and at which an entry that it mentions was first saved.
 func (c *Case) moments(matter matters) []time.Duration {
 	var list []time.Duration
 	for _, step := range c.crux() {
@@ -138,18 +141,18 @@ func (c *Case) moments(matter matters) []time.Duration {
 	return list
 }
 
-// loopWindow is how far back repeats looks.
+// loopWindow is how far back repeatedMessages looks.
 const loopWindow = 3 * time.Second
 
-// stuck says that the world has failed for want of progress, after all had healed.
+// stuck reports whether the run failed for lack of progress after all faults had healed.
 func (c *Case) stuck() bool {
 	return c.Result.Failure.Checker == "liveness" && slices.ContainsFunc(c.Tape.Facts, func(f tape.Fact) bool {
 		return f.Kind == tape.FactHealed
 	})
 }
 
-// repeats lists what servers kept saying to each other at the end of a world that is stuck, but for what
-// healthy ones say, too.
+// repeatedMessages describes the messages that servers kept sending to each other at the end of a stuck run, except for
+// the kinds that healthy servers also repeat.
 func (c *Case) repeats() (lines []string) {
 	type said struct {
 		from         tape.Who

@@ -9,13 +9,13 @@ import (
 	"parley/sim/internal/tape"
 )
 
-// attempt is one try of a call, with its fate.
+// attempt is one attempt of a call, with its result.
 type attempt struct {
 	tape.Hop
-	places  []int // of the attempt, its arrival and its answer among the call's hops
+	places  []int // indexes of its send, arrival and response in the call's hops
 	arrived bool
-	answer  tape.Hop // zero: none came
-	written bool     // its server has made an entry of it
+	answer  tape.Hop // zero if no response arrived
+	written bool     // its server has written a log entry for it
 }
 
 func attemptsOf(c *tape.Call) (all []*attempt) {
@@ -45,7 +45,7 @@ func (a *attempt) foundNoLeader() bool {
 	return !a.arrived || (!a.written && a.answer.Code == string(replica.NotLeader))
 }
 
-// foldRetries puts one hop in the place of each series of retries that found no leader. It stands where they end.
+// foldRetries replaces each series of retries that found no leader with a single hop, placed at the end of the series.
 func foldRetries(hops []pageHop, attempts []*attempt) []pageHop {
 	for from := 1; from < len(attempts); from++ {
 		to := from
@@ -70,7 +70,8 @@ func foldRetries(hops []pageHop, attempts []*attempt) []pageHop {
 	return slices.DeleteFunc(hops, func(h pageHop) bool { return h.Kind == "" })
 }
 
-// backoffText explains why a series has avoided the server that took the next attempt, if answers had named it.
+// backoffText explains why a series of retries avoided the server that received the next attempt, although responses
+// had named it as the leader. It returns "" if that did not happen.
 func backoffText(series []*attempt, next tape.Who) string {
 	unreachable := false
 	for i, a := range series[:len(series)-1] {

@@ -13,11 +13,11 @@ import (
 	"parley/sim/plan"
 )
 
-// A story is told from the causal past of a violation: the steps without which it could not have come to
-// what it came to. Not all of them help to understand; those that speak about the same entries, terms
-// and numbers as the violation do, and so do deaths, elections and what was lost.
+// The story in a failure report is chosen from the causal past of the violation, which consists of the steps that led
+// to it. Not all of those steps help the reader. The story prefers steps that involve the entries, terms and numbers in
+// the failure message, as well as crashes, elections and lost messages.
 
-// crux are the steps at which a failure shows: the last is where it was seen.
+// crux returns the steps in which a failure appears, in order. The last one is the step in which it was detected.
 func (c *Case) crux() []int {
 	t := c.Tape
 	r := &c.Result
@@ -42,19 +42,19 @@ func (c *Case) crux() []int {
 	return []int{len(t.Steps) - 1}
 }
 
-// Line is one line of a story.
+// Line is one line of a failure's story. Here marks the step in which the failure was detected.
 type Line struct {
 	Step int
 	Text string
 	Here bool
 }
 
-// storyLines is how long a story may be.
+// storyLines is the maximum number of lines in a story.
 const storyLines = 8
 
-// Story tells how it came to the failure.
+// Story returns the most relevant steps that led to the failure, in chronological order.
 func (c *Case) Story() []Line {
-	if c.Tape == nil { // a run that panicked has none
+	if c.Tape == nil { // a run that panicked has no recording
 		return nil
 	}
 	t := c.Tape
@@ -117,7 +117,8 @@ func (c *Case) Story() []Line {
 			continue
 		}
 		if faults[a.step] && c.Was == nil && !line.Here {
-			if toldFaults++; toldFaults > storyLines/2 { // the latest ones, and room for what came of them
+			// Keep only the highest-ranked faults, to leave room for their consequences.
+			if toldFaults++; toldFaults > storyLines/2 {
 				continue
 			}
 		}
@@ -132,8 +133,8 @@ func (c *Case) Story() []Line {
 	return lines
 }
 
-// changesState says that a fact is a fault, a note, the answer to an entry that matters, or how the one
-// who fails got its state.
+// changesState reports whether a fact is a fault, a note, the response for an entry that the failure mentions, or a
+// start of hero, which is the first server or client that the failure mentions.
 func changesState(f *tape.Fact, m matters, hero tape.Who) bool {
 	switch f.Kind {
 	case tape.FactFault, tape.FactNote:
@@ -146,7 +147,7 @@ func changesState(f *tape.Fact, m matters, hero tape.Who) bool {
 	return false
 }
 
-// matters are the numbers that a failure names, by the word before them.
+// mentionedNumbers holds the numbers in a failure message, keyed by the preceding word, such as "entry" or "term".
 type matters map[string]map[uint64]bool
 
 func numbersOf(text string) matters {
@@ -174,7 +175,8 @@ func (m matters) entry(from, to uint64) bool {
 	return false
 }
 
-// factScore is how much a fact helps to understand.
+// factScore rates how much a fact helps to explain the failure. inCone means that its step is in the failure's causal
+// past.
 func factScore(f *tape.Fact, m matters, inCone bool) int {
 	score := 0
 	switch f.Kind {
@@ -225,8 +227,8 @@ func factScore(f *tape.Fact, m matters, inCone bool) int {
 	return score
 }
 
-// noteScore prefers what a shell does with a file or a conversation that the failure names, and stages of jobs that
-// were held back.
+// noteScore rates a note. It prefers a shell's work on a file or conversation that the failure mentions, and job stages
+// that were delayed or resumed.
 func noteScore(f *tape.Fact, m matters) int {
 	words := strings.Fields(f.Text)
 	for i := 1; i < len(words); i++ {
@@ -274,7 +276,7 @@ func messageScore(f *tape.Fact, m matters) (score int) {
 	return score
 }
 
-// accidentOf is which one a fact may be.
+// accidentOf returns the kind of planned deviation that a fact may correspond to, or "".
 func accidentOf(f *tape.Fact) plan.Accident {
 	switch f.Kind {
 	case tape.FactLost:
@@ -289,7 +291,7 @@ func accidentOf(f *tape.Fact) plan.Accident {
 	return ""
 }
 
-// sentence tells one step: who did what.
+// describeStep describes a step in one sentence, using its three most relevant facts.
 func sentence(t *tape.Tape, step int, m matters) string {
 	type part struct {
 		text  string
@@ -313,7 +315,7 @@ func sentence(t *tape.Tape, step int, m matters) string {
 			text = f.On.String() + " " + text
 		}
 		score := factScore(f, m, false)
-		if i == 0 && f.Kind == tape.FactArrived { // it has set the step off
+		if i == 0 && f.Kind == tape.FactArrived { // this arrival triggered the step
 			score += 100
 		}
 		if fails && acknowledges(f, m) {
@@ -340,14 +342,14 @@ func sentence(t *tape.Tape, step int, m matters) string {
 	return describe.OneLine(text)
 }
 
-// acknowledges says that a fact is a follower's answer about an entry that the failure names.
+// acknowledges reports whether a fact is a follower's response about an entry that the failure mentions.
 func acknowledges(f *tape.Fact, m matters) bool {
 	leaves := f.Kind == tape.FactSent || f.Kind == tape.FactLost
 	return leaves && f.Say.Kind == raft.AppendReply.String() && m["entry"][uint64(f.Say.Index)]
 }
 
-// toldFacts are the facts of a step that make a sentence: each packet once for all whom it went to, and nothing
-// that another of them implies.
+// factsToDescribe returns the facts of a step that belong in its description. It merges a packet that was sent to
+// several recipients into one fact, and omits facts that others imply.
 func toldFacts(t *tape.Tape, step int) []tape.Fact {
 	var out []tape.Fact
 	leads := false
@@ -367,7 +369,8 @@ func toldFacts(t *tape.Tape, step int) []tape.Fact {
 		n := len(out)
 		bothSent := n > 0 && f.Kind == tape.FactSent && out[n-1].Kind == tape.FactSent
 		if bothSent && out[n-1].Packet() == f.Packet() && f.N == 0 {
-			out[n-1].Text = strings.TrimSuffix(out[n-1].Text, f.Text) + " " + f.To.String() + f.Text // before a remark
+			// Insert the recipient before any trailing remark.
+			out[n-1].Text = strings.TrimSuffix(out[n-1].Text, f.Text) + " " + f.To.String() + f.Text
 			continue
 		}
 		out = append(out, f)
@@ -375,7 +378,7 @@ func toldFacts(t *tape.Tape, step int) []tape.Fact {
 	return out
 }
 
-// votersOf names those whose votes made a leader.
+// votersOf returns a phrase that lists the servers which elected a new leader, or "" for other facts.
 func votersOf(t *tape.Tape, f *tape.Fact, step int) string {
 	if f.Kind != tape.FactRole || raft.RoleKind(f.M) != raft.Leader {
 		return ""

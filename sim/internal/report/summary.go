@@ -17,8 +17,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Summary tells a run that has passed, in about twenty short lines. picture is how to see the run. The last lines say
-// what became of the messages.
+// Summary describes a passed run in about twenty short lines. picture tells the user how to view the run. The last
+// lines say what happened to the chat messages.
 func Summary(r *result.Result, picture string) string {
 	var b strings.Builder
 	line := func(label, text string) { fmt.Fprintf(&b, "%-10s %s\n", label, describe.OneLine(text)) }
@@ -106,16 +106,16 @@ func faultsByFamily(counts result.FaultCounts) string {
 	return fmt.Sprintf("%d (%s)", all, strings.Join(parts, ", "))
 }
 
-// mostFaultsTold is how many faults a summary tells one by one.
+// maxListedFaults is how many faults a summary lists individually.
 const mostFaultsTold = 8
 
-// disruptive are the kinds of faults that disturb a cluster most.
+// disruptiveFaults lists the kinds of faults that disturb a cluster most.
 var disruptive = []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Isolate, plan.ReplaceServer, plan.BadStart,
 	plan.CrashWhen, plan.Suspend, plan.PauseLeader, plan.Groups, plan.Rolling, plan.Stall, plan.Partition, plan.Crash,
 	plan.CutLink, plan.Pause, plan.ClientCrash}
 
-// mainFaults returns the faults that struck, in the order of time. If they are too many, it takes the first of each
-// kind, and prefers the disruptive kinds.
+// mainFaults returns the faults that occurred, in chronological order. If there are too many, it takes the first of
+// each kind, and prefers the disruptive kinds.
 func mainFaults(r *result.Result) (main []plan.Fault) {
 	struck := slices.DeleteFunc(slices.Clone(r.Pinned.Faults), func(f plan.Fault) bool { return isScenario(f.Kind) })
 	if len(struck) <= mostFaultsTold {
@@ -137,7 +137,7 @@ func mainFaults(r *result.Result) (main []plan.Fault) {
 	return main
 }
 
-// untoldFaults says how many of the counted faults have no line in the summary. It is "" if all have one.
+// describeUnlistedFaults says how many faults have no line in the summary, or returns "" if all have one.
 func untoldFaults(r *result.Result) string {
 	n := -len(mainFaults(r))
 	for kind, count := range r.Stats.Faults { //arch:allow map order: a sum does not depend on it
@@ -153,7 +153,8 @@ func isScenario(kind plan.FaultKind) bool {
 	return family == scenarios
 }
 
-// epilogueChecks tells how much of the epilogue's histories was checked. The verdicts count only the calls before it.
+// epilogueChecks describes how much of the histories from the run's final phase was checked. The verdicts count only
+// the calls before that phase.
 func epilogueChecks(s *result.Stats) string {
 	text := fmt.Sprintf("the judge passed %d of %s", s.EpilogueCalls-s.EpilogueUnjudged,
 		describe.Count(s.EpilogueCalls, "later call"))
@@ -166,7 +167,7 @@ func epilogueChecks(s *result.Stats) string {
 	return text
 }
 
-// verdict is what the checkers, the judge or Porcupine have decided.
+// verdict is the result of the invariant checkers, Parley's linearizability checker or Porcupine.
 type verdict struct {
 	By   string `json:"by"`
 	Word string `json:"word"` // Pass, Fail, Unknown or Skipped
@@ -181,7 +182,7 @@ func verdicts(r *result.Result) []verdict {
 	return all
 }
 
-// verdicts are those of the result. Porcupine is asked although another checker has failed first.
+// verdicts returns the verdicts for a case. It runs Porcupine even if another checker has failed first.
 func (c *Case) verdicts() []verdict {
 	all := verdicts(&c.Result)
 	if last := &all[len(all)-1]; c.Result.Failure != nil {
@@ -217,7 +218,8 @@ func judgeVerdict(r *result.Result) (word, why string) {
 	switch {
 	case failedBy(r, "history"), r.Report.Verdict > lin.Unknown:
 		return "Fail", "it does not accept what the clients saw"
-	case s.Events == 0 && failedBy(r, check.Porcupine) && r.Stats.EpilogueCalls > 0: // the epilogue leaves no Report
+	case s.Events == 0 && failedBy(r, check.Porcupine) && r.Stats.EpilogueCalls > 0:
+		// The final phase produces no Report.
 		return "Unknown", "it found nothing wrong, but may have seen only a part of the epilogue"
 	case s.Events == 0:
 		return "Skipped", notAsked
@@ -238,7 +240,7 @@ func porcupineVerdict(r *result.Result) (word, why string) {
 	return o.Word, o.Why
 }
 
-// opinionOf is for a history in which Porcupine has found nothing wrong.
+// opinionOf returns Porcupine's verdict for a history in which it has found no violation.
 func opinionOf(c crosscheck.Counts) Opinion {
 	switch {
 	case c.Unknown > 0:
