@@ -1,9 +1,12 @@
-// The page's address holds the run in view, so that it can be shared or reloaded: #challenge=NAME&plan=PLAN.
-// The plan is compressed with zlib, in base64url. A fragment never reaches the host.
+// The URL fragment holds the current run, so that it can be shared or reloaded: #challenge=NAME&plan=PLAN. The plan is
+// compressed with zlib and encoded as base64url. A fragment is never sent to the host.
 import { readWatched } from './loading.js';
 import { maxPlanBytes, planTooLarge } from './transport.js';
 
-/** An error says what is wrong with the address. @returns {Promise<Address>} */
+/**
+ * Parses the URL fragment. Throws an error that explains the problem if the fragment is invalid.
+ * @returns {Promise<Address>}
+ */
 export async function readAddress() {
   const fields = new URLSearchParams(location.hash.slice(1));
   const packed = fields.get('plan');
@@ -18,7 +21,7 @@ async function unpackPlan(packed) {
     const plan = await readWatched(
       new Blob([bytes]).stream().pipeThrough(new DecompressionStream('deflate')),
       (size) => {
-        isTooLarge = size > maxPlanBytes; // a short address can unpack to gigabytes
+        isTooLarge = size > maxPlanBytes; // a short URL can decompress to gigabytes
         if (isTooLarge) throw new RangeError();
       },
     );
@@ -29,7 +32,7 @@ async function unpackPlan(packed) {
   }
 }
 
-/** Packing takes time, and a later run's address must not be replaced by an earlier one. */
+/** Serialises URL updates. Compression is asynchronous, and an earlier run must not overwrite a later run's URL. */
 let addressTurn = Promise.resolve();
 
 /** @param {Address} address */
@@ -41,7 +44,7 @@ export function writeAddress({ plan, build }) {
       if (plan) fields.set('plan', await packPlan(plan));
       history.replaceState(null, '', `#${fields}`);
     })
-    .catch(console.error); // Safari allows only so many changes a minute
+    .catch(console.error); // Safari limits the rate of history updates
 }
 
 /** @param {string} plan */

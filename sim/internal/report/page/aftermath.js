@@ -1,13 +1,15 @@
-// What has followed a click: who was elected, and how long a message has waited.
+// Describes the effects of the user's last edit: which servers were elected, and how long a message had to wait.
 import { count, duration, shorten } from './elements.js';
 import { nameOf } from './run.js';
 
-/** Waits that differ by less count as the same, because each packet takes a random time. */
+/** Latencies that differ by less than this many nanoseconds count as equal, because packet delays are random. */
 const SAME_WAIT = 2e7;
 
 /**
- * @param {Run} before the run without the click @param {Run} run @param {number} at the moment of the click
- * @param {Call | undefined} own the call that the click has added
+ * @param {Run} before the run without the edit
+ * @param {Run} run
+ * @param {number} at the time of the edit
+ * @param {Call | undefined} own the call that the edit has added
  */
 export function tellAftermath(before, run, at, own) {
   const elected = electionsAfter(run, at);
@@ -18,13 +20,17 @@ export function tellAftermath(before, run, at, own) {
     return [fate, elections, tellLosses(run)].filter(Boolean).join(' ');
   }
   if (!elected.length) return `No election follows. ${tellMessages(before, run, at)}`;
-  // Another fault may be their cause.
+  // Another fault may have caused these elections.
   const earlier = electionsAfter(before, at);
   const isSame = earlier.length === elected.length && earlier.every((s, i) => s.on === elected[i].on);
   return `${isSame ? 'As before, ' : ''}${tellElections(elected, at)}. ${tellMessages(before, run, at)}`;
 }
 
-/** Leaves out leaders that only wake, and the epilogue, which forces elections. @param {Run} run @param {number} at */
+/**
+ * Returns the elections after a time. Ignores leaders that merely resume, and the final phase, which forces elections.
+ * @param {Run} run
+ * @param {number} at
+ */
 function electionsAfter(run, at) {
   const until = run.phases.find((phase) => phase.name === 'epilogue')?.from ?? run.end;
   const leaders = run.states.filter((s) => s.state === 'leader');
@@ -48,7 +54,12 @@ const quoted = (call) => `“${shorten(call.body ?? '', 24)}”`;
 /** @param {Run} run */
 const tellLosses = (run) => (run.losses ?? []).map((loss) => `${loss}.`).join(' ');
 
-/** Tells of the message whose fate the click has changed most. @param {Run} before @param {Run} run @param {number} at */
+/**
+ * Describes the message that the edit has affected most.
+ * @param {Run} before
+ * @param {Run} run
+ * @param {number} at
+ */
 function tellMessages(before, run, at) {
   // Waiting times would mislead here: a lost message was acknowledged quickly, and a failed run stops early.
   if (!run.passed || run.unseenLoss) return tellLosses(run);
@@ -77,7 +88,10 @@ function tellMessages(before, run, at) {
   return `This causes no extra delay. The slowest message, ${quoted(slowest)}, takes ${duration(waitOf(slowest))}.`;
 }
 
-/** @param {Call} call @param {Call} [earlier] the same message without the click */
+/**
+ * @param {Call} call
+ * @param {Call} [earlier] the same message in the run without the edit
+ */
 function tellWait(call, earlier) {
   if (call.outcome === 'unanswered') return `${quoted(call)} gets no response.`;
   if (call.outcome === 'refused') return `${quoted(call)} is refused after ${duration(waitOf(call))}.`;

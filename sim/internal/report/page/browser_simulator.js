@@ -1,15 +1,20 @@
-// The simulator of the static playground: WebAssembly in a worker. One program has the bugs of all challenges, and a worker
-// turns on one of them, or none.
+// Runs the simulator for the static playground, as WebAssembly in a worker. A single binary contains the planted bugs
+// of all challenges, and each worker enables at most one of them.
 import { hideLoading, readWatched, showLoading } from './loading.js';
 
 /** @type {WebAssembly.Module | undefined} */
 let compiledSimulator;
-/** Only one worker lives, because each keeps the memory of its largest run. @type {{ worker: Worker, mutant: string } | undefined} */
+/**
+ * Only one worker exists at a time, because each retains the memory of its largest run.
+ * @type {{ worker: Worker, mutant: string } | undefined}
+ */
 let runningSimulator;
 
 /**
- * Answers a request as sim.Play does. Callers must take turns.
- * @param {SimulatorFile} file @param {string} mutant the id of the planted bug, or "none" @param {string} request
+ * Handles a request in the same way as sim.Play. Calls must not overlap.
+ * @param {SimulatorFile} file
+ * @param {string} mutant the id of the planted bug, or "none"
+ * @param {string} request
  */
 export async function playInBrowser(file, mutant, request) {
   compiledSimulator ??= await loadSimulator(file).finally(hideLoading);
@@ -46,7 +51,8 @@ async function loadSimulator(file) {
   try {
     const answer = await fetch(file.program);
     if (!answer.ok || !answer.body) throw new Error(`the host answers ${answer.status}`);
-    let isPacked = true; // some hosts send a .gz file with Content-Encoding, and then the browser unpacks it
+    // Some hosts serve a .gz file with Content-Encoding, in which case the browser has already decompressed it.
+    let isPacked = true;
     const loaded = await readWatched(answer.body, (bytes, [first]) => {
       isPacked = first[0] === 0x1f;
       const share = Math.min(1, bytes / (isPacked ? file.packed : file.unpacked));

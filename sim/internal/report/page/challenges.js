@@ -1,4 +1,5 @@
-// Challenges: choosing one, its task and hints, what a win shows, and the same clicks on the real code.
+// The challenge UI: choosing a challenge, showing its task and hints, showing a win, and replaying the same edits on
+// the real code.
 import { button, byId, capitalize, element, seconds } from './elements.js';
 import { applyEditAt, onRun, openPlan } from './play.js';
 import { isWin, nameOf } from './run.js';
@@ -11,9 +12,15 @@ const unseenLossText =
 
 /** @type {Challenge[]} */
 let allChallenges = [];
-/** How many hints of each challenge were asked for. The clicks that win are the last. @type {Map<Challenge, number>} */
+/**
+ * How many hints the user has requested for each challenge. The last hint is the solution.
+ * @type {Map<Challenge, number>}
+ */
 const hintsShown = new Map();
-/** The plans that have won, and the challenge of each. @type {Map<string, Challenge>} */
+/**
+ * Maps each winning plan to its challenge.
+ * @type {Map<string, Challenge>}
+ */
 const winningPlans = new Map();
 let isWinInView = false;
 

@@ -1,15 +1,17 @@
-// The controls that change a run: what they offer, and which edit each of them makes.
+// The controls that edit a run: their options, and the edit that each one produces.
 import { byId, field } from './elements.js';
 import { nameOf, stateAt } from './run.js';
 
-/** Victims that are found when their moment comes. Each has the mark that the fault waits for. */
+/**
+ * Targets that are chosen when an event occurs. Maps the coverage point that the fault waits for to its description.
+ */
 const AWAITED = new Map([
   ['election won', 'the next winner of an election'],
   ['command proposed', 'the next leader to get a command'],
   ['first commit of a leader', 'the next new leader to commit'],
 ]);
 
-/** For each button, the kind of its fault and its words, in which @ stands for the server. */
+/** Maps each button to its fault kind and description, in which @ is replaced by the server. */
 const SERVER_FAULTS = {
   crash: ['crash', '@ crashes'],
   pause: ['pause', '@ is paused'],
@@ -18,19 +20,24 @@ const SERVER_FAULTS = {
   damage: ['rot', 'a row on the disk of @ is damaged'],
 };
 
-/** The same for the ways to cut all links of a server. */
+/** Maps each way of cutting all links of a server to its fault kind and description. */
 const WHOLE_CUTS = new Map([
   ['all others', ['isolate', '@ is cut off from all others']],
   ['all, outgoing', ['one-way', 'packets from @ stop reaching the others']],
   ['all, incoming', ['deaf', 'packets from the others stop reaching @']],
 ]);
 
-/** Fills a select, and keeps its choice if it can. @param {string} id @param {string[][]} options value and text */
+/**
+ * Fills a select element, and keeps its selection if possible.
+ * @param {string} id
+ * @param {string[][]} options pairs of value and text
+ */
 function offer(id, options) {
   const shown = [...byId(id).querySelectorAll('option')];
   if (shown.length === options.length && shown.every((option, i) => option.value === options[i][0])) {
     shown.forEach((option, i) => {
-      if (option.text !== options[i][1]) option.text = options[i][1]; // an open list stays open while the run plays
+      // Updating in place keeps the list open during playback.
+      if (option.text !== options[i][1]) option.text = options[i][1];
     });
     return;
   }
@@ -40,7 +47,7 @@ function offer(id, options) {
 
 /** @param {Run} run @param {number} at */
 export function syncControls(run, at) {
-  field('at').value = String(Math.ceil(at / 1e3) / 1e6); // rounded up, so that a chosen event still happens
+  field('at').value = String(Math.ceil(at / 1e3) / 1e6); // rounded up, so that the selected event still happens
   const people = run.clients.map((id) => [id, nameOf(run, id)]);
   offer('server', [...run.servers.map((name) => [name, `${name} (${stateAt(run, name, at).state})`]), ...AWAITED]);
   offer('sender', people);
@@ -51,7 +58,11 @@ export function syncControls(run, at) {
   offer('peer', AWAITED.has(server) ? whole : [...whole, ...peers, ...people]);
 }
 
-/** Aims the controls at a server or a person. @param {Run} run @param {string} name */
+/**
+ * Selects a server or a user in the controls.
+ * @param {Run} run
+ * @param {string} name
+ */
 export function aimControls(run, name) {
   if (name[0] === 'n') field('server').value = name;
   if (name[0] !== 'c') return;
@@ -68,13 +79,16 @@ export function listenToEditControls(apply) {
     if (!field('at').reportValidity()) return;
     apply({ for: field('for').value, ...edit, at: `${Math.round(field('at').valueAsNumber * 1e9)}ns` }, words);
   };
-  /** @param {string[]} fault its kind and its words */
+  /** @param {string[]} fault its kind and its description */
   const strike = ([kind, words], to = '') => {
     const server = field('server').value;
     const victim = AWAITED.has(server) ? { on: 'that one', when: server } : { on: server };
     applyNow({ do: kind, to, ...victim }, words.replace('@', AWAITED.get(server) ?? server));
   };
-  /** @param {string} kind @param {string} words after the person's name */
+  /**
+   * @param {string} kind
+   * @param {string} words the description, in which @ is replaced by the user's name
+   */
   const act = (kind, words, text = '') =>
     applyNow(
       { do: kind, on: field('sender').value, to: field('recipient').value, text },

@@ -1,9 +1,9 @@
-// Elements of HTML and SVG. All that comes from a run goes in as text, never as markup.
+// Helpers that create HTML and SVG elements. All data from a run is inserted as text, never as markup.
 
 /** @param {string} id */
 export const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
-/** @param {string} id of an input, a select or a button */
+/** @param {string} id the ID of an input, a select or a button */
 export const field = (id) => /** @type {HTMLInputElement} */ (byId(id));
 
 /** @param {string} name @param {string} className @param {(Node | string)[]} children */
@@ -53,8 +53,9 @@ export const shorten = (text, most) => (text.length > most ? text.slice(0, most 
 export const capitalize = (text) => text.replace(/^[a-z](?!\d)/, (letter) => letter.toUpperCase());
 
 /**
- * Scrolls a list to a row, but not the page, and not after a click on it.
- * @param {Element} list @param {number} place
+ * Scrolls a list to a row without scrolling the page. Does nothing if the row has the focus, as it does after a click.
+ * @param {Element} list
+ * @param {number} place
  */
 export function scrollToRow(list, place) {
   if (place < 0 || list.children[place].matches(':focus-within')) return;
@@ -62,7 +63,12 @@ export function scrollToRow(list, place) {
   if (row.top < frame.top || row.bottom > frame.bottom) list.scrollTop += row.top - frame.top - frame.height / 3;
 }
 
-/** A row of a list of events. @param {number} at @param {string} text @param {() => void} act */
+/**
+ * Returns a clickable row for a list of events.
+ * @param {number} at
+ * @param {string} text
+ * @param {() => void} act
+ */
 export function timedRow(at, text, act, className = '') {
   return element('li', className, button('row', act, element('span', 'time', seconds(at)), element('span', '', text)));
 }

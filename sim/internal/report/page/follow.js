@@ -1,11 +1,13 @@
-// One call, from its first attempt to its delivery: as arrows in the picture, and as a numbered list.
+// Shows one call from its first attempt to its delivery, as arrows in the diagram and as a numbered list.
 import { byId, count, duration, field, scrollToRow, seconds, shape, shorten, timedRow } from './elements.js';
 import { arrow, badge, bar, label, laneOf } from './lanes.js';
 import { isLesson, nameOf, overlaps, toldMessages } from './run.js';
 
 /**
- * The hops of a call, and between them the faults and the cluster's events of that time.
- * @param {Run} run @param {Call} call @returns {Hop[]}
+ * Returns the hops of a call, interleaved with the faults and cluster events of the same period.
+ * @param {Run} run
+ * @param {Call} call
+ * @returns {Hop[]}
  */
 function hopsOf(run, call) {
   const span = { from: call.from, until: call.hops.at(-1)?.at ?? call.until };
@@ -19,8 +21,9 @@ function hopsOf(run, call) {
 }
 
 /**
- * The hops that get a number. An arrival is only the tip of an arrow, and hops of one moment share a number.
- * @param {Run} run @param {Call} call
+ * Returns the hops that get a number. An arrival is drawn only as an arrowhead, and simultaneous hops share a number.
+ * @param {Run} run
+ * @param {Call} call
  */
 export function numberedHops(run, call) {
   /** @type {Hop[]} */
@@ -33,14 +36,21 @@ export function numberedHops(run, call) {
   return hops;
 }
 
-/** The moments that need room in the picture. @param {Run} run @param {Call} call */
+/**
+ * Returns the times that need space on the diagram's axis.
+ * @param {Run} run
+ * @param {Call} call
+ */
 export const timesOfCall = (run, call) => [
   call.from,
   call.until,
   ...hopsOf(run, call).flatMap((hop) => [hop.at, hop.sent ?? hop.at]),
 ];
 
-/** The class that gives a hop its colour. @param {Hop} hop */
+/**
+ * Returns the CSS class that colours a hop.
+ * @param {Hop} hop
+ */
 function toneOf(hop) {
   if (hop.lost) return 'lost';
   return hop.kind === 'cluster' ? 'append' : '';
@@ -65,7 +75,12 @@ export function drawFollowed(c, call) {
   }
 }
 
-/** Draws a dot on each arrow that is under way. @param {Canvas} c @param {Call} call @param {number} t */
+/**
+ * Draws a dot on the arrow of each packet that is in flight at time t.
+ * @param {Canvas} c
+ * @param {Call} call
+ * @param {number} t
+ */
 export function drawInFlight(c, call, t) {
   for (const { peer, sent, at, on } of hopsOf(c.run, call)) {
     if (!peer || !sent || t <= sent || t >= at) continue;
@@ -76,8 +91,9 @@ export function drawInFlight(c, call, t) {
 }
 
 /**
- * The message with most to tell: the slowest that was acknowledged, unless it took dozens of attempts.
- * Those with a retry come first, and then those of the plan's own clients. A lesson is about its first message.
+ * Returns the most interesting message to follow, which is the slowest acknowledged one that did not take dozens of
+ * attempts. Messages with a retry are preferred, and then messages from the plan's own clients. For a lesson, returns
+ * its first message.
  * @param {Run} run
  */
 export function suggestedMessage(run) {
@@ -119,8 +135,10 @@ export function listHops(run, chosen, goTo) {
 }
 
 /**
- * Marks the last hop up to t in the list, and says how many follow.
- * @param {Hop[]} hops @param {number} t @param {string} [body] of their message
+ * Highlights the last hop up to time t in the list, and shows the step counter.
+ * @param {Hop[]} hops
+ * @param {number} t
+ * @param {string} [body] the text of the call's message
  */
 export function markHop(hops, t, body) {
   const place = hops.findLastIndex((hop) => hop.at <= t);

@@ -1,4 +1,4 @@
-// The lanes of the picture: phases, servers with their roles, faults, and clients with their calls.
+// Draws the lanes of the diagram: phases, servers with their roles, faults, and clients with their calls.
 import { duration, seconds, shape, shorten } from './elements.js';
 import { covers, nameOf, overlaps } from './run.js';
 import { clamp } from './scale.js';
@@ -14,7 +14,10 @@ export const PHASES = {
 const LANES_TOP = 52;
 const LETTER_WIDTH = 6.4;
 
-/** @param {Run} run @param {boolean} withLogs leaves room below each server */
+/**
+ * @param {Run} run
+ * @param {boolean} withLogs whether to leave space for a log below each server
+ */
 export function layOutLanes(run, withLogs) {
   /** @type {Map<string, number>} */
   const lanes = new Map();
@@ -31,10 +34,20 @@ export function layOutLanes(run, withLogs) {
   return { lanes, height: height + 28 };
 }
 
-/** The clients that the simulator adds to measure progress share a lane. @param {Canvas} c @param {string} name */
+/**
+ * Returns the y coordinate of a lane. The probe clients that the simulator adds to measure progress share one lane.
+ * @param {Canvas} c
+ * @param {string} name
+ */
 export const laneOf = (c, name) => c.lanes.get(name) ?? c.lanes.get(name[0] === 'c' ? 'probes' : 'all') ?? LANES_TOP;
 
-/** Writes a text unless another is in its way. @param {Canvas} c @param {number} x @param {number} y @param {string} text */
+/**
+ * Draws a label unless it would overlap another, and returns whether it did.
+ * @param {Canvas} c
+ * @param {number} x
+ * @param {number} y
+ * @param {string} text
+ */
 export function label(c, x, y, text, className = '') {
   const width = text.length * LETTER_WIDTH;
   const collides = c.labels.some((l) => Math.abs(l.y - y) < 12 && x < l.x + l.width && l.x < x + width);
@@ -51,7 +64,13 @@ export function bar(c, span, y, height, className, title = '') {
   return shape(c.root, 'rect', { class: className, x, y: y - height / 2, width, height, rx: 3 }, title);
 }
 
-/** Writes the first text that fits into a bar. @param {Canvas} c @param {Interval} span @param {number} y @param {string[]} texts */
+/**
+ * Draws the first of the texts that fits into a bar.
+ * @param {Canvas} c
+ * @param {Interval} span
+ * @param {number} y
+ * @param {string[]} texts
+ */
 function caption(c, span, y, texts, className = '') {
   const x = c.scale.x(span.from) + 7;
   const text = texts.find((t) => x + t.length * LETTER_WIDTH + 6 < c.scale.x(span.until));
@@ -61,7 +80,12 @@ function caption(c, span, y, texts, className = '') {
 /** @param {Canvas} c @param {number} x @param {number} y */
 export const cross = (c, x, y) => shape(c.root, 'path', { class: 'cross', d: `M${x - 4} ${y - 4}l8 8m0 -8l-8 8` });
 
-/** @param {Canvas} c @param {number[]} ends x and y of both @param {string} className @param {boolean} lost */
+/**
+ * @param {Canvas} c
+ * @param {number[]} ends the x and y coordinates of the start and the end
+ * @param {string} className
+ * @param {boolean} lost
+ */
 export function arrow(c, [x1, y1, x2, y2], className, lost, title = '') {
   const group = shape(c.root, 'g', { class: `arrow ${lost ? 'lost' : className}` }, title);
   shape(group, 'line', { x1, y1, x2, y2 });
@@ -90,7 +114,10 @@ export function drawAxis(c) {
   for (const y of c.lanes.values()) shape(c.root, 'line', { class: 'grid', x1: c.left, x2: c.right, y1: y, y2: y });
 }
 
-/** The names of the lanes stay in place while a long message scrolls below them. @param {Canvas} c */
+/**
+ * Draws the lane names, which stay in place while the diagram scrolls underneath them.
+ * @param {Canvas} c
+ */
 export function drawNames(c) {
   const group = shape(c.root, 'g', { class: 'names' });
   shape(group, 'rect', { width: c.left - 6, height: c.height - 20 });
@@ -106,7 +133,10 @@ export function drawNames(c) {
   }
 }
 
-/** A new term begins a new bar only for a leader. @param {ServerState[]} states */
+/**
+ * Merges a server's consecutive states with the same role. A new term starts a new bar only for a leader.
+ * @param {ServerState[]} states
+ */
 function joinTerms(states) {
   /** @type {ServerState[]} */
   const joined = [];
@@ -118,7 +148,11 @@ function joinTerms(states) {
   return joined;
 }
 
-/** Draws roles, and when clients are down. @param {Canvas} c @param {boolean} slim leaves the attention to what is drawn on top */
+/**
+ * Draws the servers' roles and the clients' outages.
+ * @param {Canvas} c
+ * @param {boolean} slim draws thin bars, to emphasise what is drawn on top
+ */
 export function drawStates(c, slim) {
   for (const s of joinTerms(c.run.states.filter((s) => overlaps(s, c.scale)))) {
     const [y, text] = [laneOf(c, s.on), s.state === 'leader' ? `leader · term ${s.term}` : s.state];
@@ -131,14 +165,18 @@ export function drawStates(c, slim) {
   }
 }
 
-/** Underlines that end of each cut link which has lost more links. @param {Canvas} c @param {boolean} slim */
+/**
+ * Marks each cut link by underlining the end that has lost more links.
+ * @param {Canvas} c
+ * @param {boolean} slim
+ */
 export function drawCuts(c, slim) {
   const cuts = c.run.cuts.filter((cut) => overlaps(cut, c.scale));
   for (const cut of cuts) {
     const together = cuts.filter((other) => covers(other, Math.max(cut.from, c.scale.from)));
     const [here, there] = [cut.on, cut.to].map((name) => together.filter((o) => o.on === name || o.to === name).length);
     const server = here >= there ? cut.on : cut.to;
-    // Dashes begin at multiples of their length, so those of several links coincide.
+    // Dashes start at multiples of their length, so that the dashes of overlapping links line up.
     const [x1, x2, y] = [c.scale.x(cut.from), c.scale.x(cut.until), laneOf(c, server) + (slim ? 8 : 14)];
     const line = { class: 'cut', x1, x2, y1: y, y2: y, 'stroke-dashoffset': x1 };
     shape(c.root, 'line', line, `${cut.on} cannot reach ${cut.to}`);
@@ -168,7 +206,7 @@ export function drawFaults(c) {
 export function drawCalls(c) {
   const calls = c.run.calls.filter((call) => overlaps(call, c.scale));
   const few = calls.filter((call) => call.body).length < (c.right - c.left) / 30;
-  calls.sort((a, b) => Number(!!a.body) - Number(!!b.body)); // messages on top
+  calls.sort((a, b) => Number(!!a.body) - Number(!!b.body)); // draw messages on top of other calls
   for (const call of calls) {
     const [y, className] = [laneOf(c, call.on), `${call.body ? 'message' : 'other'} ${call.outcome}`];
     bar(c, call, y, 6, `call ${className}`);
@@ -180,7 +218,12 @@ export function drawCalls(c) {
   }
 }
 
-/** Writes a message's text, and shows when others got it. @param {Canvas} c @param {Call} call @param {number} y */
+/**
+ * Draws a message's text, and marks when other clients received it.
+ * @param {Canvas} c
+ * @param {Call} call
+ * @param {number} y
+ */
 function drawMessage(c, call, y) {
   label(c, c.scale.x(call.from), y - 10, `“${shorten(call.body ?? '', 24)}”`);
   for (const hop of call.hops.filter((h) => h.kind === 'delivery' && h.on !== call.on && h.at <= c.scale.until)) {
@@ -189,7 +232,11 @@ function drawMessage(c, call, y) {
   }
 }
 
-/** While the run plays, a veil lies over what is still to come. @param {Canvas} c @param {number} t */
+/**
+ * Dims the part of the diagram after time t during playback.
+ * @param {Canvas} c
+ * @param {number} t
+ */
 export function drawVeil(c, t) {
   const x = c.scale.x(t);
   shape(c.root, 'rect', {

@@ -1,7 +1,10 @@
-// The bar that shows a download or a build.
+// The progress bar for a download or a build.
 import { byId } from './elements.js';
 
-/** @param {string} text @param {number} [share] from 0 to 1, if the end is known */
+/**
+ * @param {string} text
+ * @param {number} [share] the progress from 0 to 1, if the total is known
+ */
 export function showLoading(text, share) {
   byId('loading').hidden = false;
   byId('loading-text').textContent = text;
@@ -14,9 +17,10 @@ export function hideLoading() {
 }
 
 /**
- * Reads a stream to its end.
+ * Reads a whole stream into a Blob, and reports the progress.
  * @param {ReadableStream<Uint8Array<ArrayBuffer>>} stream
- * @param {(bytes: number, chunks: Uint8Array[]) => void} watch is told what has come so far, and may throw to stop
+ * @param {(bytes: number, chunks: Uint8Array[]) => void} watch is called with the data received so far, and may throw
+ *   to abort
  */
 export async function readWatched(stream, watch) {
   const reader = stream.getReader();

@@ -1,8 +1,8 @@
-// Beside each lane, what it holds at the chosen moment: a server's log as a row of entries, and a person's screen.
+// The panel next to the lanes. It shows each server's log and each user's screen at the selected time.
 import { byId, element, seconds } from './elements.js';
 import { covers, entriesUpTo, logStateAt, nameOf, placeAt, stateAt } from './run.js';
 
-/** In pixels, with the gap. An entry with a message is wider, and shows its text. */
+/** Widths in pixels, including the gap. An entry that contains a message is wider, and shows the text. */
 const [NAME_WIDTH, ENTRY_WIDTH, MESSAGE_WIDTH] = [92, 27, 70];
 const TERM_COLOURS = 3;
 const MESSAGES_ON_SCREEN = 3;
@@ -49,9 +49,12 @@ function drawCell(e, { className, text, small, label }) {
 }
 
 /**
- * Gives a parent one child for each item. A child whose key stays is kept, so that only new ones play their animation.
+ * Gives a parent one child per item. A child whose key is unchanged is reused, so that only new children play their
+ * animation.
  * @template {{ key: string }} T
- * @param {HTMLElement} parent @param {T[]} items @param {(child: HTMLElement, item: T) => void} draw
+ * @param {HTMLElement} parent
+ * @param {T[]} items
+ * @param {(child: HTMLElement, item: T) => void} draw
  */
 function keepChildren(parent, items, draw) {
   const children = () => /** @type {HTMLElement[]} */ ([...parent.children]);
@@ -68,8 +71,10 @@ function keepChildren(parent, items, draw) {
 const messageOf = (run, entry) => run.calls[entry?.c ?? -1]?.body ?? '';
 
 /**
- * Returns the newest indexes that fit.
- * @param {Run} run @param {LogState[]} logs @param {number} room in pixels
+ * Returns the columns for the newest log indexes that fit.
+ * @param {Run} run
+ * @param {LogState[]} logs
+ * @param {number} room the available width in pixels
  */
 function chooseColumns(run, logs, room) {
   const tails = logs.flatMap((log) => entriesUpTo(run, log.l, Math.ceil(room / ENTRY_WIDTH)));
@@ -114,7 +119,12 @@ function entryCell(run, entry, log) {
   return cell(`${entry.i} of ${entry.m}`, className, `${entry.m}`, messageOf(run, entry), label);
 }
 
-/** The last messages that a person has sent or got. @param {Run} run @param {string} client @param {number} t */
+/**
+ * Returns the cells for the last messages that a user has sent or received.
+ * @param {Run} run
+ * @param {string} client
+ * @param {number} t
+ */
 function screenCells(run, client, t) {
   const outages = run.outages.filter((o) => o.on === client && o.from <= t);
   const isDown = outages.some((o) => covers(o, t));
@@ -123,7 +133,10 @@ function screenCells(run, client, t) {
   const screen = run.screens[client];
   const end = placeAt(screen, t) + 1;
   const shown = screen.slice(Math.max(0, end - MESSAGES_ON_SCREEN), end).filter((line) => line.t <= t);
-  /** A crash takes a message that was not in the outbox yet. @param {Call} call */
+  /**
+   * A client crash loses a message that was not in the outbox yet.
+   * @param {Call} call
+   */
   const isForgotten = (call) => call.attempts === 0 && outages.some((o) => o.from > call.from);
   const cells = shown
     .filter(({ call }) => !isForgotten(call))

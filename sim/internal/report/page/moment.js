@@ -1,4 +1,4 @@
-// The cluster at the chosen moment: servers, links, and what is going on.
+// Shows the cluster at the selected time: servers, links, and the active phase and faults.
 import { button, byId, element, scrollToRow, seconds, shape } from './elements.js';
 import { PHASES } from './lanes.js';
 import { covers, nameOf, placeAt, stateAt } from './run.js';
@@ -35,7 +35,12 @@ function drawCluster(run, t) {
   }
 }
 
-/** Tells the last event up to t. @param {Run} run @param {number} t @param {(t: number) => void} goTo */
+/**
+ * Describes the last event up to time t.
+ * @param {Run} run
+ * @param {number} t
+ * @param {(t: number) => void} goTo
+ */
 export function describeEvent(run, t, goTo) {
   const step = run.steps[placeAt(run.steps, t)];
   const cause = run.steps[step.k];

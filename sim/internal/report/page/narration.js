@@ -1,9 +1,13 @@
-// The words below the picture: what happens at the chosen moment, and how a lesson ends.
+// The text below the diagram, which describes the selected time and shows a lesson's conclusion.
 import { byId, duration, element, seconds, shorten } from './elements.js';
 import { numberedHops } from './follow.js';
 import { nameOf, toldMessages } from './run.js';
 
-/** What the timeline tells as the cursor passes, in the order of time. @param {Run} run @returns {Remark[]} */
+/**
+ * Returns the remarks that the timeline shows as the cursor passes them, in chronological order.
+ * @param {Run} run
+ * @returns {Remark[]}
+ */
 export function timelineRemarks(run) {
   const messages = run.messages.flatMap(({ on, from, until, outcome, body }) => {
     const [who, text] = [nameOf(run, on), `“${shorten(body ?? '', 40)}”`];
@@ -18,13 +22,17 @@ export function timelineRemarks(run) {
 export function showRemark(remark, otherwise) {
   const time = remark ? seconds(remark.at) : '';
   const text = remark?.text ?? otherwise;
-  const isShown = byId('detail').textContent === (time && `${time} `) + text; // a screen reader would say it again
+  // Replacing identical text would make a screen reader announce it again.
+  const isShown = byId('detail').textContent === (time && `${time} `) + text;
   if (!isShown) byId('detail').replaceChildren(time && element('span', 'time', `${time} `), text);
   byId('remove').hidden = !remark?.fault;
   byId('remove').dataset.fault = remark?.fault ?? '';
 }
 
-/** The moment from which a lesson's conclusion shows: the last step of its messages. @param {Run} run */
+/**
+ * Returns the time from which a lesson's conclusion is shown, which is the last step of its messages.
+ * @param {Run} run
+ */
 export function endOfLesson(run) {
   if (!run.passed || !run.lesson.conclusion) return Infinity;
   const told = toldMessages(run);

@@ -1,4 +1,4 @@
-// The closest view: single events, the packets between them, saves, and the length of each log.
+// The most detailed view: individual events, the packets between them, saves, and the length of each log.
 import { duration, shape, shorten } from './elements.js';
 import { arrow, badge, bar, label, laneOf } from './lanes.js';
 import { logAt, nameOf, overlaps, placeAt } from './run.js';
@@ -25,7 +25,10 @@ export function filterSteps(run, filter) {
   });
 }
 
-/** @param {Canvas} c @param {Step[]} steps those in view */
+/**
+ * @param {Canvas} c
+ * @param {Step[]} steps the visible steps
+ */
 export function drawPackets(c, steps) {
   const { run, scale } = c;
   if (!c.run.underLoad) drawLogs(c);
@@ -69,7 +72,10 @@ function drawPacket(c, packet, lost, arrives) {
   if (packet.k !== 'heartbeat') label(c, x1 + (x2 - x1) * 0.4 + 5, y1 + (y2 - y1) * 0.4, shorten(packet.x, 26), 'soft');
 }
 
-/** Draws three staircases below each server: its log in memory, on disk, and committed. @param {Canvas} c */
+/**
+ * Draws three step charts below each server, for the end of its log in memory, on disk and committed.
+ * @param {Canvas} c
+ */
 function drawLogs(c) {
   const { run, scale } = c;
   const ends = run.servers.flatMap((name) => [...logAt(run, name, scale.from), ...logAt(run, name, scale.until)]);

@@ -1,4 +1,5 @@
-// The playground. The page holds the plans. The simulator edits and runs one, and answers with its picture.
+// The playground. The browser keeps the plans. The simulator edits and runs a plan, and responds with the data to
+// display.
 import { tellAftermath } from './aftermath.js';
 import { aimControls, listenToEditControls, syncControls } from './controls.js';
 import { button, byId, capitalize, field, seconds } from './elements.js';
@@ -8,18 +9,27 @@ import { Viewer } from './viewer.js';
 
 /** @type {Viewer | undefined} */
 let viewer;
-/** The build that has run the plan in view. */
+/** The build that ran the current plan: a challenge's name, or empty for the real code. */
 let currentBuild = '';
-/** The plans that the header offers, in their order. @type {string[]} */
+/**
+ * The lesson plans that the header offers, in order.
+ * @type {string[]}
+ */
 let lessonPlans = [];
 /** @type {((shown: Shown) => void)[]} */
 const runListeners = [];
-/** The plans that Undo goes back to. @type {RunRequest[]} */
+/**
+ * The undo stack.
+ * @type {RunRequest[]}
+ */
 const earlierPlans = [];
-/** Clicks take turns, because each edits the plan that the one before has made. */
+/** Serialises the user's actions, because each one edits the plan that the previous one produced. */
 let turn = Promise.resolve('');
 
-/** Calls listener after each run has been drawn, and the status is set. @param {(shown: Shown) => void} listener */
+/**
+ * Registers a listener that is called after each run has been drawn and the status has been set.
+ * @param {(shown: Shown) => void} listener
+ */
 export const onRun = (listener) => runListeners.push(listener);
 
 /** @param {string} text */
@@ -29,8 +39,8 @@ export function setStatus(text, className = '') {
 }
 
 /**
- * @param {() => Promise<Shown & { words: string }>} work draws a run, and says what it has done
- * @returns {Promise<string>} why it was refused, or ''
+ * @param {() => Promise<Shown & { words: string }>} work draws a run, and returns a description of what it has done
+ * @returns {Promise<string>} the error message, or ''
  */
 function takeTurn(work) {
   turn = turn.then(async () => {
@@ -81,8 +91,9 @@ function present(run, build, keepView) {
 }
 
 /**
- * @param {string | Promise<string>} plan @param {string} build which later edits and Undo keep
- * @returns {Promise<string>} why it was refused, or ''
+ * @param {string | Promise<string>} plan
+ * @param {string} build the build to use, also for later edits and Undo
+ * @returns {Promise<string>} the error message, or ''
  */
 export function openPlan(plan, build = '') {
   return takeTurn(async () => {
@@ -94,8 +105,9 @@ export function openPlan(plan, build = '') {
 }
 
 /**
- * Runs the plan in view with an edit. If the run was playing, it plays on.
- * @param {Edit} edit @param {(before: Run, viewer: Viewer) => string} tell moves the cursor, and says what was done
+ * Applies an edit to the current plan and runs it. Playback resumes if it was running.
+ * @param {Edit} edit
+ * @param {(before: Run, viewer: Viewer) => string} tell moves the cursor, and returns a description of the edit
  */
 function editPlan(edit, tell) {
   return takeTurn(async () => {
@@ -120,8 +132,9 @@ const plannedFaults = (run) => [...run.faults, ...run.unstruck].filter((f) => f.
 
 /**
  * Adds a fault, a message or a read, as a click does.
- * @param {Edit} edit @param {string} words what happens, such as "n2 crashes"
- * @returns {Promise<string>} why it was refused, or ''
+ * @param {Edit} edit
+ * @param {string} words a description, such as "n2 crashes"
+ * @returns {Promise<string>} the error message, or ''
  */
 export function applyEditAt(edit, words) {
   return editPlan(edit, (before, viewer) => {
@@ -133,7 +146,7 @@ export function applyEditAt(edit, words) {
       call.on === edit.on && Math.abs(call.from - at) < 1e3 && !call.body === (edit.do === 'read');
     const own = isCall ? run.calls.findLast(isOwn) : undefined;
     const struck = run.faults.find(({ id }) => id && !plannedFaults(before).some((f) => f.id === id));
-    // An edit comes just after the events of its moment, and the cursor must not stay before it.
+    // An edit takes effect just after the other events at its time, so the cursor must move past those.
     const moment = (own ?? struck)?.from ?? at;
     if (own) viewer.chooseCall(own);
     viewer.showTime(moment);
@@ -149,7 +162,7 @@ async function removeFault(id) {
     viewer.showTime(at);
     return `The fault ${fault?.kind} at ${seconds(at)} is removed. ${tellAftermath(before, viewer.run, at, undefined)}`;
   });
-  if (!refusal) byId('undo').focus(); // the button that had the focus is gone
+  if (!refusal) byId('undo').focus(); // the button that had the focus was removed
 }
 
 function undo() {
@@ -159,7 +172,8 @@ function undo() {
     const run = await runPlan(request);
     earlierPlans.pop();
     present(run, request.build, run.lesson.title === viewer?.run.lesson.title);
-    if (!earlierPlans.length && document.activeElement === byId('undo')) byId('save').focus(); // Undo gets disabled
+    // Undo is about to be disabled.
+    if (!earlierPlans.length && document.activeElement === byId('undo')) byId('save').focus();
     return { run, build: request.build, cause: 'undo', words: 'Undone.' };
   });
 }
@@ -184,13 +198,16 @@ export function offerLessons(plans) {
   lessonPlans = plans;
   const titles = plans.map(titleOf);
   const tabs = titles.map((title, i) => {
-    const isSavedLesson = titles.lastIndexOf(title) > i; // it comes from --plan, and has kept the lesson's title
+    const isSavedLesson = titles.lastIndexOf(title) > i; // a plan from --plan that has kept a lesson's title
     return button('', () => openPlan(plans[i]), isSavedLesson ? 'Your plan' : title);
   });
   byId('lessons').append(...tabs);
 }
 
-/** Marks the lesson in view, and has its end lead to the next. @param {Run} run */
+/**
+ * Highlights the current lesson's tab, and points the Next button to the following lesson.
+ * @param {Run} run
+ */
 function showLessonButtons(run) {
   const place = currentBuild ? -1 : lessonPlans.findLastIndex((plan) => titleOf(plan) === titleOf(run.plan));
   [...byId('lessons').children].forEach((tab, i) => tab.setAttribute('aria-pressed', String(i === place)));
@@ -208,14 +225,20 @@ function showLessonButtons(run) {
   byId('next-lesson').textContent = `Next: ${titleOf(plan)}`;
   byId('next-lesson').onclick = async () => {
     await openPlan(plan);
-    byId('head').focus(); // the new lesson is read from its title
+    byId('head').focus(); // a screen reader should start at the new lesson's title
   };
 }
 
-/** Chooses a moment of the run in view. @param {number} t in nanoseconds */
+/**
+ * Moves the cursor to a time in the current run.
+ * @param {number} t in nanoseconds
+ */
 export const goToMoment = (t) => viewer?.showTime(t);
 
-/** Shows the steps of a call of the run in view. @param {Call} call */
+/**
+ * Shows the steps of a call in the current run.
+ * @param {Call} call
+ */
 export const followCall = (call) => viewer?.follow(call);
 
 document.body.classList.add('playground');
@@ -228,7 +251,8 @@ byId('undo').onclick = undo;
 byId('save').onclick = savePlan;
 byId('open').onclick = () => byId('file').click();
 byId('file').onchange = () => {
-  for (const file of field('file').files ?? []) openPlan(file.slice(0, 1 << 20).text()); // enough to be refused
+  // A file of this size is rejected anyway.
+  for (const file of field('file').files ?? []) openPlan(file.slice(0, 1 << 20).text());
   field('file').value = '';
 };
 addEventListener('click', ({ target }) => {

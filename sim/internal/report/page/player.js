@@ -1,19 +1,23 @@
-// Play and pause. The cursor moves from one moment worth seeing to the next, and takes as long as one needs to see it.
+// Playback. The cursor moves from one interesting time to the next, slowly enough for the user to follow. Each such
+// move is called a leg.
 import { byId, field } from './elements.js';
 import { covers } from './run.js';
 
-/** Real milliseconds, at the speed 1×. */
+/** Durations in real milliseconds, at the speed 1×. */
 const PACE = { timeline: 15000, logChange: 90, calmLogChange: 300, event: 400, step: 900, letter: 30, firstLeg: 900 };
-/** The timeline slows down for each change of a log, unless it shows more than these. */
+/** The timeline slows down for each log change, unless the visible range has more changes than this. */
 const MOST_LOG_CHANGES = 250;
 const LEGS_OF_TIMELINE = 30;
 
 const wantsLessMotion = matchMedia('(prefers-reduced-motion: reduce)');
 
 export class Player {
-  /** The way to the next moment. There is none while the player is paused. @type {Leg | undefined} */
+  /**
+   * The current move to the next interesting time. Undefined while the player is paused.
+   * @type {Leg | undefined}
+   */
   leg;
-  /** How many milliseconds of that leg have passed. */
+  /** The milliseconds that have elapsed in the current leg. */
   elapsed = 0;
   frame = 0;
 
@@ -43,14 +47,15 @@ export class Player {
     this.leg = leg;
     document.body.classList.toggle('playing', !!leg);
     byId('play').textContent = leg ? 'Pause' : 'Play';
-    byId('detail').ariaLive = leg && this.viewer.mode !== 'call' ? 'off' : 'polite'; // too quick to be read aloud
+    byId('detail').ariaLive = leg && this.viewer.mode !== 'call' ? 'off' : 'polite'; // too fast for a screen reader
   }
 
   /** @param {number} since */
   awaitFrame(since) {
     this.frame = requestAnimationFrame(() => {
       const now = performance.now();
-      this.advance(Math.min(now - since, 250) * Number(field('speed').value)); // a hidden tab gets no frames
+      // Capped, because a hidden tab gets no frames.
+      this.advance(Math.min(now - since, 250) * Number(field('speed').value));
       if (this.leg) this.awaitFrame(now);
     });
   }
@@ -68,14 +73,15 @@ export class Player {
     if (!this.leg || this.leg.call || viewer.mode === 'packets' || wantsLessMotion.matches) return;
     const { from, until } = this.leg;
     const part = this.elapsed / this.leg.ms;
-    const scale = viewer.mode === 'call' && viewer.canvas?.scale; // its time is uneven, and the cursor must not jerk
+    // The call view has a non-linear time axis, so interpolate in pixels to keep the cursor smooth.
+    const scale = viewer.mode === 'call' && viewer.canvas?.scale;
     const t = scale
       ? scale.time(scale.x(from) + part * (scale.x(until) - scale.x(from)))
       : from + part * (until - from);
     viewer.moveCursor(Math.max(from, Math.min(until - 1, Math.round(t))));
   }
 
-  /** @returns {Leg | undefined} nothing at the end */
+  /** @returns {Leg | undefined} undefined at the end of the run */
   nextLeg() {
     const { viewer } = this;
     const from = viewer.at;
@@ -90,7 +96,12 @@ export class Player {
   }
 }
 
-/** @param {Run} run @param {Interval} range what the timeline shows @param {number} from @returns {Leg} */
+/**
+ * @param {Run} run
+ * @param {Interval} range the visible part of the timeline
+ * @param {number} from
+ * @returns {Leg}
+ */
 function timelineLeg(run, range, from) {
   const length = range.until - range.from;
   const changes = run.logTimes.filter((t) => covers(range, t));

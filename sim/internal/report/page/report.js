@@ -1,4 +1,4 @@
-// The start of a report: one run, which stands in the file.
+// The entry point of a report, which displays the single run that is embedded in the HTML file.
 import { byId } from './elements.js';
 import { readRun } from './run.js';
 import { Viewer } from './viewer.js';

@@ -1,8 +1,9 @@
-// The data of a run, and questions about it.
+// Parses the data of a run, and provides queries on it.
 
 /** @param {string} json @returns {Run} */
 export function readRun(json) {
-  const fields = Object.entries(JSON.parse(json)).map(([name, value]) => [name, value ?? []]); // Go's empty lists
+  // Go encodes an empty slice as null.
+  const fields = Object.entries(JSON.parse(json)).map(([name, value]) => [name, value ?? []]);
   /** @type {Picture} */
   const picture = Object.fromEntries(fields);
   /** @type {Run['logs']} */
@@ -18,7 +19,8 @@ export function readRun(json) {
   return {
     ...picture,
     logs,
-    servers: picture.lanes.filter((name) => picture.states.some((s) => s.on === name)), // some spares never start
+    // Some spare servers never start.
+    servers: picture.lanes.filter((name) => picture.states.some((s) => s.on === name)),
     clients,
     messages,
     logTimes: logTimes.sort((a, b) => a - b),
@@ -32,7 +34,11 @@ export const isChallenge = (run) => run.losses !== undefined;
 /** A challenge is won when Porcupine rejects its history. @param {Run} run */
 export const isWin = (run) => isChallenge(run) && run.checker === 'porcupine';
 
-/** A sender sees a message at once, and others when it is delivered. @param {Call[]} messages @param {string} client */
+/**
+ * Returns when each message appears on a client's screen: immediately for the sender, and on delivery for others.
+ * @param {Call[]} messages
+ * @param {string} client
+ */
 function screenOf(messages, client) {
   const lines = messages.flatMap((call) => {
     const t = call.on === client ? call.from : call.hops.find((h) => h.kind === 'delivery' && h.on === client)?.at;
@@ -42,8 +48,9 @@ function screenOf(messages, client) {
 }
 
 /**
- * Returns the place of the last item that is not after t, or 0.
- * @param {{ t: number }[]} list in the order of time @param {number} t
+ * Returns the index of the last item that is not after t, or 0.
+ * @param {{ t: number }[]} list sorted by time
+ * @param {number} t
  */
 export function placeAt(list, t) {
   let [low, high] = [0, list.length - 1];
@@ -66,7 +73,12 @@ export function stateAt(run, server, t) {
   return run.states.find((s) => s.on === server && covers(s, t)) ?? { state: 'down', term: 0, logTerm: 0 };
 }
 
-/** Where a log ends: in memory, on disk, and committed. @param {Run} run @param {string} server @param {number} t */
+/**
+ * Returns the last index of a server's log at time t: in memory, on disk, and committed.
+ * @param {Run} run
+ * @param {string} server
+ * @param {number} t
+ */
 export const logAt = (run, server, t) => run.logs[server].map((list) => list[placeAt(list, t)].index);
 
 /** @param {Run} run @param {string} server @param {number} t @returns {LogState} */
@@ -76,19 +88,31 @@ export function logStateAt(run, server, t) {
   return state && state.t <= t ? state : { t: 0, l: -1, s: 0, d: 0, c: 0 };
 }
 
-/** The last entries of a log, oldest first. @param {Run} run @param {number} place of its last @param {number} most */
+/**
+ * Returns the last entries of a log, oldest first.
+ * @param {Run} run
+ * @param {number} place the position of the log's last entry in run.entries
+ * @param {number} most
+ */
 export function entriesUpTo(run, place, most) {
   const entries = [];
   for (; place >= 0 && entries.length < most; place = run.entries[place].p) entries.unshift(run.entries[place]);
   return entries;
 }
 
-/** What people call a server or a client. @param {Run} run @param {string} id */
+/**
+ * Returns the display name of a server or a client.
+ * @param {Run} run
+ * @param {string} id
+ */
 export const nameOf = (run, id) => run.names[id] ?? id;
 
 /** @param {Run} run */
 export const isLesson = (run) => run.lesson.title !== '';
 
-/** The messages that a lesson's text quotes. Its steps follow one after the other. @param {Run} run */
+/**
+ * Returns the messages that a lesson's text quotes. The lesson steps through them in order.
+ * @param {Run} run
+ */
 export const toldMessages = (run) =>
   run.messages.filter((call) => run.lesson.text.some((line) => line.includes(`"${call.body}"`)));

@@ -1,9 +1,14 @@
-// The two scales of the time axis.
+// The two scales for the time axis: linear, and spaced by events.
 
 /** @param {number} value @param {number} low @param {number} high */
 export const clamp = (value, low, high) => Math.max(low, Math.min(high, value));
 
-/** Maps a value from one rising list to another. @param {number[]} from @param {number[]} to @param {number} value */
+/**
+ * Maps a value from one ascending list to another by linear interpolation.
+ * @param {number[]} from
+ * @param {number[]} to
+ * @param {number} value
+ */
 function interpolate(from, to, value) {
   const i = clamp(
     from.findLastIndex((v) => v <= value),
@@ -30,8 +35,11 @@ export function linearScale({ from, until }, left, right) {
 }
 
 /**
- * Gives each event room of its own. Gaps grow with the logarithm of their time, so a packet shows beside a timeout.
- * @param {number[]} events @param {number} left @param {number} right
+ * Returns a scale that gives each event its own space. Gaps grow with the logarithm of their duration, so that a packet
+ * is visible next to a timeout.
+ * @param {number[]} events
+ * @param {number} left
+ * @param {number} right
  */
 export function eventScale(events, left, right) {
   const ticks = [...new Set(events)].sort((a, b) => a - b);

@@ -1,4 +1,4 @@
-// The start of parleysim play. It opens the run that the address holds, or else the first plan.
+// The entry point of parleysim play. It opens the run in the URL fragment, or otherwise the first plan.
 import { readAddress, writeAddress } from './address.js';
 import { offerChallenges } from './challenges.js';
 import { button, byId } from './elements.js';
@@ -8,12 +8,12 @@ import { playManifest } from './transport.js';
 /** @type {string[]} */
 const plans = JSON.parse(byId('data').textContent);
 let isRunInView = false;
-/** The first plan needs no address, and a refused address stays for whoever wants to mend it. */
+/** Suppresses URL updates. The first plan needs no fragment, and an invalid URL is kept so that the user can fix it. */
 let keepsAddress = false;
 /** A link on another site must not make this computer compile or run anything without the user's consent. */
 let needsConsent = 'crossSite' in document.body.dataset;
 
-/** @returns {Promise<string>} why the address is refused, or '' */
+/** @returns {Promise<string>} the error message, or '' */
 async function openAddress() {
   try {
     const { plan, build } = await readAddress();

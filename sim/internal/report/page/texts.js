@@ -1,4 +1,4 @@
-// The words around the picture: the verdicts, a failure's story and card, the faults, and the plan.
+// The text around the diagram: the verdicts, a failure's story and report, the faults, and the plan.
 import { button, byId, capitalize, duration, element, seconds, table, timedRow } from './elements.js';
 import { isChallenge, isWin } from './run.js';
 
@@ -38,7 +38,11 @@ function faultRow(f, goTo) {
   return row;
 }
 
-/** In a challenge, the badge shows the player's result. @param {Run} run @returns {string[]} its text and class */
+/**
+ * Returns the result badge. In a challenge, it shows whether the user has won.
+ * @param {Run} run
+ * @returns {string[]} the text and the CSS class
+ */
 function badgeOf(run) {
   if (isChallenge(run)) return isWin(run) ? ['Challenge won', 'Pass'] : ['Not won yet', ''];
   return run.passed ? ['Passed', 'Pass'] : [`Failed: ${run.checker}`, 'Fail'];
@@ -76,7 +80,10 @@ function verdictBox(run, { by, word, why }) {
   return element('div', 'box', element('h2', '', capitalize(by), badge), text);
 }
 
-/** Porcupine measures its texts as it loads, so the dialog must be open by then. @param {Run} run */
+/**
+ * Opens Porcupine's visualisation. It measures its text while it loads, so the dialog must be opened first.
+ * @param {Run} run
+ */
 export function openPorcupine(run) {
   const dialog = /** @type {HTMLDialogElement} */ (byId('porcupine'));
   const frame = document.createElement('iframe');

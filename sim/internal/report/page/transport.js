@@ -1,14 +1,18 @@
-// How the playground gets a run: from the server that has sent the page, or from a simulator in the browser. The file
-// play.json beside the page says which. A request's build is the name of a challenge, or empty for the real code.
+// Gets runs for the playground, either from the server that served the page or from a simulator in the browser. The
+// file play.json next to the page specifies which. A request's build is the name of a challenge, or empty for the real
+// code.
 import { playInBrowser } from './browser_simulator.js';
 import { count } from './elements.js';
 import { hideLoading, readWatched, showLoading } from './loading.js';
 
-/** In bytes, as in cmd/parleysim. */
+/** The same limit as in cmd/parleysim. */
 export const maxPlanBytes = 1 << 20;
 export const planTooLarge = 'this plan is too large to play: the limit is 1 MiB';
 
-/** A program that serves sim.WritePlayground by itself has no such file, and no challenges. @type {Promise<Manifest>} */
+/**
+ * The contents of play.json. A program that serves sim.WritePlayground itself has no such file, and no challenges.
+ * @type {Promise<Manifest>}
+ */
 export const playManifest = fetch('play.json', { cache: 'no-cache' })
   .then((answer) => answer.json())
   .then(({ challenges, simulator }) => ({ challenges: [...challenges], simulator }))
@@ -17,9 +21,10 @@ export const playManifest = fetch('play.json', { cache: 'no-cache' })
 let areBugsBuilt = false;
 
 /**
- * Edits and runs a plan. An error says why that cannot be done, in lower case and without a full stop.
- * @param {RunRequest} request @param {(text: string) => void} showProgress
- * @returns {Promise<string>} the picture, as JSON
+ * Edits and runs a plan. Throws an error whose message is in lower case and has no full stop.
+ * @param {RunRequest} request
+ * @param {(text: string) => void} showProgress
+ * @returns {Promise<string>} the run's data as JSON
  */
 export async function requestRun({ plan, build, edit }, showProgress) {
   showProgress('Running the world…');
@@ -52,7 +57,9 @@ function serverIsGone() {
   throw new Error('the simulator does not answer. Start parleysim play again, and open your saved plan');
 }
 
-/** The server sends a line for each package that it compiles, then an empty one, and then "ready" or what went wrong. */
+/**
+ * Builds the planted bugs. The server sends a line per compiled package, an empty line, and then "ready" or an error.
+ */
 async function buildBugs() {
   const text = 'Building Parley with the planted bugs, once for all challenges';
   showLoading(`${text}…`);

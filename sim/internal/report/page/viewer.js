@@ -1,4 +1,4 @@
-// What the picture shows, and how mouse, touch and keyboard change that.
+// The state of the diagram, and its mouse, touch and keyboard controls.
 import { byId, field, seconds, shape } from './elements.js';
 import { drawFollowed, drawInFlight, listHops, markHop } from './follow.js';
 import { numberedHops, suggestedMessage, timesOfCall } from './follow.js';
@@ -14,38 +14,57 @@ import { clamp, eventScale, linearScale } from './scale.js';
 import { showTexts } from './texts.js';
 
 const MODES = ['timeline', 'call', 'packets'];
-const SHORTEST_RANGE = 1e8; // zooming further shows packets
+const SHORTEST_RANGE = 1e8; // nanoseconds; zooming in further switches to the packet view
 const EVENT_WIDTH = 28; // pixels, before zooming
 const HELP = 'Press Play, or choose a moment in the picture.';
 
-/** An edit may shift times by nanoseconds. @param {Call} a @param {Call} b */
+/**
+ * Compares calls across runs, allowing for an edit to shift times by a few nanoseconds.
+ * @param {Call} a
+ * @param {Call} b
+ */
 const isSameCall = (a, b) => a.on === b.on && a.text === b.text && Math.abs(a.from - b.from) < 1e3;
 
 export class Viewer {
   mode = 'timeline';
-  /** The chosen moment. */
+  /** The selected time. */
   at = 0;
-  /** What the timeline shows. */
+  /** The visible part of the timeline. */
   range = { from: 0, until: 1 };
-  /** The call that is followed. @type {Call | undefined} */
+  /**
+   * The call that the call view follows.
+   * @type {Call | undefined}
+   */
   call;
-  /** The events that the filter lets through. @type {Step[]} */
+  /**
+   * The events that pass the filter.
+   * @type {Step[]}
+   */
   steps = [];
-  /** The place in steps around which packets are shown. */
+  /** The index in steps on which the packet view is centred. */
   middle = 0;
   eventWidth = EVENT_WIDTH;
   /** @type {Canvas | undefined} */
   canvas;
-  /** The parts of the picture that move with the cursor: below and above the calls. @type {Element[]} */
+  /**
+   * The two layers that move with the cursor, one below and one above the calls.
+   * @type {Element[]}
+   */
   cursorLayers = [];
-  /** What the timeline tells. @type {Remark[]} */
+  /**
+   * The remarks that the timeline shows as the cursor passes them.
+   * @type {Remark[]}
+   */
   remarks = [];
-  /** From this moment on, the lesson's conclusion shows. */
+  /** The time from which the lesson's conclusion is shown. */
   lessonEnd = Infinity;
   player = new Player(this);
-  /** It is called after each drawing, and each move of the cursor. */
+  /** Called after each redraw and each move of the cursor. */
   onMove = () => {};
-  /** It is called for a click on a lane. @type {(name: string) => void} */
+  /**
+   * Called when the user clicks a lane.
+   * @type {(name: string) => void}
+   */
   onLane = () => {};
 
   /** @param {Run} run */
@@ -56,7 +75,10 @@ export class Viewer {
     this.show(run, false);
   }
 
-  /** @param {Run} run @param {boolean} keepView for a run that differs from the last one by an edit */
+  /**
+   * @param {Run} run
+   * @param {boolean} keepView true if the run is an edit of the previous one
+   */
   show(run, keepView) {
     const [followed, wasWhole] = [this.call, this.range.until - this.range.from >= this.run.end];
     this.run = run;
@@ -78,7 +100,7 @@ export class Viewer {
     else this.goToStart();
   }
 
-  /** A failure opens where it shows, a lesson with faults at its first step, and other runs in the chaos phase. */
+  /** Opens a failed run at the failure, a lesson with faults at its first step, and other runs in the chaos phase. */
   goToStart() {
     const { run } = this;
     const hops = isLesson(run) && run.faults.length ? this.hops() : [];
@@ -108,19 +130,22 @@ export class Viewer {
     this.goTo(call.from, 'call');
   }
 
-  /** The message that a lesson tells of after the followed one. */
+  /** Returns the lesson's next message after the followed one. */
   nextCall() {
     const told = toldMessages(this.run);
     return told.find((_, i) => i > 0 && told[i - 1] === this.call);
   }
 
-  /** Follows a call from its first step, and plays on. @param {Call} call */
+  /**
+   * Follows a call from its first step without pausing playback.
+   * @param {Call} call
+   */
   beginCall(call) {
     this.chooseCall(call);
     this.bringIntoView(this.hops().at(0)?.at ?? call.from, 'call');
   }
 
-  /** Goes back to where playing begins. */
+  /** Moves the cursor back to where playback starts. */
   rewind() {
     const told = toldMessages(this.run);
     if (this.mode === 'call' && this.call) this.beginCall(told.includes(this.call) ? told[0] : this.call);
@@ -140,20 +165,29 @@ export class Viewer {
     this.goTo(clamp(this.at, from, until - 1), 'timeline');
   }
 
-  /** Chooses a moment by hand, which ends playing. @param {number} t */
+  /**
+   * Moves the cursor to a time that the user has selected, and pauses playback.
+   * @param {number} t
+   */
   goTo(t, mode = this.mode) {
     this.player.pause();
     this.bringIntoView(t, mode);
   }
 
-  /** Chooses any moment. One outside the followed call leads to the timeline. @param {number} t */
+  /**
+   * Moves the cursor to any time, and switches to the timeline if that is outside the followed call.
+   * @param {number} t
+   */
   showTime(t) {
     const times = this.mode === 'call' && this.call ? timesOfCall(this.run, this.call) : [t];
     const isOutside = t < Math.min(...times) || t > Math.max(...times) + 1e3;
     this.goTo(t, isOutside ? 'timeline' : this.mode);
   }
 
-  /** Moves the cursor while the run plays. The picture is drawn again only if the cursor leaves it. @param {number} t */
+  /**
+   * Moves the cursor during playback. The diagram is redrawn only if the cursor leaves the visible range.
+   * @param {number} t
+   */
   moveCursor(t) {
     if (!this.canvas || !covers(this.canvas.scale, t)) return this.bringIntoView(t, this.mode);
     this.at = t;
@@ -180,7 +214,7 @@ export class Viewer {
     stage.scrollLeft = clamp(stage.scrollLeft, x + 120 - stage.clientWidth, x - 80);
   }
 
-  /** @param {number} t of an event, which the filter may hide */
+  /** @param {number} t the time of an event, which the filter may currently hide */
   goToEvent(t) {
     this.at = t;
     if (this.steps[placeAt(this.steps, t)].t !== t) field('filter').value = 'all';
@@ -193,7 +227,7 @@ export class Viewer {
     this.goTo(this.at, 'packets');
   }
 
-  /** The moments at which the cursor can stand. The timeline has none: it can stand anywhere there. */
+  /** Returns the times that the cursor snaps to. The timeline has none, because the cursor can be anywhere there. */
   stops() {
     if (this.mode === 'call') return this.hops().map((hop) => hop.at);
     return this.mode === 'packets' ? this.steps.map((step) => step.t) : [];
@@ -209,7 +243,10 @@ export class Viewer {
     else this.goTo(this.mode === 'timeline' ? (Math.round(this.at / gap) + direction) * gap : (stop ?? this.at));
   }
 
-  /** @param {number} factor above 1 to come closer @param {number} around the time that stays in its place */
+  /**
+   * @param {number} factor above 1 to zoom in
+   * @param {number} around the time whose position stays fixed
+   */
   zoom(factor, around = clamp(this.at, this.range.from, this.range.until)) {
     const length = (this.range.until - this.range.from) / factor;
     if (this.mode === 'call') return this.goTo(this.at, factor > 1 ? 'packets' : 'timeline');
@@ -235,7 +272,12 @@ export class Viewer {
     this.draw();
   }
 
-  /** A click or a tap. @param {EventTarget | null} shape @param {number} x @param {number} y */
+  /**
+   * Handles a click or a tap.
+   * @param {EventTarget | null} shape
+   * @param {number} x
+   * @param {number} y
+   */
   pick(shape, x, y) {
     if (!this.canvas) return;
     const { targets, scale, lanes, left } = this.canvas;
@@ -260,7 +302,8 @@ export class Viewer {
     document.body.dataset.mode = mode;
     const [root, room] = [byId('picture'), Math.max(200, byId('stage').clientWidth)];
     const left = room > 600 ? 76 : 48;
-    const hopWidth = room > 600 ? 26 : 38; // at least. A narrow picture scrolls anyway, so it can spread out
+    // The minimum width of a hop. A narrow diagram scrolls anyway, so it can use more space.
+    const hopWidth = room > 600 ? 26 : 38;
     const steps = this.stepsInView(room - left);
     const events = mode === 'call' && call ? timesOfCall(run, call) : steps.map((step) => step.t);
     const right = Math.max(room, mode === 'call' ? left + hopWidth * new Set(events).size : 0) - 8;
@@ -288,13 +331,13 @@ export class Viewer {
     if (mode === 'packets') drawPackets(c, steps);
     else if (mode === 'call' && call) drawFollowed(c, call);
     else drawCalls(c);
-    root.append(...root.querySelectorAll('.label')); // above all lines
+    root.append(...root.querySelectorAll('.label')); // move the labels above all lines
     this.cursorLayers = [below, shape(root, 'g', { class: 'at-cursor' })];
     drawNames(c);
     this.drawAtCursor();
   }
 
-  /** Draws all that depends on the chosen moment. */
+  /** Draws everything that depends on the selected time. */
   drawAtCursor() {
     if (!this.canvas) return;
     const [below, above] = this.cursorLayers;
@@ -308,7 +351,7 @@ export class Viewer {
     this.onMove();
   }
 
-  /** Brings the texts and controls in line with the picture. */
+  /** Updates the texts and controls to match the diagram. */
   describe() {
     const { run, mode, at } = this;
     for (const name of MODES) byId(`mode-${name}`).setAttribute('aria-pressed', String(name === mode));
@@ -323,7 +366,8 @@ export class Viewer {
     const isLastStep = mode === 'call' && hops.every((hop) => hop.at <= at) && !this.nextCall();
     byId('conclusion').hidden = at < this.lessonEnd;
     if (isLastStep && document.activeElement === byId('next')) {
-      byId(at < this.lessonEnd ? 'play' : 'conclusion').focus({ preventScroll: true }); // a disabled button loses it
+      // A disabled button would lose the focus.
+      byId(at < this.lessonEnd ? 'play' : 'conclusion').focus({ preventScroll: true });
     }
     field('next').disabled = isLastStep;
   }
@@ -341,7 +385,8 @@ function listenToControls(v) {
   byId('messages').onchange = () => v.follow(v.run.calls[Number(field('messages').value)]);
   for (const list of ['faults', 'story']) {
     byId(list).onclick = (e) => {
-      if (e.detail > 0) byId('stage').scrollIntoView({ block: 'nearest' }); // a keyboard's focus must stay in view
+      // Only for clicks, because the keyboard focus must stay visible.
+      if (e.detail > 0) byId('stage').scrollIntoView({ block: 'nearest' });
     };
   }
   /** @type {Record<string, string>} */
@@ -368,18 +413,27 @@ function listenToControls(v) {
   });
 }
 
-/** One pointer picks or drags, and two pinch. @param {Viewer} v */
+/**
+ * Handles pointer input. One pointer selects or drags, and two pointers pinch to zoom.
+ * @param {Viewer} v
+ */
 function listenToPointers(v) {
   const stage = byId('stage');
   const origin = () => byId('picture').getBoundingClientRect();
   /** @param {number} clientX */
   const timeAt = (clientX) => v.canvas?.scale.time(clientX - origin().x);
-  /** Where each pointer was last. @type {Map<number, number>} */
+  /**
+   * The last x coordinate of each pointer.
+   * @type {Map<number, number>}
+   */
   const pointers = new Map();
-  /** What was pressed, until the press turns into a drag. @type {EventTarget | null} */
+  /**
+   * The element that was pressed, until the press turns into a drag.
+   * @type {EventTarget | null}
+   */
   let pressed = null;
   stage.onpointerdown = (e) => {
-    if (e.button !== 0 || e.target === stage) return; // the second is its scroll bar
+    if (e.button !== 0 || e.target === stage) return; // the stage itself is the target only for its scroll bar
     pressed = pointers.size ? null : e.target;
     pointers.set(e.pointerId, e.clientX);
     stage.setPointerCapture(e.pointerId);
@@ -400,7 +454,7 @@ function listenToPointers(v) {
   };
   stage.onscroll = () => stage.style.setProperty('--scrolled', `${stage.scrollLeft}px`);
   stage.onwheel = (e) => {
-    if (!e.ctrlKey && Math.abs(e.deltaX) <= Math.abs(e.deltaY)) return; // the page scrolls
+    if (!e.ctrlKey && Math.abs(e.deltaX) <= Math.abs(e.deltaY)) return; // let the page scroll vertically
     e.preventDefault();
     if (e.ctrlKey) v.zoom(2 ** clamp(-e.deltaY / 100, -1, 1), timeAt(e.clientX));
     else v.pan(e.deltaX);
