@@ -12,61 +12,62 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// The rules for devices, from docs/reference/recovery.md and core/session/epoch.go. A pending command runs once in the
-// new history, and what a caller is told of it is true. A device is told of each loss, follows the newest history that
-// it meets, and never goes back.
+// This file checks the rules for devices from docs/reference/recovery.md and core/session/epoch.go. A pending command
+// runs once in the new history, and the outcome that its caller receives is true. A device is notified of each data
+// loss, follows the newest history that it encounters, and never returns to an older one. Switching to another history
+// is called crossing.
 
-// command is what a person has given, and what they were told of it.
+// command is a command that a user has submitted, with the outcome that the user has received.
 type command struct {
 	device     *device
 	text       string
-	answeredBy *history // nil: it has no answer, or a crash has lost that
-	never      bool     // the caller was told "not applied", or it was not in the outbox at a crash
-	voided     bool     // a Void was asked for, so it may run or not
+	answeredBy *history // nil if there is no response, or a crash has lost it
+	never      bool     // the caller was told "not applied", or the command was not in the outbox at a crash
+	voided     bool     // the user has voided the command, so it may or may not run
 	voidID     uint64
-	waiting    bool          // a caller does …
-	deadline   time.Duration // … until then; 0: for ever
+	waiting    bool          // a caller is waiting for the outcome
+	deadline   time.Duration // when the caller's wait times out; 0 if never
 }
 
-// knowledge is what a device has learned of histories. Its outbox keeps that with each save.
+// deviceKnowledge is what a device has learned about histories. Each save of its outbox persists it.
 type knowledge struct {
-	history   *history   // whose numbers it uses, as far as it was told
-	seen      point      // the last that it was served since it crossed
-	highest   raft.Index // of all answers since then, also those that no caller was told
-	left      uint64     // the epoch that it left last
-	strayed   bool       // while or since it crossed, an answer has shown it a position of a lost history
+	history   *history   // the history whose command numbers the device uses, as far as it knows
+	seen      point      // the last position that it was served since it crossed
+	highest   raft.Index // the highest index in any response since then, even if no caller saw it
+	left      uint64     // the epoch that it most recently left
+	strayed   bool       // during or since its crossing, it has seen a position of a lost history
 	crossings uint64
 }
 
-// observed is what the checks keep of a device.
+// deviceFacts is the checks' state for one device.
 type observed struct {
 	commands     []*command
 	knows, saved knowledge
-	unsaved      bool     // it has crossed, and no Save says so
-	wentBack     bool     // it has noted a rollback since it last crossed
-	refusedBy    *history // the last that said E_OTHER_HISTORY
-	sent         attempt  // that is being answered
-	shown        point    // the position that its requests show, if an answer in this life gave it
-	partings     int      // how often it has begun to cross in this life
-	probing      bool     // it has asked which number is free, and has no answer
-	parted       bool     // it has asked that since it last crossed
+	unsaved      bool     // it has crossed, and no Save records that yet
+	wentBack     bool     // it has reported a rollback since it last crossed
+	refusedBy    *history // the last history that responded with E_OTHER_HISTORY
+	sent         attempt  // the attempt whose response is being handled
+	shown        point    // the position in its requests, if that came from a response since its restart
+	partings     int      // how often it has begun to cross since its restart
+	probing      bool     // it has sent a probe for the next free number, and has no response yet
+	parted       bool     // it has sent a probe since it last crossed
 	resumed      bool
-	failed       []bool // by address: it may be avoiding that one
+	failed       []bool // by address: the device may be avoiding that server
 }
 
-// step is one of a device's machine.
+// clientStep is one step of a device's session.Client.
 type step struct {
 	in   session.ClientInput
-	from *history // nil unless in is an answer
+	from *history // the history that responded; nil unless in is a response
 	out  session.ClientOutput
 
-	// Before the step:
+	// The client's state before the step.
 	pending []session.Line
 	server  int
 	epoch   uint64
 }
 
-// recovered goes back to what the outbox knows.
+// recovered resets the checks' state to what the outbox has saved, after a restart of the client.
 func (d *device) recovered() {
 	d.observed = observed{commands: d.commands, knows: d.saved, saved: d.saved, failed: make([]bool, len(d.conns))}
 	for _, c := range d.commands {
@@ -79,7 +80,7 @@ func (d *device) recovered() {
 	}
 }
 
-// checkRun looks at a command that a history has just committed.
+// checkRun checks a command that a history has just committed. before is the index at which it ran before, or 0.
 func (c *command) checkRun(h *history, before raft.Index) {
 	switch d := c.device; {
 	case before != 0:
@@ -142,7 +143,7 @@ func (d *device) checkNote(st *step, n session.ClientNote) {
 	}
 }
 
-// checkCrossing looks at the step in which a device goes on with another history.
+// checkCrossing checks the step in which a device switches to another history.
 func (d *device) checkCrossing(st *step) {
 	s := d.s
 	from := d.knows.history
@@ -187,8 +188,8 @@ func (d *device) checkCrossing(st *step) {
 	d.parted = false
 }
 
-// crossedWithLostPosition says that the cluster went back in time during the crossing. The device keeps the highest
-// position that it was told meanwhile, so it may learn of that rollback later, and cross again.
+// crossedWithLostPosition reports whether the cluster was rolled back during the crossing. The device keeps the highest
+// position that it received in the meantime, so it may detect that rollback later and cross again.
 func (d *device) crossedWithLostPosition(st *step) bool {
 	p := d.shown
 	to := st.from
@@ -197,10 +198,11 @@ func (d *device) crossedWithLostPosition(st *step) bool {
 	return shownBeforeRollback && d.machine.Pos().Index == uint64(p.index) && uint64(p.index) > answer.Index
 }
 
-// checkHeldBack demands that a fenced device which has just crossed lets nobody wait for what it will not send.
+// checkHeldBack verifies that a fenced device which has just crossed keeps no caller waiting for a command that it will
+// not send.
 func (d *device) checkHeldBack() {
 	pending := d.machine.Outbox()
-	// a login takes the others along
+	// A pending sign-in will release the other commands.
 	if d.machine.Stopped() == "" || slices.ContainsFunc(pending, func(l session.Line) bool { return l.Alone }) {
 		return
 	}
@@ -211,8 +213,8 @@ func (d *device) checkHeldBack() {
 	}
 }
 
-// checkOrder asks the device which of any two clusters has taken the other's place. Its shell asks so for
-// feeds and connections.
+// checkOrder verifies the device's answer to Supersedes for every pair of clusters. Its shell relies on that for feeds
+// and connections.
 func (d *device) checkOrder() {
 	k := &d.knows
 	knownFalse := func(h *history) bool {
@@ -227,9 +229,9 @@ func (d *device) checkOrder() {
 			want := a.number > b.number && a.epoch != b.epoch
 			switch {
 			case a.epoch == k.left && (b.epoch == k.history.epoch || a.epoch > k.history.epoch):
-				want = false // it never returns
+				want = false // a device never returns to the epoch that it left
 			case a.falseEpoch && a.number < b.number, b.falseEpoch && (!want || !knownFalse(b)):
-				continue // it cannot know
+				continue // the device cannot know the order
 			}
 			if got := d.machine.Supersedes(a.epoch, b.epoch); got != want {
 				d.s.fail(d, "%v follows %v, and takes %v for the successor of %v: %t", d, k.history, a, b, got)
@@ -238,7 +240,7 @@ func (d *device) checkOrder() {
 	}
 }
 
-// checkAttempt looks at what a device sends: nothing else while it probes, and always the newest anchor that it has.
+// checkAttempt verifies that a device sends nothing else while it is probing, and always sends its newest anchor.
 func (d *device) checkAttempt(a *session.ClientSend) {
 	seen := d.knows.seen
 	switch {
@@ -258,10 +260,10 @@ func (d *device) checkAttempt(a *session.ClientSend) {
 	}
 }
 
-// probeNumber is that of the Void with which a device asks which number is free.
+// probeNumber is the number of the Void with which a device asks for its next free number.
 const probeNumber = 1 << 62
 
-// checkTimeLimits allows for a late timer and two saves.
+// checkTimeLimits verifies that no caller waits beyond its timeout, allowing for a late timer and two saves.
 func (d *device) checkTimeLimits() {
 	for _, c := range d.commands {
 		if c.waiting && c.deadline != 0 && d.s.now > c.deadline+100*time.Millisecond {
@@ -270,7 +272,8 @@ func (d *device) checkTimeLimits() {
 	}
 }
 
-// checkNothingGivenUp looks at the step that saves a crossing. A shell could not tell which line such a Save gives up.
+// checkNothingGivenUp verifies that the Save which records a crossing drops no commands, because a shell could not tell
+// which outbox lines were dropped.
 func (d *device) checkNothingGivenUp(st *step) {
 	if before, after := countCommands(st.pending), countCommands(d.machine.Outbox()); after < before &&
 		len(st.out.Done) == 0 {
@@ -287,7 +290,7 @@ func countCommands(lines []session.Line) (n int) {
 	return n
 }
 
-// checkAnswer looks at what a device does about a server of another history.
+// checkAnswer records a response, and checks how the device reacts to a server of another history.
 func (d *device) checkAnswer(st *step, in session.Answered) {
 	s := d.s
 	r := &in.Reply
@@ -298,7 +301,7 @@ func (d *device) checkAnswer(st *step, in session.Answered) {
 	if pos, _ := d.machine.Shown(); pos == r.Pos {
 		d.shown = point{st.from, raft.Index(pos.Index)}
 	}
-	// A device keeps one anchor, the highest. If answers of two histories overtake each other, it may be of either.
+	// A device keeps only the highest anchor. If responses from two histories are reordered, it may come from either.
 	if k, index := &d.knows, raft.Index(r.Pos.Index); r.Check != 0 && index >= k.highest &&
 		(k.crossings == 0 || st.from.number >= k.history.number) {
 		k.highest = index
@@ -306,11 +309,12 @@ func (d *device) checkAnswer(st *step, in session.Answered) {
 			k.seen = point{}
 		}
 	}
-	// Refusals count, too: a device cannot tell a late one of a lost history from the news of another rollback.
+	// Rejections count too, because a device cannot tell a late rejection from a lost history from evidence of another
+	// rollback.
 	if k := &d.knows; k.history != nil && st.from.epoch == k.history.epoch && st.from.number < k.history.number {
 		k.strayed = k.strayed || d.sent.partings == d.partings
 	}
-	if shown, _ := d.machine.Shown(); r.Pos.Epoch != shown.Epoch { // whatever the code
+	if shown, _ := d.machine.Shown(); r.Pos.Epoch != shown.Epoch { // regardless of the error code
 		d.failed[in.Server] = true
 	}
 	if r.Code != string(replica.WrongEpoch) {
@@ -335,7 +339,7 @@ func (d *device) checkAnswer(st *step, in session.Answered) {
 var classWords = [...]string{session.Unknown: "unknown", session.Applied: "applied", session.Rejected: "rejected",
 	session.NotApplied: "not applied"}
 
-// checkOutcome looks at what a caller is told.
+// checkOutcome checks the outcome that a caller receives.
 func (d *device) checkOutcome(st *step, o *session.Outcome) {
 	s := d.s
 	c := d.commandOf(o.Command)
@@ -376,7 +380,7 @@ func (d *device) checkOutcome(st *step, o *session.Outcome) {
 	}
 }
 
-// checkServed looks at an answer that the device has taken for true.
+// checkServed checks a response that the device has accepted as final.
 func (d *device) checkServed(h *history, r *session.Reply) {
 	k := &d.knows
 	seen := d.sent.seen
@@ -385,7 +389,7 @@ func (d *device) checkServed(h *history, r *session.Reply) {
 	case k.crossings > 0 && h.number < k.history.number:
 		d.s.fail(d, "%v has crossed to %v, and takes an answer of %v", d, k.history, h)
 	case h.epoch != k.history.epoch:
-		if !r.Replayed && d.sent.epoch != 0 { // a signup that showed no epoch may have reached any cluster
+		if !r.Replayed && d.sent.epoch != 0 { // a signup without an epoch may have reached any cluster
 			d.s.fail(d, "%v has the numbers of %v, and is served by %v", d, k.history, h)
 		}
 	case !r.Replayed && seen.in != nil && h.number > seen.in.number && h.lacks(seen):
@@ -396,8 +400,8 @@ func (d *device) checkServed(h *history, r *session.Reply) {
 	}
 }
 
-// checkSave looks at the outbox as a Save will leave it. It must hold just what is pending, and be wholly
-// of one history.
+// checkSave checks the outbox that a Save will produce. It must contain exactly the pending commands, and belong
+// entirely to one history.
 func (d *device) checkSave(box *session.ClientRecovered) {
 	commands := func(lines []session.Line) []session.Line {
 		return slices.DeleteFunc(lines, func(l session.Line) bool { return l.Void })
@@ -424,7 +428,7 @@ func (d *device) describe(lines []session.Line) (list []any) {
 	return list
 }
 
-// checkNothingDropped demands that each command of a device at rest has had its outcome.
+// checkNothingDropped verifies that every command of an idle device has an outcome.
 func (d *device) checkNothingDropped() {
 	for _, c := range d.commands {
 		if c.answeredBy == nil && !c.never && !c.voided {

@@ -11,16 +11,17 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// The rules for servers. They refuse a request of another epoch, and one whose anchor they lack. They refuse no other.
-// All that they serve has a check, and the operator hears of each rollback that a known device shows.
+// This file checks the rules for servers. A server rejects a request from another epoch, or with an anchor that is not
+// in its log, and rejects no other request for its history. Every response that it serves carries a log checksum, and
+// the operator is notified of each rollback that a known device reveals.
 
-// anchors are those that servers have given out.
+// issuedAnchors holds the anchors that servers have issued.
 type anchors struct {
-	points map[shown]point // looked up only
+	points map[shown]point // where each anchor was issued; never iterated
 	list   []shown
 }
 
-// shown is what a request says of its history.
+// requestPosition is the position and anchor that a request carries.
 type shown struct {
 	pos    replica.Pos
 	anchor session.Anchor
@@ -37,15 +38,15 @@ type callID struct {
 	id   uint64
 }
 
-// asked is a request that a server has not answered yet.
+// openRequest is a request that a server has not responded to yet.
 type asked struct {
 	shown
 	by        *device
-	stranger  bool // it has the wrong token
+	stranger  bool
 	stale     bool
 	command   bool
-	committed int       // entries of the history when it came
-	role      raft.Role // of the server then
+	committed int       // length of the history's log when the request arrived
+	role      raft.Role // the server's role when the request arrived
 }
 
 func (v *server) call(by *device, c replica.Call) {
@@ -55,8 +56,8 @@ func (v *server) call(by *device, c replica.Call) {
 	v.take(replica.Calls{List: []replica.Call{c}})
 }
 
-// probeLater shows some server some anchor, again and again. A device shows each lost anchor only until
-// it is told, and has no feed.
+// probeLater repeatedly presents a random anchor to a random server. This adds coverage, because a device presents a
+// lost anchor only until it is rejected, and has no feed.
 func (s *scenario) probeLater() {
 	s.after(s.roll.Between(0, 60*time.Millisecond), func() {
 		if list := s.anchors.list; len(list) > 0 && len(s.histories) > 1 {
@@ -100,7 +101,7 @@ func (v *server) probe(d *device, what shown) {
 	v.call(d, c)
 }
 
-// checkOutput looks at all that a step tells clients and the operator.
+// checkOutput checks everything that a step reports to clients and to the operator.
 func (v *server) checkOutput() {
 	s := v.s
 	reports := 0
@@ -122,7 +123,7 @@ func (v *server) checkOutput() {
 			s.fail(a.by, "%v gives a check with a stale read, for which it has not judged the anchor", v)
 		case a.stale:
 			if r.Class == session.Applied && a.anchor.Index <= uint64(r.Pos.Index) {
-				a.pos.Index = 0 // only a read index could show that it is lost
+				a.pos.Index = 0 // only a linearizable read could show that the position is lost
 				v.checkTaken(a, "a stale read", false)
 			}
 		case r.Class != session.NotApplied && r.Check == 0 && v.canCheck(r.Pos):
@@ -150,7 +151,8 @@ func (v *server) checkOutput() {
 	v.checkReports(reports)
 }
 
-// canCheck says that the server has what it needs for a check: the entry, or its stretch.
+// canCheck reports whether the server can compute a checksum for a position. It needs either the entry itself or the
+// log summaries that exist from feature level Teams on.
 func (v *server) canCheck(pos replica.Pos) bool {
 	return v.s.level >= chat.Teams || pos.Index > v.disk.Compact.Index
 }
@@ -170,10 +172,12 @@ func (v *server) giveAnchor(pos replica.Pos, check uint64) {
 	}
 }
 
-// anchored is where the anchor of a request was given. It is zero if that has no check.
+// anchorOrigin returns the point at which a request's anchor was issued, or the zero value if the anchor has no
+// checksum.
 func (v *server) anchored(a asked) point { return v.s.anchors.points[anchorAt(a.pos.Epoch, a.anchor)] }
 
-// checkTaken looks at a request that a server has served. A recorded answer is true in both histories.
+// checkAccepted checks a request that a server has served. recorded means that the response was replayed from the
+// session table, so it is true in both histories.
 func (v *server) checkTaken(a asked, what string, recorded bool) {
 	switch p := v.anchored(a); {
 	case a.pos.Epoch != 0 && a.pos.Epoch != v.epoch:
@@ -189,7 +193,7 @@ func (v *server) checkTaken(a asked, what string, recorded bool) {
 	}
 }
 
-// checkRefused looks at E_OTHER_HISTORY, and returns how many reports to the operator it calls for.
+// checkRefused checks an E_OTHER_HISTORY response, and returns how many reports to the operator it requires.
 func (v *server) checkRefused(a asked) (reports int) {
 	if a.pos.Epoch != v.epoch && a.pos.Epoch != 0 {
 		return 0
@@ -207,7 +211,8 @@ func (v *server) checkRefused(a asked) (reports int) {
 	return 0
 }
 
-// checkDeclined is checkRefused for a feed. A server that knows its leader must not just send a lost one elsewhere.
+// checkDeclined is like checkRefused for a feed. A server that knows its leader must report a lost position instead of
+// just sending the feed to another server.
 func (v *server) checkDeclined(a asked, c replica.Closing) (reports int) {
 	sameEpoch := a.pos.Epoch == v.epoch
 	p := v.anchored(a)

@@ -11,15 +11,15 @@ import (
 	"parley/sim/internal/disk"
 )
 
-// cluster is the servers of one history. Their disks answer at once, and their links lose nothing.
+// cluster is the set of servers of one history. Their disks respond immediately, and their links lose no messages.
 type cluster struct {
 	*history
 	s           *scenario
 	site        int
 	servers     []*server
 	stopped     bool
-	withMemory  bool // it was put back with its memory
-	onlyLeavers bool // only devices reach it that have left its epoch for the newest
+	withMemory  bool // it was rolled back together with its memory
+	onlyLeavers bool // reachable only by devices that have left its epoch for the newest one
 }
 
 type server struct {
@@ -29,15 +29,15 @@ type server struct {
 	machine *replica.Machine
 	memory  memory
 	out     replica.Output
-	behind  time.Duration // of the scenario's time is its clock
+	behind  time.Duration // how far its clock is behind the scenario's time
 	tickAt  time.Duration
-	lag     time.Duration // of messages to it
+	lag     time.Duration // delay of messages to this server
 	spools  map[uint64]replica.Spool
 	conns   map[replica.Conn]*connection
 	asked   map[callID]asked
 }
 
-// memory is what makes a machine again: how it began, and all its inputs.
+// machineRecording holds a replica's initial state and all of its inputs. Replaying them reproduces its memory.
 type memory struct {
 	config    replica.Config
 	recovered replica.Recovered
@@ -49,16 +49,16 @@ type timedInput struct {
 	in replica.Input
 }
 
-// image is what a snapshot of virtual machines has of a cluster.
+// clusterImage is a VM snapshot of a cluster.
 type image struct {
 	committed raft.Index
 	disks     []*disk.Disk
-	memory    *memory // of its only server; nil: the servers start anew
+	memory    *memory // the memory of its only server; nil if the servers restart from disk
 }
 
 func (v *server) String() string { return fmt.Sprintf("n%d of %v", v.id, v.history) }
 
-// found begins the first cluster, and waits for its feature level.
+// createFirstCluster starts the first cluster, and waits until it reaches its feature level.
 func (s *scenario) found() {
 	h := newHistory(0)
 	settings := chat.DefaultSettings()
@@ -85,7 +85,7 @@ func (s *scenario) restoredDisks(h *history, backup *replica.Held) (disks []*dis
 	return disks
 }
 
-// allCommitted says that no disk has an entry whose fate is open.
+// allCommitted reports whether every entry on every disk is committed.
 func (c *cluster) allCommitted() bool {
 	return !slices.ContainsFunc(c.servers, func(v *server) bool { return int(v.disk.Last()) > len(c.log) })
 }
@@ -101,7 +101,8 @@ func (c *cluster) image(withMemory bool) image {
 	return m
 }
 
-// begin starts the servers of a history, which becomes the newest. One follower of three may lag.
+// startCluster starts the servers of a history, which becomes the newest one. In a cluster of three, one server may
+// have a slow link.
 func (s *scenario) begin(h *history, site int, disks []*disk.Disk, old *memory) {
 	c := &cluster{history: h, s: s, site: site, withMemory: old != nil}
 	s.clusters[site] = c
@@ -136,7 +137,7 @@ func (s *scenario) begin(h *history, site int, disks []*disk.Disk, old *memory) 
 
 const holdCalls = 300 * time.Millisecond
 
-// wake makes the machine that a memory describes. Its clock goes on from the last input.
+// resume recreates a replica by replaying a recording. Its clock continues from the last input.
 func (v *server) wake(m memory) {
 	var err error
 	v.machine, err = replica.New(m.config, cloned(m.recovered), 0)
@@ -151,13 +152,13 @@ func (v *server) wake(m memory) {
 	v.take(replica.Tick{})
 }
 
-// cloned returns r with a log that its machine may keep.
+// cloneRecovered returns r with a copy of its log, which a replica may keep.
 func cloned(r replica.Recovered) replica.Recovered {
 	r.Raft.Entries = slices.Clone(r.Raft.Entries)
 	return r
 }
 
-// stop ends a cluster, which may be nil. What it has sent still arrives.
+// stop shuts down a cluster, which may be nil. Responses that it has already sent are still delivered.
 func (s *scenario) stop(c *cluster) {
 	if c == nil {
 		return
@@ -174,7 +175,7 @@ func (s *scenario) stop(c *cluster) {
 	}
 }
 
-// take steps the machine, and then again with whatever its disk answers.
+// step passes an input to the replica, followed by its disk's responses to each step.
 func (v *server) take(first replica.Input) {
 	s := v.s
 	for inputs := []replica.Input{first}; len(inputs) > 0 && !v.stopped && s.Failure == ""; inputs = inputs[1:] {
@@ -250,7 +251,7 @@ func (v *server) useDisk() (answers []replica.Input) {
 	return answers
 }
 
-// learnCommitted adds to the history what this server is the first to commit.
+// learnCommitted appends to the history the entries that this server is the first to commit.
 func (v *server) learnCommitted() {
 	for commit := v.machine.Raft().Status().Commit; int(commit) > len(v.log); {
 		e, ok := v.disk.Entry(raft.Index(len(v.log) + 1))

@@ -7,24 +7,24 @@ import (
 	"parley/core/session"
 )
 
-// connection is a device's stream to an address. It keeps the order in each direction.
+// connection is a device's stream to an address. It preserves the order of messages in each direction.
 type connection struct {
 	device   *device
 	address  int
-	server   *server // nil: nothing answers there
+	server   *server // nil if no server is reachable at the address
 	id       replica.Conn
-	up, down time.Duration      // nothing arrives before
-	attempts map[uint64]attempt // by ID; looked up only
-	unsent   []uint64           // attempts for which there was no server
-	closed   bool               // the device may still read what was sent before
-	deaf     bool               // it has lost an answer, so no later one arrives
+	up, down time.Duration      // the earliest arrival time of the next message in each direction
+	attempts map[uint64]attempt // by attempt ID; never iterated
+	unsent   []uint64           // attempts that were not sent, because there was no server
+	closed   bool               // the device may still receive what was sent before the close
+	deaf     bool               // a response was lost, so no later one arrives either
 }
 
 // attempt is a call that a device has sent.
 type attempt struct {
 	number   uint64
-	epoch    uint64 // that it showed
-	seen     point  // by the device then
+	epoch    uint64 // the epoch in the request
+	seen     point  // the last position that the device had seen when it sent the request
 	partings int
 }
 
@@ -62,7 +62,8 @@ func (c *connection) send(call replica.Call) {
 	s.after(c.up-s.now, func() {
 		switch v := c.server; {
 		case c.closed:
-		case !s.calm && s.oneIn(25): // as a server says before it looks at a call. The next numbers then meet a gap
+		case !s.calm && s.oneIn(25):
+			// Servers return E_BUSY before they examine a call. The following command numbers then hit a gap.
 			c.reply(replica.Reply{ID: call.ID, Class: session.NotApplied, Code: string(replica.Busy), AfterMs: 5,
 				Pos: replica.Pos{Epoch: v.epoch, Index: v.disk.Applied}})
 		default:
@@ -97,7 +98,7 @@ func (c *connection) deliver(delay time.Duration, do func()) {
 	})
 }
 
-// close ends the connection. The device learns of it after the answers that are on their way.
+// close closes the connection. The device learns of that after the responses that are in flight.
 func (c *connection) close() {
 	if c.closed {
 		return
@@ -114,7 +115,7 @@ func (d *device) lose(address int, unsent []uint64) {
 	d.take(session.ServerDown{Server: address, Unsent: unsent}, nil)
 }
 
-// dropConnections breaks all, and loses what is on its way.
+// dropConnections breaks all of the device's connections, and loses the messages in flight.
 func (d *device) dropConnections() {
 	for address, c := range d.conns {
 		if c != nil {

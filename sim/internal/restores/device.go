@@ -14,22 +14,22 @@ import (
 )
 
 const (
-	silence    = 150 * time.Millisecond // after which a client asks the next server
+	silence    = 150 * time.Millisecond // after this time, a client tries the next server
 	fullOutbox = 12
 )
 
-// device is a client with an account of its own, an outbox that survives crashes, and a person who writes
-// to themselves.
+// device is a simulated client with its own account, an outbox that survives crashes, and a user who sends messages to
+// themselves.
 type device struct {
 	s       *scenario
 	name    string
 	id      session.DeviceID
 	token   session.Token
-	follows bool // ClientConfig.FollowRestore
+	follows bool // see session.ClientConfig.FollowRestore
 	window  int
 	box     session.ClientRecovered
-	member  bool // its signup was answered
-	unknown bool // a cluster that does not know it has refused its login
+	member  bool // its signup has succeeded
+	unknown bool // a cluster that does not know the device has rejected its sign-in
 
 	life    int
 	machine *session.Client
@@ -37,7 +37,7 @@ type device struct {
 	tickAt  time.Duration
 	saving  *save
 	lastID  uint64
-	login   uint64 // the ID of the one that is under way; 0: none
+	login   uint64 // ID of the sign-in in progress, or 0
 	final   *command
 
 	deafUntil, slowUntil, cutUntil time.Duration
@@ -46,7 +46,7 @@ type device struct {
 	observed
 }
 
-// save is one that is on its way to the outbox.
+// pendingSave is a write to the outbox that has not completed yet.
 type save struct {
 	box   session.ClientRecovered
 	knows knowledge
@@ -68,7 +68,7 @@ func (s *scenario) newDevice() *device {
 	return d
 }
 
-// begin makes a machine of what the outbox holds.
+// start creates the session.Client from the saved outbox.
 func (d *device) begin() {
 	s := d.s
 	d.life++
@@ -91,7 +91,7 @@ func (d *device) begin() {
 	d.actLater()
 }
 
-// crash starts the client again. The save that is on its way is there or not.
+// crash restarts the client. A pending save may or may not have completed.
 func (d *device) crash() {
 	s := d.s
 	if d.saving != nil && (s.oneIn(2) || d.box.NextDSeq == 0) {
@@ -104,7 +104,7 @@ func (d *device) crash() {
 	d.begin()
 }
 
-// later makes something happen to this life of the client.
+// later schedules do, unless the client has restarted by then.
 func (d *device) later(delay time.Duration, do func()) {
 	life := d.life
 	d.s.after(delay, func() {
@@ -114,14 +114,14 @@ func (d *device) later(delay time.Duration, do func()) {
 	})
 }
 
-// disturb may keep answers from the device, for longer than the cluster will last.
+// disturb may drop or delay the device's responses, possibly until after the cluster has been replaced.
 func (d *device) disturb() {
 	s := d.s
 	until := s.now + s.roll.Between(50*time.Millisecond, 400*time.Millisecond)
 	switch s.roll.UpTo(12) {
 	case 0:
 		d.takeOver()
-	case 1: // a signup whose answer will be missing
+	case 1: // a signup whose response will be lost
 		d = d.giveUp()
 		d.later(s.roll.Between(5*time.Millisecond, 20*time.Millisecond), func() { d.deafUntil = until })
 		s.after(until-s.now, d.dropConnections)
@@ -147,7 +147,7 @@ func (d *device) takeOver() {
 	}
 }
 
-// giveUp replaces the device by a new one, with a new account.
+// replace replaces the device with a new one that has a new account.
 func (d *device) giveUp() *device {
 	s := d.s
 	s.say(d, "%v is given up", d)
@@ -166,7 +166,7 @@ func (d *device) actLater() {
 	})
 }
 
-// act is what the person does next.
+// act performs the user's next action.
 func (d *device) act() {
 	s := d.s
 	pending := d.machine.Outbox()
@@ -175,7 +175,7 @@ func (d *device) act() {
 		d.logIn()
 	case stopped == string(replica.WrongEpoch) && d.machine.Pos().Epoch == s.newest.epoch &&
 		d.refusedBy.epoch == s.newest.epoch:
-		if s.calm && !d.member && len(pending) == 0 { // its signup was refused
+		if s.calm && !d.member && len(pending) == 0 { // its signup was rejected
 			d.giveUp()
 		} else if s.calm {
 			s.say(d, "%v is resumed", d)
@@ -200,7 +200,7 @@ func (d *device) act() {
 		d.crash()
 	case s.oneIn(6):
 		d.dropConnections()
-		// it turns to another server, which may be of another cluster
+		// The client moves to another server, which may belong to another cluster.
 		d.take(session.ServerDown{Server: d.machine.Server()}, nil)
 	case s.oneIn(3):
 		d.read()
@@ -209,7 +209,7 @@ func (d *device) act() {
 	}
 }
 
-// atRest says that the newest cluster has answered the device's last command, and nothing is pending.
+// atRest reports whether the newest cluster has responded to the device's last command, and nothing is pending.
 func (d *device) atRest() bool {
 	return d.final != nil && d.final.answeredBy == d.s.newest.history && d.machine.Idle() && d.machine.Stopped() == ""
 }
@@ -221,7 +221,7 @@ func (d *device) read() {
 	}
 }
 
-// write gives some commands at once, with or without a time limit.
+// write submits a burst of commands, with or without a timeout.
 func (d *device) write() {
 	s := d.s
 	for range s.roll.LogUpTo(5) {
@@ -272,7 +272,7 @@ func (d *device) void(l session.Line) {
 	}
 }
 
-// retryAll asks after the commands for which nobody waits, with little patience.
+// retryAll asks for the outcome of each pending command that no caller is waiting for, with a short timeout.
 func (d *device) retryAll() {
 	for _, l := range d.machine.Outbox() {
 		isOrdinary := !l.First && !l.Alone
@@ -287,7 +287,8 @@ func (d *device) retryAll() {
 	}
 }
 
-// crossed may crash the device, or cut it off, so that its commands time out before they reach the new cluster.
+// disturbAfterCrossing may crash the device, or cut it off so that its commands time out before they reach the new
+// cluster.
 func (d *device) crossed() {
 	switch s := d.s; s.roll.UpTo(4) {
 	case 0:
@@ -300,7 +301,7 @@ func (d *device) crossed() {
 	}
 }
 
-// commandOf returns nil for a Void.
+// commandOf returns the submitted command with the given encoding, or nil for a Void.
 func (d *device) commandOf(encoded []byte) *command {
 	c, _ := chat.DecodeCommand(encoded)
 	return d.s.commands[textOf(c)]
@@ -324,7 +325,7 @@ func (d *device) answered(c *connection, r *replica.Reply) {
 		c.server.history)
 }
 
-// request and answer are words for the story.
+// describeRequest names a request for the scenario's story.
 func request(number uint64) string {
 	switch number {
 	case 0:
@@ -342,7 +343,8 @@ func answer(code string, expected uint64) string {
 	return cmp.Or(code, "done")
 }
 
-// take steps the machine and does what it asks for. from is the history that has answered, if the input is an answer.
+// step passes an input to the client and carries out its output. If the input is a response, from is the history that
+// sent it.
 func (d *device) take(in session.ClientInput, from *history) {
 	s := d.s
 	if s.Failure != "" {
@@ -376,7 +378,7 @@ func (d *device) take(in session.ClientInput, from *history) {
 	}
 	if at := d.machine.Deadline(); at != d.tickAt && at != session.Never {
 		d.tickAt = at
-		// timers are late, so an answer may find a time-out due
+		// Timers fire late, so a response may arrive when a timeout is already due.
 		d.later(max(at-s.now, 0)+s.roll.Between(0, 20*time.Millisecond), func() {
 			if d.tickAt == at {
 				d.tickAt = -1
@@ -405,7 +407,7 @@ func (d *device) attempt(a *session.ClientSend) {
 	conn.send(call)
 }
 
-// save does what an outbox file does.
+// save applies a Save to the outbox, as an outbox file would.
 func (d *device) save(v *session.Save) {
 	box := d.box
 	box.Lines = slices.DeleteFunc(slices.Clone(box.Lines), func(l session.Line) bool {

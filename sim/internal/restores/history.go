@@ -9,22 +9,23 @@ import (
 	"parley/core/session"
 )
 
-// history is what one cluster has committed, with what it has inherited. Each is forked from the one before.
+// history is the committed log of one cluster, including the entries that it has inherited. Each history is forked from
+// the previous one.
 type history struct {
-	number     int // in the order of birth
+	number     int // position in the order of creation
 	epoch      uint64
-	chain      raft.Chain // that its founders began with
-	falseEpoch bool       // an hour in the future
-	rolledBack bool       // it, or one before it, came of a rollback
+	chain      raft.Chain // the chain checksum that its servers were configured with
+	falseEpoch bool       // its epoch comes from a clock that is an hour ahead
+	rolledBack bool       // this history or an ancestor resulted from a rollback
 
 	log     []entry
-	ran     map[string]raft.Index       // commands that have used their number, by text; looked up only
-	numbers map[session.DeviceID]uint64 // the last that each device has used; looked up only
+	ran     map[string]raft.Index       // the index at which each command ran, by text; never iterated
+	numbers map[session.DeviceID]uint64 // the last command number that each device has used; never iterated
 }
 
 type entry struct {
 	chain   raft.Chain
-	request replica.Request // zero unless it is a command
+	request replica.Request // zero unless the entry is a command
 }
 
 func newHistory(number int) *history {
@@ -45,7 +46,8 @@ func (h *history) fork(at raft.Index, number int) *history {
 	return next
 }
 
-// add appends an entry. If a command runs with it, add returns its text, and where that has run before.
+// add appends an entry. If the entry executes a command, add returns the command's text and the index at which it ran
+// before, or 0.
 func (h *history) add(e entry) (text string, before raft.Index) {
 	h.log = append(h.log, e)
 	r := &e.request
@@ -60,7 +62,7 @@ func (h *history) add(e entry) (text string, before raft.Index) {
 	return text, before
 }
 
-// textOf returns what tells a command from all others. A Void has none.
+// textOf returns the text that uniquely identifies a command, or "" for a Void.
 func textOf(c chat.Command) string {
 	switch c := c.(type) {
 	case chat.Send:
@@ -73,19 +75,20 @@ func textOf(c chat.Command) string {
 	return ""
 }
 
-// point is a place in a history. The zero value is before all.
+// historyPoint is a log position in a history. The zero value precedes all positions.
 type point struct {
 	in    *history
 	index raft.Index
 }
 
-// has says that a point is also one of this history.
+// has reports whether this history contains the log up to the point p.
 func (h *history) has(p point) bool {
 	return p.index == 0 || (int(p.index) <= len(h.log) && h.log[p.index-1].chain == p.in.log[p.index-1].chain)
 }
 
-// lacks says that this history has lost a client's command up to a point, which a server must notice. Between has and
-// lacks lie entries that nobody misses, and the one case in a million in which the 20 bits of two checks are equal.
+// lacks reports whether this history has lost a client's command up to the point p, which a server must detect. Neither
+// has nor lacks is true if only other entries were lost, or in the one case in a million in which two 20-bit checksums
+// collide.
 func (h *history) lacks(p point) bool {
 	if p.index == 0 {
 		return false

@@ -22,15 +22,15 @@ import (
 	"parley/sim/plan"
 )
 
-// Result is what a scenario came to.
+// Result is the outcome of a scenario.
 type Result struct {
-	Failure string      // the rule that was broken; empty: none
-	Story   []string    // with a failure: what happened to the clusters, and last to the device concerned
-	Marks   []plan.Mark // each once
+	Failure string      // the violated rule; empty if the scenario passed
+	Story   []string    // for a failure, the cluster events and the affected device's last events
+	Marks   []plan.Mark // the coverage points reached, without duplicates
 	Events  uint64
 }
 
-// Run plays the scenario of a seed.
+// Run runs the scenario for a seed.
 func Run(seed uint64) Result {
 	r := play(seed, false)
 	if r.Failure != "" {
@@ -41,9 +41,9 @@ func Run(seed uint64) Result {
 
 const (
 	devices     = 4
-	sites       = 3                 // groups of addresses; each has one cluster at most
+	sites       = 3                 // groups of addresses, each with at most one cluster
 	firstDate   = 1_767_225_600_000 // in Unix milliseconds
-	storyLength = 30                // lines about the device
+	storyLength = 30                // maximum number of story lines about the device
 	maxEvents   = 50_000
 )
 
@@ -51,24 +51,24 @@ type scenario struct {
 	Result
 	roll    *plan.Roll
 	now     time.Duration
-	queue   []event       // the latest first
-	skipped time.Duration // by which wall clocks are ahead of now
+	queue   []event       // sorted by time, latest first
+	skipped time.Duration // how far the wall clocks are ahead of now
 	voters  int
-	blind   bool  // devices and servers do not exchange anchors, as with servers of 0.2
-	level   uint8 // the feature level in force
-	keep    int   // entries behind the applied one
+	blind   bool  // devices and servers exchange no anchors, as in release 0.2
+	level   uint8 // the active feature level
+	keep    int   // log entries that servers keep before the applied index
 
-	clusters  [sites]*cluster // nil: nothing answers there
+	clusters  [sites]*cluster // by site; nil if no cluster runs there
 	newest    *cluster
 	histories []*history
-	trueEpoch uint64 // the highest that no wrong clock has made
+	trueEpoch uint64 // the highest epoch that did not come from a wrong clock
 	backups   []*replica.Held
 	devices   []*device
-	accounts  []string // one for each device that there ever was
+	accounts  []string // one for each device that has ever existed
 	conns     replica.Conn
-	commands  map[string]*command // by text; looked up only
+	commands  map[string]*command // by text; never iterated
 	anchors   anchors
-	calm      bool // the last phase: no more faults
+	calm      bool // the last phase has begun, which injects no faults
 
 	narrate bool
 	lines   []line
@@ -79,7 +79,7 @@ type event struct {
 	do func()
 }
 
-// line is one of the story. who is nil if it concerns all.
+// storyLine is one line of the scenario's story. who is nil if the line concerns all devices.
 type line struct {
 	who  *device
 	text string
@@ -102,7 +102,8 @@ func play(seed uint64, narrate bool) (r Result) {
 	s.keep = []int{1, 4, 1000}[s.roll.UpTo(3)]
 	s.blind = s.oneIn(8)
 	s.level = chat.NewestLevel
-	if s.oneIn(6) { // only the log tells of a rollback then, so it is not compacted
+	// At this level only the log itself can reveal a rollback, so it is not compacted.
+	if s.oneIn(6) {
 		s.level = chat.Teams - 1
 		s.keep = 1000
 	}
@@ -120,7 +121,7 @@ func play(seed uint64, narrate bool) (r Result) {
 	return
 }
 
-// after makes something happen. Events of one instant keep their order.
+// after schedules do to run after d. Simultaneous events run in the order in which they were scheduled.
 func (s *scenario) after(d time.Duration, do func()) {
 	at := s.now + d
 	i := len(s.queue)
@@ -132,7 +133,7 @@ func (s *scenario) after(d time.Duration, do func()) {
 
 func (s *scenario) run(d time.Duration) { s.runUntil(d, func() bool { return false }) }
 
-// runUntil says whether done came true in time.
+// runUntil runs events until done returns true, and reports whether that happened within limit.
 func (s *scenario) runUntil(limit time.Duration, done func() bool) bool {
 	for until := s.now + limit; s.Failure == ""; {
 		if done() {
@@ -158,11 +159,12 @@ func (s *scenario) date() int64 { return firstDate + (s.now + s.skipped).Millise
 
 func (s *scenario) oneIn(n int) bool { return s.roll.UpTo(n) == 0 }
 
-// replaceCluster saves the newest cluster's state, lets it go on, and then loses what it has done since.
+// replaceCluster saves the newest cluster's state, lets the cluster continue, and then restores it or rolls it back,
+// which loses everything since.
 func (s *scenario) replaceCluster() {
 	s.run(s.roll.Between(0, 400*time.Millisecond))
 	for _, d := range s.devices {
-		d.disturb() // so the backup has commands whose answers have not arrived
+		d.disturb() // the backup will then contain commands whose responses were lost
 	}
 	s.run(s.roll.Between(0, 80*time.Millisecond))
 	c := s.newest
@@ -185,7 +187,8 @@ func (s *scenario) replaceCluster() {
 	}
 }
 
-// runToLoss lets happen what will be lost. Some of the last answers arrive only when the next cluster runs.
+// runToLoss runs the period whose entries will be lost. Some of its last responses arrive only after the next cluster
+// has started.
 func (s *scenario) runToLoss() {
 	s.run(s.roll.Between(0, 250*time.Millisecond))
 	for _, d := range s.devices {
@@ -198,7 +201,7 @@ func (s *scenario) runToLoss() {
 	s.run(10 * time.Millisecond)
 }
 
-// restore makes a new cluster of a backup, at the old addresses or at others.
+// restore creates a new cluster from a backup, at the old addresses or at different ones.
 func (s *scenario) restore(backup *replica.Held) {
 	old := s.newest
 	site := s.roll.UpTo(sites)
@@ -211,7 +214,7 @@ func (s *scenario) restore(backup *replica.Held) {
 	case !hadFalse && s.oneIn(3):
 		h.epoch += uint64(time.Hour.Milliseconds())
 		h.falseEpoch = true
-	case s.oneIn(4): // a clock that is ahead by less than devices allow
+	case s.oneIn(4): // a clock that is ahead, but within the devices' tolerance
 		h.epoch = max(h.epoch, uint64(s.date()+(5*time.Minute).Milliseconds()))
 		fallthrough
 	default:
@@ -220,7 +223,7 @@ func (s *scenario) restore(backup *replica.Held) {
 	s.say(nil, "%v is restored at site %d from the backup of entry %d, with epoch %d (from a wrong clock: %t)",
 		h, site, len(h.log), h.epoch, h.falseEpoch)
 	s.stop(s.clusters[site])
-	// A device cannot tell the order of a false epoch and another one, unless it has left one for the other.
+	// A device cannot order an epoch from a wrong clock and another epoch, unless it has left one for the other.
 	confusing := h.falseEpoch || old.falseEpoch
 	for _, c := range s.clusters {
 		if c == nil {
@@ -231,7 +234,8 @@ func (s *scenario) restore(backup *replica.Held) {
 		}
 	}
 	old.onlyLeavers = confusing && old.epoch > 1
-	if confusing || hadFalse { // nor may late answers of those that have stopped arrive
+	// Late responses from the stopped clusters must not arrive either.
+	if confusing || hadFalse {
 		for _, d := range s.devices {
 			d.dropConnections()
 		}
@@ -246,7 +250,7 @@ func (s *scenario) restore(backup *replica.Held) {
 	}
 }
 
-// rollBack puts the newest cluster back to its image.
+// rollBack rolls the newest cluster back to an image.
 func (s *scenario) rollBack(m image) {
 	old := s.newest
 	h := s.fork(m.committed)
@@ -258,14 +262,15 @@ func (s *scenario) rollBack(m image) {
 		s.skipped += time.Minute
 	}
 	site := old.site
-	if other := s.roll.UpTo(sites); s.clusters[other] == nil { // so its last answers may come after the first new ones
+	// At another site, the old cluster's last responses can arrive after the new cluster's first ones.
+	if other := s.roll.UpTo(sites); s.clusters[other] == nil {
 		site = other
 	}
 	s.begin(h, site, m.disks, m.memory)
 }
 
-// fork begins a history with the first entries of the newest one. Later backups are of no use then:
-// devices follow one line.
+// fork starts a history with the first at entries of the newest one. It discards later backups, because devices follow
+// a single line of histories.
 func (s *scenario) fork(at raft.Index) *history {
 	h := s.newest.fork(at, len(s.histories))
 	s.histories = append(s.histories, h)
@@ -273,7 +278,7 @@ func (s *scenario) fork(at raft.Index) *history {
 	return h
 }
 
-// finish ends the faults and then the old clusters. Every device must come to rest with the newest.
+// finish stops the faults and the old clusters. Every device must then become idle on the newest cluster.
 func (s *scenario) finish() {
 	s.say(nil, "the faults end, and the old clusters stop")
 	s.calm = true
@@ -294,8 +299,8 @@ func (s *scenario) finish() {
 	}
 }
 
-// keepWriting lets the log grow. Without anchors a device notices a rollback only when the cluster has
-// passed its position.
+// keepWriting keeps the log growing. Without anchors, a device detects a rollback only when the cluster has passed its
+// position.
 func (s *scenario) keepWriting() {
 	if s.blind {
 		s.logInElsewhere("nobody")
@@ -303,11 +308,11 @@ func (s *scenario) keepWriting() {
 	}
 }
 
-// logInElsewhere logs in on a device that does nothing else, which fences the account's own.
+// logInElsewhere signs in to an account on a device that does nothing else, which fences the account's own device.
 func (s *scenario) logInElsewhere(name string) {
 	s.conns++
 	id := session.DeviceID{0xff, byte(s.conns), byte(s.conns >> 8)}
-	for _, v := range s.newest.servers { // one of them leads
+	for _, v := range s.newest.servers { // send to all, because one of them is the leader
 		v.take(replica.Calls{
 			List: []replica.Call{{Conn: s.conns, ID: 1, Device: id, DSeq: 1, Date: s.date(),
 				Command: chat.Login{Name: name, Takeover: true}}},
@@ -322,7 +327,7 @@ func (s *scenario) say(who *device, format string, args ...any) {
 	}
 }
 
-// fail keeps the first failure, with the story of the device that it is about. That may be nil.
+// fail records the first failure, with the story of the device that it concerns. who may be nil.
 func (s *scenario) fail(who *device, format string, args ...any) {
 	if s.Failure != "" {
 		return
@@ -340,7 +345,7 @@ func (s *scenario) fail(who *device, format string, args ...any) {
 	slices.Reverse(s.Story)
 }
 
-// must is for errors of the simulated disk, which refuses what no correct machine asks for.
+// must panics on an error from the simulated disk, which rejects only requests that a correct replica never makes.
 func (s *scenario) must(err error) {
 	if err != nil {
 		panic(err.Error())
@@ -353,7 +358,7 @@ func (s *scenario) markIf(so bool, m plan.Mark) {
 	}
 }
 
-// The situations that scenarios are to reach.
+// The coverage points that scenarios should reach.
 const (
 	decidedBeforeCrossing plan.Mark = "device crosses with an unanswered command that the new history has"
 	renumberedByCrossing  plan.Mark = "device crosses with commands that get other numbers"
@@ -367,7 +372,7 @@ const (
 	lostWithMemory        plan.Mark = "rollback with memory is noticed behind a compacted log"
 )
 
-// Marks returns all that a scenario may mark.
+// Marks returns all coverage points that a scenario can reach.
 func Marks() []plan.Mark {
 	return []plan.Mark{decidedBeforeCrossing, renumberedByCrossing, timeoutAfterCrossing, crashWhileCrossing,
 		fencedCrossing, oldServerAnswers,
