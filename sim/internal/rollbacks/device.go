@@ -6,22 +6,24 @@ import (
 	"parley/core/session"
 )
 
-// device is the real client with its outbox. States share what it points to, so a step replaces those parts.
+// device is the real client with its outbox. States share the values that it points to, so a step replaces them instead
+// of modifying them.
 type device struct {
 	client *session.Client
-	outbox *session.Save // all that is stored
-	saving *session.Save // nil: no save is under way
-	sum    hash          // of the three
+	outbox *session.Save // the complete stored outbox
+	saving *session.Save // nil if no save is in progress
+	sum    hash          // hash of client, outbox and saving
 }
 
-// The client's timers are so far apart that each kind fires only when the search chooses it.
+// The client's timers are far enough apart that each kind fires only when the search chooses it.
 const (
-	pause     = time.Microsecond // backoffs, and the delay of a save. They end before the next move
+	// shortDelay is used for backoffs and the delay of a save, which always expire before the next move.
+	pause     = time.Microsecond
 	timeLimit = time.Minute
 	silence   = time.Hour
 )
 
-// Commands are called a, b and c, and have the IDs 1 to 3.
+// The commands are named a, b and c, and have the IDs 1 to 3.
 const (
 	maxCommands = 3
 	firstReadID = 100
@@ -34,7 +36,7 @@ func commandIndex(what byte) (i int, ok bool) {
 
 func letter(i int) byte { return 'a' + byte(i) }
 
-// startClient makes a client from the outbox. current says that it need not suspect the outbox to be a backup.
+// startClient creates the client from the outbox. current means that the outbox is known not to be a stale backup.
 func (s *step) startClient(current bool) {
 	var journal session.Journal
 	journal.Apply(s.outbox)
@@ -50,7 +52,8 @@ func (s *step) startClient(current bool) {
 	s.input(0, session.Tick{})
 }
 
-// input steps a copy of the client after a wait, and then lets its pauses end.
+// input advances the clock by wait and passes in to a copy of the client. It then lets the client's short delays
+// expire.
 func (s *step) input(wait time.Duration, in session.ClientInput) {
 	c := s.client.Clone()
 	s.client = c
@@ -68,8 +71,8 @@ func (s *step) input(wait time.Duration, in session.ClientInput) {
 		}
 	}
 	must(c.Check())
-	c.Step(c.Now()+2*pause, session.Recalled{}, &s.out) // only moves the clock
-	// all time limits end together, so their distance must not tell states apart
+	c.Step(c.Now()+2*pause, session.Recalled{}, &s.out) // only advances the clock
+	// All timeouts expire together, so the time between them must not distinguish states.
 	if s.scope.bounds[timeOut] > 0 {
 		c = c.Clone()
 		c.Step(c.Now()+2*timeLimit, session.Recalled{}, &s.out)
@@ -81,7 +84,7 @@ func (s *step) input(wait time.Duration, in session.ClientInput) {
 	s.sum = hash(c.Hash()).text(string(s.bytes))
 }
 
-// carryOut does what the client's last step asks for.
+// handleOutput checks and carries out the output of the client's last step.
 func (s *step) carryOut() {
 	for _, n := range s.out.Notes {
 		s.checkNote(n)
@@ -106,7 +109,7 @@ func (s *step) carryOut() {
 	}
 }
 
-// store finishes the save, and returns the input that says so.
+// store completes the pending save, and returns the input that reports its completion.
 func (d *device) store() session.ClientInput {
 	var journal session.Journal
 	journal.Apply(d.outbox)

@@ -7,48 +7,48 @@ import (
 	"parley/core/session"
 )
 
-// A move is one thing that can happen next.
+// A move is one possible transition from a state.
 type move struct {
 	kind kind
-	arg  uint8 // which late packet, connection or line of the outbox, or how many states the cluster goes back
+	// arg selects a late packet, a connection or an outbox line, or specifies how many states the cluster goes back.
+	arg uint8
 }
 
 type kind uint8
 
 const (
-	// A scope bounds how often each of these happens.
-	submit      kind = iota // the user gives the next command
-	query                   // … reads
-	cancel                  // … voids a pending command
-	timeOut                 // the time limits of the pending commands end
-	repeat                  // the client has waited long enough, and sends again what has no answer
-	reconnect               // its connection ends
-	crash                   // the client starts again from its outbox
-	delay                   // the next packet leaves its place in the order, and becomes late
+	// A scope limits how often each of these moves happens.
+	submit      kind = iota // the user submits the next command
+	query                   // the user makes a read request
+	cancel                  // the user voids a pending command
+	timeOut                 // the timeouts of the pending commands expire
+	repeat                  // the client's retry timer expires, and it resends unanswered requests
+	reconnect               // the client's connection closes
+	crash                   // the client restarts from its outbox
+	delay                   // the next packet becomes late, and can then arrive out of order
 	refuseBusy              // the next request gets E_BUSY
-	reachOld                // … reaches the cluster from before the restore
-	othersWrite             // other people add two entries to the log
+	reachOld                // the next request reaches the cluster from before the restore
+	othersWrite             // other users add two entries to the log
 	rollBack
 	restore
 
-	// These happen whenever they can.
+	// These moves are not limited.
 	deliver     // the next packet arrives
-	deliverLate // a late one does
-	cutLink     // the network begins to lose requests, until a reconnect or a crash
+	deliverLate // a late packet arrives
+	cutLink     // the network starts to lose requests, until a reconnect or a crash
 	hangUp      // the client learns that a rollback or a restore has broken a connection
 	finishSave
-	resume // the user lets a stopped client go on
-	wait   // as repeat, when the client has nothing else to wait for
+	resume // the user resumes a stopped client
+	wait   // like repeat, when the client has nothing else to wait for
 )
 
-// bounds say how often each kind of move may happen.
+// moveBounds specifies how often each limited kind of move may happen.
 type bounds [deliver]uint8
 
-// moves appends all that can happen in a state.
+// moves appends the possible moves from a state to list.
 //
-// A step of the cluster and one of the client give the same state in either order. So only one order is tried: the
-// client does nothing while a request that is not late is on its way, and other people write only just before a request
-// can arrive.
+// A step of the cluster and a step of the client commute, so the search tries only one order. The client does nothing
+// while a request that is not late is in flight, and other users write only just before a request can arrive.
 func (s *state) moves(list []move) []move {
 	add := func(k kind, arg int, possible bool) {
 		if possible && (k >= deliver || s.left[k] > 0) {
@@ -125,7 +125,7 @@ func (s *step) do(m move) {
 	case repeat, wait:
 		s.say("the client hears nothing for a while")
 		s.waits += uint8(bit(m.kind == wait))
-		s.input(8*silence, session.Tick{}) // the longest that a read waits
+		s.input(8*silence, session.Tick{}) // the longest time that a read waits
 	case finishSave:
 		s.say("the outbox is saved")
 		s.input(0, s.store())
@@ -162,7 +162,8 @@ func (s *step) submit() {
 	s.input(0, in)
 }
 
-// crash loses the save that is under way. A crash that keeps it is finishSave, cutLink and crash.
+// crash restarts the client, and loses the pending save. A crash that keeps the save is modelled as the sequence
+// finishSave, cutLink, crash.
 func (s *step) crash() {
 	s.say("the client crashes and starts again")
 	for link := range addresses {
@@ -173,7 +174,7 @@ func (s *step) crash() {
 	s.startClient(false)
 }
 
-// endConnection loses the replies in a connection. Its late requests may still arrive.
+// endConnection closes a connection, which loses the responses in it. Its late requests may still arrive.
 func (s *state) endConnection(link int) {
 	lost := func(p packet) bool { return p.link == link && p.answer != nil }
 	s.links[link] = 0

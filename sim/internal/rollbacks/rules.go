@@ -8,29 +8,29 @@ import (
 	"parley/core/session"
 )
 
-// past is what the rules must remember. It is part of the state, so the search never merges two pasts
-// that differ for a rule.
+// ruleState is what the rules must remember about the path to a state. It is part of the state, so the search never
+// merges two paths that a rule would treat differently.
 type past struct {
 	facts     [maxCommands]fact
-	boundTo   session.Anchor // the client's, when Scope.bound was given
-	follows   uint8          // origin.losses of the history to which the client has crossed in this life
-	crossings uint8          // in this life
-	stops     uint8          // with E_OTHER_HISTORY, in this life
+	boundTo   session.Anchor // the client's anchor when the command Scope.bound was submitted
+	follows   uint8          // origin.losses of the history that the client has switched to since it started
+	crossings uint8          // history switches since the client started
+	stops     uint8          // stops with E_OTHER_HISTORY since the client started
 	waits     uint8
-	warned    bool // the user was told of a loss
+	warned    bool // the user was notified of a data loss
 	resumed   bool
 }
 
-// fact is a set of things that are true of a command.
+// commandFlags is a bit set that records what has happened to a command.
 type fact uint8
 
 const (
-	owed       fact = 1 << iota // it was given, and has no final outcome
-	stored                      // the outbox has held it
-	voided                      // the user has asked for a Void
-	ranOnce                     // in some history
-	applied                     // the user was told so
-	notApplied                  // the user was told so
+	owed       fact = 1 << iota // submitted, and without a final outcome
+	stored                      // it has been saved in the outbox
+	voided                      // the user has voided it
+	ranOnce                     // it has run in some history
+	applied                     // the user was told that it was not applied
+	notApplied                  // the user was told that it was applied
 )
 
 func (p *past) hash() hash {
@@ -40,7 +40,8 @@ func (p *past) hash() hash {
 	)
 }
 
-// forgetAtCrash releases the client from the commands that never reached its outbox.
+// forgetAtCrash resets the counters for a restarted client, and stops expecting outcomes for commands that never
+// reached its outbox.
 func (p *past) forgetAtCrash() {
 	p.follows = 0
 	p.crossings = 0
@@ -52,10 +53,10 @@ func (p *past) forgetAtCrash() {
 	}
 }
 
-// checkReply looks at what a server, as it was before, has done with a request.
+// checkReply checks a server's response to a request. v is the server's state before the request.
 func (s *step) checkReply(v *server, q *request, r *session.Reply) {
 	foreign := (q.pos.Epoch != 0 && q.pos.Epoch != v.epoch) || !s.servers.has(v, q.anchor)
-	recorded := r.Replayed || r.Code == string(session.Window) // such an answer changes nothing
+	recorded := r.Replayed || r.Code == string(session.Window) // such a response changes nothing
 	switch refused := r.Code == string(replica.WrongEpoch); {
 	case foreign && !refused && !recorded:
 		s.fail("anchor", "the cluster lacks entry %d of epoch %d, which the request shows, and does not say so",
@@ -79,7 +80,7 @@ func (s *step) checkReply(v *server, q *request, r *session.Reply) {
 	}
 }
 
-// checkNote allows one crossing and one stop for each loss.
+// checkNote checks a client's note. Each data loss allows one history switch and one stop.
 func (s *step) checkNote(n session.ClientNote) {
 	switch n.Kind {
 	case session.WentBack:
@@ -113,7 +114,7 @@ func (s *step) mayStop(code string) bool {
 	return s.scope.stops && s.cluster.losses > 0
 }
 
-// checkOutcome looks at what the user is told of a command.
+// checkOutcome checks the outcome that the user receives for a command.
 func (s *step) checkOutcome(o *session.Outcome) {
 	if len(o.Command) == 0 || o.Command[0] == void {
 		return
@@ -124,7 +125,7 @@ func (s *step) checkOutcome(o *session.Outcome) {
 	class := r.Class
 	f := &s.facts[i]
 	switch {
-	case *f&voided != 0 && r.Code == string(session.SeqReused): // the command came before its Void
+	case *f&voided != 0 && r.Code == string(session.SeqReused): // the command arrived before its Void
 		class = session.Applied
 	case o.ID >= firstVoidID && class == session.Applied:
 		class = session.NotApplied
@@ -148,7 +149,8 @@ func (s *step) checkOutcome(o *session.Outcome) {
 	case class == session.Applied:
 		*f |= applied
 	case class != session.NotApplied:
-	case *f&voided != 0 && !outdated: // a Void is a command, so it holds only as long as its history does
+	case *f&voided != 0 && !outdated:
+		// A Void is itself a command, so it is valid only in its own history.
 		if s.sender != nil && s.sender.ran[i] != 0 {
 			s.fail("outcome", "%c is reported as voided, and it has run", name)
 		}
@@ -159,10 +161,10 @@ func (s *step) checkOutcome(o *session.Outcome) {
 	}
 }
 
-// maxWaits is how often the client may need its timer although nothing is on its way.
+// maxWaits is how often the client may need its retry timer although no packet is in flight.
 const maxWaits = 3
 
-// checkState looks at the state after a move.
+// checkState checks the invariants after a move.
 func (s *step) checkState() {
 	for _, l := range s.outbox.Add {
 		if i, ok := commandIndex(l.Command[0]); ok {
@@ -196,8 +198,8 @@ func (s *step) checkAtRest() {
 	}
 }
 
-// checkFeed demands that a feed which the cluster grants now could go on after a crash. Otherwise its reader would take
-// the refusal for another rollback, and get its events again.
+// checkFeed verifies that a feed which the cluster grants now could resume after a client crash. Otherwise its reader
+// would mistake the rejection for another rollback, and receive its events again.
 func (s *step) checkFeed() {
 	pos := s.client.FeedPos()
 	saved := s.outbox.Pos

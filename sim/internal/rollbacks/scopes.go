@@ -1,19 +1,19 @@
 package rollbacks
 
-// Scope bounds a search.
+// Scope defines the bounds of a search.
 type Scope struct {
-	Name   string // begins with "rollback" or "restore", by which sim/mutants/explore.go knows it
+	Name   string // must begin with "rollback" or "restore", for sim/mutants/explore.go
 	bounds bounds
 
-	fastDisk   bool // the client's saves finish at once
-	stops      bool // the client lacks ClientConfig.FollowRestore, so it stops until its user resumes it
-	newDevice  bool // the first command is the signup, so the cluster can lose that too
-	bound      byte // the letter of a command that must not run in another history; 0: none
+	fastDisk   bool // the client's saves complete immediately
+	stops      bool // FollowRestore is off, so the client stops until the user resumes it
+	newDevice  bool // the first command is the signup, which the cluster can then lose too
+	bound      byte // the letter of a command that must not run in another history, or 0
 	compact    bool // the server keeps at most one entry in its log
-	withMemory bool // a rollback also puts back the server's memory, so no election follows
+	withMemory bool // a rollback also restores the server's memory, so no election follows
 }
 
-// QuickScopes take a few seconds together.
+// QuickScopes returns the scopes that take a few seconds in total.
 func QuickScopes() []Scope {
 	return []Scope{
 		{Name: "rollback-small", bounds: bounds{submit: 2, rollBack: 1, repeat: 1, delay: 1, crash: 1}, fastDisk: true},
@@ -33,7 +33,7 @@ func QuickScopes() []Scope {
 	}
 }
 
-// Scopes returns the quick ones, and then those that take minutes together.
+// Scopes returns the quick scopes, followed by those that take minutes in total.
 func Scopes() []Scope {
 	return append(QuickScopes(), []Scope{
 		{Name: "rollback-stop", bounds: bounds{submit: 2, rollBack: 1, repeat: 1, query: 1, crash: 1},

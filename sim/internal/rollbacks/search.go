@@ -14,54 +14,54 @@ import (
 	"parley/core/session"
 )
 
-// Result is what a search came to.
+// Result is the outcome of a search.
 type Result struct {
-	Exhausted bool     // it has seen every state of its scope
-	Failure   *Failure // nil: none
+	Exhausted bool     // the search has visited every state in its scope
+	Failure   *Failure // nil if no rule was violated
 
 	States, Transitions int
-	Depth               int // moves from the first state to the farthest
-	Widest              int // the most states at one depth
-	Servers             int // different states of the cluster
-	Requests            int // that the real server has answered; all others were one of these again
-	ServerSteps         int // those, and the changes of the cluster
+	Depth               int // moves from the initial state to the farthest state
+	Widest              int // the largest number of states at one depth
+	Servers             int // distinct states of the cluster
+	Requests            int // distinct requests that the real server has handled; the rest were cached
+	ServerSteps         int // Requests plus the distinct changes to the cluster
 }
 
-// Failure is a broken rule, with a shortest way there.
+// Failure is a violated rule, with a shortest path to the violation.
 type Failure struct {
 	Rule, Text string
-	Path       []string // a line for each move
+	Path       []string // one line per move
 }
 
-// maxDepth ends a search in which client and cluster talk for ever.
+// maxDepth ends a search in which the client and the cluster exchange messages forever.
 const maxDepth = 200
 
-// search is what all steps of a run share.
+// search holds the state that all steps of a search share.
 type search struct {
 	scope   *Scope
 	servers *servers
 	narrate bool
 
-	out   session.ClientOutput // reused
-	bytes []byte               // reused
+	out   session.ClientOutput // reused buffer
+	bytes []byte               // reused buffer
 }
 
-// step is a state while a move changes it.
+// step is a copy of a state to which a move is being applied.
 type step struct {
 	*search
 	state
-	sender  *server // of the reply that the client gets; nil: it gets none
+	sender  *server // the server whose response the client receives, or nil
 	story   []string
 	failure *Failure
 }
 
-// arrival says how a state was first reached. States are numbered in that order.
+// parentLink records how a state was first reached. States are numbered in the order of their discovery.
 type arrival struct {
 	from uint32
 	by   move
 }
 
-// Run searches a scope breadth first. It gives up after maxStates states.
+// Run searches a scope breadth-first. It gives up after maxStates states.
 func Run(scope Scope, maxStates int) (r Result) {
 	x := &search{scope: &scope, servers: newServers(&scope)}
 	first := x.begin()
@@ -112,7 +112,8 @@ func Run(scope Scope, maxStates int) (r Result) {
 	return r
 }
 
-// begin returns the first state. Unless the device is new, it has signed up, and no copy or backup is older than that.
+// initialState returns the first state. Unless the device is new, it has signed up, and no copy or backup is older than
+// the signup.
 func (x *search) begin() *state {
 	s := step{search: x,
 		state: state{cluster: x.servers.found(), left: x.scope.bounds, device: device{outbox: &session.Save{}}}}
@@ -135,7 +136,7 @@ func pathTo(arrivals []arrival, number uint32) (path []move) {
 	return path
 }
 
-// tell makes the moves again, and returns a line for each.
+// describePath replays the moves of a path, and returns a line for each.
 func (x *search) tell(from *state, path []move) (lines []string) {
 	x.narrate = true
 	for _, m := range path {
@@ -147,7 +148,8 @@ func (x *search) tell(from *state, path []move) (lines []string) {
 	return lines
 }
 
-// take makes a move, and checks the rules. A machine panics with a string when one of its own invariants is broken.
+// applyMove applies a move and checks the rules. A state machine panics with a string when it violates one of its own
+// invariants.
 func (s *step) take(m move) {
 	defer func() {
 		switch broken := recover().(type) {

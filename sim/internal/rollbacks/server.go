@@ -12,36 +12,38 @@ import (
 	"parley/sim/internal/disk"
 )
 
-// A server is a cluster of one real replica, at rest. It never changes: each input goes to a copy, and
-// the result is remembered.
+// A server is an idle cluster of one real replica. It is immutable: each input goes to a copy, and the result is
+// cached.
 type server struct {
-	id      uint64
-	earlier *server // before its last entries, so a copy or a backup may be of that; nil: the search began here
+	id uint64
+	// earlier is the state before the server's last entries, which a rollback or a restore may return to. It is nil for
+	// the initial state.
+	earlier *server
 	machine *replica.Machine
 	disk    *disk.Disk
 	now     time.Duration
 
 	origin
-	log []raft.Chain        // of all entries, also the compacted ones
-	ran [maxCommands]uint64 // the entry at which each command has run; 0: none
+	log []raft.Chain        // chain checksums of all entries, including compacted ones
+	ran [maxCommands]uint64 // the entry at which each command has run, or 0
 }
 
-// origin says how a history came about.
+// historyOrigin records the restores and rollbacks that led to a history.
 type origin struct {
 	epoch     uint64
-	losses    uint8 // rollbacks and restores so far
+	losses    uint8 // number of rollbacks and restores so far
 	rollbacks uint8
 }
 
-// serverKey tells servers apart.
+// serverKey identifies a server's state. Servers with the same key are treated as equal.
 type serverKey struct {
 	origin
 	log hash
 }
 
-// A request is an attempt of the client without its ID.
+// A request is a client's attempt without its attempt ID.
 type request struct {
-	what          byte // a command's letter, or one of those below
+	what          byte // a command's letter, or void, read or attach
 	dseq, through uint64
 	pos           session.Pos
 	anchor        session.Anchor
@@ -50,16 +52,17 @@ type request struct {
 const (
 	void   = 'v'
 	read   = 'r'
-	attach = 'f' // a feed
+	attach = 'f' // subscribes to a feed
 )
 
-// An answer is a server's reply, and the server afterwards.
+// An answer is a server's response, together with the server's state afterwards.
 type answer struct {
 	reply session.Reply
 	from  *server
 }
 
-// servers has all states of the cluster that a search has met, and the steps between them. Its maps are only looked up.
+// serverCache memoises all states of the cluster that a search has reached, and the transitions between them. Its maps
+// are never iterated, so map order can't affect determinism.
 type servers struct {
 	scope   *Scope
 	byKey   map[serverKey]*server
@@ -87,14 +90,14 @@ type givenCheck struct {
 const (
 	account   = "ada"
 	firstDate = 1_767_225_600_000 // in Unix milliseconds
-	rowDelay  = time.Millisecond  // after which a server stores its rows, and may compact its log
+	rowDelay  = time.Millisecond  // delay before a server saves its rows and may compact its log
 )
 
 func newServers(scope *Scope) *servers {
 	return &servers{scope, map[serverKey]*server{}, map[question]*answer{}, map[change]*server{}, map[givenCheck]bool{}}
 }
 
-// found returns a new cluster without accounts.
+// newCluster returns a new cluster without accounts.
 func (all *servers) found() *server {
 	settings := chat.DefaultSettings()
 	settings.OpenAuth = true
@@ -106,8 +109,8 @@ func (all *servers) found() *server {
 
 func foundingChain(epoch uint64) raft.Chain { return raft.Chain{byte(epoch)} }
 
-// findOrAdd returns the first server that had the log of v. So a request that adds no entry leaves its
-// server as it was.
+// findOrAdd returns the first server that had the same log as v. A request that adds no entry therefore leaves its
+// server unchanged.
 func (all *servers) findOrAdd(v *server) *server {
 	key := serverKey{origin: v.origin}
 	for _, chain := range v.log {
@@ -122,7 +125,7 @@ func (all *servers) findOrAdd(v *server) *server {
 	return all.byKey[key]
 }
 
-// ask gives a server a request.
+// ask sends a request to a server, or returns the cached result.
 func (all *servers) ask(to *server, r request) *answer {
 	if a := all.answers[question{to, r}]; a != nil {
 		return a
@@ -145,7 +148,7 @@ func (all *servers) ask(to *server, r request) *answer {
 
 func executed(r *session.Reply) bool { return r.Class == session.Applied && !r.Replayed }
 
-// signUp is the letter of the command that has made the account before the search begins.
+// signUp is the letter of the command that creates the account before the search begins.
 const signUp = 's'
 
 func (all *servers) command(what byte) chat.Command {
@@ -160,7 +163,7 @@ func (all *servers) command(what byte) chat.Command {
 	return chat.Send{To: account, Body: string(what)}
 }
 
-// after returns the server that a change leads to.
+// applyChange returns the server that results from a change.
 func (all *servers) after(c change) *server {
 	if v := all.changed[c]; v != nil {
 		return v
@@ -190,8 +193,8 @@ func (all *servers) after(c change) *server {
 	return all.changed[c]
 }
 
-// has reports whether an anchor names an entry of v's log. A check has 20 bits of its entry's chain, and where those
-// are equal by chance, no server can tell the entries apart.
+// hasAnchor reports whether an anchor identifies an entry in v's log. Its checksum contains 20 bits of the entry's
+// chain, so no server can distinguish entries for which those bits collide.
 func (all *servers) has(v *server, a session.Anchor) bool {
 	if a.Check == 0 || a.Index > v.pos().Index {
 		return a.Index <= v.pos().Index
@@ -211,7 +214,7 @@ func (v *server) clone() *server {
 	return &w
 }
 
-// start makes a machine from the disk, and waits until it leads.
+// start creates a replica from the disk, and runs it until it is the leader.
 func (v *server) start(compact bool) {
 	must(v.disk.Reopen())
 	recovered, err := v.disk.Recover()
@@ -267,7 +270,7 @@ func (v *server) call(c replica.Call) replica.Reply {
 	return replies[0]
 }
 
-// step gives the machine an input, finishes its saves, and returns all that it has put out.
+// step passes an input to the replica, completes its saves, and returns all of its output.
 func (v *server) step(in replica.Input) *replica.Output {
 	out := &replica.Output{}
 	for v.machine.Step(v.now, in, out); out.Save != nil; v.machine.Step(v.now, in, out) {
@@ -285,7 +288,7 @@ func (v *server) step(in replica.Input) *replica.Output {
 	return out
 }
 
-// must is for errors that only a bug in a machine can cause. The search reports the panic as a failure.
+// must panics on an error that only a bug in a state machine can cause. The search reports the panic as a failure.
 func must(err error) {
 	if err != nil {
 		panic(err.Error())

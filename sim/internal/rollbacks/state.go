@@ -8,39 +8,39 @@ import (
 	"parley/core/session"
 )
 
-// state is the world at one moment. States share their slices, so nothing is changed in place.
+// state is one node of the search. States share their slices, so nothing is modified in place.
 type state struct {
 	device
 	cluster *server
 	old     *server // the cluster before a restore, while a request may still reach it
 
-	requests, replies []packet // on their way, oldest first
+	requests, replies []packet // in flight, oldest first
 	late              []packet // each may arrive at any time, or never
-	cut               bool     // the network loses all requests, and the client does not know yet
+	cut               bool     // the network drops all requests, and the client doesn't know yet
 
-	// links has, for the connection to each address, 1 + origin.losses of the history that has answered
-	// on it; 0: none has.
+	// links holds, for the connection to each address, 1 + origin.losses of the history that has responded on it, or 0
+	// if none has.
 	links [addresses]uint8
 
 	left bounds
 	past
 }
 
-// The client reaches the cluster at two addresses, so it can talk to a new history while replies of the
-// lost one are on their way.
+// The client reaches the cluster at two addresses, so it can talk to a new history while responses from the lost one
+// are still in flight.
 const addresses = 2
 
-// broken reports whether a connection leads to a cluster that is gone. The replies in it may still arrive.
+// broken reports whether a connection leads to a cluster that no longer exists. The responses in it may still arrive.
 func (s *state) broken(link int) bool {
 	return s.links[link] != 0 && s.links[link] != 1+s.cluster.losses
 }
 
-// A packet is a request, or the reply to it.
+// A packet is a request, or the response to it.
 type packet struct {
-	id   uint64 // of the attempt; 0: its connection has ended, so nobody hears the reply
+	id   uint64 // the attempt ID; 0 if the connection has closed, so the response is dropped
 	link int
 	*request
-	*answer // nil: it is a request
+	*answer // nil for a request
 }
 
 func with(list []packet, p packet) []packet { return append(slices.Clip(list), p) }
@@ -76,7 +76,7 @@ func describe(r *session.Reply) string {
 	return text
 }
 
-// hash tells states apart, and is the same in every process.
+// hash identifies a state. It is the same in every process.
 type hash uint64
 
 func (h hash) add(words ...uint64) hash {
@@ -116,13 +116,13 @@ func (s *state) hash() hash {
 			h = h.add(uint64(p.hash()))
 		}
 	}
-	for _, p := range s.late { // in any order
+	for _, p := range s.late { // addition makes the hash independent of their order
 		h += p.hash()
 	}
 	return h
 }
 
-// hash covers all that the receiver and the rules read of a packet.
+// hash covers every field of a packet that the receiver or the rules read.
 func (p packet) hash() hash {
 	h := hash(0).add(p.id, uint64(p.link), uint64(p.what), p.dseq)
 	if p.answer == nil {
