@@ -7,16 +7,16 @@ import (
 	"parley/core/raft"
 )
 
-// StepOfLine is the step in which a line of the history was written, or -1.
+// StepOfLine returns the step in which a line of the history was written, or -1.
 func (t *Tape) StepOfLine(line int) int {
-	if line < 2 { // the first line is no event
+	if line < 2 { // the first line is the header
 		return -1
 	}
 	i, _ := slices.BinarySearchFunc(t.Steps, line-1, func(s Step, n int) int { return cmp.Compare(s.Lines, n) })
 	return i - 1
 }
 
-// WhoOf is the one that a step happens to.
+// WhoOf returns the server or client that a step happens to.
 func (t *Tape) WhoOf(step int) Who {
 	for _, f := range t.FactsOf(step) {
 		if f.On.Kind != 0 {
@@ -26,7 +26,7 @@ func (t *Tape) WhoOf(step int) Who {
 	return Who{}
 }
 
-// standing says that a fact changes what somebody is from then on.
+// changesStatus reports whether a fact changes the role or running state of a server or client.
 func (k FactKind) standing() bool {
 	switch k {
 	case FactRole, FactBorn, FactDied, FactPaused, FactWoke:
@@ -35,10 +35,10 @@ func (k FactKind) standing() bool {
 	return false
 }
 
-// CausalPast is the causal past of some steps, by place: what scheduled them and, of whoever took them, what it
-// was then and since when.
+// CausalPast returns, indexed by step, whether each step is in the causal past of the given steps. A step depends on
+// the step that scheduled it, and on the last change of its actor's role or running state.
 func (t *Tape) CausalPast(of []int) []bool {
-	before := make([]int, len(t.Steps)) // the last step before in which the same one changed what it is
+	before := make([]int, len(t.Steps)) // for each step, its actor's previous change of status
 	last := map[Who]int{}
 	for i := range t.Steps {
 		before[i] = -1
@@ -65,7 +65,7 @@ func (t *Tape) CausalPast(of []int) []bool {
 	return in
 }
 
-// Cause is what scheduled a step. A timer that was set again and again, with nothing but heartbeats between,
+// Cause returns the step that scheduled a step. A timer that was reset repeatedly, with only heartbeats in between,
 // counts as set once.
 func (t *Tape) Cause(step int) int {
 	c := t.Steps[step].Cause
@@ -75,7 +75,7 @@ func (t *Tape) Cause(step int) int {
 	return c
 }
 
-// Dull says that nobody would miss a step: heartbeats, what answers them, timers.
+// Dull reports whether a step is routine, which means that it involves only heartbeats, their responses and timers.
 func (t *Tape) Dull(step int) bool {
 	for _, f := range t.FactsOf(step) {
 		switch f.Kind {

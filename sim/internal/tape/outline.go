@@ -8,72 +8,74 @@ import (
 	"parley/core/raft"
 )
 
-// Outline is the part of a tape that spans steps: what state servers and links were in, and what became of each call.
-// The picture of a run is drawn from it. All lists are in the order of time.
+// Outline is the part of a recording that spans steps: the states of servers and links, and the outcome of each call.
+// The HTML report is drawn from it. All lists are in chronological order.
 type Outline struct {
 	Phases   []Phase
 	States   []StateChange
 	Links    []LinkChange
 	Calls    []*Call
 	Refusals []RefusedVote
-	Spared   []int // the steps in which damage was left out, because the cluster could not have survived it
+	// Spared lists the steps in which disk corruption was skipped, because the cluster could not have survived it.
+	Spared   []int
 	Skipped  []SkippedSend
 	Logs     Logs
 	Versions []Version
 
-	// Of a run that has failed. The most telling entries come first.
-	Related  []RelatedEntry // they share a value with the failure
+	// These fields are set only for a failed run, with the most relevant entries first.
+	Related  []RelatedEntry // entries that share a value with the failure
 	Upgrades []RelatedEntry
 }
 
-// Version says that a server has started with a program that knows the feature levels up to Level.
+// Version records that a server has started with a binary that supports the feature levels up to Level.
 type Version struct {
 	Step  int
 	On    Who
 	Level int
 }
 
-// RelatedEntry is a committed entry that may bear on a failure.
+// RelatedEntry is a committed entry that may be relevant to a failure.
 type RelatedEntry struct {
 	At        time.Duration
 	Index     uint64
 	Text, Why string
 }
 
-// OutlineOf returns the outline of a tape. It is no field, because package sim exports the fields of Tape.
+// OutlineOf returns the outline of a recording. It is not an exported field, because package sim exports the fields of
+// Tape.
 func OutlineOf(t *Tape) *Outline { return &t.outline }
 
-// Phase is the beginning of a phase of a run.
+// Phase marks the start of a phase of a run.
 type Phase struct {
 	At   time.Duration
 	Name string
 }
 
-// State is what a server does, as the picture names it.
+// State is a server's role or running state, as the HTML report names it.
 type State string
 
 // The states of a server.
 const (
 	Down      State = "down"
-	Stopped   State = "stopped" // for good: it was removed, or its disk is beyond repair
+	Stopped   State = "stopped" // permanently, because it was removed or its disk is beyond repair
 	Paused    State = "paused"
 	Repairing State = "repairing"
 	Follower  State = "follower"
-	PreVote   State = "pre-vote" // it asks who would vote for it, and has not raised its term
+	PreVote   State = "pre-vote" // it is requesting pre-votes, and has not raised its term
 	Candidate State = "candidate"
 	Leader    State = "leader"
 )
 
-// StateChange says that a server is in another state or term after a step.
+// StateChange records that a step has changed a server's state or term.
 type StateChange struct {
 	Step    int
 	On      Who
 	State   State
 	Term    uint64
-	LogTerm uint64 // of its last entry
+	LogTerm uint64 // the term of its last entry
 }
 
-// Position names an entry of a log.
+// Position identifies a log entry.
 type Position struct {
 	Index raft.Index
 	Term  raft.Term
@@ -81,40 +83,40 @@ type Position struct {
 
 func (p Position) String() string { return fmt.Sprintf("entry %d of term %d", p.Index, p.Term) }
 
-// RefusedVote says that a server has refused a candidate whose log is behind its own.
+// RefusedVote records that a server has denied its vote to a candidate whose log is behind its own.
 type RefusedVote struct {
-	Step, Sent             int // as in Hop
+	Step, Sent             int // the steps in which the request arrived and was sent
 	Voter, Candidate       Who
-	VoterLog, CandidateLog Position // where they end
+	VoterLog, CandidateLog Position // the last entry of each log
 	PreVote                bool
 }
 
-// LinkChange says that a step has cut or restored one direction of a link.
+// LinkChange records that a step has cut or restored one direction of a link.
 type LinkChange struct {
 	Step     int
 	From, To Who
 	Cut      bool
 }
 
-// Call is one command or read of a client, with all its attempts.
+// Call is one command or read of a client, with all of its attempts.
 type Call struct {
 	By      Who
 	Text    string
-	Body    string // of a message
+	Body    string // the text, if the call sends a message
 	Outcome Outcome
-	Began   int // a step
-	Ended   int // the step of its outcome, or else of its last attempt
+	Began   int // the step in which the call began
+	Ended   int // the step of its outcome, or otherwise of its last attempt
 	Hops    []Hop
 
-	Read []string // the texts that the answer shows; nil: it is no answered read of a conversation
+	Read []string // the texts in the response; nil unless it is a completed read of a conversation
 }
 
-// Has says that the call has a hop of this kind.
+// Has reports whether the call has a hop of the given kind.
 func (c *Call) Has(kind HopKind) bool {
 	return slices.ContainsFunc(c.Hops, func(h Hop) bool { return h.Kind == kind })
 }
 
-// Outcome is what a client has learned about its call.
+// Outcome is the result of a call, as its client sees it.
 type Outcome string
 
 // The outcomes of a call.
@@ -124,47 +126,47 @@ const (
 	Refused      Outcome = "refused"
 )
 
-// Hop is one thing that happened to a call.
+// Hop is one event in the progress of a call.
 type Hop struct {
 	Kind    HopKind
 	Step    int
 	On      Who
-	Peer    Who    // the other end of an attempt, an answer or a delivery
-	Sent    int    // the step in which Peer sent what has arrived; 0: nothing has arrived
-	Attempt int    // the step of the attempt that has arrived or is answered
-	Number  uint64 // under which an attempt sends its command; 0: it is a read
+	Peer    Who    // the other end of an attempt, a response or a delivery
+	Sent    int    // for an arriving packet, the step in which Peer sent it; otherwise 0
+	Attempt int    // for an arrival or a response, the step of the attempt
+	Number  uint64 // an attempt's command number; 0 for a read
 	Entry   Position
-	Disks   []Who  // that have the entry when it is committed
-	Leader  Who    // whom an answer names
-	Code    string // of an answer
-	Replay  bool   // the answer came from the table of sessions
+	Disks   []Who  // the servers that have the entry on disk when it is committed
+	Leader  Who    // the leader that a response names
+	Code    string // a response's error code
+	Replay  bool   // the response was replayed from the session table
 
-	// Own is the entry of its own term with which a new leader begins, or by which it commits an Entry of an earlier
-	// term. Disks are then those that have Own. LeaderTerm is set for each such commit, also for one without an Own,
-	// which is a bug.
+	// Own is an entry of the leader's own term. It is either a new leader's first entry, or the entry through which the
+	// leader commits an Entry of an earlier term, in which case Disks lists the servers that have Own. LeaderTerm is
+	// set for every commit of an earlier term's entry, even one without Own, which is a bug.
 	Own        Position
 	LeaderTerm raft.Term
 }
 
-// HopKind says what a Hop tells.
+// HopKind is the type of a Hop.
 type HopKind string
 
-// What happens to a call, in the usual order.
+// The kinds of hops, in their usual order.
 const (
 	HopAttempt  HopKind = "attempt"
 	HopArrival  HopKind = "arrival"
-	HopSave     HopKind = "save" // has begun
+	HopSave     HopKind = "save" // a server has started to save the entry
 	HopCommit   HopKind = "commit"
 	HopAnswer   HopKind = "answer"
 	HopDelivery HopKind = "delivery"
 
-	HopLoss      HopKind = "loss"       // a crash has come before the save was durable
-	HopKept      HopKind = "kept"       // … but the disk has it all the same
-	HopDrop      HopKind = "drop"       // the entry is cut from a log
-	HopNewLeader HopKind = "new leader" // Entry is zero if its log lacks the call
+	HopLoss      HopKind = "loss"       // a crash has lost the entry before it was durable
+	HopKept      HopKind = "kept"       // the entry has survived a crash although it was not synced
+	HopDrop      HopKind = "drop"       // the entry is truncated from a log
+	HopNewLeader HopKind = "new leader" // Entry is zero if the new leader's log lacks the call
 )
 
-// SkippedSend is a timed send or read that its client could not give.
+// SkippedSend is a timed send or read that its client could not submit.
 type SkippedSend struct {
 	Step int
 	ID   uint64

@@ -9,7 +9,7 @@ import (
 	"parley/internal/simnames"
 )
 
-// Name is what people call somebody: n1 for a server, ada for a client.
+// Name returns the display name of a server or client, such as n1 or ada.
 func Name(w Who) string {
 	if w.Kind == 'c' {
 		return simnames.Person(w.N)
@@ -17,13 +17,13 @@ func Name(w Who) string {
 	return w.String()
 }
 
-// account is what an account was called.
+// account records an account's name.
 type account struct {
 	uid  uint64
 	name string
 }
 
-// NameAccount notes the name of an account. It is no method, because package sim exports those of Tape.
+// NameAccount records the name of an account. It is not a method, because package sim exports the methods of Tape.
 func NameAccount(t *Tape, uid uint64, name string) {
 	if !slices.ContainsFunc(t.names, func(a account) bool { return a.uid == uid }) {
 		t.names = append(t.names, account{uid, name})
@@ -38,8 +38,8 @@ var (
 	cutDevice = regexp.MustCompile(`\b[0-9a-f]{8}…|\b[0-9a-f]{12}\b`)
 )
 
-// withIDs puts c0.2 for a device, also if its id is cut short, and u0 for the number of an account. The number stays
-// beside a name that several accounts have had.
+// withIDs replaces device IDs, including truncated ones, with labels such as c0.2, and account numbers with names such
+// as u0. The number is kept next to a name that several accounts have had.
 func withIDs(t *Tape, text string) string {
 	if t == nil {
 		return text
@@ -53,7 +53,7 @@ func withIDs(t *Tape, text string) string {
 		return id
 	})
 	return quoteOrAccounts.ReplaceAllStringFunc(text, func(s string) string {
-		if s[0] != 'a' { // a quotation, or a number behind its name
+		if s[0] != 'a' { // a quoted string, or a number that already follows its name
 			return s
 		}
 		_, numbers, _ := strings.Cut(s, " ")
@@ -73,13 +73,13 @@ func (t *Tape) accountName(uid string) string {
 	return it.name
 }
 
-// Named is simnames.Replace for a text about the run of a tape, which may name people by their devices or by the
-// numbers of their accounts. The tape may be nil.
+// Named is like simnames.Replace for a text about a recorded run, which may also refer to users by device ID or account
+// number. t may be nil.
 func Named(t *Tape, text string) string { return simnames.Replace(withIDs(t, text)) }
 
 var anyID = regexp.MustCompile(`\b[ncu][0-9]{1,3}\b`)
 
-// AllNamed lists the servers and clients that a text names, also by a device or an account.
+// AllNamed returns the servers and clients that a text mentions, directly or through a device or an account.
 func AllNamed(t *Tape, text string) (list []Who) {
 	for _, id := range anyID.FindAllString(withIDs(t, text), -1) {
 		list = append(list, FirstNamed(strings.Replace(id, "u", "c", 1)))
