@@ -4,21 +4,21 @@ package timing
 
 import "time"
 
-// The timeouts of production. (core/raft and core/replica keep them to themselves, but for the first.)
+// The production timeouts. They are repeated here because core/raft and core/replica don't export them.
 const (
 	ElectionBase   = 200 * time.Millisecond // raft.Config.Base
 	Heartbeat      = ElectionBase / 4
-	LongestTimeout = 8 * ElectionBase       // with who was slow lately …
-	SlowPeerMemory = 40 * ElectionBase      // … which is remembered so long
-	SnapshotRetry  = 10 * ElectionBase      // until a leader asks for the same snapshot again
-	ResendChunks   = 500 * time.Millisecond // until the chunks of a snapshot are sent again
-	HoldCalls      = time.Second            // a replica keeps a call so long that it cannot serve
-	ClientSilence  = 700 * time.Millisecond // … and a client believes one that says nothing to be gone
-	HoldFeeds      = 12 * ElectionBase      // by a server without a leader at most, from its last contact
-	StopLimit      = 5 * time.Second        // a server that resigns ends by then
+	LongestTimeout = 8 * ElectionBase       // the longest timeout for a peer that has recently been slow
+	SlowPeerMemory = 40 * ElectionBase      // how long a peer's slowness is remembered
+	SnapshotRetry  = 10 * ElectionBase      // delay before a leader requests the same snapshot again
+	ResendChunks   = 500 * time.Millisecond // delay before the chunks of a snapshot are resent
+	HoldCalls      = time.Second            // how long a replica holds a call that it cannot serve
+	ClientSilence  = 700 * time.Millisecond // how long a client waits for a silent server
+	HoldFeeds      = 12 * ElectionBase      // how long a leaderless server may keep feeds after its last contact
+	StopLimit      = 5 * time.Second        // the longest time that a graceful shutdown takes
 )
 
-// The limits of adaptive timeouts (core/raft/adaptive.go), by the slowest clock.
+// The upper bounds of adaptive timeouts (core/raft/adaptive.go), allowing for the slowest clock.
 const (
 	LongestQuorumWait = 32 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 	LongestReadWait   = 64 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
@@ -26,30 +26,32 @@ const (
 	SlowPeriodMemory  = time.Minute
 )
 
-// PreferWithin is how long the winner of an election may still hand over to a lower voter, by the slowest clock.
+// PreferWithin is how long a new leader may still hand over to a voter with a lower ID, allowing for the slowest clock.
 const PreferWithin = 2 * ElectionBase * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 
-// ExportPause is how long a replica waits after a failed snapshot, by the slowest clock. See putOff in
-// core/replica/courier.go.
+// ExportPause returns how long a replica waits after a failed snapshot export, allowing for the slowest clock. It
+// mirrors the backoff in core/replica's snapshot transfer.
 func ExportPause(earlierFailures int) time.Duration {
 	return (ResendChunks << min(earlierFailures, 6)) * (1_000_000 + 2*MaxDriftPpm) / 1_000_000
 }
 
-// MaxDriftPpm is the worst monotonic clock there is.
+// MaxDriftPpm is the largest drift of a simulated monotonic clock, in parts per million.
 const MaxDriftPpm = 50_000
 
-// LongestRead is how long a healthy disk takes for a read. As long again passes until its replica hears of it.
+// LongestRead is the longest time that a healthy disk takes for a read. The result can take as long again to reach the
+// replica.
 const LongestRead = 3 * time.Millisecond
 
-// SaveReplyDelay is how long the word of a disk takes to its replica.
+// SaveReplyDelay is how long a save's completion takes to reach the replica.
 const SaveReplyDelay = 200 * time.Microsecond
 
-// HungDiskLimit is the longest patience with a disk, a transfer that was under way and one of its own, of two timeouts
-// each, and one timeout to spare.
+// HungDiskLimit is how long a leader may keep leading with a hung disk. It is the sum of the longest timeout, two
+// leadership transfers of two election timeouts each, and one election timeout of slack. The first transfer may already
+// have been in progress.
 const HungDiskLimit = (LongestTimeout + 5*ElectionBase) * (1_000_000 + MaxDriftPpm) / 1_000_000
 
-// WallClockStart is the wall clock's reading when a world begins, in Unix milliseconds.
+// WallClockStart is the wall clock time at the start of a simulation run, in Unix milliseconds.
 const WallClockStart = 1_767_225_600_000
 
-// ProviderTimeout is how long a shell waits for the company's provider.
+// ProviderTimeout is how long a shell waits for the identity provider.
 const ProviderTimeout = 400 * time.Millisecond
