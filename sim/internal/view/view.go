@@ -12,77 +12,81 @@ import (
 	"parley/sim/plan"
 )
 
-// World is what checkers may ask of a world. No method changes anything.
+// World is the checkers' read-only view of a simulation run.
 type World interface {
 	Now() time.Duration
 	Plan() *plan.Plan
-	Clients() int  // how many there are, with the probes of the liveness phases
-	Healed() bool  // the faults of the plan are over
-	Epoch() uint64 // of the cluster: a restore raises it
-	Fork() uint64  // the last entry that the cluster has from a backup; 0: it was not restored
+	Clients() int  // number of clients, including the probes of the liveness phases
+	Healed() bool  // all planned faults have ended
+	Epoch() uint64 // the cluster's epoch, which a restore raises
+	Fork() uint64  // the last entry that came from a backup; 0 if the cluster was not restored
 
-	Servers() []*Server // by id, from 1 on; also spares that have not joined, and removed servers
-	Members() []*Server // those of the committed configuration
-	Leader() *Server    // of the newest term; nil: none is up
+	Servers() []*Server // in ID order from 1, including unused spares and removed servers
+	Members() []*Server // the servers in the committed configuration
+	Leader() *Server    // the running leader of the newest term, or nil
 	MembersMayChange() bool
-	Leaving(raft.ID) bool // an operator has asked to remove or replace it
+	Leaving(raft.ID) bool // an operator has asked to remove or replace the server
 
-	// settled: a phase is on, and all healthy servers follow one leader
+	// LivenessPhase returns the number of the liveness phase. settled is true if that phase is active and all healthy
+	// servers follow one leader.
 	LivenessPhase() (nth int, settled bool)
-	KeptBroken(raft.ID) bool                              // it is in the minority that stays broken during this phase
-	LinkClear(from, to raft.ID, since time.Duration) bool // it has neither lost nor delayed a packet
-	AnswersUntaken(s *Server, since time.Duration) bool   // a client has left long answers there
+	// The server is in the minority that stays faulty during this phase.
+	KeptBroken(raft.ID) bool
+	LinkClear(from, to raft.ID, since time.Duration) bool // no packet was lost or delayed since then
+	AnswersUntaken(s *Server, since time.Duration) bool   // a client has left large responses unread
 
-	HoldsEntry(*Server, raft.Index, raft.Chain) bool // durably, or it did until its disk was damaged
-	Broken(*Server) bool                             // its disk does not hold what it was told is saved
-	Damaged(*Server) bool                            // it is broken, or holds other rows than the log makes
-	MayHalt(*Server) bool                            // damage gives it a reason to stop
-	Excused() bool                                   // damage went so far that nothing more can be asked of the cluster
-	WrongRows() []row.Row                            // that faults have written, and the log did not ask for
+	// HoldsEntry reports whether a server has an entry durably, or had it until its disk was corrupted.
+	HoldsEntry(*Server, raft.Index, raft.Chain) bool
+	Broken(*Server) bool  // its disk does not hold what it has reported as saved
+	Damaged(*Server) bool // it is Broken, or its rows differ from the result of the log
+	MayHalt(*Server) bool // corruption gives it a reason to halt
+	// Corruption is so widespread that the cluster is no longer expected to work.
+	Excused() bool
+	WrongRows() []row.Row // rows that faults have injected
 
-	Leapt() time.Duration             // by how much faults and epilogues have moved monotonic clocks on, all together
-	Exports(*Server) []*replica.Held  // the snapshots that it has made and not dropped; nil where that has failed
+	Leapt() time.Duration             // the total time by which faults and scenarios have advanced monotonic clocks
+	Exports(*Server) []*replica.Held  // the snapshots that a server still holds; nil for a failed export
 	Bucket(place string) *disk.Folder // the objects at a chat.Bucket.Place
 
-	Config(*Server) replica.Config              // what its replica runs with
-	FirstDisk() *disk.Disk                      // a new copy of what the founders began with in this epoch
-	LocalTime(*Server) time.Duration            // on its monotonic clock
-	Date(*Server) int64                         // on its wall clock, in Unix milliseconds
-	Password(s *Server, c *replica.Call) string // that came with a call
+	Config(*Server) replica.Config              // the configuration of the server's replica
+	FirstDisk() *disk.Disk                      // a fresh copy of the initial disk of this epoch
+	LocalTime(*Server) time.Duration            // the time on the server's monotonic clock
+	Date(*Server) int64                         // the time on the server's wall clock, in Unix milliseconds
+	Password(s *Server, c *replica.Call) string // the password that a call carries
 }
 
-// Server is what can be seen of one server. Only package world writes to it.
+// Server is the observable state of one server. Only package world modifies it.
 type Server struct {
 	ID     raft.ID
 	Name   plan.Target
-	Life   int // how often it was started
+	Life   int // incarnation number: how often the server has been started
 	Up     bool
 	Paused bool
-	Halted string // why it waits for a person; empty: it does not
+	Halted string // why it has halted and needs an operator; empty if it has not
 
 	Machine *replica.Machine // nil while it is down
-	Status  replica.Status   // after the last step
-	Out     replica.Output   // of the last step
+	Status  replica.Status   // the status after the last step
+	Out     replica.Output   // the output of the last step
 	Disk    *disk.Disk
 	Files   disk.Folder
 
-	Self       raft.Server     // address and key
-	Moved      bool            // from its first address
-	Joined     *replica.Change // what a spare joined with
-	Older      bool            // it runs the version before
-	RolledBack bool            // its disk is one of the past
+	Self       raft.Server     // its address and key
+	Moved      bool            // it has moved from its first address
+	Joined     *replica.Change // the request with which a spare server joined
+	Older      bool            // it runs the previous release
+	RolledBack bool            // its disk was replaced by an older copy
 	Forgetful  bool            // it was rolled back, and its disk has not yet regained what it lost
 
-	Stalled     int           // stalls of its disk that are on
-	StallAfter  time.Duration // as in its replica.Config
-	Adaptive    bool          // raft.Config.Adaptive of this life
+	Stalled     int           // number of active disk stalls
+	StallAfter  time.Duration // see replica.Config.StallAfter
+	Adaptive    bool          // raft.Config.Adaptive of this incarnation
 	SaveAt      time.Duration // when its last save began
 	WokeAt      time.Duration // when its last pause ended
-	Troubled    time.Duration // until when it was slow, or changed its role
-	FirstCommit raft.Term     // the last term in which it committed something as leader
+	Troubled    time.Duration // the last time at which it was slow or changed its role
+	FirstCommit raft.Term     // the last term in which it committed an entry as leader
 }
 
-// Leads is the term that the server leads, or 0.
+// Leads returns the term that the server leads, or 0.
 func (s *Server) Leads() raft.Term {
 	if r := s.Status.Raft.Role; r.Kind == raft.Leader {
 		return r.Term
@@ -90,10 +94,10 @@ func (s *Server) Leads() raft.Term {
 	return 0
 }
 
-// InForce is the configuration that a running replica counts by.
+// InForce returns the active configuration of a running replica.
 func (s *Server) InForce() *raft.Members { return s.Machine.Raft().Members() }
 
-// Joining says that a newcomer waits for its first rows.
+// Joining reports whether a new server is waiting for its first snapshot.
 func (s *Server) Joining() bool { return s.Joined != nil && s.Status.Applied == 0 }
 
 // Step is one step of a replica. Its output and its new status are in Server.
@@ -101,5 +105,5 @@ type Step struct {
 	Now    time.Duration
 	Server *Server
 	In     replica.Input
-	Was    *raft.Status // before the step
+	Was    *raft.Status // the Raft status before the step
 }
