@@ -31,7 +31,7 @@ func (g group) short(c *raft.Members) (has, of int) {
 
 // possibleSupporters returns the nodes that could elect n now, judging by their logs, or acknowledge its entries as
 // leader, judging by their terms.
-func (k *look) backers(n *node) group {
+func (k *look) possibleSupporters(n *node) group {
 	st := &n.status
 	return k.those(func(o *node) bool {
 		end, _ := o.disk.mark(raft.Index(len(o.disk.entries)))
@@ -49,8 +49,8 @@ func (k *look) intersect() {
 		if a == b || !a.members.Votes(a.status.ID) || !b.members.Votes(b.status.ID) {
 			continue
 		}
-		ofA := k.backers(a)
-		ofB := k.backers(b)
+		ofA := k.possibleSupporters(a)
+		ofB := k.possibleSupporters(b)
 		for side := ofA; side != 0; side = (side - 1) & ofA {
 			_, one := side.short(a.members)
 			if _, other := (ofB &^ side).short(b.members); one == 0 && other == 0 {
