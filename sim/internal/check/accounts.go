@@ -58,7 +58,7 @@ func (l *Ledger) PasswordsFor(c *replica.Call) []Password {
 
 // checkAuthorization verifies that a command which has just succeeded carried the current password, and records any
 // password that it sets.
-func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
+func (k *Checks) checkAuthorization(d *Device, req *replica.Request, at raft.Index) {
 	l := &k.Ledger
 	if !k.w.Plan().Password || !NeedsSecret(req.Command) || l.outcome.Result.Code != chat.OK {
 		return
@@ -69,7 +69,7 @@ func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 		l.passwords[uid] = append(l.passwords[uid], Password{NewPassword(d.ID, req.DSeq), at})
 		return
 	case chat.SignIn, chat.LinkProvider, chat.AddFactor:
-		if list := l.passwords[d.UID]; k.wayAt(at) == chat.ByProvider &&
+		if list := l.passwords[d.UID]; k.authMethodAt(at) == chat.ByProvider &&
 			(len(list) == 0 || list[len(list)-1].Text != "") {
 			l.passwords[d.UID] = append(list, Password{"", at})
 		}
@@ -78,7 +78,7 @@ func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 	k.Looked(ofAccounts)
 	// These authentication methods replace the password. The "sign-in" checker verifies them.
 	instead := []chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByFreshProof, chat.BySinglePassword}
-	if list := l.passwords[d.UID]; len(list) > 0 && !slices.Contains(instead, k.wayAt(at)) {
+	if list := l.passwords[d.UID]; len(list) > 0 && !slices.Contains(instead, k.authMethodAt(at)) {
 		if right := list[len(list)-1]; right.Text == "" ||
 			!slices.Contains(k.attempts[commandOf(req)].passwords, right.Text) {
 			k.fail(ofAccounts, "entry %d, %s of device %s, succeeds without the password that entry %d has set",
@@ -92,7 +92,7 @@ func (k *Checks) authorized(d *Device, req *replica.Request, at raft.Index) {
 }
 
 // checkPasswordRejection fails if a server rejects a password that has been current ever since the call arrived.
-func (k *Checks) wrongPassword(s *view.Server, c *OpenCall) {
+func (k *Checks) checkPasswordRejection(s *view.Server, c *OpenCall) {
 	k.Looked(ofAccounts)
 	if list := k.Ledger.PasswordsFor(&c.Call); len(list) > 0 {
 		if right := list[len(list)-1]; right.Text == c.password && right.Text != "" && right.since <= c.committed {
@@ -106,7 +106,7 @@ func (k *Checks) wrongPassword(s *view.Server, c *OpenCall) {
 // Devices may have had an open feed until the entry deserted, so that counts as use.
 func (k *Checks) IdleDevice(deserted raft.Index) string {
 	for _, d := range k.Ledger.Open(0) {
-		if idle := k.between(max(d.used, deserted), raft.Index(len(k.Log))); idle > devicesKept+Day {
+		if idle := k.clusterTimeBetween(max(d.lastUsed, deserted), raft.Index(len(k.Log))); idle > deviceIdleLimit+Day {
 			return fmt.Sprintf("device %s is still open, %v after it was last used",
 				describe.Device(d.ID), idle.Round(time.Second))
 		}

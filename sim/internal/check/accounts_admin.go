@@ -16,7 +16,7 @@ import (
 // response comes from a log entry that was created for that call.
 
 // operatorRecord is an operator's command that has been applied.
-type operatedRecord struct {
+type operatorRecord struct {
 	at      raft.Index
 	command uint64 // the command's fingerprint
 	code    chat.Code
@@ -33,29 +33,29 @@ func (k *Checks) operatorEntry(e *raft.Entry, cmd chat.Command) {
 	case result.Code == chat.Retry:
 		k.mark(coverage.OperatorCopyLate)
 	default:
-		l.operated = append(l.operated, operatedRecord{e.Index, fingerprint(c.Command), result.Code})
-		k.operatorGave(c.Command, 0)
+		l.operated = append(l.operated, operatorRecord{e.Index, fingerprint(c.Command), result.Code})
+		k.countOperatorCalls(c.Command, 0)
 		if result.Code == chat.OK {
-			k.managed(e, c)
+			k.recordOperatorCommand(e, c)
 		}
 	}
 }
 
 // countOperatorCalls adds more, which may be negative, to the number of calls that may have caused cmd. It fails if cmd
 // has been applied more often than that.
-func (k *Checks) operatorGave(cmd chat.Command, more int) {
+func (k *Checks) countOperatorCalls(cmd chat.Command, more int) {
 	k.Looked(ofAccounts)
 	id := commandID{fingerprint: fingerprint(cmd)}
 	a := k.attempts[id]
 	ran := 0
-	a.standing[0] += more
+	a.unrejected[0] += more
 	k.attempts[id] = a
 	for _, o := range k.Ledger.operated {
 		ran += int(bit(o.command == id.fingerprint))
 	}
-	if ran > a.standing[0] {
+	if ran > a.unrejected[0] {
 		k.fail(ofAccounts, "an operator's command has run %d times, and %d calls may have caused that: %s",
-			ran, a.standing[0], describe.Command(cmd))
+			ran, a.unrejected[0], describe.Command(cmd))
 	}
 }
 
@@ -67,11 +67,11 @@ func (k *Checks) operatorAnswered(s *view.Server, c *OpenCall, r *replica.Reply)
 	switch q, ok := c.Query.(replica.Operate); {
 	case !ok:
 	case r.Class == session.NotApplied:
-		k.operatorGave(q.Command, -1)
+		k.countOperatorCalls(q.Command, -1)
 	case r.Class == session.Unknown:
 		k.found.Mark(coverage.OperatorInDoubt, s.Name)
 	case r.Pos.Index <= c.committed ||
-		!slices.Contains(k.Ledger.operated, operatedRecord{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
+		!slices.Contains(k.Ledger.operated, operatorRecord{r.Pos.Index, fingerprint(q.Command), r.Result.Code}):
 		k.fail(ofAccounts, "n%d answers an operator with entry %d, which has not decided that call: %s",
 			s.ID, r.Pos.Index, describe.Command(q.Command))
 	default:

@@ -15,7 +15,7 @@ const OperatorSalt = "0$"
 
 // recordOperatorCommand records a successful operator's command for the linearizability checker, and tracks any
 // password that it sets.
-func (k *Checks) managed(e *raft.Entry, c chat.ByOperator) {
+func (k *Checks) recordOperatorCommand(e *raft.Entry, c chat.ByOperator) {
 	l := &k.Ledger
 	uid := k.Ledger.outcome.Result.UID
 	seq := c.Seq

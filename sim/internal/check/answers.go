@@ -33,7 +33,7 @@ func answersChecker() Checker {
 			intents := &intentCheck{k: k, done: map[intent]raft.Index{}}
 			return Hooks{Applied: intents.applied, Answered: intents.answered, Replying: func(step view.Step) {
 				intents.stepped(step)
-				k.exchanged(step.Server, step.In)
+				k.checkClientOutput(step.Server, step.In)
 			}}
 		},
 	}
@@ -48,7 +48,7 @@ type OpenCall struct {
 	told      raft.Index    // the latest entry that any client had learned of when the call arrived
 	applied   raft.Index    // the server's applied index when the call arrived
 	appliedAt time.Duration // when the server reached that applied index, on its own clock
-	came      time.Duration
+	arrivedAt time.Duration
 	since     time.Duration // start of the period that counts towards the latency limit (latency.go)
 }
 
@@ -65,23 +65,23 @@ func commandOf(req *replica.Request) commandID {
 // attempts tracks the attempts of one command.
 type attempts struct {
 	// Unrejected counts, for each server, the attempts that arrived there and were not reported as not applied.
-	standing  [plan.MaxMachines + 1]int
-	passwords []string // the passwords that the attempts carried
+	unrejected [plan.MaxMachines + 1]int
+	passwords  []string // the passwords that the attempts carried
 }
 
 // calls returns the number of attempts that were not reported as not applied.
 func (a attempts) calls() (n int) {
-	for _, there := range a.standing {
+	for _, there := range a.unrejected {
 		n += there
 	}
 	return n
 }
 
 // checkClientOutput checks everything that a server's step sends to clients.
-func (k *Checks) exchanged(s *view.Server, in replica.Input) {
+func (k *Checks) checkClientOutput(s *view.Server, in replica.Input) {
 	if int(s.Status.Applied) <= len(k.Log) && !k.found.Failed() {
-		k.watch(s).Stepped(in, &s.Out, uint64(s.Status.Applied))
-		k.tellLosses(s)
+		k.modelOf(s).Stepped(in, &s.Out, uint64(s.Status.Applied))
+		k.reportLostRows(s)
 	}
 	for i := range s.Out.Replies {
 		r := &s.Out.Replies[i]
@@ -89,7 +89,7 @@ func (k *Checks) exchanged(s *view.Server, in replica.Input) {
 		if view := max(r.Pos.Index, s.Status.Applied); int(view) > len(k.Log) {
 			k.fail(ofFreshness, "n%d answers from a state of %d entries, and %d are committed", s.ID, view, len(k.Log))
 		} else if at >= 0 && !k.found.Failed() {
-			k.truthful(s, k.Calls[s.ID][at], r)
+			k.checkResponse(s, k.Calls[s.ID][at], r)
 			k.Calls[s.ID] = slices.Delete(k.Calls[s.ID], at, at+1)
 		}
 	}
@@ -105,13 +105,13 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 	case replica.Calls:
 		for i := range in.List {
 			c := &OpenCall{Call: in.List[i], committed: raft.Index(len(k.Log)), told: k.fresh.told,
-				applied: s.Status.Applied, came: k.w.Now(), since: k.w.Now()}
+				applied: s.Status.Applied, arrivedAt: k.w.Now(), since: k.w.Now()}
 			c.appliedAt = k.erasure.lives[s.ID].appliedAt(s.Status.Applied)
 			k.Calls[s.ID] = append(k.Calls[s.ID], c)
-			k.intend(s, &c.Call)
+			k.recordIntents(s, &c.Call)
 			switch q := c.Query.(type) {
 			case replica.Operate:
-				k.operatorGave(q.Command, 1)
+				k.countOperatorCalls(q.Command, 1)
 			case replica.Post:
 				k.posts = append(k.posts, q)
 			}
@@ -120,7 +120,7 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 			}
 			c.command = commandID{numbered{c.Device, c.DSeq}, chat.Fingerprint(chat.EncodeCommand(c.Command))}
 			a := k.attempts[c.command]
-			a.standing[s.ID]++
+			a.unrejected[s.ID]++
 			if c.Secret {
 				c.password = k.w.Password(s, &c.Call)
 				a.passwords = append(a.passwords, c.password)
@@ -130,32 +130,32 @@ func (k *Checks) Calling(s *view.Server, in replica.Input) {
 	}
 }
 
-func (k *Checks) truthful(s *view.Server, c *OpenCall, r *replica.Reply) {
+func (k *Checks) checkResponse(s *view.Server, c *OpenCall, r *replica.Reply) {
 	k.Looked(ofAnswers)
 	d := k.Ledger.Devices[c.Device]
 	for _, look := range k.on.answered {
 		look(Answer{s, c, r, d})
 	}
 	if r.Class == session.NotApplied && c.Command != nil {
-		k.traceless(s, c, r, d.Decided(c.DSeq))
+		k.checkNotApplied(s, c, r, d.Decided(c.DSeq))
 	}
 	switch {
 	case r.Code == string(session.NoSession):
-		k.unknownDevice(s, c, r, d)
+		k.checkUnknownDevice(s, c, r, d)
 	case r.Code == string(session.Window):
-		if d == nil || (c.DSeq > d.through && c.DSeq <= c.Through+session.MaxAhead) {
+		if d == nil || (c.DSeq > d.confirmedThrough && c.DSeq <= c.Through+session.MaxAhead) {
 			k.fail(ofAnswers, "n%d has forgotten the answer to number %d of device %s, which has not confirmed it",
 				s.ID, c.DSeq, describe.Device(c.Device))
 		}
 	case r.Code == string(replica.BadPassword):
-		k.wrongPassword(s, c)
+		k.checkPasswordRejection(s, c)
 	case r.Identity != nil:
 		k.OwnerTold(c.Device, r.Identity.UID, "whoami")
 	case r.Class != session.NotApplied && c.Command != nil:
-		k.result(s, c, r, d)
+		k.checkResult(s, c, r, d)
 	}
 	if !k.found.Failed() {
-		k.watch(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.applied), Told: uint64(c.told),
+		k.modelOf(s).Replied(chatmodel.Call{Call: &c.Call, Applied: uint64(c.applied), Told: uint64(c.told),
 			Only:   k.attempts[c.command].calls() <= 1,
 			TimeAt: k.timeAt, Elapsed: k.w.LocalTime(s) - c.appliedAt}, r)
 	}
@@ -163,12 +163,12 @@ func (k *Checks) truthful(s *view.Server, c *OpenCall, r *replica.Reply) {
 
 // checkNotApplied checks a response which says that an attempt left no trace. If the command takes effect, now or
 // later, another attempt must have delivered it to the leader that wrote the entry.
-func (k *Checks) traceless(s *view.Server, c *OpenCall, r *replica.Reply, was *Decision) {
+func (k *Checks) checkNotApplied(s *view.Server, c *OpenCall, r *replica.Reply, was *Decision) {
 	a := k.attempts[c.command]
-	a.standing[s.ID]--
+	a.unrejected[s.ID]--
 	k.attempts[c.command] = a
 	tookEffect := was != nil && was.At > c.committed && was.Fingerprint == c.command.fingerprint
-	if tookEffect && a.standing[s.ID] == 0 && k.raft.leaders[k.Log[was.At-1].Term] == s.ID {
+	if tookEffect && a.unrejected[s.ID] == 0 && k.raft.leaders[k.Log[was.At-1].Term] == s.ID {
 		k.fail(ofAnswers,
 			"n%d says that number %d of device %s left no trace (%s), but has made it entry %d, which took effect",
 			s.ID, c.DSeq, describe.Device(c.Device), r.Code, was.At)
@@ -177,29 +177,29 @@ func (k *Checks) traceless(s *view.Server, c *OpenCall, r *replica.Reply, was *D
 
 // checkHasAttempt is the counterpart of checkNotApplied for a command that takes effect. The leader that wrote the
 // entry must not have reported all attempts as not applied.
-func (k *Checks) executed(e *raft.Entry, req *replica.Request) {
-	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].standing[by] == 0 {
+func (k *Checks) checkHasAttempt(e *raft.Entry, req *replica.Request) {
+	if by := k.raft.leaders[e.Term]; by != 0 && k.attempts[commandOf(req)].unrejected[by] == 0 {
 		k.fail(ofAnswers,
 			"n%d has said that number %d of device %s left no trace, but made it entry %d, which takes effect now",
 			by, req.DSeq, describe.Device(req.Device), e.Index)
 	}
 }
 
-func (k *Checks) unknownDevice(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
+func (k *Checks) checkUnknownDevice(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	switch was, at := d.Decided(c.DSeq), r.Pos.Index; {
 	case d == nil || d.Token != c.Token:
 	case d.openAt(at):
 		k.fail(ofAnswers, "n%d does not know device %s, which is open at entry %d", s.ID, describe.Device(d.ID), at)
-	case k.expired(d, at):
+	case k.tombstoneExpired(d, at):
 		k.found.Mark(coverage.TombstoneExpired, s.Name)
 	case was != nil && was.At <= at:
 		k.fail(ofAnswers, "n%d has forgotten number %d of device %s, only %v after the device was closed",
 			s.ID, c.DSeq, describe.Device(d.ID),
-			k.between(d.Closed, at).Round(time.Second))
+			k.clusterTimeBetween(d.Closed, at).Round(time.Second))
 	}
 }
 
-func (k *Checks) result(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
+func (k *Checks) checkResult(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	switch was := d.Decided(c.DSeq); {
 	case was == nil:
 		k.fail(ofAnswers, "n%d has a result for number %d of device %s, which the log has not decided",
@@ -218,10 +218,10 @@ func (k *Checks) result(s *view.Server, c *OpenCall, r *replica.Reply, d *Device
 			"n%d answers number %d of device %s with %q, though entry %d has another command under that number",
 			s.ID, c.DSeq,
 			describe.Device(d.ID), cmp.Or(r.Code, "done"), was.At)
-	case k.expired(d, min(c.committed, s.Status.Applied)):
+	case k.tombstoneExpired(d, min(c.committed, s.Status.Applied)):
 		k.fail(ofAnswers, "n%d still keeps the answers of device %s, %v after it was closed",
 			s.ID, describe.Device(d.ID),
-			k.between(d.Closed, s.Status.Applied).Round(time.Second))
+			k.clusterTimeBetween(d.Closed, s.Status.Applied).Round(time.Second))
 	}
 }
 

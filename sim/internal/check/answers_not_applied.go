@@ -44,8 +44,8 @@ func notAppliedMarks() []plan.Mark {
 // intent identifies an effect by the fields that its call and its log entry have in common. If those include a date,
 // each attempt has its own intent.
 type intent struct {
-	way  string
-	name uint64
+	kind string
+	hash uint64
 	via  raft.ID // the server that forwards the intent to the leader; 0 for the effect itself
 }
 
@@ -55,7 +55,7 @@ func (in intent) through(server raft.ID) intent {
 }
 
 func newIntent(way string, parts ...any) intent {
-	return intent{way: way, name: plan.HashText(fmt.Sprintln(parts...))}
+	return intent{kind: way, hash: plan.HashText(fmt.Sprintln(parts...))}
 }
 
 func postIntent(hash chat.InviteHash, key chat.PostKey, date int64) intent {
@@ -77,17 +77,17 @@ func uploadIntent(key uint64, sum [32]byte) intent {
 }
 
 // callInfo describes the intents of a call and how to interpret its errors.
-type wayIn struct {
+type callInfo struct {
 	intents []intent
 	// With these error codes, "not applied" means "not yet": the work continues, and the caller should retry.
-	goesOn []replica.Code
-	mark   plan.Mark
+	pendingCodes []replica.Code
+	mark         plan.Mark
 }
 
-func intentsOf(c *replica.Call) (w wayIn) {
+func intentsOf(c *replica.Call) (w callInfo) {
 	switch q := c.Query.(type) {
 	case replica.Post:
-		w = wayIn{intents: []intent{postIntent(q.Hash, q.Key, c.Date)}, mark: postNotApplied}
+		w = callInfo{intents: []intent{postIntent(q.Hash, q.Key, c.Date)}, mark: postNotApplied}
 		if q.Command != nil {
 			w.mark = commandNotApplied
 		}
@@ -98,14 +98,14 @@ func intentsOf(c *replica.Call) (w wayIn) {
 		}
 	case replica.Operate:
 		// Below feature level Teams, the entry has no date.
-		w = wayIn{intents: []intent{operatorIntent(q.Command, c.Date), operatorIntent(q.Command, 0)},
+		w = callInfo{intents: []intent{operatorIntent(q.Command, c.Date), operatorIntent(q.Command, 0)},
 			mark: operatorNotApplied}
 	case replica.Require:
-		w = wayIn{[]intent{upgradeIntent(q.Level)}, []replica.Code{replica.Busy}, upgradeNotApplied}
+		w = callInfo{[]intent{upgradeIntent(q.Level)}, []replica.Code{replica.Busy}, upgradeNotApplied}
 	case replica.Upload:
 		// The upload's row may already be reserved, but a file is invisible until it is attached to a message.
 		goesOn := []replica.Code{replica.Busy, replica.Unavailable, replica.NoSpace, replica.BucketFailed}
-		w = wayIn{[]intent{uploadIntent(q.Key, q.Sum)}, goesOn, uploadNotApplied}
+		w = callInfo{[]intent{uploadIntent(q.Key, q.Sum)}, goesOn, uploadNotApplied}
 	case replica.TryNotify: // checked by testWasAccepted
 		w.mark = testNotApplied
 	case replica.Change: // checked by changeLeavesNoTrace
@@ -136,7 +136,7 @@ func intentOfCommand(cmd chat.Command) (intent, bool) {
 
 // forwardedCommands returns the commands that a peer message asks the leader to propose. It omits operators' commands,
 // because they are numbered, so a forwarded copy is harmless once another command has used its number.
-func passedOn(p *replica.PeerMessage) (list []chat.Command) {
+func forwardedCommands(p *replica.PeerMessage) (list []chat.Command) {
 	switch {
 	case p.Reserve != nil:
 		list = append(list, *p.Reserve)
@@ -157,7 +157,7 @@ type intentCheck struct {
 	done map[intent]raft.Index // the entry's index, or the log length at the time of forwarding
 }
 
-func (k *Checks) intend(s *view.Server, c *replica.Call) {
+func (k *Checks) recordIntents(s *view.Server, c *replica.Call) {
 	for _, in := range intentsOf(c).intents {
 		k.intended[in]++
 		k.intended[in.through(s.ID)]++
@@ -167,23 +167,23 @@ func (k *Checks) intend(s *view.Server, c *replica.Call) {
 func (n *intentCheck) applied(a Applied) {
 	if in, ok := intentOfCommand(a.Command); ok && a.Outcome.Result.Code == chat.OK {
 		n.done[in] = a.Entry.Index
-		n.checkStands(in)
+		n.checkHasLiveCall(in)
 	}
 }
 
 // checkHasLiveCall fails if an intent has taken effect or was forwarded, although all of its calls were rejected as not
 // applied.
-func (n *intentCheck) checkStands(in intent) {
+func (n *intentCheck) checkHasLiveCall(in intent) {
 	n.k.Looked(ofAnswers)
 	switch at, done := n.done[in]; {
 	case !done || n.k.intended[in] > 0:
 	case in.via == 0:
 		n.k.fail(ofAnswers, "%s takes effect, and every call for it was answered \"not applied\"\nit is entry %d",
-			in.way, at)
+			in.kind, at)
 	default:
 		n.k.fail(ofAnswers,
 			"n%d passes %s on to the leader, and answers every call for it \"not applied\"\n%d entries were committed then",
-			in.via, in.way, at)
+			in.via, in.kind, at)
 	}
 }
 
@@ -192,14 +192,14 @@ func (n *intentCheck) answered(a Answer) {
 		return
 	}
 	w := intentsOf(&a.Call.Call)
-	if slices.Contains(w.goesOn, replica.Code(a.Reply.Code)) {
+	if slices.Contains(w.pendingCodes, replica.Code(a.Reply.Code)) {
 		return
 	}
 	n.k.markOn(w.mark != "", w.mark, a.Server.Name)
 	for _, in := range w.intents {
 		for _, in := range []intent{in, in.through(a.Server.ID)} {
 			n.k.intended[in]--
-			n.checkStands(in)
+			n.checkHasLiveCall(in)
 		}
 	}
 }
@@ -208,10 +208,10 @@ func (n *intentCheck) answered(a Answer) {
 func (n *intentCheck) stepped(step view.Step) {
 	s := step.Server
 	for i := range s.Out.Sends {
-		for _, cmd := range passedOn(&s.Out.Sends[i]) {
+		for _, cmd := range forwardedCommands(&s.Out.Sends[i]) {
 			in, _ := intentOfCommand(cmd)
 			n.done[in.through(s.ID)] = raft.Index(len(n.k.Log))
-			n.checkStands(in.through(s.ID))
+			n.checkHasLiveCall(in.through(s.ID))
 		}
 	}
 	for i := range s.Out.Notifications {
@@ -228,7 +228,7 @@ func (n *intentCheck) stepped(step view.Step) {
 }
 
 // notAppliedReply returns the "not applied" response to a call in the server's last step, or nil.
-func refusalOf(s *view.Server, c *replica.Call) *replica.Reply {
+func notAppliedReply(s *view.Server, c *replica.Call) *replica.Reply {
 	for i := range s.Out.Replies {
 		if r := &s.Out.Replies[i]; r.Conn == c.Conn && r.ID == c.ID && r.Class == session.NotApplied {
 			return r
@@ -242,7 +242,7 @@ func (n *intentCheck) testWasAccepted(s *view.Server, device session.DeviceID) {
 	refused := false
 	for _, c := range n.k.Calls[s.ID] {
 		if _, test := c.Query.(replica.TryNotify); test && c.Device == device {
-			if refusalOf(s, &c.Call) == nil {
+			if notAppliedReply(s, &c.Call) == nil {
 				return
 			}
 			refused = true
@@ -261,7 +261,7 @@ func (n *intentCheck) changeLeavesNoTrace(s *view.Server, c *replica.Call) {
 	if !ok {
 		return
 	}
-	refusal := refusalOf(s, c)
+	refusal := notAppliedReply(s, c)
 	if refusal == nil || refusal.Code == string(replica.Busy) {
 		return
 	}

@@ -28,9 +28,9 @@ func availabilityChecker() Checker {
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Stepped: func(step view.Step) {
 				now := k.w.LocalTime(step.Server)
-				k.announces(step, now)
-				k.letsGo(step, now)
-				k.drains(step.Server, now)
+				k.checkLossAnnouncement(step, now)
+				k.checkLeaderlessFeeds(step, now)
+				k.checkDrain(step.Server, now)
 			}}
 		},
 	}
@@ -45,7 +45,7 @@ type feedFacts struct {
 
 // checkLossAnnouncement fails if a server reports itself or a peer that it has just heard from as lost, because browser
 // tabs would then leave that server.
-func (k *Checks) announces(step view.Step, now time.Duration) {
+func (k *Checks) checkLossAnnouncement(step view.Step, now time.Duration) {
 	in, ok := step.In.(replica.Peer)
 	if !ok || in.Message.Raft == nil {
 		return
@@ -64,7 +64,7 @@ func (k *Checks) announces(step view.Step, now time.Duration) {
 
 // checkLeaderlessFeeds verifies that a server without a leader closes its feeds in time, so that clients move to
 // another server.
-func (k *Checks) letsGo(step view.Step, now time.Duration) {
+func (k *Checks) checkLeaderlessFeeds(step view.Step, now time.Duration) {
 	s := step.Server
 	f := &k.facts[step.Server.ID].feeds
 	if step.Was.Role != s.Status.Raft.Role && step.Was.Role.Leader != 0 {
@@ -86,7 +86,7 @@ func (k *Checks) letsGo(step view.Step, now time.Duration) {
 
 // checkDrain verifies that a server moves feeds away only during a graceful shutdown, accepts no new feeds during it,
 // and finishes draining in time.
-func (k *Checks) drains(s *view.Server, now time.Duration) {
+func (k *Checks) checkDrain(s *view.Server, now time.Duration) {
 	asked := k.facts[s.ID].feeds.drainAsked
 	moves := slices.ContainsFunc(s.Out.Closings, func(c replica.Closing) bool { return c.Moved })
 	switch {

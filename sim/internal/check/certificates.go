@@ -24,7 +24,7 @@ func certificatesChecker() Checker {
 				if !ok || a.Outcome.Result.Code == chat.Retry {
 					return
 				}
-				fault, mine := m.follow(op.Command, time.Duration(a.Entry.Time), a.Outcome.Result.Code == chat.OK)
+				fault, mine := m.apply(op.Command, time.Duration(a.Entry.Time), a.Outcome.Result.Code == chat.OK)
 				if !mine {
 					return
 				}
@@ -48,24 +48,24 @@ type domainModel struct {
 }
 
 type nameModel struct {
-	name        string
-	have        chat.UpdateOrder // the command that delivered the current certificate
-	from        string           // the CA that issued the current certificate
-	begun       chat.BeginOrder
-	open        bool
-	token       string
-	last        time.Duration     // when the last order began or ended
-	failed      *chat.UpdateOrder // the command that reported the last order's failure, or nil
-	asked       bool              // an operator has requested a new certificate
-	excused     bool              // an operator has requested a new certificate since the last failure
-	validations []time.Duration
+	name           string
+	current        chat.UpdateOrder // the command that delivered the current certificate
+	issuer         string           // the CA that issued the current certificate
+	begun          chat.BeginOrder
+	open           bool
+	token          string
+	last           time.Duration     // when the last order began or ended
+	failed         *chat.UpdateOrder // the command that reported the last order's failure, or nil
+	renewRequested bool              // an operator has requested a new certificate
+	skipBackoff    bool              // an operator has requested a new certificate since the last failure
+	validations    []time.Duration
 }
 
-func (n *nameModel) life() time.Duration {
-	return time.Duration(n.have.NotAfterMs-n.have.NotBeforeMs) * time.Millisecond
+func (n *nameModel) certLifetime() time.Duration {
+	return time.Duration(n.current.NotAfterMs-n.current.NotBeforeMs) * time.Millisecond
 }
 
-func (m *domainModel) of(name string) *nameModel {
+func (m *domainModel) findOrAdd(name string) *nameModel {
 	if i := slices.IndexFunc(m.names, func(n *nameModel) bool { return n.name == name }); i >= 0 {
 		return m.names[i]
 	}
@@ -75,14 +75,14 @@ func (m *domainModel) of(name string) *nameModel {
 
 // apply updates the model with a command, and describes the violation if the command should not have succeeded or
 // failed. mine is false for commands that are unrelated to certificates.
-func (m *domainModel) follow(cmd chat.Command, now time.Duration, succeeded bool) (fault string, mine bool) {
+func (m *domainModel) apply(cmd chat.Command, now time.Duration, succeeded bool) (fault string, mine bool) {
 	switch c := cmd.(type) {
 	case chat.SetDomain:
 		m.set(c)
 	case chat.RenewCertificates:
 		for _, n := range m.names {
-			n.asked = n.begun.Order != 0
-			n.excused = true
+			n.renewRequested = n.begun.Order != 0
+			n.skipBackoff = true
 		}
 	case chat.BeginOrder:
 		return m.begin(c, now, succeeded), true
@@ -113,23 +113,23 @@ func (m *domainModel) set(c chat.SetDomain) {
 }
 
 func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool) string {
-	n := m.of(c.Name)
+	n := m.findOrAdd(c.Name)
 	since := now - n.last
-	life := n.life()
-	current := n.have.Chain != "" && n.from == m.ca
-	young := current && (c.DateMs-n.have.NotBeforeMs+2)*3 < (n.have.NotAfterMs-n.have.NotBeforeMs)*2
-	old := current && (c.DateMs-n.have.NotBeforeMs)*3 >= (n.have.NotAfterMs-n.have.NotBeforeMs)*2
+	life := n.certLifetime()
+	current := n.current.Chain != "" && n.issuer == m.ca
+	young := current && (c.DateMs-n.current.NotBeforeMs+2)*3 < (n.current.NotAfterMs-n.current.NotBeforeMs)*2
+	old := current && (c.DateMs-n.current.NotBeforeMs)*3 >= (n.current.NotAfterMs-n.current.NotBeforeMs)*2
 	slow := !current || life >= Day
 	entitled := m.name != "" && (c.Name == m.name || c.Name == fmt.Sprintf("n%d.%s", c.Server, m.name))
 	repeat := c.Order == n.begun.Order
 	spent := len(n.validations) >= 5 && now-n.validations[len(n.validations)-5] < time.Hour
 	// After too many validations, an order may wait for half the time since the certificate expired.
-	pausing := spent && since < time.Duration(c.DateMs-n.have.NotAfterMs)*time.Millisecond/2
+	pausing := spent && since < time.Duration(c.DateMs-n.current.NotAfterMs)*time.Millisecond/2
 	lastSucceeded := !n.open && n.failed == nil
 	lastFailed := !n.open && n.failed != nil
 	renewalDue := old && lastSucceeded && since > life/2 && !pausing
 	due := n.begun.Order == 0 || renewalDue
-	hasty := slow && !n.excused && since < 2*time.Second
+	hasty := slow && !n.skipBackoff && since < 2*time.Second
 	switch {
 	case !succeeded && entitled && !repeat && due:
 		return "the order is due"
@@ -139,7 +139,7 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 		return "that server may not order this name, or that order has ended"
 	case n.open && (since < 10*time.Second || (c.Down != n.begun.Server && since < 90*time.Second)):
 		return fmt.Sprintf("n%d has been ordering for only %v", n.begun.Server, since)
-	case young && !n.asked:
+	case young && !n.renewRequested:
 		return "two thirds of the certificate's life have not passed"
 	case lastFailed && (since < time.Duration(n.failed.HoldNs) || hasty):
 		return fmt.Sprintf("the last order has failed only %v before", since)
@@ -152,21 +152,21 @@ func (m *domainModel) begin(c chat.BeginOrder, now time.Duration, succeeded bool
 	n.last = now
 	// Forget names whose certificates have expired and are not being renewed.
 	m.names = slices.DeleteFunc(m.names, func(o *nameModel) bool {
-		return o.have.NotAfterMs < c.DateMs && now-o.last > max(Day, o.life())
+		return o.current.NotAfterMs < c.DateMs && now-o.last > max(Day, o.certLifetime())
 	})
 	return ""
 }
 
 func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bool) string {
-	n := m.of(c.Name)
+	n := m.findOrAdd(c.Name)
 	switch {
 	case succeeded != (n.open && n.begun.Order == c.Order):
 		return "only the open order can go on, and that one always can"
 	case !succeeded:
 	case c.Chain != "":
-		n.have = c
-		n.from = m.ca
-		n.asked = false
+		n.current = c
+		n.issuer = m.ca
+		n.renewRequested = false
 		n.failed = nil
 		n.open = false
 		n.token = ""
@@ -177,7 +177,7 @@ func (m *domainModel) update(c chat.UpdateOrder, now time.Duration, succeeded bo
 			n.validations = append(n.validations, now)
 		}
 		n.failed = &c
-		n.excused = false
+		n.skipBackoff = false
 		n.open = false
 		n.token = ""
 		n.last = now
@@ -197,9 +197,9 @@ func (m *domainModel) differs(d *chat.Domain) string {
 		return fmt.Sprintf("the domain is %q at %q, want %q at %q", d.Name, d.Directory, m.name, m.ca)
 	}
 	for _, n := range m.names {
-		if got := d.Certificate(n.name); got.Chain != n.have.Chain || got.Token != n.token {
+		if got := d.Certificate(n.name); got.Chain != n.current.Chain || got.Token != n.token {
 			return fmt.Sprintf("%s has %q and the challenge %q, want %q and %q",
-				n.name, got.Chain, got.Token, n.have.Chain, n.token)
+				n.name, got.Chain, got.Token, n.current.Chain, n.token)
 		}
 	}
 	return ""

@@ -20,7 +20,7 @@ func chatterChecker() Checker {
 		Name:   ofChatter,
 		Demand: "nobody is flooded, or sent the same entries for ever",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Stepped: k.chatters}
+			return Hooks{Stepped: k.countPeerMessages}
 		},
 	}
 }
@@ -31,17 +31,17 @@ const (
 	// window. Heartbeats and their responses need only four round trips per window. The rest of chatterIdle allows for
 	// a server that wakes from a long pause, or is behind a congested link, and responds once to everything that was
 	// queued for it.
-	chatterIdle   = 200
-	chatterPerAct = 12
-	chatterAtMost = 3 // consecutive windows over the limit that fail the run
+	chatterIdle       = 200
+	chatterPerAct     = 12
+	maxFloodedWindows = 3 // consecutive windows over the limit that fail the run
 	// maxResentEntries, plus four times the length of the log, limits the entries that are resent to one peer in the
 	// whole phase. Some resends are normal, because a peer that is probed may receive a range again. The limit applies
 	// only to ordered streams, as in production, because each reordered packet causes a resend.
-	resendsAtMost = 2000
+	maxResentEntries = 2000
 )
 
 // messageCounts counts the messages from one healthy replica to another.
-type chatter struct {
+type messageCounts struct {
 	messages int
 	floods   int // consecutive windows over the message limit
 	resends  int
@@ -50,19 +50,19 @@ type chatter struct {
 // chatterCheck holds the message counts of one liveness phase.
 type chatterCheck struct {
 	phase   int
-	acts    acts
-	between [plan.MaxMachines + 1][plan.MaxMachines + 1]chatter // indexed by sender and receiver
+	acts    activityWindow
+	between [plan.MaxMachines + 1][plan.MaxMachines + 1]messageCounts // indexed by sender and receiver
 	// sent is the last entry of the most recent append, indexed by sender and receiver. It is kept across phases.
 	sent [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
 }
 
 // activityWindow counts the calls, entries and other events in the current window that justify messages.
-type acts struct {
+type activityWindow struct {
 	since time.Duration
 	n     int
 }
 
-func (k *Checks) chatters(step view.Step) {
+func (k *Checks) countPeerMessages(step view.Step) {
 	w := k.w
 	l := &k.chatter
 	s := step.Server
@@ -76,7 +76,7 @@ func (k *Checks) chatters(step view.Step) {
 		*l = chatterCheck{phase: phase, sent: l.sent}
 	}
 	if w.Now()-l.acts.since > chatterWindow {
-		k.flooded()
+		k.endChatterWindow()
 	}
 	switch in.(type) {
 	case replica.Calls, replica.Stored, replica.Attach, replica.Ack, replica.Verified, replica.Hashed,
@@ -92,7 +92,7 @@ func (k *Checks) chatters(step view.Step) {
 		c := &l.between[s.ID][m.To]
 		sent := &l.sent[s.ID][m.To]
 		if entries := len(m.Entries); entries > 0 && sent.Term == m.Term && m.Index < sent.Index {
-			if c.resends += entries; w.Plan().Network.Streams && c.resends > resendsAtMost+4*len(k.Log) {
+			if c.resends += entries; w.Plan().Network.Streams && c.resends > maxResentEntries+4*len(k.Log) {
 				k.fail(ofChatter, "n%d sends n%d the same entries again and again: %d, now from %d on",
 					s.ID, m.To, c.resends, m.Index+1)
 			}
@@ -104,7 +104,7 @@ func (k *Checks) chatters(step view.Step) {
 }
 
 // endChatterWindow checks the message counts of the current window, and starts a new window.
-func (k *Checks) flooded() {
+func (k *Checks) endChatterWindow() {
 	l := &k.chatter
 	for from := range l.between {
 		for to := range l.between[from] {
@@ -114,14 +114,14 @@ func (k *Checks) flooded() {
 			} else {
 				c.floods = 0
 			}
-			if c.floods == chatterAtMost {
+			if c.floods == maxFloodedWindows {
 				k.fail(ofChatter, "n%d sends n%d %d messages in %v, in which %d things happened",
 					from, to, c.messages, k.w.Now()-l.acts.since, l.acts.n)
 			}
 			c.messages = 0
 		}
 	}
-	l.acts = acts{since: k.w.Now()}
+	l.acts = activityWindow{since: k.w.Now()}
 }
 
 func (l *chatterCheck) noteSent(s *view.Server, m *raft.Message) {

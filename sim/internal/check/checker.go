@@ -76,7 +76,7 @@ type Findings interface {
 }
 
 // hookLists holds the non-nil hooks of all checkers, grouped by event.
-type subscribers struct {
+type hookLists struct {
 	output    []func(view.Step)
 	stepped   []func(view.Step)
 	writing   []func(*view.Server, row.Row)
@@ -89,7 +89,7 @@ type subscribers struct {
 	settled   []func()
 }
 
-func (s *subscribers) add(h Hooks) {
+func (s *hookLists) add(h Hooks) {
 	if h.Output != nil {
 		s.output = append(s.output, h.Output)
 	}

@@ -23,13 +23,13 @@ type Checks struct {
 	found  Findings
 	Counts *Counts
 	names  []string // checker names, in the order of Counts.Looks
-	on     subscribers
+	on     hookLists
 
 	Log []raft.Entry // the committed log; each entry is written only once
 	// The term in which each entry of Log was first known to be committed.
-	since       []raft.Term
+	commitTerms []raft.Term
 	CommittedAt []time.Duration                   // when each entry of Log was first known to be committed
-	book        book                              // every entry that any server has started to save
+	allEntries  entriesByIndex                    // every entry that any server has started to save
 	LeasesEnded map[raft.Index][]chat.DeviceID    // the devices whose leases each entry ended
 	Configs     []*raft.Members                   // the initial configuration and all committed ones
 	Calls       [plan.MaxMachines + 1][]*OpenCall // open calls by server, oldest first
@@ -44,31 +44,31 @@ type Checks struct {
 	operatedTaken int
 
 	// The following state is shared between checkers. Other checkers keep their state private (see Checker.Begin).
-	facts       [plan.MaxMachines + 1]facts // by server, for its latest incarnation
-	questions   map[question]asking
-	comparisons comparisons
-	order       orderCheck
-	raft        raftCheck
-	digest      digestCheck
-	once        onceCheck
-	feed        feedCheck
-	fresh       freshCheck
-	levels      levelCheck
-	repair      repairCheck
-	chatter     chatterCheck
-	files       filesCheck
-	notify      *notifyCheck // nil if the run has no notifications
-	erasure     erasureCheck
-	signIn      *signInCheck
-	workspaces  []*chatmodel.Workspace      // the exports given to importers; kept across restores
-	posts       []replica.Post              // all posts that servers have received; kept across restores
-	shown       map[shownWith]*proofs.Proof // credentials that users have presented; kept across restores
+	facts           [plan.MaxMachines + 1]serverFacts // by server, for its latest incarnation
+	leaderRequests  map[leaderRequest]requestSent
+	comparisons     comparisons
+	order           orderCheck
+	raft            raftCheck
+	digest          digestCheck
+	once            onceCheck
+	feed            feedCheck
+	fresh           freshCheck
+	levels          levelCheck
+	repair          repairCheck
+	chatter         chatterCheck
+	files           filesCheck
+	notify          *notifyCheck // nil if the run has no notifications
+	erasure         erasureCheck
+	signIn          *signInCheck
+	workspaces      []*chatmodel.Workspace     // the exports given to importers; kept across restores
+	posts           []replica.Post             // all posts that servers have received; kept across restores
+	presentedProofs map[proofKey]*proofs.Proof // credentials that users have presented; kept across restores
 	// rewinding is true while entries are committed again after a restore or a rollback. The disks then don't reflect
 	// the time of the original commit.
-	rewinding bool
-	contact   [plan.MaxMachines + 1]contact
-	hung      [plan.MaxMachines + 1]time.Duration // since when each server has led with a hung disk, or 0
-	timed     time.Duration                       // when the "latency" checker last ran
+	rewinding        bool
+	contact          [plan.MaxMachines + 1]contactBounds
+	diskHungSince    [plan.MaxMachines + 1]time.Duration // since when each server has led with a hung disk, or 0
+	latencyCheckedAt time.Duration                       // when the "latency" checker last ran
 }
 
 // Counts are the checkers' contribution to the statistics of a run.
@@ -80,7 +80,7 @@ type Counts struct {
 
 // New returns the checkers for a simulation run that has not started yet.
 func New(w view.World, found Findings) *Checks {
-	k := &Checks{w: w, found: found, names: Names(), shown: map[shownWith]*proofs.Proof{},
+	k := &Checks{w: w, found: found, names: Names(), presentedProofs: map[proofKey]*proofs.Proof{},
 		Counts: &Counts{Looks: make([]uint64, len(checkers))}}
 	k.reset()
 	return k
@@ -90,11 +90,11 @@ func New(w view.World, found Findings) *Checks {
 func (k *Checks) reset() {
 	p := k.w.Plan()
 	*k = Checks{w: k.w, found: k.found, Counts: k.Counts, names: k.names, workspaces: k.workspaces,
-		posts: k.posts, shown: k.shown,
+		posts: k.posts, presentedProofs: k.presentedProofs,
 		LeasesEnded: map[raft.Index][]chat.DeviceID{}, Configs: []*raft.Members{raft.Founders(p.VoterIDs())},
 		Owners: map[session.DeviceID]chat.UID{},
 		Ledger: newLedger(k), attempts: map[commandID]attempts{}, intended: map[intent]int{},
-		questions: map[question]asking{}, comparisons: comparisons{at: map[raft.Index]*comparison{}},
+		leaderRequests: map[leaderRequest]requestSent{}, comparisons: comparisons{at: map[raft.Index]*comparison{}},
 		order: newOrderCheck(p), raft: newRaftCheck(), digest: newDigestCheck(), once: newOnceCheck(),
 		feed: newFeedCheck()}
 	for _, checker := range checkers {
@@ -151,7 +151,7 @@ func (k *Checks) Replying(step view.Step) {
 	for _, look := range k.on.replying {
 		look(step)
 	}
-	k.lookedOver(step.Server)
+	k.finishStep(step.Server)
 }
 
 // Saved is called when a disk has finished a save.
@@ -192,7 +192,7 @@ func (k *Checks) commit(e *raft.Entry) {
 	for _, look := range k.on.committed {
 		look(e)
 	}
-	k.decide(e)
+	k.applyToLedger(e)
 }
 
 func (k *Checks) applied(a Applied) {
@@ -232,12 +232,12 @@ func (k *Checks) markOn(so bool, m plan.Mark, on plan.Target) {
 func (k *Checks) server(id raft.ID) *view.Server { return k.w.Servers()[id-1] }
 
 // unhaltedMembers returns the members that have not halted permanently.
-func (k *Checks) standing() []*view.Server {
+func (k *Checks) unhaltedMembers() []*view.Server {
 	return slices.DeleteFunc(k.w.Members(), func(s *view.Server) bool { return s.Halted != "" })
 }
 
 // serversWhere returns the set of servers for which holds is true.
-func (k *Checks) those(holds func(*view.Server) bool) (g Group) {
+func (k *Checks) serversWhere(holds func(*view.Server) bool) (g Group) {
 	for _, s := range k.w.Servers() {
 		if holds(s) {
 			g |= 1 << s.ID

@@ -54,35 +54,35 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"two entries have one index and one term", "raft", "logs do not match", func(k *Checks) {
 			last := k.w.Leader().Status.Raft.Last
-			k.book.add(&raft.Entry{Index: last.Index + 1, Term: last.Term, Chain: raft.Chain{'x'}})
+			k.allEntries.add(&raft.Entry{Index: last.Index + 1, Term: last.Term, Chain: raft.Chain{'x'}})
 		}},
 		{"a leader counts other voters", "configuration", "its log has that of entry 1", func(k *Checks) {
 			s := k.w.Leader()
 			k.Configs = append(k.Configs, &raft.Members{Index: 1})
 			k.order.seen[s.ID-1].members = nil
-			k.configured(s, replica.Tick{}, &s.Status.Raft)
+			k.checkActiveConfig(s, replica.Tick{}, &s.Status.Raft)
 		}},
 		{"a follower takes itself for the only voter", "configuration", "could both decide", func(k *Checks) {
 			s := aFollower(k)
 			s.InForce().Voters = []raft.ID{s.ID}
 			k.w = changing{k.w}
-			k.intersect()
+			k.checkQuorumsIntersect()
 		}},
 		{"a change waits too long on fast links", "configuration", "leaves an operator without an answer", func(k *Checks) {
 			s := *aFollower(k)
 			s.WokeAt = k.w.Now() - 3*holdChange
 			k.Calls[s.ID] = append(k.Calls[s.ID],
-				&OpenCall{Call: replica.Call{Query: replica.Change{}}, came: s.WokeAt})
+				&OpenCall{Call: replica.Call{Query: replica.Change{}}, arrivedAt: s.WokeAt})
 			k.changesStepped(&s, replica.Tick{})
 		}},
 		{"a leader reads without its followers", "freshness", "no quorum has followed it", func(k *Checks) {
-			k.quorumBehind(k.w.Leader(), "a read", k.w.Now())
+			k.checkReadQuorum(k.w.Leader(), "a read", k.w.Now())
 		}},
 		{"a follower reads without its leader", "freshness", "no leader has confirmed", func(k *Checks) {
-			k.quorumBehind(aFollower(k), "a read", k.w.Now())
+			k.checkReadQuorum(aFollower(k), "a read", k.w.Now())
 		}},
 		{"a replica calls a copy its own rows", "quarantine", "counts its rows as its own", func(k *Checks) {
-			k.facts[1].copy = true
+			k.facts[1].unprovenCopy = true
 		}},
 		{"a replica serves rows that it knows to be wrong", "quarantine", "is not in quarantine", func(k *Checks) {
 			k.facts[1].condemned = true
@@ -90,25 +90,25 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"a leader hands over for nothing", "liveness", "nobody has asked for that", func(k *Checks) {
 			s := k.w.Leader()
 			s.Status.Raft.Transfer = aFollower(k).ID
-			k.transfers(s, replica.Tick{})
+			k.checkTransfer(s, replica.Tick{})
 		}},
 		{"a follower obeys an old leader", "raft", "obeys n2, whose entries are of term", func(k *Checks) {
 			s := aFollower(k)
 			was := s.Status.Raft
 			was.Commit--
-			k.obeyed(s, &raft.Message{From: 2, Kind: raft.Append, Term: was.Role.Term - 1}, &was)
+			k.checkStaleLeaderIgnored(s, &raft.Message{From: 2, Kind: raft.Append, Term: was.Role.Term - 1}, &was)
 		}},
 		{"somebody stands because an old leader said so", "raft", "obeys n2, whose order to stand is of term", func(k *Checks) {
 			s := k.w.Leader()
 			was := s.Status.Raft
 			was.Role.Kind = raft.Follower
-			k.obeyed(s, &raft.Message{From: 2, Kind: raft.TimeoutNow, Term: was.Role.Term - 1}, &was)
+			k.checkStaleLeaderIgnored(s, &raft.Message{From: 2, Kind: raft.TimeoutNow, Term: was.Role.Term - 1}, &was)
 		}},
 		{"a candidate without a vote delays others", "liveness", "and yet stands 1s later", func(k *Checks) {
 			s := aFollower(k)
 			was := s.Status.Raft
 			was.Stands -= time.Second
-			k.unmoved(s, &raft.Message{From: 2, Kind: raft.Vote, Term: was.Role.Term + 1}, &was)
+			k.checkTimerNotReset(s, &raft.Message{From: 2, Kind: raft.Vote, Term: was.Role.Term + 1}, &was)
 		}},
 		{"two that look for a leader refuse each other", "liveness", "as if it had one", func(k *Checks) {
 			s := aFollower(k)
@@ -117,7 +117,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			s.Out.Sends = []replica.PeerMessage{
 				{To: 2, Raft: &raft.Message{To: 2, Kind: raft.PreVoteReply, Reject: true}},
 			}
-			k.unhindered(s, &raft.Message{From: 2, Kind: raft.PreVote, Term: was.Role.Term + 1,
+			k.checkPreVoteGranted(s, &raft.Message{From: 2, Kind: raft.PreVote, Term: was.Role.Term + 1,
 				LogTerm: was.Last.Term + 1}, &was)
 		}},
 		{"somebody else led this term", "raft", "two leaders in term", func(k *Checks) {
@@ -133,7 +133,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"a server stands that nobody wants", "raft", "only 1 of 3 would vote for it", func(k *Checks) {
 			s := aFollower(k)
-			k.asked(s, &raft.Message{Kind: raft.Vote, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term})
+			k.checkPreVoteQuorum(s, &raft.Message{Kind: raft.Vote, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term})
 		}},
 		{"another entry was committed here", "raft", "commits another entry", func(k *Checks) {
 			s := k.w.Leader()
@@ -142,46 +142,46 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		}},
 		{"a leader lacks what was committed", "completeness", "without the committed entry", func(k *Checks) {
 			k.Log[0].Chain[0]++
-			k.since[0] = 0
+			k.commitTerms[0] = 0
 			k.raft.leaders = map[raft.Term]raft.ID{}
 			k.order.seen[k.w.Leader().ID-1].led = 0
 		}},
 		{"an entry is committed that no disk has", "durable-ack", "on 0 of 3 disks", func(k *Checks) {
 			e := raft.Entry{Index: raft.Index(len(k.Log) + 1), Chain: raft.Chain{'y'}}
-			k.book.add(&e)
-			k.first(k.w.Leader(), e.Index, raft.Mark{Index: e.Index, Chain: e.Chain})
+			k.allEntries.add(&e)
+			k.recordFirstCommit(k.w.Leader(), e.Index, raft.Mark{Index: e.Index, Chain: e.Chain})
 		}},
 		{"what was set aside is let go too early", "repair", "only 1 of 3 replicas", func(k *Checks) {
 			s := aFollower(k)
 			s.Disk.Aside = new(s.Disk.Copy())
-			k.repair.reached = [plan.MaxMachines + 1]raft.Index{}
-			k.repair.reached[s.ID] = 1 << 40
-			k.repairing(s, &replica.Save{Release: true})
+			k.repair.durableApplied = [plan.MaxMachines + 1]raft.Index{}
+			k.repair.durableApplied[s.ID] = 1 << 40
+			k.checkRepairSave(s, &replica.Save{Release: true})
 		}},
 		{"a replica without rows cuts its log", "repair", "has no rows, and drops its log", func(k *Checks) {
 			s := aFollower(k)
 			s.Status.Quarantine = "a row is gone"
-			k.repairing(s, &replica.Save{Compact: s.Disk.Compact.Index + 1})
+			k.checkRepairSave(s, &replica.Save{Compact: s.Disk.Compact.Index + 1})
 		}},
 		{"a vote is not on the disk", "durable-ack", "votes for", func(k *Checks) {
 			s := k.w.Leader()
-			k.sent(s, &raft.Message{Kind: raft.VoteReply, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term + 1})
+			k.checkSentIsDurable(s, &raft.Message{Kind: raft.VoteReply, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term + 1})
 		}},
 		{"a server speaks in a term that its disk does not know", "durable-ack", "speaks in term", func(k *Checks) {
 			s := k.w.Leader()
-			k.sent(s, &raft.Message{Kind: raft.Append, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term + 1})
+			k.checkSentIsDurable(s, &raft.Message{Kind: raft.Append, From: s.ID, To: s.ID%3 + 1, Term: s.Disk.Hard.Term + 1})
 		}},
 		{"one server votes for two", "order", "votes for", func(k *Checks) {
 			s := k.w.Leader()
 			hard := s.Disk.Hard
 			k.order.votes[ballot{s.ID, hard.Term}] = s.ID%3 + 1
-			k.vote(s, hard.Term, hard.Vote)
+			k.checkVote(s, hard.Term, hard.Vote)
 		}},
 		{"state differs at one entry", "digest", "differs from another replica", func(k *Checks) {
-			at := (raft.Index(len(k.Log))/stateEvery + 1) * stateEvery
+			at := (raft.Index(len(k.Log))/hashStateEvery + 1) * hashStateEvery
 			for range 10 { // a step may apply several entries, and pass by the first
-				k.digest.states[at] = state{}
-				at += stateEvery
+				k.digest.states[at] = stateHashes{}
+				at += hashStateEvery
 			}
 		}},
 		{"an answer stands where the log has another command", "exactly-once", "where the log has", func(k *Checks) {
@@ -199,7 +199,7 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 		{"a reply stands nowhere", "position", "says reply at", func(k *Checks) {
 			s := k.w.Leader()
 			s.Out.Replies = append(s.Out.Replies, replica.Reply{})
-			k.positions(s)
+			k.checkPositions(s)
 		}},
 		{"a device changes hands", "incarnation", "before it was 999", func(k *Checks) {
 			for dev := range k.Owners {
@@ -226,17 +226,17 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			call := replica.Call{Device: d.ID, Token: d.Token, DSeq: uint64(len(d.Decisions) + 1), Command: chat.Void{}}
 			k.Calling(s, replica.Calls{List: []replica.Call{call}})
 			open := k.Calls[s.ID][len(k.Calls[s.ID])-1]
-			k.truthful(s, open, &replica.Reply{Class: session.NotApplied, Code: string(replica.Busy)})
+			k.checkResponse(s, open, &replica.Reply{Class: session.NotApplied, Code: string(replica.Busy)})
 			var req replica.Request
 			req.Device = d.ID
 			req.DSeq = call.DSeq
 			req.Fingerprint = open.command.fingerprint
-			k.executed(&raft.Entry{Term: s.Leads()}, &req)
+			k.checkHasAttempt(&raft.Entry{Term: s.Leads()}, &req)
 		}},
 		{"an answer is forgotten before it is confirmed", "answers", "has not confirmed it", func(k *Checks) {
 			d := k.Ledger.Open(0)[0]
-			last := replica.Call{Device: d.ID, Token: d.Token, DSeq: d.through + 1, Through: d.through}
-			k.truthful(k.w.Leader(), &OpenCall{Call: last},
+			last := replica.Call{Device: d.ID, Token: d.Token, DSeq: d.confirmedThrough + 1, Through: d.confirmedThrough}
+			k.checkResponse(k.w.Leader(), &OpenCall{Call: last},
 				&replica.Reply{Class: session.Rejected, Code: string(session.Window)})
 		}},
 		{"a device in use is closed as idle", "accounts", "ends other devices", func(k *Checks) {
@@ -251,10 +251,10 @@ func TestCheckersFindPlantedBugs(t *testing.T) {
 			}
 		}},
 		{"a leader floods its peers", "chatter", "messages in", func(k *Checks) {
-			chatty(k, chatter{messages: 1 << 20, floods: chatterAtMost - 1})
+			chatty(k, messageCounts{messages: 1 << 20, floods: maxFloodedWindows - 1})
 		}},
 		{"a leader sends the same entries for ever", "chatter", "the same entries", func(k *Checks) {
-			chatty(k, chatter{resends: 1 << 20})
+			chatty(k, messageCounts{resends: 1 << 20})
 		}},
 	} {
 		t.Run(bug.name, func(t *testing.T) {
@@ -278,11 +278,11 @@ type settled struct{ view.World }
 func (settled) LivenessPhase() (int, bool) { return 1, true }
 
 // chatty makes it so that the leader has said this much to each peer, and has sent each more entries than it has.
-func chatty(k *Checks, said chatter) {
+func chatty(k *Checks, said messageCounts) {
 	lead := k.w.Leader().ID
 	last := k.w.Leader().Status.Raft.Last
 	k.chatter.phase = 1
-	k.chatter.acts = acts{since: k.w.Now()}
+	k.chatter.acts = activityWindow{since: k.w.Now()}
 	k.w = settled{k.w}
 	k.w.Plan().Network.Streams = true
 	for _, s := range k.w.Servers() {

@@ -17,8 +17,8 @@ func claimsChecker() Checker {
 		Demand: "no server believes a client that claims to have what it has not",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
-				Applied:  func(a Applied) { k.reported(a.Entry, a.Command) },
-				Answered: func(a Answer) { k.entitled(a.Server, a.Call, a.Reply, a.Device) },
+				Applied:  func(a Applied) { k.checkReportedReceipts(a.Entry, a.Command) },
+				Answered: func(a Answer) { k.checkCallerEntitled(a.Server, a.Call, a.Reply, a.Device) },
 			}
 		},
 	}
@@ -26,7 +26,7 @@ func claimsChecker() Checker {
 
 // checkReportedReceipts fails if an entry records something as received by a device, although it was not sent to the
 // device or the device has not acknowledged it.
-func (k *Checks) reported(e *raft.Entry, cmd chat.Command) {
+func (k *Checks) checkReportedReceipts(e *raft.Entry, cmd chat.Command) {
 	heard, _ := cmd.(chat.Heard)
 	for i := range heard.Items {
 		k.Looked(ofClaims)
@@ -38,12 +38,12 @@ func (k *Checks) reported(e *raft.Entry, cmd chat.Command) {
 }
 
 // checkCallerEntitled fails if a server serves a call that has the wrong token, or a position from before a restore.
-func (k *Checks) entitled(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
+func (k *Checks) checkCallerEntitled(s *view.Server, c *OpenCall, r *replica.Reply, d *Device) {
 	served := r.Class != session.NotApplied
 	if d != nil && d.Token != c.Token && served {
 		k.fail(ofClaims, "n%d serves device %s to somebody who does not have its token", s.ID, describe.Device(d.ID))
 	}
-	if k.outdated(c.Pos) && (served || r.Code == string(session.NoSession) || r.Code == string(session.SeqGap)) {
+	if k.isFromOtherEpoch(c.Pos) && (served || r.Code == string(session.NoSession) || r.Code == string(session.SeqGap)) {
 		k.fail(ofRestore, "n%d takes a call of device %s, which has seen entry %d of the cluster before the restore",
 			s.ID, describe.Device(c.Device), c.Pos.Index)
 	}

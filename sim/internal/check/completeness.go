@@ -20,12 +20,12 @@ func completenessChecker() Checker {
 
 // checkLeaderCompleteness verifies that a new leader has all entries that were committed in earlier terms. A server can
 // win an old term very late, so it need not have entries that were committed in later terms.
-func (k *Checks) complete(s *view.Server, st *raft.Status) {
+func (k *Checks) checkLeaderCompleteness(s *view.Server, st *raft.Status) {
 	k.Looked(ofCompleteness)
-	for i := max(1, st.Compact.Index); int(i) <= len(k.Log) && k.since[i-1] < st.Role.Term; i++ {
+	for i := max(1, st.Compact.Index); int(i) <= len(k.Log) && k.commitTerms[i-1] < st.Role.Term; i++ {
 		if m, ok := s.Machine.Raft().Mark(i); !ok || m.Chain != k.Log[i-1].Chain {
 			k.fail(ofCompleteness, "n%d leads term %d without the committed entry %d%s",
-				s.ID, st.Role.Term, i, k.overlooked(s, st))
+				s.ID, st.Role.Term, i, k.describeVotersAhead(s, st))
 			return
 		}
 	}
@@ -33,7 +33,7 @@ func (k *Checks) complete(s *view.Server, st *raft.Status) {
 
 // describeVotersAhead lists the servers that voted for the winner although their logs were more recent, which shows
 // that the election ignored their logs.
-func (k *Checks) overlooked(s *view.Server, st *raft.Status) string {
+func (k *Checks) describeVotersAhead(s *view.Server, st *raft.Status) string {
 	had := st.Last
 	// Skip the entries that the winner has written since the election.
 	for had.Term == st.Role.Term && had.Index > st.Compact.Index {

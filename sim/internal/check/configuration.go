@@ -33,7 +33,7 @@ func configurationChecker() Checker {
 		Demand: "any two groups that could decide have a server in common; members change one step at a time, as operators are told",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Stepped: func(step view.Step) {
-				k.configured(step.Server, step.In, &step.Server.Status.Raft)
+				k.checkActiveConfig(step.Server, step.In, &step.Server.Status.Raft)
 				if k.w.MembersMayChange() && !k.found.Failed() {
 					k.changesStepped(step.Server, step.In)
 				}
@@ -55,7 +55,7 @@ func (k *Checks) MembersAt(at raft.Index) *raft.Members {
 }
 
 // checkActiveConfig checks a replica's active configuration after a step.
-func (k *Checks) configured(s *view.Server, in replica.Input, st *raft.Status) {
+func (k *Checks) checkActiveConfig(s *view.Server, in replica.Input, st *raft.Status) {
 	w := k.w
 	was := &k.order.seen[s.ID-1]
 	c := s.InForce()
@@ -72,13 +72,13 @@ func (k *Checks) configured(s *view.Server, in replica.Input, st *raft.Status) {
 			s.ID, c.Index, want.Index, c, want)
 	}
 	if won || c != was.members {
-		k.intersect()
+		k.checkQuorumsIntersect()
 	}
 	k.markOn(won && c.Joint(), coverage.JointInherited, s.Name)
 	switch {
 	case was.members == nil || c == was.members:
 	case s.Leads() != 0:
-		k.appended(s, in, st, was.members, c)
+		k.checkAppendedConfig(s, in, st, was.members, c)
 	default:
 		k.markOn(c.Index <= was.members.Index, coverage.ConfigCut, s.Name)
 		k.markOn(c.Index > was.last.Index && c.Index <= st.Compact.Index, coverage.ConfigInstalled, s.Name)
@@ -97,12 +97,12 @@ func (k *Checks) lastInLog(s *view.Server, st *raft.Status) *raft.Members {
 
 // possibleSupporters returns the servers that could elect s now, judging by their logs, or acknowledge its entries as
 // leader, judging by their terms.
-func (k *Checks) backers(s *view.Server) Group {
+func (k *Checks) possibleSupporters(s *view.Server) Group {
 	if !s.Up || s.Machine.Raft() == nil || !s.InForce().Votes(s.ID) {
 		return 0
 	}
 	last := s.Status.Raft.Last
-	return k.those(func(o *view.Server) bool {
+	return k.serversWhere(func(o *view.Server) bool {
 		d := o.Disk.Durable()
 		if o.Halted != "" || o.Forgetful {
 			return false
@@ -113,14 +113,14 @@ func (k *Checks) backers(s *view.Server) Group {
 }
 
 // checkQuorumsIntersect fails if the servers can be split into two disjoint sets that could each form a quorum.
-func (k *Checks) intersect() {
+func (k *Checks) checkQuorumsIntersect() {
 	for i, a := range k.w.Servers() {
-		ofA := k.backers(a)
+		ofA := k.possibleSupporters(a)
 		if ofA == 0 || !k.w.MembersMayChange() || !ofA.Decides(a.InForce()) {
 			continue
 		}
 		for _, b := range k.w.Servers()[:i] {
-			ofB := k.backers(b)
+			ofB := k.possibleSupporters(b)
 			if ofB == 0 || slices.Equal(a.InForce().Voters, b.InForce().Voters) {
 				continue
 			}
@@ -137,7 +137,7 @@ func (k *Checks) intersect() {
 }
 
 // checkAppendedConfig checks a configuration that a leader has just appended to its log.
-func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, from, to *raft.Members) {
+func (k *Checks) checkAppendedConfig(s *view.Server, in replica.Input, st *raft.Status, from, to *raft.Members) {
 	w := k.w
 	k.found.Tell(tape.Fact{Kind: tape.FactMembers, On: tape.Node(s.ID), N: uint64(to.Index), Text: to.String()})
 	same := *from
@@ -156,7 +156,7 @@ func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, fro
 		return id < from.Next && !from.Has(id)
 	}):
 		k.fail(ofConfiguration, "n%d uses an id again in entry %d", s.ID, to.Index)
-	case GroupOf(from.IDs()...)&^GroupOf(to.IDs()...) != 0 && slices.ContainsFunc(to.Tickets, unused):
+	case GroupOf(from.IDs()...)&^GroupOf(to.IDs()...) != 0 && slices.ContainsFunc(to.Tickets, hasUsesLeft):
 		k.fail(ofConfiguration, "n%d removes a server with entry %d, which may still have a token to come back with",
 			s.ID, to.Index)
 	case bytes.Equal(same.Encode(), to.Encode()):
@@ -173,7 +173,7 @@ func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, fro
 	if k.found.Failed() {
 		return
 	}
-	k.explained(s, in, from, to)
+	k.checkConfigFollowsRules(s, in, from, to)
 	if k.found.Failed() {
 		return
 	}
@@ -189,7 +189,7 @@ func (k *Checks) appended(s *view.Server, in replica.Input, st *raft.Status, fro
 }
 
 // recordCommittedConfig records a configuration that has just been committed.
-func (k *Checks) reconfigured(e *raft.Entry) {
+func (k *Checks) recordCommittedConfig(e *raft.Entry) {
 	w := k.w
 	from := k.Members()
 	to, _ := raft.MembersOf(e) // cannot fail, because a replica has already decoded it
@@ -220,7 +220,7 @@ func (k *Checks) ChangeAnswered(s *view.Server, r *replica.Reply) {
 func (k *Checks) changeDecided(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
 	k.Looked(ofConfiguration)
 	before := k.MembersAt(call.committed)
-	k.ruledSo(s, call, c, r)
+	k.checkChangeResponse(s, call, c, r)
 	if r.Class == session.Rejected {
 		k.found.Mark(coverage.ChangeRejected, s.Name)
 		return

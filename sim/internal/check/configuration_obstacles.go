@@ -19,7 +19,7 @@ import (
 
 // obstacle is a valid reason for a leader to defer a membership change.
 type obstacle struct {
-	says    string // text that the leader's reason must contain; empty if it gives no reason
+	phrase  string // text that the leader's reason must contain; empty if it gives no reason
 	servers Group  // the servers that the reason may name after the phrase
 }
 
@@ -37,7 +37,7 @@ const (
 const clockStep = time.Millisecond
 
 // checkDeferredChange checks a leader's response to a membership change that it has not carried out.
-func (k *Checks) putsOff(s *view.Server, c *replica.Change, dateMs int64, code replica.Code, why string) {
+func (k *Checks) checkDeferredChange(s *view.Server, c *replica.Change, dateMs int64, code replica.Code, why string) {
 	f := &k.facts[s.ID]
 	from := s.InForce()
 	applied := s.Status.Applied
@@ -46,25 +46,25 @@ func (k *Checks) putsOff(s *view.Server, c *replica.Change, dateMs int64, code r
 	if s.Leads() == 0 || changing || applied < f.leading.first || stepsDown {
 		return
 	}
-	switch r := rule(from, c, dateMs, k.levels.at(applied)); {
+	switch r := evaluateChange(from, c, dateMs, k.levels.at(applied)); {
 	case code == replica.OlderServer && k.tooOldToChange(s, from, leaversOf(c)) == 0:
 		k.fail(ofLevels,
 			"n%d lets a change wait for an upgrade, and all who must have told it that they know changes\nit was asked to %s",
 			s.ID, describe.Change(c))
 	case code != replica.Busy:
-	case r.against != "":
+	case r.rejection != "":
 		k.fail(ofConfiguration,
 			"n%d tells an operator to ask again for a change that it must refuse\nit was asked to %s: %s",
-			s.ID, describe.Change(c), r.against)
+			s.ID, describe.Change(c), r.rejection)
 	case c.Kind == replica.Lead:
-		k.namesObstacle(s, c, why, k.obstaclesToLead(s, c.IDs[0]))
+		k.checkDeferralReason(s, c, why, k.obstaclesToLead(s, c.IDs[0]))
 	default:
-		k.namesObstacle(s, c, why, k.obstaclesToChange(s, c, r.to))
+		k.checkDeferralReason(s, c, why, k.obstaclesToChange(s, c, r.to))
 	}
 }
 
 // checkDeferralReason fails unless the leader's reason, why, matches one of the obstacles.
-func (k *Checks) namesObstacle(s *view.Server, c *replica.Change, why string, obstacles []obstacle) {
+func (k *Checks) checkDeferralReason(s *view.Server, c *replica.Change, why string, obstacles []obstacle) {
 	k.Looked(ofConfiguration)
 	switch {
 	case len(obstacles) == 0:
@@ -74,15 +74,15 @@ func (k *Checks) namesObstacle(s *view.Server, c *replica.Change, why string, ob
 	case !slices.ContainsFunc(obstacles, func(o obstacle) bool { return o.explains(why) }):
 		k.fail(ofConfiguration,
 			"n%d tells an operator to ask again, and gives a wrong reason\nit was asked to %s, and says: %q; not answering are %v",
-			s.ID, describe.Change(c), why, k.mayBeAway(s).IDs())
+			s.ID, describe.Change(c), why, k.possiblyUnavailable(s).IDs())
 	}
 }
 
 func (o obstacle) explains(why string) bool {
-	if o.says == "" {
+	if o.phrase == "" {
 		return why == ""
 	}
-	_, rest, found := strings.Cut(why, o.says)
+	_, rest, found := strings.Cut(why, o.phrase)
 	for _, word := range strings.Fields(rest) {
 		if kind, id := plan.Target(strings.Trim(word, ",.")).Place(); kind == 'n' &&
 			o.servers&GroupOf(raft.ID(id)) == 0 {
@@ -103,15 +103,15 @@ func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.M
 	if f.leading.transfer != 0 || (c.Kind == replica.Join && c.Level < k.levelInLog(s)) {
 		list = append(list, obstacle{})
 	}
-	full := k.those(func(o *view.Server) bool { return from.Has(o.ID) && f.leading.answers[o.ID].full })
-	if f.full || (full != 0 && !(^(full | k.silentTo(s))).Decides(from)) {
-		list = append(list, obstacle{says: saysNoRoom})
+	full := k.serversWhere(func(o *view.Server) bool { return from.Has(o.ID) && f.leading.answers[o.ID].full })
+	if f.full || (full != 0 && !(^(full | k.silentPeers(s))).Decides(from)) {
+		list = append(list, obstacle{phrase: saysNoRoom})
 	}
-	if away := k.mayBeAway(s); !slices.Equal(from.Voters, to.Voters) && !(^away).Decides(to) {
+	if away := k.possiblyUnavailable(s); !slices.Equal(from.Voters, to.Voters) && !(^away).Decides(to) {
 		list = append(list, obstacle{saysNoMajority, away & GroupOf(to.Voters...)})
 	}
 	if !slices.Equal(from.Voters, to.Voters) {
-		list = append(list, k.filesInTheWay(s, to.Voters)...)
+		list = append(list, k.fileObstacles(s, to.Voters)...)
 	}
 	return list
 }
@@ -119,41 +119,42 @@ func (k *Checks) obstaclesToChange(s *view.Server, c *replica.Change, to *raft.M
 // obstaclesToLead returns the valid reasons for a leader not to confirm that leadership has moved to the voter id.
 func (k *Checks) obstaclesToLead(s *view.Server, id raft.ID) (list []obstacle) {
 	l := &k.facts[s.ID].leading
-	if k.mayBeAway(s)&GroupOf(id) != 0 {
-		list = append(list, obstacle{says: saysAway})
+	if k.possiblyUnavailable(s)&GroupOf(id) != 0 {
+		list = append(list, obstacle{phrase: saysAway})
 	}
-	triedLately := l.wished[id] != 0 && k.w.LocalTime(s) < l.wished[id]+transferEvery*timing.ElectionBase+clockStep
+	triedLately := l.requestedAt[id] != 0 &&
+		k.w.LocalTime(s) < l.requestedAt[id]+transferRetryTimeouts*timing.ElectionBase+clockStep
 	handsAway := id == s.ID && l.transfer != 0
-	if handsAway || (id != s.ID && (k.handsTo(s, id) || triedLately)) {
-		list = append(list, obstacle{says: saysNotTaken})
+	if handsAway || (id != s.ID && (k.isTransferringTo(s, id) || triedLately)) {
+		list = append(list, obstacle{phrase: saysNotTaken})
 	}
 	return list
 }
 
 // isTransferringTo reports whether a leader has acted on a request to transfer leadership to id. A leader that is low
 // on disk space may choose a different target in the same step.
-func (k *Checks) handsTo(s *view.Server, id raft.ID) bool {
+func (k *Checks) isTransferringTo(s *view.Server, id raft.ID) bool {
 	to := s.Status.Raft.Transfer
 	return to == id || (to != 0 && k.facts[s.ID].short)
 }
 
 // silentPeers returns the peers that have not responded to a leader for one election timeout, which is the shortest
 // time that a leader waits.
-func (k *Checks) silentTo(s *view.Server) Group {
+func (k *Checks) silentPeers(s *view.Server) Group {
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
-	return k.those(func(o *view.Server) bool {
+	return k.serversWhere(func(o *view.Server) bool {
 		return o != s && now-l.answers[o.ID].at >= timing.ElectionBase-clockStep
 	})
 }
 
 // possiblyUnavailable returns the members that a leader may treat as unavailable. They are silent, have a full disk,
 // lack the first entry of its term, need a snapshot, or have not yet confirmed where their logs match the leader's.
-func (k *Checks) mayBeAway(s *view.Server) Group {
+func (k *Checks) possiblyUnavailable(s *view.Server) Group {
 	l := &k.facts[s.ID].leading
-	behind := k.those(func(o *view.Server) bool {
+	behind := k.serversWhere(func(o *view.Server) bool {
 		a := &l.answers[o.ID]
 		return o != s && (a.full || a.probing || a.saved < max(l.first, s.Status.Raft.Compact.Index))
 	})
-	return (behind | k.silentTo(s)) & GroupOf(s.InForce().IDs()...)
+	return (behind | k.silentPeers(s)) & GroupOf(s.InForce().IDs()...)
 }

@@ -25,73 +25,75 @@ import (
 
 // changeVerdict is the model's result for a membership change: either the next configuration or the reason for
 // rejecting the change. If neither field is set, the change is already in effect.
-type ruling struct {
-	to      *raft.Members
-	against string
+type changeVerdict struct {
+	to        *raft.Members
+	rejection string
 }
 
-func against(format string, args ...any) ruling { return ruling{against: fmt.Sprintf(format, args...)} }
+func rejectChange(format string, args ...any) changeVerdict {
+	return changeVerdict{rejection: fmt.Sprintf(format, args...)}
+}
 
 // evaluateChange applies the rules to a change that is requested at the given date and feature level.
-func rule(from *raft.Members, c *replica.Change, dateMs int64, level uint8) ruling {
+func evaluateChange(from *raft.Members, c *replica.Change, dateMs int64, level uint8) changeVerdict {
 	switch c.Kind {
 	case replica.Invite:
-		return ruleInvite(from, c.Ticket, dateMs)
+		return evaluateInvite(from, c.Ticket, dateMs)
 	case replica.Join:
-		return ruleJoin(from, c, dateMs, level)
+		return evaluateJoin(from, c, dateMs, level)
 	case replica.Remove:
 		switch gone := GroupOf(c.IDs...); {
 		case slices.Max(c.IDs) >= from.Next:
-			return against("%v was never a member", slices.Max(c.IDs))
+			return rejectChange("%v was never a member", slices.Max(c.IDs))
 		case gone&GroupOf(from.IDs()...) == 0:
-			return ruling{}
+			return changeVerdict{}
 		case GroupOf(from.Voters...)&^gone == 0:
-			return against("no voter would be left")
+			return rejectChange("no voter would be left")
 		}
-		return ruling{to: removed(from.Clone(), c.IDs...)}
+		return changeVerdict{to: removeServers(from.Clone(), c.IDs...)}
 	}
 	if !slices.Contains(from.Voters, c.IDs[0]) {
-		return against("%v does not vote", c.IDs[0])
+		return rejectChange("%v does not vote", c.IDs[0])
 	}
-	return ruling{}
+	return changeVerdict{}
 }
 
-func ruleInvite(from *raft.Members, t raft.Ticket, dateMs int64) ruling {
+func evaluateInvite(from *raft.Members, t raft.Ticket, dateMs int64) changeVerdict {
 	switch {
 	case ticketIn(from, t.Hash) != nil:
-		return ruling{}
+		return changeVerdict{}
 	case t.InsteadOf != 0 && !from.Has(t.InsteadOf):
-		return against("%v is no member", t.InsteadOf)
+		return rejectChange("%v is no member", t.InsteadOf)
 	case t.InsteadOf == 0 && len(from.Voters) >= plan.MaxVoters:
-		return against("the cluster has %d voters", plan.MaxVoters)
+		return rejectChange("the cluster has %d voters", plan.MaxVoters)
 	}
 	to := from.Clone()
 	to.Tickets = slices.DeleteFunc(to.Tickets, func(old raft.Ticket) bool { return dateMs >= old.UntilMs })
 	if to.Tickets = append(to.Tickets, t); len(to.Tickets) > raft.MaxTickets {
 		to.Tickets = to.Tickets[1:]
 	}
-	return ruling{to: to}
+	return changeVerdict{to: to}
 }
 
-func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) ruling {
+func evaluateJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) changeVerdict {
 	to := from.Clone()
 	owner := KeyOwner(from, c.Server.Key)
 	t := ticketIn(to, c.Ticket.Hash)
 	switch {
 	case t == nil:
-		return against("the token is unknown")
+		return rejectChange("the token is unknown")
 	case slices.Contains(t.UsedBy, c.Server.Key) && owner != 0 && !from.Votes(owner):
-		return ruling{}
+		return changeVerdict{}
 	case slices.Contains(t.UsedBy, c.Server.Key):
-		return against("this machine has used the token before")
-	case !unused(*t):
-		return against("the token is used up, or a removal has cancelled it")
+		return rejectChange("this machine has used the token before")
+	case !hasUsesLeft(*t):
+		return rejectChange("the token is used up, or a removal has cancelled it")
 	case dateMs >= t.UntilMs:
-		return against("the token expired %d ms ago", dateMs-t.UntilMs)
+		return rejectChange("the token expired %d ms ago", dateMs-t.UntilMs)
 	case owner != 0:
-		return against("the machine is a member already, as %v", owner)
+		return rejectChange("the machine is a member already, as %v", owner)
 	case c.Level < level:
-		return against("the newcomer knows feature level %d, and level %d is in force", c.Level, level)
+		return rejectChange("the newcomer knows feature level %d, and level %d is in force", c.Level, level)
 	}
 	t.UsedBy = append(t.UsedBy, c.Server.Key)
 	newcomer := raft.Server{ID: from.Next, Address: c.Server.Address, Key: c.Server.Key, InsteadOf: t.InsteadOf}
@@ -99,20 +101,20 @@ func ruleJoin(from *raft.Members, c *replica.Change, dateMs int64, level uint8) 
 	if old := from.Server(t.InsteadOf); !from.Votes(t.InsteadOf) {
 		newcomer.InsteadOf = old.InsteadOf
 		if old.ID != 0 {
-			removed(to, old.ID)
+			removeServers(to, old.ID)
 		}
 	}
 	for _, s := range to.Servers {
 		if s.ID != newcomer.InsteadOf && sameAddress(s.Address, newcomer.Address) {
-			return against("%v has the address %s", s.ID, s.Address)
+			return rejectChange("%v has the address %s", s.ID, s.Address)
 		}
 	}
 	if len(to.Servers) >= raft.MaxServers {
-		return against("the cluster has %d servers", raft.MaxServers)
+		return rejectChange("the cluster has %d servers", raft.MaxServers)
 	}
 	to.Servers = append(to.Servers, newcomer)
 	to.Next++
-	return ruling{to: to}
+	return changeVerdict{to: to}
 }
 
 // sameAddress reports whether two addresses are equal, ignoring case and a trailing dot in the host name.
@@ -125,7 +127,7 @@ func sameAddress(a, b string) bool {
 }
 
 // removeServers removes servers from c in place, and revokes all unused join tokens.
-func removed(c *raft.Members, ids ...raft.ID) *raft.Members {
+func removeServers(c *raft.Members, ids ...raft.ID) *raft.Members {
 	c.Voters = (GroupOf(c.Voters...) &^ GroupOf(ids...)).IDs()
 	c.Servers = slices.DeleteFunc(c.Servers, func(s raft.Server) bool { return slices.Contains(ids, s.ID) })
 	for i := range c.Tickets {
@@ -134,7 +136,7 @@ func removed(c *raft.Members, ids ...raft.ID) *raft.Members {
 	return c
 }
 
-func unused(t raft.Ticket) bool { return len(t.UsedBy) < int(t.Uses) }
+func hasUsesLeft(t raft.Ticket) bool { return len(t.UsedBy) < int(t.Uses) }
 
 func ticketIn(m *raft.Members, hash [32]byte) *raft.Ticket {
 	if i := slices.IndexFunc(m.Tickets, func(t raft.Ticket) bool { return t.Hash == hash }); i >= 0 {
@@ -154,7 +156,7 @@ func KeyOwner(c *raft.Members, key raft.Key) raft.ID {
 // WouldAdmit returns the join request in a leader's input if the rules admit a new server for it, and nil otherwise.
 func WouldAdmit(s *view.Server, in replica.Input) *replica.Change {
 	c, dateMs, _ := changeRequested(s, in)
-	if c == nil || c.Kind != replica.Join || rule(s.InForce(), c, dateMs, s.Status.Level).to == nil {
+	if c == nil || c.Kind != replica.Join || evaluateChange(s.InForce(), c, dateMs, s.Status.Level).to == nil {
 		return nil
 	}
 	return c
@@ -178,7 +180,7 @@ func changeRequested(s *view.Server, in replica.Input) (c *replica.Change, dateM
 
 // checkConfigFollowsRules verifies that a configuration which a leader has appended has a cause, and equals the model's
 // result for that cause.
-func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Members) {
+func (k *Checks) checkConfigFollowsRules(s *view.Server, in replica.Input, from, to *raft.Members) {
 	c, dateMs, sender := changeRequested(s, in)
 	level := k.levels.at(s.Status.Applied)
 	want := from.Clone()
@@ -200,7 +202,7 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 		want = withAddress(want, s.ID, s.Self)
 		cause = "note its own address"
 	case c == nil || c.Kind == replica.Lead:
-		want = k.promoted(s, from, to)
+		want = k.expectedPromotion(s, from, to)
 		cause = "promote a learner"
 		if want == nil {
 			return
@@ -209,20 +211,20 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 		want = withAddress(want, sender, c.Server)
 		cause = fmt.Sprintf("note the address of %v", sender)
 	case c.Kind == replica.Announce || (!slices.Equal(from.Voters, to.Voters) && c.Kind != replica.Remove):
-		want = k.promoted(s, from, to)
+		want = k.expectedPromotion(s, from, to)
 		cause = "promote a learner"
 		if want == nil {
 			return
 		}
 	default:
-		r := rule(from, c, dateMs, max(level, k.levelInLog(s)))
+		r := evaluateChange(from, c, dateMs, max(level, k.levelInLog(s)))
 		want = r.to
 		cause = describe.Change(c)
 		leavers = leaversOf(c)
 		if r.to == nil {
 			k.fail(ofConfiguration,
 				"n%d appends entry %d for a change that it must refuse, or that is in force\nit was asked to %s among %v: %s",
-				s.ID, to.Index, cause, from, r.against)
+				s.ID, to.Index, cause, from, r.rejection)
 			return
 		}
 	}
@@ -238,10 +240,10 @@ func (k *Checks) explained(s *view.Server, in replica.Input, from, to *raft.Memb
 	if !bytes.Equal(want.Encode(), to.Encode()) {
 		k.fail(ofConfiguration,
 			"n%d appends another configuration as entry %d than the rules give\nit is to %s\nbefore: %s\nwanted: %s\nappended: %s",
-			s.ID, to.Index, cause, inFull(from), inFull(want), inFull(to))
+			s.ID, to.Index, cause, describeConfig(from), describeConfig(want), describeConfig(to))
 	}
 	if to.Joint() {
-		k.majorityRemains(s, to)
+		k.checkNewMajorityResponds(s, to)
 	}
 }
 
@@ -269,7 +271,7 @@ func viaJoint(from, to *raft.Members) *raft.Members {
 
 // expectedPromotion returns the configuration that results from promoting the learners that are voters in to. It
 // returns nil if the promotion violates a rule.
-func (k *Checks) promoted(s *view.Server, from, to *raft.Members) *raft.Members {
+func (k *Checks) expectedPromotion(s *view.Server, from, to *raft.Members) *raft.Members {
 	gained := (GroupOf(to.Voters...) &^ GroupOf(from.Voters...)).IDs()
 	want := from.Clone()
 	want.Voters = (GroupOf(from.Voters...) | GroupOf(gained...)).IDs()
@@ -278,22 +280,22 @@ func (k *Checks) promoted(s *view.Server, from, to *raft.Members) *raft.Members 
 	case len(gained) == 0:
 		k.fail(ofConfiguration,
 			"n%d appends a configuration as entry %d that nobody has asked for\nbefore: %s\nappended: %s",
-			s.ID, to.Index, inFull(from), inFull(to))
+			s.ID, to.Index, describeConfig(from), describeConfig(to))
 	case replacing && len(gained) > 1:
 		k.fail(ofConfiguration,
 			"n%d gives %v a vote with entry %d; a replacement must come alone, and take the old server's vote",
 			s.ID, gained, to.Index)
 	case replacing:
-		removed(want, from.Server(gained[0]).InsteadOf)
+		removeServers(want, from.Server(gained[0]).InsteadOf)
 	case len(want.Voters)%2 == 0:
 		k.fail(ofConfiguration, "n%d gives %v a vote with entry %d, which makes the number of voters even",
 			s.ID, gained, to.Index)
 	}
 	for _, id := range gained {
-		if ready := k.facts[s.ID].leading.ready[id]; ready == 0 || k.w.LocalTime(s) >= ready+readyFor {
+		if ready := k.facts[s.ID].leading.ready[id]; ready == 0 || k.w.LocalTime(s) >= ready+readinessLifetime {
 			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, which has not said within %v that it is ready",
-				s.ID, id, to.Index, readyFor)
-		} else if why := k.unanswering(s, id); why != "" {
+				s.ID, id, to.Index, readinessLifetime)
+		} else if why := k.whyUnavailable(s, id); why != "" {
 			k.fail(ofConfiguration, "n%d gives n%d a vote with entry %d, and commits may have to wait for it: %s",
 				s.ID, id, to.Index, why)
 		}
@@ -305,15 +307,15 @@ func (k *Checks) promoted(s *view.Server, from, to *raft.Members) *raft.Members 
 }
 
 // readinessLifetime is how long a learner's report that it is ready remains valid.
-const readyFor = time.Second
+const readinessLifetime = time.Second
 
 // checkNewMajorityResponds verifies that a majority of the new voters has recently responded. If they were down, the
 // cluster could no longer commit anything.
-func (k *Checks) majorityRemains(s *view.Server, to *raft.Members) {
+func (k *Checks) checkNewMajorityResponds(s *view.Server, to *raft.Members) {
 	var answering Group
 	reasons := ""
 	for _, id := range to.Voters {
-		if why := k.unanswering(s, id); why != "" {
+		if why := k.whyUnavailable(s, id); why != "" {
 			reasons += fmt.Sprintf("\n%v: %s", id, why)
 		} else {
 			answering |= GroupOf(id)
@@ -365,7 +367,7 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 			s.ID, given.Index)
 	}
 	for _, call := range k.Calls[s.ID] {
-		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.came, s.WokeAt) > k.changeLimit(s) {
+		if _, change := call.Query.(replica.Change); change && k.w.Now()-max(call.arrivedAt, s.WokeAt) > k.changeLimit(s) {
 			k.fail(ofConfiguration,
 				"n%d leaves an operator without an answer for more than %v, and must say that the outcome is unknown",
 				s.ID, k.changeLimit(s))
@@ -374,14 +376,14 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 	c, dateMs, _ := changeRequested(s, in)
 	for i := range s.Out.Replies {
 		// A response with AfterMs means only that the caller has too many open calls.
-		if r := &s.Out.Replies[i]; c != nil && r.AfterMs == 0 && k.answersChange(s, r) && r.ID == calledWith(in) {
-			k.putsOff(s, c, dateMs, replica.Code(r.Code), r.Why)
+		if r := &s.Out.Replies[i]; c != nil && r.AfterMs == 0 && k.answersChange(s, r) && r.ID == firstCallID(in) {
+			k.checkDeferredChange(s, c, dateMs, replica.Code(r.Code), r.Why)
 		}
 	}
 	for i := range s.Out.Sends {
 		switch p := &s.Out.Sends[i]; {
 		case p.Changed != nil && c != nil && c.Kind != replica.Announce:
-			k.putsOff(s, c, dateMs, p.Changed.Code, p.Changed.Why)
+			k.checkDeferredChange(s, c, dateMs, p.Changed.Code, p.Changed.Why)
 		case p.Change == nil:
 		case p.Change.Change.Kind == replica.Announce:
 			if said := p.Change.Change.Server; said.Address != s.Self.Address || said.Key != s.Self.Key {
@@ -396,7 +398,7 @@ func (k *Checks) changesStepped(s *view.Server, in replica.Input) {
 }
 
 // firstCallID returns the ID of the first call in an input, or 0 if it has none.
-func calledWith(in replica.Input) uint64 {
+func firstCallID(in replica.Input) uint64 {
 	if calls, ok := in.(replica.Calls); ok {
 		return calls.List[0].ID
 	}
@@ -413,28 +415,28 @@ func (k *Checks) answersChange(s *view.Server, r *replica.Reply) bool {
 
 // checkChangeResponse verifies that the rules produce the response r for some configuration that was committed during
 // the call.
-func (k *Checks) ruledSo(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
+func (k *Checks) checkChangeResponse(s *view.Server, call *OpenCall, c *replica.Change, r *replica.Reply) {
 	before := k.MembersAt(call.committed)
 	level := k.levels.at(raft.Index(len(k.Log)))
 	for _, m := range k.Configs[slices.Index(k.Configs, before):] {
-		if is := rule(m, c, call.Date, level); is.to == nil && (is.against != "") == (r.Class == session.Rejected) &&
+		if is := evaluateChange(m, c, call.Date, level); is.to == nil && (is.rejection != "") == (r.Class == session.Rejected) &&
 			(!m.Joint() || c.Kind == replica.Lead) {
-			k.markOn(c.Kind == replica.Join && is.against != "", coverage.JoinRefused, s.Name)
+			k.markOn(c.Kind == replica.Join && is.rejection != "", coverage.JoinRefused, s.Name)
 			return
 		}
 	}
 	if r.Class == session.Rejected {
 		k.fail(ofConfiguration, "n%d rejects a change that the rules allow\nasked to %s, it says: %s\ncommitted: %s",
-			s.ID, describe.Change(c), r.Why, inFull(before))
+			s.ID, describe.Change(c), r.Why, describeConfig(before))
 		return
 	}
 	k.fail(ofConfiguration,
 		"n%d says that a change is in force, and it is not, or must be refused\nit was asked to %s: %s\ncommitted: %s",
-		s.ID, describe.Change(c), rule(k.Members(), c, call.Date, level).against, inFull(k.Members()))
+		s.ID, describe.Change(c), evaluateChange(k.Members(), c, call.Date, level).rejection, describeConfig(k.Members()))
 }
 
 // describeConfig formats all fields of a configuration except its keys.
-func inFull(c *raft.Members) string {
+func describeConfig(c *raft.Members) string {
 	text := fmt.Sprintf("%v, level %d, next %v", c, c.Level, c.Next)
 	for _, s := range c.Servers {
 		text += fmt.Sprintf("; %v at %q", s.ID, s.Address)

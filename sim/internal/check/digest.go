@@ -22,28 +22,28 @@ func digestChecker() Checker {
 		Name:   ofDigest,
 		Demand: "who has applied the same entries has the same state",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: k.noteOrigin, Stepped: func(step view.Step) { k.states(step.Server) },
-				Saved: k.digestSaved, Settled: k.equal}
+			return Hooks{Output: k.noteOrigin, Stepped: func(step view.Step) { k.checkStateHashes(step.Server) },
+				Saved: k.digestSaved, Settled: k.checkFinalStatesEqual}
 		},
 	}
 }
 
-const stateEvery = 64
+const hashStateEvery = 64
 
 type digestCheck struct {
 	rows    map[raft.Index]row.Digest // by applied index
-	states  map[raft.Index]state
-	origins [plan.MaxMachines + 1]origin // by server
+	states  map[raft.Index]stateHashes
+	origins [plan.MaxMachines + 1]stateOrigin // by server
 }
 
 // stateOrigin records the state that a server's current incarnation started from before it applied further entries.
-type origin struct {
+type stateOrigin struct {
 	life     int
 	at       raft.Index
 	snapshot bool
 }
 
-func (o origin) String() string {
+func (o stateOrigin) String() string {
 	switch {
 	case o.snapshot:
 		return fmt.Sprintf("installed a snapshot of %d entries and applied the rest", o.at)
@@ -57,7 +57,7 @@ func (k *Checks) noteOrigin(step view.Step) {
 	s := step.Server
 	o := &k.digest.origins[step.Server.ID]
 	if o.life != s.Life {
-		*o = origin{life: s.Life, at: s.Disk.Applied}
+		*o = stateOrigin{life: s.Life, at: s.Disk.Applied}
 	}
 	if save := s.Out.Save; save != nil && save.Install != nil {
 		o.at = save.Install.Mark.Index
@@ -66,13 +66,15 @@ func (k *Checks) noteOrigin(step view.Step) {
 }
 
 func newDigestCheck() digestCheck {
-	return digestCheck{rows: map[raft.Index]row.Digest{}, states: map[raft.Index]state{}}
+	return digestCheck{rows: map[raft.Index]row.Digest{}, states: map[raft.Index]stateHashes{}}
 }
 
 // stateHashes summarises the replicated state in a replica's memory.
-type state struct{ chat, sessions uint64 }
+type stateHashes struct{ chat, sessions uint64 }
 
-func stateOf(m *replica.Machine) state { return state{m.Chat().Hash(), m.Sessions().Hash()} }
+func stateOf(m *replica.Machine) stateHashes {
+	return stateHashes{m.Chat().Hash(), m.Sessions().Hash()}
+}
 
 // digestSaved verifies that replicas with the same applied index have saved the same rows.
 func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
@@ -84,7 +86,7 @@ func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
 	if at == 0 && s.Joined != nil {
 		return // a newly joined server doesn't have the cluster's initial rows
 	}
-	saved.Digest = k.straightened(s.Disk, saved.Digest)
+	saved.Digest = k.withoutInjectedRows(s.Disk, saved.Digest)
 	if first, ok := k.digest.rows[at]; ok && first != saved.Digest {
 		k.fail(ofDigest, "n%d has saved other rows than another replica had after as many entries, %d%s",
 			s.ID, at, k.rowDifference(onDisk, s))
@@ -93,9 +95,9 @@ func (k *Checks) digestSaved(s *view.Server, saved replica.Saved) {
 }
 
 // checkStateHashes verifies that replicas with the same applied index have the same state in memory.
-func (k *Checks) states(s *view.Server) {
+func (k *Checks) checkStateHashes(s *view.Server) {
 	at := s.Status.Applied
-	if at%stateEvery != 0 || at == 0 || s.Status.Quarantine != "" || at == k.order.seen[s.ID-1].applied {
+	if at%hashStateEvery != 0 || at == 0 || s.Status.Quarantine != "" || at == k.order.seen[s.ID-1].applied {
 		return
 	}
 	k.Looked(ofDigest)
@@ -111,28 +113,28 @@ func (k *Checks) states(s *view.Server) {
 // disk would reproduce its current state.
 func (k *Checks) AllWritten(s *view.Server) {
 	k.Looked(ofDigest)
-	switch m, err := k.revived(s, s.Disk); {
+	switch m, err := k.replicaFromDisk(s, s.Disk); {
 	case k.w.Damaged(s):
 	case err != nil:
 		k.fail(ofDigest, "n%d could not start again with the rows that it has written: %v", s.ID, err)
 	case stateOf(m) != stateOf(s.Machine):
 		k.fail(ofDigest, "n%d has written all that it has applied, and its rows differ from its memory%s",
-			s.ID, k.unloadable(s, m))
+			s.ID, k.describeRestartDifference(s, m))
 	}
 }
 
 // describeRestartDifference describes how a replica that was restarted from the disk of s differs from s.
-func (k *Checks) unloadable(s *view.Server, restarted *replica.Machine) string {
+func (k *Checks) describeRestartDifference(s *view.Server, restarted *replica.Machine) string {
 	again := *s
 	again.Machine = restarted
 	again.Life = s.Life + 1
-	k.digest.origins[s.ID] = origin{life: again.Life, at: s.Disk.Applied}
+	k.digest.origins[s.ID] = stateOrigin{life: again.Life, at: s.Disk.Applied}
 	return "\nif it were started again:" + k.rowDifference(inMemory, &again)
 }
 
 // checkFinalStatesEqual verifies that all members that have not halted have the same state at the end of the run.
-func (k *Checks) equal() {
-	standing := k.standing()
+func (k *Checks) checkFinalStatesEqual() {
+	standing := k.unhaltedMembers()
 	one := standing[0]
 	for _, s := range standing[1:] {
 		k.Looked(ofDigest)
@@ -145,7 +147,7 @@ func (k *Checks) equal() {
 }
 
 // withoutInjectedRows returns a disk's digest without the wrong rows that a fault has injected.
-func (k *Checks) straightened(d *disk.Disk, digest row.Digest) row.Digest {
+func (k *Checks) withoutInjectedRows(d *disk.Disk, digest row.Digest) row.Digest {
 	for _, r := range k.w.WrongRows() {
 		if d.Holds(r) {
 			digest.Remove(r)

@@ -27,7 +27,7 @@ const (
 // rowDifference describes the first row in which one of the servers differs from the result of the log, and the entry
 // that last wrote that row. It examines the suspects first. Each line of the result starts with a line break.
 func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string {
-	for _, s := range append(suspects, k.standing()...) {
+	for _, s := range append(suspects, k.unhaltedMembers()...) {
 		if text := k.differenceOf(s, where); text != "" {
 			return text
 		}
@@ -44,7 +44,7 @@ func (k *Checks) differenceOf(s *view.Server, where rowSource) string {
 	if have == nil {
 		return ""
 	}
-	want, ok := k.rowsByLog(s, at, where)
+	want, ok := k.expectedRows(s, at, where)
 	if r, differ := firstDifference(have, want); ok && differ {
 		return k.describeDifference(s, where, at, r, have, want)
 	}
@@ -58,7 +58,7 @@ func (k *Checks) rowsOf(s *view.Server, where rowSource) (raft.Index, []row.Row)
 		wrong := func(r row.Row) bool {
 			return slices.ContainsFunc(k.w.WrongRows(), func(w row.Row) bool { return compareRows(r, w) == 0 })
 		}
-		return s.Disk.Applied, sorted(slices.DeleteFunc(s.Disk.AllRows(), wrong))
+		return s.Disk.Applied, sortRows(slices.DeleteFunc(s.Disk.AllRows(), wrong))
 	case where == inMemory && s.Up && s.Status.Quarantine == "" && s.Status.Mending == "":
 		return s.Status.Applied, memoryRows(s.Machine)
 	}
@@ -66,11 +66,11 @@ func (k *Checks) rowsOf(s *view.Server, where rowSource) (raft.Index, []row.Row)
 }
 
 func memoryRows(m *replica.Machine) []row.Row {
-	return sorted(append(m.Chat().HotRows(), m.Sessions().Rows()...))
+	return sortRows(append(m.Chat().HotRows(), m.Sessions().Rows()...))
 }
 
 // expectedRows returns the sorted rows that result from applying the committed log up to the entry at.
-func (k *Checks) rowsByLog(s *view.Server, at raft.Index, where rowSource) (rows []row.Row, ok bool) {
+func (k *Checks) expectedRows(s *view.Server, at raft.Index, where rowSource) (rows []row.Row, ok bool) {
 	defer func() {
 		// The bug may violate an invariant here too, and the original failure must still be reported.
 		if recover() != nil {
@@ -86,7 +86,7 @@ func (k *Checks) rowsByLog(s *view.Server, at raft.Index, where rowSource) (rows
 		d.Log = slices.Clone(k.Log[d.Applied:at])
 		d.Hard = raft.Hard{Term: k.Log[at-1].Term, Commit: at}
 	}
-	m, err := k.revived(s, d)
+	m, err := k.replicaFromDisk(s, d)
 	if err != nil {
 		return nil, false
 	}
@@ -108,17 +108,17 @@ func (k *Checks) rowsByLog(s *view.Server, at raft.Index, where rowSource) (rows
 		m.Step(now, in, &out)
 	}
 	cold := slices.DeleteFunc(d.AllRows(), func(r row.Row) bool { return r.Table.Hot })
-	return sorted(append(hot, cold...)), d.Applied >= at
+	return sortRows(append(hot, cold...)), d.Applied >= at
 }
 
 func (k *Checks) describeDifference(
 	s *view.Server, where rowSource, at raft.Index, r row.Row, have, want []row.Row,
 ) string {
-	has := find(have, r)
-	wanted := find(want, r)
+	has := findRow(have, r)
+	wanted := findRow(want, r)
 	text := fmt.Sprintf("\nthe first row that differs is %s", describe.Key(r))
 	text += fmt.Sprintf("\nn%d has %s %s; the first %d entries make %s",
-		s.ID, contrast(has, wanted), where, at, contrast(wanted, has))
+		s.ID, differingColumns(has, wanted), where, at, differingColumns(wanted, has))
 	entry, before := k.lastWritten(s, at, where, r, wanted)
 	if entry == 0 {
 		text += "\nno entry was found that has written this row"
@@ -132,7 +132,7 @@ func (k *Checks) describeDifference(
 			text += fmt.Sprintf(", and n%d has it as it was before that", s.ID)
 		}
 	}
-	text += k.disksOn(r, wanted, entry)
+	text += k.describeDisks(r, wanted, entry)
 	if where == onDisk {
 		return text + fmt.Sprintf("\nn%d last ran in life %d, which %s", s.ID, s.Life, k.digest.origins[s.ID])
 	}
@@ -141,14 +141,14 @@ func (k *Checks) describeDifference(
 
 // describeDisks lists which of the disks that have applied an entry hold the row as that entry wrote it, and which
 // don't. If none does, the change is never saved. If all do, only the state in memory is wrong.
-func (k *Checks) disksOn(key, wanted row.Row, entry raft.Index) string {
+func (k *Checks) describeDisks(key, wanted row.Row, entry raft.Index) string {
 	var right, wrong []raft.ID
-	for _, s := range k.standing() {
+	for _, s := range k.unhaltedMembers() {
 		at, rows := k.rowsOf(s, onDisk)
-		then, ok := k.rowsByLog(s, at, onDisk)
+		then, ok := k.expectedRows(s, at, onDisk)
 		switch {
-		case rows == nil || at < entry || !ok || !slices.Equal(find(then, key).Values, wanted.Values):
-		case slices.Equal(find(rows, key).Values, wanted.Values):
+		case rows == nil || at < entry || !ok || !slices.Equal(findRow(then, key).Values, wanted.Values):
+		case slices.Equal(findRow(rows, key).Values, wanted.Values):
 			right = append(right, s.ID)
 		default:
 			wrong = append(wrong, s.ID)
@@ -172,8 +172,8 @@ func (k *Checks) lastWritten(
 	s *view.Server, at raft.Index, where rowSource, key, value row.Row,
 ) (entry raft.Index, before row.Row) {
 	differs := func(i raft.Index) bool {
-		rows, ok := k.rowsByLog(s, i, where)
-		r := find(rows, key)
+		rows, ok := k.expectedRows(s, i, where)
+		r := findRow(rows, key)
 		if ok = ok && !slices.Equal(r.Values, value.Values); ok {
 			before = r
 		}
@@ -202,7 +202,7 @@ func (k *Checks) lastWritten(
 }
 
 // differingColumns formats the columns in which r differs from other. A row without values represents a missing row.
-func contrast(r, other row.Row) string {
+func differingColumns(r, other row.Row) string {
 	if r.Values == nil {
 		return "no such row"
 	}
@@ -227,14 +227,14 @@ func firstDifference(a, b []row.Row) (row.Row, bool) {
 }
 
 // findRow returns the row of a sorted list that has the same key as key, or a row without values.
-func find(rows []row.Row, key row.Row) row.Row {
+func findRow(rows []row.Row, key row.Row) row.Row {
 	if i, found := slices.BinarySearchFunc(rows, key, compareRows); found {
 		return rows[i]
 	}
 	return row.Row{}
 }
 
-func sorted(rows []row.Row) []row.Row {
+func sortRows(rows []row.Row) []row.Row {
 	slices.SortFunc(rows, compareRows)
 	return rows
 }

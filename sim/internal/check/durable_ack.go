@@ -15,53 +15,53 @@ func durableAckChecker() Checker {
 		Name:   ofDurableAck,
 		Demand: "votes and acknowledgements are on the sender's disk first, committed entries on a majority of disks",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Stepped: func(step view.Step) { eachSent(step.Server, k.sent) }}
+			return Hooks{Stepped: func(step view.Step) { eachSent(step.Server, k.checkSentIsDurable) }}
 		},
 	}
 }
 
 // recordFirstCommit adds a newly committed entry to the log, and verifies that a quorum has it on disk.
-func (k *Checks) first(s *view.Server, i raft.Index, m raft.Mark) {
+func (k *Checks) recordFirstCommit(s *view.Server, i raft.Index, m raft.Mark) {
 	k.Looked(ofDurableAck)
-	e := k.book.find(i, m.Chain)
+	e := k.allEntries.find(i, m.Chain)
 	if e == nil || int(i) != len(k.Log)+1 {
 		k.fail(ofDurableAck, "n%d commits entry %d, which nobody began to save; %d are committed", s.ID, i, len(k.Log))
 		return
 	}
 	// A step that appends a configuration may have counted the quorum with the previous configuration. It must have
 	// done so for entries up to the previous configuration's own entry.
-	disks := k.those(func(o *view.Server) bool { return k.w.HoldsEntry(o, i, m.Chain) })
+	disks := k.serversWhere(func(o *view.Server) bool { return k.w.HoldsEntry(o, i, m.Chain) })
 	c := s.InForce()
 	if before := k.order.seen[s.ID-1].members; before != nil &&
 		(i <= before.Index || (i < c.Index && disks.Decides(before))) {
 		c = before
 	}
-	if on, n := disks.short(c); n > 0 {
+	if on, n := disks.missingMajority(c); n > 0 {
 		k.fail(ofDurableAck, "n%d commits entry %d of term %d, on %d of %d disks", s.ID, i, m.Term, on, n)
 	}
 	if e.Kind == raft.Configuration {
-		k.reconfigured(e)
+		k.recordCommittedConfig(e)
 	}
 	k.Log = append(k.Log, *e)
-	k.since = append(k.since, s.Status.Raft.Role.Term)
+	k.commitTerms = append(k.commitTerms, s.Status.Raft.Role.Term)
 	k.CommittedAt = append(k.CommittedAt, k.w.Now())
 	k.commit(e)
 }
 
 // checkSentIsDurable verifies that the term, vote or entries that a message promises are on the sender's disk.
-func (k *Checks) sent(s *view.Server, m *raft.Message) {
+func (k *Checks) checkSentIsDurable(s *view.Server, m *raft.Message) {
 
 	hard := s.Disk.Durable().Hard
 	switch m.Kind {
 	case raft.PreVote, raft.PreVoteReply: // a pre-vote only proposes a term, and promises nothing
 		return
 	case raft.AppendReply:
-		k.acknowledged(s, m)
+		k.checkAckIsDurable(s, m)
 	case raft.Vote:
-		k.vote(s, m.Term, s.ID)
+		k.checkVote(s, m.Term, s.ID)
 	case raft.VoteReply:
 		if !m.Reject {
-			k.vote(s, m.Term, m.To)
+			k.checkVote(s, m.Term, m.To)
 		}
 	}
 	k.Looked(ofDurableAck)
@@ -70,7 +70,7 @@ func (k *Checks) sent(s *view.Server, m *raft.Message) {
 	}
 }
 
-func (k *Checks) acknowledged(s *view.Server, m *raft.Message) {
+func (k *Checks) checkAckIsDurable(s *view.Server, m *raft.Message) {
 	d := s.Disk.Durable()
 	if m.Reject || m.Index <= d.Compact.Index {
 		return
@@ -84,7 +84,7 @@ func (k *Checks) acknowledged(s *view.Server, m *raft.Message) {
 }
 
 // checkVote verifies that a vote is on the voter's disk when it is sent, and that the voter votes only once per term.
-func (k *Checks) vote(s *view.Server, t raft.Term, to raft.ID) {
+func (k *Checks) checkVote(s *view.Server, t raft.Term, to raft.ID) {
 	k.Looked(ofDurableAck)
 	hard := s.Disk.Durable().Hard
 	if hard.Term < t || (hard.Term == t && hard.Vote != to) {

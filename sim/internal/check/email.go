@@ -44,7 +44,7 @@ func emailChecker() Checker {
 			}
 			c := &emailCheck{k: k, attempts: map[attemptID]mailAttempt{}, final: map[chat.LetterID]raft.Term{},
 				batches: map[chat.UID]uint64{}}
-			return Hooks{Output: c.follow, Replying: c.stepped, Committed: c.committed}
+			return Hooks{Output: c.recordResult, Replying: c.stepped, Committed: c.committed}
 		},
 	}
 }
@@ -68,7 +68,7 @@ type mailAttempt struct {
 	term   raft.Term
 }
 
-func (c *emailCheck) follow(step view.Step) {
+func (c *emailCheck) recordResult(step view.Step) {
 	in, ok := step.In.(replica.MailDone)
 	if v := step.Server; ok && (in.Outcome == replica.MailAccepted || in.Outcome == replica.MailBounced) {
 		a := c.attempts[attemptID{v.ID, v.Life, in.ID}]
@@ -83,7 +83,7 @@ func (c *emailCheck) stepped(step view.Step) {
 	for i := range v.Out.Mails {
 		mail := &v.Out.Mails[i]
 		k.Looked(ofEmail)
-		if rule := c.flaw(v, mail); rule != "" {
+		if rule := c.brokenRule(v, mail); rule != "" {
 			k.fail(ofEmail, "n%d %s\nit has applied %d entries, and sends %s",
 				v.ID, rule, v.Status.Applied, describe.Value(mail.Letter))
 			return
@@ -102,7 +102,7 @@ func (c *emailCheck) stepped(step view.Step) {
 }
 
 // brokenRule describes the first rule that a delivery attempt violates, or returns "".
-func (c *emailCheck) flaw(v *view.Server, mail *replica.Mail) string {
+func (c *emailCheck) brokenRule(v *view.Server, mail *replica.Mail) string {
 	m := c.k.Ledger.Model
 	s := &c.k.notify.senders[v.ID]
 	pos := uint64(v.Status.Applied)
@@ -176,7 +176,7 @@ func (c *emailCheck) wrongContent(a *chatmodel.Account, mail *replica.Mail, pos 
 	return ""
 }
 
-func wrongHour(a *chatmodel.Account, s *sender, pos uint64) string {
+func wrongHour(a *chatmodel.Account, s *senderFacts, pos uint64) string {
 	if s.mustBeSilent(a, pos) {
 		return "sends an email during a pause or quiet hours"
 	}

@@ -34,21 +34,21 @@ func erasureChecker() Checker {
 		Demand: "what is erased leaves every server soon, and nothing else is erased",
 		Marks:  []plan.Mark{purgeChecked, purgeWaited, purgedAfterStart},
 		Begin: func(k *Checks) Hooks {
-			k.erasure.given = map[string]int{}
+			k.erasure.textCounts = map[string]int{}
 			return Hooks{Output: k.purgeStepped, Applied: k.erasureApplied}
 		},
 	}
 }
 
 type erasureCheck struct {
-	lives [plan.MaxMachines + 1]purgingLife
+	lives [plan.MaxMachines + 1]purgeState
 	// textCounts counts the commands that contained each text. Searches for erased texts skip texts that are not
 	// unique.
-	given map[string]int
+	textCounts map[string]int
 }
 
 // purgeState tracks the purges of one incarnation of a server.
-type purgingLife struct {
+type purgeState struct {
 	life     int
 	applied  []appliedTime // in ascending order
 	purged   raft.Index
@@ -63,7 +63,7 @@ type appliedTime struct {
 
 // appliedAt returns when the server applied an entry, or when it started if it already had the entry. It returns 0 if
 // the entry has not been applied.
-func (l *purgingLife) appliedAt(index raft.Index) time.Duration {
+func (l *purgeState) appliedAt(index raft.Index) time.Duration {
 	i, _ := slices.BinarySearchFunc(l.applied, index, func(a appliedTime, index raft.Index) int {
 		return int(a.index) - int(index)
 	})
@@ -85,10 +85,10 @@ func (k *Checks) timeAt(pos uint64) int64 {
 // simulated time.
 func (k *Checks) erasureApplied(a Applied) {
 	if text := textOf(a.Command); text != "" && k.w.Plan().HasErasure() {
-		k.erasure.given[text]++
+		k.erasure.textCounts[text]++
 	}
 	if _, step := a.Command.(chat.BlankErased); step {
-		k.walked(a.Entry.Index)
+		k.checkSweepComplete(a.Entry.Index)
 	}
 	if _, walking := k.Ledger.Chat.Sweeps(); walking != k.Ledger.Model.Walking() {
 		k.fail(ofErasure, "a sweep starts or ends at the wrong entry\nrunning after entry %d: %t",
@@ -106,7 +106,7 @@ func (k *Checks) erasureApplied(a Applied) {
 		}
 	}
 	passed := k.w.Now() + k.w.Now()/1_000_000*2*timing.MaxDriftPpm + k.w.Leapt()
-	if aged := k.between(1, a.Entry.Index); aged > passed {
+	if aged := k.clusterTimeBetween(1, a.Entry.Index); aged > passed {
 		k.fail(ofErasure, "messages have aged by %v at entry %d, and at most %v have passed",
 			aged, a.Entry.Index, passed)
 	}
@@ -114,7 +114,7 @@ func (k *Checks) erasureApplied(a Applied) {
 
 // checkSweepComplete verifies that a finished sweep leaves no text or reaction of an erased account. It must run
 // immediately, because the sweep for the next account would hide the leftovers.
-func (k *Checks) walked(at raft.Index) {
+func (k *Checks) checkSweepComplete(at raft.Index) {
 	if k.Ledger.Model.Walking() {
 		return
 	}
@@ -157,7 +157,7 @@ func (k *Checks) purgeStepped(step view.Step) {
 	now := k.w.LocalTime(s)
 	after := time.Duration(k.w.Plan().Knobs.PurgeAfter)
 	if l.life != s.Life {
-		*l = purgingLife{life: s.Life, keepsLog: k.w.Config(s).KeepEntries >= 1<<20}
+		*l = purgeState{life: s.Life, keepsLog: k.w.Config(s).KeepEntries >= 1<<20}
 	}
 	if n := len(l.applied); n == 0 || l.applied[n-1].index < s.Status.Applied {
 		l.applied = append(l.applied, appliedTime{s.Status.Applied, now})
@@ -171,7 +171,7 @@ func (k *Checks) purgeStepped(step view.Step) {
 	}
 	status := &s.Status.Erasure
 	k.markOn(status.Why != "" && s.Disk.Compact.Index < status.Last, purgeWaited, s.Name)
-	if status.Purged > l.purged && k.holdsLog(s) {
+	if status.Purged > l.purged && k.hasIntactDisk(s) {
 		k.Looked(ofErasure)
 		k.markOn(status.Purged <= l.applied[0].index, purgedAfterStart, s.Name)
 		if found := k.erasedTextOn(s, uint64(status.Purged)); found != "" {
@@ -184,18 +184,18 @@ func (k *Checks) purgeStepped(step view.Step) {
 }
 
 // hasIntactDisk reports whether a server is running and no fault has altered its stored data.
-func (k *Checks) holdsLog(s *view.Server) bool {
+func (k *Checks) hasIntactDisk(s *view.Server) bool {
 	return s.Up && !k.w.Damaged(s) && len(s.Disk.Scars) == 0 && s.Status.Quarantine == ""
 }
 
 // minSearchedLength is the length below which a text can match by chance, as "2" does in a row that encodes numbers.
-const shortestSearched = 4
+const minSearchedLength = 4
 
 // erasedTextOn searches a server's storage for texts that were erased by the entries up to upTo. It describes the first
 // match, or returns "". It doesn't search a copy that was set aside for a repair, which may keep such texts.
 func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	texts := slices.DeleteFunc(k.Ledger.Model.ErasedTexts(), func(t chatmodel.ErasedText) bool {
-		return t.Gone > upTo || k.erasure.given[t.Text] != 1 || len(t.Text) < shortestSearched
+		return t.Gone > upTo || k.erasure.textCounts[t.Text] != 1 || len(t.Text) < minSearchedLength
 	})
 	erased := map[string]bool{}
 	for _, t := range texts {
@@ -206,7 +206,7 @@ func (k *Checks) erasedTextOn(s *view.Server, upTo uint64) string {
 	for i, rows := range [][]row.Row{d.AllRows(), d.Freed.Rows} {
 		for _, r := range rows {
 			if at := slices.IndexFunc(r.Values, func(v row.Value) bool {
-				return len(v.Str) >= shortestSearched && erased[v.Str]
+				return len(v.Str) >= minSearchedLength && erased[v.Str]
 			}); at >= 0 {
 				return fmt.Sprintf("%s\nit is %q, in the table %s",
 					[...]string{"a row", "a freed row"}[i], r.Values[at].Str, r.Table.Name)
@@ -281,10 +281,10 @@ func (k *Checks) Unerased(upTo uint64) string {
 // mustErase returns the healthy members, which are required to complete erasure. It excludes a member that keeps files
 // until its peers confirm its rows if some member has halted permanently, because that confirmation may never come.
 func (k *Checks) mustErase() []*view.Server {
-	halted := len(k.standing()) < len(k.w.Members())
-	return slices.DeleteFunc(k.standing(), func(s *view.Server) bool {
+	halted := len(k.unhaltedMembers()) < len(k.w.Members())
+	return slices.DeleteFunc(k.unhaltedMembers(), func(s *view.Server) bool {
 		awaitsConfirmation := s.Status.Erasure.Files > 0 && (k.RowsAreCopy(s.ID) || k.KeepsAside(s.ID))
-		return !k.holdsLog(s) || (halted && awaitsConfirmation)
+		return !k.hasIntactDisk(s) || (halted && awaitsConfirmation)
 	})
 }
 
@@ -310,7 +310,7 @@ func (k *Checks) AllErased() {
 		}
 		for _, v := range m.Conversations() {
 			for _, msg := range v.Messages[v.Swept():] {
-				k.stands(s, msg)
+				k.checkMessageStored(s, msg)
 			}
 		}
 	}
@@ -358,7 +358,7 @@ func (k *Checks) isLeftOver(r row.Row) bool {
 
 // checkMessageStored verifies that a disk has a message with its current text, once the disk has applied all entries
 // about that message.
-func (k *Checks) stands(s *view.Server, msg *chatmodel.Message) {
+func (k *Checks) checkMessageStored(s *view.Server, msg *chatmodel.Message) {
 	want := msg.At(chatmodel.Now)
 	if max(want.Index, want.Edited) > uint64(s.Disk.Applied) {
 		return

@@ -19,33 +19,33 @@ import (
 // under the checker that it would have misled.
 
 // serverFacts is what the checkers know about one incarnation of a server without asking its replica.
-type facts struct {
-	condemned   bool // its rows are known to be wrong, or it has none yet
-	holes       bool // it started with corrupt entries, and has not rewritten them yet
-	resigning   bool
-	short, full bool // its disk is low on space, or full
-	copy        bool // its rows came from a snapshot, and no comparison has verified them
-	split       bool // it has learned that replicas differ, and none is known to be correct
-	keepsAside  bool // it has repaired itself, and still keeps the data that its store set aside
+type serverFacts struct {
+	condemned      bool // its rows are known to be wrong, or it has none yet
+	hasLogHoles    bool // it started with corrupt entries, and has not rewritten them yet
+	resigning      bool
+	short, full    bool // its disk is low on space, or full
+	unprovenCopy   bool // its rows came from a snapshot, and no comparison has verified them
+	replicasDiffer bool // it has learned that replicas differ, and none is known to be correct
+	keepsAside     bool // it has repaired itself, and still keeps the data that its store set aside
 
-	saving     *replica.Save // the save that it is waiting for
-	busySince  time.Duration // since when it has continuously waited for saves, on its own clock
-	scrubbing  bool          // it is waiting for the scrubber
-	scrubStale bool          // the running scrub may have read rows that have since been replaced
-	rotten     raft.Index    // the highest entry that the scrubber has found corrupt
-	asideUpTo  raft.Index    // the data that was set aside may contain entries up to this index
+	saving      *replica.Save // the save that it is waiting for
+	busySince   time.Duration // since when it has continuously waited for saves, on its own clock
+	scrubbing   bool          // it is waiting for the scrubber
+	scrubStale  bool          // the running scrub may have read rows that have since been replaced
+	corruptUpTo raft.Index    // the highest entry that the scrubber has found corrupt
+	asideUpTo   raft.Index    // the data that was set aside may contain entries up to this index
 	// snapshotTerms is, for each snapshot index, the lowest term in which that snapshot was sent to the server while
 	// its log had holes.
 	snapshotTerms map[raft.Index]raft.Term
-	began         remains // what its disk held when it started
+	initialDisk   diskSummary // what its disk held when it started
 
-	reads    readFacts
-	leading  leaderFacts
-	compared comparedFacts
-	levels   levelFacts
-	places   placeFacts
-	files    fileFacts
-	feeds    feedFacts
+	reads     readFacts
+	leading   leaderFacts
+	compared  comparisonFacts
+	levels    levelFacts
+	proposals proposalFacts
+	files     fileFacts
+	feeds     feedFacts
 
 	in replica.Input // the input of the step that is being checked
 
@@ -59,28 +59,28 @@ type facts struct {
 func (k *Checks) Born(s *view.Server) {
 	d := s.Disk
 	spoilt := d.RowDamage() != ""
-	k.facts[s.ID] = facts{condemned: spoilt || (s.Joined != nil && d.Applied == 0), holes: d.Hole() != 0,
-		copy:       d.Copied && !spoilt,
-		keepsAside: d.Aside != nil, began: remainsOf(d), applied: d.Applied}
+	k.facts[s.ID] = serverFacts{condemned: spoilt || (s.Joined != nil && d.Applied == 0), hasLogHoles: d.Hole() != 0,
+		unprovenCopy: d.Copied && !spoilt,
+		keepsAside:   d.Aside != nil, initialDisk: summarizeDisk(d), applied: d.Applied}
 	if d.Aside != nil {
 		k.facts[s.ID].asideUpTo = d.Last()
 	}
-	k.facts[s.ID].levels.knows = chat.NewestLevel - k.w.Config(s).Older
+	k.facts[s.ID].levels.supported = chat.NewestLevel - k.w.Config(s).Older
 	k.comparisons.forget(s.ID, true)
-	k.opensLevel(s)
+	k.checkStoredLevel(s)
 }
 
 // RowsAreCopy reports whether a server's rows came from a snapshot and no comparison has verified them.
-func (k *Checks) RowsAreCopy(id raft.ID) bool { return k.facts[id].copy }
+func (k *Checks) RowsAreCopy(id raft.ID) bool { return k.facts[id].unprovenCopy }
 
 // WritesStopped reports whether a server has learned that replicas differ and that none is known to be correct.
-func (k *Checks) WritesStopped(id raft.ID) bool { return k.facts[id].split }
+func (k *Checks) WritesStopped(id raft.ID) bool { return k.facts[id].replicasDiffer }
 
 // KeepsAside reports whether a server has repaired itself and still keeps the data that its store set aside.
 func (k *Checks) KeepsAside(id raft.ID) bool { return k.facts[id].keepsAside }
 
 // LogWasLonger reports whether any server has ever started to save an entry beyond the last committed one.
-func (k *Checks) LogWasLonger() bool { return len(k.book.pages) > len(k.Log) }
+func (k *Checks) LogWasLonger() bool { return len(k.allEntries.slots) > len(k.Log) }
 
 // statusAgrees updates a server's facts from a step, and compares them with its Status. It runs before the checkers
 // that use the facts.
@@ -90,32 +90,32 @@ func (k *Checks) statusAgrees(step view.Step) {
 	f := &k.facts[s.ID]
 	st := &s.Status
 	rowless := f.condemned
-	mending := f.holes && (st.Mending != "" || (f.saving != nil && f.members == nil))
+	mending := f.hasLogHoles && (st.Mending != "" || (f.saving != nil && f.members == nil))
 	f.in = in
-	k.took(s, in, mending)
+	k.recordInput(s, in, mending)
 	stopping := f.resigning || f.feeds.drainAsked != 0
 	f.resigning = f.resigning || (stopping && st.Feeds == 0)
-	f.holes = f.holes && st.Mending != ""
+	f.hasLogHoles = f.hasLogHoles && st.Mending != ""
 	if st.Mending != "" {
-		k.mends(s)
+		k.checkRepairInProgress(s)
 		return
 	}
-	k.hears(step)
+	k.updateLeaderFacts(step)
 	if !mending {
-		k.compares(s, in)
+		k.checkComparisons(s, in)
 	}
-	keepsRotten := f.rotten != 0 && st.Durable > f.rotten && st.Raft.Compact.Index < f.rotten
+	keepsRotten := f.corruptUpTo != 0 && st.Durable > f.corruptUpTo && st.Raft.Compact.Index < f.corruptUpTo
 	switch quarantined := st.Quarantine != ""; {
 	case f.condemned && !quarantined:
 		k.fail(ofQuarantine, "n%d knows that its rows are wrong or missing, and is not in quarantine", s.ID)
 	case quarantined && !f.condemned:
 		k.fail(ofQuarantine, "n%d is in quarantine, but neither its store nor a comparison has found anything: %s",
 			s.ID, st.Quarantine)
-	case st.Copy && !f.copy:
+	case st.Copy && !f.unprovenCopy:
 		k.fail(ofQuarantine,
 			"n%d calls its rows a copy, which has no voice in comparisons, but it has made them itself or proven them",
 			s.ID)
-	case f.copy && !st.Copy:
+	case f.unprovenCopy && !st.Copy:
 		k.fail(ofQuarantine,
 			"n%d counts its rows as its own, but they came in a snapshot and no comparison has proven them", s.ID)
 	case st.Resigning != stopping:
@@ -128,7 +128,7 @@ func (k *Checks) statusAgrees(step view.Step) {
 		k.fail(ofLatency, "n%d asks for its ballast, which is for an only voter whose disk is full", s.ID)
 	case s.Machine.Raft().Starved() && !f.full && !f.condemned:
 		k.fail(ofLatency, "n%d says that it has no room for the leader's entries, and its disk is not full", s.ID)
-	case st.Crowded && st.Applied <= st.Durable+mostBatches:
+	case st.Crowded && st.Applied <= st.Durable+maxPendingBatches:
 		k.fail(ofLatency, "n%d says that too many rows wait for its disk, and only those of %d entries do",
 			s.ID, st.Applied-st.Durable)
 	case st.Raft.Patience > timing.LongestTimeout:
@@ -138,20 +138,20 @@ func (k *Checks) statusAgrees(step view.Step) {
 		k.fail(ofDurableAck, "n%d says that the rows of %d entries are saved; its disk has those of %d",
 			s.ID, st.Durable, s.Disk.Applied)
 	case keepsRotten && f.saving == nil && !f.condemned:
-		k.fail(ofRepair, "n%d keeps entry %d in its log, which it has found damaged and has applied", s.ID, f.rotten)
+		k.fail(ofRepair, "n%d keeps entry %d in its log, which it has found damaged and has applied", s.ID, f.corruptUpTo)
 	case f.condemned && st.Feeds > 0:
 		k.fail(ofQuarantine, "n%d keeps %d feeds open in quarantine, where they get no events", s.ID, st.Feeds)
 	case rowless && f.condemned:
-		k.staysOut(s)
+		k.checkQuarantineIsolation(s)
 	}
 }
 
 // maxPendingBatches is how many batches of rows may wait for the disk before the replica holds back entries. Each batch
 // covers at least one entry.
-const mostBatches = 8
+const maxPendingBatches = 8
 
 // recordInput updates a server's facts from an input.
-func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
+func (k *Checks) recordInput(s *view.Server, in replica.Input, mending bool) {
 	f := &k.facts[s.ID]
 	switch in := in.(type) {
 	case replica.Knows:
@@ -170,7 +170,7 @@ func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 			k.condemn(s)
 		}
 		if in.Verdict == replica.EntryDamaged && !f.scrubStale {
-			f.rotten = max(f.rotten, in.Entry)
+			f.corruptUpTo = max(f.corruptUpTo, in.Entry)
 		}
 		f.scrubbing = false
 		f.scrubStale = false
@@ -183,7 +183,7 @@ func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 		}
 	case replica.Stored:
 		if mending {
-			k.mended(s, f.saving)
+			k.checkRepairedLog(s, f.saving)
 		}
 		if f.saving.Install != nil {
 			if f.condemned && s.Disk.Aside != nil {
@@ -191,7 +191,7 @@ func (k *Checks) took(s *view.Server, in replica.Input, mending bool) {
 				f.asideUpTo = max(f.asideUpTo, f.saving.Install.Mark.Index)
 			}
 			f.condemned = false
-			f.copy = true
+			f.unprovenCopy = true
 			f.scrubStale = f.scrubbing
 			k.comparisons.forget(s.ID, false)
 			f.compared.told = nil
@@ -223,7 +223,7 @@ func (k *Checks) condemn(s *view.Server) {
 
 // checkQuarantineIsolation verifies that a replica neither applies entries to rows that it knows to be wrong, nor
 // serves anything from them.
-func (k *Checks) staysOut(s *view.Server) {
+func (k *Checks) checkQuarantineIsolation(s *view.Server) {
 	if s.Status.Applied != k.facts[s.ID].applied {
 		k.fail(ofQuarantine, "n%d applies entry %d to rows that it has condemned", s.ID, s.Status.Applied)
 	}
@@ -232,7 +232,7 @@ func (k *Checks) staysOut(s *view.Server) {
 	}
 	_, ofPushService := k.facts[s.ID].in.(replica.NotificationDone) // a test's result doesn't depend on rows
 	for i := range s.Out.Replies {
-		if r := &s.Out.Replies[i]; conclusive(r.Class) && !k.answersChange(s, r) && !ofPushService {
+		if r := &s.Out.Replies[i]; isFinalClass(r.Class) && !k.answersChange(s, r) && !ofPushService {
 			k.fail(ofQuarantine, "n%d answers a call from rows that it has condemned", s.ID)
 		}
 	}
@@ -249,9 +249,9 @@ func (k *Checks) staysOut(s *view.Server) {
 
 // checkRepairInProgress verifies that a replica repairs its log only if the log has holes, and that it sends no Raft
 // messages meanwhile.
-func (k *Checks) mends(s *view.Server) {
+func (k *Checks) checkRepairInProgress(s *view.Server) {
 	k.Looked(ofRepair)
-	if !k.facts[s.ID].holes {
+	if !k.facts[s.ID].hasLogHoles {
 		k.fail(ofRepair, "n%d waits for entries, and none of its log is damaged: %s", s.ID, s.Status.Mending)
 	}
 	for i := range s.Out.Sends {
@@ -263,10 +263,10 @@ func (k *Checks) mends(s *view.Server) {
 
 // checkRepairedLog verifies that a repaired log contains every entry that its server may have acknowledged
 // (core/replica/mend.go).
-func (k *Checks) mended(s *view.Server, save *replica.Save) {
+func (k *Checks) checkRepairedLog(s *view.Server, save *replica.Save) {
 	k.Looked(ofRepair)
-	was := k.facts[s.ID].began
-	is := remainsOf(s.Disk)
+	was := k.facts[s.ID].initialDisk
+	is := summarizeDisk(s.Disk)
 	k.facts[s.ID].asideUpTo = is.end.Index
 	k.markOn(save.Install != nil, coverage.MendedBySnapshot, s.Name)
 	if save.Install != nil && is.hard.Term < k.facts[s.ID].snapshotTerms[save.Install.Mark.Index] {
@@ -291,7 +291,7 @@ func (k *Checks) mended(s *view.Server, save *replica.Save) {
 }
 
 // finishStep records the server's state after all checkers have seen a step.
-func (k *Checks) lookedOver(s *view.Server) {
+func (k *Checks) finishStep(s *view.Server) {
 	f := &k.facts[s.ID]
 	f.applied = s.Status.Applied
 	if s.Status.Mending == "" {

@@ -51,7 +51,7 @@ func filesChecker() Checker {
 			objectDeleted, ancestorsRead, movedOutOfBucket, copiesInDoubt, changeWaitsForFiles,
 			lostOnDisks, lostInBucket},
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: k.followCopies, Stepped: k.filesStepped, Committed: k.votersCommitted,
+			return Hooks{Output: k.updateFileFacts, Stepped: k.filesStepped, Committed: k.votersCommitted,
 				Applied: k.filesApplied, Answered: k.fileAnswered}
 		},
 	}
@@ -59,7 +59,7 @@ func filesChecker() Checker {
 
 // filesCheck is the state of the "files" checker, apart from each server's fileFacts.
 type filesCheck struct {
-	reports map[reportID]*report
+	reports map[reportID]*reportedState
 	// reported is the highest applied index in any report of each server, across all of its incarnations.
 	reported [plan.MaxMachines + 1]raft.Index
 }
@@ -71,7 +71,7 @@ func (k *Checks) filesApplied(a Applied) {
 	}
 	c := k.MembersAt(a.Entry.Index)
 	for i := range a.Outcome.Files {
-		k.isSafe(k.Ledger.Model.File(a.Outcome.Files[i].ID), c, a.Entry.Index)
+		k.checkFileDurable(k.Ledger.Model.File(a.Outcome.Files[i].ID), c, a.Entry.Index)
 		k.markIf(c.Joint() && a.Outcome.Files[i].Bucket == 0, storedWhileJoint)
 	}
 }
@@ -86,7 +86,7 @@ func (k *Checks) votersCommitted(e *raft.Entry) {
 		if f.State(chatmodel.Now) != chat.FileStored {
 			continue
 		}
-		k.isSafe(f, c, e.Index)
+		k.checkFileDurable(f, c, e.Index)
 		onDisks := k.Ledger.Model.BucketOf(f, chatmodel.Now).URL == ""
 		k.markIf(onDisks && c.Joint(), votersGotFiles)
 		k.markIf(onDisks && GroupOf(c.Voters...)&GroupOf(k.MembersAt(raft.Index(f.Changed())).Voters...) == 0,
@@ -96,7 +96,7 @@ func (k *Checks) votersCommitted(e *raft.Entry) {
 
 // checkFileDurable verifies that a stored file is in its bucket, or on a quorum of the configuration c. f can be nil
 // after another checker has failed.
-func (k *Checks) isSafe(f *chatmodel.File, c *raft.Members, at raft.Index) {
+func (k *Checks) checkFileDurable(f *chatmodel.File, c *raft.Members, at raft.Index) {
 	k.Looked(ofFiles)
 	if f == nil {
 		return
@@ -108,7 +108,7 @@ func (k *Checks) isSafe(f *chatmodel.File, c *raft.Members, at raft.Index) {
 				"a file counts as stored in the bucket, which does not have it\nit is file %d in %s, as of entry %d",
 				key.ID, place, at)
 		}
-	} else if holders := k.those(func(s *view.Server) bool { return s.Files.Kept(key) }); !holders.Decides(c) {
+	} else if holders := k.serversWhere(func(s *view.Server) bool { return s.Files.Kept(key) }); !holders.Decides(c) {
 		k.fail(ofFiles,
 			"a file counts as stored, and no majority of the voters has synced it\nit is file %d, as of entry %d; %v have synced it, of %v",
 			key.ID, at, holders.IDs(), c)
@@ -120,14 +120,14 @@ func (k *Checks) filesStepped(step view.Step) {
 	s := step.Server
 	f := &k.facts[step.Server.ID].files
 	if !f.scanned {
-		k.proposes(step)
+		k.checkFileProposals(step)
 		return
 	}
 	if n := len(f.applied); n == 0 || f.applied[n-1].index < s.Status.Applied {
 		f.applied = append(f.applied, appliedTime{s.Status.Applied, k.w.LocalTime(s)})
 	}
 	for i := range s.Out.FileJobs {
-		k.beginsJob(s, &s.Out.FileJobs[i])
+		k.checkFileJob(s, &s.Out.FileJobs[i])
 	}
 	if waits := s.Status.Files.ChangeWaits != ""; waits != f.changeWaits {
 		f.changeWaits = waits
@@ -136,10 +136,10 @@ func (k *Checks) filesStepped(step view.Step) {
 	for i := range s.Out.Notes {
 		k.markOn(s.Out.Notes[i].Kind == replica.Quarantined && len(f.good) > 0, copiesInDoubt, s.Name)
 	}
-	k.proposes(step)
+	k.checkFileProposals(step)
 }
 
-func (k *Checks) beginsJob(s *view.Server, j *replica.FileJob) {
+func (k *Checks) checkFileJob(s *view.Server, j *replica.FileJob) {
 	k.Looked(ofFiles)
 	m := k.Ledger.Model
 	epoch := k.w.Epoch()
@@ -151,10 +151,10 @@ func (k *Checks) beginsJob(s *view.Server, j *replica.FileJob) {
 		k.fail(ofFiles, "n%d changes a bucket that no operator has set for this cluster\nit is to %s, in epoch %d",
 			s.ID, describe.FileJob(j), epoch)
 	case j.Kind == replica.RemoveFile || j.Kind == replica.RemoveFromBucket:
-		k.deletes(s, j)
+		k.checkDeletion(s, j)
 	case j.Kind == replica.PullFile && j.From == 0:
 		if b := m.Bucket(uint64(s.Status.Applied)); b.URL != "" && b.Epoch != epoch &&
-			!slices.Contains(k.facts[s.ID].files.asked, j.Key.ID) {
+			!slices.Contains(k.facts[s.ID].files.requested, j.Key.ID) {
 			k.fail(ofFiles, "n%d fetches a file from its ancestor's bucket that nobody has asked for\nit is to %s",
 				s.ID, describe.FileJob(j))
 		}
@@ -164,7 +164,7 @@ func (k *Checks) beginsJob(s *view.Server, j *replica.FileJob) {
 }
 
 // checkDeletion verifies that a replica may delete a local copy or a bucket object.
-func (k *Checks) deletes(s *view.Server, j *replica.FileJob) {
+func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 	m := k.Ledger.Model
 	facts := &k.facts[s.ID]
 	pos := uint64(s.Status.Applied)
@@ -182,9 +182,9 @@ func (k *Checks) deletes(s *view.Server, j *replica.FileJob) {
 	switch {
 	case facts.condemned:
 		wrong("while it is in quarantine")
-	case facts.copy:
+	case facts.unprovenCopy:
 		wrong("by the rows of a snapshot that no comparison has proven")
-	case facts.split:
+	case facts.replicasDiffer:
 		wrong("while replicas differ")
 	case f != nil && j.Kind == replica.RemoveFile && m.InBucket(f, pos, k.w.Epoch()):
 		if told := uint64(k.files.reported[s.ID]); told > pos && f.State(told) != 0 &&
@@ -226,6 +226,6 @@ func (k *Checks) fileAnswered(a Answer) {
 		}
 		k.found.Mark(fileServed, s.Name)
 	case replica.SurveyFiles:
-		k.surveyed(s, r.Survey)
+		k.checkSurvey(s, r.Survey)
 	}
 }

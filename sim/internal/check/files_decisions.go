@@ -28,21 +28,21 @@ const (
 )
 
 // reportLifetime is the minimum time for which a leader relies on a report.
-const reportLife = 3*time.Second - clockStep
+const reportLifetime = 3*time.Second - clockStep
 
 // fileFacts is what the checker knows about the files of one incarnation of a server.
 type fileFacts struct {
 	scanned     bool
-	away        bool // the disk for files is not mounted
+	unmounted   bool // the disk for files is not mounted
 	changeWaits bool // from the replica's status; used only for a coverage point
 	// good lists the copies that the shell has reported as intact and durable. Reports share the slice, so it is never
 	// modified in place.
 	good       []chat.FileKey
 	goodBefore []chat.FileKey // good as it was before the current step started deletions
-	asked      []chat.FileID  // files that clients have asked to download
+	requested  []chat.FileID  // files that clients have asked to download
 	jobs       []replica.FileJob
 	applied    []appliedTime // recorded since the disk was listed
-	heard      [plan.MaxMachines + 1]heardReport
+	heard      [plan.MaxMachines + 1]receivedReport
 }
 
 type reportID struct {
@@ -51,16 +51,16 @@ type reportID struct {
 }
 
 // reportedState is the state of a server's files at the time when it sent a report.
-type report struct {
+type reportedState struct {
 	reportID
 	applied raft.Index
 	good    []chat.FileKey // the copies that the server believed to be good
 	copies  disk.Copies    // the copies that were really on its disk
 }
 
-type heardReport struct {
-	*report               // nil if no report has arrived
-	at      time.Duration // arrival time on the receiver's clock
+type receivedReport struct {
+	*reportedState               // nil if no report has arrived
+	at             time.Duration // arrival time on the receiver's clock
 }
 
 func (f *fileFacts) setGood(key chat.FileKey, good bool) {
@@ -72,20 +72,20 @@ func (f *fileFacts) setGood(key chat.FileKey, good bool) {
 }
 
 // updateFileFacts updates a server's fileFacts from a step, and checks the jobs and reports that the step produces.
-func (k *Checks) followCopies(step view.Step) {
+func (k *Checks) updateFileFacts(step view.Step) {
 	s := step.Server
 	f := &k.facts[step.Server.ID].files
 	switch in := step.In.(type) {
 	case replica.FilesDisk:
 		if in.Away {
 			f.scanned = true
-			f.away = true
+			f.unmounted = true
 			f.good = nil
 		}
 	case replica.FilesFound:
-		if f.away {
+		if f.unmounted {
 			f.scanned = false
-			f.away = false
+			f.unmounted = false
 			f.good = nil
 		}
 		for _, found := range in.List {
@@ -100,7 +100,7 @@ func (k *Checks) followCopies(step view.Step) {
 		f.jobDone(&in)
 	case replica.Calls:
 		if q, ok := in.List[0].Query.(replica.OpenFile); ok {
-			f.asked = append(f.asked, q.ID)
+			f.requested = append(f.requested, q.ID)
 		}
 	case replica.Peer:
 		// A replica ignores reports while it is repairing its log or its disk is stalled.
@@ -111,12 +111,12 @@ func (k *Checks) followCopies(step view.Step) {
 	}
 	f.goodBefore = f.good
 	for _, j := range s.Out.FileJobs {
-		if f.away {
+		if f.unmounted {
 			k.fail(ofFiles, "n%d begins a job while the disk of its files is away\nit is to %s",
 				s.ID, describe.FileJob(&j))
 		}
-		if onCopy(j) && slices.ContainsFunc(f.jobs, func(out replica.FileJob) bool {
-			return out.Key == j.Key && onCopy(out)
+		if usesLocalCopy(j) && slices.ContainsFunc(f.jobs, func(out replica.FileJob) bool {
+			return out.Key == j.Key && usesLocalCopy(out)
 		}) {
 			k.fail(ofFiles, "n%d has two jobs out for one copy\nthe second is to %s", s.ID, describe.FileJob(&j))
 		}
@@ -127,20 +127,20 @@ func (k *Checks) followCopies(step view.Step) {
 	}
 	for i := 0; f.scanned && i < len(s.Out.Sends); i++ {
 		if r := s.Out.Sends[i].Files; r != nil {
-			if f.away {
+			if f.unmounted {
 				k.fail(ofFiles, "n%d reports which files it has while their disk is away", s.ID)
 			}
 			if k.files.reports == nil {
-				k.files.reports = map[reportID]*report{}
+				k.files.reports = map[reportID]*reportedState{}
 			}
 			id := reportID{s.ID, r.Boot, r.Seq}
 			k.files.reported[s.ID] = max(k.files.reported[s.ID], r.Applied)
-			k.files.reports[id] = &report{id, r.Applied, f.good, s.Files.Durable}
+			k.files.reports[id] = &reportedState{id, r.Applied, f.good, s.Files.Durable}
 		}
 	}
 }
 
-func onCopy(j replica.FileJob) bool {
+func usesLocalCopy(j replica.FileJob) bool {
 	return j.Kind != replica.RemoveFromBucket && j.Kind != replica.ListBucket
 }
 
@@ -159,32 +159,32 @@ func (f *fileFacts) jobDone(in *replica.FileDone) {
 }
 
 // hear records a report, unless a newer one from the same peer has already arrived.
-func (f *fileFacts) hear(r *report, now time.Duration) {
-	if old := f.heard[r.from]; old.report == nil || r.boot > old.boot || (r.boot == old.boot && r.seq > old.seq) {
-		f.heard[r.from] = heardReport{r, now}
+func (f *fileFacts) hear(r *reportedState, now time.Duration) {
+	if old := f.heard[r.from]; old.reportedState == nil || r.boot > old.boot || (r.boot == old.boot && r.seq > old.seq) {
+		f.heard[r.from] = receivedReport{r, now}
 	}
 }
 
 // reportersWhere returns the servers whose latest report to s satisfies holds. For s itself, it uses the current state.
-func (k *Checks) reporting(s *view.Server, holds func(heardReport) bool) Group {
+func (k *Checks) reportersWhere(s *view.Server, holds func(receivedReport) bool) Group {
 	f := &k.facts[s.ID].files
-	return k.those(func(o *view.Server) bool {
+	return k.serversWhere(func(o *view.Server) bool {
 		if o == s {
-			return !f.away &&
-				holds(heardReport{&report{applied: s.Status.Applied, good: f.good, copies: s.Files.Durable},
+			return !f.unmounted &&
+				holds(receivedReport{&reportedState{applied: s.Status.Applied, good: f.good, copies: s.Files.Durable},
 					k.w.LocalTime(s)})
 		}
-		return f.heard[o.ID].report != nil && holds(f.heard[o.ID])
+		return f.heard[o.ID].reportedState != nil && holds(f.heard[o.ID])
 	})
 }
 
 // holders returns the servers that s may assume to have a file.
 func (k *Checks) holders(s *view.Server, key chat.FileKey) Group {
-	return k.reporting(s, func(r heardReport) bool { return slices.Contains(r.good, key) })
+	return k.reportersWhere(s, func(r receivedReport) bool { return slices.Contains(r.good, key) })
 }
 
 // checkFileProposals checks the entries that a leader has appended in a step.
-func (k *Checks) proposes(step view.Step) {
+func (k *Checks) checkFileProposals(step view.Step) {
 	s := step.Server
 	m := k.Ledger.Model
 	if s.Leads() == 0 || len(m.Files()) == 0 {
@@ -196,7 +196,7 @@ func (k *Checks) proposes(step view.Step) {
 		switch e := &list[0]; e.Kind {
 		case raft.Configuration:
 			if voters, _ = raft.MembersOf(e); voters.Joint() {
-				k.changesVoters(s, voters)
+				k.checkNewVotersHaveFiles(s, voters)
 			}
 		case raft.Command:
 			req, _ := replica.DecodeRequest(e.Data)
@@ -219,14 +219,14 @@ func (k *Checks) decidesOnFiles(s *view.Server, cmd chat.Command, c *raft.Member
 		}
 	case chat.LoseFiles:
 		for _, id := range cmd.Files.List() {
-			k.declaresLost(s, m.File(id), c, at)
+			k.checkDeclaredLost(s, m.File(id), c, at)
 		}
 	}
 }
 
 // checkDeclaredLost verifies that a file which is declared lost is missing from its bucket, or that every member has
 // reported and had no good copy that it knew of.
-func (k *Checks) declaresLost(s *view.Server, f *chatmodel.File, c *raft.Members, at raft.Index) {
+func (k *Checks) checkDeclaredLost(s *view.Server, f *chatmodel.File, c *raft.Members, at raft.Index) {
 	k.Looked(ofFiles)
 	key := f.Key()
 	if place := k.Ledger.Model.BucketOf(f, uint64(s.Status.Applied)).Place(); place != "" {
@@ -237,7 +237,7 @@ func (k *Checks) declaresLost(s *view.Server, f *chatmodel.File, c *raft.Members
 		k.found.Mark(lostInBucket, s.Name)
 		return
 	}
-	lacking := k.reporting(s, func(r heardReport) bool {
+	lacking := k.reportersWhere(s, func(r receivedReport) bool {
 		return !slices.Contains(r.good, key) || !r.copies.HasGood(key)
 	})
 	if others := GroupOf(c.IDs()...) &^ lacking; others != 0 {
@@ -250,7 +250,7 @@ func (k *Checks) declaresLost(s *view.Server, f *chatmodel.File, c *raft.Members
 
 // checkNewVotersHaveFiles verifies that a majority of the new voters has reported each stored file that is not in the
 // bucket.
-func (k *Checks) changesVoters(s *view.Server, joint *raft.Members) {
+func (k *Checks) checkNewVotersHaveFiles(s *view.Server, joint *raft.Members) {
 	m := k.Ledger.Model
 	pos := uint64(s.Status.Applied)
 	next := &raft.Members{Voters: joint.Voters}
@@ -269,7 +269,7 @@ func (k *Checks) changesVoters(s *view.Server, joint *raft.Members) {
 
 // fileObstacles returns the file-related reasons for deferring a change of voters. A file is an obstacle if it is
 // stored or may soon be, and no majority of the new voters has recently reported it on the basis of its current row.
-func (k *Checks) filesInTheWay(s *view.Server, voters []raft.ID) []obstacle {
+func (k *Checks) fileObstacles(s *view.Server, voters []raft.ID) []obstacle {
 	m := k.Ledger.Model
 	pos := uint64(s.Status.Applied)
 	now := k.w.LocalTime(s)
@@ -278,11 +278,11 @@ func (k *Checks) filesInTheWay(s *view.Server, voters []raft.ID) []obstacle {
 			continue
 		}
 		if !k.facts[s.ID].files.scanned {
-			return []obstacle{{says: saysNoScan}}
+			return []obstacle{{phrase: saysNoScan}}
 		}
-		sure := k.reporting(s, func(r heardReport) bool {
+		sure := k.reportersWhere(s, func(r receivedReport) bool {
 			sameRow := max(f.Changed(), m.Bucket(pos).Since) <= uint64(r.applied) && uint64(r.applied) <= pos
-			return now < r.at+reportLife && sameRow && slices.Contains(r.good, f.Key())
+			return now < r.at+reportLifetime && sameRow && slices.Contains(r.good, f.Key())
 		})
 		if !m.InBucket(f, pos, k.w.Epoch()) && !sure.Decides(&raft.Members{Voters: voters}) {
 			return []obstacle{{saysFiles, GroupOf(voters...)}}
@@ -292,7 +292,7 @@ func (k *Checks) filesInTheWay(s *view.Server, voters []raft.ID) []obstacle {
 }
 
 // checkSurvey verifies that a survey for an operator lists only copies that members have reported.
-func (k *Checks) surveyed(s *view.Server, survey *replica.FileSurvey) {
+func (k *Checks) checkSurvey(s *view.Server, survey *replica.FileSurvey) {
 	for _, f := range survey.List {
 		k.Looked(ofFiles)
 		if GroupOf(f.Holders...)&^k.holders(s, f.Key()) != 0 {

@@ -23,7 +23,7 @@ func freshnessChecker() Checker {
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Stepped:  k.readsStepped,
-				Replying: func(step view.Step) { k.staleReads(step.Server, step.In, step.Was) },
+				Replying: func(step view.Step) { k.checkStaleReads(step.Server, step.In, step.Was) },
 				Answered: k.readAnswered,
 			}
 		},
@@ -63,7 +63,7 @@ func (k *Checks) ReadAnswered(client int, asked raft.Index, r *replica.Reply) {
 
 // contactBounds brackets the time at which a server last had contact with a majority, on the clock of its current
 // incarnation.
-type contact struct{ earliest, latest time.Duration }
+type contactBounds struct{ earliest, latest time.Duration }
 
 // ClockShifted converts a server's contact bounds to the clock of its new incarnation, which is ahead of the previous
 // clock by the given duration.
@@ -74,7 +74,7 @@ func (k *Checks) ClockShifted(s *view.Server, by time.Duration) {
 
 // checkStaleReads checks whether a step was right to serve or reject stale reads. was is the Raft status before the
 // step.
-func (k *Checks) staleReads(s *view.Server, in replica.Input, was *raft.Status) {
+func (k *Checks) checkStaleReads(s *view.Server, in replica.Input, was *raft.Status) {
 	c := &k.contact[s.ID]
 	now := k.w.LocalTime(s)
 	st := &s.Status.Raft

@@ -20,25 +20,25 @@ import (
 
 // readFacts is the evidence for read quorums in the messages that one server has received.
 type readFacts struct {
-	followed [plan.MaxMachines + 1]inTerm // the newest response from each peer
-	covered  time.Duration                // a quorum has confirmed all reads that were requested up to this time
+	followed [plan.MaxMachines + 1]termSighting // the newest response from each peer
+	covered  time.Duration                      // a quorum has confirmed all reads that were requested up to this time
 }
 
 // termSighting records that a server was in a term at a given time.
-type inTerm struct {
+type termSighting struct {
 	term raft.Term
 	at   time.Duration
 }
 
 // leaderRequest identifies a follower's request to its leader for a read index or a membership change.
-type question struct {
+type leaderRequest struct {
 	from   raft.ID
 	number uint64
 	change bool
 }
 
 // requestSent records the time and the cluster's commit index when a leaderRequest was sent.
-type asking struct {
+type requestSent struct {
 	at        time.Duration
 	committed raft.Index
 }
@@ -50,7 +50,7 @@ func (k *Checks) Arriving(s *view.Server, m *raft.Message, sent time.Duration) {
 	was := &k.facts[s.ID].reads.followed[m.From]
 	isNewer := m.Term > was.term || (m.Term == was.term && sent > was.at)
 	if showsTerm(m) && m.Term <= s.Status.Raft.Role.Term && isNewer {
-		*was = inTerm{m.Term, sent}
+		*was = termSighting{m.Term, sent}
 	}
 }
 
@@ -71,7 +71,7 @@ func (k *Checks) followersSince(s *view.Server, since time.Duration) Group {
 
 // advanceReadCoverage advances a leader's readFacts.covered to the latest time at which a quorum of c still followed
 // it.
-func (k *Checks) coverReads(s *view.Server, c *raft.Members) {
+func (k *Checks) advanceReadCoverage(s *view.Server, c *raft.Members) {
 	r := &k.facts[s.ID].reads
 	if GroupOf(s.ID).Decides(c) {
 		r.covered = k.w.Now()
@@ -92,32 +92,32 @@ func (k *Checks) readsStepped(step view.Step) {
 	f := &k.facts[s.ID]
 	m := raftMessage(step)
 	if m != nil && m.Kind == raft.ReadIndexReply && !m.Reject {
-		f.reads.covered = max(f.reads.covered, k.questions[question{s.ID, m.ReadID, false}].at)
+		f.reads.covered = max(f.reads.covered, k.leaderRequests[leaderRequest{s.ID, m.ReadID, false}].at)
 	}
 	if s.Leads() != 0 {
 		c := s.InForce()
 		if (m != nil && showsTerm(m)) || c != f.members || len(c.Voters) == 1 {
-			k.coverReads(s, c)
+			k.advanceReadCoverage(s, c)
 		}
 		// The step may have granted reads before it appended the new configuration.
 		if c != f.members && f.members != nil {
-			k.coverReads(s, f.members)
+			k.advanceReadCoverage(s, f.members)
 		}
 	}
 	for i := range s.Out.Sends {
-		now := asking{k.w.Now(), raft.Index(len(k.Log))}
+		now := requestSent{k.w.Now(), raft.Index(len(k.Log))}
 		switch p := &s.Out.Sends[i]; {
 		case p.Change != nil && p.Change.Change.Kind != replica.Announce:
-			k.questions[question{s.ID, p.Change.Nonce, true}] = now
-		case p.Changed != nil && conclusive(p.Changed.Class):
-			k.quorumBehind(s, "the change that "+p.To.String()+" has passed on",
-				k.questions[question{p.To, p.Changed.Nonce, true}].at)
+			k.leaderRequests[leaderRequest{s.ID, p.Change.Nonce, true}] = now
+		case p.Changed != nil && isFinalClass(p.Changed.Class):
+			k.checkReadQuorum(s, "the change that "+p.To.String()+" has passed on",
+				k.leaderRequests[leaderRequest{p.To, p.Changed.Nonce, true}].at)
 		case p.Raft == nil:
 		case p.Raft.Kind == raft.ReadIndex:
-			k.questions[question{s.ID, p.Raft.ReadID, false}] = now
+			k.leaderRequests[leaderRequest{s.ID, p.Raft.ReadID, false}] = now
 		case p.Raft.Kind == raft.ReadIndexReply && !p.Raft.Reject:
-			asked := k.questions[question{p.To, p.Raft.ReadID, false}]
-			k.quorumBehind(s, "a follower's read", asked.at)
+			asked := k.leaderRequests[leaderRequest{p.To, p.Raft.ReadID, false}]
+			k.checkReadQuorum(s, "a follower's read", asked.at)
 			if p.Raft.Commit < asked.committed {
 				k.fail(ofFreshness, "n%d gives n%d the read index %d, but %d entries were committed when it asked",
 					s.ID, p.To, p.Raft.Commit, asked.committed)
@@ -126,7 +126,7 @@ func (k *Checks) readsStepped(step view.Step) {
 	}
 }
 
-func conclusive(c session.Class) bool { return c == session.Applied || c == session.Rejected }
+func isFinalClass(c session.Class) bool { return c == session.Applied || c == session.Rejected }
 
 // readAnswered checks a response if it depends on a linearizable read.
 func (k *Checks) readAnswered(a Answer) {
@@ -145,22 +145,22 @@ func (k *Checks) readAnswered(a Answer) {
 	case replica.Change:
 		// Any step may also time out a change. That response has the class Unknown, which never comes from the leader.
 		if p, ok := k.facts[s.ID].in.(replica.Peer); ok && p.Message.Changed != nil && r.Class != session.Unknown {
-			if asked := k.questions[question{s.ID, p.Message.Changed.Nonce, true}]; asked.at != c.came {
+			if asked := k.leaderRequests[leaderRequest{s.ID, p.Message.Changed.Nonce, true}]; asked.at != c.arrivedAt {
 				k.fail(ofFreshness, "n%d gives an operator the leader's answer to another change", s.ID)
 			}
-		} else if conclusive(r.Class) {
-			k.quorumBehind(s, "an operator's change", c.came)
+		} else if isFinalClass(r.Class) {
+			k.checkReadQuorum(s, "an operator's change", c.arrivedAt)
 		}
 		return
 	default:
-		if isStale(&c.Call) || (!refused && !conclusive(r.Class)) {
+		if isStale(&c.Call) || (!refused && !isFinalClass(r.Class)) {
 			return
 		}
 	}
 	if q, ok := c.Query.(replica.Post); ok && q.Command != nil && k.appliesPost(s, q) {
 		return // like a device's command, the response comes from its log entry
 	}
-	k.quorumBehind(s, "a read", c.came)
+	k.checkReadQuorum(s, "a read", c.arrivedAt)
 	_, post := c.Query.(replica.Post)
 	// The response to a stored post has the position of its message, which may be older.
 	if stored := post && r.Class == session.Applied; r.Pos.Index < c.committed && !stored {
@@ -184,7 +184,7 @@ func (k *Checks) appliesPost(s *view.Server, q replica.Post) bool {
 
 // checkReadQuorum verifies that a quorum has confirmed the leader since the time asked, so that s may respond to a
 // request from that time.
-func (k *Checks) quorumBehind(s *view.Server, what string, asked time.Duration) {
+func (k *Checks) checkReadQuorum(s *view.Server, what string, asked time.Duration) {
 	k.Looked(ofFreshness)
 	switch {
 	case k.facts[s.ID].reads.covered >= asked:

@@ -30,7 +30,7 @@ func (g Group) IDs() (ids []raft.ID) {
 
 // missingMajority finds a voter set of c, new or old, in which g has no majority. It returns how many of those voters
 // are in g, and the size of the set. Both are 0 if g is a quorum.
-func (g Group) short(c *raft.Members) (has, of int) {
+func (g Group) missingMajority(c *raft.Members) (has, of int) {
 	for _, half := range [...][]raft.ID{c.Voters, c.Old} {
 		if has = (g & GroupOf(half...)).Size(); len(half) > 0 && 2*has <= len(half) {
 			return has, len(half)
@@ -42,7 +42,7 @@ func (g Group) short(c *raft.Members) (has, of int) {
 // Decides reports whether the group is a quorum of c. A joint configuration needs majorities of both the old and the
 // new voters.
 func (g Group) Decides(c *raft.Members) bool {
-	_, of := g.short(c)
+	_, of := g.missingMajority(c)
 	return of == 0
 }
 

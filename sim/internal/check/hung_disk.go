@@ -15,27 +15,27 @@ func hungDiskChecker() Checker {
 		Name:   ofHungDisk,
 		Demand: "a leader whose disk hangs makes way for another",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Stepped: func(step view.Step) { k.hanging(step.Server) }}
+			return Hooks{Stepped: func(step view.Step) { k.checkHungLeader(step.Server) }}
 		},
 	}
 }
 
 // checkHungLeader fails if a leader has waited too long for its disk without stepping down. A leader that is out of
 // space or in quarantine is exempt, because it transfers leadership as soon as it can anyway.
-func (k *Checks) hanging(s *view.Server) {
+func (k *Checks) checkHungLeader(s *view.Server) {
 	w := k.w
 	st := &s.Status
 	saved, written := s.Machine.Raft().Stored()
 	waits := s.Stalled > 0 && s.Disk.InFlight != nil && max(written, st.Raft.Commit) > saved
 	handsOverAnyway := st.Full || st.Quarantine != ""
 	if !waits || s.Leads() == 0 || SoleVoter(s.InForce(), s.ID) || handsOverAnyway {
-		k.hung[s.ID] = 0
+		k.diskHungSince[s.ID] = 0
 		k.facts[s.ID].leading.hang = hangFacts{}
 		return
 	}
 	k.Looked(ofHungDisk)
-	k.hung[s.ID] = cmp.Or(k.hung[s.ID], w.Now())
-	open := w.Now() - max(k.hung[s.ID], s.SaveAt, s.WokeAt)
+	k.diskHungSince[s.ID] = cmp.Or(k.diskHungSince[s.ID], w.Now())
+	open := w.Now() - max(k.diskHungSince[s.ID], s.SaveAt, s.WokeAt)
 	limit := k.hungLimit(s, open)
 	k.Counts.HungHeat = max(k.Counts.HungHeat, int(100*open/limit))
 	if open > limit {

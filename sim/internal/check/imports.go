@@ -45,7 +45,7 @@ func (k *Checks) importApplied(a Applied) {
 		}
 	case chat.ImportMessage:
 		if c.Late.Update != 0 {
-			k.stepApplied(a, c)
+			k.updateStepApplied(a, c)
 		} else if m.MessageOf(index) != nil {
 			if k.Ledger.Model.Walking() {
 				k.fail(ofImports, "a message is imported while the sweep for an erased account goes on\nit is entry %d",
@@ -53,23 +53,23 @@ func (k *Checks) importApplied(a Applied) {
 			}
 			call := describe.Call(c)
 			call.Dev = lin.Operator
-			call.Dseq = importedFrom + index
+			call.Dseq = importDseqBase + index
 			k.operated = append(k.operated, OperatorCommand{call, a.Entry.Index, a.Outcome.Result})
 		}
 	case chat.FinishRestore:
 		if v := m.Conversation(c.Finish.Conversation); v.Importing(index - 1) {
-			k.equalsExport(v)
+			k.checkEqualsExport(v)
 		}
 	case chat.FinishImport:
 		if v := m.Conversation(c.Conversation); v.Importing(index - 1) {
-			k.equalsExport(v)
+			k.checkEqualsExport(v)
 		}
 	}
 }
 
 // updateStepApplied records a step of an import update for the linearizability checker, if the step created or edited a
 // message. The event uses that message's sequence number.
-func (k *Checks) stepApplied(a Applied, c chat.ImportMessage) {
+func (k *Checks) updateStepApplied(a Applied, c chat.ImportMessage) {
 	m := k.Ledger.Model
 	index := uint64(a.Entry.Index)
 	if m.HasApplied(&c, index-1) {
@@ -83,7 +83,7 @@ func (k *Checks) stepApplied(a Applied, c chat.ImportMessage) {
 	call := describe.Call(c)
 	call.Kind = lin.AdminImportLate
 	call.Dev = lin.Operator
-	call.Dseq = importedFrom + index
+	call.Dseq = importDseqBase + index
 	call.Seq = msg.Seq
 	if c.Root != 0 {
 		call.Root = msg.ReplyTo
@@ -98,7 +98,7 @@ func (k *Checks) stepApplied(a Applied, c chat.ImportMessage) {
 
 // importDseqBase is the offset for the command numbers of imported messages in a linearizability history. No operator's
 // command has such a high number.
-const importedFrom = 1 << 32
+const importDseqBase = 1 << 32
 
 // unwrapped returns the command inside a chat.ByOperator, or cmd itself if it is not one.
 func unwrapped(cmd chat.Command) chat.Command {
@@ -108,7 +108,7 @@ func unwrapped(cmd chat.Command) chat.Command {
 	return cmd
 }
 
-func (k *Checks) equalsExport(v *chatmodel.Conversation) {
+func (k *Checks) checkEqualsExport(v *chatmodel.Conversation) {
 	for _, ws := range k.workspaces {
 		for _, ch := range ws.Channels {
 			if ch.Begin.Source != v.Source {
@@ -138,7 +138,7 @@ func (k *Checks) SiteRead(s *view.Server, site *chat.ImportSite) {
 // message that a log entry rejected.
 func (k *Checks) batchAnswered(a Answer) {
 	q, ok := a.Call.Query.(replica.ImportMessages)
-	if !ok || !conclusive(a.Reply.Class) {
+	if !ok || !isFinalClass(a.Reply.Class) {
 		return
 	}
 	k.Looked(ofImports)

@@ -14,7 +14,7 @@ func invariantChecker() Checker {
 
 // invariants runs each replica's own consistency check.
 func (k *Checks) invariants() {
-	for _, s := range k.standing() {
+	for _, s := range k.unhaltedMembers() {
 		k.Looked(ofInvariant)
 		if err := s.Machine.Check(); err != nil {
 			k.fail(ofInvariant, "n%d: %v", s.ID, err)

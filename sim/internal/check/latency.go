@@ -24,8 +24,8 @@ func latencyChecker() Checker {
 		Demand: "while a healthy leader stands, every call is answered in time",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{Replying: func(step view.Step) {
-				k.facts[step.Server.ID].places.follow(step.Server)
-				k.punctual()
+				k.facts[step.Server.ID].proposals.follow(step.Server)
+				k.checkOpenCallLatency()
 			}}
 		},
 	}
@@ -33,18 +33,18 @@ func latencyChecker() Checker {
 
 const (
 	// maxHealthyLag is how many entries a healthy replica may be behind. Some runs send only one entry at a time.
-	backlog = 8
+	maxHealthyLag = 8
 
 	// fileCallWait is how long an upload or a download waits for its file before the caller is told to retry, allowing
 	// for the slowest clock.
-	fileCallWaits = 2 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
+	fileCallWait = 2 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
 	// testCallWait is how long a test notification waits for its push service.
-	testCallWaits = 3 * time.Second
+	testCallWait = 3 * time.Second
 
 	// relayWait is how long a server keeps forwarding a call without a device to the leader before the caller is told
 	// to retry.
-	relayWaits = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
+	relayWait = 3 * time.Second * (1_000_000 + 2*timing.MaxDriftPpm) / 1_000_000
 
 	// latencyEvery is the interval between checks. Shorter disturbances are not missed, because they leave a timestamp
 	// (see view.World.LinkClear and view.Server.Troubled).
@@ -59,18 +59,18 @@ func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 	w := k.w
 	exchange := 4*time.Duration(w.Plan().Network.DelayMax) +
 		2*(time.Duration(w.Plan().Knobs.SaveMax)+timing.SaveReplyDelay)
-	limit := (timing.ElectionBase+2*timing.Heartbeat)*(1_000_000+timing.MaxDriftPpm)/1_000_000 + (backlog+5)*exchange +
+	limit := (timing.ElectionBase+2*timing.Heartbeat)*(1_000_000+timing.MaxDriftPpm)/1_000_000 + (maxHealthyLag+5)*exchange +
 		2*(timing.LongestRead+time.Duration(w.Plan().Knobs.Hashing))
 	switch c.Query.(type) {
 	case replica.Upload, replica.OpenFile:
-		limit += fileCallWaits
+		limit += fileCallWait
 	case replica.TryNotify:
-		limit += testCallWaits
+		limit += testCallWait
 	case replica.ImportMessages: // may wait for an erasure sweep or for other batches
-		limit += relayWaits
+		limit += relayWait
 	case replica.Post, replica.Operate:
 		if w.Plan().Knobs.MaxUncommitted != 0 { // each forwarding attempt may find the leader's log full
-			limit += relayWaits
+			limit += relayWait
 		}
 	}
 	if c.Way == chat.ByProvider {
@@ -83,14 +83,14 @@ func (k *Checks) answerLimit(c *OpenCall) time.Duration {
 }
 
 // checkOpenCallLatency checks how long each open call has been waiting.
-func (k *Checks) punctual() {
+func (k *Checks) checkOpenCallLatency() {
 	w := k.w
-	last := k.timed
+	last := k.latencyCheckedAt
 	if w.Now() < last+latencyEvery {
 		return
 	}
-	k.timed = w.Now()
-	lead, healthy := k.healthy(last)
+	k.latencyCheckedAt = w.Now()
+	lead, healthy := k.healthyServers(last)
 	for _, s := range w.Servers() {
 		// Reads are queued while unconsumed responses occupy the server's memory budget.
 		crowded := w.AnswersUntaken(s, last)
@@ -102,7 +102,7 @@ func (k *Checks) punctual() {
 			_, post := c.Query.(replica.Post)
 			passedOn := (operator || post) && healthy[s.ID] && s != lead
 			dropped := passedOn && k.WritesStopped(lead.ID) && !k.WritesStopped(s.ID)
-			unreached := s.Older && c.Command != nil && s.Status.Applied < k.facts[s.ID].places.earlier
+			unreached := s.Older && c.Command != nil && s.Status.Applied < k.facts[s.ID].proposals.earlier
 			mayWait := dropped || unreached || (crowded && c.Query != nil)
 			if _, change := c.Query.(replica.Change); change || !healthy[s.ID] || mayWait {
 				c.since = w.Now()
@@ -124,15 +124,15 @@ func (k *Checks) punctual() {
 // proposalFacts records how far a server's log reached while it was the leader. The previous release responds to a
 // command that it has proposed only when it applies that index, even if a later term has begun. On an idle cluster,
 // that can take a long time.
-type placeFacts struct {
+type proposalFacts struct {
 	term    raft.Term // the term that the server leads, or 0
 	last    raft.Index
 	earlier raft.Index // the last index in the terms that the server no longer leads
 }
 
-func (p *placeFacts) follow(s *view.Server) {
+func (p *proposalFacts) follow(s *view.Server) {
 	if term := s.Leads(); term != p.term {
-		*p = placeFacts{term: term, earlier: max(p.earlier, p.last)}
+		*p = proposalFacts{term: term, earlier: max(p.earlier, p.last)}
 	}
 	if p.term != 0 {
 		p.last = s.Status.Raft.Last.Index
@@ -141,28 +141,28 @@ func (p *placeFacts) follow(s *view.Server) {
 
 // healthyServers returns the leader and, indexed by ID, the servers that have been healthy since the given time. If
 // those are not a quorum that includes the leader, no server counts as healthy.
-func (k *Checks) healthy(since time.Duration) (lead *view.Server, are [plan.MaxMachines + 1]bool) {
+func (k *Checks) healthyServers(since time.Duration) (lead *view.Server, are [plan.MaxMachines + 1]bool) {
 	w := k.w
-	if lead = w.Leader(); lead == nil || !k.sound(lead, since) || lead.Status.Raft.Transfer != 0 {
+	if lead = w.Leader(); lead == nil || !k.isUndisturbed(lead, since) || lead.Status.Raft.Transfer != 0 {
 		return lead, are
 	}
 	st := &lead.Status.Raft
 	for _, s := range w.Servers() {
 		its := &s.Status.Raft
-		follows := lead.InForce().Has(s.ID) && k.sound(s, since) && its.Role.Term == st.Role.Term &&
+		follows := lead.InForce().Has(s.ID) && k.isUndisturbed(s, since) && its.Role.Term == st.Role.Term &&
 			its.Role.Leader == lead.ID
-		keepsUp := follows && min(its.Saved, s.Status.Applied)+backlog >= st.Last.Index &&
+		keepsUp := follows && min(its.Saved, s.Status.Applied)+maxHealthyLag >= st.Last.Index &&
 			s.Status.Applied >= st.Compact.Index
 		are[s.ID] = keepsUp && (s == lead || (w.LinkClear(lead.ID, s.ID, since) && w.LinkClear(s.ID, lead.ID, since)))
 	}
-	if !are[lead.ID] || !k.those(func(s *view.Server) bool { return are[s.ID] }).Decides(lead.InForce()) {
+	if !are[lead.ID] || !k.serversWhere(func(s *view.Server) bool { return are[s.ID] }).Decides(lead.InForce()) {
 		clear(are[:])
 	}
 	return lead, are
 }
 
 // isUndisturbed reports whether a server and its disk have worked without faults or role changes since the given time.
-func (k *Checks) sound(s *view.Server, since time.Duration) bool {
+func (k *Checks) isUndisturbed(s *view.Server, since time.Duration) bool {
 	st := &s.Status
 	runs := s.Up && !s.Paused && s.Troubled < since && s.Stalled == 0
 	if !runs || k.w.KeptBroken(s.ID) {

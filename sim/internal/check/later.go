@@ -43,9 +43,9 @@ const (
 // The time limits that core/chat/rules/later.md promises, allowing for the slowest clock. They are not imported from
 // core, where they could be wrong.
 const (
-	readingGoodFor = time.Second * slowestClock / 1_000_000
-	jumpNoticedIn  = 10 * time.Second * slowestClock / 1_000_000
-	slowestClock   = 1_000_000 + 2*timing.MaxDriftPpm
+	readingLifetime = time.Second * slowestClock / 1_000_000
+	clockJumpDelay  = 10 * time.Second * slowestClock / 1_000_000
+	slowestClock    = 1_000_000 + 2*timing.MaxDriftPpm
 
 	// ProposedWithin is how long a leader may take to propose an item that is due.
 	ProposedWithin = 400 * time.Millisecond * slowestClock / 1_000_000
@@ -60,9 +60,9 @@ func laterChecker() Checker {
 			reminderMadeUp, reminderChangesTime, reminderSkippedTime, reminderDoubledTime, reminderLacksZone,
 			reminderHasInterval},
 		Begin: func(k *Checks) Hooks {
-			l := &laterCheck{k: k, dueIn: map[itemTime]raft.Term{}, proposedIn: map[itemTime]raft.Term{}}
+			l := &laterCheck{k: k, dueIn: map[itemOccurrence]raft.Term{}, proposedIn: map[itemOccurrence]raft.Term{}}
 			return Hooks{Output: l.noteReading, Stepped: l.stepped, Applied: l.applied,
-				Replying: func(view.Step) { l.punctual() }}
+				Replying: func(view.Step) { l.checkDueItems() }}
 		},
 	}
 }
@@ -73,12 +73,12 @@ type laterCheck struct {
 
 	// dueIn and proposedIn record the terms in which an item became due and was proposed. They are never iterated, so
 	// map order can't affect determinism.
-	dueIn, proposedIn map[itemTime]raft.Term
+	dueIn, proposedIn map[itemOccurrence]raft.Term
 
-	looked    time.Duration               // when checkDueItems last ran
-	offsets   [plan.MaxMachines + 1]int64 // each wall clock's offset from simulated time at checkedAt
-	irregular time.Duration               // when a wall clock last jumped, stopped or differed from another
-	waiting   wait
+	checkedAt         time.Duration               // when checkDueItems last ran
+	offsets           [plan.MaxMachines + 1]int64 // each wall clock's offset from simulated time at checkedAt
+	clocksDisturbedAt time.Duration               // when a wall clock last jumped, stopped or differed from another
+	waiting           overdueItem
 }
 
 // wallReading is a server's reading of its wall clock, with the simulated time at which it was taken.
@@ -88,13 +88,13 @@ type wallReading struct {
 }
 
 // itemOccurrence identifies one due time of a scheduled item.
-type itemTime struct {
+type itemOccurrence struct {
 	id  chat.ScheduledID
 	due int64
 }
 
 // overdueItem records since when an item has been due under a healthy leader that has processed no other item.
-type wait struct {
+type overdueItem struct {
 	item  *chatmodel.Item
 	since time.Duration
 }
@@ -122,7 +122,7 @@ func (l *laterCheck) stepped(step view.Step) {
 		req, _ := replica.DecodeRequest(list[0].Data)
 		switch c := req.Command.(type) {
 		case chat.Fire:
-			l.proposed(s, c, stampOf(&list[0]).Date)
+			l.checkProposal(s, c, stampOf(&list[0]).Date)
 		case chat.Rewind:
 			if it := l.k.Ledger.Model.Item(c.ID); it != nil {
 				next := chat.Fire{ID: c.ID, Due: c.Due, Next: c.Next}
@@ -135,7 +135,7 @@ func (l *laterCheck) stepped(step view.Step) {
 func (l *laterCheck) markDue(lead *view.Server, date int64) {
 	majority := l.k.MajorityDate()
 	for _, it := range l.k.Ledger.Model.Items() {
-		t := itemTime{it.ID, it.At(chatmodel.Now).Due}
+		t := itemOccurrence{it.ID, it.At(chatmodel.Now).Due}
 		l.k.markOn(majority < t.due && t.due <= date, fastClockOutvoted, lead.Name)
 		if t.due != 0 && t.due <= majority && l.dueIn[t] == 0 {
 			l.dueIn[t] = lead.Leads()
@@ -146,15 +146,15 @@ func (l *laterCheck) markDue(lead *view.Server, date int64) {
 
 // checkProposal verifies the fields of a chat.Fire that Apply has to trust: the entry's date, the index at which a
 // restored cluster diverged, and the next due time.
-func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
+func (l *laterCheck) checkProposal(lead *view.Server, c chat.Fire, date int64) {
 	k := l.k
 	k.Looked(ofLater)
 	k.found.Mark(ItemProposed, lead.Name)
-	t := itemTime{c.ID, c.Due}
+	t := itemOccurrence{c.ID, c.Due}
 	k.markIf(l.proposedIn[t] != 0 && l.proposedIn[t] != lead.Leads(), itemProposedAgain)
 	k.markIf(k.w.Date(lead) < c.Due, slowClockOutvoted)
 	l.proposedIn[t] = lead.Leads()
-	if shown := l.shownByMajority(lead); date > shown {
+	if shown := l.recentMajorityDate(lead); date > shown {
 		k.fail(ofLater, "n%d sends a scheduled item at a date that no majority of the clocks has just shown\n"+
 			"item %d is due at %d, and the entry has the date %d; a majority has read at most %d", lead.ID,
 			c.ID, c.Due, date, shown)
@@ -172,9 +172,9 @@ func (l *laterCheck) proposed(lead *view.Server, c chat.Fire, date int64) {
 // recentMajorityDate returns the latest date that a majority of the voters has read recently, in any configuration that
 // was active in that period. If the leader was paused, had a slow disk or is new (see view.Server.Troubled), it may
 // have picked up the item at any earlier time, so all readings count.
-func (l *laterCheck) shownByMajority(lead *view.Server) int64 {
+func (l *laterCheck) recentMajorityDate(lead *view.Server) int64 {
 	k := l.k
-	from := k.w.Now() - k.readingLife(lead) - k.answerLimit(&OpenCall{})
+	from := k.w.Now() - k.clockReadingLifetime(lead) - k.answerLimit(&OpenCall{})
 	if lead.Troubled >= from {
 		from = 0
 	}
@@ -259,11 +259,11 @@ func (l *laterCheck) applied(a Applied) {
 	}
 	switch c := a.Command.(type) {
 	case chat.Fire:
-		term := l.dueIn[itemTime{c.ID, c.Due}]
+		term := l.dueIn[itemOccurrence{c.ID, c.Due}]
 		k.markIf(term != 0 && term < a.Entry.Term && a.Outcome.Message != nil, itemLeftToSuccessor)
-		l.waiting = wait{}
+		l.waiting = overdueItem{}
 	case chat.TellWriter:
-		l.waiting = wait{}
+		l.waiting = overdueItem{}
 	}
 }
 
@@ -300,25 +300,25 @@ func (k *Checks) noteDelivery(a Applied) {
 
 // checkDueItems verifies that a healthy leader makes progress on the items that are due according to the clocks of its
 // healthy followers.
-func (l *laterCheck) punctual() {
+func (l *laterCheck) checkDueItems() {
 	k := l.k
 	now := k.w.Now()
-	last := l.looked
+	last := l.checkedAt
 	if now < last+latencyEvery {
 		return
 	}
-	l.looked = now
+	l.checkedAt = now
 	l.followClocks()
 	due := l.dueUnderHealthyLeader(last)
 	if due == nil || due != l.waiting.item {
-		l.waiting = wait{due, now}
+		l.waiting = overdueItem{due, now}
 		return
 	}
 	k.Looked(ofLater)
 	began := l.waiting.since
 	// The leader may be sleeping until a time that it computed from earlier clock readings.
-	if l.irregular != 0 {
-		began = max(began, min(began, l.irregular)+jumpNoticedIn)
+	if l.clocksDisturbedAt != 0 {
+		began = max(began, min(began, l.clocksDisturbedAt)+clockJumpDelay)
 	}
 	if limit := l.limit(); now-began > limit {
 		k.fail(ofLater, "n%d leaves a scheduled item waiting that is due\n"+
@@ -330,9 +330,9 @@ func (l *laterCheck) punctual() {
 // limit returns how long a due item may wait. It allows for clock drift during a whole sleep, for the author's rate
 // limit, and for the commit.
 func (l *laterCheck) limit() time.Duration {
-	limit := ProposedWithin + (jumpNoticedIn - 10*time.Second) + l.k.answerLimit(&OpenCall{})
+	limit := ProposedWithin + (clockJumpDelay - 10*time.Second) + l.k.answerLimit(&OpenCall{})
 	if rate := l.k.Ledger.Model.SendRate(); rate != 0 {
-		limit += readingGoodFor / time.Duration(rate)
+		limit += readingLifetime / time.Duration(rate)
 	}
 	return limit
 }
@@ -342,7 +342,7 @@ func (l *laterCheck) followClocks() {
 	for _, s := range w.Servers() {
 		offset := w.Date(s) - w.Now().Milliseconds()
 		if was := l.offsets[s.ID]; was != 0 && (offset != was || offset != l.offsets[1]) {
-			l.irregular = w.Now()
+			l.clocksDisturbedAt = w.Now()
 		}
 		l.offsets[s.ID] = offset
 	}
@@ -355,7 +355,7 @@ func (l *laterCheck) dueUnderHealthyLeader(since time.Duration) *chatmodel.Item 
 	if !k.Ledger.Model.UsesScheduler() {
 		return nil
 	}
-	lead, healthy := k.healthy(since)
+	lead, healthy := k.healthyServers(since)
 	if lead == nil || !healthy[lead.ID] || k.WritesStopped(lead.ID) {
 		return nil
 	}

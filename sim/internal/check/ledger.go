@@ -24,28 +24,28 @@ type Ledger struct {
 	Executed  []Executed        // in log order
 	replaced  []Replacement
 	passwords map[chat.UID][]Password
-	operated  []operatedRecord
-	watched   [plan.MaxMachines + 1]watched
+	operated  []operatorRecord
+	watched   [plan.MaxMachines + 1]modelServer
 	flushed   flushedRows
 }
 
 // The retention periods that docs/reference/protocol.md promises, in cluster time. They are not imported from core,
 // where they could be wrong.
 const (
-	Day         = 24 * time.Hour
-	AnswersKept = 7 * Day
-	devicesKept = 90 * Day
+	Day             = 24 * time.Hour
+	AnswersKept     = 7 * Day
+	deviceIdleLimit = 90 * Day
 )
 
 // Device is a device whose first command is in the log.
 type Device struct {
-	ID        session.DeviceID
-	Token     session.Token
-	UID       chat.UID   // 0 if its first command was rejected
-	Decisions []Decision // the outcome of each command number, starting at 1
-	through   uint64     // the device has confirmed the responses up to this number
+	ID               session.DeviceID
+	Token            session.Token
+	UID              chat.UID   // 0 if its first command was rejected
+	Decisions        []Decision // the outcome of each command number, starting at 1
+	confirmedThrough uint64     // the device has confirmed the responses up to this number
 
-	used, Closed raft.Index // the entries of its last successful command and of its sign-out, or 0
+	lastUsed, Closed raft.Index // the entries of its last successful command and of its sign-out, or 0
 }
 
 // Decision is the outcome of one command number.
@@ -89,43 +89,43 @@ func (l *Ledger) Open(uid chat.UID) (list []*Device) {
 }
 
 // clusterTimeBetween returns the cluster time from one committed entry to another.
-func (k *Checks) between(from, to raft.Index) time.Duration {
+func (k *Checks) clusterTimeBetween(from, to raft.Index) time.Duration {
 	return time.Duration(k.Log[to-1].Time - k.Log[from-1].Time)
 }
 
 // tombstoneExpired reports whether a signed-out device's tombstone has expired when the log is applied up to the entry
 // at.
-func (k *Checks) expired(d *Device, at raft.Index) bool {
-	return d.Closed != 0 && d.Closed < at && k.between(d.Closed, at) > AnswersKept
+func (k *Checks) tombstoneExpired(d *Device, at raft.Index) bool {
+	return d.Closed != 0 && d.Closed < at && k.clusterTimeBetween(d.Closed, at) > AnswersKept
 }
 
 // applyToLedger applies a newly committed entry to the ledger.
-func (k *Checks) decide(e *raft.Entry) {
-	if e.Index > 1 && k.between(e.Index-1, e.Index) < 0 {
-		k.fail(ofOrder, "cluster time goes back by %v with entry %d", k.between(e.Index, e.Index-1), e.Index)
+func (k *Checks) applyToLedger(e *raft.Entry) {
+	if e.Index > 1 && k.clusterTimeBetween(e.Index-1, e.Index) < 0 {
+		k.fail(ofOrder, "cluster time goes back by %v with entry %d", k.clusterTimeBetween(e.Index, e.Index-1), e.Index)
 	}
 	l := &k.Ledger
 	l.outcome.Reset()
 	if e.Kind == raft.Configuration {
-		k.run(&chatmodel.Entry{Stamp: stampOf(e), Command: chat.Raise{Level: e.Data[0]}})
+		k.runCommand(&chatmodel.Entry{Stamp: stampOf(e), Command: chat.Raise{Level: e.Data[0]}})
 	}
 	req, ok := k.RequestAt(e.Index)
 	if !ok {
 		return
 	}
 	if !req.Numbered {
-		k.run(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command})
+		k.runCommand(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command})
 		k.operatorEntry(e, req.Command)
-		l.keepOutcome(e.Index, &req)
+		l.recordExecuted(e.Index, &req)
 		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
-	} else if d := l.executes(&req); d != nil {
+	} else if d := l.executingDevice(&req); d != nil {
 		evidence, _ := replica.EvidenceOf(e.Data) // replicas halt on an entry that they cannot decode
-		k.run(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command, Numbered: true, Device: chat.DeviceID(d.ID),
+		k.runCommand(&chatmodel.Entry{Stamp: stampOf(e), Command: req.Command, Numbered: true, Device: chat.DeviceID(d.ID),
 			Evidence: evidence})
 		l.record(d, &req, e.Index)
-		k.executed(e, &req)
-		k.authorized(d, &req, e.Index)
-		l.keepOutcome(e.Index, &req)
+		k.checkHasAttempt(e, &req)
+		k.checkAuthorization(d, &req, e.Index)
+		l.recordExecuted(e.Index, &req)
 		k.applied(Applied{Entry: e, Command: req.Command, Outcome: &l.outcome})
 	}
 	for _, id := range l.outcome.Closed {
@@ -133,7 +133,7 @@ func (k *Checks) decide(e *raft.Entry) {
 	}
 }
 
-func (k *Checks) run(e *chatmodel.Entry) {
+func (k *Checks) runCommand(e *chatmodel.Entry) {
 	l := &k.Ledger
 	if e.Numbered {
 		l.Chat.Apply(e.Stamp, e.Device, e.Command, e.Evidence, &l.outcome)
@@ -151,7 +151,7 @@ func (k *Checks) run(e *chatmodel.Entry) {
 
 // executingDevice returns the request's device if the request has that device's next command number, or nil if the
 // request must not run. It creates the device for a first sign-in.
-func (l *Ledger) executes(req *replica.Request) *Device {
+func (l *Ledger) executingDevice(req *replica.Request) *Device {
 	d := l.Devices[req.Device]
 	if d == nil && req.DSeq == 1 && IsLogin(req.Command) {
 		d = &Device{ID: req.Device}
@@ -169,7 +169,7 @@ func (l *Ledger) executes(req *replica.Request) *Device {
 		l.All = append(l.All, d)
 	}
 	if d == nil || d.Closed != 0 || req.DSeq != uint64(len(d.Decisions))+1 ||
-		req.DSeq > max(d.through, req.Through)+session.MaxAhead {
+		req.DSeq > max(d.confirmedThrough, req.Through)+session.MaxAhead {
 		return nil
 	}
 	return d
@@ -179,14 +179,14 @@ func (l *Ledger) executes(req *replica.Request) *Device {
 func (l *Ledger) record(d *Device, req *replica.Request, at raft.Index) {
 	result := &l.outcome.Result
 	d.Decisions = append(d.Decisions, Decision{at, req.Fingerprint, result.Code})
-	d.through = max(d.through, min(req.Through, req.DSeq-1))
+	d.confirmedThrough = max(d.confirmedThrough, min(req.Through, req.DSeq-1))
 	if result.Code != chat.OK {
 		if req.DSeq == 1 {
 			d.Closed = at
 		}
 		return
 	}
-	d.used = at
+	d.lastUsed = at
 	if IsLogin(req.Command) {
 		d.UID = result.UID
 	}

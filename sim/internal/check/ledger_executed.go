@@ -26,7 +26,7 @@ type Executed struct {
 }
 
 // recordExecuted records the command that has just run.
-func (l *Ledger) keepOutcome(at raft.Index, req *replica.Request) {
+func (l *Ledger) recordExecuted(at raft.Index, req *replica.Request) {
 	e := Executed{At: at, Device: req.Device, DSeq: req.DSeq, Command: req.Command, Result: l.outcome.Result,
 		Closed: slices.Clone(l.outcome.Closed)}
 	if by, ok := e.Command.(chat.ByOperator); ok {

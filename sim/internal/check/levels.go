@@ -29,9 +29,9 @@ func levelsChecker() Checker {
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
 				Applied:   k.watchOldRelease(),
-				Committed: k.leveled,
+				Committed: k.trackLevel,
 				Stepped: func(step view.Step) {
-					k.inForce(step.Server, k.order.seen[step.Server.ID-1].applied)
+					k.checkActiveLevel(step.Server, k.order.seen[step.Server.ID-1].applied)
 					k.levelsStepped(step.Server, step.In)
 				},
 			}
@@ -71,9 +71,9 @@ func (k *Checks) watchOldRelease() func(Applied) {
 }
 
 // levelCheck lists the entries that have raised the feature level.
-type levelCheck []raised
+type levelCheck []levelRaise
 
-type raised struct {
+type levelRaise struct {
 	after raft.Index
 	level uint8
 }
@@ -95,12 +95,12 @@ func upgradeAsked() commandID {
 }
 
 // trackLevel checks the feature level of a newly committed entry, and records it if the entry raises the level.
-func (k *Checks) leveled(e *raft.Entry) {
+func (k *Checks) trackLevel(e *raft.Entry) {
 	if e.Kind == raft.Noop || len(e.Data) == 0 || e.Data[0] <= k.levels.at(e.Index) {
 		return
 	}
 	if e.Kind == raft.Configuration && e.Data[0] == chat.Members {
-		k.levels = append(k.levels, raised{e.Index, chat.Members})
+		k.levels = append(k.levels, levelRaise{e.Index, chat.Members})
 		return
 	}
 	req, err := replica.DecodeRequest(e.Data)
@@ -109,7 +109,7 @@ func (k *Checks) leveled(e *raft.Entry) {
 			k.fail(ofLevels, "entry %d puts feature level %d in force, and no operator has asked for that",
 				e.Index, up.Level)
 		}
-		k.levels = append(k.levels, raised{e.Index, up.Level})
+		k.levels = append(k.levels, levelRaise{e.Index, up.Level})
 		return
 	}
 	k.fail(ofLevels, "entry %d needs feature level %d, and level %d is in force",
@@ -117,7 +117,7 @@ func (k *Checks) leveled(e *raft.Entry) {
 }
 
 // checkActiveLevel checks a replica's feature level after a step. was is its applied index before the step.
-func (k *Checks) inForce(s *view.Server, was raft.Index) {
+func (k *Checks) checkActiveLevel(s *view.Server, was raft.Index) {
 	st := &s.Status
 	if st.Quarantine != "" || int(st.Applied) > len(k.Log) {
 		return

@@ -15,25 +15,25 @@ func livenessChecker() Checker {
 		Name:   ofLiveness,
 		Demand: "after all has healed, everything that was promised comes true in time",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: k.askedToVote, Stepped: func(step view.Step) { k.transfers(step.Server, step.In) }}
+			return Hooks{Output: k.checkVoteRequest, Stepped: func(step view.Step) { k.checkTransfer(step.Server, step.In) }}
 		},
 	}
 }
 
 // checkVoteRequest checks how a replica handles a request for its vote or pre-vote.
-func (k *Checks) askedToVote(step view.Step) {
+func (k *Checks) checkVoteRequest(step view.Step) {
 	switch m := raftMessage(step); {
 	case m == nil:
 	case m.Kind == raft.Vote:
-		k.unmoved(step.Server, m, step.Was)
+		k.checkTimerNotReset(step.Server, m, step.Was)
 	case m.Kind == raft.PreVote:
-		k.unhindered(step.Server, m, step.Was)
+		k.checkPreVoteGranted(step.Server, m, step.Was)
 	}
 }
 
 // checkTimerNotReset verifies that a server doesn't postpone its own election when it denies a vote. Otherwise a
 // candidate that cannot win could keep others from campaigning (https://github.com/tikv/raft-rs/issues/14).
-func (k *Checks) unmoved(s *view.Server, m *raft.Message, was *raft.Status) {
+func (k *Checks) checkTimerNotReset(s *view.Server, m *raft.Message, was *raft.Status) {
 	now := &s.Status.Raft
 	if was.Role.Kind == raft.Leader || (now.Vote == m.From && now.Role.Term == m.Term) {
 		return
@@ -47,7 +47,7 @@ func (k *Checks) unmoved(s *view.Server, m *raft.Message, was *raft.Status) {
 
 // checkPreVoteGranted verifies that a pre-candidate doesn't reject another server's pre-vote as if it had a leader.
 // Otherwise two servers could block each other forever (https://github.com/tikv/raft-rs/issues/84).
-func (k *Checks) unhindered(s *view.Server, m *raft.Message, was *raft.Status) {
+func (k *Checks) checkPreVoteGranted(s *view.Server, m *raft.Message, was *raft.Status) {
 	diverges := m.Chain != was.Last.Chain && m.Index == was.Last.Index
 	behind := m.LogTerm < was.Last.Term || (m.LogTerm == was.Last.Term && (m.Index < was.Last.Index || diverges))
 	if was.Role.Kind != raft.PreCandidate || m.Term <= was.Role.Term || behind {

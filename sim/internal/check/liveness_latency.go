@@ -85,7 +85,7 @@ func (k *Checks) transferWait(s *view.Server) time.Duration {
 
 // checkSilentTarget verifies that a leader stops waiting for a transfer target that no longer responds, however slow
 // that target was.
-func (k *Checks) abandonsSilent(s *view.Server, in replica.Input) {
+func (k *Checks) checkSilentTarget(s *view.Server, in replica.Input) {
 	l := &k.facts[s.ID].leading
 	silence := k.w.LocalTime(s) - max(l.answers[l.transfer].at, l.phaseAt)
 	if _, tick := in.(replica.Tick); tick && silence >= s.Status.Raft.Patience+clockStep {
@@ -166,9 +166,9 @@ func (k *Checks) timeClocks(step view.Step) {
 
 // clockReadingLifetime returns how long a leader may rely on clock readings: one second, or twice their latency if that
 // is longer.
-func (k *Checks) readingLife(lead *view.Server) time.Duration {
+func (k *Checks) clockReadingLifetime(lead *view.Server) time.Duration {
 	c := &k.facts[lead.ID].leading.clocks
-	return max(readingGoodFor, scale(2*c.value(c.askedAt), slowestClock))
+	return max(readingLifetime, scale(2*c.value(c.askedAt), slowestClock))
 }
 
 // readLatency holds the delays that a linearizable read on one server has to wait for.
@@ -197,7 +197,7 @@ func (k *Checks) timeReads(step view.Step) {
 	r := &l.reads
 	now := k.w.LocalTime(s)
 	if m := raftMessage(step); m != nil && m.Kind == raft.ReadIndexReply && !m.Reject {
-		if asked, ok := k.questions[question{s.ID, m.ReadID, false}]; ok {
+		if asked, ok := k.leaderRequests[leaderRequest{s.ID, m.ReadID, false}]; ok {
 			r.roundTrip.note(now, k.w.Now()-asked.at)
 		}
 	}

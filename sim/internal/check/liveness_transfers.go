@@ -22,16 +22,16 @@ type leaderFacts struct {
 	first raft.Index
 	wonAt time.Duration
 	// Its first quorum took over two seconds, so it may transfer leadership once.
-	remote   bool
-	answers  [plan.MaxMachines + 1]lastAnswer    // each peer's last response in term
-	ready    [plan.MaxMachines + 1]time.Duration // when each learner reported ready; 0 if its last report was not ready
-	transfer raft.ID                             // target of the transfer in progress after the last step
-	begunAt  time.Duration                       // when the current transfer began
-	tried    raft.ID                             // the last transfer target that an operator requested
-	triedAt  time.Duration                       // when the transfer to tried began
-	wished   [plan.MaxMachines + 1]time.Duration // when the leader last acted on an operator's request, by target
-	giveUpAt time.Duration                       // the first tick from this time on must abort the transfer
-	ordered  bool                                // the target has been sent TimeoutNow
+	remote      bool
+	answers     [plan.MaxMachines + 1]lastResponse  // each peer's last response in term
+	ready       [plan.MaxMachines + 1]time.Duration // when each learner reported ready; 0 if its last report was not ready
+	transfer    raft.ID                             // target of the transfer in progress after the last step
+	begunAt     time.Duration                       // when the current transfer began
+	tried       raft.ID                             // the last transfer target that an operator requested
+	triedAt     time.Duration                       // when the transfer to tried began
+	requestedAt [plan.MaxMachines + 1]time.Duration // when the leader last acted on an operator's request, by target
+	giveUpAt    time.Duration                       // the first tick from this time on must abort the transfer
+	ordered     bool                                // the target has been sent TimeoutNow
 
 	phaseAt  time.Duration                    // when giveUpAt was set
 	acks     [plan.MaxMachines + 1]ackLatency // each peer's latency in term
@@ -46,12 +46,12 @@ type leaderFacts struct {
 	raftAt   time.Duration
 	patience time.Duration // Raft's timeout at raftAt
 
-	toldFor raft.Term // the term for which a leader has told this server to campaign
-	leader  raft.ID   // the leader that it last heard from, at heardAt
-	heardAt time.Duration
+	timeoutNowTerm raft.Term // the term for which a leader has told this server to campaign
+	leader         raft.ID   // the leader that it last heard from, at heardAt
+	heardAt        time.Duration
 }
 
-type lastAnswer struct {
+type lastResponse struct {
 	at      time.Duration
 	saved   raft.Index
 	full    bool
@@ -61,12 +61,12 @@ type lastAnswer struct {
 // The delay before an operator's transfer is retried, and the time for which a leader counts as having just failed.
 // Both are in election timeouts.
 const (
-	transferEvery = 6
-	justFailed    = 16
+	transferRetryTimeouts = 6
+	recentFailureTimeouts = 16
 )
 
 // updateLeaderFacts records what an input tells a server about leaders, followers and learners.
-func (k *Checks) hears(step view.Step) {
+func (k *Checks) updateLeaderFacts(step view.Step) {
 	s := step.Server
 	in := step.In
 	l := &k.facts[s.ID].leading
@@ -82,8 +82,8 @@ func (k *Checks) hears(step view.Step) {
 		l.tried = 0
 		clear(l.acks[:])
 		clear(l.answers[:])
-		clear(l.wished[:])
-		if l.wonAt-l.heardAt >= justFailed*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
+		clear(l.requestedAt[:])
+		if l.wonAt-l.heardAt >= recentFailureTimeouts*timing.ElectionBase || k.order.votes[ballot{l.leader, t}] == s.ID {
 			l.leader = 0 // the previous leader failed long ago, or is back
 		}
 	}
@@ -111,7 +111,7 @@ func (k *Checks) hears(step view.Step) {
 		}
 	case m == nil:
 	case m.Kind == raft.TimeoutNow && m.Term == step.Was.Role.Term && m.Term+1 == st.Role.Term:
-		l.toldFor = st.Role.Term
+		l.timeoutNowTerm = st.Role.Term
 	case m.Term != st.Role.Term:
 	case m.Kind == raft.Append && m.From == st.Role.Leader:
 		l.leader = m.From
@@ -135,7 +135,7 @@ func (k *Checks) hears(step view.Step) {
 }
 
 // whyUnavailable explains why a leader cannot rely on a member now, or returns "" if it can.
-func (k *Checks) unanswering(s *view.Server, id raft.ID) string {
+func (k *Checks) whyUnavailable(s *view.Server, id raft.ID) string {
 	l := &k.facts[s.ID].leading
 	switch a := l.answers[id]; {
 	case id == s.ID:
@@ -150,7 +150,7 @@ func (k *Checks) unanswering(s *view.Server, id raft.ID) string {
 }
 
 // checkTransfer checks the leadership transfer that is in progress after a step, if any.
-func (k *Checks) transfers(s *view.Server, in replica.Input) {
+func (k *Checks) checkTransfer(s *view.Server, in replica.Input) {
 	f := &k.facts[s.ID]
 	to := s.Status.Raft.Transfer
 	l := &f.leading
@@ -166,14 +166,14 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	k.Looked(ofLiveness)
 	c := s.InForce()
 	now := k.w.LocalTime(s)
-	if asked != nil && asked.Kind == replica.Lead && k.handsTo(s, asked.IDs[0]) {
-		l.wished[asked.IDs[0]] = now
+	if asked != nil && asked.Kind == replica.Lead && k.isTransferringTo(s, asked.IDs[0]) {
+		l.requestedAt[asked.IDs[0]] = now
 	}
 	leaves := c.Joint() && !slices.Contains(c.Voters, s.ID)
 	_, drains := f.in.(replica.Drain)
 	unfit := f.short || f.condemned || (f.busySince != 0 && now-f.busySince >= timing.ElectionBase)
 	mustGo := drains || f.resigning || unfit
-	k.givesUp(s, in, begun || mustGo || leaves)
+	k.checkTransferEnds(s, in, begun || mustGo || leaves)
 	if !begun {
 		return
 	}
@@ -185,18 +185,18 @@ func (k *Checks) transfers(s *view.Server, in replica.Input) {
 	case mustGo:
 	case leaves && slices.Contains(c.Voters, to):
 	case asked != nil && asked.Kind == replica.Lead && asked.IDs[0] == to:
-		why = k.unanswering(s, to)
-		if l.tried == to && now < l.triedAt+transferEvery*timing.ElectionBase {
+		why = k.whyUnavailable(s, to)
+		if l.tried == to && now < l.triedAt+transferRetryTimeouts*timing.ElectionBase {
 			why = fmt.Sprintf("it tried that only %v ago", now-l.triedAt)
 		}
 		l.tried = to
 		l.triedAt = now
-	case k.w.Plan().Prefer && to < s.ID && now < l.wonAt+2*timing.ElectionBase && l.toldFor != l.term:
-		why = k.unanswering(s, to)
+	case k.w.Plan().Prefer && to < s.ID && now < l.wonAt+2*timing.ElectionBase && l.timeoutNowTerm != l.term:
+		why = k.whyUnavailable(s, to)
 		if to == l.leader {
 			why = "that one has just failed as leader"
 		}
-	case l.remote && l.toldFor != l.term:
+	case l.remote && l.timeoutNowTerm != l.term:
 		l.remote = false
 	case leaves:
 		why = "that one is to be removed as well"
@@ -220,7 +220,7 @@ func (k *Checks) keptHandingOver(s *view.Server, in replica.Input) bool {
 // checkTransferEnds verifies that a transfer is aborted in time. The target has at least one election timeout to catch
 // up, and another after it is sent TimeoutNow. A leader that must step down may abort and restart a transfer in one
 // step.
-func (k *Checks) givesUp(s *view.Server, in replica.Input, mayBeNew bool) {
+func (k *Checks) checkTransferEnds(s *view.Server, in replica.Input, mayBeNew bool) {
 	l := &k.facts[s.ID].leading
 	now := k.w.LocalTime(s)
 	if _, tick := in.(replica.Tick); tick && !mayBeNew && now >= l.giveUpAt+clockStep {
@@ -240,13 +240,13 @@ func (k *Checks) givesUp(s *view.Server, in replica.Input, mayBeNew bool) {
 		l.phaseAt = now
 		l.ordered = !mayBeNew // otherwise the TimeoutNow may belong to the previous transfer
 	}
-	k.abandonsSilent(s, in)
+	k.checkSilentTarget(s, in)
 }
 
 // checkMayCampaign verifies that a server which requests a vote or a pre-vote is allowed to do so.
-func (k *Checks) mayStand(s *view.Server, m *raft.Message) {
+func (k *Checks) checkMayCampaign(s *view.Server, m *raft.Message) {
 	switch {
-	case m.Transfer && k.facts[s.ID].leading.toldFor != m.Term:
+	case m.Transfer && k.facts[s.ID].leading.timeoutNowTerm != m.Term:
 		k.fail(ofRaft, "n%d stands for term %d without a pre-vote, and no leader has told it to", s.ID, m.Term)
 	case m.Kind == raft.PreVote && !s.InForce().Votes(s.ID):
 		k.fail(ofRaft, "n%d asks who would vote for it, and it is no voter among %v", s.ID, s.InForce())

@@ -21,21 +21,21 @@ func (o modelObserver) Broken(checker, text string) { o.k.fail(checker, "%s", te
 func (o modelObserver) Met(m plan.Mark)             { o.k.mark(m) }
 
 // modelServer is the model's view of one incarnation of a server.
-type watched struct {
+type modelServer struct {
 	life int
 	*chatmodel.Server
 }
 
-func (k *Checks) watch(s *view.Server) *chatmodel.Server {
+func (k *Checks) modelOf(s *view.Server) *chatmodel.Server {
 	w := &k.Ledger.watched[s.ID]
 	if w.Server == nil || w.life != s.Life {
-		*w = watched{s.Life, k.Ledger.Model.Watch(string(s.Name), s.Older, k.feed.shown)}
+		*w = modelServer{s.Life, k.Ledger.Model.Watch(string(s.Name), s.Older, k.feed.shown)}
 	}
 	return w.Server
 }
 
 // reportLostRows tells the model which messages and index rows a corrupt disk has silently lost.
-func (k *Checks) tellLosses(s *view.Server) {
+func (k *Checks) reportLostRows(s *view.Server) {
 	if len(s.Disk.Scars) == 0 {
 		return
 	}
@@ -48,10 +48,10 @@ func (k *Checks) tellLosses(s *view.Server) {
 			} else if r.Table.Name == "message_layout" || r.Table.Name == "mentioned" {
 				message = 2
 			}
-			k.watch(s).Lost(r.Table.Name, uint64(uint32(r.Values[0].Int)), uint64(uint32(r.Values[message].Int)))
+			k.modelOf(s).Lost(r.Table.Name, uint64(uint32(r.Values[0].Int)), uint64(uint32(r.Values[message].Int)))
 		}
 	}
-	k.watch(s).Lacks(func(entry uint64) bool {
+	k.modelOf(s).Lacks(func(entry uint64) bool {
 		rows, err := s.Disk.Scan(chat.MessageAt(entry))
 		return entry <= uint64(s.Disk.Applied) && err == nil && len(rows) == 0
 	})
@@ -62,7 +62,7 @@ func (k *Checks) Owed(s *view.Server) string {
 	if calls := k.Calls[s.ID]; len(calls) > 0 {
 		return string(s.Name) + " has not answered " + calls[0].String()
 	}
-	return k.watch(s).Owed()
+	return k.modelOf(s).Owed()
 }
 
 // stampOf returns an entry's index, time, feature level and date. It decodes the date itself, using the layout in

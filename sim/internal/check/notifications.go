@@ -48,13 +48,13 @@ const (
 // The limits that core/chat/rules/notifications.md promises. They are not imported from core, where they could be
 // wrong.
 const (
-	alertsKept   = 7 * Day
-	mostSingle   = 3  // more conversations than this get one summary
-	lateAfter    = 30 // several conversations also get a summary after this many delays
-	clockGoodFor = 10 * time.Second
+	alertRetention           = 7 * Day
+	maxSeparateConversations = 3  // more conversations than this get one summary
+	summaryAfterDelays       = 30 // several conversations also get a summary after this many delays
+	clockReadingMaxAge       = 10 * time.Second
 	// requestGap is the minimum interval between requests for one subscription, and the first backoff after a failure.
-	requestGap   = time.Second
-	longestRetry = 5 * time.Minute // the backoff doubles up to this limit
+	requestGap = time.Second
+	maxBackoff = 5 * time.Minute // the backoff doubles up to this limit
 )
 
 func notificationsChecker() Checker {
@@ -69,8 +69,8 @@ func notificationsChecker() Checker {
 			if !k.w.Plan().HasNotifications() {
 				return Hooks{}
 			}
-			k.notify = &notifyCheck{k: k, accepted: map[chat.DeviceID]handed{}}
-			return Hooks{Output: k.notify.follow, Replying: k.notify.stepped, Committed: k.notify.committed,
+			k.notify = &notifyCheck{k: k, accepted: map[chat.DeviceID]acceptedContents{}}
+			return Hooks{Output: k.notify.updateSenderFacts, Replying: k.notify.stepped, Committed: k.notify.committed,
 				Answered: k.notify.answered}
 		},
 	}
@@ -78,38 +78,38 @@ func notificationsChecker() Checker {
 
 type notifyCheck struct {
 	k       *Checks
-	senders [plan.MaxMachines + 1]sender
+	senders [plan.MaxMachines + 1]senderFacts
 	// accepted holds the notifications whose acceptance any server has seen. It is never iterated.
-	accepted map[chat.DeviceID]handed
+	accepted map[chat.DeviceID]acceptedContents
 	gone     []uint64 // subscriptions that a push service has reported as gone
 }
 
 // acceptedContents lists the notifications that a push service has accepted.
-type handed []replica.Content
+type acceptedContents []replica.Content
 
 // covers reports whether one of the notifications covers an alert. That can be a summary that includes it, or a
 // notification for the same or a later message of its conversation.
-func (h handed) covers(alert *chatmodel.Alert) bool {
+func (h acceptedContents) covers(alert *chatmodel.Alert) bool {
 	return slices.ContainsFunc(h, func(c replica.Content) bool {
 		return alert.Index <= c.Index && (c.Kind == replica.OfSummary || c.Conversation == alert.Conversation)
 	})
 }
 
 // senderFacts is what the checker knows about one incarnation of a server. Times are on that server's clock.
-type sender struct {
+type senderFacts struct {
 	life      int
 	now       time.Duration
 	committed []logLength // oldest first
-	readings  []reading
-	out       []request
+	readings  []clockReading
+	inFlight  []openRequest
 	done      replica.Notification // the notification whose acceptance the current step has received
 
 	applied   raft.Index // the applied index after the current step
 	appliedAt time.Duration
 
-	term    raft.Term     // the term that the server leads, or 0
-	ahead   time.Duration // cluster time minus the server's clock
-	targets []*target     // state per subscription in the current term
+	term              raft.Term            // the term that the server leads, or 0
+	clusterTimeOffset time.Duration        // cluster time minus the server's clock
+	targets           []*subscriptionFacts // state per subscription in the current term
 }
 
 // logLength records the length of the committed log at a server's steps up to the time until.
@@ -119,41 +119,41 @@ type logLength struct {
 }
 
 // clockReading is a wall clock reading that a shell has given to its replica.
-type reading struct {
+type clockReading struct {
 	date int64
 	at   time.Duration
 }
 
-type request struct {
+type openRequest struct {
 	replica.Notification
-	target *target // nil for a test notification
+	target *subscriptionFacts // nil for a test notification
 }
 
 // subscriptionFacts records what one leader has done for one subscription.
-type target struct {
+type subscriptionFacts struct {
 	subscription uint64
 	out, failed  bool
 	notBefore    time.Duration
-	accepted     handed
+	accepted     acceptedContents
 	pause        time.Duration // the backoff after the last request, if that request failed
 	pausedFor    uint64        // the log index of the message in the failed request
 }
 
-func (s *sender) target(subscription uint64) *target {
-	i := slices.IndexFunc(s.targets, func(t *target) bool { return t.subscription == subscription })
+func (s *senderFacts) target(subscription uint64) *subscriptionFacts {
+	i := slices.IndexFunc(s.targets, func(t *subscriptionFacts) bool { return t.subscription == subscription })
 	if i < 0 {
 		i = len(s.targets)
-		s.targets = append(s.targets, &target{subscription: subscription})
+		s.targets = append(s.targets, &subscriptionFacts{subscription: subscription})
 	}
 	return s.targets[i]
 }
 
 // updateSenderFacts records a step's input. It runs before the entries that the step commits are added to the log.
-func (n *notifyCheck) follow(step view.Step) {
+func (n *notifyCheck) updateSenderFacts(step view.Step) {
 	v := step.Server
 	s := &n.senders[v.ID]
 	if s.life != v.Life {
-		*s = sender{life: v.Life}
+		*s = senderFacts{life: v.Life}
 	}
 	s.now = n.k.w.LocalTime(v)
 	s.done = replica.Notification{}
@@ -161,7 +161,7 @@ func (n *notifyCheck) follow(step view.Step) {
 		s.committed = s.committed[:last]
 	}
 	s.committed = append(s.committed, logLength{len(n.k.Log), s.now})
-	for s.now-s.committed[0].until > staleAtMost {
+	for s.now-s.committed[0].until > maxLeaderStaleness {
 		s.committed = s.committed[1:]
 	}
 	if s.applied != v.Status.Applied {
@@ -170,29 +170,29 @@ func (n *notifyCheck) follow(step view.Step) {
 	}
 	if s.term != v.Leads() {
 		s.term = v.Leads()
-		s.ahead = time.Duration(v.Status.Raft.Last.Time) - s.now
+		s.clusterTimeOffset = time.Duration(v.Status.Raft.Last.Time) - s.now
 		s.targets = nil
 	}
 	switch in := step.In.(type) {
 	case replica.ClockRead:
-		s.readings = slices.DeleteFunc(append(s.readings, reading{in.Date, s.now}), func(r reading) bool {
-			return s.now-r.at > clockGoodFor
+		s.readings = slices.DeleteFunc(append(s.readings, clockReading{in.Date, s.now}), func(r clockReading) bool {
+			return s.now-r.at > clockReadingMaxAge
 		})
 	case replica.NotificationDone:
-		n.ended(v, s, &in)
+		n.recordResult(v, s, &in)
 	}
 }
 
 // recordResult records a push service's response.
-func (n *notifyCheck) ended(v *view.Server, s *sender, in *replica.NotificationDone) {
-	i := slices.IndexFunc(s.out, func(r request) bool { return r.ID == in.ID })
+func (n *notifyCheck) recordResult(v *view.Server, s *senderFacts, in *replica.NotificationDone) {
+	i := slices.IndexFunc(s.inFlight, func(r openRequest) bool { return r.ID == in.ID })
 	// The request violated a rule and was not recorded, but the run continues because this checker is disabled.
 	if i < 0 {
 		return
 	}
-	r := s.out[i]
-	t := s.out[i].target
-	s.out = slices.Delete(s.out, i, i+1)
+	r := s.inFlight[i]
+	t := s.inFlight[i].target
+	s.inFlight = slices.Delete(s.inFlight, i, i+1)
 	if in.Outcome == replica.Accepted {
 		s.done = r.Notification
 	}
@@ -210,14 +210,14 @@ func (n *notifyCheck) ended(v *view.Server, s *sender, in *replica.NotificationD
 		t.pause = 0
 	case replica.Gone:
 		n.gone = append(n.gone, t.subscription)
-		t.notBefore = s.now + alertsKept
+		t.notBefore = s.now + alertRetention
 	case replica.Failed:
 		// The leader may have had nothing to send in the meantime, which resets its backoff.
 		if t.pausedFor != r.Content.Index {
 			t.pause = 0
 		}
 		t.pausedFor = r.Content.Index
-		t.pause = min(max(requestGap, 2*t.pause), longestRetry)
+		t.pause = min(max(requestGap, 2*t.pause), maxBackoff)
 		t.notBefore = s.now + max(t.pause, in.RetryAfter)
 	}
 }
@@ -226,7 +226,7 @@ func (n *notifyCheck) ended(v *view.Server, s *sender, in *replica.NotificationD
 // cluster time now.
 func (n *notifyCheck) owed(sub *chatmodel.Subscription, pos uint64, now time.Duration) (list []*chatmodel.Alert) {
 	for _, alert := range sub.Alerts(pos) {
-		if sub.Owes(alert) && now-time.Duration(alert.Time) < alertsKept && !n.accepted[sub.Device.ID].covers(alert) {
+		if sub.Owes(alert) && now-time.Duration(alert.Time) < alertRetention && !n.accepted[sub.Device.ID].covers(alert) {
 			list = append(list, alert)
 		}
 	}

@@ -19,15 +19,15 @@ import (
 
 // maxLeaderStaleness is how long, on its own clock, a deposed leader may be unaware of entries that its successor has
 // committed.
-const staleAtMost = 2 * timing.HoldCalls
+const maxLeaderStaleness = 2 * timing.HoldCalls
 
 // outgoingRequest is a push request that is about to leave a server, with the context needed to check it.
-type sending struct {
+type outgoingRequest struct {
 	*notifyCheck
 	*replica.Notification
 	m      *chatmodel.Model
 	server *view.Server
-	s      *sender
+	s      *senderFacts
 	pos    uint64
 	sub    *chatmodel.Subscription
 }
@@ -36,9 +36,9 @@ func (n *notifyCheck) stepped(step view.Step) {
 	v := step.Server
 	for i := 0; i < len(v.Out.Notifications) && !n.k.found.Failed(); i++ {
 		n.k.Looked(ofNotifications)
-		x := sending{notifyCheck: n, Notification: &v.Out.Notifications[i], m: n.k.Ledger.Model, server: v,
+		x := outgoingRequest{notifyCheck: n, Notification: &v.Out.Notifications[i], m: n.k.Ledger.Model, server: v,
 			s: &n.senders[v.ID], pos: uint64(v.Status.Applied)}
-		if rule, why := x.flaw(); rule != "" {
+		if rule, why := x.brokenRule(); rule != "" {
 			n.k.fail(ofNotifications, "n%d %s\nit has applied %d entries, and sends %s\n%s",
 				v.ID, rule, x.pos, describe.Notification(x.Notification), why)
 		}
@@ -47,7 +47,7 @@ func (n *notifyCheck) stepped(step view.Step) {
 
 // brokenRule returns the first rule that the request violates, and the evidence. If there is none, it records the
 // request.
-func (x *sending) flaw() (rule, why string) {
+func (x *outgoingRequest) brokenRule() (rule, why string) {
 	d := x.m.EverDevice(x.Device)
 	switch x.sub = d.Subscription(x.pos); {
 	case x.m.PushOff(x.pos):
@@ -69,7 +69,7 @@ func (x *sending) flaw() (rule, why string) {
 		return "gives a notification a wrong address, key or badge", describe.Mismatch(*x.Notification, want)
 	}
 	if x.Content.Kind == replica.OfTest {
-		x.s.out = append(x.s.out, request{Notification: *x.Notification})
+		x.s.inFlight = append(x.s.inFlight, openRequest{Notification: *x.Notification})
 		return "", ""
 	}
 	for _, check := range []func() (string, string){x.wrongMoment, x.wrongMessage, x.wrongChoice} {
@@ -77,11 +77,11 @@ func (x *sending) flaw() (rule, why string) {
 			return rule, why
 		}
 	}
-	x.note()
+	x.record()
 	return "", ""
 }
 
-func (x *sending) wrongMoment() (rule, why string) {
+func (x *outgoingRequest) wrongMoment() (rule, why string) {
 	s := x.s
 	t := x.s.target(x.sub.ID)
 	a := x.sub.Device.Account
@@ -91,7 +91,7 @@ func (x *sending) wrongMoment() (rule, why string) {
 		return "sends a notification, and does not lead", ""
 	case int(x.pos) < s.committed[0].entries:
 		return "sends a notification from a state that is too old",
-			fmt.Sprintf("%d were committed %v before, by its own clock", s.committed[0].entries, staleAtMost)
+			fmt.Sprintf("%d were committed %v before, by its own clock", s.committed[0].entries, maxLeaderStaleness)
 	case t.out:
 		return "has two requests out for one subscription", ""
 	case s.now < t.notBefore:
@@ -105,10 +105,10 @@ func (x *sending) wrongMoment() (rule, why string) {
 }
 
 // mustBeSilent reports whether an account has a pause or quiet hours that no recent clock reading rules out.
-func (s *sender) mustBeSilent(a *chatmodel.Account, pos uint64) bool {
+func (s *senderFacts) mustBeSilent(a *chatmodel.Account, pos uint64) bool {
 	settings := a.NotifySettings(pos)
-	awake := func(r reading) bool {
-		return s.now-r.at <= clockGoodFor && !a.Silent(pos, r.date+(s.now-r.at).Milliseconds())
+	awake := func(r clockReading) bool {
+		return s.now-r.at <= clockReadingMaxAge && !a.Silent(pos, r.date+(s.now-r.at).Milliseconds())
 	}
 	return (settings.PausedUntil != 0 || settings.QuietFrom != settings.QuietTo || settings.QuietDays != 0) &&
 		!slices.ContainsFunc(s.readings, awake)
@@ -116,14 +116,14 @@ func (s *sender) mustBeSilent(a *chatmodel.Account, pos uint64) bool {
 
 // age returns bounds for the age of a message, in cluster time, as the server may compute it. The server extrapolates
 // from the last entry that it has applied.
-func (x *sending) age(alert *chatmodel.Alert) (least, most time.Duration) {
+func (x *outgoingRequest) age(alert *chatmodel.Alert) (least, most time.Duration) {
 	s := x.s
 	said := time.Duration(alert.Time)
-	return time.Duration(x.k.Log[x.pos-1].Time) + s.now - s.appliedAt - said, s.now + s.ahead - said
+	return time.Duration(x.k.Log[x.pos-1].Time) + s.now - s.appliedAt - said, s.now + s.clusterTimeOffset - said
 }
 
 // alert returns the newest alert that the request covers, or nil.
-func (x *sending) alert() *chatmodel.Alert {
+func (x *outgoingRequest) alert() *chatmodel.Alert {
 	list := x.sub.Alerts(x.pos)
 	if i := slices.IndexFunc(list, func(alert *chatmodel.Alert) bool {
 		return alert.Index == x.Content.Index
@@ -134,14 +134,14 @@ func (x *sending) alert() *chatmodel.Alert {
 }
 
 // whyNotSendable returns the rule that forbids sending an alert now, or "" if the server may send it.
-func (x *sending) objection(alert *chatmodel.Alert) (rule, why string) {
+func (x *outgoingRequest) whyNotSendable(alert *chatmodel.Alert) (rule, why string) {
 	switch least, most := x.age(alert); {
 	case x.m.Unwanted(alert, x.pos) != "":
 		return "notifies of a message that is read, taken back or not for that account", x.m.Unwanted(alert, x.pos)
 	case most < x.m.PushDelay(x.pos):
 		return "notifies of a message before its delay is over", fmt.Sprintf("it is %v old, and the delay is %v",
 			most, x.m.PushDelay(x.pos))
-	case least >= alertsKept:
+	case least >= alertRetention:
 		return "notifies of a message that is too old", fmt.Sprintf("it is %v old", least)
 	case x.s.target(x.sub.ID).accepted.covers(alert):
 		return "repeats a notification whose acceptance it has heard in this term", ""
@@ -149,14 +149,14 @@ func (x *sending) objection(alert *chatmodel.Alert) (rule, why string) {
 	return "", ""
 }
 
-func (x *sending) wrongMessage() (rule, why string) {
+func (x *outgoingRequest) wrongMessage() (rule, why string) {
 	alert := x.alert()
 	got := x.Content
 	if alert == nil {
 		return "notifies of a message that does not wait for that subscription",
 			"it never was to notify, or the position has passed it"
 	}
-	if rule, why = x.objection(alert); rule != "" {
+	if rule, why = x.whyNotSendable(alert); rule != "" {
 		return rule, "the message is " + x.m.AlertText(alert) + "\n" + why
 	}
 	want := x.m.Content(alert, x.pos)
@@ -174,20 +174,20 @@ func (x *sending) wrongMessage() (rule, why string) {
 
 // wrongChoice checks the request against the other pending alerts. Some of them are certainly due. Others are only
 // possibly due, because they may have been skipped, or accepted in an earlier term.
-func (x *sending) wrongChoice() (rule, why string) {
+func (x *outgoingRequest) wrongChoice() (rule, why string) {
 	got := &x.Content
 	delay := x.m.PushDelay(x.pos)
 	var surely, possibly dueAlerts
 	for _, alert := range x.sub.Alerts(x.pos) {
-		if rule, _ := x.objection(alert); rule != "" {
+		if rule, _ := x.whyNotSendable(alert); rule != "" {
 			continue
 		}
 		least, most := x.age(alert)
 		if got.Kind == replica.OfSummary || alert.Conversation == got.Conversation {
-			possibly.add(alert, most >= lateAfter*delay)
+			possibly.add(alert, most >= summaryAfterDelays*delay)
 		}
-		if least >= delay && most < alertsKept && x.sub.Owes(alert) {
-			surely.add(alert, least >= lateAfter*delay)
+		if least >= delay && most < alertRetention && x.sub.Owes(alert) {
+			surely.add(alert, least >= summaryAfterDelays*delay)
 			if alert.Index > got.Index && (got.Kind == replica.OfSummary || alert.Conversation == got.Conversation) {
 				return "leaves out a newer message that is due", "it is " + x.m.AlertText(alert)
 			}
@@ -223,16 +223,16 @@ func (b *dueAlerts) add(alert *chatmodel.Alert, late bool) {
 }
 
 func (b *dueAlerts) needsSummary() bool {
-	return len(b.conversations) > mostSingle || (len(b.conversations) > 1 && b.late)
+	return len(b.conversations) > maxSeparateConversations || (len(b.conversations) > 1 && b.late)
 }
 
 // record stores a valid request, and records its coverage points.
-func (x *sending) note() {
+func (x *outgoingRequest) record() {
 	t := x.s.target(x.sub.ID)
 	alert := x.alert()
 	c := &x.Content
 	t.out = true
-	x.s.out = append(x.s.out, request{*x.Notification, t})
+	x.s.inFlight = append(x.s.inFlight, openRequest{*x.Notification, t})
 	mark := func(so bool, m plan.Mark) { x.k.markOn(so, m, x.server.Name) }
 	mark(true, NotificationSent)
 	mark(x.accepted[x.Device].covers(alert), notifiedAgain)

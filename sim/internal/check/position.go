@@ -15,7 +15,7 @@ func positionChecker() Checker {
 			return Hooks{
 				Stepped: func(step view.Step) {
 					if step.Server.Status.Applied > 0 {
-						k.positions(step.Server)
+						k.checkPositions(step.Server)
 					}
 				},
 			}
@@ -24,7 +24,7 @@ func positionChecker() Checker {
 }
 
 // checkPositions verifies that everything that a server sends to clients carries a log position in the current epoch.
-func (k *Checks) positions(s *view.Server) {
+func (k *Checks) checkPositions(s *view.Server) {
 	at := func(what string, p replica.Pos) bool {
 		k.Looked(ofPosition)
 		if p.Epoch == k.w.Epoch() && p.Index != 0 {

@@ -53,7 +53,7 @@ func (k *Checks) programApplied(a Applied) {
 	if result.Code != chat.OK || k.found.Failed() {
 		return
 	}
-	k.uploadsStayKnown(l.Model.MessageOf(uint64(a.Entry.Index)))
+	k.checkUploadKeys(l.Model.MessageOf(uint64(a.Entry.Index)))
 	switch c := unwrapped(a.Command).(type) {
 	case chat.Raise:
 		l.Model.CompareStoredOptions(l.Chat)
@@ -69,13 +69,13 @@ func (k *Checks) programApplied(a Applied) {
 		}
 	case chat.Post:
 		if c.Command != "" {
-			k.carriedApplied(a, c)
+			k.botCommandApplied(a, c)
 			return
 		}
 		if l.Model.MessageOf(uint64(a.Entry.Index)) == nil {
 			return
 		}
-		sent := func(q replica.Post) bool { return q.Hash == c.Hash && q.Key == c.Key && isCutFrom(c.Body, q.Body) }
+		sent := func(q replica.Post) bool { return q.Hash == c.Hash && q.Key == c.Key && isTruncationOf(c.Body, q.Body) }
 		if !slices.ContainsFunc(k.posts, sent) {
 			k.fail(ofPrograms,
 				"a post is stored with a text that nobody has sent with its token and key\nit is entry %d",
@@ -93,7 +93,7 @@ func (k *Checks) programApplied(a Applied) {
 
 // checkUploadKeys verifies that the files of a bot's new message can still be found by their upload keys. msg may be
 // nil.
-func (k *Checks) uploadsStayKnown(msg *chatmodel.Message) {
+func (k *Checks) checkUploadKeys(msg *chatmodel.Message) {
 	if msg == nil {
 		return
 	}
@@ -126,7 +126,7 @@ func (k *Checks) storedKey(c chat.Post, at uint64) chat.PostKey {
 
 func (k *Checks) postAnswered(a Answer) {
 	q, ok := a.Call.Query.(replica.Post)
-	if !ok || !conclusive(a.Reply.Class) {
+	if !ok || !isFinalClass(a.Reply.Class) {
 		return
 	}
 	k.Looked(ofPrograms)
@@ -146,10 +146,10 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 		k.found.Mark(postRevoked, a.Server.Name)
 		return ""
 	case q.Command != nil:
-		return k.wrongCarriedAnswer(q, a)
+		return k.wrongBotCommandAnswer(q, a)
 	case r.Class == session.Rejected:
 		cmd, decided := m.Decided(pos)
-		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || !isCutFrom(c.Body, q.Body) ||
+		if c, _ := cmd.(chat.Post); c.Hash != q.Hash || c.Key != q.Key || !isTruncationOf(c.Body, q.Body) ||
 			decided != r.Result {
 			return "refuses a post that its entry has not refused"
 		}
@@ -172,8 +172,8 @@ func (k *Checks) wrongPostAnswer(q replica.Post, a Answer) string {
 	case !r.Replayed && msg.Index <= uint64(a.Call.committed):
 		return "calls a post new that was stored before it came"
 	}
-	if cmd, _ := m.Decided(pos); !r.Replayed && k.facts[a.Server.ID].levels.knows >= chat.Upkeep {
-		if c, _ := cmd.(chat.Post); !isCutFrom(c.Body, q.Body) {
+	if cmd, _ := m.Decided(pos); !r.Replayed && k.facts[a.Server.ID].levels.supported >= chat.Upkeep {
+		if c, _ := cmd.(chat.Post); !isTruncationOf(c.Body, q.Body) {
 			return "calls a post new that is stored with another text"
 		}
 	}
@@ -192,7 +192,7 @@ func carries(c chat.Post, q replica.Post) bool {
 }
 
 // botCommandApplied records a bot's command that has taken effect for the linearizability checker.
-func (k *Checks) carriedApplied(a Applied, c chat.Post) {
+func (k *Checks) botCommandApplied(a Applied, c chat.Post) {
 	at := uint64(a.Entry.Index)
 	bot := k.Ledger.Model.Holder(c.Hash, at)
 	if !slices.Contains(bot.Posted(c.Key), at) {
@@ -207,7 +207,7 @@ func (k *Checks) carriedApplied(a Applied, c chat.Post) {
 }
 
 // wrongBotCommandAnswer is like wrongPostAnswer for a post that carries a command.
-func (k *Checks) wrongCarriedAnswer(q replica.Post, a Answer) string {
+func (k *Checks) wrongBotCommandAnswer(q replica.Post, a Answer) string {
 	m := k.Ledger.Model
 	r := a.Reply
 	pos := uint64(a.Reply.Pos.Index)
@@ -232,7 +232,7 @@ func (k *Checks) wrongCarriedAnswer(q replica.Post, a Answer) string {
 }
 
 // isTruncationOf reports whether text equals sent, or is a prefix of sent followed by an ellipsis.
-func isCutFrom(text, sent string) bool {
+func isTruncationOf(text, sent string) bool {
 	kept, cut := strings.CutSuffix(text, "…")
 	return text == sent || (cut && strings.HasPrefix(sent, kept))
 }

@@ -20,14 +20,14 @@ func quarantineChecker() Checker {
 		Name:   ofQuarantine,
 		Demand: "who holds other rows than a majority finds out when all compare, and is refilled",
 		Begin: func(k *Checks) Hooks {
-			q := &quarantines{Checks: k}
+			q := &quarantineCheck{Checks: k}
 			return Hooks{Stepped: q.stepped}
 		},
 	}
 }
 
 // quarantineCheck is the state of the "quarantine" checker.
-type quarantines struct {
+type quarantineCheck struct {
 	*Checks
 	// unopposed is true if all voters have had wrong rows at some comparison. Learners don't count in comparisons, so
 	// the wrong rows could then win against them, and copies of those rows could gain votes of their own. Each verdict
@@ -37,7 +37,7 @@ type quarantines struct {
 
 // stepped verifies that a quarantined replica sends no snapshots, and that no replica with correct rows quarantines
 // itself.
-func (k *quarantines) stepped(step view.Step) {
+func (k *quarantineCheck) stepped(step view.Step) {
 	s := step.Server
 	wrong := k.w.WrongRows()
 	for i := range s.Out.Sends {
@@ -63,8 +63,8 @@ func (k *quarantines) stepped(step view.Step) {
 }
 
 // allVotersWrong reports whether every voter at an index holds a wrong or corrupt row.
-func (k *quarantines) allVotersWrong(at raft.Index) bool {
-	wrong := k.those(func(s *view.Server) bool {
+func (k *quarantineCheck) allVotersWrong(at raft.Index) bool {
+	wrong := k.serversWhere(func(s *view.Server) bool {
 		return slices.ContainsFunc(k.w.WrongRows(), s.Disk.Holds) ||
 			slices.ContainsFunc(s.Disk.Scars, func(c disk.Scar) bool { return c.Row.Table != nil })
 	})

@@ -19,15 +19,15 @@ import (
 
 // comparison records the digests that servers have reported for one log index.
 type comparison struct {
-	index  raft.Index
-	said   []replica.VoterDigest
-	differ bool
+	index   raft.Index
+	digests []replica.VoterDigest
+	differ  bool
 	// Ambiguous is true if a server has reported two different digests. The checker doesn't track which replica
 	// received which.
-	unclear bool
-	heard   [plan.MaxMachines + 1]Group // for each receiver, the servers whose digests it has received
-	lives   [plan.MaxMachines + 1]int   // for each receiver, the incarnation to which heard applies
-	own     [plan.MaxMachines + 1]int   // for each server, the generation of its rows whose digest it has sent
+	ambiguous bool
+	heard     [plan.MaxMachines + 1]Group // for each receiver, the servers whose digests it has received
+	lives     [plan.MaxMachines + 1]int   // for each receiver, the incarnation to which heard applies
+	own       [plan.MaxMachines + 1]int   // for each server, the generation of its rows whose digest it has sent
 }
 
 type comparisons struct {
@@ -37,7 +37,7 @@ type comparisons struct {
 }
 
 // comparisonFacts is one replica's view of the comparisons.
-type comparedFacts struct {
+type comparisonFacts struct {
 	newest *comparison
 	recent []*comparison // the last surelyKept comparisons that it has learned of, sorted by index
 	// unseen is true if the replica has stopped writes, possibly because of its own digest, which it had no peer to
@@ -69,17 +69,17 @@ func (all *comparisons) note(id raft.ID, c *comparison, v replica.VoterDigest) {
 	} else {
 		c.heard[id] |= GroupOf(v.Voter)
 	}
-	if slices.Contains(c.said, v) {
+	if slices.Contains(c.digests, v) {
 		return
 	}
-	c.unclear = c.unclear || slices.ContainsFunc(c.said, func(o replica.VoterDigest) bool { return o.Voter == v.Voter })
-	if c.said = append(c.said, v); !c.differ && v.Digest != c.said[0].Digest {
+	c.ambiguous = c.ambiguous || slices.ContainsFunc(c.digests, func(o replica.VoterDigest) bool { return o.Voter == v.Voter })
+	if c.digests = append(c.digests, v); !c.differ && v.Digest != c.digests[0].Digest {
 		c.differ = true
 		all.differing = append(all.differing, c)
 	}
 }
 
-func (all *comparisons) of(index raft.Index) *comparison {
+func (all *comparisons) findOrAdd(index raft.Index) *comparison {
 	c := all.at[index]
 	if c == nil {
 		c = &comparison{index: index}
@@ -123,7 +123,7 @@ func (k *Checks) verdictAmong(s *view.Server, c *comparison, voters Group) verdi
 	var own row.Digest
 	digests := make([]row.Digest, 0, plan.MaxMachines)
 	originals := [plan.MaxMachines]int{}
-	for _, v := range c.said {
+	for _, v := range c.digests {
 		if v.Voter == s.ID {
 			own = v.Digest
 		}
@@ -156,72 +156,72 @@ func (k *Checks) verdictAmong(s *view.Server, c *comparison, voters Group) verdi
 }
 
 // checkComparisons records the digests of a step, and checks what the replica has concluded from them.
-func (k *Checks) compares(s *view.Server, in replica.Input) {
+func (k *Checks) checkComparisons(s *view.Server, in replica.Input) {
 	f := &k.facts[s.ID]
 	st := &s.Status
 	all := &k.comparisons
-	news := k.hearsDigests(s, in)
-	wasSplit := f.split
+	news := k.recordDigests(s, in)
+	wasSplit := f.replicasDiffer
 	if st.Quarantine != "" && !f.condemned && slices.ContainsFunc(all.differing, func(c *comparison) bool {
-		return k.mayFind(s, c, outvoted)
+		return k.hasEvidenceFor(s, c, outvoted)
 	}) {
 		k.condemn(s)
 	}
 	alone := len(s.InForce().Servers) == 1 // a single server sends no digests
-	if f.copy && !st.Copy &&
-		(alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool { return k.mayFind(s, c, proven) })) {
-		f.copy = false
+	if f.unprovenCopy && !st.Copy &&
+		(alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool { return k.hasEvidenceFor(s, c, proven) })) {
+		f.unprovenCopy = false
 		f.compared.unsaved = true
 	}
-	k.followsSplit(s, in, alone)
+	k.checkSplitState(s, in, alone)
 	if f.keepsAside {
-		k.releases(s, alone)
+		k.checkAsideRelease(s, alone)
 	}
-	if c := f.compared.newest; news && !f.condemned && !c.unclear && all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
-		k.concludes(s, c)
+	if c := f.compared.newest; news && !f.condemned && !c.ambiguous && all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
+		k.checkConclusion(s, c)
 	}
 	if save := s.Out.Save; save != nil && save.Install == nil {
-		if (save.Proven && f.copy) || (!save.Proven && f.compared.unsaved) {
+		if (save.Proven && f.unprovenCopy) || (!save.Proven && f.compared.unsaved) {
 			k.fail(ofQuarantine,
 				"n%d tells its store that its rows are proven: %t; by the digests that it has heard they are: %t",
-				s.ID, save.Proven, !f.copy)
+				s.ID, save.Proven, !f.unprovenCopy)
 		}
 		f.compared.unsaved = false
 	}
-	if wasSplit && f.split {
-		k.writesStop(s, in)
+	if wasSplit && f.replicasDiffer {
+		k.checkWritesStopped(s, in)
 	}
 }
 
 // hasEvidenceFor reports whether a server has the evidence for the verdict v on its rows.
-func (k *Checks) mayFind(s *view.Server, c *comparison, v verdict) bool {
-	return k.comparisons.knownTo(s.ID, c)&GroupOf(s.ID) != 0 && (c.unclear || k.verdictOf(s, c) == v)
+func (k *Checks) hasEvidenceFor(s *view.Server, c *comparison, v verdict) bool {
+	return k.comparisons.knownTo(s.ID, c)&GroupOf(s.ID) != 0 && (c.ambiguous || k.verdictOf(s, c) == v)
 }
 
 // digestAt returns the digest of the server of in a comparison, if s knows it.
 func (k *Checks) digestAt(s *view.Server, c *comparison, of raft.ID) (replica.VoterDigest, bool) {
-	i := slices.IndexFunc(c.said, func(v replica.VoterDigest) bool { return v.Voter == of })
+	i := slices.IndexFunc(c.digests, func(v replica.VoterDigest) bool { return v.Voter == of })
 	if i < 0 || k.comparisons.knownTo(s.ID, c)&GroupOf(of) == 0 {
 		return replica.VoterDigest{}, false
 	}
-	return c.said[i], true
+	return c.digests[i], true
 }
 
 // checkAsideRelease verifies that a replica deletes the data that it has set aside only when it knows that most voters
 // have the same rows as it does, at or after the end of the log that was set aside.
-func (k *Checks) releases(s *view.Server, alone bool) {
+func (k *Checks) checkAsideRelease(s *view.Server, alone bool) {
 	f := &k.facts[s.ID]
 	f.compared.shared = f.compared.shared || alone || slices.ContainsFunc(f.compared.told, func(c *comparison) bool {
-		if c.index < f.asideUpTo || !k.mayFind(s, c, proven) {
+		if c.index < f.asideUpTo || !k.hasEvidenceFor(s, c, proven) {
 			return false
 		}
 		own, _ := k.digestAt(s, c, s.ID)
 		voters := votersOf(k.MembersAt(c.index))
-		same := k.those(func(o *view.Server) bool {
+		same := k.serversWhere(func(o *view.Server) bool {
 			v, told := k.digestAt(s, c, o.ID)
 			return told && v.Digest == own.Digest
 		})
-		return c.unclear || 2*(same&voters).Size() > voters.Size()
+		return c.ambiguous || 2*(same&voters).Size() > voters.Size()
 	})
 	if save := s.Out.Save; save != nil && save.Release {
 		if !f.compared.shared {
@@ -237,7 +237,7 @@ func (k *Checks) releases(s *view.Server, alone bool) {
 
 // recordDigests records the digests that a step has received and sent, and reports whether the replica has learned more
 // about its newest comparison.
-func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
+func (k *Checks) recordDigests(s *view.Server, in replica.Input) (news bool) {
 	f := &k.facts[s.ID]
 	all := &k.comparisons
 	note := func(c *comparison, v replica.VoterDigest) {
@@ -254,7 +254,7 @@ func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 	}
 	// A stalled server drops all messages.
 	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil && s.Status.Stalled == 0 {
-		c := all.of(p.Message.Digests.Index)
+		c := all.findOrAdd(p.Message.Digests.Index)
 		members := s.Machine.Raft().MembersAt(p.Message.Digests.Index)
 		for _, v := range p.Message.Digests.Of {
 			if v.Voter != s.ID && members.Has(v.Voter) {
@@ -267,37 +267,37 @@ func (k *Checks) hearsDigests(s *view.Server, in replica.Input) (news bool) {
 		if d == nil {
 			continue
 		}
-		c := all.of(d.Index)
+		c := all.findOrAdd(d.Index)
 		at := slices.IndexFunc(d.Of, func(v replica.VoterDigest) bool { return v.Voter == s.ID })
 		if at < 0 || all.knownTo(s.ID, c)&GroupOf(s.ID) != 0 {
 			continue
 		}
 		if stored, ok := in.(replica.Stored); ok && d.Index == s.Status.Durable {
-			k.tellsOwn(s, d.Of[at], stored.Saved.Digest)
+			k.checkOwnDigest(s, d.Of[at], stored.Saved.Digest)
 		}
 		note(c, d.Of[at])
-		if f.copy || f.keepsAside {
+		if f.unprovenCopy || f.keepsAside {
 			f.compared.told = append(f.compared.told, c)
 		}
 	}
 	return news
 }
 
-func (k *Checks) tellsOwn(s *view.Server, v replica.VoterDigest, saved row.Digest) {
+func (k *Checks) checkOwnDigest(s *view.Server, v replica.VoterDigest, saved row.Digest) {
 	switch f := &k.facts[s.ID]; {
 	case f.condemned:
 		k.fail(ofQuarantine, "n%d takes part in a comparison with rows that it has condemned", s.ID)
 	case v.Digest != saved:
 		k.fail(ofQuarantine, "n%d tells the others the digest %v, and its store has %v", s.ID, v.Digest, saved)
-	case v.Copy != f.copy:
+	case v.Copy != f.unprovenCopy:
 		k.fail(ofQuarantine,
 			"n%d tells the others that its rows are a copy: %t; they came in a snapshot and are not proven: %t",
-			s.ID, v.Copy, f.copy)
+			s.ID, v.Copy, f.unprovenCopy)
 	}
 }
 
 // checkConclusion verifies that a replica has drawn the conclusion that follows from its newest comparison.
-func (k *Checks) concludes(s *view.Server, c *comparison) {
+func (k *Checks) checkConclusion(s *view.Server, c *comparison) {
 	k.Looked(ofQuarantine)
 	f := &k.facts[s.ID]
 	heard := k.comparisons.knownTo(s.ID, c)
@@ -306,18 +306,18 @@ func (k *Checks) concludes(s *view.Server, c *comparison) {
 		k.fail(ofQuarantine,
 			"n%d has other rows than most voices at entry %d, and does not take itself out\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
-	case v == nobodyRight && !f.split:
+	case v == nobodyRight && !f.replicasDiffer:
 		k.fail(ofQuarantine,
 			"n%d does not stop writes, though replicas differ at entry %d and none is known to be right\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
 	case v == nobodyRight:
 		f.compared.splitAt = c
 		f.compared.since = []*comparison{c}
-	case v == proven && f.split:
+	case v == proven && f.replicasDiffer:
 		k.fail(ofQuarantine,
 			"n%d keeps writes stopped, though most voices agree with it at entry %d\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
-	case v == proven && f.copy:
+	case v == proven && f.unprovenCopy:
 		k.fail(ofQuarantine,
 			"n%d still calls its rows a copy, though the comparison at entry %d has proven them\nit has the digests of %v",
 			s.ID, c.index, heard.IDs())
@@ -326,7 +326,7 @@ func (k *Checks) concludes(s *view.Server, c *comparison) {
 
 // checkWritesStopped verifies that a leader accepts no new command while no replica is known to be correct. Commands
 // that it had already accepted may proceed.
-func (k *Checks) writesStop(s *view.Server, in replica.Input) {
+func (k *Checks) checkWritesStopped(s *view.Server, in replica.Input) {
 	calls, _ := in.(replica.Calls)
 	for i := k.facts[s.ID].last + 1; s.Leads() != 0 && len(calls.List) > 0 && i <= s.Status.Raft.Last.Index; i++ {
 		list, _ := s.Machine.Raft().Entries(i, 0)
@@ -335,7 +335,7 @@ func (k *Checks) writesStop(s *view.Server, in replica.Input) {
 			continue
 		}
 		if !slices.ContainsFunc(k.Calls[s.ID], func(c *OpenCall) bool {
-			return c.Device == req.Device && c.DSeq == req.DSeq && c.came < k.w.Now()
+			return c.Device == req.Device && c.DSeq == req.DSeq && c.arrivedAt < k.w.Now()
 		}) &&
 			slices.ContainsFunc(calls.List, func(c replica.Call) bool {
 				return c.Device == req.Device && c.DSeq == req.DSeq

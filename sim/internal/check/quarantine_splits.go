@@ -19,7 +19,7 @@ import (
 const surelyKept = 12
 
 // keep records that a replica has learned of a comparison.
-func (f *comparedFacts) keep(c *comparison) {
+func (f *comparisonFacts) keep(c *comparison) {
 	at, known := slices.BinarySearchFunc(f.recent, c, func(a, b *comparison) int {
 		return cmp.Compare(a.index, b.index)
 	})
@@ -31,22 +31,22 @@ func (f *comparedFacts) keep(c *comparison) {
 
 // checkSplitState checks a replica's decision to stop or resume writes in a step. alone means that it is the only
 // member, and therefore sends no digests.
-func (k *Checks) followsSplit(s *view.Server, in replica.Input, alone bool) {
+func (k *Checks) checkSplitState(s *view.Server, in replica.Input, alone bool) {
 	f := &k.facts[s.ID]
-	was := f.split
-	f.split = s.Status.Diverged
-	f.compared.unseen = f.split && (alone || f.compared.unseen)
+	was := f.replicasDiffer
+	f.replicasDiffer = s.Status.Diverged
+	f.compared.unseen = f.replicasDiffer && (alone || f.compared.unseen)
 	p, _ := in.(replica.Peer)
 	// A replica re-evaluates a split only when it receives a digest.
 	concluded := !was || (p.Message != nil && p.Message.Digests != nil && !f.condemned)
 	switch c := f.compared.splitAt; {
-	case f.split && concluded && !f.compared.unseen && !k.splitStands(s):
+	case f.replicasDiffer && concluded && !f.compared.unseen && !k.hasOpenSplit(s):
 		k.fail(ofQuarantine,
 			"n%d stops writes because replicas differ, and by the digests that it has heard no split is open", s.ID)
-	case was && !f.split && c != nil:
+	case was && !f.replicasDiffer && c != nil:
 		f.compared.splitAt = nil
 		// The previous release forgets an old split.
-		if !alone && !s.Older && !k.settled(s, f.compared.since) {
+		if !alone && !s.Older && !k.splitMayBeSettled(s, f.compared.since) {
 			k.fail(ofQuarantine,
 				"n%d lets writes go on, but it has not heard again from all who differed at entry %d, and none is known to be right",
 				s.ID, c.index)
@@ -61,14 +61,14 @@ func votersKnown(s *view.Server, c *comparison) Group {
 }
 
 // votersHeard returns the voters whose digests a replica knows in a comparison.
-func (k *Checks) voicesHeard(s *view.Server, c *comparison) Group {
+func (k *Checks) votersHeard(s *view.Server, c *comparison) Group {
 	return k.comparisons.knownTo(s.ID, c) & votersKnown(s, c)
 }
 
 // sawDisagreement reports whether a replica knows of two voters with different digests in a comparison.
-func (k *Checks) differs(s *view.Server, c *comparison) bool {
-	heard := k.voicesHeard(s, c)
-	said := slices.DeleteFunc(slices.Clone(c.said), func(v replica.VoterDigest) bool {
+func (k *Checks) sawDisagreement(s *view.Server, c *comparison) bool {
+	heard := k.votersHeard(s, c)
+	said := slices.DeleteFunc(slices.Clone(c.digests), func(v replica.VoterDigest) bool {
 		return heard&GroupOf(v.Voter) == 0
 	})
 	return heard.Size() > 1 && slices.ContainsFunc(said, func(v replica.VoterDigest) bool {
@@ -78,11 +78,11 @@ func (k *Checks) differs(s *view.Server, c *comparison) bool {
 
 // maySplit reports whether a replica knows the digests of most voters in a comparison, and those digests differ.
 func (k *Checks) maySplit(s *view.Server, c *comparison) bool {
-	return 2*k.voicesHeard(s, c).Size() > votersKnown(s, c).Size() && k.differs(s, c)
+	return 2*k.votersHeard(s, c).Size() > votersKnown(s, c).Size() && k.sawDisagreement(s, c)
 }
 
 // knowsWinner reports whether a comparison tells a replica which rows are correct.
-func (k *Checks) decides(s *view.Server, c *comparison) bool {
+func (k *Checks) knowsWinner(s *view.Server, c *comparison) bool {
 	return k.verdictAmong(s, c, votersKnown(s, c)) >= outvoted
 }
 
@@ -90,8 +90,8 @@ func (k *Checks) decides(s *view.Server, c *comparison) bool {
 // digest, or by that of another voter which had the same rows in the split and doesn't hold a copy. A server that is no
 // longer a voter need not be covered.
 func (k *Checks) heardAgain(s *view.Server, split, c *comparison) bool {
-	voters := k.voicesHeard(s, split)
-	heard := k.voicesHeard(s, c)
+	voters := k.votersHeard(s, split)
+	heard := k.votersHeard(s, c)
 	return c != split && !slices.ContainsFunc((voters&votersKnown(s, c)&^heard).IDs(), func(id raft.ID) bool {
 		missing, _ := k.digestAt(s, split, id)
 		// The previous release accepts no substitute.
@@ -105,29 +105,29 @@ func (k *Checks) heardAgain(s *view.Server, split, c *comparison) bool {
 
 // hasOpenSplit reports whether a replica knows of a split that is not settled by any of the comparisons that it must
 // remember.
-func (k *Checks) splitStands(s *view.Server) bool {
+func (k *Checks) hasOpenSplit(s *view.Server) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
 		return k.maySplit(s, split) && !slices.ContainsFunc(k.facts[s.ID].compared.recent, func(c *comparison) bool {
-			if c.index < split.index || c.unclear {
+			if c.index < split.index || c.ambiguous {
 				return false
 			}
-			return k.decides(s, c) || (!split.unclear && !k.differs(s, c) && k.heardAgain(s, split, c))
+			return k.knowsWinner(s, c) || (!split.ambiguous && !k.sawDisagreement(s, c) && k.heardAgain(s, split, c))
 		})
 	})
 }
 
 // splitMayBeSettled reports whether the comparisons since a split may have settled it. A later split supersedes an
 // earlier one.
-func (k *Checks) settled(s *view.Server, since []*comparison) bool {
+func (k *Checks) splitMayBeSettled(s *view.Server, since []*comparison) bool {
 	k.Looked(ofQuarantine)
 	return slices.ContainsFunc(since, func(split *comparison) bool {
 		return (split == since[0] || k.maySplit(s, split)) && slices.ContainsFunc(since, func(c *comparison) bool {
 			if c.index < split.index {
 				return false
 			}
-			eitherUnclear := split.unclear || c.unclear
-			return eitherUnclear || k.decides(s, c) || (!k.differs(s, c) && k.heardAgain(s, split, c))
+			eitherUnclear := split.ambiguous || c.ambiguous
+			return eitherUnclear || k.knowsWinner(s, c) || (!k.sawDisagreement(s, c) && k.heardAgain(s, split, c))
 		})
 	})
 }
@@ -137,13 +137,13 @@ func (k *Checks) settled(s *view.Server, since []*comparison) bool {
 // also away or hold a copy.
 func (k *Checks) SplitAwaits(s *view.Server, away Group) bool {
 	return away != 0 && slices.ContainsFunc(k.comparisons.differing, func(split *comparison) bool {
-		if !split.unclear && k.verdictAmong(s, split, votersKnown(s, split)) != nobodyRight {
+		if !split.ambiguous && k.verdictAmong(s, split, votersKnown(s, split)) != nobodyRight {
 			return false
 		}
 		for _, index := range slices.Sorted(maps.Keys(k.comparisons.at)) {
 			c := k.comparisons.at[index]
-			bothClear := !c.unclear && !split.unclear
-			if c.index > split.index && bothClear && (k.decides(s, c) || k.heardAgain(s, split, c)) {
+			bothClear := !c.ambiguous && !split.ambiguous
+			if c.index > split.index && bothClear && (k.knowsWinner(s, c) || k.heardAgain(s, split, c)) {
 				return false
 			}
 		}

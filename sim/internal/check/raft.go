@@ -15,14 +15,14 @@ func raftChecker() Checker {
 		Name:   ofRaft,
 		Demand: "one leader a term; committed entries are written once; a leader counts only entries of its own term",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Output: k.heard, Stepped: k.logStepped}
+			return Hooks{Output: k.checkLeaderMessage, Stepped: k.logStepped}
 		},
 	}
 }
 
 type raftCheck struct {
-	leaders map[raft.Term]raft.ID
-	willing map[candidacy]Group // the servers that have granted each candidate a pre-vote
+	leaders  map[raft.Term]raft.ID
+	preVotes map[candidacy]Group // the servers that have granted each candidate a pre-vote
 }
 
 type candidacy struct {
@@ -31,23 +31,23 @@ type candidacy struct {
 }
 
 func newRaftCheck() raftCheck {
-	return raftCheck{leaders: map[raft.Term]raft.ID{}, willing: map[candidacy]Group{}}
+	return raftCheck{leaders: map[raft.Term]raft.ID{}, preVotes: map[candidacy]Group{}}
 }
 
 // entriesByIndex holds every entry that any server has started to save. There are only a few entries per index.
-type book struct{ pages []page }
+type entriesByIndex struct{ slots []indexSlot }
 
-type page struct {
+type indexSlot struct {
 	first raft.Entry
 	more  []raft.Entry
 }
 
 // find returns the entry with the given index and chain checksum, or nil if no server has started to save it.
-func (b *book) find(i raft.Index, chain raft.Chain) *raft.Entry {
-	if i == 0 || int(i) > len(b.pages) {
+func (b *entriesByIndex) find(i raft.Index, chain raft.Chain) *raft.Entry {
+	if i == 0 || int(i) > len(b.slots) {
 		return nil
 	}
-	p := &b.pages[i-1]
+	p := &b.slots[i-1]
 	if p.first.Chain == chain {
 		return &p.first
 	}
@@ -60,11 +60,11 @@ func (b *book) find(i raft.Index, chain raft.Chain) *raft.Entry {
 }
 
 // add records an entry. If a different entry with the same index and term exists, it returns that entry instead.
-func (b *book) add(e *raft.Entry) *raft.Entry {
-	for int(e.Index) > len(b.pages) {
-		b.pages = append(b.pages, page{})
+func (b *entriesByIndex) add(e *raft.Entry) *raft.Entry {
+	for int(e.Index) > len(b.slots) {
+		b.slots = append(b.slots, indexSlot{})
 	}
-	p := &b.pages[e.Index-1]
+	p := &b.slots[e.Index-1]
 	if p.first.Index == 0 {
 		p.first = *e
 		return nil
@@ -87,18 +87,18 @@ func (b *book) add(e *raft.Entry) *raft.Entry {
 
 // checkLogMatching verifies Raft's log matching property. An entry's chain checksum covers the whole log up to it, so
 // two entries with the same index and term must have the same chain.
-func (k *Checks) matches(s *view.Server, e *raft.Entry) {
+func (k *Checks) checkLogMatching(s *view.Server, e *raft.Entry) {
 	k.Looked(ofRaft)
-	if other := k.book.add(e); other != nil {
+	if other := k.allEntries.add(e); other != nil {
 		k.fail(ofRaft, "logs do not match: n%d saves entry %d of term %d with chain %v, before it was %v",
 			s.ID, e.Index, e.Term, e.Chain, other.Chain)
 	}
 }
 
 // checkLeaderMessage checks how a replica handles an append or a TimeoutNow.
-func (k *Checks) heard(step view.Step) {
+func (k *Checks) checkLeaderMessage(step view.Step) {
 	if m := raftMessage(step); m != nil && (m.Kind == raft.Append || m.Kind == raft.TimeoutNow) {
-		k.obeyed(step.Server, m, step.Was)
+		k.checkStaleLeaderIgnored(step.Server, m, step.Was)
 	}
 }
 
@@ -114,14 +114,14 @@ func raftMessage(step view.Step) *raft.Message {
 func (k *Checks) logStepped(step view.Step) {
 	s := step.Server
 	st := &step.Server.Status.Raft
-	k.leadership(s, st)
+	k.checkNewLeader(s, st)
 	if save := s.Out.Save; save != nil {
 		for i := range save.Append {
-			k.matches(s, &save.Append[i])
+			k.checkLogMatching(s, &save.Append[i])
 		}
 	}
-	k.committed(s, st)
-	eachSent(s, k.asked)
+	k.checkCommits(s, st)
+	eachSent(s, k.checkPreVoteQuorum)
 }
 
 // eachSent calls look for each Raft message that a server's last step sends.
@@ -135,7 +135,7 @@ func eachSent(s *view.Server, look func(*view.Server, *raft.Message)) {
 
 // checkStaleLeaderIgnored verifies that a message from the leader of an earlier term changes neither the replica's role
 // nor its log.
-func (k *Checks) obeyed(s *view.Server, m *raft.Message, was *raft.Status) {
+func (k *Checks) checkStaleLeaderIgnored(s *view.Server, m *raft.Message, was *raft.Status) {
 	if m.Term >= was.Role.Term {
 		return
 	}
@@ -158,16 +158,16 @@ func (k *Checks) obeyed(s *view.Server, m *raft.Message, was *raft.Status) {
 
 // checkPreVoteQuorum verifies that a server starts an election, which ends the current term, only after a majority has
 // granted it pre-votes (Raft dissertation §9.6) or its leader has sent TimeoutNow.
-func (k *Checks) asked(s *view.Server, m *raft.Message) {
+func (k *Checks) checkPreVoteQuorum(s *view.Server, m *raft.Message) {
 	if m.Kind == raft.PreVote || m.Kind == raft.Vote {
-		k.mayStand(s, m)
+		k.checkMayCampaign(s, m)
 	}
 	switch {
 	case m.Kind == raft.PreVoteReply && !m.Reject:
-		k.raft.willing[candidacy{m.To, m.Term}] |= 1 << s.ID
+		k.raft.preVotes[candidacy{m.To, m.Term}] |= 1 << s.ID
 	case m.Kind == raft.Vote && !m.Transfer:
 		k.Looked(ofRaft)
-		if willing, n := (k.raft.willing[candidacy{s.ID, m.Term}] | GroupOf(s.ID)).short(s.InForce()); n > 0 {
+		if willing, n := (k.raft.preVotes[candidacy{s.ID, m.Term}] | GroupOf(s.ID)).missingMajority(s.InForce()); n > 0 {
 			k.fail(ofRaft, "n%d stands for election in term %d, though only %d of %d would vote for it",
 				s.ID, m.Term, willing, n)
 		}
@@ -176,7 +176,7 @@ func (k *Checks) asked(s *view.Server, m *raft.Message) {
 
 // checkNewLeader verifies that there is at most one leader per term, that it was elected by a quorum, and that it has
 // every entry committed in earlier terms.
-func (k *Checks) leadership(s *view.Server, st *raft.Status) {
+func (k *Checks) checkNewLeader(s *view.Server, st *raft.Status) {
 	if st.Role.Kind != raft.Leader || k.order.seen[s.ID-1].led == st.Role.Term {
 		return
 	}
@@ -190,24 +190,24 @@ func (k *Checks) leadership(s *view.Server, st *raft.Status) {
 	}
 	k.raft.leaders[st.Role.Term] = s.ID
 	k.Counts.Elections++
-	k.elected(s, st)
-	k.complete(s, st)
+	k.checkElectionQuorum(s, st)
+	k.checkLeaderCompleteness(s, st)
 }
 
 // checkElectionQuorum verifies that a quorum has voted for a new leader.
-func (k *Checks) elected(s *view.Server, st *raft.Status) {
+func (k *Checks) checkElectionQuorum(s *view.Server, st *raft.Status) {
 	k.Looked(ofRaft)
-	voted := k.those(func(o *view.Server) bool {
+	voted := k.serversWhere(func(o *view.Server) bool {
 		return k.order.votes[ballot{o.ID, st.Role.Term}] == s.ID || (o == s && SoleVoter(s.InForce(), s.ID))
 	})
-	if votes, n := voted.short(s.InForce()); n > 0 {
+	if votes, n := voted.missingMajority(s.InForce()); n > 0 {
 		k.fail(ofRaft, "n%d leads term %d by %d votes of %d", s.ID, st.Role.Term, votes, n)
 	}
 }
 
 // checkCommits verifies that all replicas commit the same entries, and that an entry is on a majority of the disks when
 // it is first committed.
-func (k *Checks) committed(s *view.Server, st *raft.Status) {
+func (k *Checks) checkCommits(s *view.Server, st *raft.Status) {
 	was := &k.order.seen[s.ID-1]
 	for i := max(was.looked, st.Compact.Index) + 1; i <= st.Commit && !k.found.Failed(); i++ {
 		k.Looked(ofRaft)
@@ -220,7 +220,7 @@ func (k *Checks) committed(s *view.Server, st *raft.Status) {
 				k.fail(ofRaft, "n%d commits another entry %d than was committed before", s.ID, i)
 			}
 		default:
-			k.first(s, i, m)
+			k.recordFirstCommit(s, i, m)
 		}
 	}
 	// A leader may commit by counting replicas only for entries of its own term (Raft dissertation §3.6.2).

@@ -21,8 +21,8 @@ func repairChecker() Checker {
 		Demand: "repair deletes nothing that may be the only copy",
 		Begin: func(k *Checks) Hooks {
 			return Hooks{
-				Output: func(step view.Step) { k.repairing(step.Server, step.Server.Out.Save) },
-				Saved:  func(s *view.Server, _ replica.Saved) { k.kept(s) },
+				Output: func(step view.Step) { k.checkRepairSave(step.Server, step.Server.Out.Save) },
+				Saved:  func(s *view.Server, _ replica.Saved) { k.recordDurableRows(s) },
 			}
 		},
 	}
@@ -40,11 +40,11 @@ func repairChecker() Checker {
 //   - No server halts permanently if its peers could repair it. Package world checks that everything is repaired at the
 //     end of the run.
 type repairCheck struct {
-	rowless [plan.MaxMachines + 1]bool       // by server: its rows were condemned when it last started
-	reached [plan.MaxMachines + 1]raft.Index // by server: the highest index whose rows it has ever saved durably
+	rowless        [plan.MaxMachines + 1]bool       // by server: its rows were condemned when it last started
+	durableApplied [plan.MaxMachines + 1]raft.Index // by server: the highest index whose rows it has ever saved durably
 	// reportedCompacted is, for each server, the highest durably applied entry that it has reported to a peer as
 	// compacted. Its disk may not have dropped that entry yet.
-	gone [plan.MaxMachines + 1]raft.Index
+	reportedCompacted [plan.MaxMachines + 1]raft.Index
 }
 
 // Opened checks a store's verdict on its own integrity when it is opened.
@@ -58,17 +58,17 @@ func (k *Checks) Opened(s *view.Server, rec *replica.Recovered, damaged bool) {
 
 // recordDurableRows records up to which index a disk has durable rows. Corruption that has not been detected yet is
 // treated as if it happened later.
-func (k *Checks) kept(s *view.Server) {
+func (k *Checks) recordDurableRows(s *view.Server) {
 	if d := s.Disk; d.Unsynced == nil && !d.Condemned {
-		k.repair.reached[s.ID] = max(k.repair.reached[s.ID], d.Applied)
+		k.repair.durableApplied[s.ID] = max(k.repair.durableApplied[s.ID], d.Applied)
 	}
 }
 
 // checkRepairSave checks a Save that discards data. save may be nil.
-func (k *Checks) repairing(s *view.Server, save *replica.Save) {
+func (k *Checks) checkRepairSave(s *view.Server, save *replica.Save) {
 	for i := range s.Out.Sends {
 		if e := s.Out.Sends[i].Entries; e != nil && e.Gone && e.From <= s.Disk.Durable().Applied {
-			k.repair.gone[s.ID] = max(k.repair.gone[s.ID], e.From)
+			k.repair.reportedCompacted[s.ID] = max(k.repair.reportedCompacted[s.ID], e.From)
 		}
 	}
 	if save == nil {
@@ -77,7 +77,7 @@ func (k *Checks) repairing(s *view.Server, save *replica.Save) {
 	if aside := s.Disk.Aside; save.Release && aside != nil {
 		k.Looked(ofRepair)
 		k.found.Mark(coverage.AsideReleased, s.Name)
-		if top, on := k.committedIn(aside), k.having(aside); !k.mostOfSome(on, top) {
+		if top, on := k.committedIn(aside), k.serversThatApplied(aside); !k.wasMajoritySince(on, top) {
 			k.fail(ofRepair,
 				"n%d removes the copy from before its repair, which holds what is committed up to entry %d: only %d of %d replicas "+
 					"have had that as rows", s.ID, top, on.Size(), len(k.w.Members()))
@@ -86,7 +86,7 @@ func (k *Checks) repairing(s *view.Server, save *replica.Save) {
 	rowless := s.Status.Quarantine != "" || (s.Status.Mending != "" && k.repair.rowless[s.ID])
 	if d := s.Disk; rowless && save.Install == nil && save.Compact > d.Compact.Index {
 		k.Looked(ofRepair)
-		if at := k.missed(s, save.Compact); at != 0 {
+		if at := k.entryHeldByNoOther(s, save.Compact); at != 0 {
 			k.fail(ofRepair,
 				"n%d has no rows, and drops its log up to entry %d, though nobody else is known to have entry %d in its rows",
 				s.ID, save.Compact, at)
@@ -113,14 +113,14 @@ func (k *Checks) committedIn(d *disk.Image) raft.Index {
 }
 
 // serversThatApplied returns the servers that have durably applied all committed entries in a set-aside disk image.
-func (k *Checks) having(d *disk.Image) Group {
+func (k *Checks) serversThatApplied(d *disk.Image) Group {
 	top := k.committedIn(d)
-	return k.those(func(s *view.Server) bool { return k.repair.reached[s.ID] >= top })
+	return k.serversWhere(func(s *view.Server) bool { return k.repair.durableApplied[s.ID] >= top })
 }
 
 // wasMajoritySince reports whether g was a majority of the voters in any configuration that was active at or after the
 // entry since.
-func (k *Checks) mostOfSome(g Group, since raft.Index) bool {
+func (k *Checks) wasMajoritySince(g Group, since raft.Index) bool {
 	return slices.ContainsFunc(k.Configs[slices.Index(k.Configs, k.MembersAt(since)):], func(c *raft.Members) bool {
 		voters := GroupOf(c.Voters...) | GroupOf(c.Old...)
 		return 2*(g&voters).Size() > voters.Size()
@@ -130,7 +130,7 @@ func (k *Checks) mostOfSome(g Group, since raft.Index) bool {
 // entryHeldByNoOther returns an entry up to upTo that s must not drop, because no other server is known to have it in
 // its rows, or 0 if there is none. A log may be cut after its last corrupt entry if another server has compacted that
 // entry.
-func (k *Checks) missed(s *view.Server, upTo raft.Index) raft.Index {
+func (k *Checks) entryHeldByNoOther(s *view.Server, upTo raft.Index) raft.Index {
 	last := s.Disk.Compact.Index + 1
 	for i := last; i <= upTo; i++ {
 		if s.Disk.ScarAt(i) != nil {
@@ -138,7 +138,7 @@ func (k *Checks) missed(s *view.Server, upTo raft.Index) raft.Index {
 		}
 	}
 	for _, o := range k.w.Servers() {
-		if o != s && max(o.Disk.Compact.Index, k.repair.gone[o.ID]) >= last && s.Disk.ScarAt(last) != nil {
+		if o != s && max(o.Disk.Compact.Index, k.repair.reportedCompacted[o.ID]) >= last && s.Disk.ScarAt(last) != nil {
 			return 0
 		}
 	}
@@ -146,7 +146,7 @@ func (k *Checks) missed(s *view.Server, upTo raft.Index) raft.Index {
 }
 
 // diskSummary describes a disk's contents without listing all of them.
-type remains struct {
+type diskSummary struct {
 	seq          uint64
 	hard         raft.Hard
 	compact, end raft.Mark
@@ -156,23 +156,23 @@ type remains struct {
 	synced       bool
 }
 
-func (r remains) String() string {
+func (r diskSummary) String() string {
 	return fmt.Sprintf("save %d, a log up to %d, applied %d, all of it synced: %t",
 		r.seq, r.end.Index, r.applied, r.synced)
 }
 
-func remainsOf(d *disk.Disk) remains {
+func summarizeDisk(d *disk.Disk) diskSummary {
 	i := d.Durable()
-	return remains{i.Seq, i.Hard, i.Compact, i.MarkAt(i.Last()), i.Applied, i.Digest, i.Aside, d.Unsynced == nil}
+	return diskSummary{i.Seq, i.Hard, i.Compact, i.MarkAt(i.Last()), i.Applied, i.Digest, i.Aside, d.Unsynced == nil}
 }
 
 // Closing is called before a server closes its store in a graceful shutdown. The caller must call the returned function
 // after the store is closed.
 func (k *Checks) Closing(s *view.Server) (closed func()) {
 	k.Looked(ofRepair)
-	was := remainsOf(s.Disk)
+	was := summarizeDisk(s.Disk)
 	return func() {
-		if is := remainsOf(s.Disk); is != was {
+		if is := summarizeDisk(s.Disk); is != was {
 			k.fail(ofRepair, "n%d ends in order, and its disk holds %v, where a crash would have left %v",
 				s.ID, is, was)
 		}

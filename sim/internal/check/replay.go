@@ -15,7 +15,7 @@ func replayChecker() Checker {
 		Name:   ofReplay,
 		Demand: "the log, applied once more, comes to the same state",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Settled: k.replayed}
+			return Hooks{Settled: k.checkReplay}
 		},
 	}
 }
@@ -24,11 +24,11 @@ func replayChecker() Checker {
 const replayEvery = 2
 
 // checkReplay verifies that applying the whole log from the start produces the state that the replicas have.
-func (k *Checks) replayed() {
+func (k *Checks) checkReplay() {
 	if k.found.Failed() || k.w.Plan().Seed%replayEvery != 0 || len(k.Log) == 0 {
 		return
 	}
-	s := k.standing()[0]
+	s := k.unhaltedMembers()[0]
 	if m := k.replay(s, k.Log); m != nil && stateOf(m) != stateOf(s.Machine) {
 		k.fail(ofReplay, "the committed log comes to another state than n%d has%s", s.ID, k.rowDifference(inMemory, s))
 	}
@@ -42,7 +42,7 @@ func (k *Checks) replay(s *view.Server, log []raft.Entry) *replica.Machine {
 	last := log[len(log)-1]
 	d.Log = log[d.Applied:]
 	d.Hard = raft.Hard{Term: last.Term, Commit: last.Index}
-	m, err := k.revived(s, d)
+	m, err := k.replicaFromDisk(s, d)
 	if err != nil {
 		k.fail(ofReplay, "the committed log is no log: %v", err)
 		return nil

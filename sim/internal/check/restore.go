@@ -21,7 +21,7 @@ func restoreChecker() Checker {
 		Name:   ofRestore,
 		Demand: "a restored cluster holds what its backup held, and tells whoever has seen the old one",
 		Begin: func(k *Checks) Hooks {
-			return Hooks{Replying: k.attaching}
+			return Hooks{Replying: k.checkOldFeedRejected}
 		},
 	}
 }
@@ -39,12 +39,12 @@ func (k *Checks) Rewind(to raft.Index, chain raft.Chain) {
 	k.feed.shown = old.feed.shown
 	k.digest.states[to] = old.digest.states[to]
 	k.once.messages = old.once.messages
-	k.since = old.since[:to]
+	k.commitTerms = old.commitTerms[:to]
 	k.CommittedAt = old.CommittedAt[:to]
 	k.rewinding = true
 	for i := range to {
 		k.Log = old.Log[:i+1]
-		k.since[i] = 0
+		k.commitTerms[i] = 0
 		k.LeasesEnded[i+1] = old.LeasesEnded[i+1]
 		k.commit(&k.Log[i])
 	}
@@ -65,9 +65,9 @@ func (k *Checks) Founded() {
 func (k *Checks) RolledBack(to raft.Index) {
 	configs := k.Configs
 	contact := k.contact
-	book := k.book // the copies may contain uncommitted entries
+	book := k.allEntries // the copies may contain uncommitted entries
 	k.Rewind(to, k.Log[to-1].Chain)
-	k.book = book
+	k.allEntries = book
 	k.Configs = configs
 	k.contact = contact
 	// Forget the lost messages, which may be sent again.
@@ -78,7 +78,7 @@ func (k *Checks) RolledBack(to raft.Index) {
 func (k *Checks) Restored(s *view.Server) {
 	k.Looked(ofRestore)
 	at := raft.Index(len(k.Log))
-	if m, err := k.revived(s, s.Disk); err != nil {
+	if m, err := k.replicaFromDisk(s, s.Disk); err != nil {
 		k.fail(ofRestore, "n%d cannot begin with the backup: %v", s.ID, err)
 	} else if stateOf(m) != k.digest.states[at] {
 		k.fail(ofRestore, "n%d begins with another state than the log had come to at the backup, with entry %d",
@@ -87,10 +87,10 @@ func (k *Checks) Restored(s *view.Server) {
 }
 
 // isFromOtherEpoch reports whether a position is from another epoch, such as the one before a restore.
-func (k *Checks) outdated(p replica.Pos) bool { return p.Epoch != 0 && p.Epoch != k.w.Epoch() }
+func (k *Checks) isFromOtherEpoch(p replica.Pos) bool { return p.Epoch != 0 && p.Epoch != k.w.Epoch() }
 
 // checkOldFeedRejected verifies that a feed with a position from before the restore is rejected immediately.
-func (k *Checks) attaching(step view.Step) {
+func (k *Checks) checkOldFeedRejected(step view.Step) {
 	s := step.Server
 	in, ok := step.In.(replica.Attach)
 	if !ok {
@@ -99,7 +99,7 @@ func (k *Checks) attaching(step view.Step) {
 	told := func(c replica.Closing) bool {
 		return c.Conn == in.Conn && c.Sub == in.Sub && c.Why == replica.OtherHistory
 	}
-	if k.outdated(in.Pos) && !slices.ContainsFunc(s.Out.Closings, told) {
+	if k.isFromOtherEpoch(in.Pos) && !slices.ContainsFunc(s.Out.Closings, told) {
 		k.fail(ofRestore, "n%d does not tell device %s that its feed is of the cluster before the restore",
 			s.ID, describe.Device(in.Device))
 	}

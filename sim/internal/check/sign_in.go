@@ -28,8 +28,8 @@ func signInChecker() Checker {
 		Demand: "no way in is weaker than the account demands, a proof works once, a removal at the provider ends all devices, and an outage none",
 		Begin: func(k *Checks) Hooks {
 			s := &signInCheck{k: k, accounts: map[chat.UID]*credentials{}, proved: map[session.DeviceID]permit{},
-				spent:    map[string]raft.Index{},
-				replaced: map[string]raft.Term{}, tokens: map[uint64]*heldToken{}}
+				usedProofs: map[string]raft.Index{},
+				replaced:   map[string]raft.Term{}, tokens: map[uint64]*heldToken{}}
 			k.signIn = s
 			return Hooks{Applied: s.applied, Stepped: s.stepped}
 		},
@@ -37,22 +37,22 @@ func signInChecker() Checker {
 }
 
 // authStrength classifies how strongly a proof authenticates a user.
-type strength string
+type authStrength string
 
 const (
-	passwordOnly strength = "a password or a link alone"
-	secondFactor strength = "a second factor"
-	company      strength = "the company's sign-in"
-	rescued      strength = "a rescue"
+	passwordOnly authStrength = "a password or a link alone"
+	secondFactor authStrength = "a second factor"
+	company      authStrength = "the company's sign-in"
+	rescued      authStrength = "a rescue"
 )
 
 // permitLifetime is how long a proof counts as fresh, and how long an approval or a single-use password is valid.
-const permitLife = int64(10 * time.Minute)
+const permitLifetime = int64(10 * time.Minute)
 
 // permit is a temporary authorisation. It is either a recent proof on one device, or a secret that signs in another
 // device.
 type permit struct {
-	strength
+	authStrength
 	until  int64
 	secret chat.InviteHash
 }
@@ -78,47 +78,47 @@ type factor struct {
 type signInCheck struct {
 	renamed []*renamedLoss
 
-	k        *Checks
-	provider chat.Provider
-	accounts map[chat.UID]*credentials
-	proved   map[session.DeviceID]permit
-	spent    map[string]raft.Index // the entry that used each single-use proof
+	k          *Checks
+	provider   chat.Provider
+	accounts   map[chat.UID]*credentials
+	proved     map[session.DeviceID]permit
+	usedProofs map[string]raft.Index // the entry that used each single-use proof
 
 	tokens    map[uint64]*heldToken // refresh tokens, keyed by the entry that last stored or updated them
-	exchanges []exchange
-	refreshes []*refresh
+	exchanges []codeExchange
+	refreshes []*refreshRequest
 	replaced  map[string]raft.Term // the term that committed the replacement of each refresh token
 
 	entry *raft.Entry // the entry that is being checked
 }
 
 // proofKey identifies a proof. All attempts of a command that use the same authentication method carry the same proof.
-type shownWith struct {
+type proofKey struct {
 	commandID
 	way chat.Way
 }
 
-func shownWithCall(c *replica.Call, way chat.Way) shownWith {
-	return shownWith{commandID{numbered{c.Device, c.DSeq}, fingerprint(c.Command)}, way}
+func proofKeyOf(c *replica.Call, way chat.Way) proofKey {
+	return proofKey{commandID{numbered{c.Device, c.DSeq}, fingerprint(c.Command)}, way}
 }
 
 // Show records the proof that a call presents.
-func (k *Checks) Show(c *replica.Call, p *proofs.Proof) { k.shown[shownWithCall(c, p.Way)] = p }
+func (k *Checks) Show(c *replica.Call, p *proofs.Proof) { k.presentedProofs[proofKeyOf(c, p.Way)] = p }
 
 // Shown returns the proof from an earlier attempt of the call's command, or nil.
 func (k *Checks) Shown(c *replica.Call, way chat.Way) *proofs.Proof {
-	return k.shown[shownWithCall(c, way)]
+	return k.presentedProofs[proofKeyOf(c, way)]
 }
 
 // authMethodAt returns the authentication method that the command in a committed entry has used.
-func (k *Checks) wayAt(i raft.Index) chat.Way {
+func (k *Checks) authMethodAt(i raft.Index) chat.Way {
 	if evidence, _ := replica.EvidenceOf(k.Log[i-1].Data); evidence.Proof != nil {
 		return evidence.Proof.Way
 	}
 	return chat.ByPassword
 }
 
-func (s *signInCheck) of(uid chat.UID) *credentials {
+func (s *signInCheck) credentialsOf(uid chat.UID) *credentials {
 	if s.accounts[uid] == nil {
 		s.accounts[uid] = &credentials{}
 	}
@@ -129,7 +129,7 @@ func (s *signInCheck) isLinked(c *credentials) bool {
 	return c.issuer != "" && c.issuer == s.provider.Issuer
 }
 
-func (s *signInCheck) demand(holds bool, format string, args ...any) {
+func (s *signInCheck) require(holds bool, format string, args ...any) {
 	s.k.Looked(ofSignIn)
 	if !holds {
 		s.k.fail(ofSignIn, "%s\nit is entry %d: %s",
@@ -146,31 +146,31 @@ func (s *signInCheck) applied(a Applied) {
 	case chat.ResetFactors, chat.Unlink:
 		// These come from an administrator's device. An operator's command would be wrapped in chat.ByOperator.
 		req, _ := s.k.RequestAt(a.Entry.Index)
-		s.fresh(s.k.Ledger.Devices[req.Device], true)
+		s.checkFreshProof(s.k.Ledger.Devices[req.Device], true)
 	}
 	switch uid := a.Outcome.Result.UID; cmd := unwrapped(a.Command).(type) {
 	case chat.Signup, chat.Login, chat.UseReset, chat.SignIn, chat.Prove, chat.Passwd, chat.DeleteAccount,
 		chat.LinkProvider, chat.AddFactor, chat.RemoveFactor, chat.ApproveDevice, chat.CreateSinglePassword:
 		req, _ := s.k.RequestAt(a.Entry.Index)
 		p := &proofs.Proof{}
-		if way := s.k.wayAt(a.Entry.Index); way != chat.ByPassword {
-			p = s.k.shown[shownWith{commandOf(&req), way}]
+		if way := s.k.authMethodAt(a.Entry.Index); way != chat.ByPassword {
+			p = s.k.presentedProofs[proofKey{commandOf(&req), way}]
 		}
-		s.demand(p != nil, "a command succeeds by a proof that nobody has shown")
+		s.require(p != nil, "a command succeeds by a proof that nobody has shown")
 		if p != nil {
 			s.fromDevice(s.k.Ledger.Devices[req.Device], cmd, p)
 		}
 	case chat.ResetPassword, chat.SetPassword:
-		s.gotPassword(s.of(uid))
+		s.gotPassword(s.credentialsOf(uid))
 	case chat.ResetFactors:
-		s.of(uid).factors = nil
-		s.of(uid).recovery = ""
+		s.credentialsOf(uid).factors = nil
+		s.credentialsOf(uid).recovery = ""
 	case chat.Unlink:
-		s.of(uid).issuer = ""
+		s.credentialsOf(uid).issuer = ""
 	case chat.CreateRescue:
-		s.of(uid).permits[chat.ByRescue] = permit{rescued, int64(a.Entry.Time) + cmd.LifeNs, cmd.Hash}
+		s.credentialsOf(uid).permits[chat.ByRescue] = permit{rescued, int64(a.Entry.Time) + cmd.LifeNs, cmd.Hash}
 	case chat.SetClaimAddress:
-		s.of(cmd.Account).address = cmd.Address
+		s.credentialsOf(cmd.Account).address = cmd.Address
 	case chat.SetProvider:
 		s.setProvider(cmd.Provider)
 	case chat.MoveProvider:
@@ -178,7 +178,7 @@ func (s *signInCheck) applied(a Applied) {
 	case chat.ConfirmRestore:
 		s.provider.Epoch = cmd.Epoch
 	case chat.Warn:
-		s.warned(cmd, a.Outcome)
+		s.checkRuleWarningEnd(cmd, a.Outcome)
 	case chat.Refreshed:
 		s.refreshed(cmd, a.Outcome)
 		s.countRenamedLeavers(a.Outcome)
@@ -190,74 +190,74 @@ func (s *signInCheck) applied(a Applied) {
 }
 
 func (s *signInCheck) gotPassword(c *credentials) {
-	s.demand(!s.isLinked(c), "a linked account gets a password")
+	s.require(!s.isLinked(c), "a linked account gets a password")
 	c.issuer = ""
 	clear(c.permits[:])
 }
 
 func (s *signInCheck) fromDevice(d *Device, cmd chat.Command, p *proofs.Proof) {
-	c := s.of(d.UID)
-	until := int64(s.entry.Time) + permitLife
+	c := s.credentialsOf(d.UID)
+	until := int64(s.entry.Time) + permitLifetime
 	switch cmd := cmd.(type) {
 	case chat.Prove:
-		s.proved[d.ID] = permit{strength: s.verify(d, p), until: until}
+		s.proved[d.ID] = permit{authStrength: s.verify(d, p), until: until}
 	case chat.Passwd, chat.DeleteAccount:
 		if p.Way != chat.ByPassword {
-			s.fresh(d, true)
+			s.checkFreshProof(d, true)
 		}
 	case chat.LinkProvider:
-		s.fresh(d, false)
+		s.checkFreshProof(d, false)
 		s.link(c, p.Grant)
-		s.proved[d.ID] = permit{strength: s.verify(d, p), until: until}
+		s.proved[d.ID] = permit{authStrength: s.verify(d, p), until: until}
 	case chat.AddFactor:
-		if s.fresh(d, false) == passwordOnly {
-			s.proved[d.ID] = permit{strength: secondFactor, until: s.proved[d.ID].until}
+		if s.checkFreshProof(d, false) == passwordOnly {
+			s.proved[d.ID] = permit{authStrength: secondFactor, until: s.proved[d.ID].until}
 		}
 		s.enrol(c, p)
 	case chat.RemoveFactor:
-		s.fresh(d, true)
+		s.checkFreshProof(d, true)
 		if c.factors = slices.DeleteFunc(
 			c.factors, func(f factor) bool { return uint64(f.id) == cmd.ID },
 		); len(c.factors) == 0 {
 			c.recovery = ""
 		}
 	case chat.ApproveDevice:
-		c.permits[chat.ByApproval] = permit{s.fresh(d, true), until, chatmodel.ApprovalHash(cmd.Code[:])}
+		c.permits[chat.ByApproval] = permit{s.checkFreshProof(d, true), until, chatmodel.ApprovalHash(cmd.Code[:])}
 	case chat.CreateSinglePassword:
-		c.permits[chat.BySinglePassword] = permit{s.fresh(d, true), until, cmd.Hash}
+		c.permits[chat.BySinglePassword] = permit{s.checkFreshProof(d, true), until, cmd.Hash}
 	default:
-		s.entered(d, cmd, p)
+		s.checkSignIn(d, cmd, p)
 	}
 	switch cmd.(type) {
 	case chat.ApproveDevice, chat.CreateSinglePassword:
 		t := s.newestToken(s.k.Ledger.Model.Account(d.UID))
-		s.demand(t == nil || s.doubtOf(t) == 0, "an account in doubt approves a device")
+		s.require(t == nil || s.unconfirmedSince(t) == 0, "an account in doubt approves a device")
 	case chat.Passwd, chat.UseReset:
 		s.gotPassword(c)
 	}
 }
 
 // checkSignIn checks a command that has signed a device in.
-func (s *signInCheck) entered(d *Device, cmd chat.Command, p *proofs.Proof) {
+func (s *signInCheck) checkSignIn(d *Device, cmd chat.Command, p *proofs.Proof) {
 	_, passwordless := cmd.(chat.SignIn)
 	alone := slices.Contains([]chat.Way{chat.ByProvider, chat.ByPasskey, chat.ByApproval, chat.ByRescue}, p.Way)
-	s.demand(alone == passwordless, "a device is opened in a way that its command does not have")
-	if c := s.of(d.UID); p.Way == chat.ByProvider && !s.isLinked(c) {
+	s.require(alone == passwordless, "a device is opened in a way that its command does not have")
+	if c := s.credentialsOf(d.UID); p.Way == chat.ByProvider && !s.isLinked(c) {
 		s.claim(d.UID, p.Grant)
 	}
 	has := s.verify(d, p)
-	s.suffices(d.UID, has, true)
+	s.checkStrength(d.UID, has, true)
 	if p.Way != chat.ByPassword && p.Way != chat.BySinglePassword &&
 		(p.Way != chat.ByApproval || len(d.Decisions) > 1) {
-		s.proved[d.ID] = permit{strength: has, until: int64(s.entry.Time) + permitLife}
+		s.proved[d.ID] = permit{authStrength: has, until: int64(s.entry.Time) + permitLifetime}
 	}
 }
 
 // checkStrength verifies that a proof of strength has is sufficient for an account. bySettings is false for commands
 // that add what the settings require, such as the account's first 2FA method.
-func (s *signInCheck) suffices(uid chat.UID, has strength, bySettings bool) {
+func (s *signInCheck) checkStrength(uid chat.UID, has authStrength, bySettings bool) {
 	m := s.k.Ledger.Model
-	c := s.of(uid)
+	c := s.credentialsOf(uid)
 	needs := has
 	switch a := cmp.Or(m.Account(uid), &chatmodel.Account{}); {
 	case has == rescued, a.IsProgram(), !s.k.w.Plan().Password:
@@ -266,22 +266,22 @@ func (s *signInCheck) suffices(uid chat.UID, has strength, bySettings bool) {
 	case len(c.factors) > 0, bySettings && m.Setting("second-factor") == "required":
 		needs = secondFactor
 	}
-	s.demand(has == needs, "%s is accepted for an account that demands %s", has, needs)
+	s.require(has == needs, "%s is accepted for an account that demands %s", has, needs)
 }
 
 // checkFreshProof verifies that a device has authenticated its user in the last ten minutes, and returns the strength
 // of that proof.
-func (s *signInCheck) fresh(d *Device, bySettings bool) strength {
+func (s *signInCheck) checkFreshProof(d *Device, bySettings bool) authStrength {
 	last := s.proved[d.ID]
-	s.demand(int64(s.entry.Time) < last.until, "a device changes the ways into its account without a fresh proof")
-	s.suffices(d.UID, last.strength, bySettings)
-	return last.strength
+	s.require(int64(s.entry.Time) < last.until, "a device changes the ways into its account without a fresh proof")
+	s.checkStrength(d.UID, last.authStrength, bySettings)
+	return last.authStrength
 }
 
 // verify checks that a proof belongs to the device's account and is unused, and returns its strength. The "accounts"
 // checker verifies passwords.
-func (s *signInCheck) verify(d *Device, p *proofs.Proof) strength {
-	c := s.of(d.UID)
+func (s *signInCheck) verify(d *Device, p *proofs.Proof) authStrength {
+	c := s.credentialsOf(d.UID)
 	switch p.Way {
 	case chat.ByPassword:
 		return passwordOnly
@@ -289,15 +289,15 @@ func (s *signInCheck) verify(d *Device, p *proofs.Proof) strength {
 		s.verifyGrant(c, p.Grant)
 		return company
 	case chat.ByNewFactor:
-		s.demand(len(c.factors) == 0, "a new second factor stands in for the one that the account has")
+		s.require(len(c.factors) == 0, "a new second factor stands in for the one that the account has")
 		s.enrol(c, p)
 	case chat.ByRecoveryCode:
-		s.demand(!p.Mistyped && slices.Contains(chatmodel.RecoveryCodes(c.recovery), p.Recovery),
+		s.require(!p.Mistyped && slices.Contains(chatmodel.RecoveryCodes(c.recovery), p.Recovery),
 			"a recovery code works that the account does not have")
 		s.spend("a recovery code", d.UID, p.Recovery)
 	case chat.ByCode, chat.ByPasskey:
 		own := slices.ContainsFunc(c.factors, func(f factor) bool { return f.seed == p.Seed && f.key == p.Passkey.Key })
-		s.demand(own && !p.Mistyped, "a code or passkey works that is not the account's")
+		s.require(own && !p.Mistyped, "a code or passkey works that is not the account's")
 		s.spendFactor(p)
 	default:
 		given := c.permits[p.Way]
@@ -305,18 +305,18 @@ func (s *signInCheck) verify(d *Device, p *proofs.Proof) strength {
 		if p.Way == chat.ByApproval {
 			secret = chatmodel.ApprovalHash(d.Token[:])
 		}
-		s.demand(given.secret == secret && int64(s.entry.Time) < given.until,
+		s.require(given.secret == secret && int64(s.entry.Time) < given.until,
 			"an approval, single-use password or rescue works that is wrong, used or over")
 		c.permits[p.Way] = permit{}
-		return given.strength
+		return given.authStrength
 	}
 	return secondFactor
 }
 
 func (s *signInCheck) spend(what string, name ...any) {
 	key := fmt.Sprintln(name...)
-	s.demand(s.spent[key] == 0, "%s works twice\nentry %d has used it", what, s.spent[key])
-	s.spent[key] = s.entry.Index
+	s.require(s.usedProofs[key] == 0, "%s works twice\nentry %d has used it", what, s.usedProofs[key])
+	s.usedProofs[key] = s.entry.Index
 }
 
 func (s *signInCheck) spendFactor(p *proofs.Proof) {
@@ -328,7 +328,7 @@ func (s *signInCheck) spendFactor(p *proofs.Proof) {
 }
 
 func (s *signInCheck) enrol(c *credentials, p *proofs.Proof) {
-	s.demand(p.Way == chat.ByNewFactor && !p.Mistyped && !s.isLinked(c),
+	s.require(p.Way == chat.ByNewFactor && !p.Mistyped && !s.isLinked(c),
 		"a second factor is added without a right code, or to a linked account")
 	if p.Recovery != "" {
 		c.recovery = p.Recovery

@@ -14,13 +14,13 @@ import (
 // leader's requests to the identity provider.
 
 // codeExchange is a call whose authorization code a leader has sent to the identity provider.
-type exchange struct {
+type codeExchange struct {
 	call *OpenCall
 	term raft.Term
 }
 
 // refreshRequest is a leader's token refresh that is in flight, or that has used up its token.
-type refresh struct {
+type refreshRequest struct {
 	id     uint64
 	server raft.ID
 	life   int
@@ -44,7 +44,7 @@ func (s *signInCheck) moveProvider(cmd chat.MoveProvider) {
 	s.setProvider(cmd.Provider)
 	m := s.k.Ledger.Model
 	for _, a := range m.Accounts() {
-		if c := s.of(a.UID); c.issuer == cmd.From && m.Subject(a) != "" {
+		if c := s.credentialsOf(a.UID); c.issuer == cmd.From && m.Subject(a) != "" {
 			c.issuer = cmd.Provider.Issuer
 		}
 	}
@@ -65,7 +65,7 @@ func (s *signInCheck) excludes(c chat.Claims) bool {
 
 func (s *signInCheck) isConfirmed(g *proofs.Grant) bool {
 	confirmed := g != nil && len(g.Told) > 0 && g.Issuer == s.provider.Issuer
-	s.demand(confirmed, "a company sign-in works that the present provider has not confirmed")
+	s.require(confirmed, "a company sign-in works that the present provider has not confirmed")
 	return confirmed
 }
 
@@ -76,19 +76,19 @@ func (s *signInCheck) claim(uid chat.UID, g *proofs.Grant) {
 		return
 	}
 	m := s.k.Ledger.Model
-	c := s.of(uid)
+	c := s.credentialsOf(uid)
 	at := uint64(s.entry.Index)
 	evidence, _ := replica.EvidenceOf(s.entry.Data)
 	switch a := m.Account(uid); {
 	case uint64(uid) == at || a == nil:
-		s.demand(evidence.Invite != chat.InviteHash{} || s.admits(g.Told[0]),
+		s.require(evidence.Invite != chat.InviteHash{} || s.admits(g.Told[0]),
 			"somebody gets an account whom no rule and no invite admits")
 	case a.HadReset(evidence.Invite, at-1):
-		s.suffices(uid, passwordOnly, false)
-		s.demand(m.Level() < chat.Continuity || !s.excludes(g.Told[0]),
+		s.checkStrength(uid, passwordOnly, false)
+		s.require(m.Level() < chat.Continuity || !s.excludes(g.Told[0]),
 			"a reset link links an identity outside the rules")
 	default:
-		s.demand(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.Told[0].Address,
+		s.require(m.Unclaimed(a, at-1) && c.address != "" && c.address == g.Told[0].Address,
 			"a company sign-in takes an account that is not that person's")
 	}
 	s.link(c, g)
@@ -104,9 +104,9 @@ func (s *signInCheck) verifyGrant(c *credentials, g *proofs.Grant) {
 	if !s.isConfirmed(g) {
 		return
 	}
-	s.demand(s.isLinked(c) && c.subject == g.Person.Subject,
+	s.require(s.isLinked(c) && c.subject == g.Person.Subject,
 		"a company sign-in works for the account of another identity")
-	s.demand(!c.admitted || !s.excludes(g.Told[0]), "somebody signs in who has left the allowed domains and groups")
+	s.require(!c.admitted || !s.excludes(g.Told[0]), "somebody signs in who has left the allowed domains and groups")
 	s.spend("an authorization code", g.Session)
 	c.admitted = c.admitted || s.admits(g.Told[0])
 	c.signedIn = s.entry.Index
@@ -121,7 +121,7 @@ func (s *signInCheck) stepped(step view.Step) {
 	k := s.k
 	n := step.Server
 	if done, ok := step.In.(replica.RefreshDone); ok && done.Claims.RefreshToken == "" {
-		s.refreshes = slices.DeleteFunc(s.refreshes, func(r *refresh) bool {
+		s.refreshes = slices.DeleteFunc(s.refreshes, func(r *refreshRequest) bool {
 			return r.server == n.ID && r.life == n.Life && r.id == done.ID
 		})
 	}
@@ -131,25 +131,25 @@ func (s *signInCheck) stepped(step view.Step) {
 		case s.provider.Epoch != k.w.Epoch() && s.provider.Issuer != "":
 			k.fail(ofSignIn, "n%d refreshes a token before the restore is confirmed", n.ID)
 		case n.Leads() == 0, replaced && term <= n.Leads(),
-			slices.ContainsFunc(s.refreshes, func(r *refresh) bool {
+			slices.ContainsFunc(s.refreshes, func(r *refreshRequest) bool {
 				return r.term == n.Leads() && r.token == ask.Token
 			}):
 			k.fail(ofSignIn, "n%d sends a refresh token that it must take for spent\nit is %s of %q",
 				n.ID, ask.Token, ask.Subject)
 		}
-		s.refreshes = append(s.refreshes, &refresh{ask.ID, n.ID, n.Life, n.Leads(), ask.Token})
+		s.refreshes = append(s.refreshes, &refreshRequest{ask.ID, n.ID, n.Life, n.Leads(), ask.Token})
 	}
 	for i := range n.Out.Proofs {
 		if ask := &n.Out.Proofs[i]; ask.Way == chat.ByProvider {
-			s.exchanging(n, ask)
+			s.checkCodeExchange(n, ask)
 		}
 	}
 }
 
-func (s *signInCheck) exchanging(n *view.Server, ask *replica.CheckProof) {
+func (s *signInCheck) checkCodeExchange(n *view.Server, ask *replica.CheckProof) {
 	open := s.k.Calls[n.ID]
 	c := open[slices.IndexFunc(open, func(c *OpenCall) bool { return c.Conn == ask.Conn && c.ID == ask.Call })]
-	underWay := func(e exchange) bool {
+	underWay := func(e codeExchange) bool {
 		return e.term == n.Leads() && e.call.command == c.command && slices.Contains(open, e.call)
 	}
 	if was := s.k.Ledger.Devices[c.Device].Decided(c.DSeq); (was != nil && was.At <= c.told) ||
@@ -157,5 +157,5 @@ func (s *signInCheck) exchanging(n *view.Server, ask *replica.CheckProof) {
 		s.k.fail(ofSignIn, "n%d sends an authorization code again for a command that is decided or under way\nit is %s",
 			n.ID, c)
 	}
-	s.exchanges = append(s.exchanges, exchange{c, n.Leads()})
+	s.exchanges = append(s.exchanges, codeExchange{c, n.Leads()})
 }

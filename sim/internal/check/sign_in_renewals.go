@@ -20,18 +20,18 @@ import (
 
 // heldToken is a refresh token that the cluster holds, with what has happened since it last worked.
 type heldToken struct {
-	grant    *proofs.Grant
-	owner    *credentials
-	brought  raft.Index // the entry of the sign-in that created the token
-	expires  int64      // cluster time of the expiry that the provider announced; 0 if none
-	failed   raft.Index // the entry of its first failure, or 0
-	wasAlone bool       // at some time no other account had a token
-	version  uint64     // version of the provider's configuration at the last renewal, or 0
-	interval int64      // the shortest refresh interval configured since then
+	grant       *proofs.Grant
+	owner       *credentials
+	signInEntry raft.Index // the entry of the sign-in that created the token
+	expires     int64      // cluster time of the expiry that the provider announced; 0 if none
+	failed      raft.Index // the entry of its first failure, or 0
+	wasAlone    bool       // at some time no other account had a token
+	version     uint64     // version of the provider's configuration at the last renewal, or 0
+	interval    int64      // the shortest refresh interval configured since then
 }
 
 func (s *signInCheck) hold(g *proofs.Grant, owner *credentials, told chat.Claims) *heldToken {
-	t := &heldToken{grant: g, owner: owner, brought: s.entry.Index, interval: s.interval()}
+	t := &heldToken{grant: g, owner: owner, signInEntry: s.entry.Index, interval: s.interval()}
 	if told.TokenLifeSec != 0 {
 		t.expires = int64(s.entry.Time) + int64(told.TokenLifeSec)*int64(time.Second)
 	}
@@ -48,7 +48,7 @@ func (s *signInCheck) newestToken(a *chatmodel.Account) *heldToken {
 }
 
 // unconfirmedSince returns the cluster time since which a token's renewals have been failing, or 0.
-func (s *signInCheck) doubtOf(t *heldToken) int64 {
+func (s *signInCheck) unconfirmedSince(t *heldToken) int64 {
 	if t.failed <= t.owner.signedIn {
 		return 0
 	}
@@ -56,12 +56,12 @@ func (s *signInCheck) doubtOf(t *heldToken) int64 {
 }
 
 func (s *signInCheck) isOverdue(t *heldToken, now int64) bool {
-	return s.doubtOf(t) != 0 && now-s.doubtOf(t) >= s.k.Ledger.Model.UnconfirmedMax()
+	return s.unconfirmedSince(t) != 0 && now-s.unconfirmedSince(t) >= s.k.Ledger.Model.UnconfirmedMax()
 }
 
 // countTokens returns how many accounts have a valid newest token and how many have a revoked one, along with the last
 // token that it counted.
-func (s *signInCheck) count() (good, dead int, last *heldToken) {
+func (s *signInCheck) countTokens() (good, dead int, last *heldToken) {
 	for _, a := range s.k.Ledger.Model.Accounts() {
 		if t := s.newestToken(a); t != nil && t.grant.Revoked {
 			dead++
@@ -78,17 +78,17 @@ func (s *signInCheck) noteLoneAccount() {
 	if len(s.tokens) == 0 {
 		return
 	}
-	if good, dead, t := s.count(); good+dead == 1 {
+	if good, dead, t := s.countTokens(); good+dead == 1 {
 		t.wasAlone = true
 	}
 }
 
 // takeToken removes and returns the token that an entry refers to. It returns nil if an earlier entry has already
 // replaced the token.
-func (s *signInCheck) answered(version uint64, out *chat.Outcome) *heldToken {
+func (s *signInCheck) takeToken(version uint64, out *chat.Outcome) *heldToken {
 	t := s.tokens[version]
 	delete(s.tokens, version)
-	s.demand(t != nil || len(out.Closed) == 0, "an answer about a replaced token ends devices")
+	s.require(t != nil || len(out.Closed) == 0, "an answer about a replaced token ends devices")
 	return t
 }
 
@@ -97,7 +97,7 @@ func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
 		s.refreshFailed(chat.RefreshFailed{Account: cmd.Account, TokenVersion: cmd.TokenVersion}, out)
 		return
 	}
-	t := s.answered(cmd.TokenVersion, out)
+	t := s.takeToken(cmd.TokenVersion, out)
 	if t == nil {
 		return
 	}
@@ -107,7 +107,7 @@ func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
 		s.replaced[told[i-1].RefreshToken] = s.entry.Term
 	}
 	renewed := s.hold(t.grant, t.owner, cmd.Claims)
-	renewed.brought = t.brought
+	renewed.signInEntry = t.signInEntry
 	renewed.version = cmd.Version
 	if who := t.grant.Person; len(out.Closed) > 0 && who.RenamedTo != "" && cmd.Claims.Domain == who.RenamedTo {
 		s.renamed = append(s.renamed,
@@ -115,28 +115,28 @@ func (s *signInCheck) refreshed(cmd chat.Refreshed, out *chat.Outcome) {
 	}
 	renewed.expires = cmp.Or(renewed.expires, t.expires)
 	if len(out.Closed) > 0 {
-		s.demand(slices.ContainsFunc(told, s.excludes), "devices end although the provider confirms the person")
+		s.require(slices.ContainsFunc(told, s.excludes), "devices end although the provider confirms the person")
 		s.devicesEnded(cmd.Account, out, true)
 		left, code := s.k.Ledger.Chat.Belongings(0, s.k.Ledger.Model.Account(cmd.Account).Name, int64(s.entry.Time))
-		s.demand(code == chat.OK && left.ResetLinks == 0, "somebody whom no rule admits keeps a reset link")
+		s.require(code == chat.OK && left.ResetLinks == 0, "somebody whom no rule admits keeps a reset link")
 	}
 }
 
 // refreshFailed verifies that the failure of a valid token signs out devices only in the cases that the SSO guarantee
 // (G22) allows.
 func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
-	t := s.answered(cmd.TokenVersion, out)
+	t := s.takeToken(cmd.TokenVersion, out)
 	now := int64(s.entry.Time)
 	if t == nil {
 		return
 	}
 	s.tokens[uint64(s.entry.Index)] = t
 	overdue := s.isOverdue(t, now)
-	if s.doubtOf(t) == 0 {
+	if s.unconfirmedSince(t) == 0 {
 		t.failed = s.entry.Index
 	}
 	if s.k.Ledger.Model.Level() >= chat.Everyday {
-		s.demand(t.grant.Disowned || !s.offersOffboarding(out, cmd.Account),
+		s.require(t.grant.Disowned || !s.offersOffboarding(out, cmd.Account),
 			"a refusal without that reason is called a departure")
 	}
 	if len(out.Closed) == 0 {
@@ -146,40 +146,40 @@ func (s *signInCheck) refreshFailed(cmd chat.RefreshFailed, out *chat.Outcome) {
 	expired := t.expires != 0 && now >= t.expires
 	alone := t.wasAlone && cmd.Failure != chat.TokenRefused
 	outagesSuffice := outages > 1 || (outages == 1 && (alone || expired))
-	s.demand(t.grant.Denied || overdue || outagesSuffice, "an outage of the provider ends devices")
+	s.require(t.grant.Denied || overdue || outagesSuffice, "an outage of the provider ends devices")
 	if !t.grant.Denied && !overdue {
-		s.waitedOutOutage(t, cmd.Failure)
+		s.checkOutageWaitedOut(t, cmd.Failure)
 	}
 	left := s.newestToken(s.k.Ledger.Model.Account(cmd.Account))
 	hasAnother := left != nil
-	s.demand(!hasAnother || left.brought < t.brought,
+	s.require(!hasAnother || left.signInEntry < t.signInEntry,
 		"devices end although the provider has not refused the newest sign-in")
-	s.demand(!hasAnother || !s.offersOffboarding(out, cmd.Account), "the end of one session is called a removal")
+	s.require(!hasAnother || !s.offersOffboarding(out, cmd.Account), "the end of one session is called a removal")
 	s.devicesEnded(cmd.Account, out, !hasAnother && !overdue && !expired && cmd.Failure != chat.TokenExpired)
 }
 
 // The intervals that docs/reference/sso.md promises.
 const (
-	usualInterval = int64(time.Hour)
-	longestPause  = int64(time.Minute) // longest wait after a failed renewal
+	defaultRefreshInterval = int64(time.Hour)
+	maxRetryPause          = int64(time.Minute) // longest wait after a failed renewal
 )
 
 func (s *signInCheck) interval() int64 {
-	return cmp.Or(s.provider.RefreshSec*int64(time.Second), usualInterval)
+	return cmp.Or(s.provider.RefreshSec*int64(time.Second), defaultRefreshInterval)
 }
 
 // checkOutageWaitedOut checks the decision to give up a valid token. Only invalid_grant may be trusted before it has
 // persisted for a refresh interval, and not by a leader that has just seen all accounts rejected. A token that is about
 // to expire is exempt.
-func (s *signInCheck) waitedOutOutage(t *heldToken, failure chat.TokenFailure) {
+func (s *signInCheck) checkOutageWaitedOut(t *heldToken, failure chat.TokenFailure) {
 	now := int64(s.entry.Time)
-	if t.expires != 0 && t.expires-now <= 2*longestPause {
+	if t.expires != 0 && t.expires-now <= 2*maxRetryPause {
 		return
 	}
 	lasted := now-t.grant.RefusedSince() >= t.interval
-	s.demand(lasted || failure != chat.TokenRefused,
+	s.require(lasted || failure != chat.TokenRefused,
 		"an error of the provider ends devices before it has lasted for an interval")
-	s.demand(lasted || t.grant.Person.OutageSeenIn != uint64(s.entry.Term),
+	s.require(lasted || t.grant.Person.OutageSeenIn != uint64(s.entry.Term),
 		"devices end because the provider recovers later for them")
 }
 
@@ -210,12 +210,12 @@ func (s *signInCheck) countRenamedLeavers(out *chat.Outcome) {
 			}
 		}
 	}
-	s.demand(offers <= 1, "a renamed group is called the departure of its people")
+	s.require(offers <= 1, "a renamed group is called the departure of its people")
 }
 
 // checkRuleWarningEnd verifies that the message which ends a warning about the SSO rules lists the affected users who
 // have not signed in again.
-func (s *signInCheck) warned(cmd chat.Warn, out *chat.Outcome) {
+func (s *signInCheck) checkRuleWarningEnd(cmd chat.Warn, out *chat.Outcome) {
 	if cmd.Topic != chat.RuleWarningTopic || cmd.Text != "" || out.Message == nil ||
 		s.k.Ledger.Chat.RuleWarning() != "" {
 		return
@@ -223,14 +223,14 @@ func (s *signInCheck) warned(cmd chat.Warn, out *chat.Outcome) {
 	warning, absent, _ := strings.Cut(out.Message.Body, "Not signed in again so far:")
 	for _, loss := range s.renamed {
 		a := s.k.Ledger.Model.Account(loss.account)
-		c := s.of(loss.account)
+		c := s.credentialsOf(loss.account)
 		names := func(text string) bool {
 			return strings.Contains(text, " "+a.Name+",") || strings.Contains(text, " "+a.Name+".")
 		}
 		isBack := c.signedIn >= loss.at || a.HasRefreshToken()
 		isOut := a.Lives() && !a.Suspended && s.isLinked(c) && !isBack
 		if isOut && names(warning) {
-			s.demand(names(absent) || strings.Contains(absent, " more."), "a warning ends, and %q is forgotten", a.Name)
+			s.require(names(absent) || strings.Contains(absent, " more."), "a warning ends, and %q is forgotten", a.Name)
 		}
 	}
 }
@@ -238,17 +238,17 @@ func (s *signInCheck) warned(cmd chat.Warn, out *chat.Outcome) {
 // devicesEnded records for the linearizability checker that an account has lost all of its devices, if it has. After a
 // removal at the provider, it must have.
 func (s *signInCheck) devicesEnded(uid chat.UID, out *chat.Outcome, removed bool) {
-	c := s.of(uid)
+	c := s.credentialsOf(uid)
 	l := &s.k.Ledger
 	all := len(out.Closed) == len(l.Open(uid))
 	if removed {
-		s.demand(all, "somebody who is removed at the provider keeps a device")
+		s.require(all, "somebody who is removed at the provider keeps a device")
 		c.permits[chat.ByApproval] = permit{}
 		c.permits[chat.BySinglePassword] = permit{}
 	}
 	if all {
 		call := lin.Event{Op: lin.OpAdmin, Kind: lin.AdminEndDevices, Name: l.Model.Account(uid).Name,
-			Dev: lin.Operator, Dseq: importedFrom + uint64(s.entry.Index)}
+			Dev: lin.Operator, Dseq: importDseqBase + uint64(s.entry.Index)}
 		s.k.operated = append(s.k.operated, OperatorCommand{Call: call, At: s.entry.Index})
 	}
 }
@@ -257,7 +257,7 @@ func (s *signInCheck) devicesEnded(uid chat.UID, out *chat.Outcome, removed bool
 // cluster time. During an outage, it reports only users who have been unconfirmed for too long.
 func (k *Checks) StillSignedIn(now int64, outage bool) string {
 	s := k.signIn
-	good, dead, _ := s.count()
+	good, dead, _ := s.countTokens()
 	for _, a := range k.Ledger.Model.Accounts() {
 		t := s.newestToken(a)
 		if t == nil || s.provider.Epoch != k.w.Epoch() || len(k.Ledger.Open(a.UID)) == 0 {
@@ -272,7 +272,7 @@ func (k *Checks) StillSignedIn(now int64, outage bool) string {
 		case outage:
 		case g.Revoked && canTell, !g.Revoked && t.owner.admitted && s.excludes(g.Person.Claims()):
 			return fmt.Sprintf("somebody who is removed at the provider stays signed in\nit is %q", a.Name)
-		case g.Revoked && s.doubtOf(t) == 0 && k.Ledger.Model.Level() >= chat.Continuity:
+		case g.Revoked && s.unconfirmedSince(t) == 0 && k.Ledger.Model.Level() >= chat.Continuity:
 			return fmt.Sprintf("somebody who is removed at the provider is not in doubt\nit is %q", a.Name)
 		}
 	}

@@ -32,7 +32,7 @@ func (k *Checks) Exported(s *view.Server, snap *replica.Held, nth uint64) {
 		return
 	}
 	k.Looked(ofSnapshots)
-	if err := k.restores(s, snap); err != nil {
+	if err := k.checkSnapshotRoundTrip(s, snap); err != nil {
 		k.fail(ofSnapshots, "n%d's snapshot at %d: %v", s.ID, snap.Of.Mark.Index, err)
 	}
 }
@@ -52,7 +52,7 @@ func (k *Checks) SaveFailed(s *view.Server, save *replica.Save, err error) {
 	k.fail(ofSnapshots, "n%d installs what is no snapshot: %v", s.ID, err)
 }
 
-func (k *Checks) restores(s *view.Server, snap *replica.Held) error {
+func (k *Checks) checkSnapshotRoundTrip(s *view.Server, snap *replica.Held) error {
 	d := &disk.Disk{Tables: s.Disk.Tables, Staged: *snap}
 	d.Compact.Chain = k.w.Config(s).Raft.Chain
 	mark := snap.Of.Mark
@@ -70,11 +70,11 @@ func (k *Checks) restores(s *view.Server, snap *replica.Held) error {
 	case !bytes.Equal(again.Data, snap.Data):
 		return fmt.Errorf("read and written again it is other bytes")
 	}
-	one, err := k.revived(s, s.Disk)
+	one, err := k.replicaFromDisk(s, s.Disk)
 	if err != nil {
 		return err
 	}
-	two, err := k.revived(s, d)
+	two, err := k.replicaFromDisk(s, d)
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (k *Checks) restores(s *view.Server, snap *replica.Held) error {
 }
 
 // replicaFromDisk returns the replica that would result from starting s with the disk d now.
-func (k *Checks) revived(s *view.Server, d *disk.Disk) (*replica.Machine, error) {
+func (k *Checks) replicaFromDisk(s *view.Server, d *disk.Disk) (*replica.Machine, error) {
 	rec, err := d.Recover()
 	if err != nil {
 		return nil, err

@@ -21,22 +21,22 @@ import (
 
 // levelFacts is what one incarnation of a replica has learned about feature levels.
 type levelFacts struct {
-	knows uint8                       // the highest level that its own binary supports
-	told  [plan.MaxMachines + 1]uint8 // the level that each member last announced
-	asked uint8                       // the level that an operator requested while all members supported it
+	supported uint8                       // the highest level that its own binary supports
+	announced [plan.MaxMachines + 1]uint8 // the level that each member last announced
+	requested uint8                       // the level that an operator requested while all members supported it
 }
 
 func (l *levelFacts) hear(in replica.Knows) {
-	l.told[in.Member] = in.Level
-	if in.Level < l.asked {
-		l.asked = 0
+	l.announced[in.Member] = in.Level
+	if in.Level < l.requested {
+		l.requested = 0
 	}
 }
 
 // behind returns the members that are not known to support a level.
 func (l *levelFacts) behind(c *raft.Members, level uint8) (g Group) {
 	for _, s := range c.Servers {
-		if l.told[s.ID] < level {
+		if l.announced[s.ID] < level {
 			g |= GroupOf(s.ID)
 		}
 	}
@@ -62,8 +62,8 @@ func (k *Checks) levelInLog(s *view.Server) (level uint8) {
 
 // checkStoredLevel verifies that a server which has just started supports the level of its stored data. A server that
 // is repairing its log has not read its data yet.
-func (k *Checks) opensLevel(s *view.Server) {
-	if k.facts[s.ID].levels.knows == chat.NewestLevel || s.Disk.Hole() != 0 {
+func (k *Checks) checkStoredLevel(s *view.Server) {
+	if k.facts[s.ID].levels.supported == chat.NewestLevel || s.Disk.Hole() != 0 {
 		return
 	}
 	k.Looked(ofLevels)
@@ -74,9 +74,9 @@ func (k *Checks) opensLevel(s *view.Server) {
 	for i := range s.Disk.Log {
 		level = max(level, levelOfEntry(&s.Disk.Log[i]))
 	}
-	if level > k.facts[s.ID].levels.knows {
+	if level > k.facts[s.ID].levels.supported {
 		k.fail(ofLevels, "n%d opens data of feature level %d, and its program knows only level %d",
-			s.ID, level, k.facts[s.ID].levels.knows)
+			s.ID, level, k.facts[s.ID].levels.supported)
 	}
 }
 
@@ -85,15 +85,15 @@ func (k *Checks) levelsStepped(s *view.Server, in replica.Input) {
 	f := &k.facts[s.ID]
 	inForce := k.levels.at(s.Status.Applied)
 	// A server that is waiting for a repair applies nothing, and may have lost the row that stores the level.
-	if inForce > f.levels.knows && s.Status.Quarantine+s.Status.Mending == "" {
+	if inForce > f.levels.supported && s.Status.Quarantine+s.Status.Mending == "" {
 		k.fail(ofLevels, "n%d has applied entry %d under feature level %d, and its program knows only level %d",
-			s.ID, s.Status.Applied, inForce, k.facts[s.ID].levels.knows)
+			s.ID, s.Status.Applied, inForce, k.facts[s.ID].levels.supported)
 	}
 	if inForce == chat.NewestLevel || f.members == nil {
 		return
 	}
-	if level := levelRequested(in); level > f.levels.asked && f.levels.behind(f.members, level) == 0 {
-		f.levels.asked = level
+	if level := levelRequested(in); level > f.levels.requested && f.levels.behind(f.members, level) == 0 {
+		f.levels.requested = level
 	}
 	for i := f.last + 1; s.Leads() != 0 && i <= s.Status.Raft.Last.Index; i++ {
 		if list, _ := s.Machine.Raft().Entries(i, 0); list[0].Kind == raft.Command && levelOfEntry(&list[0]) > inForce {
@@ -129,7 +129,7 @@ func (k *Checks) proposesLevel(s *view.Server, at raft.Index, level uint8) {
 	case behind != 0:
 		k.fail(ofLevels, "n%d proposes feature level %d as entry %d, and %v have not told it that they know it",
 			s.ID, level, at, behind.IDs())
-	case level > chat.Rooms && f.levels.asked < level:
+	case level > chat.Rooms && f.levels.requested < level:
 		k.fail(ofLevels,
 			"n%d proposes feature level %d as entry %d, and no operator has asked for it since all members know it",
 			s.ID, level, at)
