@@ -121,11 +121,11 @@ func (d *Disk) Reopen() error {
 	if err := d.check(); err != nil {
 		return err
 	}
-	found, err := replica.LookTwice(func() replica.Look { return d.Trouble.look(d.look()) })
+	found, err := replica.LookTwice(func() replica.Look { return d.Trouble.look(d.inspect()) })
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(d.sums(), d.HeadIntact()); err != nil {
+	if err := errors.Join(d.checkRowChecksums(), d.HeadIntact()); err != nil {
 		return err
 	}
 	if found.Verdict != replica.Clean {
@@ -141,7 +141,7 @@ func (d *Disk) Reopen() error {
 }
 
 // inspect returns the verdict of a store that reads all of its data.
-func (d *Disk) look() replica.Look {
+func (d *Disk) inspect() replica.Look {
 	switch why := d.RowDamage(); {
 	case !d.LogIsReadable():
 		return replica.Look{Verdict: replica.EntryDamaged,
@@ -168,7 +168,7 @@ func (d *Disk) Recover() (replica.Recovered, error) {
 			Members: d.members},
 		Seq: d.Seq, Boot: d.Boot, End: d.MarkAt(d.Last()), Aside: d.Aside != nil,
 	}
-	found := d.look()
+	found := d.inspect()
 	rec.Verdict = found.Verdict
 	rec.Why = found.Why
 	rec.Condemned = d.RowDamage() != ""
@@ -240,7 +240,7 @@ func (d *Disk) Finish() (replica.Saved, error) {
 	}
 	err := d.Trouble.save(s)
 	if err == nil {
-		err = d.take(s, false)
+		err = d.applySave(s, false)
 	}
 	saved := replica.Saved{Seq: s.Seq, Digest: d.Digest}
 	if err == nil && s.Install != nil {
@@ -256,7 +256,7 @@ func (d *Disk) Finish() (replica.Saved, error) {
 
 // applySave applies a save atomically. If visible is true, the save is not synced, so it and all later saves are
 // visible but not durable.
-func (d *Disk) take(s *replica.Save, visible bool) error {
+func (d *Disk) applySave(s *replica.Save, visible bool) error {
 	was := d.Image
 	var undo undo
 	if err := d.Apply(s, &undo); err != nil {
@@ -280,7 +280,7 @@ func (d *Disk) FailSync(visible bool) error {
 	d.InFlight = nil
 	err := Trouble{plan.FsyncError, "fsync: input/output error"}.failure()
 	if visible {
-		if refused := d.take(s, true); refused != nil {
+		if refused := d.applySave(s, true); refused != nil {
 			err = refused
 		}
 	}
@@ -342,12 +342,12 @@ func (i *Image) Entry(at raft.Index) (raft.Entry, bool) {
 
 // Rows returns the stored rows in each of the ranges.
 func (d *Disk) Rows(ranges []row.Range) (replica.Rows, error) {
-	if err := d.usable(); err != nil {
+	if err := d.readError(); err != nil {
 		return replica.Rows{}, err
 	}
 	out := replica.Rows{Index: d.Applied, Sets: make([][]row.Row, len(ranges))}
 	for i, r := range ranges {
-		err := rangeable(r.Table)
+		err := checkRangeKey(r.Table)
 		if err == nil && !slices.Contains(d.Tables, r.Table) {
 			err = fmt.Errorf("range over %s, which is no table of this store", r.Table.Name)
 		}
@@ -362,7 +362,7 @@ func (d *Disk) Rows(ranges []row.Range) (replica.Rows, error) {
 }
 
 // checkRangeKey returns an error unless the table's key consists of one or two integers.
-func rangeable(t *row.Table) error {
+func checkRangeKey(t *row.Table) error {
 	bad := t.Key > 2
 	for _, c := range t.Columns[:t.Key] {
 		bad = bad || c.Kind != row.Int
@@ -417,7 +417,7 @@ func (d *Disk) Copy() Image {
 }
 
 // readError returns the reason why the disk cannot be read, or nil.
-func (d *Disk) usable() error {
+func (d *Disk) readError() error {
 	if d.poison != nil {
 		return d.poison
 	}
@@ -430,8 +430,8 @@ func (d *Disk) Scrub(int) (found replica.Scrubbed, err error) {
 	if d.poison != nil {
 		return found, d.poison
 	}
-	seen, err := replica.LookTwice(func() replica.Look { return d.Trouble.look(d.look()) })
-	if err = errors.Join(err, d.sums()); err != nil || seen.Verdict == replica.Clean {
+	seen, err := replica.LookTwice(func() replica.Look { return d.Trouble.look(d.inspect()) })
+	if err = errors.Join(err, d.checkRowChecksums()); err != nil || seen.Verdict == replica.Clean {
 		return found, err
 	}
 	if d.RowDamage() != "" {

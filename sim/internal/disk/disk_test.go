@@ -189,7 +189,7 @@ func TestCopyIsDamaged(t *testing.T) {
 	}{
 		{rowOf("edited", 3), rowOf("edit", 3), true},
 		{rowOf("removal", 3), rowOf("edited", 3), true},
-		{bumped(rowOf("activity_key", 3), 0), rowOf("activity", 3), true},
+		{withAlteredColumn(rowOf("activity_key", 3), 0), rowOf("activity", 3), true},
 		{rowOf("edited", 3), rowOf("edit", 2), false},
 		{rowOf("edited", 3), rowOf("activity", 3), false},
 	} {

@@ -40,7 +40,7 @@ func (d *Disk) BeginPurge(through raft.Index) (end func() error, err error) {
 	rows := len(d.Freed.Rows)
 	entries := len(d.Freed.Entries)
 	return func() error {
-		if err := d.usable(); err != nil {
+		if err := d.readError(); err != nil {
 			return err
 		}
 		d.Freed.Rows = slices.Clone(d.Freed.Rows[rows:])

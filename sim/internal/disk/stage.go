@@ -23,7 +23,7 @@ func (d *Disk) Export() (replica.Spool, error) {
 
 // Snapshot is like Export, but returns the in-memory snapshot.
 func (d *Disk) Snapshot() (*replica.Held, error) {
-	if err := d.usable(); err != nil {
+	if err := d.readError(); err != nil {
 		return nil, err
 	}
 	if d.Condemned {
@@ -56,7 +56,7 @@ func (d *Disk) Snapshot() (*replica.Held, error) {
 	case err != nil:
 		return nil, err
 	case held.Of.Digest != d.Digest:
-		return nil, damage{fmt.Sprintf("the rows have digest %v, %v was saved", held.Of.Digest, d.Digest)}
+		return nil, corruptionError{fmt.Sprintf("the rows have digest %v, %v was saved", held.Of.Digest, d.Digest)}
 	}
 	if err := d.Trouble.write(len(held.Data)); err != nil {
 		return nil, &replica.BadStage{Err: err}

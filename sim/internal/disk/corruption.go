@@ -25,20 +25,20 @@ type Scar struct {
 }
 
 // corruptionError is a store's report that data differs from what was written. It requires an operator's attention.
-type damage struct{ text string }
+type corruptionError struct{ text string }
 
-func (d damage) Error() string { return d.text }
+func (d corruptionError) Error() string { return d.text }
 
 // IsDamage reports whether an error is about corrupt data.
-func IsDamage(err error) bool { return errors.As(err, new(damage)) }
+func IsDamage(err error) bool { return errors.As(err, new(corruptionError)) }
 
 // check returns the errors that prevent the store from being opened at all.
 func (d *Disk) check() error {
 	if d.Wiped {
-		return damage{"there is no store here; restore it, or give the replica a new name"}
+		return corruptionError{"there is no store here; restore it, or give the replica a new name"}
 	}
 	if d.Foreign != 0 {
-		return damage{fmt.Sprintf("this is the store of n%d", d.Foreign)}
+		return corruptionError{fmt.Sprintf("this is the store of n%d", d.Foreign)}
 	}
 	return d.Trouble.open()
 }
@@ -46,16 +46,16 @@ func (d *Disk) check() error {
 // HeadIntact returns an error if the stored term and vote are corrupt.
 func (d *Disk) HeadIntact() error {
 	if slices.ContainsFunc(d.Scars, func(s Scar) bool { return s.Index == 0 && s.Row.Table == nil }) {
-		return damage{"the row of term and vote does not have the sum it was written with"}
+		return corruptionError{"the row of term and vote does not have the sum it was written with"}
 	}
 	return nil
 }
 
 // checkRowChecksums returns an error if any corrupt row would pass its checksum.
-func (d *Disk) sums() error {
+func (d *Disk) checkRowChecksums() error {
 	for i := range d.Scars {
 		if s := &d.Scars[i]; s.Row.Table != nil {
-			if err := s.shows(); err != nil {
+			if err := s.checkDetectable(); err != nil {
 				return err
 			}
 		}
@@ -64,7 +64,7 @@ func (d *Disk) sums() error {
 }
 
 // checkDetectable returns an error if the corrupt row still has its original checksum.
-func (s *Scar) shows() error {
+func (s *Scar) checkDetectable() error {
 	if !s.Gone && s.Row.Sum() == s.sum {
 		return fmt.Errorf("table %s: a row that is not as it was written passes for intact", s.Row.Table.Name)
 	}
@@ -96,10 +96,10 @@ func (d *Disk) verify(r row.Row) error {
 		if s.Row.Table != r.Table || s.Gone || row.CompareKeys(r.Table, s.Row.Values, r.Values) != 0 {
 			continue
 		}
-		if err := s.shows(); err != nil {
+		if err := s.checkDetectable(); err != nil {
 			return err
 		}
-		return damage{fmt.Sprintf("table %s: a row does not have the sum it was written with", r.Table.Name)}
+		return corruptionError{fmt.Sprintf("table %s: a row does not have the sum it was written with", r.Table.Name)}
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func (d *Disk) verify(r row.Row) error {
 // intact returns an error if the entry at an index is corrupt.
 func (d *Disk) intact(at raft.Index) error {
 	if s := d.ScarAt(at); s != nil {
-		return damage{fmt.Sprintf("entry %d does not have the sum it was written with", at)}
+		return corruptionError{fmt.Sprintf("entry %d does not have the sum it was written with", at)}
 	}
 	return nil
 }
@@ -192,11 +192,11 @@ const Restored = "found at the next start; the log is mended first, and then a s
 func Rots() []Rot {
 	const stays = "refuses to start, and stays down"
 	return []Rot{
-		{"entry changed", spoilEntry(func(d *Disk, at int, _ *plan.Roll) {
+		{"entry changed", corruptEntry(func(d *Disk, at int, _ *plan.Roll) {
 			e := &d.Log[at]
 			e.Data = append(slices.Clone(e.Data), 'x')
 		}), "", Refetched},
-		{"entry under another index", spoilEntry(func(d *Disk, at int, r *plan.Roll) {
+		{"entry under another index", corruptEntry(func(d *Disk, at int, r *plan.Roll) {
 			other := (at + 1 + r.UpTo(max(1, len(d.Log)-1))) % len(d.Log)
 			if other == at { // with only one entry, pretend that it came from a later index
 				d.Log[at].Index++
@@ -204,22 +204,22 @@ func Rots() []Rot {
 			}
 			d.Log[at] = d.Log[other]
 		}), "", Refetched},
-		{"entry gone", spoilEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true }),
+		{"entry gone", corruptEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true }),
 			"", Refetched},
-		{"row changed", spoilRow(ChangeRow), "", Heals},
-		{"row under another key", spoilRow(func(d *Disk, r row.Row) Scar {
+		{"row changed", corruptRow(ChangeRow), "", Heals},
+		{"row under another key", corruptRow(func(d *Disk, r row.Row) Scar {
 			was := r.Sum()
-			moved := bumped(r, 0)
+			moved := withAlteredColumn(r, 0)
 			if _, taken := d.find(moved); taken {
 				moved = r
-				moved = bumped(moved, len(r.Table.Columns)-1)
+				moved = withAlteredColumn(moved, len(r.Table.Columns)-1)
 			}
 			d.table(r.Table).remove(r)
 			d.table(r.Table).insert(moved)
 			return Scar{Row: moved, sum: was}
 		}), "", Heals},
 		{"block gone, with a row and an entry", func(d *Disk, r *plan.Roll) bool {
-			return spoilEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true })(d, r) &&
+			return corruptEntry(func(d *Disk, _ int, _ *plan.Roll) { d.Scars[len(d.Scars)-1].Gone = true })(d, r) &&
 				LoseRow(d, r)
 		}, "", Restored},
 		// An open store has its vote in memory, and rewrites it with every save.
@@ -231,7 +231,7 @@ func Rots() []Rot {
 }
 
 // LoseRow silently removes a random row.
-func LoseRow(d *Disk, r *plan.Roll) bool { return spoilRow(RemoveRow)(d, r) }
+func LoseRow(d *Disk, r *plan.Roll) bool { return corruptRow(RemoveRow)(d, r) }
 
 // RemoveRow removes a row without updating the store's digest, and returns the scar.
 func RemoveRow(d *Disk, r row.Row) Scar {
@@ -243,26 +243,26 @@ func RemoveRow(d *Disk, r row.Row) Scar {
 func ChangeRow(d *Disk, r row.Row) Scar {
 	was := r.Sum()
 	d.table(r.Table).remove(r)
-	r = bumped(r, len(r.Table.Columns)-1)
+	r = withAlteredColumn(r, len(r.Table.Columns)-1)
 	d.table(r.Table).insert(r)
 	return Scar{Row: r, sum: was}
 }
 
 // corruptEntry returns a function that applies how to a random entry, in a copy of the log.
-func spoilEntry(how func(d *Disk, at int, r *plan.Roll)) func(*Disk, *plan.Roll) bool {
+func corruptEntry(how func(d *Disk, at int, r *plan.Roll)) func(*Disk, *plan.Roll) bool {
 	return func(d *Disk, r *plan.Roll) bool {
-		return len(d.Log) > 0 && spoilEntryAt(d, r.UpTo(len(d.Log)), r, how)
+		return len(d.Log) > 0 && corruptEntryAt(d, r.UpTo(len(d.Log)), r, how)
 	}
 }
 
 // LoseEntry makes an entry of the log unreadable.
 func LoseEntry(d *Disk, i raft.Index) {
-	spoilEntryAt(d, int(i-d.Compact.Index-1), nil, func(d *Disk, _ int, _ *plan.Roll) {
+	corruptEntryAt(d, int(i-d.Compact.Index-1), nil, func(d *Disk, _ int, _ *plan.Roll) {
 		d.Scars[len(d.Scars)-1].Gone = true
 	})
 }
 
-func spoilEntryAt(d *Disk, at int, r *plan.Roll, how func(d *Disk, at int, r *plan.Roll)) bool {
+func corruptEntryAt(d *Disk, at int, r *plan.Roll, how func(d *Disk, at int, r *plan.Roll)) bool {
 	e := d.Log[at]
 	if d.ScarAt(e.Index) != nil || e.Index != d.Compact.Index+1+raft.Index(at) {
 		return false
@@ -275,7 +275,7 @@ func spoilEntryAt(d *Disk, at int, r *plan.Roll, how func(d *Disk, at int, r *pl
 }
 
 // corruptRow returns a function that applies how to a random intact row of any table.
-func spoilRow(how func(d *Disk, r row.Row) Scar) func(*Disk, *plan.Roll) bool {
+func corruptRow(how func(d *Disk, r row.Row) Scar) func(*Disk, *plan.Roll) bool {
 	return func(d *Disk, r *plan.Roll) bool {
 		first := r.UpTo(len(d.Tables))
 		for i := range d.Tables {
@@ -301,7 +301,7 @@ func (d *Disk) CopyIsDamaged(r row.Row) bool {
 			(keysCopiedIn[r.Table.Name] != other.Table.Name && keysCopiedIn[other.Table.Name] != r.Table.Name) {
 			return false
 		}
-		return r.Values[0].Int == other.Values[0].Int%bump && r.Values[1].Int == other.Values[1].Int
+		return r.Values[0].Int == other.Values[0].Int%alterationOffset && r.Values[1].Int == other.Values[1].Int
 	})
 }
 
@@ -315,13 +315,13 @@ func (d *Disk) AnyRow(t *row.Table, r *plan.Roll) (row.Row, bool) {
 	return run[r.UpTo(len(run))], true
 }
 
-const bump = 1 << 40 // higher than any ID in a simulation run
+const alterationOffset = 1 << 40 // higher than any ID in a simulation run
 
 // withAlteredColumn returns a copy of a row with a different value in one column.
-func bumped(r row.Row, col int) row.Row {
+func withAlteredColumn(r row.Row, col int) row.Row {
 	r.Values = slices.Clone(r.Values)
 	if r.Table.Columns[col].Kind == row.Int {
-		r.Values[col].Int += bump
+		r.Values[col].Int += alterationOffset
 	} else {
 		r.Values[col].Str += "~"
 	}
