@@ -14,7 +14,7 @@ import (
 	"parley/internal/founding"
 )
 
-const mostFounders = 5
+const maxFounders = 5
 
 // Scope defines the bounds of a search.
 type Scope struct {
@@ -27,13 +27,13 @@ type Scope struct {
 }
 
 // parentLink records how a state was first reached.
-type arrival struct {
-	from  *arrival
+type parentLink struct {
+	from  *parentLink
 	move  string
 	place int
 }
 
-func (a *arrival) String() string {
+func (a *parentLink) String() string {
 	var lines []string
 	for ; a != nil; a = a.from {
 		lines = append(lines, fmt.Sprintf("founder %d: %s", a.place, a.move))
@@ -45,20 +45,20 @@ func (a *arrival) String() string {
 // Search visits all states of a scope and returns their number. Its error describes a violated rule and a shortest path
 // to the violation.
 func Search(scope Scope) (states int, err error) {
-	first := newWorld(scope)
-	seen := map[world]*arrival{first: nil}
-	for queue := []*world{&first}; len(queue) > 0; queue = queue[1:] {
+	first := initialState(scope)
+	seen := map[searchState]*parentLink{first: nil}
+	for queue := []*searchState{&first}; len(queue) > 0; queue = queue[1:] {
 		from := queue[0]
 		path := seen[*queue[0]]
 		if broken := from.check(scope); broken != "" {
 			return len(seen), fmt.Errorf("%s, after:\n%v", broken, path)
 		}
-		var next world
-		from.moves(func(place int, move string, change func(*world)) {
+		var next searchState
+		from.moves(func(place int, move string, change func(*searchState)) {
 			next = *from
 			change(&next)
 			if _, known := seen[next]; !known {
-				seen[next] = &arrival{path, move, place}
+				seen[next] = &parentLink{path, move, place}
 				queue = append(queue, new(next))
 			}
 		})
@@ -67,42 +67,42 @@ func Search(scope Scope) (states int, err error) {
 }
 
 // check describes a violated rule, or returns "". It works on a copy of the state.
-func (w world) check(scope Scope) string {
+func (w searchState) check(scope Scope) string {
 	w.cluster()
 	if w.broken == "" && w.left.Losses == scope.Losses {
-		w.finish()
+		w.checkCompletes()
 	}
 	return w.broken
 }
 
 // tryMove applies a change to a copy of the state.
-type tryMove func(place int, move string, change func(*world))
+type tryMove func(place int, move string, change func(*searchState))
 
-func (w *world) moves(try tryMove) {
-	w.withCrashes(try, 0, "goes on", func(w *world, c crash) { w.advance(0, c) })
+func (w *searchState) moves(try tryMove) {
+	w.withCrashes(try, 0, "goes on", func(w *searchState, c crashPoint) { w.advance(0, c) })
 	for k, r := range w.places[0].round.open {
 		if r.Round != 0 {
 			w.requestMoves(try, k, r)
 		}
 	}
 	if r := w.late; r.Round != 0 {
-		w.withCrashes(try, r.Place, "gets the late request", func(w *world, c crash) {
+		w.withCrashes(try, r.Place, "gets the late request", func(w *searchState, c crashPoint) {
 			w.late = founding.Request{}
 			w.step(r.Place, r, c)
 		})
 	}
-	hasServer := slices.ContainsFunc(w.places[:], func(p place) bool { return p.server != "" })
+	hasServer := slices.ContainsFunc(w.places[:], func(p founderSlot) bool { return p.server != "" })
 	for i := range w.left.Founders {
 		empty := w.places[i].server == ""
 		if w.left.Crashes > 0 && empty {
-			try(i, "crashes", func(w *world) { w.kill(i) })
+			try(i, "crashes", func(w *searchState) { w.kill(i) })
 		}
 		if w.left.Losses > 0 {
-			try(i, "loses its volume", func(w *world) { w.loseVolume(i) })
+			try(i, "loses its volume", func(w *searchState) { w.loseVolume(i) })
 		}
 		// Operators don't replace a first founder that is still distributing the cluster's configuration.
 		if w.left.Joins > 0 && empty && hasServer && w.places[i].disk.Cluster == "" {
-			try(i, "joins as a new member", func(w *world) {
+			try(i, "joins as a new member", func(w *searchState) {
 				w.left.Joins--
 				w.becomeServer(i, w.cluster())
 			})
@@ -111,35 +111,35 @@ func (w *world) moves(try tryMove) {
 }
 
 // requestMoves tries each possible outcome of the first founder's request k.
-func (w *world) requestMoves(try tryMove, k int, r founding.Request) {
+func (w *searchState) requestMoves(try tryMove, k int, r founding.Request) {
 	var silence founding.Answer
-	w.withCrashes(try, r.Place, "is asked", func(w *world, c crash) { w.settle(0, k, w.step(r.Place, r, c)) })
-	try(r.Place, "cannot be reached", func(w *world) { w.settle(0, k, silence) })
-	try(r.Place, "is asked, and its answer is lost", func(w *world) {
+	w.withCrashes(try, r.Place, "is asked", func(w *searchState, c crashPoint) { w.completeRequest(0, k, w.step(r.Place, r, c)) })
+	try(r.Place, "cannot be reached", func(w *searchState) { w.completeRequest(0, k, silence) })
+	try(r.Place, "is asked, and its answer is lost", func(w *searchState) {
 		w.step(r.Place, r, noCrash)
-		w.settle(0, k, silence)
+		w.completeRequest(0, k, silence)
 	})
 	if w.left.Delays > 0 && r.Round != founding.Look {
-		try(r.Place, "will get its request late", func(w *world) {
+		try(r.Place, "will get its request late", func(w *searchState) {
 			w.left.Delays--
 			w.late = r
-			w.settle(0, k, silence)
+			w.completeRequest(0, k, silence)
 		})
 	}
 	for other := range w.left.Founders {
 		if w.left.Misdirects > 0 && other != r.Place && w.places[other].server == "" {
-			try(other, "gets another founder's request", func(w *world) {
+			try(other, "gets another founder's request", func(w *searchState) {
 				w.left.Misdirects--
-				w.settle(0, k, w.step(other, r, noCrash))
+				w.completeRequest(0, k, w.step(other, r, noCrash))
 			})
 		}
 	}
 }
 
-func (w *world) withCrashes(try tryMove, place int, move string, change func(*world, crash)) {
-	try(place, move, func(w *world) { change(w, noCrash) })
+func (w *searchState) withCrashes(try tryMove, place int, move string, change func(*searchState, crashPoint)) {
+	try(place, move, func(w *searchState) { change(w, noCrash) })
 	if w.left.Crashes > 0 {
-		try(place, move+", and crashes before it writes", func(w *world) { change(w, beforeWrite) })
-		try(place, move+", and crashes after it writes", func(w *world) { change(w, afterWrite) })
+		try(place, move+", and crashes before it writes", func(w *searchState) { change(w, beforeWrite) })
+		try(place, move+", and crashes after it writes", func(w *searchState) { change(w, afterWrite) })
 	}
 }

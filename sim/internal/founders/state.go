@@ -7,40 +7,40 @@ import (
 )
 
 // searchState is one state of the search. It is a comparable value, so it can be used as a map key.
-type world struct {
+type searchState struct {
 	left   Scope
-	places [mostFounders]place
+	places [maxFounders]founderSlot
 	late   founding.Request // a request that its sender has given up, and that is still in flight
 	broken string           // the rule that the last move violated
 }
 
 // founderSlot is a founder's address, with the volume and the process that are currently there.
-type place struct {
+type founderSlot struct {
 	disk    founding.State
 	server  string // the cluster of the server on the volume; empty if it has no server
 	founded string // the last cluster that any volume at this address has founded
 	machine founding.Machine
-	round   round
+	round   requestRound
 }
 
 // requestRound is a shell's state until all of its requests have a response or have timed out.
-type round struct {
+type requestRound struct {
 	size    int
-	open    [mostFounders - 1]founding.Request
-	answers [mostFounders - 1]founding.Answer
+	open    [maxFounders - 1]founding.Request
+	answers [maxFounders - 1]founding.Answer
 }
 
 // crashPoint specifies whether a process crashes at its next write to its volume.
-type crash uint8
+type crashPoint uint8
 
 const (
-	noCrash crash = iota
+	noCrash crashPoint = iota
 	beforeWrite
 	afterWrite
 )
 
-func newWorld(scope Scope) world {
-	w := world{left: scope}
+func initialState(scope Scope) searchState {
+	w := searchState{left: scope}
 	for i := range scope.Founders {
 		w.places[i].disk.Volume = founding.Volume(100 * (i + 1))
 		w.start(i)
@@ -49,22 +49,22 @@ func newWorld(scope Scope) world {
 }
 
 // start starts a new process. Each process of the first founder proposes a different cluster ID.
-func (w *world) start(i int) {
+func (w *searchState) start(i int) {
 	p := &w.places[i]
 	cfg := founding.Config{Place: i, Founders: w.left.Founders, Cluster: fmt.Sprint(p.disk.Volume)}
 	if i == 0 {
 		cfg.Cluster += fmt.Sprint(".", w.left.Crashes)
 	}
 	p.machine = founding.New(cfg, p.disk)
-	p.round = round{}
+	p.round = requestRound{}
 }
 
-func (w *world) kill(i int) {
+func (w *searchState) kill(i int) {
 	w.left.Crashes--
 	w.start(i)
 }
 
-func (w *world) loseVolume(i int) {
+func (w *searchState) loseVolume(i int) {
 	w.left.Losses--
 	p := &w.places[i]
 	p.disk = founding.State{Volume: p.disk.Volume + 1}
@@ -73,7 +73,7 @@ func (w *world) loseVolume(i int) {
 }
 
 // step acts as the shell. It passes an input to a founder's state machine and carries out the output.
-func (w *world) step(i int, in founding.Input, c crash) founding.Answer {
+func (w *searchState) step(i int, in founding.Input, c crashPoint) founding.Answer {
 	p := &w.places[i]
 	if p.server != "" {
 		return founding.Answer{Server: true}
@@ -103,7 +103,7 @@ func (w *world) step(i int, in founding.Input, c crash) founding.Answer {
 	return out.Answer
 }
 
-func (w *world) create(i int, cluster string) {
+func (w *searchState) create(i int, cluster string) {
 	if w.places[i].founded == cluster {
 		w.broken = fmt.Sprintf("an empty volume has become founder %d of cluster %s a second time", i, cluster)
 	}
@@ -111,31 +111,31 @@ func (w *world) create(i int, cluster string) {
 	w.becomeServer(i, cluster)
 }
 
-func (w *world) becomeServer(i int, cluster string) {
+func (w *searchState) becomeServer(i int, cluster string) {
 	p := &w.places[i]
-	*p = place{disk: founding.State{Volume: p.disk.Volume}, server: cluster, founded: p.founded}
+	*p = founderSlot{disk: founding.State{Volume: p.disk.Volume}, server: cluster, founded: p.founded}
 }
 
 // completeRequest records the response to request k of founder i.
-func (w *world) settle(i, k int, a founding.Answer) {
+func (w *searchState) completeRequest(i, k int, a founding.Answer) {
 	r := &w.places[i].round
 	r.open[k] = founding.Request{}
 	r.answers[k] = a
 }
 
 // advance starts founder i's next round, or ends its current round if all requests have completed.
-func (w *world) advance(i int, c crash) {
+func (w *searchState) advance(i int, c crashPoint) {
 	switch r := w.places[i].round; {
 	case r.size == 0:
 		w.step(i, founding.Tick{}, c)
-	case r.open == round{}.open:
-		w.places[i].round = round{}
+	case r.open == requestRound{}.open:
+		w.places[i].round = requestRound{}
 		w.step(i, founding.Answers(r.answers[:r.size]), c)
 	}
 }
 
 // cluster returns the cluster that the volumes know of, and records a violation if they know of two.
-func (w *world) cluster() (only string) {
+func (w *searchState) cluster() (only string) {
 	for i := range w.places {
 		switch known := w.places[i].server + w.places[i].disk.Cluster; {
 		case only == "":
@@ -148,13 +148,13 @@ func (w *world) cluster() (only string) {
 }
 
 // checkCompletes runs all founders without faults, and verifies that each becomes a server.
-func (w *world) finish() {
+func (w *searchState) checkCompletes() {
 	const enoughRounds = 12
 	for range enoughRounds {
 		for i := w.left.Founders - 1; i >= 0; i-- {
 			for k, r := range w.places[i].round.open {
 				if r.Round != 0 {
-					w.settle(i, k, w.step(r.Place, r, noCrash))
+					w.completeRequest(i, k, w.step(r.Place, r, noCrash))
 				}
 			}
 			w.advance(i, noCrash)
