@@ -21,11 +21,11 @@ type checker struct {
 	transferTerm         raft.Term // the last term that a leader has started by sending TimeoutNow
 	electedAt            time.Duration
 
-	majorityLost time.Duration                     // when the majority was lost; 0 while a majority is healthy
-	mayLoseUntil [plan.MaxVoters + 1]time.Duration // until when tabs may leave each server although it has recovered
-	changed      time.Duration                     // when a fault last began or ended
-	calmSince    time.Duration                     // since when no tab has been disconnected
-	returns      returns
+	majorityLost    time.Duration                     // when the majority was lost; 0 while a majority is healthy
+	mayLoseUntil    [plan.MaxVoters + 1]time.Duration // until when tabs may leave each server although it has recovered
+	faultsChangedAt time.Duration                     // when a fault last began or ended
+	calmSince       time.Duration                     // since when no tab has been disconnected
+	returns         reconnectStats
 }
 
 // absence is a period in which a tab has no feed at a healthy server.
@@ -35,12 +35,12 @@ type absence struct {
 }
 
 // reconnectStats summarises completed absences for the run's story.
-type returns struct {
+type reconnectStats struct {
 	pages, connections int
 	visible, hidden    time.Duration // the longest absence of a visible and of a hidden tab
 }
 
-const lookEvery = 50 * time.Millisecond
+const checkEvery = 50 * time.Millisecond
 
 func (c *Cluster) fail(format string, args ...any) { c.host.Fail(check.Availability, format, args...) }
 
@@ -57,11 +57,11 @@ func (k *checker) healthy() (n int) {
 func (k *checker) quorum() int { return len(k.servers)/2 + 1 }
 
 // faultStarting is called before a fault takes effect.
-func (k *checker) struck(s *server) {
-	k.changed = k.now()
+func (k *checker) faultStarting(s *server) {
+	k.faultsChangedAt = k.now()
 	if leader := k.leader(); leader == s || leader == nil {
 		k.transfers++ // the new leader may hand over to a voter with a lower ID
-		if s.suffers(plan.Resign) {
+		if s.hasFault(plan.Resign) {
 			k.transfers++
 		} else {
 			k.elections++
@@ -73,16 +73,16 @@ func (k *checker) struck(s *server) {
 	for _, p := range k.pages {
 		switch {
 		case p.absence.due != 0:
-			k.expect(p, p.limitOfSearch())
-		case p.feedAt == s && !s.suffers(plan.Resign):
-			k.expect(p, p.limitAfter(s.fault))
+			k.extendDeadline(p, p.searchLimit())
+		case p.feedAt == s && !s.hasFault(plan.Resign):
+			k.extendDeadline(p, p.limitAfter(s.fault))
 		}
 	}
 }
 
 // faultEnding is called before a fault ends.
-func (k *checker) healing(s *server) {
-	k.changed = k.now()
+func (k *checker) faultEnding(s *server) {
+	k.faultsChangedAt = k.now()
 	k.mayLoseUntil[s.id] = k.now() + suspicionLasts
 	for _, p := range k.pages {
 		if p.feedAt == s {
@@ -92,7 +92,7 @@ func (k *checker) healing(s *server) {
 	if k.majorityLost == 0 || k.healthy()+1 < k.quorum() {
 		return
 	}
-	if k.mayFallApart() {
+	if k.majorityOutageIsLong() {
 		k.elections++
 		k.transfers++
 		for _, other := range k.servers {
@@ -102,13 +102,13 @@ func (k *checker) healing(s *server) {
 	k.majorityLost = 0
 	for _, p := range k.pages {
 		if p.absence.due != 0 {
-			k.expect(p, p.limitOfSearch())
+			k.extendDeadline(p, p.searchLimit())
 		}
 	}
 }
 
 // majorityOutageIsLong reports whether the majority is unavailable for more than a short stall.
-func (k *checker) mayFallApart() bool {
+func (k *checker) majorityOutageIsLong() bool {
 	if k.majorityLost == 0 {
 		return false
 	}
@@ -117,7 +117,7 @@ func (k *checker) mayFallApart() bool {
 			continue
 		}
 		known := s.fault.began+lossKnownAfter <= k.majorityLost
-		stalls := s.suffers(plan.Pause) && s.fault.began == k.majorityLost && s.fault.lasts <= shortStall
+		stalls := s.hasFault(plan.Pause) && s.fault.began == k.majorityLost && s.fault.lasts <= shortStall
 		if !known && !stalls {
 			return true
 		}
@@ -126,7 +126,7 @@ func (k *checker) mayFallApart() bool {
 }
 
 // extendDeadline gives a tab at least the time within, from now, to get a feed at a healthy server.
-func (k *checker) expect(p *page, within time.Duration) {
+func (k *checker) extendDeadline(p *browserTab, within time.Duration) {
 	if p.absence.due == 0 {
 		p.absence = absence{since: k.now()}
 	}
@@ -134,26 +134,26 @@ func (k *checker) expect(p *page, within time.Duration) {
 }
 
 // leaving is called when a tab closes its feed, whether by its own decision or the server's.
-func (k *checker) leaving(p *page) {
+func (k *checker) leaving(p *browserTab) {
 	switch s := p.feedAt; {
 	case p.absence.due != 0:
 	case s.fault != nil:
-		k.expect(p, p.limitAfter(s.fault))
-	case k.now() < k.mayLoseUntil[s.id] || k.mayFallApart():
-		k.expect(p, p.limitOfSearch())
+		k.extendDeadline(p, p.limitAfter(s.fault))
+	case k.now() < k.mayLoseUntil[s.id] || k.majorityOutageIsLong():
+		k.extendDeadline(p, p.searchLimit())
 	default:
 		k.fail("a healthy server loses a page\n%v leaves n%d", p, s.id)
 	}
 }
 
-func (k *checker) returned(p *page) {
+func (k *checker) returned(p *browserTab) {
 	a := p.absence
 	r := &k.returns
 	if a.due == 0 {
 		return
 	}
 	if fault := p.feedAt.fault; fault != nil {
-		k.expect(p, p.limitAfter(fault))
+		k.extendDeadline(p, p.limitAfter(fault))
 		return
 	}
 	away := k.now() - a.since
@@ -173,7 +173,7 @@ func (k *checker) returned(p *page) {
 // roleChanged is called before p.role changes.
 func (k *checker) roleChanged(p *process, role raft.Role) {
 	switch {
-	case k.phase == founding:
+	case k.phase == settingUp:
 	case role.Kind == raft.Leader:
 		k.host.Stats.Elections++
 		k.electedAt = k.now()
@@ -183,13 +183,13 @@ func (k *checker) roleChanged(p *process, role raft.Role) {
 			left = &k.transfers
 			how = "a transfer"
 		}
-		k.say("n%d leads term %d, after %s", p.id, role.Term, how)
+		k.narrate("n%d leads term %d, after %s", p.id, role.Term, how)
 		*left--
 		if *left < 0 {
 			k.fail("n%d leads term %d after %s that no fault explains", p.id, role.Term, how)
 		}
 	case p.role.Kind == raft.Leader:
-		k.say("n%d leads no more", p.id)
+		k.narrate("n%d leads no more", p.id)
 	}
 }
 
@@ -200,14 +200,14 @@ func (k *checker) stepped(p *process, in replica.Input, sends []replica.PeerMess
 			k.transferTerm = m.Raft.Term + 1
 		}
 		if ack, ok := in.(replica.Ack); ok && m.Presence != nil && m.Presence.Now && p.byID[ack.Conn] != nil {
-			k.hurried(p, p.byID[ack.Conn].page)
+			k.checkUrgentAck(p, p.byID[ack.Conn].page)
 		}
 	}
 }
 
 // checkUrgentAck is called when an acknowledgement requests its own commit. That is justified only if the reader's
 // queue is filling up.
-func (k *checker) hurried(p *process, reader *page) {
+func (k *checker) checkUrgentAck(p *process, reader *browserTab) {
 	feed, _ := p.machine.Chat().Attach(chat.DeviceID(reader.device))
 	if queued := feed.Length - feed.Cursor; queued < chat.RoomQueue/2 {
 		k.fail("a reader forces a commit\n%v at n%d has only %d of %d events in its queue",
@@ -216,21 +216,21 @@ func (k *checker) hurried(p *process, reader *page) {
 }
 
 // checkRowBacklog verifies that unsaved rows don't pile up while every commit depends on this server's disk.
-func (k *checker) saving(p *process, s *replica.Save) {
+func (k *checker) checkRowBacklog(p *process, s *replica.Save) {
 	if len(s.Effects) == 0 || k.healthy() != k.quorum() || k.healthy() == len(k.servers) || p.fault != nil {
 		return
 	}
 	for _, other := range k.servers {
-		if other.suffers(plan.Resign) && other.process != nil {
+		if other.hasFault(plan.Resign) && other.process != nil {
 			return
 		}
 	}
 	first := p.appliedAt[p.disk.Applied]
 	last := p.appliedAt[s.Applied-1]
-	knownAt := max(k.changed, k.electedAt) + lossKnownAfter // only a leader can detect that a silent server is down
+	knownAt := max(k.faultsChangedAt, k.electedAt) + lossKnownAfter // only a leader can detect that a silent server is down
 	gathered := last - max(first, knownAt)
 	takes := p.scaled(times(len(s.Effects), rowCost))
-	if gathered > gatherAtMost && takes > holdUpAtMost {
+	if gathered > maxRowBatchAge && takes > maxRowSaveTime {
 		k.fail("rows hold up commits while a server is down\nn%d has gathered %d rows for %v, and needs %v to save them",
 			p.id, len(s.Effects), rounded(last-first), rounded(takes))
 	}
@@ -242,12 +242,12 @@ func (k *checker) watch() {
 	if stopping := k.watchServers(); k.majorityLost != 0 || k.watchPages() > 0 || stopping {
 		k.calmSince = k.now()
 	} else if r := k.returns; r.pages > 0 {
-		k.say("%d pages are back, with %d connections. Phones apart, visible ones were away for up to %v, hidden ones for %v",
+		k.narrate("%d pages are back, with %d connections. Phones apart, visible ones were away for up to %v, hidden ones for %v",
 			r.pages, r.connections, rounded(r.visible), rounded(r.hidden))
-		k.returns = returns{}
+		k.returns = reconnectStats{}
 	}
 	if k.now() < max(time.Duration(k.plan.Chaos), k.calmSince+calmFor) {
-		k.host.After(lookEvery, "look", 0, k.watch)
+		k.host.After(checkEvery, "look", 0, k.watch)
 		return
 	}
 	k.phase = ending
@@ -260,19 +260,19 @@ func (k *checker) watchServers() (stopping bool) {
 	for _, s := range k.servers {
 		switch {
 		case s.process == nil:
-		case s.suffers(plan.Resign):
+		case s.hasFault(plan.Resign):
 			stopping = true
-			k.changed = k.now()
-		case s.suffers(plan.Isolate) && len(k.servers) > 1 && k.now() > s.fault.began+letGoWithin &&
+			k.faultsChangedAt = k.now()
+		case s.hasFault(plan.Isolate) && len(k.servers) > 1 && k.now() > s.fault.began+closeFeedsWithin &&
 			s.process.feeds > 0:
-			k.fail("n%d is cut off from its peers, and still has %d feeds after %v", s.id, s.process.feeds, letGoWithin)
+			k.fail("n%d is cut off from its peers, and still has %d feeds after %v", s.id, s.process.feeds, closeFeedsWithin)
 		}
 	}
 	return stopping
 }
 
 func (k *checker) watchPages() (away int) {
-	var late *page
+	var late *browserTab
 	for _, p := range k.pages {
 		if p.absence.due != 0 {
 			away++
@@ -289,10 +289,10 @@ func (k *checker) watchPages() (away int) {
 }
 
 func (k *checker) awaitMessages(until time.Duration) {
-	missing := k.missing()
+	missing := k.describeMissing()
 	k.done = missing == "" || k.now() >= until
 	if !k.done {
-		k.host.After(lookEvery, "look", 0, func() { k.awaitMessages(until) })
+		k.host.After(checkEvery, "look", 0, func() { k.awaitMessages(until) })
 	} else if missing != "" {
 		k.fail("the cluster is still behind %v after people have stopped writing\n%s", settleWithin, missing)
 	}
@@ -300,7 +300,7 @@ func (k *checker) awaitMessages(until time.Duration) {
 
 // describeMissing describes a tab that is waiting for a response, or whose messages differ from the acknowledged ones.
 // It returns "" if there is none.
-func (k *checker) missing() string {
+func (k *checker) describeMissing() string {
 	for _, p := range k.pages {
 		if len(p.commands)+len(p.calls) > 0 {
 			return fmt.Sprintf("%v has %d commands to send, and %d open calls", p, len(p.commands), len(p.calls))
@@ -314,7 +314,7 @@ func (k *checker) missing() string {
 	return ""
 }
 
-func (p *page) String() string {
+func (p *browserTab) String() string {
 	kind := "hidden"
 	if p.visible {
 		kind = "visible"

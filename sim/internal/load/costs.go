@@ -31,12 +31,12 @@ const (
 
 	// A reconnecting tab calls whoami, attaches its feed, requests heartbeats and makes four queries. The feed and the
 	// history are read from the store.
-	returnCost = handshakeCost + requestCost + 7*callCost + 3*fetchCost
+	reconnectCost = handshakeCost + requestCost + 7*callCost + 3*fetchCost
 )
 
 // maxUtilization is the highest load, in percent, that the surviving servers are expected to handle. Above it, queues
 // grow long even without a fault.
-const mostUtilization = 60
+const maxUtilization = 60
 
 func times(n int, each time.Duration) time.Duration { return time.Duration(n) * each }
 

@@ -17,13 +17,13 @@ type outage struct {
 	pages int           // how many tabs had a feed at the server
 }
 
-func (s *server) suffers(kind plan.FaultKind) bool { return s.fault != nil && s.fault.kind == kind }
+func (s *server) hasFault(kind plan.FaultKind) bool { return s.fault != nil && s.fault.kind == kind }
 
 func (c *Cluster) scheduleFaults() {
 	for _, f := range c.plan.Faults {
 		c.host.After(time.Duration(f.At)-c.now(), "fault", f.ID, func() {
 			if s := c.victim(f); s != nil && s.fault == nil && f.At <= c.plan.Chaos {
-				s.strike(f)
+				s.injectFault(f)
 			}
 		})
 	}
@@ -44,13 +44,13 @@ func (c *Cluster) victim(f plan.Fault) *server {
 	return nil
 }
 
-func (s *server) strike(f plan.Fault) {
+func (s *server) injectFault(f plan.Fault) {
 	p := s.process
 	f.On = plan.Target(tape.Node(s.id).String())
 	s.host.Struck(f)
-	s.say("%s of n%d for %v, which is a %v and has %d feeds", f.Kind, s.id, f.For, p.role.Kind, p.feeds)
+	s.narrate("%s of n%d for %v, which is a %v and has %d feeds", f.Kind, s.id, f.For, p.role.Kind, p.feeds)
 	s.fault = &outage{kind: f.Kind, began: s.now(), lasts: time.Duration(f.For), pages: p.feeds}
-	s.checker.struck(s)
+	s.checker.faultStarting(s)
 	switch f.Kind {
 	case plan.Crash:
 		p.stopped()
@@ -59,7 +59,7 @@ func (s *server) strike(f plan.Fault) {
 		p.after(stopLimit, p.stopped)
 	case plan.Pause:
 		p.frozen = true
-		p.outline()
+		p.recordState()
 		s.host.Tape.Tell(tape.Fact{Kind: tape.FactPaused, On: tape.Node(s.id), M: uint64(f.For)})
 		s.healLater(p.wake)
 	case plan.Isolate:
@@ -77,8 +77,8 @@ func (p *process) stopped() {
 
 func (s *server) healLater(heal func()) {
 	s.host.After(s.fault.lasts, "heal", uint64(s.id), func() {
-		s.say("n%d is back", s.id)
-		s.checker.healing(s)
+		s.narrate("n%d is back", s.id)
+		s.checker.faultEnding(s)
 		s.fault = nil
 		heal()
 	})

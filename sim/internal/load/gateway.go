@@ -18,7 +18,7 @@ type gateway struct {
 	// All connections, including closed ones until the next heartbeat tick.
 	connections []*connection
 	byID        map[replica.Conn]*connection // the connections with a session; never iterated
-	forwards    []forward
+	forwards    []forwardedCommand
 }
 
 // ownConn is the connection ID for the server's own calls. Calls that a peer forwards use the peer's server ID.
@@ -27,22 +27,22 @@ const ownConn replica.Conn = 0
 // connection is a WebSocket, or a single HTTP request with which a tab searches for a server. Each has its own
 // handshake.
 type connection struct {
-	id       replica.Conn
-	page     *page
-	process  *process           // nil if the server is down
-	request  *pagerules.Request // nil for a WebSocket
-	up, down stream
-	left     bool
+	id          replica.Conn
+	page        *browserTab
+	process     *process           // nil if the server is down
+	request     *pagerules.Request // nil for a WebSocket
+	up, down    stream
+	closedByTab bool
 
 	// The remaining fields are the server's state.
-	closed    bool
-	reader    goroutine
-	outbox    *frame       // the next frame to write, or nil
-	command   replica.Call // the last command, in case it has to be forwarded
-	hasFeed   bool
-	beatTicks int // heartbeat interval in ticks; 0 if the tab wants no heartbeats
-	quiet     int // ticks since the last frame
-	lastBeat  *beat
+	closed         bool
+	reader         goroutine
+	outbox         *frame       // the next frame to write, or nil
+	command        replica.Call // the last command, in case it has to be forwarded
+	hasFeed        bool
+	heartbeatTicks int // heartbeat interval in ticks; 0 if the tab wants no heartbeats
+	idleTicks      int // ticks since the last frame
+	lastHeartbeat  *heartbeat
 }
 
 // frame holds the parts of a server's WebSocket frame that a tab reads.
@@ -51,7 +51,7 @@ type frame struct {
 	events   []chat.Event
 	replies  []reply
 	probe    pagerules.Verdict
-	beat     *beat
+	beat     *heartbeat
 	ended    bool // the frame closes the feed, with a reason
 	last     bool // the socket closes after this frame
 	// moved means that the frame's empty heartbeat tells the tab to reconnect immediately. No later heartbeat replaces
@@ -67,7 +67,7 @@ type reply struct {
 }
 
 // forwardedCommand is a command that is waiting for the leader's response.
-type forward struct {
+type forwardedCommand struct {
 	conn   *connection
 	call   uint64
 	leader raft.ID
@@ -75,7 +75,7 @@ type forward struct {
 
 // toServer runs do when a packet that is sent now reaches the server's kernel.
 func (c *connection) toServer(do func()) {
-	c.process.after(c.up.delay(c.page.now(), c.page.latency), do)
+	c.process.after(c.up.nextDelay(c.page.now(), c.page.latency), do)
 }
 
 // send delivers a frame to the server, and runs do once the server has read it.
@@ -90,8 +90,8 @@ func (c *connection) send(do func(*process)) {
 }
 
 func (c *connection) toPage(do func()) {
-	c.page.after(c.down.delay(c.page.now(), c.page.latency), func() {
-		if !c.left {
+	c.page.after(c.down.nextDelay(c.page.now(), c.page.latency), func() {
+		if !c.closedByTab {
 			do()
 		}
 	})
@@ -102,10 +102,10 @@ func (c *connection) reset() { c.toPage(func() { c.page.closed(c) }) }
 
 // leave closes the tab's side of the connection. c may be nil.
 func (c *connection) leave() {
-	if c == nil || c.left {
+	if c == nil || c.closedByTab {
 		return
 	}
-	c.left = true
+	c.closedByTab = true
 	if c.process != nil {
 		c.toServer(func() { c.process.hangUp(c) })
 	}
@@ -122,7 +122,7 @@ func (p *process) hangUp(c *connection) {
 // listen queues a connection that a tab opens now, after the three-way TCP handshake.
 func (p *process) listen(c *connection) {
 	p.connections = append(p.connections, c)
-	p.after(c.up.delay(p.now(), 3*c.page.latency), func() {
+	p.after(c.up.nextDelay(p.now(), 3*c.page.latency), func() {
 		p.backlog = append(p.backlog, c)
 		if len(p.backlog) == 1 {
 			p.accept(p.now())
@@ -139,7 +139,7 @@ func (p *process) accept(since time.Duration) {
 			Queued: len(p.fromClients),
 		}
 		pause := replica.AcceptPause(pressure, p.now()-since)
-		if pause > 0 && p.phase != founding && !p.backlog[0].closed {
+		if pause > 0 && p.phase != settingUp && !p.backlog[0].closed {
 			p.after(pause, func() { p.accept(since) })
 			return
 		}
@@ -172,7 +172,7 @@ func (p *process) open(c *connection) {
 	}
 	p.byID[c.id] = c
 	if c.request != nil {
-		p.call(c.page.sign(c, replica.Call{Query: replica.Whoami{}}))
+		p.call(c.page.withCredentials(c, replica.Call{Query: replica.Whoami{}}))
 	} else {
 		c.toPage(func() { c.page.opened(c) })
 	}
@@ -193,7 +193,7 @@ func (p *process) frameFor(c *connection) *frame {
 func (p *process) write(c *connection) {
 	f := c.outbox
 	c.outbox = nil
-	c.quiet = 0
+	c.idleTicks = 0
 	c.toPage(func() { c.page.receive(c, f) })
 	if f.last {
 		p.hangUp(c)
@@ -203,9 +203,9 @@ func (p *process) write(c *connection) {
 
 // maxTabsToldReason mirrors a limit in realnet/web. A server with more tabs than this closes their feeds without giving
 // a reason.
-const searchingPages = 32
+const maxTabsToldReason = 32
 
-func (p *process) handOutToClients(out *replica.Output) {
+func (p *process) sendToClients(out *replica.Output) {
 	for _, a := range out.Attached {
 		if c := p.byID[a.Conn]; c != nil {
 			p.frameFor(c).attached = &a
@@ -225,10 +225,10 @@ func (p *process) handOutToClients(out *replica.Output) {
 		switch c := p.byID[closing.Conn]; {
 		case c == nil:
 		case closing.Moved:
-			p.sendBeat(c, &beat{})
+			p.sendHeartbeat(c, &heartbeat{})
 			p.frameFor(c).moved = true
 			p.frameFor(c).last = true
-		case closing.Why == replica.Resume && len(p.byID) > searchingPages:
+		case closing.Why == replica.Resume && len(p.byID) > maxTabsToldReason:
 			p.frameFor(c).last = true
 		default:
 			p.frameFor(c).ended = true
@@ -245,10 +245,10 @@ func (p *process) reply(r *replica.Reply) {
 	switch {
 	case r.Conn == ownConn:
 		p.answerProbes(r.Class == session.Applied)
-	case r.Conn == founderConn:
-		p.founded = append(p.founded, *r)
+	case r.Conn == setupConn:
+		p.setupReplies = append(p.setupReplies, *r)
 	case int(r.Conn) <= len(p.servers):
-		p.tell(raft.ID(r.Conn), func(to *process) { to.forwardAnswered(short) })
+		p.sendToPeer(raft.ID(r.Conn), func(to *process) { to.forwardAnswered(short) })
 	case c != nil && c.command.ID == r.ID && r.Code == string(replica.NotLeader) && r.Leader != 0:
 		p.forward(c, r.Leader)
 	default:
@@ -264,13 +264,13 @@ func (p *process) answer(c *connection, r reply) {
 func (p *process) forward(c *connection, leader raft.ID) {
 	call := c.command
 	call.Conn = replica.Conn(p.id)
-	p.forwards = append(p.forwards, forward{c, call.ID, leader})
-	p.tell(leader, func(to *process) { to.call(call) })
+	p.forwards = append(p.forwards, forwardedCommand{c, call.ID, leader})
+	p.sendToPeer(leader, func(to *process) { to.call(call) })
 	p.giveUpForwards(func(id raft.ID) bool { return p.servers[id-1].process == nil })
 }
 
 func (p *process) forwardAnswered(r reply) {
-	if i := slices.IndexFunc(p.forwards, func(f forward) bool { return f.call == r.id }); i >= 0 {
+	if i := slices.IndexFunc(p.forwards, func(f forwardedCommand) bool { return f.call == r.id }); i >= 0 {
 		p.answer(p.forwards[i].conn, r)
 		p.forwards = slices.Delete(p.forwards, i, i+1)
 	}

@@ -22,8 +22,8 @@ func Generate(p plan.Plan) plan.Plan {
 	for range p.Voters {
 		p.Load.Speeds = append(p.Load.Speeds, oneOf(r, 50, 70, 100, 100))
 	}
-	drawFaults(&p, r, scene(p.Seed%uint64(scenes)))
-	for utilization(&p) > mostUtilization {
+	drawFaults(&p, r, faultScenario(p.Seed%uint64(numScenarios)))
+	for utilization(&p) > maxUtilization {
 		for i := range p.Load.Speeds {
 			p.Load.Speeds[i] += 5
 		}
@@ -35,20 +35,20 @@ func oneOf[T any](r *plan.Roll, values ...T) T { return values[r.UpTo(len(values
 
 // faultScenario selects a run's faults. Consecutive seeds cycle through the scenarios, so a few seeds cover all of
 // them.
-type scene int
+type faultScenario int
 
 const (
-	kill scene = iota
+	kill faultScenario = iota
 	plannedStop
 	freeze
 	stallWhileDown
 	cutOff
 	cutOffWhileDown // the leader believes that the others need it
 	restartThenKill // the second server to fail has half of all tabs
-	scenes
+	numScenarios
 )
 
-func drawFaults(p *plan.Plan, r *plan.Roll, s scene) {
+func drawFaults(p *plan.Plan, r *plan.Roll, s faultScenario) {
 	const forGood = 10 * time.Minute
 	// Start at a random time between two batches of rows.
 	at := plan.LoadBegins + r.Between(500*time.Millisecond, 3500*time.Millisecond)

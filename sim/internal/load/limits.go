@@ -9,11 +9,11 @@ import (
 // The checker's time limits are derived from the promises to users and from the cost of work. None is imported from the
 // code under test, so a regression cannot move its own limit.
 const (
-	afterKill     = time.Second // reconnection after a crash, including the election
-	afterStop     = 500 * time.Millisecond
-	noticeVisible = time.Second // for a visible tab to detect a frozen server; 2 s with afterKill
-	noticeHidden  = 9 * time.Second
-	letGoWithin   = 3 * time.Second // for a partitioned server
+	afterKill        = time.Second // reconnection after a crash, including the election
+	afterStop        = 500 * time.Millisecond
+	noticeVisible    = time.Second // for a visible tab to detect a frozen server; 2 s with afterKill
+	noticeHidden     = 9 * time.Second
+	closeFeedsWithin = 3 * time.Second // for a partitioned server
 
 	// shortStall is the longest stall of a server that the majority needs during which the other servers must keep
 	// their tabs.
@@ -21,9 +21,9 @@ const (
 
 	// spreadPerPage is how long reconnections are spread out, per tab. Hidden tabs let visible ones go first, and a
 	// graceful shutdown paces all tabs.
-	spreadPerPage = 4 * time.Millisecond
-	stopWithin    = 5 * time.Second
-	tripsToReturn = 6 // socket close, TCP, TLS, HTTP, whoami and attach
+	spreadPerPage       = 4 * time.Millisecond
+	stopWithin          = 5 * time.Second
+	reconnectRoundTrips = 6 // socket close, TCP, TLS, HTTP, whoami and attach
 
 	olderNoticeVisible = 4 * time.Second // for tabs of release 0.4
 	olderNoticeHidden  = 32 * time.Second
@@ -35,8 +35,8 @@ const (
 
 	// A batch of rows must not both accumulate for longer than maxRowBatchAge and take longer than maxRowSaveTime to
 	// save.
-	gatherAtMost = time.Second
-	holdUpAtMost = 20 * time.Millisecond
+	maxRowBatchAge = time.Second
+	maxRowSaveTime = 20 * time.Millisecond
 
 	calmFor      = 1500 * time.Millisecond
 	settleWithin = 5 * time.Second
@@ -44,8 +44,8 @@ const (
 
 // limitAfter returns how long a tab may be disconnected after a fault of its server. After a graceful shutdown, the
 // time counts from when the tab is told to move.
-func (p *page) limitAfter(o *outage) time.Duration {
-	work := p.timeToTake(o.pages, returnCost)
+func (p *browserTab) limitAfter(o *outage) time.Duration {
+	work := p.timeToServe(o.pages, reconnectCost)
 	spread := time.Duration(0)
 	if !p.visible {
 		spread = times(o.pages, spreadPerPage)
@@ -54,12 +54,12 @@ func (p *page) limitAfter(o *outage) time.Duration {
 	if p.visible && p.latency != phoneLatency {
 		ahead = 2 * work / visibleEvery // the visible tabs, and equally many hidden ones
 	}
-	limit := 2 * tripsToReturn * p.latency
+	limit := 2 * reconnectRoundTrips * p.latency
 	if p.older && !p.visible {
 		limit += olderSpread
 	}
 	if p.checker.healthy() < len(p.servers)-1 { // its standby may be the other server that is down
-		limit += p.limitOfSearch()
+		limit += p.searchLimit()
 	}
 	switch o.kind {
 	case plan.Crash:
@@ -68,14 +68,14 @@ func (p *page) limitAfter(o *outage) time.Duration {
 		return limit + afterStop + max(0, work-min(times(o.pages, spreadPerPage), stopWithin))
 	case plan.Pause:
 		if !p.older {
-			return limit + p.noticesFreeze() + afterKill + ahead
+			return limit + p.freezeDetectionTime() + afterKill + ahead
 		}
-		return 2*limit + p.noticesFreeze() + afterKill + p.timeToTake(o.pages, p.searchCost())
+		return 2*limit + p.freezeDetectionTime() + afterKill + p.timeToServe(o.pages, p.searchCost())
 	}
-	return 2*limit + letGoWithin + afterKill + max(spread, ahead)
+	return 2*limit + closeFeedsWithin + afterKill + max(spread, ahead)
 }
 
-func (p *page) noticesFreeze() time.Duration {
+func (p *browserTab) freezeDetectionTime() time.Duration {
 	switch {
 	case p.older && p.visible:
 		return olderNoticeVisible
@@ -88,18 +88,18 @@ func (p *page) noticesFreeze() time.Duration {
 }
 
 // searchLimit returns the limit for a tab that is hit by a second fault. All tabs may be searching for a server then.
-func (p *page) limitOfSearch() time.Duration {
-	return longestRetry + 4*tripsToReturn*p.latency + p.timeToTake(len(p.pages), p.searchCost())
+func (p *browserTab) searchLimit() time.Duration {
+	return longestRetry + 4*reconnectRoundTrips*p.latency + p.timeToServe(len(p.pages), p.searchCost())
 }
 
 // searchCost returns the CPU cost of a reconnection in which the tab first queries every other server.
 func (c *Cluster) searchCost() time.Duration {
-	return returnCost + times(len(c.servers)-1, handshakeCost+requestCost+callCost)
+	return reconnectCost + times(len(c.servers)-1, handshakeCost+requestCost+callCost)
 }
 
 // timeToServe returns how long the slowest surviving server needs for its share of the given number of tabs, using the
 // CPU time that its normal workload leaves.
-func (c *Cluster) timeToTake(pages int, each time.Duration) time.Duration {
+func (c *Cluster) timeToServe(pages int, each time.Duration) time.Duration {
 	share := times(pages, each) / time.Duration(max(c.checker.healthy(), c.checker.quorum()))
 	return share * 100 * 100 / time.Duration(capacity(c.plan)*(100-utilization(c.plan)))
 }

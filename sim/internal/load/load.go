@@ -38,23 +38,23 @@ type Host struct {
 
 // Cluster holds the servers and browser tabs of one plan.
 type Cluster struct {
-	host    Host
-	plan    *plan.Plan
-	servers []*server
-	pages   []*page
-	rooms   []*room
-	phase   phase
-	lastID  uint64          // the last ID given to a connection or a call
-	log     []entry         // by index, as the most recent leader wrote it
-	founded []replica.Reply // unread responses to the calls that set up the team
-	checker checker
-	story   []string
+	host         Host
+	plan         *plan.Plan
+	servers      []*server
+	pages        []*browserTab
+	rooms        []*room
+	phase        phase
+	lastID       uint64          // the last ID given to a connection or a call
+	log          []entry         // by index, as the most recent leader wrote it
+	setupReplies []replica.Reply // unread responses to the calls that set up the team
+	checker      checker
+	story        []string
 }
 
 type phase uint8
 
 const (
-	founding phase = iota // users sign up and connect, and work costs no time
+	settingUp phase = iota // users sign up and connect, and work costs no time
 	working
 	ending // users have stopped sending messages
 )
@@ -63,36 +63,36 @@ const (
 const (
 	forServers plan.Purpose = 100 + iota
 	forPages
-	forHabits
+	forWorkload
 	forPlans
 )
 
 // New returns the cluster for a plan that has a Load.
 func New(p *plan.Plan, host Host) *Cluster {
-	c := &Cluster{host: host, plan: p, lastID: uint64(founderConn)}
+	c := &Cluster{host: host, plan: p, lastID: uint64(setupConn)}
 	c.checker.Cluster = c
 	for _, id := range p.VoterIDs() {
 		c.servers = append(c.servers, newServer(c, id))
 	}
 	for i := range p.Load.Pages {
-		c.pages = append(c.pages, newPage(c, i))
+		c.pages = append(c.pages, newTab(c, i))
 	}
 	return c
 }
 
 // Run sets up the cluster, and runs the workload until the plan's faults are over and all tabs have reconnected.
 func (c *Cluster) Run() {
-	if busy := utilization(c.plan); busy > mostUtilization {
+	if busy := utilization(c.plan); busy > maxUtilization {
 		c.host.Fail("budget", "the slowest survivor would be %d %% busy, and recovery is demanded only up to %d %%: "+
-			"give the plan fewer pages or messages, or faster servers", busy, mostUtilization)
+			"give the plan fewer pages or messages, or faster servers", busy, maxUtilization)
 		return
 	}
-	if !c.found() {
+	if !c.setUp() {
 		c.fail("the pages are not online after %v, though nothing costs time yet", plan.LoadBegins)
 		return
 	}
 	c.phase = working
-	c.startHabits()
+	c.startWorkload()
 	c.scheduleFaults()
 	c.checker.watch()
 	c.host.RunUntil(time.Hour, func() bool { return c.checker.done })
@@ -120,7 +120,7 @@ func (c *Cluster) roll(purpose plan.Purpose, actor int) *plan.Roll {
 	return plan.Dice(c.plan.Seed).Roll(purpose, uint64(actor))
 }
 
-func (c *Cluster) say(format string, args ...any) {
+func (c *Cluster) narrate(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	c.story = append(c.story, fmt.Sprintf("at %v: %s", c.now().Round(time.Millisecond), text))
 	c.host.Tape.Tell(tape.Fact{Kind: tape.FactNote, Text: text})
@@ -142,7 +142,7 @@ func (c *Cluster) leader() (best *server) {
 type stream struct{ last time.Duration }
 
 // nextDelay returns the delay for a packet that is sent now, such that it arrives after all earlier packets.
-func (s *stream) delay(now, latency time.Duration) time.Duration {
+func (s *stream) nextDelay(now, latency time.Duration) time.Duration {
 	s.last = max(s.last+1, now+latency)
 	return s.last - now
 }
@@ -161,7 +161,7 @@ func (a *alarm) set(now, at time.Duration) bool {
 }
 
 // fires reports whether the event that was scheduled for at is still current, and clears the alarm if so.
-func (a *alarm) rings(at time.Duration) bool {
+func (a *alarm) fires(at time.Duration) bool {
 	if a.at != at {
 		return false
 	}

@@ -32,7 +32,7 @@ const (
 	stalledAfter      = 20 * time.Millisecond
 	grace             = 10 * time.Millisecond
 	spacingPerSession = 15 * time.Microsecond
-	mostSpacing       = 25 * time.Millisecond
+	maxGroupSpacing   = 25 * time.Millisecond
 	groupAge          = 5 * time.Millisecond
 )
 
@@ -75,7 +75,7 @@ func (p *process) round() {
 	p.proposeGroup()
 	p.tick()
 	cost := roundCost + times(len(inputs), inputCost) + times(len(p.out.Pushes), pushCost)
-	p.work(&p.stepper, cost+times(p.newEvents(), eventCost), p.endRound)
+	p.work(&p.stepper, cost+times(p.countNewEvents(), eventCost), p.endRound)
 }
 
 func (p *process) step(in replica.Input) {
@@ -85,7 +85,7 @@ func (p *process) step(in replica.Input) {
 	if role := p.machine.Role(); role != p.role {
 		p.checker.roleChanged(p, role)
 		p.role = role
-		p.outline()
+		p.recordState()
 		p.host.Tape.Tell(tape.Fact{
 			Kind: tape.FactRole, On: tape.Node(p.id), To: tape.Node(role.Leader), N: uint64(role.Term),
 			M: uint64(role.Kind),
@@ -99,10 +99,10 @@ func (p *process) proposeGroup() {
 		return
 	}
 	p.step(replica.Calls{List: p.commands})
-	if p.role.Kind == raft.Leader && p.phase != founding {
+	if p.role.Kind == raft.Leader && p.phase != settingUp {
 		p.nextGroup = p.now() + groupAge
 		if len(p.commands) > 1 {
-			p.nextGroup = p.now() + min(times(len(p.byID), spacingPerSession), mostSpacing)
+			p.nextGroup = p.now() + min(times(len(p.byID), spacingPerSession), maxGroupSpacing)
 		}
 	}
 	p.commands = nil
@@ -123,7 +123,7 @@ func (p *process) tick() {
 }
 
 // countNewEvents returns the number of events in the entries that this round has applied.
-func (p *process) newEvents() (n int) {
+func (p *process) countNewEvents() (n int) {
 	status := p.machine.Status()
 	for ; p.applied < status.Applied && int(p.applied) < len(p.log); p.applied++ {
 		n += p.log[p.applied].events
@@ -160,7 +160,7 @@ func (p *process) endRound() {
 		return
 	}
 	for _, m := range out.Sends {
-		p.tell(m.To, func(to *process) { to.post(replica.Peer{Message: &m}) })
+		p.sendToPeer(m.To, func(to *process) { to.post(replica.Peer{Message: &m}) })
 	}
 	if out.Save != nil {
 		p.save(out.Save)
@@ -168,7 +168,7 @@ func (p *process) endRound() {
 	for _, f := range out.Fetches {
 		p.fetch(f)
 	}
-	p.handOutToClients(out)
+	p.sendToClients(out)
 	p.announceLosses()
 	if out.Idle {
 		p.work(&p.writer, 0, p.stopped) // queued behind the frames that are still to be written
@@ -188,7 +188,7 @@ func (p *process) awaitWork() {
 		p.beginRound()
 	case p.timer.set(p.now(), due):
 		p.after(due-p.now(), func() {
-			if p.timer.rings(due) {
+			if p.timer.fires(due) {
 				p.beginRound()
 			}
 		})

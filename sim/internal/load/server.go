@@ -33,12 +33,12 @@ type process struct {
 	frozen  bool
 	overdue []func() // events that became due while the process was frozen
 
-	keeper, reader     goroutine // the goroutines that write to and read from the store
-	senders, receivers [plan.MaxVoters + 1]goroutine
+	storeWriter, reader goroutine // the goroutines that write to and read from the store
+	senders, receivers  [plan.MaxVoters + 1]goroutine
 
 	loop
 	gateway
-	beats
+	heartbeatState
 }
 
 func newServer(c *Cluster, id raft.ID) *server {
@@ -73,12 +73,12 @@ func (s *server) start() {
 	p.applied = recovered.Raft.Applied
 	p.byID = map[replica.Conn]*connection{}
 	s.process = p
-	p.outline()
+	p.recordState()
 	s.host.Tape.Tell(tape.Fact{Kind: tape.FactBorn, On: tape.Node(s.id), N: s.disk.Boot, M: uint64(s.disk.Last())})
 	for _, id := range s.plan.VoterIDs() {
 		p.post(replica.Knows{Member: id, Level: chat.NewestLevel})
 	}
-	p.after(s.random.Between(0, beatTick), p.tickBeats)
+	p.after(s.random.Between(0, heartbeatTick), p.tickHeartbeats)
 }
 
 // must panics on an error that only a bug can cause, because these disks never fail. The simulation reports the panic.
@@ -91,7 +91,7 @@ func (s *server) must(err error) {
 // exit ends the process, and the kernel closes its connections.
 func (p *process) exit() {
 	p.server.process = nil
-	p.outline()
+	p.recordState()
 	p.host.Tape.Tell(tape.Fact{Kind: tape.FactDied, On: tape.Node(p.id)})
 	for _, conn := range p.connections {
 		conn.reset()
@@ -117,7 +117,7 @@ func (p *process) after(d time.Duration, do func()) {
 
 func (p *process) wake() {
 	p.frozen = false
-	p.outline()
+	p.recordState()
 	p.host.Tape.Tell(tape.Fact{Kind: tape.FactWoke, On: tape.Node(p.id)})
 	for _, do := range p.overdue {
 		do()
@@ -127,7 +127,7 @@ func (p *process) wake() {
 
 // work queues a job on a goroutine. cost is its CPU time on the reference machine.
 func (p *process) work(g *goroutine, cost time.Duration, done func()) {
-	if p.phase == founding {
+	if p.phase == settingUp {
 		cost = 0
 	}
 	p.cpu.add(g, p.scaled(cost), done)
@@ -138,15 +138,15 @@ func (s *server) scaled(cost time.Duration) time.Duration {
 }
 
 // randomDelay returns a random duration for a packet or a sync.
-func (s *server) between(least, most plan.Span) time.Duration {
-	if s.phase == founding {
+func (s *server) randomDelay(least, most plan.Span) time.Duration {
+	if s.phase == settingUp {
 		return time.Microsecond
 	}
 	return s.random.Between(time.Duration(least), time.Duration(most))
 }
 
 // sendToPeer sends a message to a peer. It costs CPU time on both sides.
-func (p *process) tell(peer raft.ID, arrived func(to *process)) {
+func (p *process) sendToPeer(peer raft.ID, arrived func(to *process)) {
 	if to := p.servers[peer-1]; to.process != nil {
 		p.work(&p.senders[peer], peerCost, func() { p.transmit(to, arrived) })
 	}
@@ -156,12 +156,12 @@ func (s *server) transmit(peer *server, arrived func(to *process)) {
 	s.host.Stats.Packets++
 	to := peer.process
 	network := &s.plan.Network
-	if to == nil || s.suffers(plan.Isolate) || peer.suffers(plan.Isolate) {
+	if to == nil || s.hasFault(plan.Isolate) || peer.hasFault(plan.Isolate) {
 		s.host.Stats.Lost++
 		return
 	}
-	latency := s.between(network.DelayMin, network.DelayMax)
-	to.after(s.links[peer.id].delay(s.now(), latency), func() {
+	latency := s.randomDelay(network.DelayMin, network.DelayMax)
+	to.after(s.links[peer.id].nextDelay(s.now(), latency), func() {
 		to.work(&to.receivers[s.id], peerCost, func() { arrived(to) })
 	})
 }
@@ -177,9 +177,9 @@ func (p *process) save(s *replica.Save) {
 	if p.role.Kind == raft.Leader {
 		p.noteEntries(s.Append)
 	}
-	p.checker.saving(p, s)
-	sync := p.between(p.plan.Knobs.SaveMin, p.plan.Knobs.SaveMax)
-	p.work(&p.keeper, saveCost+times(len(s.Effects), rowCost), func() {
+	p.checker.checkRowBacklog(p, s)
+	sync := p.randomDelay(p.plan.Knobs.SaveMin, p.plan.Knobs.SaveMax)
+	p.work(&p.storeWriter, saveCost+times(len(s.Effects), rowCost), func() {
 		p.after(sync, func() {
 			saved, err := p.disk.Save(*s)
 			p.must(err)
@@ -197,7 +197,7 @@ func (p *process) fetch(f replica.Fetch) {
 }
 
 // recordState records the server's current state for the HTML report.
-func (p *process) outline() {
+func (p *process) recordState() {
 	t := p.host.Tape
 	state := tape.Candidate
 	switch {

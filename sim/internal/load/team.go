@@ -18,13 +18,13 @@ var roomKinds = [...]struct{ members, percent int }{{20, 71}, {100, 22}, {1000, 
 
 const (
 	visibleEvery = 5
-	founderConn  = replica.Conn(plan.MaxVoters + 1)
+	setupConn    = replica.Conn(plan.MaxVoters + 1)
 )
 
 type room struct {
 	id      chat.ConversationID
 	name    string
-	members []*page
+	members []*browserTab
 	sent    uint64 // number of acknowledged messages
 }
 
@@ -33,7 +33,7 @@ func (c *Cluster) roomNamed(name string) *room {
 }
 
 // setUp starts the servers, signs up all users and opens their tabs. It reports whether all tabs are online in time.
-func (c *Cluster) found() bool {
+func (c *Cluster) setUp() bool {
 	for _, s := range c.servers {
 		s.start()
 	}
@@ -46,7 +46,7 @@ func (c *Cluster) found() bool {
 		p.step(pagerules.Connect{})
 	}
 	c.waitUntil(plan.LoadBegins)
-	return !slices.ContainsFunc(c.pages, func(p *page) bool { return p.feedAt == nil })
+	return !slices.ContainsFunc(c.pages, func(p *browserTab) bool { return p.feedAt == nil })
 }
 
 func (c *Cluster) waitUntil(at time.Duration) {
@@ -104,35 +104,35 @@ func (c *Cluster) makeRooms() bool {
 func (c *Cluster) callLeader(calls []replica.Call, atOnce int) (results []chat.Result, ok bool) {
 	for some := range slices.Chunk(calls, atOnce) {
 		for _, call := range some {
-			call.Conn = founderConn
+			call.Conn = setupConn
 			call.ID = c.newID()
 			c.leader().process.call(call)
 		}
-		if !c.host.RunUntil(time.Second, func() bool { return len(c.founded) == len(some) }) {
+		if !c.host.RunUntil(time.Second, func() bool { return len(c.setupReplies) == len(some) }) {
 			return nil, false
 		}
-		slices.SortFunc(c.founded, func(a, b replica.Reply) int { return cmp.Compare(a.ID, b.ID) })
-		for _, r := range c.founded {
+		slices.SortFunc(c.setupReplies, func(a, b replica.Reply) int { return cmp.Compare(a.ID, b.ID) })
+		for _, r := range c.setupReplies {
 			if r.Code != "" {
 				c.fail("a call that founds the team is refused with %s", r.Code)
 				return nil, false
 			}
 			results = append(results, r.Result)
 		}
-		c.founded = nil
+		c.setupReplies = nil
 	}
 	return results, true
 }
 
-func (c *Cluster) startHabits() {
+func (c *Cluster) startWorkload() {
 	load := c.plan.Load
-	c.repeat(c.roll(forHabits, 0), load.Messages, func(r *plan.Roll) {
+	c.repeat(c.roll(forWorkload, 0), load.Messages, func(r *plan.Roll) {
 		c.someVisible(r, load.Pages).write(someKind(r))
 	})
-	c.repeat(c.roll(forHabits, 1), load.Messages/2, func(r *plan.Roll) {
+	c.repeat(c.roll(forWorkload, 1), load.Messages/2, func(r *plan.Roll) {
 		c.someVisible(r, load.Pages).scroll(someKind(r))
 	})
-	c.repeat(c.roll(forHabits, 2), load.BusyRoom, func(r *plan.Roll) {
+	c.repeat(c.roll(forWorkload, 2), load.BusyRoom, func(r *plan.Roll) {
 		c.someVisible(r, min(load.Pages, roomKinds[busyKind].members)).write(busyKind)
 	})
 }
@@ -154,7 +154,7 @@ func (c *Cluster) repeat(r *plan.Roll, perSecond int, do func(*plan.Roll)) {
 	})
 }
 
-func (c *Cluster) someVisible(r *plan.Roll, among int) *page {
+func (c *Cluster) someVisible(r *plan.Roll, among int) *browserTab {
 	return c.pages[r.UpTo(among)/visibleEvery*visibleEvery]
 }
 

@@ -12,7 +12,7 @@ import (
 
 // chatState is a tab's state for the calls and the feed on its socket. The intervals in this file are those of the real
 // web app.
-type chatting struct {
+type chatState struct {
 	calls    []openCall // oldest first
 	whoami   uint64     // ID of the whoami call, whose response lets the tab attach its feed
 	commands []chat.Command
@@ -29,15 +29,15 @@ type openCall struct {
 }
 
 const (
-	ackAfter    = 7 * time.Second // the actual delay is random, up to twice this
-	ackEvents   = 32
-	markAfter   = 400 * time.Millisecond
-	repeatAfter = 250 * time.Millisecond
+	ackAfter   = 7 * time.Second // the actual delay is random, up to twice this
+	ackEvents  = 32
+	markAfter  = 400 * time.Millisecond
+	retryAfter = 250 * time.Millisecond
 
 	recountWithin = 10 * time.Second // unread rooms are fetched within this time after a reconnection
 )
 
-func (p *page) sign(c *connection, call replica.Call) replica.Call {
+func (p *browserTab) withCredentials(c *connection, call replica.Call) replica.Call {
 	call.Conn = c.id
 	call.ID = p.newID()
 	call.Device = p.device
@@ -45,9 +45,9 @@ func (p *page) sign(c *connection, call replica.Call) replica.Call {
 	return call
 }
 
-func (p *page) call(call replica.Call) (id uint64) {
+func (p *browserTab) call(call replica.Call) (id uint64) {
 	c := p.socket
-	call = p.sign(c, call)
+	call = p.withCredentials(c, call)
 	c.send(func(to *process) {
 		if call.Command != nil {
 			c.command = call
@@ -59,7 +59,7 @@ func (p *page) call(call replica.Call) (id uint64) {
 	return call.ID
 }
 
-func (p *page) noteBusy() {
+func (p *browserTab) noteBusy() {
 	since := pagerules.Never
 	if len(p.calls) > 0 {
 		since = p.calls[0].since
@@ -67,17 +67,19 @@ func (p *page) noteBusy() {
 	p.step(pagerules.Busy{Since: since})
 }
 
-func (p *page) tell(in replica.Input) { p.socket.send(func(to *process) { to.postFromClient(in) }) }
+func (p *browserTab) tell(in replica.Input) {
+	p.socket.send(func(to *process) { to.postFromClient(in) })
+}
 
-func (p *page) identify() { p.whoami = p.call(replica.Call{Query: replica.Whoami{}}) }
+func (p *browserTab) identify() { p.whoami = p.call(replica.Call{Query: replica.Whoami{}}) }
 
-func (p *page) ask(q replica.Query) {
+func (p *browserTab) query(q replica.Query) {
 	if p.feedAt != nil && p.phase == working {
 		p.call(replica.Call{Query: q})
 	}
 }
 
-func (p *page) read(f *frame) {
+func (p *browserTab) read(f *frame) {
 	if f.attached != nil {
 		p.attached(f.attached)
 	}
@@ -95,35 +97,35 @@ func (p *page) read(f *frame) {
 	}
 }
 
-func (p *page) attached(a *replica.Attached) {
+func (p *browserTab) attached(a *replica.Attached) {
 	p.host.Stats.Attached++
 	p.feedAt = p.socket.process.server
 	p.n = a.After
 	p.acked = a.After
 	p.checker.returned(p)
-	p.ask(replica.ListConversations{Groups: true})
-	p.ask(replica.ListErased{})
-	p.ask(replica.ShowNotify{})
+	p.query(replica.ListConversations{Groups: true})
+	p.query(replica.ListErased{})
+	p.query(replica.ShowNotify{})
 	p.sendCommand()
-	if p.phase != founding {
+	if p.phase != settingUp {
 		yield := p.random.Between(p.rules.Yield()/2, 3*p.rules.Yield()/2)
-		p.after(yield, func() { p.scroll(p.openKind()) })
+		p.after(yield, func() { p.scroll(p.openRoomKind()) })
 		p.after(yield+p.random.Between(0, recountWithin), p.fetchUnread)
 	}
 }
 
-func (p *page) fetchUnread() {
+func (p *browserTab) fetchUnread() {
 	for kind, seen := range p.seen {
-		if seen > 0 && (!p.visible || kind != p.openKind()) {
+		if seen > 0 && (!p.visible || kind != p.openRoomKind()) {
 			p.scroll(kind)
 		}
 	}
 }
 
 // openRoomKind returns the index in roomKinds of the room that the tab displays.
-func (p *page) openKind() int { return p.number / visibleEvery % len(roomKinds) }
+func (p *browserTab) openRoomKind() int { return p.number / visibleEvery % len(roomKinds) }
 
-func (p *page) show(e chat.Event) {
+func (p *browserTab) show(e chat.Event) {
 	p.host.Stats.Pushed++
 	kind := slices.IndexFunc(p.rooms[:], func(r *room) bool { return r.id == e.Conversation })
 	if e.N != p.n+1 || kind < 0 || e.From > p.seen[kind]+1 {
@@ -135,7 +137,7 @@ func (p *page) show(e chat.Event) {
 	isNew := e.To > p.seen[kind]
 	p.n = e.N
 	p.seen[kind] = max(p.seen[kind], e.To)
-	if isNew && p.visible && kind == p.openKind() && !p.marking {
+	if isNew && p.visible && kind == p.openRoomKind() && !p.marking {
 		p.marking = true
 		p.after(markAfter, func() {
 			p.marking = false
@@ -144,14 +146,14 @@ func (p *page) show(e chat.Event) {
 	}
 }
 
-func (p *page) acknowledge() {
+func (p *browserTab) acknowledge() {
 	if p.feedAt != nil && p.n > p.acked {
 		p.acked = p.n
 		p.tell(replica.Ack{Conn: p.socket.id, Sub: 1, N: p.n})
 	}
 }
 
-func (p *page) answered(r reply) {
+func (p *browserTab) answered(r reply) {
 	i := slices.IndexFunc(p.calls, func(c openCall) bool { return c.id == r.id })
 	if i < 0 {
 		return
@@ -172,28 +174,28 @@ func (p *page) answered(r reply) {
 	case query == nil && r.code == "":
 		p.commandDone()
 	case query == nil:
-		p.after(repeatAfter, p.sendCommand)
+		p.after(retryAfter, p.sendCommand)
 	case r.code != "":
-		p.after(repeatAfter, func() { p.ask(query) })
+		p.after(retryAfter, func() { p.query(query) })
 	}
 }
 
-func (p *page) write(kind int) {
+func (p *browserTab) write(kind int) {
 	p.submit(chat.Send{To: p.rooms[kind].name, ToUID: chat.UID(p.rooms[kind].id), Body: "hello"})
 }
 
-func (p *page) scroll(kind int) {
-	p.ask(replica.History{Conversation: p.rooms[kind].id, Latest: true, Limit: 50, WithoutReplies: true})
+func (p *browserTab) scroll(kind int) {
+	p.query(replica.History{Conversation: p.rooms[kind].id, Latest: true, Limit: 50, WithoutReplies: true})
 }
 
-func (p *page) submit(cmd chat.Command) {
+func (p *browserTab) submit(cmd chat.Command) {
 	if p.phase == working {
 		p.commands = append(p.commands, cmd)
 		p.sendCommand()
 	}
 }
 
-func (p *page) sendCommand() {
+func (p *browserTab) sendCommand() {
 	isOpen := slices.ContainsFunc(p.calls, func(c openCall) bool { return c.query == nil })
 	if len(p.commands) > 0 && p.feedAt != nil && !isOpen {
 		p.host.Stats.Attempts++
@@ -201,7 +203,7 @@ func (p *page) sendCommand() {
 	}
 }
 
-func (p *page) commandDone() {
+func (p *browserTab) commandDone() {
 	p.host.Stats.Acknowledged++
 	if send, ok := p.commands[0].(chat.Send); ok {
 		p.roomNamed(send.To).sent++

@@ -14,7 +14,7 @@ import (
 
 // browserTab is one user's open tab of the web app. Its failover rules decide where it connects, and this file provides
 // their sockets and timers.
-type page struct {
+type browserTab struct {
 	*Cluster
 	number  int
 	visible bool
@@ -34,7 +34,7 @@ type page struct {
 	feedAt   *server // the server of its feed; nil if the tab knows that it has no feed
 	absence  absence
 
-	chatting
+	chatState
 }
 
 // One tab in phoneEvery has a slow connection.
@@ -43,9 +43,9 @@ const (
 	phoneLatency = 100 * time.Millisecond
 )
 
-func newPage(c *Cluster, number int) *page {
+func newTab(c *Cluster, number int) *browserTab {
 	r := c.roll(forPages, number)
-	p := &page{
+	p := &browserTab{
 		Cluster: c, number: number, random: r, visible: number%visibleEvery == 0,
 		older: r.UpTo(100) < c.plan.Load.OlderPages, latency: r.Between(time.Millisecond, 10*time.Millisecond),
 	}
@@ -63,23 +63,23 @@ func newPage(c *Cluster, number int) *page {
 	return p
 }
 
-func (p *page) after(d time.Duration, do func()) { p.host.After(d, "page", uint64(p.number), do) }
+func (p *browserTab) after(d time.Duration, do func()) { p.host.After(d, "page", uint64(p.number), do) }
 
-func (p *page) step(in pagerules.Input) {
+func (p *browserTab) step(in pagerules.Input) {
 	var out pagerules.Output
 	p.rules.Step(p.now(), in, &out)
 	p.closeConnections(&out)
 	p.useConnections(&out)
 	if due := max(p.rules.Deadline(), p.now()); p.timer.set(p.now(), due) {
 		p.after(due-p.now(), func() {
-			if p.timer.rings(due) {
+			if p.timer.fires(due) {
 				p.step(pagerules.Tick{})
 			}
 		})
 	}
 }
 
-func (p *page) closeConnections(out *pagerules.Output) {
+func (p *browserTab) closeConnections(out *pagerules.Output) {
 	if out.EndSearch {
 		for _, c := range p.requests {
 			c.leave()
@@ -101,7 +101,7 @@ func (p *page) closeConnections(out *pagerules.Output) {
 	}
 }
 
-func (p *page) useConnections(out *pagerules.Output) {
+func (p *browserTab) useConnections(out *pagerules.Output) {
 	if out.Dial {
 		p.socket = p.dial(p.rules.Server(), nil)
 	}
@@ -114,7 +114,7 @@ func (p *page) useConnections(out *pagerules.Output) {
 		p.identify()
 	}
 	if out.Beats != 0 && p.socket != nil {
-		p.askForBeats(p.socket, out.Beats)
+		p.requestHeartbeats(p.socket, out.Beats)
 	}
 	if out.Probe {
 		c := p.socket
@@ -125,7 +125,7 @@ func (p *page) useConnections(out *pagerules.Output) {
 	}
 }
 
-func (p *page) dial(place int, request *pagerules.Request) *connection {
+func (p *browserTab) dial(place int, request *pagerules.Request) *connection {
 	c := &connection{id: replica.Conn(p.newID()), page: p, process: p.servers[place].process, request: request}
 	p.absence.connections++
 	if c.process == nil {
@@ -136,20 +136,20 @@ func (p *page) dial(place int, request *pagerules.Request) *connection {
 	return c
 }
 
-func (p *page) opened(c *connection) {
+func (p *browserTab) opened(c *connection) {
 	if c == p.inquiry {
-		p.askForBeats(c, pagerules.VisibleBeat)
+		p.requestHeartbeats(c, pagerules.VisibleBeat)
 		return
 	}
 	p.step(pagerules.Opened{})
 	p.identify()
 }
 
-func (p *page) askForBeats(c *connection, every time.Duration) {
-	c.send(func(to *process) { to.startBeats(c, every) })
+func (p *browserTab) requestHeartbeats(c *connection, every time.Duration) {
+	c.send(func(to *process) { to.startHeartbeats(c, every) })
 }
 
-func (p *page) closed(c *connection) {
+func (p *browserTab) closed(c *connection) {
 	c.leave()
 	switch {
 	case c.request != nil:
@@ -159,7 +159,7 @@ func (p *page) closed(c *connection) {
 	}
 }
 
-func (p *page) receive(c *connection, f *frame) {
+func (p *browserTab) receive(c *connection, f *frame) {
 	switch {
 	case c.request != nil:
 		c.leave()

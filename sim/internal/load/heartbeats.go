@@ -11,7 +11,7 @@ import (
 
 // heartbeatState models the heartbeats with which a server tells browser tabs that it is usable. It mirrors realnet's
 // heartbeats and transport.Freshness.
-type beats struct {
+type heartbeatState struct {
 	ticks      int
 	current    bool      // a probe has succeeded since the last tick
 	lost       []raft.ID // the unreachable members that were last announced
@@ -19,14 +19,14 @@ type beats struct {
 	probes     []func(current bool) // callbacks that wait for the same barrier read
 }
 
-type beat struct {
+type heartbeat struct {
 	pagerules.Beat
 	lost []raft.ID
 }
 
 const (
-	beatTick = 700 * time.Millisecond
-	freshFor = 100 * time.Millisecond
+	heartbeatTick = 700 * time.Millisecond
+	freshFor      = 100 * time.Millisecond
 )
 
 func (p *process) probe(answer func(current bool)) {
@@ -50,33 +50,33 @@ func (p *process) answerProbes(current bool) {
 	p.probes = nil
 }
 
-func (p *process) startBeats(c *connection, every time.Duration) {
+func (p *process) startHeartbeats(c *connection, every time.Duration) {
 	p.work(&p.stepper, inputCost, func() {
-		c.beatTicks = int(max(1, every/beatTick))
-		p.sendBeat(c, p.newBeat(false))
+		c.heartbeatTicks = int(max(1, every/heartbeatTick))
+		p.sendHeartbeat(c, p.newHeartbeat(false))
 	})
 }
 
-func (p *process) tickBeats() {
+func (p *process) tickHeartbeats() {
 	p.work(&p.stepper, roundCost, func() {
 		p.connections = slices.DeleteFunc(p.connections, func(c *connection) bool { return c.closed })
-		beat := p.newBeat(p.current)
+		beat := p.newHeartbeat(p.current)
 		p.ticks++
 		p.current = false
 		for _, c := range p.connections {
-			if c.beatTicks == 0 {
+			if c.heartbeatTicks == 0 {
 				continue
 			}
-			c.quiet++
-			hasTurn := (p.ticks+c.page.number)%c.beatTicks == 0
+			c.idleTicks++
+			hasTurn := (p.ticks+c.page.number)%c.heartbeatTicks == 0
 			// During setup, every tab gets every heartbeat, so that the tabs start out like tabs that have been open
 			// for a long time.
-			if c.quiet >= c.beatTicks || p.phase == founding || (hasTurn && c.lastBeat.Beat != beat.Beat) {
-				p.sendBeat(c, beat)
+			if c.idleTicks >= c.heartbeatTicks || p.phase == settingUp || (hasTurn && c.lastHeartbeat.Beat != beat.Beat) {
+				p.sendHeartbeat(c, beat)
 			}
 		}
 		p.probe(func(current bool) { p.current = current })
-		p.after(beatTick, p.tickBeats)
+		p.after(heartbeatTick, p.tickHeartbeats)
 	})
 }
 
@@ -89,23 +89,23 @@ func (p *process) announceLosses() {
 	if !more {
 		return
 	}
-	beat := p.newBeat(false)
+	beat := p.newHeartbeat(false)
 	for _, c := range p.connections {
-		if c.beatTicks != 0 && !c.hasFeed {
-			p.sendBeat(c, beat)
+		if c.heartbeatTicks != 0 && !c.hasFeed {
+			p.sendHeartbeat(c, beat)
 		}
 	}
 }
 
-func (p *process) newBeat(current bool) *beat {
+func (p *process) newHeartbeat(current bool) *heartbeat {
 	lost := p.machine.Lost(p.now())
-	return &beat{pagerules.Beat{Current: current, Return: replica.ReturnWindow(len(p.byID)), Lost: len(lost)}, lost}
+	return &heartbeat{pagerules.Beat{Current: current, Return: replica.ReturnWindow(len(p.byID)), Lost: len(lost)}, lost}
 }
 
-func (p *process) sendBeat(c *connection, beat *beat) {
-	if c.beatTicks != 0 && !p.frameFor(c).moved {
+func (p *process) sendHeartbeat(c *connection, beat *heartbeat) {
+	if c.heartbeatTicks != 0 && !p.frameFor(c).moved {
 		p.frameFor(c).beat = beat
-		c.lastBeat = beat
+		c.lastHeartbeat = beat
 	}
 }
 
