@@ -106,7 +106,7 @@ func (g *Grant) Exchange(issuer string) chat.Proof {
 		g.Revoked = true
 		return chat.Proof{Refusal: chat.ProofSpent}
 	}
-	return chat.Proof{Claims: g.tell(!g.Person.NoRefreshToken)}
+	return chat.Proof{Claims: g.issueClaims(!g.Person.NoRefreshToken)}
 }
 
 // Refresh redeems a refresh token. Two grants in three rotate their tokens. If outage is not 0, every token is rejected
@@ -130,7 +130,7 @@ func (p *Provider) Refresh(token string, outage chat.TokenFailure, now int64) re
 		return replica.RefreshDone{Failure: outage, Trouble: "it is wrongly refused"}
 	default:
 		p.renewals++
-		return replica.RefreshDone{Claims: g.tell(i%3 != 0)}
+		return replica.RefreshDone{Claims: g.issueClaims(i%3 != 0)}
 	}
 }
 
@@ -171,7 +171,7 @@ func (who *Person) Claims() chat.Claims {
 	return c
 }
 
-func (g *Grant) tell(newToken bool) chat.Claims {
+func (g *Grant) issueClaims(newToken bool) chat.Claims {
 	c := g.Person.Claims()
 	c.OldSession = g.OldSession
 	c.Session = g.Session
