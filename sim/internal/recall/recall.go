@@ -21,8 +21,8 @@ func (m *Memory) Keep(call any) {
 	if m.values == nil {
 		m.values = map[string][]any{}
 	}
-	edit(call, func(kind string, field reflect.Value) {
-		if value := field.Interface(); kind != text {
+	editFields(call, func(kind string, field reflect.Value) {
+		if value := field.Interface(); kind != textKind {
 			m.values[kind] = append(slices.DeleteFunc(m.values[kind], func(old any) bool { return old == value }),
 				value)
 		}
@@ -32,9 +32,9 @@ func (m *Memory) Keep(call any) {
 // WithOldValue returns a copy of the call in which one value is replaced by a remembered value of the same kind.
 func WithOldValue[T any](m *Memory, call T, upTo func(int) int) T {
 	places := 0
-	edit(call, func(kind string, _ reflect.Value) { places += min(1, len(m.values[kind])) })
+	editFields(call, func(kind string, _ reflect.Value) { places += min(1, len(m.values[kind])) })
 	chosen := upTo(max(1, places))
-	return edit(call, func(kind string, field reflect.Value) {
+	return editFields(call, func(kind string, field reflect.Value) {
 		if old := m.values[kind]; len(old) > 0 {
 			if chosen == 0 {
 				field.Set(reflect.ValueOf(Pick(old, upTo)))
@@ -47,8 +47,8 @@ func WithOldValue[T any](m *Memory, call T, upTo func(int) int) T {
 // WithText returns a copy of the call with its text, if it has one, replaced by unique. Checkers identify messages and
 // searches by their texts.
 func WithText[T any](call T, unique string) T {
-	return edit(call, func(kind string, field reflect.Value) {
-		if kind == text {
+	return editFields(call, func(kind string, field reflect.Value) {
+		if kind == textKind {
 			field.SetString(unique)
 		}
 	})
@@ -73,7 +73,7 @@ func Repeatable(cmd chat.Command) bool {
 	return chat.InfoOf(cmd).From.Any(chat.FromClients)
 }
 
-const text = "text"
+const textKind = "text"
 
 // kindOf returns a name that is shared by all fields with interchangeable values. It returns "" for a field that is
 // neither an identifier nor a text.
@@ -86,7 +86,7 @@ func kindOf(in reflect.Type, f reflect.StructField) string {
 	}
 	switch f.Name {
 	case "Body", "Words":
-		return text
+		return textKind
 	case "Seq", "Root", "ReplyTo":
 		return "message " + f.Type.Name()
 	case "ID", "Endpoint", "Emoji", "To", "User", "After", "Before":
@@ -96,7 +96,7 @@ func kindOf(in reflect.Type, f reflect.StructField) string {
 }
 
 // editFields copies a call, and visits each non-zero field of the copy that has a kind.
-func edit[T any](call T, visit func(kind string, field reflect.Value)) T {
+func editFields[T any](call T, visit func(kind string, field reflect.Value)) T {
 	walk(reflect.ValueOf(&call).Elem(), visit)
 	return call
 }
