@@ -51,7 +51,7 @@ func (d *picturing) call(c *tape.Call) pageCall {
 	}
 	attempts := attemptsOf(c)
 	for _, a := range attempts {
-		if hop := &shown.Hops[a.places[0]]; !a.arrived {
+		if hop := &shown.Hops[a.hopIndexes[0]]; !a.arrived {
 			hop.Lost = true
 			hop.Text += " It does not arrive."
 		}
@@ -61,7 +61,7 @@ func (d *picturing) call(c *tape.Call) pageCall {
 	for i := range shown.Hops {
 		shown.Hops[i].Text = simnames.Replace(shown.Hops[i].Text)
 	}
-	tellRead(&shown, c.Read)
+	addReadResult(&shown, c.Read)
 	return shown
 }
 
@@ -72,9 +72,9 @@ func hopWords(h tape.Hop, before []tape.Hop) (word, text string) {
 	switch h.Kind {
 	case tape.HopAttempt:
 		same := slices.ContainsFunc(before, func(g tape.Hop) bool { return g.Number == h.Number })
-		number := only(h.Number > 0, fmt.Sprintf(", %sas its request %d", only(same, "still "), h.Number))
-		return cmp.Or(only(again, "retry"), "send"),
-			fmt.Sprintf("%v sends it%s to %v%s.", h.On, only(again, " again,"), h.Peer, number)
+		number := textIf(h.Number > 0, fmt.Sprintf(", %sas its request %d", textIf(same, "still "), h.Number))
+		return cmp.Or(textIf(again, "retry"), "send"),
+			fmt.Sprintf("%v sends it%s to %v%s.", h.On, textIf(again, " again,"), h.Peer, number)
 	case tape.HopArrival:
 		return "", fmt.Sprintf("%v receives it.", h.On)
 	case tape.HopSave:
@@ -90,14 +90,14 @@ func hopWords(h tape.Hop, before []tape.Hop) (word, text string) {
 		committed := slices.ContainsFunc(before, func(g tape.Hop) bool {
 			return g.Kind == tape.HopCommit && g.Entry == h.Entry
 		})
-		return "drop", fmt.Sprintf("%v drops its %s%v.", h.On, only(!committed, "uncommitted "), h.Entry)
+		return "drop", fmt.Sprintf("%v drops its %s%v.", h.On, textIf(!committed, "uncommitted "), h.Entry)
 	case tape.HopNewLeader:
 		return "", newLeaderText(h, before)
 	case tape.HopCommit:
-		return "commit", commitText(h) + only(again, " This is a repeat, which must not take effect twice.")
+		return "commit", commitText(h) + textIf(again, " This is a repeat, which must not take effect twice.")
 	case tape.HopDelivery:
 		return "delivered", fmt.Sprintf("%v delivers it to the feed of %v%s.",
-			h.Peer, h.On, only(again, ", which reads it again"))
+			h.Peer, h.On, textIf(again, ", which reads it again"))
 	}
 	return answerWords(h)
 }
@@ -106,7 +106,7 @@ func answerWords(h tape.Hop) (word, text string) {
 	switch h.Code {
 	case "":
 		return "acknowledged", fmt.Sprintf("%v gets the acknowledgement from %v%s.", h.On, h.Peer,
-			only(h.Replay, ", which recognizes the retry by its number, and repeats the recorded answer"))
+			textIf(h.Replay, ", which recognizes the retry by its number, and repeats the recorded answer"))
 	case string(replica.NotLeader):
 		return "not leader", fmt.Sprintf("%v hears that %v is not the leader.", h.On, h.Peer)
 	}
@@ -134,7 +134,7 @@ func senderOf(save tape.Hop, before []tape.Hop) tape.Who {
 }
 
 // joinNames formats a list of servers, as in "n1, n2 and n3".
-func listOf[T any](servers []T) string {
+func joinNames[T any](servers []T) string {
 	var names []string
 	for _, s := range servers {
 		names = append(names, fmt.Sprint(s))
@@ -149,7 +149,7 @@ func listOf[T any](servers []T) string {
 	}
 }
 
-func only(so bool, text string) string {
+func textIf(so bool, text string) string {
 	if so {
 		return text
 	}

@@ -45,21 +45,21 @@ func Card(c *Case) string {
 		[]string{fmt.Sprintf("FAIL %s: %s", f.Checker, describe.CutTo(c.withNames(describe.OneLine(head)), cardWidth))}}
 	impactFirst := c.leadsWithImpact()
 	if impactFirst {
-		c.outside(top.line)
+		c.writeClientImpact(top.line)
 		if c.seenByClients() != c {
 			top.line("note", "the rest of this report covers the first violation, which a checker caught at %s s",
 				describe.Seconds(f.At))
 		}
 	}
 	if c.Repro != "" {
-		top.lines = append(top.lines, verbatim("repro", c.Repro))
+		top.lines = append(top.lines, verbatimLine("repro", c.Repro))
 	}
 	c.sizes(top.line)
 	c.faultCount(top.line)
 	top.line("want", "%s", check.Demand(f.Checker))
 	c.details(top.line, rest)
 	if c.Tape != nil && c.stuck() {
-		for _, text := range c.repeats() {
+		for _, text := range c.repeatedMessages() {
 			top.line("again", "%s", text)
 		}
 	}
@@ -82,10 +82,10 @@ func (c *Case) cardEnd(withImpact bool) []string {
 	for i, l := range c.Story() {
 		text := fmt.Sprintf("%2d %11s  %s", i+1, describe.Seconds(c.Tape.Steps[l.Step].At),
 			describe.CutTo(l.Text, cardWidth-20))
-		end.lines = append(end.lines, text+only(l.Here, "   <- here"))
+		end.lines = append(end.lines, text+textIf(l.Here, "   <- here"))
 	}
 	if withImpact {
-		c.outside(end.line)
+		c.writeClientImpact(end.line)
 	}
 	if c.Was != nil {
 		for _, o := range c.Was.Others[:min(3, len(c.Was.Others))] {
@@ -93,10 +93,10 @@ func (c *Case) cardEnd(withImpact bool) []string {
 		}
 	}
 	if c.Report != "" {
-		end.lines = append(end.lines, verbatim("report", c.Report))
+		end.lines = append(end.lines, verbatimLine("report", c.Report))
 	}
 	if c.Log != "" {
-		end.lines = append(end.lines, verbatim("log", c.Log))
+		end.lines = append(end.lines, verbatimLine("log", c.Log))
 	}
 	f := c.Result.Failure
 	end.line("trace", "%016x, event %d at %s s   %s", c.Result.Trace, f.Event, describe.Seconds(f.At), c.Build)
@@ -104,7 +104,7 @@ func (c *Case) cardEnd(withImpact bool) []string {
 }
 
 // verbatimLine formats a line with a command or a path, in which IDs must not be replaced with users' names.
-func verbatim(label, text string) string {
+func verbatimLine(label, text string) string {
 	return fmt.Sprintf("%-7s %s", label, describe.CutTo(describe.OneLine(text), cardWidth))
 }
 
@@ -113,7 +113,7 @@ func (c *Case) details(line func(label, format string, args ...any), rest []stri
 	label := "got"
 	entries := c.Result.Failure.Entries
 	for _, text := range rest {
-		label, text = labelled(label, text)
+		label, text = splitLabel(label, text)
 		number, _, _ := strings.Cut(text, " ")
 		if label != "entry" || !slices.ContainsFunc(entries, func(e string) bool {
 			return strings.HasPrefix(e, number+" ")
@@ -128,7 +128,7 @@ func (c *Case) details(line func(label, format string, args ...any), rest []stri
 
 // splitLabel splits the label off a detail such as "expected: E_FENCED". before is the previous line's label. Only the
 // label "since" continues over several lines.
-func labelled(before, detail string) (label, text string) {
+func splitLabel(before, detail string) (label, text string) {
 	label, text, found := strings.Cut(detail, ": ")
 	switch {
 	case !found || len(label) > len("expected") || strings.Trim(label, "abcdefghijklmnopqrstuvwxyz") != "":
@@ -152,7 +152,7 @@ func (c *Case) headline() (string, []string) {
 }
 
 // rawHeadline is like headline, but keeps the IDs instead of replacing them with users' names.
-func (c *Case) said() (string, []string) {
+func (c *Case) rawHeadline() (string, []string) {
 	f := c.Result.Failure
 	r := &c.Result.Report
 	if f.Checker != "history" || len(r.Findings) == 0 {
@@ -196,7 +196,7 @@ func (c *Case) faultCount(line func(label, format string, args ...any)) {
 	if !c.KeepIDs && failedBy(&c.Result, check.Porcupine) {
 		return
 	}
-	steps, all := c.relevantFaults(c.Tape.CausalPast(c.crux()), numbersOf(c.Result.Failure.Text))
+	steps, all := c.relevantFaults(c.Tape.CausalPast(c.crux()), parseMentionedNumbers(c.Result.Failure.Text))
 	n := 0
 	for i := range c.Tape.Facts {
 		if f := &c.Tape.Facts[i]; f.Kind == tape.FactFault && f.N != 0 && steps[f.Step] {

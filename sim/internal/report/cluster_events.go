@@ -20,7 +20,7 @@ func (d *picturing) clusterEvents(o *tape.Outline) (events []pageHop) {
 	}
 	for _, r := range o.Refusals {
 		text := fmt.Sprintf("%v asks for votes%s, and %v refuses: the log of %[1]v ends at %[4]v, and its own at %v.",
-			r.Candidate, only(r.PreVote, " in a pre-vote"), r.Voter, r.CandidateLog, r.VoterLog)
+			r.Candidate, textIf(r.PreVote, " in a pre-vote"), r.Voter, r.CandidateLog, r.VoterLog)
 		events = append(events, pageHop{Kind: "cluster", At: d.times[r.Step], On: r.Voter.String(), Word: "no vote",
 			Text: text, Peer: r.Candidate.String(), Sent: d.times[r.Sent]})
 	}
@@ -64,7 +64,7 @@ func serverEventWords(t *tape.Tape, f *tape.Fact) (word, text string) {
 	case f.Kind == tape.FactBorn && f.N > 1:
 		return "restart", fmt.Sprintf("%v restarts. The log on its disk ends at entry %d.", f.On, f.M)
 	case f.Kind == tape.FactRole && raft.RoleKind(f.M) == raft.Leader:
-		return "elected", fmt.Sprintf("%v is elected for term %d, by %s.", f.On, f.N, listOf(voters(t, f, f.Step)))
+		return "elected", fmt.Sprintf("%v is elected for term %d, by %s.", f.On, f.N, joinNames(voters(t, f, f.Step)))
 	}
 	return "", ""
 }

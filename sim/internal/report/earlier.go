@@ -39,7 +39,7 @@ func (c *Case) earlier() (lines []string) {
 	last := crux[len(crux)-1]
 	involved := c.involved(crux)
 	events := slices.Concat(c.relatedEntries(), lastOf(c.clientCrashes(involved, last), crashLines),
-		lastOf(c.repeatedQuestions(last), repeatLines), lastOf(c.versionChanges(involved, last), versionLines))
+		lastOf(c.repeatedRequests(last), repeatLines), lastOf(c.versionChanges(involved, last), versionLines))
 	slices.SortStableFunc(events, func(a, b earlierEvent) int { return cmp.Compare(a.at, b.at) })
 	for _, e := range events {
 		lines = append(lines, describe.Seconds(e.at)+"  "+e.text)
@@ -52,7 +52,7 @@ func lastOf(events []earlierEvent, n int) []earlierEvent { return events[max(0, 
 // involved returns the servers and clients that take the steps in which the failure appears, and those that its text
 // and entries mention, directly or through a device or an account.
 func (c *Case) involved(crux []int) (list []tape.Who) {
-	head, rest := c.said()
+	head, rest := c.rawHeadline()
 	list = tape.AllNamed(c.Tape, strings.Join(slices.Concat([]string{head}, rest, c.Result.Failure.Entries), "\n"))
 	for _, step := range crux {
 		list = append(list, c.Tape.WhoOf(step))
@@ -76,7 +76,7 @@ func (c *Case) relatedEntries() (events []earlierEvent) {
 
 func (c *Case) factsUpTo(step int) []tape.Fact {
 	t := c.Tape
-	return t.Facts[t.Steps[min(c.founding(), step)].Facts : t.Steps[step].Facts+len(t.FactsOf(step))]
+	return t.Facts[t.Steps[min(c.clusterCreationStep(), step)].Facts : t.Steps[step].Facts+len(t.FactsOf(step))]
 }
 
 // clientCrashes describes when the involved clients crashed, what they had last requested, and when they restarted.
@@ -103,7 +103,7 @@ func (c *Case) clientCrashes(involved []tape.Who, last int) (events []earlierEve
 
 // requestKey returns a text that identifies the request which a fact makes or responds to, and that is the same for
 // every retry. It returns "" for other facts.
-func question(f *tape.Fact) string {
+func requestKey(f *tape.Fact) string {
 	switch f.Kind {
 	case tape.FactReply:
 		if i := strings.LastIndex(f.Text, ": "); i >= 0 {
@@ -124,7 +124,7 @@ func question(f *tape.Fact) string {
 
 // repeatedRequests describes, for each request in the failing step or in the step that caused it, when the same request
 // or response occurred before.
-func (c *Case) repeatedQuestions(last int) (events []earlierEvent) {
+func (c *Case) repeatedRequests(last int) (events []earlierEvent) {
 	t := c.Tape
 	var told []string
 	for _, step := range []int{last, t.Steps[last].Cause} {
@@ -132,12 +132,12 @@ func (c *Case) repeatedQuestions(last int) (events []earlierEvent) {
 			continue
 		}
 		for _, f := range t.FactsOf(step) {
-			q := question(&f)
+			q := requestKey(&f)
 			if q == "" || slices.Contains(told, q) {
 				continue
 			}
 			told = append(told, q)
-			if before, n := c.lastLike(&f, q); n > 0 {
+			if before, n := c.lastMatchingFact(&f, q); n > 0 {
 				text := fmt.Sprintf("the same question came %s before, last here: %v %s",
 					describe.Count(n, "time"), before.On, before.Words())
 				events = append(events, earlierEvent{t.Steps[before.Step].At, text})
@@ -149,9 +149,9 @@ func (c *Case) repeatedQuestions(last int) (events []earlierEvent) {
 
 // lastMatchingFact returns the last fact in an earlier step that has the kind of f and the request key q, and the
 // number of such facts.
-func (c *Case) lastLike(f *tape.Fact, q string) (last tape.Fact, n int) {
+func (c *Case) lastMatchingFact(f *tape.Fact, q string) (last tape.Fact, n int) {
 	for _, g := range c.factsUpTo(f.Step) {
-		if g.Step < f.Step && g.Kind == f.Kind && question(&g) == q {
+		if g.Step < f.Step && g.Kind == f.Kind && requestKey(&g) == q {
 			last = g
 			n++
 		}

@@ -11,11 +11,11 @@ import (
 )
 
 // completedCall is a successful call in a history, with its response.
-type exchange struct{ call, answer lin.Event }
+type completedCall struct{ call, answer lin.Event }
 
 // conversation returns a key for the call's conversation. As in responses, a direct conversation is identified by its
 // accounts, and any other by its ID.
-func (x *exchange) conversation() string {
+func (x *completedCall) conversation() string {
 	switch x.call.Op {
 	case lin.OpSend:
 		return fmt.Sprint(x.answer.Conv)
@@ -27,7 +27,7 @@ func (x *exchange) conversation() string {
 
 // messageLog holds the sends and reads of messages in a history.
 type messageLog struct {
-	sends, pages []exchange        // in the order of their responses; retries of a post count once
+	sends, pages []completedCall   // in the order of their responses; retries of a post count once
 	calls        map[string]int    // how many calls have sent each text
 	owners       map[string]string // the account name of each device
 	healed       uint64            // when the faults ended; 0 if they never did
@@ -55,11 +55,11 @@ func readMessages(h *lin.History) *messageLog {
 		case isSend(&call):
 			if request := fmt.Sprint(call.Dev, " ", call.Dseq); !answered[request] {
 				answered[request] = true
-				l.sends = append(l.sends, exchange{call, e})
+				l.sends = append(l.sends, completedCall{call, e})
 			}
 		case call.Op == lin.OpHistory, call.Kind == lin.RoomMessages && e.Last > 0:
 			// The condition on Last skips reads of deleted rooms, which return an empty page.
-			l.pages = append(l.pages, exchange{call, e})
+			l.pages = append(l.pages, completedCall{call, e})
 		}
 	}
 	return l
@@ -73,18 +73,20 @@ func isSend(e *lin.Event) bool {
 	return e.Op == lin.OpSend || (e.Op == lin.OpRoom && e.Kind == lin.RoomSend)
 }
 
-func (l *messageLog) who(x *exchange) string { return cmp.Or(l.owners[x.call.Dev], "a program") }
+func (l *messageLog) senderName(x *completedCall) string {
+	return cmp.Or(l.owners[x.call.Dev], "a program")
+}
 
 // summarizeMessages returns two lines about a passed run: how many messages were acknowledged, and whether any were
 // lost. It claims only what was checked.
-func messagesFate(r *result.Result) (count, fate string) {
+func summarizeMessages(r *result.Result) (count, fate string) {
 	l := readMessages(r.History)
 	if len(l.sends) == 0 {
 		return "no message was acknowledged", ""
 	}
 	count = describe.Count(len(l.sends), "message") + " acknowledged"
 	if faultsByFamily(r.Stats.Faults) != "none" {
-		early := slices.DeleteFunc(slices.Clone(l.sends), func(x exchange) bool {
+		early := slices.DeleteFunc(slices.Clone(l.sends), func(x completedCall) bool {
 			return l.healed != 0 && x.answer.T > l.healed
 		})
 		count += fmt.Sprintf(", %d of them during the chaos", len(early))
@@ -120,11 +122,11 @@ func (l *messageLog) lossOf(i int) string {
 	sent := &l.sends[i]
 	seq := sent.answer.Seq
 	text := fmt.Sprintf("%q", describe.CutTo(sent.call.Body, 40))
-	whose := l.who(sent) + "'s message " + text
-	lost := slices.ContainsFunc(l.sends[i+1:], func(x exchange) bool {
+	whose := l.senderName(sent) + "'s message " + text
+	lost := slices.ContainsFunc(l.sends[i+1:], func(x completedCall) bool {
 		return x.answer.Seq == seq && x.conversation() == sent.conversation()
 	})
-	var lacking *exchange // the last read that misses the message
+	var lacking *completedCall // the last read that misses the message
 	shownLater := false
 	for k := range l.pages {
 		page := &l.pages[k]
@@ -152,7 +154,7 @@ func (l *messageLog) lossOf(i int) string {
 	case lacking == nil:
 		return ""
 	case shownLater:
-		return fmt.Sprintf("%s read the conversation without %s, which was acknowledged before", l.who(lacking), text)
+		return fmt.Sprintf("%s read the conversation without %s, which was acknowledged before", l.senderName(lacking), text)
 	}
-	return fmt.Sprintf("%s was acknowledged, and is missing when %s reads the conversation", whose, l.who(lacking))
+	return fmt.Sprintf("%s was acknowledged, and is missing when %s reads the conversation", whose, l.senderName(lacking))
 }

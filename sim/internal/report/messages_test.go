@@ -8,26 +8,26 @@ import (
 
 // A loss, a missing message, a stale read and a repeat each get their own words.
 func TestLossesInWords(t *testing.T) {
-	send := func(at, seq uint64) exchange {
-		return exchange{lin.Event{Op: lin.OpSend, Dev: "a", Body: "Hi", T: at},
+	send := func(at, seq uint64) completedCall {
+		return completedCall{lin.Event{Op: lin.OpSend, Dev: "a", Body: "Hi", T: at},
 			lin.Event{Conv: []uint64{1, 2}, Seq: seq, T: at + 1}}
 	}
-	page := func(at uint64, texts ...string) exchange {
-		x := exchange{lin.Event{Op: lin.OpHistory, Dev: "b", Conv: []uint64{1, 2}, T: at},
+	page := func(at uint64, texts ...string) completedCall {
+		x := completedCall{lin.Event{Op: lin.OpHistory, Dev: "b", Conv: []uint64{1, 2}, T: at},
 			lin.Event{Last: uint64(len(texts)), T: at + 1}}
 		for i, text := range texts {
 			x.answer.Rows = append(x.answer.Rows, lin.Row{Seq: uint64(i + 1), Body: text})
 		}
 		return x
 	}
-	for want, pages := range map[string][]exchange{
+	for want, pages := range map[string][]completedCall{
 		"": {page(1), page(5, "Hi")},
 		`ada's message "Hi" was acknowledged, and is lost`:                                    {page(5, "Other")},
 		`ada's message "Hi" was acknowledged, and is missing when bob reads the conversation`: {page(5)},
 		`bob read the conversation without "Hi", which was acknowledged before`:               {page(5), page(7, "Hi")},
 		`ada's message "Hi" was sent once, and is there twice`:                                {page(5, "Hi", "Hi")},
 	} {
-		l := messageLog{sends: []exchange{send(2, 1)}, pages: pages, calls: map[string]int{"Hi": 1},
+		l := messageLog{sends: []completedCall{send(2, 1)}, pages: pages, calls: map[string]int{"Hi": 1},
 			owners: map[string]string{"a": "ada", "b": "bob"}}
 		if got := l.lossOf(0); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -105,7 +105,7 @@ func (d *picturing) overview() {
 	p.Cluster = d.clusterEvents(o)
 	for _, s := range o.Skipped {
 		p.Faults = append(p.Faults, pageFault{interval{d.times[s.Step], d.times[s.Step]}, s.By.String(), "not sent",
-			cmp.Or(only(s.IsRead, "Nothing is read: "), "A message is not sent: ") + simnames.Replace(s.Why) + ".",
+			cmp.Or(textIf(s.IsRead, "Nothing is read: "), "A message is not sent: ") + simnames.Replace(s.Why) + ".",
 			true, ""})
 	}
 	d.lateFaults()

@@ -15,12 +15,12 @@ func commitText(h tape.Hop) string {
 	switch {
 	case h.Own.Index > 0:
 		return fmt.Sprintf("%v commits its own %v, which is on disk at %s. That commits all before it, and so %v.",
-			h.On, h.Own, listOf(h.Disks), h.Entry)
+			h.On, h.Own, joinNames(h.Disks), h.Entry)
 	case h.LeaderTerm > 0:
 		return fmt.Sprintf("%v leads term %d, and commits %v only because it is on disk at %s. Raft forbids that: "+
-			"a later leader may still overwrite it.", h.On, h.LeaderTerm, h.Entry, listOf(h.Disks))
+			"a later leader may still overwrite it.", h.On, h.LeaderTerm, h.Entry, joinNames(h.Disks))
 	}
-	return fmt.Sprintf("%v commits entry %d, which is on disk at %s.", h.On, h.Entry.Index, listOf(h.Disks))
+	return fmt.Sprintf("%v commits entry %d, which is on disk at %s.", h.On, h.Entry.Index, joinNames(h.Disks))
 }
 
 // ownEntryText explains why a new leader writes an entry of its own, if the call is waiting for that. A non-empty

@@ -26,7 +26,7 @@ func (d *picturing) plannedFault(fact *tape.Fact) pageFault {
 		return shown
 	}
 	shown.ID = strconv.FormatUint(fact.N, 10)
-	if text := linkWords(&r.Plan, r.Pinned.Faults[i]); text != "" {
+	if text := describeLinkFault(&r.Plan, r.Pinned.Faults[i]); text != "" {
 		shown.Text = text
 	}
 	return shown
@@ -34,7 +34,7 @@ func (d *picturing) plannedFault(fact *tape.Fact) pageFault {
 
 // describeLinkFault returns a description that names the servers which a link cut, a client cut or a move affects. It
 // returns "" for other faults.
-func linkWords(p *plan.Plan, f plan.Fault) string {
+func describeLinkFault(p *plan.Plan, f plan.Fault) string {
 	_, n := f.On.Place()
 	switch machines := uint64(p.Machines()); {
 	case f.Kind == plan.CutLink && machines > 1:

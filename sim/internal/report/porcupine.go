@@ -43,9 +43,9 @@ func (c *Case) isCutShort() bool {
 
 // passScope returns a phrase that limits Porcupine's Pass to the part of the run that it has seen, or "" if it has seen
 // the whole run.
-func (c *Case) howFar() string {
+func (c *Case) passScope() string {
 	seen := c.seenByClients()
-	return only(seen.isCutShort(), fmt.Sprintf(", until the run stopped at event %d", seen.Result.Stats.Events))
+	return textIf(seen.isCutShort(), fmt.Sprintf(", until the run stopped at event %d", seen.Result.Stats.Events))
 }
 
 // crosschecked runs Porcupine on the recorded history of a case. It returns false if there is no history to check.
@@ -81,7 +81,7 @@ func (c *Case) shownFailure() (head string, rest []string) {
 			return object + " is not linearizable", []string{why}
 		}
 	}
-	return c.said()
+	return c.rawHeadline()
 }
 
 // porcupinePage returns Porcupine's HTML visualisation of the history.
@@ -154,7 +154,7 @@ func (c *Case) leadsWithImpact() bool {
 }
 
 // writeClientImpact writes the lines of a failure report that describe the bug's effect on clients.
-func (c *Case) outside(line func(label, format string, args ...any)) {
+func (c *Case) writeClientImpact(line func(label, format string, args ...any)) {
 	if c.unchecked == nil {
 		return
 	}
@@ -174,7 +174,7 @@ func (c *Case) outside(line func(label, format string, args ...any)) {
 		line("outside", "%s finds no order for %s:", intro, object)
 		line("outside", "%s", rest)
 	case "Pass":
-		line("outside", "%s finds nothing wrong in what the clients saw%s", intro, c.howFar())
+		line("outside", "%s finds nothing wrong in what the clients saw%s", intro, c.passScope())
 	case "Unknown":
 		line("outside", "%s cannot decide: %s", intro, o.Why)
 	}

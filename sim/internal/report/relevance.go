@@ -15,24 +15,24 @@ import (
 
 // faultRecoveryTime is how long a fault can have effects after it has ended, which allows for an election and for
 // catching up.
-const aftermath = time.Second
+const faultRecoveryTime = time.Second
 
 // relevantFaults returns the steps of the faults that may be relevant to the failure, and the total number of faults.
 // In a shrunk plan, all faults are relevant. Otherwise a fault is relevant if it hit a server or client that the
 // failure mentions, and had a lasting effect, was active when the failure began, or caused the last restart. A
 // temporary fault is also relevant if it was active then and is in the failure's causal past.
-func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]bool, all int) {
+func (c *Case) relevantFaults(causalPast []bool, matter mentionedNumbers) (steps map[int]bool, all int) {
 	t := c.Tape
 	failure := c.Result.Failure
 	named := c.named()
-	moments := c.moments(matter)
+	moments := c.failureTimes(matter)
 	healed := time.Duration(plan.MaxChaos)
 	if i := slices.IndexFunc(t.Facts, func(f tape.Fact) bool { return f.Kind == tape.FactHealed }); i >= 0 {
 		healed = t.Steps[t.Facts[i].Step].At
 	}
 	aboutServers := slices.ContainsFunc(named, func(w tape.Who) bool { return w.Kind == 'n' })
 	aboutState := c.aboutState()
-	founding := c.founding()
+	founding := c.clusterCreationStep()
 	steps = map[int]bool{}
 	for i := range t.Facts {
 		f := &t.Facts[i]
@@ -45,7 +45,7 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 		}
 		all++
 		at := t.Steps[f.Step].At
-		until := min(at+time.Duration(f.M), healed) + aftermath
+		until := min(at+time.Duration(f.M), healed) + faultRecoveryTime
 		wasOn := slices.ContainsFunc(moments, func(m time.Duration) bool { return at <= m && m <= until })
 		direct := slices.Contains(named, f.To)
 		struckThem := direct || (f.To.Kind == 0 && aboutServers)
@@ -55,7 +55,7 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 			steps[f.Step] = true
 		case kind == plan.ClockJump || kind == plan.ClockFreeze:
 			// Wall clocks affect little, apart from things like the expiry of a join token.
-		case c.endedLastLife(f, named):
+		case c.causedLastRestart(f, named):
 			steps[f.Step] = true
 		case aboutState:
 		case f.Lasting && (direct || failure.Checker == "configuration"),
@@ -68,7 +68,7 @@ func (c *Case) relevantFaults(causalPast []bool, matter matters) (steps map[int]
 
 // clusterCreationStep returns the step that created the cluster which has failed. Nothing before it is relevant to the
 // failure.
-func (c *Case) founding() int {
+func (c *Case) clusterCreationStep() int {
 	i := slices.IndexFunc(c.Tape.Facts, func(f tape.Fact) bool {
 		return f.Kind == tape.FactFault && f.Text == tape.Founded
 	})
@@ -88,7 +88,7 @@ func (c *Case) aboutState() bool {
 
 // causedLastRestart reports whether a fault has crashed a server that the failure mentions, and that server has
 // restarted at most once since.
-func (c *Case) endedLastLife(fault *tape.Fact, named []tape.Who) bool {
+func (c *Case) causedLastRestart(fault *tape.Fact, named []tape.Who) bool {
 	return slices.ContainsFunc(c.Tape.FactsOf(fault.Step), func(died tape.Fact) bool {
 		if died.Kind != tape.FactDied || !slices.Contains(named, died.On) {
 			return false
@@ -105,7 +105,7 @@ func (c *Case) endedLastLife(fault *tape.Fact, named []tape.Who) bool {
 
 // named returns the servers and clients that the failure mentions.
 func (c *Case) named() (list []tape.Who) {
-	head, rest := c.said()
+	head, rest := c.rawHeadline()
 	// A liveness failure has a line for every server, including the healthy ones.
 	if c.Result.Failure.Checker == "liveness" {
 		rest = slices.DeleteFunc(rest, func(line string) bool {
@@ -127,7 +127,7 @@ func (c *Case) named() (list []tape.Who) {
 }
 
 // failureTimes returns the times at which the failure appeared, and at which an entry that it mentions was first saved.
-func (c *Case) moments(matter matters) []time.Duration {
+func (c *Case) failureTimes(matter mentionedNumbers) []time.Duration {
 	var list []time.Duration
 	for _, step := range c.crux() {
 		list = append(list, c.Tape.Steps[step].At)
@@ -153,7 +153,7 @@ func (c *Case) stuck() bool {
 
 // repeatedMessages describes the messages that servers kept sending to each other at the end of a stuck run, except for
 // the kinds that healthy servers also repeat.
-func (c *Case) repeats() (lines []string) {
+func (c *Case) repeatedMessages() (lines []string) {
 	type said struct {
 		from         tape.Who
 		kind, remark string

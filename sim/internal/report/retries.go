@@ -12,10 +12,10 @@ import (
 // attempt is one attempt of a call, with its result.
 type attempt struct {
 	tape.Hop
-	places  []int // indexes of its send, arrival and response in the call's hops
-	arrived bool
-	answer  tape.Hop // zero if no response arrived
-	written bool     // its server has written a log entry for it
+	hopIndexes []int // indexes of its send, arrival and response in the call's hops
+	arrived    bool
+	answer     tape.Hop // zero if no response arrived
+	written    bool     // its server has written a log entry for it
 }
 
 func attemptsOf(c *tape.Call) (all []*attempt) {
@@ -24,17 +24,17 @@ func attemptsOf(c *tape.Call) (all []*attempt) {
 	for i, h := range c.Hops {
 		switch a := byStep[h.Attempt]; {
 		case h.Kind == tape.HopAttempt:
-			byStep[h.Step] = &attempt{Hop: h, places: []int{i}}
+			byStep[h.Step] = &attempt{Hop: h, hopIndexes: []int{i}}
 			all = append(all, byStep[h.Step])
 		case h.Kind == tape.HopSave && lastAt[h.On] != nil && senderOf(h, c.Hops[:i]) == (tape.Who{}):
 			lastAt[h.On].written = true
 		case a == nil:
 		case h.Kind == tape.HopArrival:
-			a.places = append(a.places, i)
+			a.hopIndexes = append(a.hopIndexes, i)
 			a.arrived = true
 			lastAt[h.On] = a
 		case h.Kind == tape.HopAnswer:
-			a.places = append(a.places, i)
+			a.hopIndexes = append(a.hopIndexes, i)
 			a.answer = h
 		}
 	}
@@ -51,7 +51,7 @@ func foldRetries(hops []pageHop, attempts []*attempt) []pageHop {
 		to := from
 		places := []int{}
 		for ; to < len(attempts) && attempts[to].foundNoLeader(); to++ {
-			places = append(places, attempts[to].places...)
+			places = append(places, attempts[to].hopIndexes...)
 		}
 		if series := attempts[from:to]; len(series) > 1 {
 			last := slices.Max(places)

@@ -60,7 +60,7 @@ func (c *Case) Story() []Line {
 	t := c.Tape
 	crux := c.crux()
 	in := t.CausalPast(crux)
-	matter := numbersOf(c.Result.Failure.Text)
+	matter := parseMentionedNumbers(c.Result.Failure.Text)
 	listed := map[plan.Deviation]bool{}
 	for _, d := range c.Result.Plan.Deviations {
 		listed[plan.Deviation{Do: d.Do, Saying: d.Saying, Nth: d.Nth}] = true
@@ -72,7 +72,7 @@ func (c *Case) Story() []Line {
 		step, score int
 	}
 	var all []candidate
-	for i := c.founding(); i <= crux[len(crux)-1]; i++ {
+	for i := c.clusterCreationStep(); i <= crux[len(crux)-1]; i++ {
 		if first := t.FactsOf(i); len(first) > 0 && first[0].Kind == tape.FactFault && !faults[i] &&
 			!slices.Contains(crux, i) {
 			continue
@@ -108,7 +108,7 @@ func (c *Case) Story() []Line {
 	told := map[string]int{}
 	toldFaults := 0
 	for _, a := range all {
-		line := Line{Step: a.step, Text: sentence(t, a.step, matter), Here: a.step == crux[len(crux)-1]}
+		line := Line{Step: a.step, Text: describeStep(t, a.step, matter), Here: a.step == crux[len(crux)-1]}
 		if line.Here && (line.Text == "" || t.Steps[a.step].Name == "heal" || c.stuck()) {
 			line.Text, _ = c.shownFailure()
 		}
@@ -135,7 +135,7 @@ func (c *Case) Story() []Line {
 
 // changesState reports whether a fact is a fault, a note, the response for an entry that the failure mentions, or a
 // start of hero, which is the first server or client that the failure mentions.
-func changesState(f *tape.Fact, m matters, hero tape.Who) bool {
+func changesState(f *tape.Fact, m mentionedNumbers, hero tape.Who) bool {
 	switch f.Kind {
 	case tape.FactFault, tape.FactNote:
 		return true
@@ -148,10 +148,10 @@ func changesState(f *tape.Fact, m matters, hero tape.Who) bool {
 }
 
 // mentionedNumbers holds the numbers in a failure message, keyed by the preceding word, such as "entry" or "term".
-type matters map[string]map[uint64]bool
+type mentionedNumbers map[string]map[uint64]bool
 
-func numbersOf(text string) matters {
-	m := matters{}
+func parseMentionedNumbers(text string) mentionedNumbers {
+	m := mentionedNumbers{}
 	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:()[]\n", r) })
 	for i, w := range words {
 		if n, err := strconv.ParseUint(w, 10, 64); err == nil && i > 0 {
@@ -164,7 +164,7 @@ func numbersOf(text string) matters {
 	return m
 }
 
-func (m matters) entry(from, to uint64) bool {
+func (m mentionedNumbers) entry(from, to uint64) bool {
 	for _, word := range []string{"entry", "commit", "position", "at", "applied", "append", "after"} {
 		for i := from; i <= to && i < from+1000; i++ {
 			if m[word][i] {
@@ -177,7 +177,7 @@ func (m matters) entry(from, to uint64) bool {
 
 // factScore rates how much a fact helps to explain the failure. inCone means that its step is in the failure's causal
 // past.
-func factScore(f *tape.Fact, m matters, inCone bool) int {
+func factScore(f *tape.Fact, m mentionedNumbers, inCone bool) int {
 	score := 0
 	switch f.Kind {
 	case tape.FactBroken:
@@ -229,7 +229,7 @@ func factScore(f *tape.Fact, m matters, inCone bool) int {
 
 // noteScore rates a note. It prefers a shell's work on a file or conversation that the failure mentions, and job stages
 // that were delayed or resumed.
-func noteScore(f *tape.Fact, m matters) int {
+func noteScore(f *tape.Fact, m mentionedNumbers) int {
 	words := strings.Fields(f.Text)
 	for i := 1; i < len(words); i++ {
 		if n, _ := strconv.ParseUint(
@@ -244,7 +244,7 @@ func noteScore(f *tape.Fact, m matters) int {
 	return 0
 }
 
-func roleScore(f *tape.Fact, m matters) int {
+func roleScore(f *tape.Fact, m mentionedNumbers) int {
 	switch raft.RoleKind(f.M) {
 	case raft.Leader:
 		if m["term"][f.N] {
@@ -257,7 +257,7 @@ func roleScore(f *tape.Fact, m matters) int {
 	return 0
 }
 
-func messageScore(f *tape.Fact, m matters) (score int) {
+func messageScore(f *tape.Fact, m mentionedNumbers) (score int) {
 	inTerm := m["term"][uint64(f.Say.Term)]
 	switch {
 	case strings.HasPrefix(f.Say.Kind, "vote") && inTerm:
@@ -292,14 +292,14 @@ func accidentOf(f *tape.Fact) plan.Accident {
 }
 
 // describeStep describes a step in one sentence, using its three most relevant facts.
-func sentence(t *tape.Tape, step int, m matters) string {
+func describeStep(t *tape.Tape, step int, m mentionedNumbers) string {
 	type part struct {
 		text  string
 		score int
 		place int
 	}
 	var parts []part
-	facts := toldFacts(t, step)
+	facts := factsToDescribe(t, step)
 	who := t.WhoOf(step)
 	if len(facts) > 0 && facts[0].On.Kind != 0 {
 		who = facts[0].On
@@ -343,14 +343,14 @@ func sentence(t *tape.Tape, step int, m matters) string {
 }
 
 // acknowledges reports whether a fact is a follower's response about an entry that the failure mentions.
-func acknowledges(f *tape.Fact, m matters) bool {
+func acknowledges(f *tape.Fact, m mentionedNumbers) bool {
 	leaves := f.Kind == tape.FactSent || f.Kind == tape.FactLost
 	return leaves && f.Say.Kind == raft.AppendReply.String() && m["entry"][uint64(f.Say.Index)]
 }
 
 // factsToDescribe returns the facts of a step that belong in its description. It merges a packet that was sent to
 // several recipients into one fact, and omits facts that others imply.
-func toldFacts(t *tape.Tape, step int) []tape.Fact {
+func factsToDescribe(t *tape.Tape, step int) []tape.Fact {
 	var out []tape.Fact
 	leads := false
 	asks := false

@@ -39,9 +39,9 @@ func Summary(r *result.Result, picture string) string {
 	line("faults", faultsByFamily(s.Faults))
 	for _, f := range mainFaults(r) {
 		_, text := ExplainFault(f.Kind, string(f.On))
-		line("  "+tenths(time.Duration(f.At)), simnames.Replace(text))
+		line("  "+formatSeconds(time.Duration(f.At)), simnames.Replace(text))
 	}
-	if text := untoldFaults(r); text != "" {
+	if text := describeUnlistedFaults(r); text != "" {
 		line("", text)
 	}
 	for _, text := range LeftOut(r) {
@@ -60,7 +60,7 @@ func Summary(r *result.Result, picture string) string {
 	}
 	line("picture", picture)
 	if r.History != nil {
-		count, fate := messagesFate(r)
+		count, fate := summarizeMessages(r)
 		line("messages", count)
 		if fate != "" {
 			line("", fate)
@@ -69,7 +69,7 @@ func Summary(r *result.Result, picture string) string {
 	return b.String()
 }
 
-func tenths(d time.Duration) string {
+func formatSeconds(d time.Duration) string {
 	n := d.Round(time.Second/10) / (time.Second / 10)
 	return fmt.Sprintf("%d.%d s", n/10, n%10)
 }
@@ -83,7 +83,7 @@ func whoRan(r *result.Result) string {
 	if r.Plan.Load != nil {
 		clients = describe.Count(r.Plan.Load.Pages, "page")
 	}
-	return fmt.Sprintf("%s and %s ran for %s of virtual time", servers, clients, tenths(r.Stats.Virtual))
+	return fmt.Sprintf("%s and %s ran for %s of virtual time", servers, clients, formatSeconds(r.Stats.Virtual))
 }
 
 func faultsByFamily(counts result.FaultCounts) string {
@@ -107,10 +107,10 @@ func faultsByFamily(counts result.FaultCounts) string {
 }
 
 // maxListedFaults is how many faults a summary lists individually.
-const mostFaultsTold = 8
+const maxListedFaults = 8
 
 // disruptiveFaults lists the kinds of faults that disturb a cluster most.
-var disruptive = []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Isolate, plan.ReplaceServer, plan.BadStart,
+var disruptiveFaults = []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Isolate, plan.ReplaceServer, plan.BadStart,
 	plan.CrashWhen, plan.Suspend, plan.PauseLeader, plan.Groups, plan.Rolling, plan.Stall, plan.Partition, plan.Crash,
 	plan.CutLink, plan.Pause, plan.ClientCrash}
 
@@ -118,10 +118,10 @@ var disruptive = []plan.FaultKind{plan.PowerCut, plan.CrashLeader, plan.Isolate,
 // each kind, and prefers the disruptive kinds.
 func mainFaults(r *result.Result) (main []plan.Fault) {
 	struck := slices.DeleteFunc(slices.Clone(r.Pinned.Faults), func(f plan.Fault) bool { return isScenario(f.Kind) })
-	if len(struck) <= mostFaultsTold {
+	if len(struck) <= maxListedFaults {
 		return struck
 	}
-	kinds := slices.Clone(disruptive)
+	kinds := slices.Clone(disruptiveFaults)
 	for _, f := range struck {
 		if !slices.Contains(kinds, f.Kind) {
 			kinds = append(kinds, f.Kind)
@@ -129,7 +129,7 @@ func mainFaults(r *result.Result) (main []plan.Fault) {
 	}
 	for _, kind := range kinds {
 		i := slices.IndexFunc(struck, func(f plan.Fault) bool { return f.Kind == kind })
-		if i >= 0 && len(main) < mostFaultsTold {
+		if i >= 0 && len(main) < maxListedFaults {
 			main = append(main, struck[i])
 		}
 	}
@@ -138,14 +138,14 @@ func mainFaults(r *result.Result) (main []plan.Fault) {
 }
 
 // describeUnlistedFaults says how many faults have no line in the summary, or returns "" if all have one.
-func untoldFaults(r *result.Result) string {
+func describeUnlistedFaults(r *result.Result) string {
 	n := -len(mainFaults(r))
 	for kind, count := range r.Stats.Faults { //arch:allow map order: a sum does not depend on it
 		if !isScenario(kind) {
 			n += count
 		}
 	}
-	return only(n > 0, fmt.Sprintf("and %d more, which the picture shows", n))
+	return textIf(n > 0, fmt.Sprintf("and %d more, which the picture shows", n))
 }
 
 func isScenario(kind plan.FaultKind) bool {
@@ -192,7 +192,7 @@ func (c *Case) verdicts() []verdict {
 		if c.seenByClients() != c {
 			last.Why = "with the checkers off, " + last.Why
 		}
-		last.Why += only(o.Word == "Pass", c.howFar())
+		last.Why += textIf(o.Word == "Pass", c.passScope())
 	}
 	return all
 }

@@ -12,7 +12,7 @@ import (
 
 // maxListedLeftOut is how many faults, and how many timed operations, LeftOut lists individually. A generated plan
 // deliberately has more that don't happen.
-const mostLeftOut = 3
+const maxListedLeftOut = 3
 
 // LeftOut describes the parts of a passed run's plan that were not carried out: faults that never occurred or were cut
 // short, and timed operations that did not happen.
@@ -31,15 +31,15 @@ func LeftOut(r *result.Result) (lines []string) {
 		}
 		lines = append(lines, text)
 	}
-	if len(lines) > mostLeftOut {
+	if len(lines) > maxListedLeftOut {
 		lines = slices.DeleteFunc([]string{
-			only(never > 0, describe.Count(never, "planned fault")+" never struck"),
-			only(short > 0, fmt.Sprintf("the end of the chaos at %v cut %s short",
+			textIf(never > 0, describe.Count(never, "planned fault")+" never struck"),
+			textIf(short > 0, fmt.Sprintf("the end of the chaos at %v cut %s short",
 				r.Plan.Chaos, describe.Count(short, "fault"))),
 		}, func(line string) bool { return line == "" })
 	}
 	skipped := timedOpsLeftOut(r)
-	if len(skipped) > mostLeftOut {
+	if len(skipped) > maxListedLeftOut {
 		skipped = []string{describe.Count(len(skipped), "timed operation") + " did not happen"}
 	}
 	return append(lines, skipped...)

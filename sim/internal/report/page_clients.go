@@ -58,7 +58,7 @@ func (d *picturing) named(text string) string {
 }
 
 // addReadResult adds the messages that a read returned to the description of its response.
-func tellRead(shown *pageCall, texts []string) {
+func addReadResult(shown *pageCall, texts []string) {
 	if texts == nil {
 		return
 	}
