@@ -22,7 +22,7 @@ type command struct {
 	device     *device
 	text       string
 	answeredBy *history // nil if there is no response, or a crash has lost it
-	never      bool     // the caller was told "not applied", or the command was not in the outbox at a crash
+	notApplied bool     // the caller was told "not applied", or the command was not in the outbox at a crash
 	voided     bool     // the user has voided the command, so it may or may not run
 	voidID     uint64
 	waiting    bool          // a caller is waiting for the outcome
@@ -30,33 +30,33 @@ type command struct {
 }
 
 // deviceKnowledge is what a device has learned about histories. Each save of its outbox persists it.
-type knowledge struct {
-	history   *history   // the history whose command numbers the device uses, as far as it knows
-	seen      point      // the last position that it was served since it crossed
-	highest   raft.Index // the highest index in any response since then, even if no caller saw it
-	left      uint64     // the epoch that it most recently left
-	strayed   bool       // during or since its crossing, it has seen a position of a lost history
-	crossings uint64
+type deviceKnowledge struct {
+	history        *history     // the history whose command numbers the device uses, as far as it knows
+	seen           historyPoint // the last position that it was served since it crossed
+	highest        raft.Index   // the highest index in any response since then, even if no caller saw it
+	left           uint64       // the epoch that it most recently left
+	sawLostHistory bool         // during or since its crossing, it has seen a position of a lost history
+	crossings      uint64
 }
 
 // deviceFacts is the checks' state for one device.
-type observed struct {
-	commands     []*command
-	knows, saved knowledge
-	unsaved      bool     // it has crossed, and no Save records that yet
-	wentBack     bool     // it has reported a rollback since it last crossed
-	refusedBy    *history // the last history that responded with E_OTHER_HISTORY
-	sent         attempt  // the attempt whose response is being handled
-	shown        point    // the position in its requests, if that came from a response since its restart
-	partings     int      // how often it has begun to cross since its restart
-	probing      bool     // it has sent a probe for the next free number, and has no response yet
-	parted       bool     // it has sent a probe since it last crossed
-	resumed      bool
-	failed       []bool // by address: the device may be avoiding that server
+type deviceFacts struct {
+	commands      []*command
+	knows, saved  deviceKnowledge
+	unsaved       bool         // it has crossed, and no Save records that yet
+	wentBack      bool         // it has reported a rollback since it last crossed
+	refusedBy     *history     // the last history that responded with E_OTHER_HISTORY
+	sent          attempt      // the attempt whose response is being handled
+	shown         historyPoint // the position in its requests, if that came from a response since its restart
+	switchesBegun int          // how often it has begun to cross since its restart
+	probing       bool         // it has sent a probe for the next free number, and has no response yet
+	probeSent     bool         // it has sent a probe since it last crossed
+	resumed       bool
+	failed        []bool // by address: the device may be avoiding that server
 }
 
 // clientStep is one step of a device's session.Client.
-type step struct {
+type clientStep struct {
 	in   session.ClientInput
 	from *history // the history that responded; nil unless in is a response
 	out  session.ClientOutput
@@ -69,13 +69,13 @@ type step struct {
 
 // recovered resets the checks' state to what the outbox has saved, after a restart of the client.
 func (d *device) recovered() {
-	d.observed = observed{commands: d.commands, knows: d.saved, saved: d.saved, failed: make([]bool, len(d.conns))}
+	d.deviceFacts = deviceFacts{commands: d.commands, knows: d.saved, saved: d.saved, failed: make([]bool, len(d.conns))}
 	for _, c := range d.commands {
 		c.waiting = false
-		if slices.ContainsFunc(d.box.Lines, func(l session.Line) bool { return d.commandOf(l.Command) == c }) {
+		if slices.ContainsFunc(d.outbox.Lines, func(l session.Line) bool { return d.commandOf(l.Command) == c }) {
 			c.answeredBy = nil
 		} else if c.answeredBy == nil && !c.voided {
-			c.never = true
+			c.notApplied = true
 		}
 	}
 }
@@ -85,12 +85,12 @@ func (c *command) checkRun(h *history, before raft.Index) {
 	switch d := c.device; {
 	case before != 0:
 		d.s.fail(d, "%s runs twice in %v, as entries %d and %d", c.text, h, before, len(h.log))
-	case c.never:
+	case c.notApplied:
 		d.s.fail(d, "%s runs in %v, and %v has taken it for not applied", c.text, h, d)
 	}
 }
 
-func (d *device) check(st *step) {
+func (d *device) check(st *clientStep) {
 	s := d.s
 	if err := d.machine.Check(); err != nil {
 		s.fail(d, "%v: %v", d, err)
@@ -121,11 +121,11 @@ func (d *device) check(st *step) {
 	}
 }
 
-func (d *device) checkNote(st *step, n session.ClientNote) {
+func (d *device) checkNote(st *clientStep, n session.ClientNote) {
 	s := d.s
 	switch n.Kind {
 	case session.WentBack:
-		s.say(d, "%v notes a rollback", d)
+		s.log(d, "%v notes a rollback", d)
 		d.wentBack = true
 		if !st.from.rolledBack && (d.knows.history == nil || !d.knows.history.rolledBack) {
 			s.fail(d, "%v says that %v went back in time, and nothing did", d, st.from)
@@ -133,7 +133,7 @@ func (d *device) checkNote(st *step, n session.ClientNote) {
 	case session.Restored:
 		d.checkCrossing(st)
 	case session.Halted:
-		s.say(d, "%v stops with %s", d, n.Code)
+		s.log(d, "%v stops with %s", d, n.Code)
 		unknown := n.Code == string(session.NoSession) && st.from != nil && st.from.numbers[d.id] == 0
 		s.markIf(unknown, unknownAfterCrossing)
 		shouldGoOn := d.follows || d.resumed || len(s.histories) == 1
@@ -144,15 +144,15 @@ func (d *device) checkNote(st *step, n session.ClientNote) {
 }
 
 // checkCrossing checks the step in which a device switches to another history.
-func (d *device) checkCrossing(st *step) {
+func (d *device) checkCrossing(st *clientStep) {
 	s := d.s
 	from := d.knows.history
 	to := st.from
-	s.say(d, "%v crosses to %v", d, to)
+	s.log(d, "%v crosses to %v", d, to)
 	switch {
 	case !d.follows && !d.resumed:
 		s.fail(d, "%v crosses to %v, and was not told to follow", d, to)
-	case from != nil && (to.number < from.number || (to == from && !d.knows.strayed)):
+	case from != nil && (to.number < from.number || (to == from && !d.knows.sawLostHistory)):
 		s.fail(d, "%v crosses from %v to %v, which is not newer", d, from, to)
 	case to.numbers[d.id] == 0 && !slices.ContainsFunc(st.pending, func(l session.Line) bool { return l.First }):
 		s.fail(d, "%v crosses to %v, which does not know it and may be unrelated", d, to)
@@ -178,19 +178,19 @@ func (d *device) checkCrossing(st *step) {
 	}
 	s.markIf(d.machine.Stopped() == string(chat.Fenced), fencedCrossing)
 	s.markIf(from != nil && from.falseEpoch && !to.falseEpoch, leftFalseEpoch)
-	d.knows = knowledge{history: to, left: d.knows.left, crossings: d.knows.crossings + 1,
-		strayed: d.crossedWithLostPosition(st)}
+	d.knows = deviceKnowledge{history: to, left: d.knows.left, crossings: d.knows.crossings + 1,
+		sawLostHistory: d.crossedWithLostPosition(st)}
 	if to.epoch != st.epoch {
 		d.knows.left = st.epoch
 	}
 	d.unsaved = true
 	d.wentBack = false
-	d.parted = false
+	d.probeSent = false
 }
 
 // crossedWithLostPosition reports whether the cluster was rolled back during the crossing. The device keeps the highest
 // position that it received in the meantime, so it may detect that rollback later and cross again.
-func (d *device) crossedWithLostPosition(st *step) bool {
+func (d *device) crossedWithLostPosition(st *clientStep) bool {
 	p := d.shown
 	to := st.from
 	answer := st.in.(session.Answered).Reply.Pos
@@ -245,16 +245,16 @@ func (d *device) checkAttempt(a *session.ClientSend) {
 	seen := d.knows.seen
 	switch {
 	case a.DSeq == probeNumber:
-		if !d.parted {
-			d.partings++
+		if !d.probeSent {
+			d.switchesBegun++
 		}
 		d.probing = true
-		d.parted = true
+		d.probeSent = true
 	case d.probing:
 		d.s.fail(d, "%v sends number %d while it asks which number is free", d, a.DSeq)
 	case a.Anchor.Index == 0 && a.MinPos.Index != 0:
 		d.s.fail(d, "%v shows no anchor, so a log that ends before entry %d would serve it", d, a.MinPos.Index)
-	case !d.parted && seen.in != nil && (a.Anchor.Index < uint64(seen.index) || a.Anchor.Check == 0):
+	case !d.probeSent && seen.in != nil && (a.Anchor.Index < uint64(seen.index) || a.Anchor.Check == 0):
 		d.s.fail(d, "%v has seen entry %d of %v, and shows the anchor %s",
 			d, seen.index, seen.in, describe.Value(a.Anchor))
 	}
@@ -274,7 +274,7 @@ func (d *device) checkTimeLimits() {
 
 // checkNothingGivenUp verifies that the Save which records a crossing drops no commands, because a shell could not tell
 // which outbox lines were dropped.
-func (d *device) checkNothingGivenUp(st *step) {
+func (d *device) checkNothingGivenUp(st *clientStep) {
 	if before, after := countCommands(st.pending), countCommands(d.machine.Outbox()); after < before &&
 		len(st.out.Done) == 0 {
 		d.s.fail(d, "%v gives %d commands up in the Save that takes it to %v", d, before-after, d.knows.history)
@@ -291,7 +291,7 @@ func countCommands(lines []session.Line) (n int) {
 }
 
 // checkAnswer records a response, and checks how the device reacts to a server of another history.
-func (d *device) checkAnswer(st *step, in session.Answered) {
+func (d *device) checkAnswer(st *clientStep, in session.Answered) {
 	s := d.s
 	r := &in.Reply
 	d.probing = d.probing && r.DSeq != probeNumber
@@ -299,20 +299,20 @@ func (d *device) checkAnswer(st *step, in session.Answered) {
 		d.knows.history = st.from
 	}
 	if pos, _ := d.machine.Shown(); pos == r.Pos {
-		d.shown = point{st.from, raft.Index(pos.Index)}
+		d.shown = historyPoint{st.from, raft.Index(pos.Index)}
 	}
 	// A device keeps only the highest anchor. If responses from two histories are reordered, it may come from either.
 	if k, index := &d.knows, raft.Index(r.Pos.Index); r.Check != 0 && index >= k.highest &&
 		(k.crossings == 0 || st.from.number >= k.history.number) {
 		k.highest = index
 		if k.seen.in != st.from {
-			k.seen = point{}
+			k.seen = historyPoint{}
 		}
 	}
 	// Rejections count too, because a device cannot tell a late rejection from a lost history from evidence of another
 	// rollback.
 	if k := &d.knows; k.history != nil && st.from.epoch == k.history.epoch && st.from.number < k.history.number {
-		k.strayed = k.strayed || d.sent.partings == d.partings
+		k.sawLostHistory = k.sawLostHistory || d.sent.switchesBegun == d.switchesBegun
 	}
 	if shown, _ := d.machine.Shown(); r.Pos.Epoch != shown.Epoch { // regardless of the error code
 		d.failed[in.Server] = true
@@ -340,7 +340,7 @@ var classWords = [...]string{session.Unknown: "unknown", session.Applied: "appli
 	session.NotApplied: "not applied"}
 
 // checkOutcome checks the outcome that a caller receives.
-func (d *device) checkOutcome(st *step, o *session.Outcome) {
+func (d *device) checkOutcome(st *clientStep, o *session.Outcome) {
 	s := d.s
 	c := d.commandOf(o.Command)
 	r := &o.Reply
@@ -351,7 +351,7 @@ func (d *device) checkOutcome(st *step, o *session.Outcome) {
 	if c == nil {
 		return
 	}
-	s.say(d, "%v tells the caller of %s: %v %s", d, c.text, classWords[r.Class], r.Code)
+	s.log(d, "%v tells the caller of %s: %v %s", d, c.text, classWords[r.Class], r.Code)
 	s.markIf(r.Code == string(session.Timeout) && d.knows.crossings > 0, timeoutAfterCrossing)
 	ofVoid := o.ID != 0 && o.ID == c.voidID
 	c.waiting = c.waiting && ofVoid
@@ -371,7 +371,7 @@ func (d *device) checkOutcome(st *step, o *session.Outcome) {
 	case decided:
 		c.answeredBy = st.from
 	case r.Class == session.NotApplied && !c.voided:
-		c.never = true
+		c.notApplied = true
 		for _, h := range s.histories {
 			if at := h.ran[c.text]; at != 0 {
 				s.fail(d, "%v says that %s was not applied (%s), and it is entry %d of %v", d, c.text, r.Code, at, h)
@@ -396,7 +396,7 @@ func (d *device) checkServed(h *history, r *session.Reply) {
 		d.s.fail(d, "%v has seen entry %d of %v, which is lost, and goes on with %v without being told",
 			d, seen.index, seen.in, h)
 	case index >= k.highest && r.Check != 0:
-		k.seen = point{h, index}
+		k.seen = historyPoint{h, index}
 	}
 }
 
@@ -431,7 +431,7 @@ func (d *device) describe(lines []session.Line) (list []any) {
 // checkNothingDropped verifies that every command of an idle device has an outcome.
 func (d *device) checkNothingDropped() {
 	for _, c := range d.commands {
-		if c.answeredBy == nil && !c.never && !c.voided {
+		if c.answeredBy == nil && !c.notApplied && !c.voided {
 			d.s.fail(d, "%v has dropped %s without an answer", d, c.text)
 		}
 	}

@@ -16,21 +16,21 @@ import (
 // the operator is notified of each rollback that a known device reveals.
 
 // issuedAnchors holds the anchors that servers have issued.
-type anchors struct {
-	points map[shown]point // where each anchor was issued; never iterated
-	list   []shown
+type issuedAnchors struct {
+	points map[requestPosition]historyPoint // where each anchor was issued; never iterated
+	list   []requestPosition
 }
 
 // requestPosition is the position and anchor that a request carries.
-type shown struct {
+type requestPosition struct {
 	pos    replica.Pos
 	anchor session.Anchor
 }
 
-func newAnchors() anchors { return anchors{points: map[shown]point{}} }
+func newAnchors() issuedAnchors { return issuedAnchors{points: map[requestPosition]historyPoint{}} }
 
-func anchorAt(epoch uint64, a session.Anchor) shown {
-	return shown{replica.Pos{Epoch: epoch, Index: raft.Index(a.Index)}, a}
+func anchorAt(epoch uint64, a session.Anchor) requestPosition {
+	return requestPosition{replica.Pos{Epoch: epoch, Index: raft.Index(a.Index)}, a}
 }
 
 type callID struct {
@@ -39,21 +39,21 @@ type callID struct {
 }
 
 // openRequest is a request that a server has not responded to yet.
-type asked struct {
-	shown
-	by        *device
-	stranger  bool
-	stale     bool
-	command   bool
-	committed int       // length of the history's log when the request arrived
-	role      raft.Role // the server's role when the request arrived
+type openRequest struct {
+	requestPosition
+	by         *device
+	wrongToken bool
+	stale      bool
+	command    bool
+	committed  int       // length of the history's log when the request arrived
+	role       raft.Role // the server's role when the request arrived
 }
 
 func (v *server) call(by *device, c replica.Call) {
 	c.Date = v.s.date()
-	v.asked[callID{c.Conn, c.ID}] = asked{shown: shown{c.Pos, c.Anchor}, by: by, stranger: c.Token != by.token,
-		stale: c.Stale, command: c.Command != nil, committed: len(v.log)}
-	v.take(replica.Calls{List: []replica.Call{c}})
+	v.open[callID{c.Conn, c.ID}] = openRequest{requestPosition: requestPosition{c.Pos, c.Anchor}, by: by,
+		wrongToken: c.Token != by.token, stale: c.Stale, command: c.Command != nil, committed: len(v.log)}
+	v.step(replica.Calls{List: []replica.Call{c}})
 }
 
 // probeLater repeatedly presents a random anchor to a random server. This adds coverage, because a device presents a
@@ -64,13 +64,13 @@ func (s *scenario) probeLater() {
 			s.newest.servers[s.roll.UpTo(s.voters)].probe(s.devices[s.roll.UpTo(devices)],
 				list[len(list)-s.roll.LogUpTo(len(list))])
 		}
-		if !s.calm {
+		if !s.faultsEnded {
 			s.probeLater()
 		}
 	})
 }
 
-func (v *server) probe(d *device, what shown) {
+func (v *server) probe(d *device, what requestPosition) {
 	s := v.s
 	s.conns++
 	switch s.roll.UpTo(6) { // a position may be newer or older than its anchor
@@ -91,11 +91,11 @@ func (v *server) probe(d *device, what shown) {
 		c.Command = chat.Void{}
 		c.DSeq = probeNumber
 	case 4, 5, 6:
-		v.asked[callID{c.Conn, 1}] = asked{shown: what, by: d, committed: len(v.log),
+		v.open[callID{c.Conn, 1}] = openRequest{requestPosition: what, by: d, committed: len(v.log),
 			role: v.machine.Raft().Status().Role}
-		v.take(replica.Attach{Conn: c.Conn, Sub: 1, Device: d.id, Token: d.token, Pos: what.pos,
+		v.step(replica.Attach{Conn: c.Conn, Sub: 1, Device: d.id, Token: d.token, Pos: what.pos,
 			Anchor: what.anchor, FromCursor: true})
-		s.after(holdCalls+50*time.Millisecond, func() { v.take(replica.Hangup{Conn: c.Conn}) })
+		s.after(holdCalls+50*time.Millisecond, func() { v.step(replica.Hangup{Conn: c.Conn}) })
 		return
 	}
 	v.call(d, c)
@@ -105,15 +105,15 @@ func (v *server) probe(d *device, what shown) {
 func (v *server) checkOutput() {
 	s := v.s
 	reports := 0
-	answered := func(conn replica.Conn, id uint64) (a asked, ok bool) {
-		a, ok = v.asked[callID{conn, id}]
-		delete(v.asked, callID{conn, id})
+	answered := func(conn replica.Conn, id uint64) (a openRequest, ok bool) {
+		a, ok = v.open[callID{conn, id}]
+		delete(v.open, callID{conn, id})
 		return a, ok
 	}
 	for i := range v.out.Replies {
 		r := &v.out.Replies[i]
 		if r.Check != 0 {
-			v.giveAnchor(r.Pos, r.Check)
+			v.recordAnchor(r.Pos, r.Check)
 		}
 		switch a, ok := answered(r.Conn, r.ID); {
 		case !ok:
@@ -124,24 +124,24 @@ func (v *server) checkOutput() {
 		case a.stale:
 			if r.Class == session.Applied && a.anchor.Index <= uint64(r.Pos.Index) {
 				a.pos.Index = 0 // only a linearizable read could show that the position is lost
-				v.checkTaken(a, "a stale read", false)
+				v.checkAccepted(a, "a stale read", false)
 			}
 		case r.Class != session.NotApplied && r.Check == 0 && v.canCheck(r.Pos):
 			s.fail(a.by, "%v answers at entry %d without a check, so nobody could notice its loss", v, r.Pos.Index)
 		case r.Class != session.NotApplied:
-			v.checkTaken(a, "a call", r.Replayed)
+			v.checkAccepted(a, "a call", r.Replayed)
 		case r.Code == string(session.SeqGap):
-			v.checkTaken(a, "a command", false)
+			v.checkAccepted(a, "a command", false)
 		}
 	}
 	for _, grant := range v.out.Attached {
 		if a, ok := answered(grant.Conn, grant.Sub); ok {
-			v.giveAnchor(grant.Pos, grant.Check)
-			v.checkTaken(a, "a feed", false)
+			v.recordAnchor(grant.Pos, grant.Check)
+			v.checkAccepted(a, "a feed", false)
 		}
 	}
 	for i := range v.out.Pushes {
-		v.giveAnchor(v.out.Pushes[i].Pos, v.out.Pushes[i].Check)
+		v.recordAnchor(v.out.Pushes[i].Pos, v.out.Pushes[i].Check)
 	}
 	for _, c := range v.out.Closings {
 		if a, ok := answered(c.Conn, c.Sub); ok {
@@ -157,7 +157,7 @@ func (v *server) canCheck(pos replica.Pos) bool {
 	return v.s.level >= chat.Teams || pos.Index > v.disk.Compact.Index
 }
 
-func (v *server) giveAnchor(pos replica.Pos, check uint64) {
+func (v *server) recordAnchor(pos replica.Pos, check uint64) {
 	s := v.s
 	a := anchorAt(v.epoch, session.Anchor{Index: uint64(pos.Index), Check: check})
 	switch _, known := s.anchors.points[a]; {
@@ -167,19 +167,21 @@ func (v *server) giveAnchor(pos replica.Pos, check uint64) {
 	case check == 0:
 		s.fail(nil, "%v serves entry %d without a check, so nobody could notice its loss", v, pos.Index)
 	case !known:
-		s.anchors.points[a] = point{v.history, pos.Index}
+		s.anchors.points[a] = historyPoint{v.history, pos.Index}
 		s.anchors.list = append(s.anchors.list, a)
 	}
 }
 
 // anchorOrigin returns the point at which a request's anchor was issued, or the zero value if the anchor has no
 // checksum.
-func (v *server) anchored(a asked) point { return v.s.anchors.points[anchorAt(a.pos.Epoch, a.anchor)] }
+func (v *server) anchorOrigin(a openRequest) historyPoint {
+	return v.s.anchors.points[anchorAt(a.pos.Epoch, a.anchor)]
+}
 
 // checkAccepted checks a request that a server has served. recorded means that the response was replayed from the
 // session table, so it is true in both histories.
-func (v *server) checkTaken(a asked, what string, recorded bool) {
-	switch p := v.anchored(a); {
+func (v *server) checkAccepted(a openRequest, what string, recorded bool) {
+	switch p := v.anchorOrigin(a); {
 	case a.pos.Epoch != 0 && a.pos.Epoch != v.epoch:
 		v.s.fail(a.by, "%v, of epoch %d, takes %s of epoch %d", v, v.epoch, what, a.pos.Epoch)
 	case recorded:
@@ -194,18 +196,18 @@ func (v *server) checkTaken(a asked, what string, recorded bool) {
 }
 
 // checkRefused checks an E_OTHER_HISTORY response, and returns how many reports to the operator it requires.
-func (v *server) checkRefused(a asked) (reports int) {
+func (v *server) checkRefused(a openRequest) (reports int) {
 	if a.pos.Epoch != v.epoch && a.pos.Epoch != 0 {
 		return 0
 	}
-	p := v.anchored(a)
+	p := v.anchorOrigin(a)
 	if v.has(p) && max(int(a.anchor.Index), int(a.pos.Index)) <= a.committed {
 		v.s.fail(a.by,
 			"%v says that it went back in time to a device at entry %d with an anchor at %d, and it has lost neither",
 			v, a.pos.Index, a.anchor.Index)
 	}
 	v.s.markIf(v.withMemory && p.index != 0 && p.index < v.disk.Compact.Index, lostWithMemory)
-	if !a.stranger && v.machine.Sessions().Authenticate(a.by.id, a.by.token) == session.Known {
+	if !a.wrongToken && v.machine.Sessions().Authenticate(a.by.id, a.by.token) == session.Known {
 		return 1
 	}
 	return 0
@@ -213,9 +215,9 @@ func (v *server) checkRefused(a asked) (reports int) {
 
 // checkDeclined is like checkRefused for a feed. A server that knows its leader must report a lost position instead of
 // just sending the feed to another server.
-func (v *server) checkDeclined(a asked, c replica.Closing) (reports int) {
+func (v *server) checkDeclined(a openRequest, c replica.Closing) (reports int) {
 	sameEpoch := a.pos.Epoch == v.epoch
-	p := v.anchored(a)
+	p := v.anchorOrigin(a)
 	knowsLeader := func() bool {
 		return a.role.Leader != 0 && a.role == v.machine.Raft().Status().Role && v.lag < 10*time.Millisecond
 	}

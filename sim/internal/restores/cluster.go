@@ -24,21 +24,21 @@ type cluster struct {
 
 type server struct {
 	*cluster
-	id      raft.ID
-	disk    *disk.Disk
-	machine *replica.Machine
-	memory  memory
-	out     replica.Output
-	behind  time.Duration // how far its clock is behind the scenario's time
-	tickAt  time.Duration
-	lag     time.Duration // delay of messages to this server
-	spools  map[uint64]replica.Spool
-	conns   map[replica.Conn]*connection
-	asked   map[callID]asked
+	id          raft.ID
+	disk        *disk.Disk
+	machine     *replica.Machine
+	memory      machineRecording
+	out         replica.Output
+	clockOffset time.Duration // how far its clock is behind the scenario's time
+	tickAt      time.Duration
+	lag         time.Duration // delay of messages to this server
+	spools      map[uint64]replica.Spool
+	conns       map[replica.Conn]*connection
+	open        map[callID]openRequest
 }
 
 // machineRecording holds a replica's initial state and all of its inputs. Replaying them reproduces its memory.
-type memory struct {
+type machineRecording struct {
 	config    replica.Config
 	recovered replica.Recovered
 	inputs    []timedInput
@@ -50,16 +50,16 @@ type timedInput struct {
 }
 
 // clusterImage is a VM snapshot of a cluster.
-type image struct {
+type clusterImage struct {
 	committed raft.Index
 	disks     []*disk.Disk
-	memory    *memory // the memory of its only server; nil if the servers restart from disk
+	memory    *machineRecording // the memory of its only server; nil if the servers restart from disk
 }
 
 func (v *server) String() string { return fmt.Sprintf("n%d of %v", v.id, v.history) }
 
 // createFirstCluster starts the first cluster, and waits until it reaches its feature level.
-func (s *scenario) found() {
+func (s *scenario) createFirstCluster() {
 	h := newHistory(0)
 	settings := chat.DefaultSettings()
 	settings.OpenAuth = true
@@ -69,7 +69,7 @@ func (s *scenario) found() {
 		disks = append(disks, disk.New(h.chain, replica.Genesis(settings)))
 	}
 	s.histories = append(s.histories, h)
-	s.begin(h, 0, disks, nil)
+	s.startCluster(h, 0, disks, nil)
 	lacksLevel := func(v *server) bool { return v.machine.Chat().Level() < s.level || v.disk.Applied < 2 }
 	if !s.runUntil(time.Minute, func() bool { return !slices.ContainsFunc(s.newest.servers, lacksLevel) }) {
 		s.fail(nil, "the first cluster does not reach feature level %d", s.level)
@@ -90,20 +90,20 @@ func (c *cluster) allCommitted() bool {
 	return !slices.ContainsFunc(c.servers, func(v *server) bool { return int(v.disk.Last()) > len(c.log) })
 }
 
-func (c *cluster) image(withMemory bool) image {
-	m := image{committed: raft.Index(len(c.log))}
+func (c *cluster) image(withMemory bool) clusterImage {
+	m := clusterImage{committed: raft.Index(len(c.log))}
 	for _, v := range c.servers {
 		m.disks = append(m.disks, v.disk.Clone())
 	}
 	if v := c.servers[0]; withMemory {
-		m.memory = &memory{v.memory.config, v.memory.recovered, slices.Clone(v.memory.inputs)}
+		m.memory = &machineRecording{v.memory.config, v.memory.recovered, slices.Clone(v.memory.inputs)}
 	}
 	return m
 }
 
 // startCluster starts the servers of a history, which becomes the newest one. In a cluster of three, one server may
 // have a slow link.
-func (s *scenario) begin(h *history, site int, disks []*disk.Disk, old *memory) {
+func (s *scenario) startCluster(h *history, site int, disks []*disk.Disk, old *machineRecording) {
 	c := &cluster{history: h, s: s, site: site, withMemory: old != nil}
 	s.clusters[site] = c
 	s.newest = c
@@ -112,25 +112,25 @@ func (s *scenario) begin(h *history, site int, disks []*disk.Disk, old *memory) 
 		voters = append(voters, raft.ID(i+1))
 		c.servers = append(c.servers, &server{cluster: c, id: raft.ID(i + 1), disk: d, tickAt: -1,
 			lag:    s.roll.Between(time.Millisecond, 4*time.Millisecond),
-			spools: map[uint64]replica.Spool{}, conns: map[replica.Conn]*connection{}, asked: map[callID]asked{}})
+			spools: map[uint64]replica.Spool{}, conns: map[replica.Conn]*connection{}, open: map[callID]openRequest{}})
 	}
 	if len(disks) > 1 && s.oneIn(2) {
 		c.servers[len(disks)-1].lag = s.roll.Between(20*time.Millisecond, 80*time.Millisecond)
 	}
 	for _, v := range c.servers {
 		if old != nil {
-			v.wake(*old)
+			v.resume(*old)
 			continue
 		}
 		s.must(v.disk.Reopen())
 		recovered, err := v.disk.Recover()
 		s.must(err)
-		v.wake(memory{recovered: recovered,
+		v.resume(machineRecording{recovered: recovered,
 			config: replica.Config{Raft: raft.Config{ID: v.id, Voters: voters, Chain: h.chain, Seed: s.roll.Next()},
-				Epoch: h.epoch, Level: s.level, KeepEntries: s.keep, LogGrowth: 1, EffectDelay: 40 * time.Millisecond,
+				Epoch: h.epoch, Level: s.level, KeepEntries: s.keepEntries, LogGrowth: 1, EffectDelay: 40 * time.Millisecond,
 				HoldCalls: holdCalls}})
 		for _, id := range voters {
-			v.take(replica.Knows{Member: id, Level: chat.NewestLevel})
+			v.step(replica.Knows{Member: id, Level: chat.NewestLevel})
 		}
 	}
 }
@@ -138,22 +138,22 @@ func (s *scenario) begin(h *history, site int, disks []*disk.Disk, old *memory) 
 const holdCalls = 300 * time.Millisecond
 
 // resume recreates a replica by replaying a recording. Its clock continues from the last input.
-func (v *server) wake(m memory) {
+func (v *server) resume(m machineRecording) {
 	var err error
-	v.machine, err = replica.New(m.config, cloned(m.recovered), 0)
+	v.machine, err = replica.New(m.config, cloneRecovered(m.recovered), 0)
 	v.s.must(err)
 	v.memory = m
-	v.behind = v.s.now
+	v.clockOffset = v.s.now
 	for _, step := range m.inputs {
 		v.out.Reset()
 		v.machine.Step(step.at, step.in, &v.out)
-		v.behind = v.s.now - step.at
+		v.clockOffset = v.s.now - step.at
 	}
-	v.take(replica.Tick{})
+	v.step(replica.Tick{})
 }
 
 // cloneRecovered returns r with a copy of its log, which a replica may keep.
-func cloned(r replica.Recovered) replica.Recovered {
+func cloneRecovered(r replica.Recovered) replica.Recovered {
 	r.Raft.Entries = slices.Clone(r.Raft.Entries)
 	return r
 }
@@ -163,7 +163,7 @@ func (s *scenario) stop(c *cluster) {
 	if c == nil {
 		return
 	}
-	s.say(nil, "%v stops", c)
+	s.log(nil, "%v stops", c)
 	c.stopped = true
 	s.clusters[c.site] = nil
 	for _, d := range s.devices {
@@ -176,14 +176,14 @@ func (s *scenario) stop(c *cluster) {
 }
 
 // step passes an input to the replica, followed by its disk's responses to each step.
-func (v *server) take(first replica.Input) {
+func (v *server) step(first replica.Input) {
 	s := v.s
 	for inputs := []replica.Input{first}; len(inputs) > 0 && !v.stopped && s.Failure == ""; inputs = inputs[1:] {
 		if s.voters == 1 {
-			v.memory.inputs = append(v.memory.inputs, timedInput{s.now - v.behind, inputs[0]})
+			v.memory.inputs = append(v.memory.inputs, timedInput{s.now - v.clockOffset, inputs[0]})
 		}
 		v.out.Reset()
-		v.machine.Step(s.now-v.behind, inputs[0], &v.out)
+		v.machine.Step(s.now-v.clockOffset, inputs[0], &v.out)
 		if v.out.Fatal != "" {
 			s.fail(nil, "%v stops itself: %s", v, v.out.Fatal)
 			return
@@ -195,10 +195,10 @@ func (v *server) take(first replica.Input) {
 	}
 	if at := v.machine.Deadline(); at != v.tickAt && !v.stopped {
 		v.tickAt = at
-		s.after(min(max(at-(s.now-v.behind), 0), time.Hour), func() {
+		s.after(min(max(at-(s.now-v.clockOffset), 0), time.Hour), func() {
 			if v.tickAt == at {
 				v.tickAt = -1
-				v.take(replica.Tick{})
+				v.step(replica.Tick{})
 			}
 		})
 	}
@@ -207,7 +207,7 @@ func (v *server) take(first replica.Input) {
 func (v *server) send() {
 	for _, m := range v.out.Sends {
 		to := v.servers[m.To-1]
-		v.s.after(to.lag, func() { to.take(replica.Peer{Message: &m}) })
+		v.s.after(to.lag, func() { to.step(replica.Peer{Message: &m}) })
 	}
 	for _, r := range v.out.Replies {
 		if conn := v.conns[r.Conn]; conn != nil {

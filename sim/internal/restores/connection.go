@@ -9,23 +9,23 @@ import (
 
 // connection is a device's stream to an address. It preserves the order of messages in each direction.
 type connection struct {
-	device   *device
-	address  int
-	server   *server // nil if no server is reachable at the address
-	id       replica.Conn
-	up, down time.Duration      // the earliest arrival time of the next message in each direction
-	attempts map[uint64]attempt // by attempt ID; never iterated
-	unsent   []uint64           // attempts that were not sent, because there was no server
-	closed   bool               // the device may still receive what was sent before the close
-	deaf     bool               // a response was lost, so no later one arrives either
+	device         *device
+	address        int
+	server         *server // nil if no server is reachable at the address
+	id             replica.Conn
+	up, down       time.Duration      // the earliest arrival time of the next message in each direction
+	attempts       map[uint64]attempt // by attempt ID; never iterated
+	unsent         []uint64           // attempts that were not sent, because there was no server
+	closed         bool               // the device may still receive what was sent before the close
+	losesResponses bool               // a response was lost, so no later one arrives either
 }
 
 // attempt is a call that a device has sent.
 type attempt struct {
-	number   uint64
-	epoch    uint64 // the epoch in the request
-	seen     point  // the last position that the device had seen when it sent the request
-	partings int
+	number        uint64
+	epoch         uint64       // the epoch in the request
+	seen          historyPoint // the last position that the device had seen when it sent the request
+	switchesBegun int
 }
 
 // connect returns the device's connection to an address.
@@ -50,19 +50,19 @@ func (d *device) connect(address int) *connection {
 func (c *connection) send(call replica.Call) {
 	s := c.device.s
 	call.Conn = c.id
-	c.attempts[call.ID] = attempt{call.DSeq, call.Pos.Epoch, c.device.knows.seen, c.device.partings}
+	c.attempts[call.ID] = attempt{call.DSeq, call.Pos.Epoch, c.device.knows.seen, c.device.switchesBegun}
 	if c.server == nil {
 		c.unsent = append(c.unsent, call.ID)
 		return
 	}
-	if s.blind {
+	if s.noAnchors {
 		call.Anchor = session.Anchor{}
 	}
 	c.up = max(c.up, s.now+s.roll.Between(0, 3*time.Millisecond))
 	s.after(c.up-s.now, func() {
 		switch v := c.server; {
 		case c.closed:
-		case !s.calm && s.oneIn(25):
+		case !s.faultsEnded && s.oneIn(25):
 			// Servers return E_BUSY before they examine a call. The following command numbers then hit a gap.
 			c.reply(replica.Reply{ID: call.ID, Class: session.NotApplied, Code: string(replica.Busy), AfterMs: 5,
 				Pos: replica.Pos{Epoch: v.epoch, Index: v.disk.Applied}})
@@ -75,15 +75,15 @@ func (c *connection) send(call replica.Call) {
 func (c *connection) reply(r replica.Reply) {
 	d := c.device
 	s := c.device.s
-	if c.deaf = c.deaf || s.now < d.deafUntil; c.deaf {
+	if c.losesResponses = c.losesResponses || s.now < d.deafUntil; c.losesResponses {
 		return
 	}
-	if s.blind {
+	if s.noAnchors {
 		r.Check = 0
 	}
 	delay := s.roll.Between(0, 3*time.Millisecond)
 	if s.now < d.slowUntil && c.address == d.slowAddress {
-		delay = s.roll.Between(silence/2, 3*silence)
+		delay = s.roll.Between(requestTimeout/2, 3*requestTimeout)
 	}
 	c.deliver(delay, func() { d.answered(c, &r) })
 }
@@ -112,7 +112,7 @@ func (c *connection) close() {
 
 func (d *device) lose(address int, unsent []uint64) {
 	d.conns[address] = nil
-	d.take(session.ServerDown{Server: address, Unsent: unsent}, nil)
+	d.step(session.ServerDown{Server: address, Unsent: unsent}, nil)
 }
 
 // dropConnections breaks all of the device's connections, and loses the messages in flight.

@@ -14,28 +14,28 @@ import (
 )
 
 const (
-	silence    = 150 * time.Millisecond // after this time, a client tries the next server
-	fullOutbox = 12
+	requestTimeout = 150 * time.Millisecond // after this time, a client tries the next server
+	maxOutboxLines = 12
 )
 
 // device is a simulated client with its own account, an outbox that survives crashes, and a user who sends messages to
 // themselves.
 type device struct {
-	s       *scenario
-	name    string
-	id      session.DeviceID
-	token   session.Token
-	follows bool // see session.ClientConfig.FollowRestore
-	window  int
-	box     session.ClientRecovered
-	member  bool // its signup has succeeded
-	unknown bool // a cluster that does not know the device has rejected its sign-in
+	s        *scenario
+	name     string
+	id       session.DeviceID
+	token    session.Token
+	follows  bool // see session.ClientConfig.FollowRestore
+	window   int
+	outbox   session.ClientRecovered
+	signedUp bool // its signup has succeeded
+	unknown  bool // a cluster that does not know the device has rejected its sign-in
 
 	life    int
 	machine *session.Client
 	conns   []*connection // by address
 	tickAt  time.Duration
-	saving  *save
+	saving  *pendingSave
 	lastID  uint64
 	login   uint64 // ID of the sign-in in progress, or 0
 	final   *command
@@ -43,13 +43,13 @@ type device struct {
 	deafUntil, slowUntil, cutUntil time.Duration
 	slowAddress                    int
 
-	observed
+	deviceFacts
 }
 
 // pendingSave is a write to the outbox that has not completed yet.
-type save struct {
+type pendingSave struct {
 	box   session.ClientRecovered
-	knows knowledge
+	knows deviceKnowledge
 }
 
 func (d *device) String() string { return d.name }
@@ -59,9 +59,9 @@ func (s *scenario) newDevice() *device {
 	d := &device{s: s, name: fmt.Sprint("d", n), id: session.DeviceID{1, byte(n), byte(n >> 8)},
 		token:   session.Token{1, byte(n)},
 		follows: !s.oneIn(6), window: []int{2, 8, 64}[s.roll.UpTo(3)],
-		box: session.ClientRecovered{Server: s.newest.site*s.voters + s.roll.UpTo(s.voters)}}
+		outbox: session.ClientRecovered{Server: s.newest.site*s.voters + s.roll.UpTo(s.voters)}}
 	s.accounts = append(s.accounts, d.name)
-	d.begin()
+	d.start()
 	d.submit(session.Submit{First: true}, func(text string) chat.Command {
 		return chat.Signup{Name: d.name, Token: chat.Token(d.token), Label: text}
 	})
@@ -69,7 +69,7 @@ func (s *scenario) newDevice() *device {
 }
 
 // start creates the session.Client from the saved outbox.
-func (d *device) begin() {
+func (d *device) start() {
 	s := d.s
 	d.life++
 	d.conns = make([]*connection, sites*s.voters)
@@ -78,30 +78,30 @@ func (d *device) begin() {
 	d.final = nil
 	d.tickAt = -1
 	d.recovered()
-	box := d.box
+	box := d.outbox
 	box.Current = s.oneIn(2)
 	d.machine = session.NewClient(session.ClientConfig{Servers: len(d.conns), Seed: s.roll.Next(),
 		Void: chat.EncodeCommand(chat.Void{}), Window: d.window,
-		Silence: silence, BackoffMin: 10 * time.Millisecond, BackoffMax: 80 * time.Millisecond,
+		Silence: requestTimeout, BackoffMin: 10 * time.Millisecond, BackoffMax: 80 * time.Millisecond,
 		FollowRestore: d.follows, Date: s.date()}, box, s.now)
 	if d.knows.history != nil {
 		d.checkOrder()
 	}
-	d.take(session.Tick{}, nil)
+	d.step(session.Tick{}, nil)
 	d.actLater()
 }
 
 // crash restarts the client. A pending save may or may not have completed.
 func (d *device) crash() {
 	s := d.s
-	if d.saving != nil && (s.oneIn(2) || d.box.NextDSeq == 0) {
+	if d.saving != nil && (s.oneIn(2) || d.outbox.NextDSeq == 0) {
 		d.store()
 	}
-	s.say(d, "%v crashes; its outbox has %d lines, at entry %d of epoch %d",
-		d, len(d.box.Lines), d.box.Pos.Index, d.box.Pos.Epoch)
+	s.log(d, "%v crashes; its outbox has %d lines, at entry %d of epoch %d",
+		d, len(d.outbox.Lines), d.outbox.Pos.Index, d.outbox.Pos.Epoch)
 	s.markIf(d.knows.crossings > d.saved.crossings, crashWhileCrossing)
 	d.dropConnections()
-	d.begin()
+	d.start()
 }
 
 // later schedules do, unless the client has restarted by then.
@@ -122,7 +122,7 @@ func (d *device) disturb() {
 	case 0:
 		d.takeOver()
 	case 1: // a signup whose response will be lost
-		d = d.giveUp()
+		d = d.replace()
 		d.later(s.roll.Between(5*time.Millisecond, 20*time.Millisecond), func() { d.deafUntil = until })
 		s.after(until-s.now, d.dropConnections)
 	case 2, 3, 4, 5:
@@ -141,16 +141,16 @@ func (d *device) disturb() {
 }
 
 func (d *device) takeOver() {
-	if d.follows && d.member {
-		d.s.say(d, "another device takes over from %v", d)
+	if d.follows && d.signedUp {
+		d.s.log(d, "another device takes over from %v", d)
 		d.s.logInElsewhere(d.name)
 	}
 }
 
 // replace replaces the device with a new one that has a new account.
-func (d *device) giveUp() *device {
+func (d *device) replace() *device {
 	s := d.s
-	s.say(d, "%v is given up", d)
+	s.log(d, "%v is given up", d)
 	d.dropConnections()
 	d.life++
 	next := s.newDevice()
@@ -175,18 +175,18 @@ func (d *device) act() {
 		d.logIn()
 	case stopped == string(replica.WrongEpoch) && d.machine.Pos().Epoch == s.newest.epoch &&
 		d.refusedBy.epoch == s.newest.epoch:
-		if s.calm && !d.member && len(pending) == 0 { // its signup was rejected
-			d.giveUp()
-		} else if s.calm {
-			s.say(d, "%v is resumed", d)
+		if s.faultsEnded && !d.signedUp && len(pending) == 0 { // its signup was rejected
+			d.replace()
+		} else if s.faultsEnded {
+			s.log(d, "%v is resumed", d)
 			s.markIf(true, resumedAfterRollback)
 			d.resumed = true
-			d.take(session.Resume{}, nil)
+			d.step(session.Resume{}, nil)
 		}
 	case stopped != "":
-		d.giveUp()
-	case !d.member:
-	case s.calm:
+		d.replace()
+	case !d.signedUp:
+	case s.faultsEnded:
 		if d.machine.Idle() && !d.atRest() {
 			d.final = d.send(0)
 		}
@@ -201,7 +201,7 @@ func (d *device) act() {
 	case s.oneIn(6):
 		d.dropConnections()
 		// The client moves to another server, which may belong to another cluster.
-		d.take(session.ServerDown{Server: d.machine.Server()}, nil)
+		d.step(session.ServerDown{Server: d.machine.Server()}, nil)
 	case s.oneIn(3):
 		d.read()
 	default:
@@ -215,9 +215,9 @@ func (d *device) atRest() bool {
 }
 
 func (d *device) read() {
-	if d.member {
+	if d.signedUp {
 		d.lastID++
-		d.take(session.Ask{ID: d.lastID, Query: []byte{0}, Timeout: 5 * silence}, nil)
+		d.step(session.Ask{ID: d.lastID, Query: []byte{0}, Timeout: 5 * requestTimeout}, nil)
 	}
 }
 
@@ -225,8 +225,8 @@ func (d *device) read() {
 func (d *device) write() {
 	s := d.s
 	for range s.roll.LogUpTo(5) {
-		if d.member && d.machine.Stopped() == "" && len(d.machine.Outbox()) < fullOutbox {
-			d.send(time.Duration(s.roll.UpTo(2)) * s.roll.Between(0, 4*silence))
+		if d.signedUp && d.machine.Stopped() == "" && len(d.machine.Outbox()) < maxOutboxLines {
+			d.send(time.Duration(s.roll.UpTo(2)) * s.roll.Between(0, 4*requestTimeout))
 		}
 	}
 }
@@ -257,18 +257,18 @@ func (d *device) submit(in session.Submit, with func(text string) chat.Command) 
 	in.Command = chat.EncodeCommand(with(c.text))
 	d.s.commands[c.text] = c
 	d.commands = append(d.commands, c)
-	d.s.say(d, "%v gives %s, with a time limit of %v", d, c.text, in.Timeout)
-	d.take(in, nil)
+	d.s.log(d, "%v gives %s, with a time limit of %v", d, c.text, in.Timeout)
+	d.step(in, nil)
 	return c
 }
 
 func (d *device) void(l session.Line) {
 	if c := d.commandOf(l.Command); c != nil && !c.voided && !l.First && !l.Alone {
 		d.lastID++
-		d.s.say(d, "%v voids %s", d, c.text)
+		d.s.log(d, "%v voids %s", d, c.text)
 		c.voided = true
 		c.voidID = d.lastID
-		d.take(session.Void{ID: d.lastID, DSeq: l.DSeq, Withdraw: true}, nil)
+		d.step(session.Void{ID: d.lastID, DSeq: l.DSeq, Withdraw: true}, nil)
 	}
 }
 
@@ -278,24 +278,24 @@ func (d *device) retryAll() {
 		isOrdinary := !l.First && !l.Alone
 		if c := d.commandOf(l.Command); c != nil && !c.waiting && !c.voided && isOrdinary {
 			d.lastID++
-			timeout := d.s.roll.Between(time.Millisecond, silence/2)
-			d.s.say(d, "%v asks after %s, with a time limit of %v", d, c.text, timeout)
+			timeout := d.s.roll.Between(time.Millisecond, requestTimeout/2)
+			d.s.log(d, "%v asks after %s, with a time limit of %v", d, c.text, timeout)
 			c.waiting = true
 			c.deadline = d.s.now + timeout
-			d.take(session.Retry{ID: d.lastID, DSeq: l.DSeq, Timeout: timeout}, nil)
+			d.step(session.Retry{ID: d.lastID, DSeq: l.DSeq, Timeout: timeout}, nil)
 		}
 	}
 }
 
 // disturbAfterCrossing may crash the device, or cut it off so that its commands time out before they reach the new
 // cluster.
-func (d *device) crossed() {
+func (d *device) disturbAfterCrossing() {
 	switch s := d.s; s.roll.UpTo(4) {
 	case 0:
 		d.later(s.roll.Between(0, 20*time.Millisecond), d.crash)
 	case 1:
-		s.say(d, "%v is cut off", d)
-		d.cutUntil = s.now + silence
+		s.log(d, "%v is cut off", d)
+		d.cutUntil = s.now + requestTimeout
 		d.dropConnections()
 		d.later(0, d.retryAll)
 	}
@@ -315,10 +315,10 @@ func (d *device) answered(c *connection, r *replica.Reply) {
 		leader = c.server.site*d.s.voters + int(r.Leader) - 1
 	}
 	if d.s.narrate {
-		d.s.say(d, "%v answers %s with %s at entry %d",
-			c.server, request(sent.number), answer(r.Code, r.Expected), r.Pos.Index)
+		d.s.log(d, "%v answers %s with %s at entry %d",
+			c.server, describeRequest(sent.number), describeResponse(r.Code, r.Expected), r.Pos.Index)
 	}
-	d.take(session.Answered{Server: c.address,
+	d.step(session.Answered{Server: c.address,
 		Reply: session.Reply{ID: r.ID, DSeq: sent.number, Class: r.Class, Code: r.Code, Leader: leader,
 			Expected: r.Expected, AfterMs: r.AfterMs, Pos: session.Pos{Epoch: r.Pos.Epoch, Index: uint64(r.Pos.Index)},
 			Replayed: r.Replayed, Check: r.Check}},
@@ -326,7 +326,7 @@ func (d *device) answered(c *connection, r *replica.Reply) {
 }
 
 // describeRequest names a request for the scenario's story.
-func request(number uint64) string {
+func describeRequest(number uint64) string {
 	switch number {
 	case 0:
 		return "a read"
@@ -336,7 +336,7 @@ func request(number uint64) string {
 	return fmt.Sprint("number ", number)
 }
 
-func answer(code string, expected uint64) string {
+func describeResponse(code string, expected uint64) string {
 	if expected != 0 {
 		return fmt.Sprintf("%s, expecting %d,", code, expected)
 	}
@@ -345,12 +345,12 @@ func answer(code string, expected uint64) string {
 
 // step passes an input to the client and carries out its output. If the input is a response, from is the history that
 // sent it.
-func (d *device) take(in session.ClientInput, from *history) {
+func (d *device) step(in session.ClientInput, from *history) {
 	s := d.s
 	if s.Failure != "" {
 		return
 	}
-	step := step{in: in, from: from, pending: d.machine.Outbox(), server: d.machine.Server(),
+	step := clientStep{in: in, from: from, pending: d.machine.Outbox(), server: d.machine.Server(),
 		epoch: d.machine.Pos().Epoch}
 	d.machine.Step(s.now, in, &step.out)
 	d.check(&step)
@@ -358,20 +358,20 @@ func (d *device) take(in session.ClientInput, from *history) {
 		d.save(step.out.Save)
 	}
 	if slices.ContainsFunc(step.out.Notes, func(n session.ClientNote) bool { return n.Kind == session.Restored }) {
-		d.crossed()
+		d.disturbAfterCrossing()
 	}
 	for i := range step.out.Sends {
 		d.checkAttempt(&step.out.Sends[i])
 		d.attempt(&step.out.Sends[i])
 	}
 	for _, o := range step.out.Done {
-		d.member = d.member || o.Reply.Class == session.Applied
+		d.signedUp = d.signedUp || o.Reply.Class == session.Applied
 		if o.ID == d.login && o.ID != 0 {
 			d.login = 0
 			d.unknown = o.Reply.Code == string(session.NoSession)
 			d.later(0, func() {
 				if o.Reply.Class == session.Applied && d.login == 0 && d.machine.Stopped() == string(chat.Fenced) {
-					d.take(session.Resume{}, nil)
+					d.step(session.Resume{}, nil)
 				}
 			})
 		}
@@ -382,7 +382,7 @@ func (d *device) take(in session.ClientInput, from *history) {
 		d.later(max(at-s.now, 0)+s.roll.Between(0, 20*time.Millisecond), func() {
 			if d.tickAt == at {
 				d.tickAt = -1
-				d.take(session.Tick{}, nil)
+				d.step(session.Tick{}, nil)
 			}
 		})
 	}
@@ -400,8 +400,8 @@ func (d *device) attempt(a *session.ClientSend) {
 	}
 	conn := d.connect(a.Server)
 	if d.s.narrate && conn.server != nil {
-		d.s.say(d, "%v sends %s to %v, showing epoch %d, entry %d and an anchor at %d",
-			d, strings.TrimSpace(request(a.DSeq)+" "+textOf(call.Command)),
+		d.s.log(d, "%v sends %s to %v, showing epoch %d, entry %d and an anchor at %d",
+			d, strings.TrimSpace(describeRequest(a.DSeq)+" "+textOf(call.Command)),
 			conn.server, a.MinPos.Epoch, a.MinPos.Index, a.Anchor.Index)
 	}
 	conn.send(call)
@@ -409,7 +409,7 @@ func (d *device) attempt(a *session.ClientSend) {
 
 // save applies a Save to the outbox, as an outbox file would.
 func (d *device) save(v *session.Save) {
-	box := d.box
+	box := d.outbox
 	box.Lines = slices.DeleteFunc(slices.Clone(box.Lines), func(l session.Line) bool {
 		return slices.Contains(v.Settle, l.DSeq) ||
 			slices.ContainsFunc(v.Add, func(a session.Line) bool { return a.DSeq == l.DSeq })
@@ -422,15 +422,15 @@ func (d *device) save(v *session.Save) {
 	box.History = v.History
 	box.Server = d.machine.Server()
 	d.checkSave(&box)
-	d.saving = &save{box, d.knows}
+	d.saving = &pendingSave{box, d.knows}
 	d.later(d.s.roll.Between(0, 15*time.Millisecond), func() {
 		d.store()
-		d.take(session.StoredOutbox{Seq: v.Seq}, nil)
+		d.step(session.StoredOutbox{Seq: v.Seq}, nil)
 	})
 }
 
 func (d *device) store() {
-	d.box = d.saving.box
+	d.outbox = d.saving.box
 	d.saved = d.saving.knows
 	d.saving = nil
 }

@@ -76,20 +76,20 @@ func textOf(c chat.Command) string {
 }
 
 // historyPoint is a log position in a history. The zero value precedes all positions.
-type point struct {
+type historyPoint struct {
 	in    *history
 	index raft.Index
 }
 
 // has reports whether this history contains the log up to the point p.
-func (h *history) has(p point) bool {
+func (h *history) has(p historyPoint) bool {
 	return p.index == 0 || (int(p.index) <= len(h.log) && h.log[p.index-1].chain == p.in.log[p.index-1].chain)
 }
 
 // lacks reports whether this history has lost a client's command up to the point p, which a server must detect. Neither
 // has nor lacks is true if only other entries were lost, or in the one case in a million in which two 20-bit checksums
 // collide.
-func (h *history) lacks(p point) bool {
+func (h *history) lacks(p historyPoint) bool {
 	if p.index == 0 {
 		return false
 	}
@@ -102,7 +102,7 @@ func (h *history) lacks(p point) bool {
 	}
 	for i, e := range slices.Backward(p.in.log[:p.index]) {
 		if e.request.Numbered {
-			return !h.has(point{p.in, raft.Index(i + 1)})
+			return !h.has(historyPoint{p.in, raft.Index(i + 1)})
 		}
 	}
 	return false

@@ -49,29 +49,29 @@ const (
 
 type scenario struct {
 	Result
-	roll    *plan.Roll
-	now     time.Duration
-	queue   []event       // sorted by time, latest first
-	skipped time.Duration // how far the wall clocks are ahead of now
-	voters  int
-	blind   bool  // devices and servers exchange no anchors, as in release 0.2
-	level   uint8 // the active feature level
-	keep    int   // log entries that servers keep before the applied index
+	roll          *plan.Roll
+	now           time.Duration
+	queue         []event       // sorted by time, latest first
+	wallClockLead time.Duration // how far the wall clocks are ahead of now
+	voters        int
+	noAnchors     bool  // devices and servers exchange no anchors, as in release 0.2
+	level         uint8 // the active feature level
+	keepEntries   int   // log entries that servers keep before the applied index
 
-	clusters  [sites]*cluster // by site; nil if no cluster runs there
-	newest    *cluster
-	histories []*history
-	trueEpoch uint64 // the highest epoch that did not come from a wrong clock
-	backups   []*replica.Held
-	devices   []*device
-	accounts  []string // one for each device that has ever existed
-	conns     replica.Conn
-	commands  map[string]*command // by text; never iterated
-	anchors   anchors
-	calm      bool // the last phase has begun, which injects no faults
+	clusters    [sites]*cluster // by site; nil if no cluster runs there
+	newest      *cluster
+	histories   []*history
+	trueEpoch   uint64 // the highest epoch that did not come from a wrong clock
+	backups     []*replica.Held
+	devices     []*device
+	accounts    []string // one for each device that has ever existed
+	conns       replica.Conn
+	commands    map[string]*command // by text; never iterated
+	anchors     issuedAnchors
+	faultsEnded bool // the last phase has begun, which injects no faults
 
 	narrate bool
-	lines   []line
+	lines   []storyLine
 }
 
 type event struct {
@@ -80,7 +80,7 @@ type event struct {
 }
 
 // storyLine is one line of the scenario's story. who is nil if the line concerns all devices.
-type line struct {
+type storyLine struct {
 	who  *device
 	text string
 }
@@ -99,15 +99,15 @@ func play(seed uint64, narrate bool) (r Result) {
 		r = s.Result
 	}()
 	s.voters = []int{1, 1, 3}[s.roll.UpTo(3)]
-	s.keep = []int{1, 4, 1000}[s.roll.UpTo(3)]
-	s.blind = s.oneIn(8)
+	s.keepEntries = []int{1, 4, 1000}[s.roll.UpTo(3)]
+	s.noAnchors = s.oneIn(8)
 	s.level = chat.NewestLevel
 	// At this level only the log itself can reveal a rollback, so it is not compacted.
 	if s.oneIn(6) {
 		s.level = chat.Teams - 1
-		s.keep = 1000
+		s.keepEntries = 1000
 	}
-	s.found()
+	s.createFirstCluster()
 	for range devices {
 		s.devices = append(s.devices, s.newDevice())
 	}
@@ -155,7 +155,7 @@ func (s *scenario) runUntil(limit time.Duration, done func() bool) bool {
 	return false
 }
 
-func (s *scenario) date() int64 { return firstDate + (s.now + s.skipped).Milliseconds() }
+func (s *scenario) date() int64 { return firstDate + (s.now + s.wallClockLead).Milliseconds() }
 
 func (s *scenario) oneIn(n int) bool { return s.roll.UpTo(n) == 0 }
 
@@ -193,7 +193,7 @@ func (s *scenario) runToLoss() {
 	s.run(s.roll.Between(0, 250*time.Millisecond))
 	for _, d := range s.devices {
 		if s.oneIn(3) {
-			d.slowUntil = s.now + silence
+			d.slowUntil = s.now + requestTimeout
 			d.slowAddress = d.machine.Server()
 			d.read()
 		}
@@ -220,7 +220,7 @@ func (s *scenario) restore(backup *replica.Held) {
 	default:
 		s.trueEpoch = h.epoch
 	}
-	s.say(nil, "%v is restored at site %d from the backup of entry %d, with epoch %d (from a wrong clock: %t)",
+	s.log(nil, "%v is restored at site %d from the backup of entry %d, with epoch %d (from a wrong clock: %t)",
 		h, site, len(h.log), h.epoch, h.falseEpoch)
 	s.stop(s.clusters[site])
 	// A device cannot order an epoch from a wrong clock and another epoch, unless it has left one for the other.
@@ -240,10 +240,10 @@ func (s *scenario) restore(backup *replica.Held) {
 			d.dropConnections()
 		}
 	}
-	s.begin(h, site, s.restoredDisks(h, backup), nil)
+	s.startCluster(h, site, s.restoredDisks(h, backup), nil)
 	if old.falseEpoch && s.oneIn(2) {
-		s.say(nil, "two hours pass, so the false epoch is not in the future any more")
-		s.skipped += 2 * time.Hour
+		s.log(nil, "two hours pass, so the false epoch is not in the future any more")
+		s.wallClockLead += 2 * time.Hour
 		for _, d := range s.devices {
 			d.crash()
 		}
@@ -251,22 +251,22 @@ func (s *scenario) restore(backup *replica.Held) {
 }
 
 // rollBack rolls the newest cluster back to an image.
-func (s *scenario) rollBack(m image) {
+func (s *scenario) rollBack(m clusterImage) {
 	old := s.newest
 	h := s.fork(m.committed)
 	h.rolledBack = true
-	s.say(nil, "%v is %v put back to entry %d of %d (with its memory: %t)",
+	s.log(nil, "%v is %v put back to entry %d of %d (with its memory: %t)",
 		h, old, m.committed, len(old.log), m.memory != nil)
 	s.stop(old)
 	if m.memory != nil {
-		s.skipped += time.Minute
+		s.wallClockLead += time.Minute
 	}
 	site := old.site
 	// At another site, the old cluster's last responses can arrive after the new cluster's first ones.
 	if other := s.roll.UpTo(sites); s.clusters[other] == nil {
 		site = other
 	}
-	s.begin(h, site, m.disks, m.memory)
+	s.startCluster(h, site, m.disks, m.memory)
 }
 
 // fork starts a history with the first at entries of the newest one. It discards later backups, because devices follow
@@ -280,8 +280,8 @@ func (s *scenario) fork(at raft.Index) *history {
 
 // finish stops the faults and the old clusters. Every device must then become idle on the newest cluster.
 func (s *scenario) finish() {
-	s.say(nil, "the faults end, and the old clusters stop")
-	s.calm = true
+	s.log(nil, "the faults end, and the old clusters stop")
+	s.faultsEnded = true
 	for _, c := range s.clusters {
 		if c != s.newest {
 			s.stop(c)
@@ -302,7 +302,7 @@ func (s *scenario) finish() {
 // keepWriting keeps the log growing. Without anchors, a device detects a rollback only when the cluster has passed its
 // position.
 func (s *scenario) keepWriting() {
-	if s.blind {
+	if s.noAnchors {
 		s.logInElsewhere("nobody")
 		s.after(20*time.Millisecond, s.keepWriting)
 	}
@@ -313,17 +313,17 @@ func (s *scenario) logInElsewhere(name string) {
 	s.conns++
 	id := session.DeviceID{0xff, byte(s.conns), byte(s.conns >> 8)}
 	for _, v := range s.newest.servers { // send to all, because one of them is the leader
-		v.take(replica.Calls{
+		v.step(replica.Calls{
 			List: []replica.Call{{Conn: s.conns, ID: 1, Device: id, DSeq: 1, Date: s.date(),
 				Command: chat.Login{Name: name, Takeover: true}}},
 		})
 	}
 }
 
-func (s *scenario) say(who *device, format string, args ...any) {
+func (s *scenario) log(who *device, format string, args ...any) {
 	if s.narrate && s.Failure == "" {
 		s.lines = append(s.lines,
-			line{who, fmt.Sprintf("%v: ", s.now.Round(100*time.Microsecond)) + fmt.Sprintf(format, args...)})
+			storyLine{who, fmt.Sprintf("%v: ", s.now.Round(100*time.Microsecond)) + fmt.Sprintf(format, args...)})
 	}
 }
 
