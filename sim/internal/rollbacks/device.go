@@ -9,18 +9,18 @@ import (
 // device is the real client with its outbox. States share the values that it points to, so a step replaces them instead
 // of modifying them.
 type device struct {
-	client *session.Client
-	outbox *session.Save // the complete stored outbox
-	saving *session.Save // nil if no save is in progress
-	sum    hash          // hash of client, outbox and saving
+	client    *session.Client
+	outbox    *session.Save // the complete stored outbox
+	saving    *session.Save // nil if no save is in progress
+	stateHash hash          // hash of client, outbox and saving
 }
 
 // The client's timers are far enough apart that each kind fires only when the search chooses it.
 const (
 	// shortDelay is used for backoffs and the delay of a save, which always expire before the next move.
-	pause     = time.Microsecond
-	timeLimit = time.Minute
-	silence   = time.Hour
+	shortDelay   = time.Microsecond
+	timeLimit    = time.Minute
+	retryTimeout = time.Hour
 )
 
 // The commands are named a, b and c, and have the IDs 1 to 3.
@@ -45,8 +45,8 @@ func (s *step) startClient(current bool) {
 	recovered.Current = current
 	s.saving = nil
 	s.client = session.NewClient(session.ClientConfig{
-		Servers: addresses, Seed: uint64(s.left[crash]), Void: []byte{void}, FollowRestore: !s.scope.stops,
-		Silence: silence, BackoffMin: pause, BackoffMax: pause, SettleDelay: pause,
+		Servers: addresses, Seed: uint64(s.movesLeft[crash]), Void: []byte{void}, FollowRestore: !s.scope.stops,
+		Silence: retryTimeout, BackoffMin: shortDelay, BackoffMax: shortDelay, SettleDelay: shortDelay,
 		BoundToHistory: func(command []byte) bool { return command[0] == bound },
 	}, recovered, 0)
 	s.input(0, session.Tick{})
@@ -59,7 +59,7 @@ func (s *step) input(wait time.Duration, in session.ClientInput) {
 	s.client = c
 	for {
 		c.Step(c.Now()+wait, in, &s.out)
-		s.carryOut()
+		s.handleOutput()
 		if s.saving != nil && s.scope.fastDisk {
 			wait = 0
 			in = s.store()
@@ -71,7 +71,7 @@ func (s *step) input(wait time.Duration, in session.ClientInput) {
 		}
 	}
 	must(c.Check())
-	c.Step(c.Now()+2*pause, session.Recalled{}, &s.out) // only advances the clock
+	c.Step(c.Now()+2*shortDelay, session.Recalled{}, &s.out) // only advances the clock
 	// All timeouts expire together, so the time between them must not distinguish states.
 	if s.scope.bounds[timeOut] > 0 {
 		c = c.Clone()
@@ -81,11 +81,11 @@ func (s *step) input(wait time.Duration, in session.ClientInput) {
 	if s.saving != nil {
 		s.bytes = s.saving.Append(s.bytes)
 	}
-	s.sum = hash(c.Hash()).text(string(s.bytes))
+	s.stateHash = hash(c.Hash()).text(string(s.bytes))
 }
 
 // handleOutput checks and carries out the output of the client's last step.
-func (s *step) carryOut() {
+func (s *step) handleOutput() {
 	for _, n := range s.out.Notes {
 		s.checkNote(n)
 	}
@@ -103,8 +103,8 @@ func (s *step) carryOut() {
 		if s.narrate {
 			s.say("the client sends %v to s%d", p, p.link)
 		}
-		if !s.cut && !s.broken(p.link) {
-			s.requests = with(s.requests, p)
+		if !s.losesRequests && !s.broken(p.link) {
+			s.requests = withPacket(s.requests, p)
 		}
 	}
 }

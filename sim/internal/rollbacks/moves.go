@@ -9,26 +9,26 @@ import (
 
 // A move is one possible transition from a state.
 type move struct {
-	kind kind
+	kind moveKind
 	// arg selects a late packet, a connection or an outbox line, or specifies how many states the cluster goes back.
 	arg uint8
 }
 
-type kind uint8
+type moveKind uint8
 
 const (
 	// A scope limits how often each of these moves happens.
-	submit      kind = iota // the user submits the next command
-	query                   // the user makes a read request
-	cancel                  // the user voids a pending command
-	timeOut                 // the timeouts of the pending commands expire
-	repeat                  // the client's retry timer expires, and it resends unanswered requests
-	reconnect               // the client's connection closes
-	crash                   // the client restarts from its outbox
-	delay                   // the next packet becomes late, and can then arrive out of order
-	refuseBusy              // the next request gets E_BUSY
-	reachOld                // the next request reaches the cluster from before the restore
-	othersWrite             // other users add two entries to the log
+	submit      moveKind = iota // the user submits the next command
+	query                       // the user makes a read request
+	cancel                      // the user voids a pending command
+	timeOut                     // the timeouts of the pending commands expire
+	repeat                      // the client's retry timer expires, and it resends unanswered requests
+	reconnect                   // the client's connection closes
+	crash                       // the client restarts from its outbox
+	delay                       // the next packet becomes late, and can then arrive out of order
+	refuseBusy                  // the next request gets E_BUSY
+	reachOld                    // the next request reaches the cluster from before the restore
+	othersWrite                 // other users add two entries to the log
 	rollBack
 	restore
 
@@ -43,15 +43,15 @@ const (
 )
 
 // moveBounds specifies how often each limited kind of move may happen.
-type bounds [deliver]uint8
+type moveBounds [deliver]uint8
 
 // moves appends the possible moves from a state to list.
 //
 // A step of the cluster and a step of the client commute, so the search tries only one order. The client does nothing
 // while a request that is not late is in flight, and other users write only just before a request can arrive.
 func (s *state) moves(list []move) []move {
-	add := func(k kind, arg int, possible bool) {
-		if possible && (k >= deliver || s.left[k] > 0) {
+	add := func(k moveKind, arg int, possible bool) {
+		if possible && (k >= deliver || s.movesLeft[k] > 0) {
 			list = append(list, move{k, uint8(arg)})
 		}
 	}
@@ -69,7 +69,7 @@ func (s *state) moves(list []move) []move {
 	if clustersTurn {
 		add(refuseBusy, 0, true)
 		add(reachOld, 0, s.old != nil)
-		add(cutLink, 0, s.left[reconnect]+s.left[crash] > 0)
+		add(cutLink, 0, s.movesLeft[reconnect]+s.movesLeft[crash] > 0)
 		return list
 	}
 	running := s.client.Stopped() == ""
@@ -86,7 +86,7 @@ func (s *state) moves(list []move) []move {
 	add(crash, 0, true)
 	add(resume, 0, s.client.Stopped() == string(replica.WrongEpoch))
 	add(wait, 0, running && busy && s.quiet())
-	if s.left[cancel] > 0 {
+	if s.movesLeft[cancel] > 0 {
 		for i, l := range s.client.Outbox() {
 			add(cancel, i, !l.Void && !l.First)
 		}
@@ -97,24 +97,24 @@ func (s *state) moves(list []move) []move {
 // quiet reports whether the client will get no input unless time passes or its user acts.
 func (s *state) quiet() bool {
 	nothingUnderWay := len(s.requests)+len(s.replies)+len(s.late) == 0 && s.saving == nil
-	return nothingUnderWay && !s.cut && !s.broken(0) && !s.broken(1)
+	return nothingUnderWay && !s.losesRequests && !s.broken(0) && !s.broken(1)
 }
 
 func (s *step) do(m move) {
 	if m.kind < deliver {
-		s.left[m.kind]--
+		s.movesLeft[m.kind]--
 	}
 	switch m.kind {
 	case submit:
 		s.submit()
 	case query:
 		s.say("the user reads")
-		s.input(0, session.Ask{ID: firstReadID + uint64(s.left[query]), Query: []byte{read}})
+		s.input(0, session.Ask{ID: firstReadID + uint64(s.movesLeft[query]), Query: []byte{read}})
 	case cancel:
 		l := s.client.Outbox()[m.arg]
 		s.say("the user voids %s", l.Command)
 		s.facts[l.Command[0]-'a'] |= voided
-		s.input(0, session.Void{ID: firstVoidID + uint64(s.left[cancel]), DSeq: l.DSeq, Withdraw: true})
+		s.input(0, session.Void{ID: firstVoidID + uint64(s.movesLeft[cancel]), DSeq: l.DSeq, Withdraw: true})
 	case resume:
 		s.say("the user resumes the client")
 		s.resumed = true
@@ -125,18 +125,18 @@ func (s *step) do(m move) {
 	case repeat, wait:
 		s.say("the client hears nothing for a while")
 		s.waits += uint8(bit(m.kind == wait))
-		s.input(8*silence, session.Tick{}) // the longest time that a read waits
+		s.input(8*retryTimeout, session.Tick{}) // the longest time that a read waits
 	case finishSave:
 		s.say("the outbox is saved")
 		s.input(0, s.store())
 	case cutLink:
 		s.say("the network loses all further requests")
 		s.requests = nil
-		s.cut = true
+		s.losesRequests = true
 	case reconnect, hangUp:
 		s.say("the connection to s%d ends", m.arg)
 		s.endConnection(int(m.arg))
-		s.cut = s.cut && m.kind == hangUp
+		s.losesRequests = s.losesRequests && m.kind == hangUp
 		s.input(0, session.ServerDown{Server: int(m.arg)})
 	case crash:
 		s.crash()
@@ -148,17 +148,17 @@ func (s *step) do(m move) {
 }
 
 func (s *step) submit() {
-	i := int(s.scope.bounds[submit] - s.left[submit] - 1)
+	i := int(s.scope.bounds[submit] - s.movesLeft[submit] - 1)
 	in := session.Submit{ID: uint64(i + 1), Command: []byte{letter(i)}, Persist: true,
 		First: i == 0 && s.scope.newDevice}
-	if s.left[timeOut] > 0 {
+	if s.movesLeft[timeOut] > 0 {
 		in.Timeout = timeLimit
 	}
 	if letter(i) == s.scope.bound {
 		s.boundTo = s.client.History().Anchor
 	}
 	s.say("the user gives %c", letter(i))
-	s.facts[i] |= owed
+	s.facts[i] |= awaitsOutcome
 	s.input(0, in)
 }
 
@@ -169,7 +169,7 @@ func (s *step) crash() {
 	for link := range addresses {
 		s.endConnection(link)
 	}
-	s.cut = false
+	s.losesRequests = false
 	s.forgetAtCrash()
 	s.startClient(false)
 }
@@ -178,8 +178,8 @@ func (s *step) crash() {
 func (s *state) endConnection(link int) {
 	lost := func(p packet) bool { return p.link == link && p.answer != nil }
 	s.links[link] = 0
-	s.replies = without(s.replies, lost)
-	s.late = without(s.late, lost)
+	s.replies = withoutPackets(s.replies, lost)
+	s.late = withoutPackets(s.late, lost)
 	for i, p := range s.late {
 		if p.link == link {
 			s.late[i] = packet{request: p.request}
@@ -188,7 +188,7 @@ func (s *state) endConnection(link int) {
 }
 
 func (s *step) changeCluster(m move) {
-	c := change{s.cluster, m.kind, s.cluster.origin}
+	c := clusterChange{s.cluster, m.kind, s.cluster.historyOrigin}
 	for range m.arg {
 		c.of = c.of.earlier
 	}
@@ -203,14 +203,14 @@ func (s *step) changeCluster(m move) {
 		s.say("the cluster is restored from a backup of entry %d", len(c.of.log))
 		c.losses++
 		c.epoch++
-		if s.left[reachOld] > 0 {
+		if s.movesLeft[reachOld] > 0 {
 			s.old = s.cluster
 		}
 	}
-	s.cluster = s.servers.after(c)
+	s.cluster = s.servers.applyChange(c)
 	lost := func(p packet) bool { return p.answer == nil && p.id != 0 && s.broken(p.link) }
-	s.requests = without(s.requests, lost)
-	s.late = without(s.late, lost)
+	s.requests = withoutPackets(s.requests, lost)
+	s.late = withoutPackets(s.late, lost)
 }
 
 func (s *step) movePacket(m move) {
@@ -229,7 +229,7 @@ func (s *step) movePacket(m move) {
 	switch {
 	case m.kind == delay:
 		s.say("%v is delayed", p)
-		s.late = with(s.late, p)
+		s.late = withPacket(s.late, p)
 	case p.answer != nil:
 		s.say("the client gets %v", p)
 		reply := p.reply
@@ -238,16 +238,16 @@ func (s *step) movePacket(m move) {
 		s.input(0, session.Answered{Server: p.link, Reply: reply})
 	case m.kind != deliverLate:
 		p.answer = s.serve(p, m.kind)
-		s.replies = with(s.replies, p)
+		s.replies = withPacket(s.replies, p)
 	default:
 		p.answer = s.serve(p, m.kind)
 		if p.id != 0 {
-			s.late = with(s.late, p)
+			s.late = withPacket(s.late, p)
 		}
 	}
 }
 
-func (s *step) serve(p packet, how kind) *answer {
+func (s *step) serve(p packet, how moveKind) *answer {
 	if p.id != 0 {
 		s.links[p.link] = 1 + s.cluster.losses
 	}
@@ -270,7 +270,7 @@ func (s *step) serve(p packet, how kind) *answer {
 	}
 	s.checkReply(*v, p.request, &a.reply)
 	*v = a.from
-	if s.left[reachOld] == 0 {
+	if s.movesLeft[reachOld] == 0 {
 		s.old = nil
 	}
 	return a

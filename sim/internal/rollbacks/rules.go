@@ -10,8 +10,8 @@ import (
 
 // ruleState is what the rules must remember about the path to a state. It is part of the state, so the search never
 // merges two paths that a rule would treat differently.
-type past struct {
-	facts     [maxCommands]fact
+type ruleState struct {
+	facts     [maxCommands]commandFlags
 	boundTo   session.Anchor // the client's anchor when the command Scope.bound was submitted
 	follows   uint8          // origin.losses of the history that the client has switched to since it started
 	crossings uint8          // history switches since the client started
@@ -22,18 +22,18 @@ type past struct {
 }
 
 // commandFlags is a bit set that records what has happened to a command.
-type fact uint8
+type commandFlags uint8
 
 const (
-	owed       fact = 1 << iota // submitted, and without a final outcome
-	stored                      // it has been saved in the outbox
-	voided                      // the user has voided it
-	ranOnce                     // it has run in some history
-	applied                     // the user was told that it was not applied
-	notApplied                  // the user was told that it was applied
+	awaitsOutcome commandFlags = 1 << iota // submitted, and without a final outcome
+	stored                                 // it has been saved in the outbox
+	voided                                 // the user has voided it
+	ranOnce                                // it has run in some history
+	applied                                // the user was told that it was not applied
+	notApplied                             // the user was told that it was applied
 )
 
-func (p *past) hash() hash {
+func (p *ruleState) hash() hash {
 	h := hash(0).add(p.boundTo.Index, p.boundTo.Check, bit(p.warned), bit(p.resumed))
 	return h.text(
 		string([]byte{byte(p.facts[0]), byte(p.facts[1]), byte(p.facts[2]), p.follows, p.crossings, p.stops, p.waits}),
@@ -42,20 +42,20 @@ func (p *past) hash() hash {
 
 // forgetAtCrash resets the counters for a restarted client, and stops expecting outcomes for commands that never
 // reached its outbox.
-func (p *past) forgetAtCrash() {
+func (p *ruleState) forgetAtCrash() {
 	p.follows = 0
 	p.crossings = 0
 	p.stops = 0
 	for i, f := range p.facts {
 		if f&stored == 0 {
-			p.facts[i] &^= owed
+			p.facts[i] &^= awaitsOutcome
 		}
 	}
 }
 
 // checkReply checks a server's response to a request. v is the server's state before the request.
 func (s *step) checkReply(v *server, q *request, r *session.Reply) {
-	foreign := (q.pos.Epoch != 0 && q.pos.Epoch != v.epoch) || !s.servers.has(v, q.anchor)
+	foreign := (q.pos.Epoch != 0 && q.pos.Epoch != v.epoch) || !s.servers.hasAnchor(v, q.anchor)
 	recorded := r.Replayed || r.Code == string(session.Window) // such a response changes nothing
 	switch refused := r.Code == string(replica.WrongEpoch); {
 	case foreign && !refused && !recorded:
@@ -75,7 +75,7 @@ func (s *step) checkReply(v *server, q *request, r *session.Reply) {
 		s.fail("order", "%c runs after a command that was given later", q.what)
 	case s.facts[i]&notApplied != 0 && v == s.cluster:
 		s.fail("outcome", "%c runs, and the user was told that it never will", q.what)
-	case q.what == s.scope.bound && !s.servers.has(v, s.boundTo):
+	case q.what == s.scope.bound && !s.servers.hasAnchor(v, s.boundTo):
 		s.fail("bound", "%c was given after entry %d, and runs in a history that lacks it", q.what, s.boundTo.Index)
 	}
 }
@@ -137,7 +137,7 @@ func (s *step) checkOutcome(o *session.Outcome) {
 	}
 	outdated := r.Code == string(session.Outdated)
 	if class != session.Unknown || outdated {
-		*f &^= owed
+		*f &^= awaitsOutcome
 	}
 	switch {
 	case class == session.Rejected, r.Code == string(session.Window):
@@ -185,10 +185,10 @@ func (s *step) checkState() {
 func (s *step) checkAtRest() {
 	pos, anchor := s.client.Shown()
 	known := !s.scope.newDevice || s.cluster.ran[0] != 0
-	unaware := !s.warned && known && pos.Epoch == s.cluster.epoch && s.servers.has(s.cluster, anchor)
+	unaware := !s.warned && known && pos.Epoch == s.cluster.epoch && s.servers.hasAnchor(s.cluster, anchor)
 	for i, f := range s.facts {
 		switch {
-		case f&owed != 0:
+		case f&awaitsOutcome != 0:
 			s.fail("progress", "the client has dropped %c without an outcome", letter(i))
 		case f&applied != 0 && s.cluster.ran[i] == 0 && unaware:
 			s.fail("warning",
@@ -211,7 +211,7 @@ func (s *step) checkFeed() {
 	again := request{what: attach, pos: saved, anchor: session.Anchor{Index: grant.Pos.Index, Check: grant.Check}}
 	switch {
 	case grant.Class != session.Applied:
-	case !s.servers.has(s.cluster, anchor):
+	case !s.servers.hasAnchor(s.cluster, anchor):
 		s.fail("anchor", "the cluster grants a feed that shows the lost entry %d", anchor.Index)
 	case s.servers.ask(s.cluster, again).reply.Class != session.Applied:
 		s.fail("feed",

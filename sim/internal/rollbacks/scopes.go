@@ -3,7 +3,7 @@ package rollbacks
 // Scope defines the bounds of a search.
 type Scope struct {
 	Name   string // must begin with "rollback" or "restore", for sim/mutants/explore.go
-	bounds bounds
+	bounds moveBounds
 
 	fastDisk   bool // the client's saves complete immediately
 	stops      bool // FollowRestore is off, so the client stops until the user resumes it
@@ -16,36 +16,36 @@ type Scope struct {
 // QuickScopes returns the scopes that take a few seconds in total.
 func QuickScopes() []Scope {
 	return []Scope{
-		{Name: "rollback-small", bounds: bounds{submit: 2, rollBack: 1, repeat: 1, delay: 1, crash: 1}, fastDisk: true},
-		{Name: "rollback-void", bounds: bounds{submit: 2, rollBack: 1, repeat: 1, cancel: 1}, fastDisk: true},
-		{Name: "rollback-others", bounds: bounds{submit: 2, rollBack: 1, othersWrite: 1, crash: 1}},
-		{Name: "rollback-signup", bounds: bounds{submit: 2, rollBack: 1, othersWrite: 1},
+		{Name: "rollback-small", bounds: moveBounds{submit: 2, rollBack: 1, repeat: 1, delay: 1, crash: 1}, fastDisk: true},
+		{Name: "rollback-void", bounds: moveBounds{submit: 2, rollBack: 1, repeat: 1, cancel: 1}, fastDisk: true},
+		{Name: "rollback-others", bounds: moveBounds{submit: 2, rollBack: 1, othersWrite: 1, crash: 1}},
+		{Name: "rollback-signup", bounds: moveBounds{submit: 2, rollBack: 1, othersWrite: 1},
 			newDevice: true, compact: true},
-		{Name: "rollback-memory", bounds: bounds{submit: 2, rollBack: 1, othersWrite: 1},
+		{Name: "rollback-memory", bounds: moveBounds{submit: 2, rollBack: 1, othersWrite: 1},
 			withMemory: true, compact: true},
-		{Name: "rollback-twice-stop", bounds: bounds{submit: 3, rollBack: 2}, fastDisk: true, stops: true},
-		{Name: "restore-small", bounds: bounds{submit: 2, restore: 1, crash: 1, timeOut: 1}},
-		{Name: "restore-bound", bounds: bounds{submit: 2, restore: 1, crash: 1}, bound: 'b'},
-		{Name: "restore-old", bounds: bounds{submit: 2, restore: 1, repeat: 1, reachOld: 1},
+		{Name: "rollback-twice-stop", bounds: moveBounds{submit: 3, rollBack: 2}, fastDisk: true, stops: true},
+		{Name: "restore-small", bounds: moveBounds{submit: 2, restore: 1, crash: 1, timeOut: 1}},
+		{Name: "restore-bound", bounds: moveBounds{submit: 2, restore: 1, crash: 1}, bound: 'b'},
+		{Name: "restore-old", bounds: moveBounds{submit: 2, restore: 1, repeat: 1, reachOld: 1},
 			fastDisk: true, newDevice: true},
-		{Name: "restore-stop", bounds: bounds{submit: 1, restore: 1, repeat: 1, delay: 1}, stops: true},
-		{Name: "restore-stop-busy", bounds: bounds{submit: 1, restore: 1, query: 1, refuseBusy: 1}, stops: true},
+		{Name: "restore-stop", bounds: moveBounds{submit: 1, restore: 1, repeat: 1, delay: 1}, stops: true},
+		{Name: "restore-stop-busy", bounds: moveBounds{submit: 1, restore: 1, query: 1, refuseBusy: 1}, stops: true},
 	}
 }
 
 // Scopes returns the quick scopes, followed by those that take minutes in total.
 func Scopes() []Scope {
 	return append(QuickScopes(), []Scope{
-		{Name: "rollback-stop", bounds: bounds{submit: 2, rollBack: 1, repeat: 1, query: 1, crash: 1},
+		{Name: "rollback-stop", bounds: moveBounds{submit: 2, rollBack: 1, repeat: 1, query: 1, crash: 1},
 			fastDisk: true, stops: true},
-		{Name: "rollback-timeout", bounds: bounds{submit: 2, rollBack: 1, reconnect: 1, delay: 1, timeOut: 1}},
-		{Name: "rollback-twice", bounds: bounds{submit: 3, rollBack: 2, repeat: 1}, fastDisk: true},
-		{Name: "rollback-and-restore", bounds: bounds{submit: 2, rollBack: 1, restore: 1, repeat: 1, crash: 1},
+		{Name: "rollback-timeout", bounds: moveBounds{submit: 2, rollBack: 1, reconnect: 1, delay: 1, timeOut: 1}},
+		{Name: "rollback-twice", bounds: moveBounds{submit: 3, rollBack: 2, repeat: 1}, fastDisk: true},
+		{Name: "rollback-and-restore", bounds: moveBounds{submit: 2, rollBack: 1, restore: 1, repeat: 1, crash: 1},
 			fastDisk: true},
-		{Name: "rollback-late", bounds: bounds{submit: 2, rollBack: 1, repeat: 1, delay: 2, crash: 1}, fastDisk: true},
-		{Name: "rollback-bound", bounds: bounds{submit: 3, rollBack: 1, repeat: 1, delay: 1, crash: 1},
+		{Name: "rollback-late", bounds: moveBounds{submit: 2, rollBack: 1, repeat: 1, delay: 2, crash: 1}, fastDisk: true},
+		{Name: "rollback-bound", bounds: moveBounds{submit: 3, rollBack: 1, repeat: 1, delay: 1, crash: 1},
 			fastDisk: true, bound: 'b'},
-		{Name: "restore", bounds: bounds{submit: 3, restore: 1, repeat: 1, delay: 1, crash: 1}, fastDisk: true},
-		{Name: "rollback", bounds: bounds{submit: 3, rollBack: 1, repeat: 1, delay: 1, crash: 1}},
+		{Name: "restore", bounds: moveBounds{submit: 3, restore: 1, repeat: 1, delay: 1, crash: 1}, fastDisk: true},
+		{Name: "rollback", bounds: moveBounds{submit: 3, rollBack: 1, repeat: 1, delay: 1, crash: 1}},
 	}...)
 }

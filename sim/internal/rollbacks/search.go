@@ -39,7 +39,7 @@ const maxDepth = 200
 // search holds the state that all steps of a search share.
 type search struct {
 	scope   *Scope
-	servers *servers
+	servers *serverCache
 	narrate bool
 
 	out   session.ClientOutput // reused buffer
@@ -56,7 +56,7 @@ type step struct {
 }
 
 // parentLink records how a state was first reached. States are numbered in the order of their discovery.
-type arrival struct {
+type parentLink struct {
 	from uint32
 	by   move
 }
@@ -64,9 +64,9 @@ type arrival struct {
 // Run searches a scope breadth-first. It gives up after maxStates states.
 func Run(scope Scope, maxStates int) (r Result) {
 	x := &search{scope: &scope, servers: newServers(&scope)}
-	first := x.begin()
+	first := x.initialState()
 	seen := map[hash]struct{}{first.hash(): {}}
-	arrivals := []arrival{{}}
+	arrivals := []parentLink{{}}
 	defer func() {
 		r.States = len(seen)
 		r.Servers = len(x.servers.byKey)
@@ -93,18 +93,18 @@ func Run(scope Scope, maxStates int) (r Result) {
 		for _, m := range moves {
 			r.Transitions++
 			s = step{search: x, state: *from}
-			s.take(m)
+			s.applyMove(m)
 			if r.Depth == maxDepth {
 				s.fail("progress", "there is no end after %d moves", maxDepth)
 			}
 			if r.Failure = s.failure; r.Failure != nil {
-				r.Failure.Path = x.tell(first, append(pathTo(arrivals, uint32(number)), m))
+				r.Failure.Path = x.describePath(first, append(pathTo(arrivals, uint32(number)), m))
 				return r
 			}
 			seen[s.state.hash()] = struct{}{}
 			if len(seen) > len(arrivals) {
 				queue = append(queue, new(s.state))
-				arrivals = append(arrivals, arrival{uint32(number), m})
+				arrivals = append(arrivals, parentLink{uint32(number), m})
 			}
 		}
 	}
@@ -114,9 +114,9 @@ func Run(scope Scope, maxStates int) (r Result) {
 
 // initialState returns the first state. Unless the device is new, it has signed up, and no copy or backup is older than
 // the signup.
-func (x *search) begin() *state {
+func (x *search) initialState() *state {
 	s := step{search: x,
-		state: state{cluster: x.servers.found(), left: x.scope.bounds, device: device{outbox: &session.Save{}}}}
+		state: state{cluster: x.servers.newCluster(), movesLeft: x.scope.bounds, device: device{outbox: &session.Save{}}}}
 	if !x.scope.newDevice {
 		a := x.servers.ask(s.cluster, request{what: signUp, dseq: 1})
 		s.cluster = a.from
@@ -128,7 +128,7 @@ func (x *search) begin() *state {
 	return &s.state
 }
 
-func pathTo(arrivals []arrival, number uint32) (path []move) {
+func pathTo(arrivals []parentLink, number uint32) (path []move) {
 	for ; number != 0; number = arrivals[number].from {
 		path = append(path, arrivals[number].by)
 	}
@@ -137,11 +137,11 @@ func pathTo(arrivals []arrival, number uint32) (path []move) {
 }
 
 // describePath replays the moves of a path, and returns a line for each.
-func (x *search) tell(from *state, path []move) (lines []string) {
+func (x *search) describePath(from *state, path []move) (lines []string) {
 	x.narrate = true
 	for _, m := range path {
 		s := step{search: x, state: *from}
-		s.take(m)
+		s.applyMove(m)
 		from = &s.state
 		lines = append(lines, strings.Join(s.story, "; "))
 	}
@@ -150,7 +150,7 @@ func (x *search) tell(from *state, path []move) (lines []string) {
 
 // applyMove applies a move and checks the rules. A state machine panics with a string when it violates one of its own
 // invariants.
-func (s *step) take(m move) {
+func (s *step) applyMove(m move) {
 	defer func() {
 		switch broken := recover().(type) {
 		case nil:

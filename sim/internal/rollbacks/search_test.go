@@ -9,10 +9,10 @@ import (
 
 // The story of a path has a line for each move, with what came of it.
 func TestStoryOfARollback(t *testing.T) {
-	scope := &Scope{bounds: bounds{submit: 2, rollBack: 1}, fastDisk: true}
+	scope := &Scope{bounds: moveBounds{submit: 2, rollBack: 1}, fastDisk: true}
 	x := &search{scope: scope, servers: newServers(scope)}
 	next := move{kind: deliver}
-	got := x.tell(x.begin(),
+	got := x.describePath(x.initialState(),
 		[]move{{kind: submit}, next, next, {rollBack, 1}, {hangUp, 0}, {kind: submit}, next, next, next, next})
 	want := []string{
 		"the user gives a; the client sends a as #2 to s0",

@@ -23,13 +23,13 @@ type server struct {
 	disk    *disk.Disk
 	now     time.Duration
 
-	origin
+	historyOrigin
 	log []raft.Chain        // chain checksums of all entries, including compacted ones
 	ran [maxCommands]uint64 // the entry at which each command has run, or 0
 }
 
 // historyOrigin records the restores and rollbacks that led to a history.
-type origin struct {
+type historyOrigin struct {
 	epoch     uint64
 	losses    uint8 // number of rollbacks and restores so far
 	rollbacks uint8
@@ -37,7 +37,7 @@ type origin struct {
 
 // serverKey identifies a server's state. Servers with the same key are treated as equal.
 type serverKey struct {
-	origin
+	historyOrigin
 	log hash
 }
 
@@ -63,26 +63,26 @@ type answer struct {
 
 // serverCache memoises all states of the cluster that a search has reached, and the transitions between them. Its maps
 // are never iterated, so map order can't affect determinism.
-type servers struct {
+type serverCache struct {
 	scope   *Scope
 	byKey   map[serverKey]*server
-	answers map[question]*answer
-	changed map[change]*server
-	checks  map[givenCheck]bool
+	answers map[requestKey]*answer
+	changed map[clusterChange]*server
+	checks  map[issuedChecksum]bool
 }
 
-type question struct {
+type requestKey struct {
 	to *server
 	request
 }
 
-type change struct {
+type clusterChange struct {
 	of   *server
-	kind kind
-	origin
+	kind moveKind
+	historyOrigin
 }
 
-type givenCheck struct {
+type issuedChecksum struct {
 	entry raft.Chain
 	check uint64
 }
@@ -93,16 +93,17 @@ const (
 	rowDelay  = time.Millisecond  // delay before a server saves its rows and may compact its log
 )
 
-func newServers(scope *Scope) *servers {
-	return &servers{scope, map[serverKey]*server{}, map[question]*answer{}, map[change]*server{}, map[givenCheck]bool{}}
+func newServers(scope *Scope) *serverCache {
+	return &serverCache{scope, map[serverKey]*server{}, map[requestKey]*answer{},
+		map[clusterChange]*server{}, map[issuedChecksum]bool{}}
 }
 
 // newCluster returns a new cluster without accounts.
-func (all *servers) found() *server {
+func (all *serverCache) newCluster() *server {
 	settings := chat.DefaultSettings()
 	settings.OpenAuth = true
 	settings.SendPerSec = 0
-	v := &server{origin: origin{epoch: 1}, disk: disk.New(foundingChain(1), replica.Genesis(settings))}
+	v := &server{historyOrigin: historyOrigin{epoch: 1}, disk: disk.New(foundingChain(1), replica.Genesis(settings))}
 	v.start(all.scope.compact)
 	return all.findOrAdd(v)
 }
@@ -111,8 +112,8 @@ func foundingChain(epoch uint64) raft.Chain { return raft.Chain{byte(epoch)} }
 
 // findOrAdd returns the first server that had the same log as v. A request that adds no entry therefore leaves its
 // server unchanged.
-func (all *servers) findOrAdd(v *server) *server {
-	key := serverKey{origin: v.origin}
+func (all *serverCache) findOrAdd(v *server) *server {
+	key := serverKey{historyOrigin: v.historyOrigin}
 	for _, chain := range v.log {
 		key.log = key.log.text(string(chain[:]))
 	}
@@ -126,8 +127,8 @@ func (all *servers) findOrAdd(v *server) *server {
 }
 
 // ask sends a request to a server, or returns the cached result.
-func (all *servers) ask(to *server, r request) *answer {
-	if a := all.answers[question{to, r}]; a != nil {
+func (all *serverCache) ask(to *server, r request) *answer {
+	if a := all.answers[requestKey{to, r}]; a != nil {
 		return a
 	}
 	v := to.clone()
@@ -139,10 +140,10 @@ func (all *servers) ask(to *server, r request) *answer {
 		v.ran[i] = reply.Pos.Index
 	}
 	if reply.Check != 0 {
-		all.checks[givenCheck{v.log[reply.Pos.Index-1], reply.Check}] = true
+		all.checks[issuedChecksum{v.log[reply.Pos.Index-1], reply.Check}] = true
 	}
 	a := &answer{reply, all.findOrAdd(v)}
-	all.answers[question{to, r}] = a
+	all.answers[requestKey{to, r}] = a
 	return a
 }
 
@@ -151,7 +152,7 @@ func executed(r *session.Reply) bool { return r.Class == session.Applied && !r.R
 // signUp is the letter of the command that creates the account before the search begins.
 const signUp = 's'
 
-func (all *servers) command(what byte) chat.Command {
+func (all *serverCache) command(what byte) chat.Command {
 	switch {
 	case what == read, what == attach:
 		return nil
@@ -164,12 +165,12 @@ func (all *servers) command(what byte) chat.Command {
 }
 
 // applyChange returns the server that results from a change.
-func (all *servers) after(c change) *server {
+func (all *serverCache) applyChange(c clusterChange) *server {
 	if v := all.changed[c]; v != nil {
 		return v
 	}
 	v := c.of.clone()
-	v.origin = c.origin
+	v.historyOrigin = c.historyOrigin
 	switch c.kind {
 	case othersWrite:
 		for range 2 {
@@ -195,12 +196,12 @@ func (all *servers) after(c change) *server {
 
 // hasAnchor reports whether an anchor identifies an entry in v's log. Its checksum contains 20 bits of the entry's
 // chain, so no server can distinguish entries for which those bits collide.
-func (all *servers) has(v *server, a session.Anchor) bool {
+func (all *serverCache) hasAnchor(v *server, a session.Anchor) bool {
 	if a.Check == 0 || a.Index > v.pos().Index {
 		return a.Index <= v.pos().Index
 	}
 	c := v.log[a.Index-1]
-	return all.checks[givenCheck{c, a.Check}] || a.Check&0xfffff == uint64(c[5]&0xf)<<16|uint64(c[6])<<8|uint64(c[7])
+	return all.checks[issuedChecksum{c, a.Check}] || a.Check&0xfffff == uint64(c[5]&0xf)<<16|uint64(c[6])<<8|uint64(c[7])
 }
 
 func (v *server) pos() session.Pos { return session.Pos{Epoch: v.epoch, Index: uint64(len(v.log))} }

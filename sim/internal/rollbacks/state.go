@@ -16,14 +16,14 @@ type state struct {
 
 	requests, replies []packet // in flight, oldest first
 	late              []packet // each may arrive at any time, or never
-	cut               bool     // the network drops all requests, and the client doesn't know yet
+	losesRequests     bool     // the network drops all requests, and the client doesn't know yet
 
 	// links holds, for the connection to each address, 1 + origin.losses of the history that has responded on it, or 0
 	// if none has.
 	links [addresses]uint8
 
-	left bounds
-	past
+	movesLeft moveBounds
+	ruleState
 }
 
 // The client reaches the cluster at two addresses, so it can talk to a new history while responses from the lost one
@@ -43,9 +43,9 @@ type packet struct {
 	*answer // nil for a request
 }
 
-func with(list []packet, p packet) []packet { return append(slices.Clip(list), p) }
+func withPacket(list []packet, p packet) []packet { return append(slices.Clip(list), p) }
 
-func without(list []packet, drop func(packet) bool) []packet {
+func withoutPackets(list []packet, drop func(packet) bool) []packet {
 	return slices.DeleteFunc(slices.Clone(list), drop)
 }
 
@@ -107,7 +107,8 @@ func bit(b bool) uint64 {
 }
 
 func (s *state) hash() hash {
-	h := s.sum.add(s.cluster.id, bit(s.cut), uint64(s.past.hash())).text(string(s.left[:])).text(string(s.links[:]))
+	h := s.stateHash.add(s.cluster.id, bit(s.losesRequests), uint64(s.ruleState.hash())).
+		text(string(s.movesLeft[:])).text(string(s.links[:]))
 	if s.old != nil {
 		h = h.add(s.old.id)
 	}
