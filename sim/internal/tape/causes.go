@@ -27,7 +27,7 @@ func (t *Tape) WhoOf(step int) Who {
 }
 
 // changesStatus reports whether a fact changes the role or running state of a server or client.
-func (k FactKind) standing() bool {
+func (k FactKind) changesStatus() bool {
 	switch k {
 	case FactRole, FactBorn, FactDied, FactPaused, FactWoke:
 		return true
@@ -47,7 +47,7 @@ func (t *Tape) CausalPast(of []int) []bool {
 			before[i] = s
 		}
 		for _, f := range t.FactsOf(i) {
-			if f.Kind.standing() {
+			if f.Kind.changesStatus() {
 				last[f.On] = i
 			}
 		}

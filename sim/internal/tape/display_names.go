@@ -34,8 +34,8 @@ var (
 	quoteOrAccounts = regexp.MustCompile(
 		`"(?:[^"\\\n]|\\.)*"|\(account [0-9]+\)|\baccounts [0-9]+ and [0-9]+|\baccount [0-9]+`,
 	)
-	number    = regexp.MustCompile(`[0-9]+`)
-	cutDevice = regexp.MustCompile(`\b[0-9a-f]{8}…|\b[0-9a-f]{12}\b`)
+	number        = regexp.MustCompile(`[0-9]+`)
+	shortDeviceID = regexp.MustCompile(`\b[0-9a-f]{8}…|\b[0-9a-f]{12}\b`)
 )
 
 // withIDs replaces device IDs, including truncated ones, with labels such as c0.2, and account numbers with names such
@@ -44,7 +44,7 @@ func withIDs(t *Tape, text string) string {
 	if t == nil {
 		return text
 	}
-	text = cutDevice.ReplaceAllStringFunc(t.WithClientNames(text), func(id string) string {
+	text = shortDeviceID.ReplaceAllStringFunc(t.WithClientNames(text), func(id string) string {
 		for _, d := range t.devices {
 			if strings.HasPrefix(d[0], strings.TrimSuffix(id, "…")) {
 				return d[1]
