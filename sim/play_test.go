@@ -311,7 +311,7 @@ func TestEveryFaultIsExplained(t *testing.T) {
 	for _, spec := range (Options{}).catalog().Faults {
 		family, text := report.ExplainFault(spec.Kind, "@")
 		if family == "" || (strings.Contains(text, "@") && spec.SampleTarget(&p) == "") {
-			t.Errorf("%s needs a sentence in sim/internal/report/fault_words.go, with @ only for a victim", spec.Kind)
+			t.Errorf("%s needs a sentence in sim/internal/report/fault_descriptions.go, with @ only for a victim", spec.Kind)
 		}
 	}
 }
