@@ -34,7 +34,8 @@ func TimedRestarts() Feature {
 		Name:  "timed restarts",
 		Marks: []plan.Mark{restartSkippedWait, restartKeptWait, restartWithLearner, rollbackAfterAbsence},
 		Epilogue: &Epilogue{
-			Due: func(w *World) bool { return w.Plan.Restarts },
+			// Jobs run on a new cluster, which the plan does not describe.
+			Due: func(w *World) bool { return w.Plan.Restarts && len(w.JobsDue()) == 0 },
 			Run: (*World).timeRestarts,
 		},
 	}
@@ -53,7 +54,9 @@ func (w *World) timeRestarts() {
 	w.Plan.Knobs.SurveyWait = plan.Span(replica.DefaultSurveyWait)
 	w.absentAfter = absentAfter
 	w.restartAll()
-	w.openDevice()
+	if !w.calm() || len(w.Checks.Ledger.Open(0)) == 0 { // no device can write
+		return
+	}
 	w.addLearner()
 	r := w.Roll("timed restarts", 0)
 	if w.calm() {
@@ -165,6 +168,9 @@ func (w *World) rollBackAfterSilence(r *plan.Roll) {
 
 	w.setCut(holders, w.Servers, true)
 	w.setCut(absent, voters[:1+len(absent)], false)
+	for _, s := range absent { // the victim ignores them until its pledge expires
+		w.link(s.ID, victim.ID).trouble(w.now + replica.DefaultSurveyWait + time.Second)
+	}
 	if r.UpTo(2) == 0 { // their machines are suspended, so their clocks stop
 		for _, s := range holders {
 			s.Paused = true
