@@ -41,7 +41,7 @@ type Hooks struct {
 	// Writing is called after Stepped, for each row that the step is about to store.
 	Writing func(*view.Server, row.Row)
 	// Replying is called last, before the step's output is carried out. It is also called while the replica is
-	// repairing its log.
+	// repairing its log, but not if the replica stops in this step.
 	Replying  func(view.Step)
 	Saved     func(*view.Server, replica.Saved)     // a disk has finished a save
 	Committed func(*raft.Entry)                     // called once per entry, before the ledger is updated

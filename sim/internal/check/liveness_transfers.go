@@ -21,7 +21,7 @@ type leaderFacts struct {
 	term  raft.Term // the term that the server leads or most recently led
 	first raft.Index
 	wonAt time.Duration
-	// Its first quorum took over two seconds, so it may transfer leadership once.
+	// remote is true if the leader waited over two seconds for its first quorum, which allows it one transfer.
 	remote      bool
 	answers     [plan.MaxMachines + 1]lastResponse  // each peer's last response in term
 	ready       [plan.MaxMachines + 1]time.Duration // when each learner reported ready; 0 if its last report was not ready

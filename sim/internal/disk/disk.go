@@ -306,7 +306,7 @@ func (d *Disk) Tear() {
 	d.Torn = true
 }
 
-// Crash simulates a process crash. The save in flight is applied completely if there is true, and is lost otherwise.
+// Crash simulates a process crash. The argument selects whether the save in flight is applied completely or lost.
 func (d *Disk) Crash(there bool) error {
 	if d.InFlight == nil {
 		return nil

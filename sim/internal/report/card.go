@@ -12,7 +12,7 @@ import (
 	"parley/sim/plan"
 )
 
-// cardWidth is the maximum line width of a failure report.
+// cardWidth is the maximum length of the text on one line of a failure report, excluding the line's label.
 const cardWidth = 260
 
 // cardLines is the maximum number of lines in a failure report.
@@ -29,7 +29,7 @@ func (t *cardText) line(label, format string, args ...any) {
 	t.lines = append(t.lines, fmt.Sprintf("%-7s %s", label, describe.CutTo(text, cardWidth)))
 }
 
-// lastLines appends as many of the last items of list as fit within a total of most lines.
+// lastLines appends the last items of list, one per line, as long as the section doesn't exceed the line limit most.
 func (t *cardText) lastLines(label string, list []string, most int) {
 	for _, text := range list[max(0, len(list)-max(0, most-len(t.lines))):] {
 		t.line(label, "%s", text)

@@ -12,8 +12,8 @@ import (
 )
 
 // This file checks the rules for servers. A server rejects a request from another epoch, or with an anchor that is not
-// in its log, and rejects no other request for its history. Every response that it serves carries a log checksum, and
-// the operator is notified of each rollback that a known device reveals.
+// in its log, and never claims that any other request belongs to a different history. Every response that it serves
+// carries a log checksum, and the operator is notified of each rollback that a known device reveals.
 
 // issuedAnchors holds the anchors that servers have issued.
 type issuedAnchors struct {

@@ -13,7 +13,8 @@ const unseenLossText =
 /** @type {Challenge[]} */
 let allChallenges = [];
 /**
- * How many hints the user has requested for each challenge. The last hint is the solution.
+ * How many hints the user has requested for each challenge. One more request after the last hint reveals the winning
+ * clicks.
  * @type {Map<Challenge, number>}
  */
 const hintsShown = new Map();

@@ -172,7 +172,7 @@ function undo() {
     const run = await runPlan(request);
     earlierPlans.pop();
     present(run, request.build, run.lesson.title === viewer?.run.lesson.title);
-    // Undo is about to be disabled.
+    // Move the focus away from the Undo button, which is about to be disabled.
     if (!earlierPlans.length && document.activeElement === byId('undo')) byId('save').focus();
     return { run, build: request.build, cause: 'undo', words: 'Undone.' };
   });
@@ -251,7 +251,7 @@ byId('undo').onclick = undo;
 byId('save').onclick = savePlan;
 byId('open').onclick = () => byId('file').click();
 byId('file').onchange = () => {
-  // A file of this size is rejected anyway.
+  // Read at most 1 MiB, because a file of that size is already rejected as too large.
   for (const file of field('file').files ?? []) openPlan(file.slice(0, 1 << 20).text());
   field('file').value = '';
 };
