@@ -306,7 +306,7 @@ func (d *Disk) Tear() {
 	d.Torn = true
 }
 
-// Crash simulates a process crash. The argument selects whether the save in flight is applied completely or lost.
+// Crash simulates a process crash. The save in flight is applied completely if the argument is true, and lost if not.
 func (d *Disk) Crash(there bool) error {
 	if d.InFlight == nil {
 		return nil
