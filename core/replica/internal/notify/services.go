@@ -22,7 +22,7 @@ type serviceStats struct {
 }
 
 // failureExpiry is the time without a failure after which a service no longer counts as failing. It exceeds the longest
-// backoff, so a service that keeps failing is retried before then.
+// backoff, so a service that keeps failing is retried before then, unless its Retry-After asks for a longer delay.
 const failureExpiry = 2 * maxBackoff
 
 // findOrAddService returns the statistics of a service, and creates them if necessary.

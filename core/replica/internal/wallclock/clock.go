@@ -26,8 +26,8 @@ type Host interface {
 // Config contains the settings that are fixed while a replica runs.
 type Config struct {
 	ID       raft.ID
-	Base     time.Duration // see raft.Config.Adaptive
-	Adaptive bool          // see raft.Config.Base
+	Base     time.Duration // see raft.Config.Base
+	Adaptive bool          // see raft.Config.Adaptive
 }
 
 // Clock holds a replica's cached dates and time zones. Its slices are never modified in place, so copying a Clock

@@ -397,7 +397,7 @@ func (m *Machine) count(matches func(envelope) bool) (n int) {
 	return n
 }
 
-// giveUp abandons the oldest matching open envelopes, up to a count of most.
+// giveUp abandons matching open envelopes, oldest first. The parameter most limits their number.
 func (m *Machine) giveUp(most int, matches func(envelope) bool) {
 	kept := m.open[:0]
 	for _, e := range m.open {
