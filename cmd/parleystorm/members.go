@@ -64,7 +64,8 @@ func (s *storm) bootstrap(begin func(first *server) []string) error {
 	return s.awaitMembers()
 }
 
-// These exit codes indicate a bug: a Go runtime panic, and EX_SOFTWARE. parleyd never uses either deliberately.
+// These exit codes indicate a bug: a Go runtime panic, and EX_SOFTWARE. The commands that operate runs never use either
+// deliberately. Don't pass it parleyd status, which exits with 2 if there is no quorum.
 const (
 	parleydPanic = 2
 	parleydBug   = 70

@@ -67,7 +67,8 @@ type scheduleChecker struct {
 	notifiesSelfMessages bool // the cluster is at level chat.Safeguards
 }
 
-// restoreRecord describes a restore or recovery, after which the cluster holds the scheduled items that it inherited.
+// restoreRecord describes a restore or recovery. The new cluster puts inherited scheduled items on hold (chat.Held) if
+// they are due before the restore is confirmed.
 type restoreRecord struct {
 	fork                    uint64 // the last log position that survived
 	confirmFrom, confirmEnd int64  // when parleyd confirm-restore ran, in Unix milliseconds

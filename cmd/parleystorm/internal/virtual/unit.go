@@ -24,8 +24,8 @@ type Unit struct {
 // Killed is the exit code of a process that was killed by a signal.
 const Killed = -1
 
-// ParseUnit parses a unit file. It rejects settings that Restarts does not model, so that the chaos test never behaves
-// differently from systemd.
+// ParseUnit parses a unit file. It rejects restart settings that Restarts does not model, so that the chaos test
+// doesn't silently ignore a setting that systemd would follow.
 func ParseUnit(text string) (Unit, error) {
 	u := Unit{RestartAfter: 100 * time.Millisecond, StopWithin: 90 * time.Second, policy: "no",
 		startLimit: 10 * time.Second}
