@@ -71,8 +71,8 @@
 //   - digests.go, scrub.go: detecting corrupt rows.
 //   - quarantine.go, mend.go, mend_flow.go, aside.go, sound.go: repairing the rows and the log.
 //   - witness.go, rollback.go: detecting that one server or the whole cluster was rolled back to an older copy.
-//   - rejoin*.go, arriving_history.go: surviving a rollback that no peer can prove, and preserving the last copy of
-//     data that the other servers have lost.
+//   - rejoin.go, rejoin_pledges.go, arriving_history.go: surviving a rollback that no peer can prove, and preserving
+//     the last copy of data that the other servers have lost.
 //
 // # Membership and versions
 //
