@@ -138,7 +138,7 @@ func TestDocsLinksResolve(t *testing.T) {
 // a signpost at the printed path links to it.
 type printedPath struct{ printed, page, anchor string }
 
-// printedPaths are those in the hints, help texts and packaged files of 0.1 to 0.6. To list the paths that a new
+// printedPaths are those in the hints, help texts and packaged files of 0.1 to 0.7. To list the paths that a new
 // release prints:
 //
 //	git grep -n '[a-z]/.*\.md' COMMIT -- ':!*.md' ':!*_test.go' | grep -v '// '
@@ -167,6 +167,19 @@ var printedPaths = []printedPath{
 	{"docs/operating/troubleshooting.md", "docs/operating/troubleshooting.md", "the-disk-is-full"},
 	{"docs/programming/bots.md", "docs/programming/bots.md", "settings"},
 	{"docs/tutorial.md", "docs/tutorial.md", "what-you-need"},
+	{"cmd/parleystorm/README.md", "cmd/parleystorm/README.md", "what-is-checked"},
+	{"linearizability/README.md", "linearizability/README.md", "format"},
+	{"docs/admin/import.md", "docs/admin/import.md", "1-preview-the-import"},
+	{"docs/admin/sso.md", "docs/admin/sso.md", "1-register-parley-with-your-provider"},
+	{"docs/operating/email.md", "docs/operating/email.md", "configure-the-relay"},
+	{"docs/operating/email.md", "docs/operating/email.md", "troubleshooting"},
+	{"docs/operating/https.md", "docs/operating/https.md", "get-certificates-automatically"},
+	{"docs/operating/install.md", "docs/operating/install.md", "1-install-the-package"},
+	{"docs/operating/servers.md", "docs/operating/servers.md", "replace-a-server"},
+	{"docs/operating/troubleshooting.md", "docs/operating/troubleshooting.md", "nobody-can-send-messages"},
+	{"docs/operating/troubleshooting.md", "docs/operating/troubleshooting.md", "servers-have-different-data"},
+	{"docs/performance.md", "docs/performance.md", "a-working-day"},
+	{"sim/mutants/results.md", "sim/mutants/results.md", "results"},
 }
 
 func (p printedPath) leadsToAnswer() bool {
