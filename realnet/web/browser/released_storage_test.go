@@ -14,10 +14,12 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/chromedp"
 
 	"parley/core/chat"
 	"parley/internal/proctest"
 	"parley/internal/tier"
+	"parley/realnet/realnettest"
 )
 
 // What noa's browser has stored with a release's page opens with today's page and the servers of that release's
@@ -44,6 +46,37 @@ func checkStoredBrowser(t *testing.T, dir string) {
 	hasAll()
 	noa.reloadAndWait()
 	hasAll()
+}
+
+// In a release's web app, ada turns the sound on and starts a call. Today's web app shows the same meeting link, and
+// plays the sound for a new message.
+func TestReleasedSoundAndMeetingLink(t *testing.T) {
+	tier.Nightly(t, "promises")
+	eachRelease(t, chat.Safeguards, func(t *testing.T, r proctest.Release) {
+		upgrade := install(t, r)
+		c := startCluster(t, 1)
+		serveAgain := c.serveAlone()
+		c.give(chat.Set{Name: "call-url", Value: callPattern})
+		ada := open(t, c.url).signUp("ada").recordTunes()
+		ada.clicks("Settings", "Notifications", "Play a sound")
+		ada.until("notes.length === 2") // the sample
+		ada.clicks("Close", "Start a call")
+		ada.until("all('.call a').length === 1")
+		ada.allAnswered()
+		link := value[string](ada, "all('.call a')[0].href")
+		ada.hasKept()
+		c.Interrupt()
+		ada.is("await caches.delete('page'), true") // so that only today's code reads the setting
+		ada.do(chromedp.Navigate("about:blank"))
+
+		upgrade()
+		serveAgain()
+		ada.do(chromedp.Navigate(c.url))
+		ada.until("all('.call a')[0]?.href === $[0]", link)
+		ada.recordTunes()
+		c.person(chat.Signup{Name: "bob"}).say("ada", "hello")
+		realnettest.Until(t, "a sound", func() bool { return ada.chimes() > 0 })
+	})
 }
 
 // startStoredServers runs today's servers on a release's data, and returns the directory with all that it has stored.

@@ -1,5 +1,5 @@
-// Team uses threads, files, photos, a webhook, a bot, search, choices, offboarding and erasure at the server that
-// runs in DIR: team DIR BOT-DIR.
+// Team uses threads, files, photos, a webhook, a bot, search, choices, offboarding, erasure, reminders, sidebar
+// sections, email and withdrawals at the server that runs in DIR: team DIR BOT-DIR.
 package main
 
 import (
@@ -11,7 +11,9 @@ import (
 	"image"
 	"image/png"
 	"log"
+	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"strings"
 	"time"
@@ -82,6 +84,76 @@ func main() {
 	fmt.Println("user group:", ask(ada, replica.ListUserGroups{}).UserGroups.List[0].Name)
 	fmt.Println("emoji:", chat.ValidEmojiName("shipit"), len(ask(ada, replica.ListEmoji{}).Emoji.List))
 	fmt.Println("origin:", must(ada.OriginID(ctx)) != "")
+
+	remindAndHold(ada)
+	arrangeSidebar(ada)
+	do(ada, chat.SetEmail{Address: "ada@example.com", Link: chat.MailLink{Seed: [32]byte{1}, Hash: chat.InviteHash{1}}})
+	email := ask(ada, replica.ShowEmail{}).Email
+	fmt.Printf("email: %q, relay %t, resets %t\n", email.Pending, email.Available, email.Resets)
+	withdraw(ada, cfg)
+}
+
+// remindAndHold sets a reminder for every other week, and holds it for review.
+func remindAndHold(ada *client.Client) {
+	repeat := chat.Repeat{Zone: "UTC", Minute: 9 * 60, Days: chat.WorkDays, Interval: 2, Phase: 1}
+	due := repeat.Next(time.Now().Add(time.Hour).UnixMilli(), func(int64) int { return 0 })
+	do(ada, chat.Schedule{Kind: chat.Reminder, Due: due, Repeat: repeat, Body: "retro"})
+	fmt.Println("newly held:", do(ada, chat.HoldScheduled{}).Discarded)
+	item := ask(ada, replica.ListScheduled{}).Scheduled.List[0]
+	fmt.Println("reminder:", item.Repeat.Interval, item.State == chat.Held, item.Label == chat.ReviewLabel, item.LastDue == due)
+}
+
+func arrangeSidebar(ada *client.Client) {
+	do(ada, chat.ChangeSidebar{Op: chat.CreateSection, Name: "Projects", Before: chat.RoomsSection})
+	do(ada, chat.ChangeSidebar{Op: chat.CollapseSection, Section: chat.DirectSection})
+	for _, section := range ask(ada, replica.ListChoices{}).Choices.Sections {
+		fmt.Printf("section: %q, collapsed %t\n", section.Name, section.Collapsed)
+	}
+}
+
+// withdraw has kim queue two messages while offline, and withdraw the first before connecting.
+func withdraw(ada *client.Client, cfg client.Config) {
+	rand.Read(cfg.Device[:])
+	open := func() *client.Client {
+		cfg.Store = must(client.OpenOutbox(os.Args[2]+".outbox", os.Args[2]+".lock", cfg.Device))
+		return must(client.New(cfg))
+	}
+	kim := open()
+	must(kim.Do(ctx, chat.Signup{Name: "kim"}, "right"))
+	kim.Close()
+
+	network := gatedNetwork{open: make(chan struct{})}
+	cfg.Network = network
+	kim = open()
+	defer kim.Close()
+	regretted := kim.Submit(chat.Send{To: "ada", Body: "regretted"})
+	kept := kim.Submit(chat.Send{To: "ada", Body: "kept"})
+	kim.Start(client.Request{Void: kim.Pending()[0].DSeq, Withdraw: true})
+	fmt.Println("pending:", kim.Pending()[0].Withdrawn, kim.Pending()[1].Withdrawn)
+	close(network.open)
+	fmt.Println("withdrawn:", (<-regretted).Withdrawn, (<-kept).Withdrawn)
+	for _, m := range ask(ada, replica.History{With: "kim", Limit: 10}).Thread.Messages {
+		fmt.Println("from kim:", m.Text())
+	}
+}
+
+// gatedNetwork makes no connection until open is closed.
+type gatedNetwork struct {
+	client.Network
+	open chan struct{}
+}
+
+func (gatedNetwork) Lookup(ctx context.Context, name string) ([]netip.Addr, error) {
+	return net.DefaultResolver.LookupNetIP(ctx, "ip", name)
+}
+
+func (g gatedNetwork) Dial(ctx context.Context, network, address string, _ time.Duration) (net.Conn, error) {
+	select {
+	case <-g.open:
+		return new(net.Dialer).DialContext(ctx, network, address)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 // schedule creates a scheduled message, edits it and sends it early.
@@ -143,10 +215,11 @@ func markUnread(ada *client.Client, root uint64) {
 func search(ada *client.Client, text string) {
 	q := must(client.ParseForgivingSearch(text, "ada", time.Now()))
 	q.Limit = 10
+	q.Partial = true
 	var r replica.Reply
 	until(func() bool {
 		r = ask(ada, q)
-		return r.Found.Indexed >= r.Pos.Index
+		return r.Found.Indexed >= r.Pos.Index && !r.Found.Stopped
 	})
 	for _, hit := range r.Found.Hits {
 		fmt.Printf("found: %s %q, forgiving %t\n", hit.In, hit.Message.Text(), q.Forgiving)
