@@ -10,9 +10,10 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The rules of level Upkeep for signing in, and for guests.
+// This file models the sign-in and guest rules that were added at level Upkeep.
 
-// replaceIdlest ends a device for a takeover: one without a lease if there is any.
+// replaceIdlest signs out one device to make room for a takeover, and reports whether it did. It prefers the least
+// recently used device that has no lease.
 func (m *Model) replaceIdlest(a *Account, c chat.Login) bool {
 	if !c.Takeover || m.at.Level < chat.Upkeep {
 		return false
@@ -26,7 +27,8 @@ func (m *Model) replaceIdlest(a *Account, c chat.Login) bool {
 	return true
 }
 
-// unknownName refuses a login. A leader that knows of hide-names lets none into the log without a right password.
+// unknownName rejects a login with an unknown name. A leader that has applied hide-names must not append a login
+// without a correct password.
 func (m *Model) unknownName(e *Entry) chat.Result {
 	if hide := m.settings.texts["hide-names"]; hide.now() == "on" && m.settings.passwords && e.Evidence.Version == 0 {
 		m.want.knowable = max(1, hide.changed())
@@ -44,7 +46,7 @@ func (member *Membership) isGuestOf(a *Account, pos uint64) bool {
 	return member.Account.guest.at(pos) && !member.owner.at(pos) && member.inviter() == a && !member.In.IsGroup()
 }
 
-// showGuests tells the members that a guest has come or gone, where no notice does.
+// pushGuestCount expects the room's members to get a new summary when a guest joins or leaves without a notice.
 func (m *Model) showGuests(v *Conversation, user *Account) {
 	if m.at.Level >= chat.Upkeep && user.Guest() {
 		for _, member := range v.Members {
@@ -53,8 +55,8 @@ func (m *Model) showGuests(v *Conversation, user *Account) {
 	}
 }
 
-// uploadDay is a guest's day with one more file, or zero if no limit applies. Workloads set the limit to
-// less than 1,000 bytes.
+// uploadDay returns a guest's daily upload usage including one more file, or zero if no limit applies. It parses only
+// plain byte counts, because workloads set the limit below 1,000 bytes.
 func (m *Model) uploadDay(a *Account, size int64, pos uint64, time int64) (writingDay, chat.Result) {
 	text := m.settings.texts["guest-daily-files"].at(pos)
 	most, err := strconv.ParseInt(strings.TrimSuffix(text, "B"), 10, 64)

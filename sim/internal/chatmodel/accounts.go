@@ -9,12 +9,12 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Account is an account, living or deleted.
+// Account is an existing or deleted account.
 type Account struct {
 	UID       chat.UID
 	Name      string
 	Suspended bool
-	Devices   []*Device // open ones, by id
+	Devices   []*Device // open devices, sorted by ID
 
 	span
 	key      string // the name in lower case
@@ -25,51 +25,54 @@ type Account struct {
 	notify   past[chat.NotifySettings]
 	choices  past[*[]chat.Choice]
 	sidebar  past[*[]chat.Section]
-	alerts   []*Alert   // ended ones too, the oldest first
-	mentions []*mention // its list
+	alerts   []*Alert   // oldest first, including ended alerts
+	mentions []*mention // the account's mentions list
 
-	sharesMentions bool // it is in some room's mentionedWithMany
+	// sharesMentions is set if the account is in some room's mentionedWithMany.
+	sharesMentions bool
 	reset          past[resetLink]
 	everOpen       []*Device
 	blocks         []*block
-	password       uint64 // the entry that set it
+	password       uint64 // index of the entry that set the password
 	epoch          uint64
-	erased         uint64 // the entry that erased its messages
-	deletedOn      int64  // the date of its end
-	recreated      int64  // the date on which the last account of this name before it was deleted
+	erased         uint64 // index of the entry that erased the account's messages
+	deletedOn      int64  // date of deletion
+	recreated      int64  // deletion date of the previous account with this name
 
 	feed
-	directs []*Conversation // by id
-	rooms   []*Membership   // present ones, by the room's id
+	directs []*Conversation // direct conversations, sorted by ID
+	rooms   []*Membership   // current memberships, sorted by room ID
 
-	suspended   past[bool] // Suspended after each entry, while it lives
-	ownsNothing past[bool] // the same from level Upkeep on: it does not count as an owner
+	suspended past[bool] // history of Suspended; false once deleted
+	// ownsNothing is set while the account is suspended, from level Upkeep on. It then doesn't count as a room owner.
+	ownsNothing past[bool]
 
 	day, dayOfHooks writingDay
-	uploads         past[writingDay] // as a guest
-	program         *Program         // nil: it is a person's
-	unclaimed       past[bool]       // it was imported, and has no password
+	uploads         past[writingDay] // daily upload usage as a guest
+	program         *Program         // nil unless this is a bot or webhook
+	unclaimed       past[bool]       // imported, and has no password yet
 
-	noPassword past[bool] // it is claimed, and has no password
+	noPassword past[bool] // claimed, but has no password
 	link       past[link]
 	tokens     []*refreshToken // oldest first
 	inDoubt    past[bool]
-	address    string                           // a company sign-in with this address claims it
-	factors    past[*Factors]                   // nil: it has none
-	grants     [chat.BySinglePassword + 1]grant // by way
+	// An SSO sign-in with this email address claims the account.
+	address string
+	factors past[*Factors]                   // nil without 2FA
+	grants  [chat.BySinglePassword + 1]grant // indexed by authentication method
 
-	refused []string // the addresses that its offboarding has named
+	refused []string // addresses barred from SSO when the user was offboarded
 
 	mail mailbox
 }
 
-// Lives says that the account is not deleted.
+// Lives reports whether the account has not been deleted.
 func (a *Account) Lives() bool { return a.until == 0 }
 
-// Admin says that the account is an administrator.
+// Admin reports whether the account is an administrator.
 func (a *Account) Admin() bool { return a.admin.now() }
 
-// shownName is what others read at a position.
+// shownName returns the name that other users see at a log position.
 func (a *Account) shownName(pos uint64) string {
 	if a.IsProgram() && a.neverLived() {
 		return a.Name + " (bot)"
@@ -80,10 +83,10 @@ func (a *Account) shownName(pos uint64) string {
 	return a.Name
 }
 
-// Accounts lists all that ever were, by uid.
+// Accounts returns all accounts, including deleted ones, sorted by UID.
 func (m *Model) Accounts() []*Account { return m.accounts }
 
-// Account finds one by its uid, or gives nil.
+// Account returns the account with a UID, or nil.
 func (m *Model) Account(uid chat.UID) *Account {
 	if i, found := slices.BinarySearchFunc(m.accounts, uid, func(a *Account, uid chat.UID) int {
 		return cmp.Compare(a.UID, uid)
@@ -93,19 +96,19 @@ func (m *Model) Account(uid chat.UID) *Account {
 	return nil
 }
 
-// Named finds the account that has a name at a position, or gives nil.
+// Named returns the account that has a name at a log position, or nil.
 func (m *Model) Named(name string, pos uint64) *Account {
 	key := lower(name)
 	return first(m.accounts, func(a *Account) bool { return a.has(pos) && a.key == key })
 }
 
-// bearers lists the accounts that have or had a name.
+// everNamed returns the accounts that have or had a name.
 func (m *Model) bearers(name string) []*Account {
 	key := lower(name)
 	return filter(m.accounts, func(a *Account) bool { return a.key == key && !a.neverLived() })
 }
 
-// Lower is strings.ToLower for ASCII, which needs no table of Unicode.
+// Lower is an ASCII-only strings.ToLower, which needs no Unicode tables.
 func Lower(text string) string { return lower(text) }
 
 func lower(name string) string {
@@ -179,7 +182,7 @@ func (m *Model) addAccount(name string) *Account {
 	return a
 }
 
-// passwordChanged says that the leader has checked a password that the account does not have any more.
+// passwordChanged reports whether the account's password has changed since the leader checked it.
 func (m *Model) passwordChanged(e *Entry, a *Account) bool {
 	return m.settings.passwords && e.Evidence.Version != a.password
 }
@@ -207,7 +210,7 @@ func (m *Model) newPassword(a *Account) {
 	}
 }
 
-// manage runs a command of an administrator or an operator about another account.
+// manageUser runs an administrator's or operator's command on another account. by is nil for an operator.
 func (m *Model) manage(by *Account, name string, do func(*Account)) chat.Result {
 	a := m.Named(name, Now)
 	switch {
@@ -250,7 +253,7 @@ func (m *Model) resetPassword(a *Account) {
 	m.closeDevices(a, nil, chat.DeviceClosed)
 }
 
-// deleteUser can be repeated, and spares a namesake.
+// deleteUser is idempotent, and leaves a newer account with the same name untouched.
 func (m *Model) deleteUser(c chat.DeleteUser) chat.Result {
 	a := m.Named(c.Name, Now)
 	if a == nil || a.UID != c.UID {
@@ -288,7 +291,7 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 	return chat.Result{Discarded: a.Waiting()}
 }
 
-// A block also ends when one of the two accounts is deleted.
+// A block records that an account blocks another. It also ends when either account is deleted.
 type block struct {
 	span
 	other *Account
@@ -300,7 +303,7 @@ func (a *Account) blockOf(other *Account, pos uint64) *block {
 	})
 }
 
-// Blocks says that the account blocks another at a position.
+// Blocks reports whether the account blocks another at a log position.
 func (a *Account) Blocks(other *Account, pos uint64) bool { return a.blockOf(other, pos) != nil }
 
 func (m *Model) block(by *Account, c chat.Block) chat.Result {
@@ -331,16 +334,16 @@ func (m *Model) unblock(by *Account, c chat.Unblock) chat.Result {
 	return chat.Result{UID: other.UID}
 }
 
-// invite lets people sign up.
+// invite is an invitation code with which users can sign up.
 type invite struct {
 	hash    chat.InviteHash
-	by      *Account // nil: an operator
+	by      *Account // the creator; nil for an operator
 	admin   bool
 	guest   bool
 	expires int64        // cluster time
-	uses    past[uint64] // that are left; none once it has ended
+	uses    past[uint64] // remaining uses; 0 once revoked
 
-	awaitsFounder past[bool] // it is the founding invite, and has not created an account yet
+	awaitsFounder past[bool] // set on the founding invite until it creates an account
 }
 
 // AddFoundingInvite adds the invite of chat.GenesisWithInvite. Call it before the first entry.
@@ -351,7 +354,7 @@ func (m *Model) AddFoundingInvite(hash chat.InviteHash) {
 	m.invites = append(m.invites, v)
 }
 
-// adminUses is how many of an invite's next uses create an administrator, at a position and by the rules of a level.
+// adminUses returns how many of an invite's next uses create an administrator, at a log position and feature level.
 func (m *Model) adminUses(v *invite, pos uint64, level uint8) uint64 {
 	if !v.awaitsFounder.at(pos) {
 		return when(v.admin, v.uses.at(pos))
@@ -366,7 +369,7 @@ func (m *Model) takeAdminUse(v *invite) bool {
 	return isAdmin
 }
 
-// administrators lists the people who can sign in as an administrator at a position.
+// administrators returns the users who can sign in as an administrator at a log position.
 func (m *Model) administrators(pos uint64) []*Account {
 	return filter(m.accounts, func(a *Account) bool {
 		isRemoved := m.isLinked(a, pos) && a.link.at(pos).removed
@@ -377,8 +380,8 @@ func (m *Model) administrators(pos uint64) []*Account {
 
 func (v *invite) open(pos uint64, time int64) bool { return v.uses.at(pos) > 0 && time < v.expires }
 
-// RecentInvite gives the hash of one of the last two invites that were made, by a random number below n. It says false
-// if there is none.
+// RecentInvite returns the hash of one of the two newest invites, or false if there are none. upTo returns a random
+// number below n.
 func (m *Model) RecentInvite(upTo func(n int) int) (chat.InviteHash, bool) {
 	if len(m.invites) == 0 {
 		return chat.InviteHash{}, false

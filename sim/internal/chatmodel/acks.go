@@ -8,9 +8,9 @@ import (
 	"parley/core/replica"
 )
 
-// The log learns what devices have acknowledged: no more than that, and in the end all of it.
+// This file checks that the log records no more than devices have acknowledged, and eventually records all of it.
 
-// Acknowledgements are what each device has said to any server. They outlast a restore.
+// Acknowledgements holds what each device has acknowledged to any server. It survives a restore from backup.
 type Acknowledgements map[chat.DeviceID]*acknowledged
 
 type acknowledged struct {
@@ -38,7 +38,8 @@ func (a *acknowledged) add(cursor uint64, marks []chat.Mark) {
 	}
 }
 
-// Exceeded says in what a report to the log exceeds what its device has said, or nothing.
+// Exceeded describes how an acknowledgement in the log exceeds what the device really acknowledged. It returns "" if it
+// doesn't.
 func (all Acknowledgements) Exceeded(item *chat.HeardItem) string {
 	said := all.of(item.Device)
 	if item.Cursor > said.cursor {
@@ -55,8 +56,8 @@ func (all Acknowledgements) Exceeded(item *chat.HeardItem) string {
 	return ""
 }
 
-// acknowledged follows an Ack. A server must not believe it of events that it has not sent, and ignores conversations
-// that it lacks.
+// recordAck records an Ack. A server must ignore acknowledgements of events that it has not sent, and of conversations
+// that it doesn't know.
 func (s *Server) acknowledged(in *replica.Ack) {
 	f := s.feed(in.Conn, in.Sub, true)
 	if f == nil {
@@ -71,10 +72,10 @@ func (s *Server) acknowledged(in *replica.Ack) {
 	}
 }
 
-// feedWindow is less than the number of events that a server sends ahead of the acknowledgements.
+// feedWindow is a lower bound on the number of unacknowledged events that a server sends.
 const feedWindow = 32
 
-// Owed says what the server has yet to do for a feed, or nothing.
+// Owed describes work that the server has yet to do for a feed, or returns "" if there is none.
 func (s *Server) Owed() string {
 	m := s.model
 	for _, f := range s.feeds {

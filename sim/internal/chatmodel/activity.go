@@ -11,48 +11,50 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Reactions, pins and threads, by core/chat/rules/conversations.md. The model works out each activity from the commands
-// alone, so it notices when a leader gives an entry an outdated one as evidence.
+// This file models reactions, pins and threads (together, a message's activity), as specified in
+// core/chat/rules/conversations.md. The model computes each activity from the commands alone, so it detects a leader
+// that attaches an outdated activity to an entry as evidence.
 
-// Emoji are those that workloads draw. The model takes no other text for one. The first two are the same reaction.
+// Emoji returns the emoji that workloads use. The model accepts no other Unicode emoji. The first two are different
+// spellings of the same reaction.
 func Emoji() []string {
 	return []string{"\u2764\ufe0f", "\u2764", "👍", "👍🏽", "🎉", "1\ufe0f\u20e3", "🇳🇿", "👩\u200d💻"}
 }
 
-// activity is what is attached to a message from one entry on. It never changes: a command makes a new one.
+// activity holds a message's reactions, pin and thread from one entry on. It is immutable: a command creates a new one.
 type activity struct {
 	since     uint64
-	reactions []reaction // in the order in which they were given
-	emoji     []string   // as each was first written, in the order of their first use
+	reactions []reaction // oldest first
+	emoji     []string   // original spellings, in order of first use
 	pinnedBy  *Account
 	replies   []*Message
 	followers []follower
 }
 
 type reaction struct {
-	emoji string // without the selector
+	emoji string // without the variation selector
 	by    *Account
 }
 
 type follower struct {
 	account *Account
-	read    uint64 // 0: it has stopped before the first reply
+	read    uint64 // read mark; 0 if unfollowed before the first reply
 }
 
 func plainEmoji(emoji string) string { return strings.ReplaceAll(emoji, "\ufe0f", "") }
 
-// activityAt gives the zero activity if the message has none at a position.
+// activityAt returns the message's activity at a log position, or an empty activity if it has none.
 func (msg *Message) activityAt(pos uint64) *activity {
 	return cmp.Or(msg.activity.at(pos), &activity{})
 }
 
-// Active lists the messages that have an activity.
+// Active returns the messages that have an activity.
 func (m *Model) Active() []*Message { return m.active }
 
-// HasActivity says that somebody has attached something to the message.
+// HasActivity reports whether the message has ever had a reaction, pin, reply or follower.
 func (msg *Message) HasActivity() bool { return len(msg.activity) > 0 }
 
-// mark is the account's read mark in the thread, or 0 if it does not follow.
+// readMark returns the account's read mark in the thread, or 0 if it doesn't follow the thread.
 func (t *activity) mark(a *Account) uint64 {
 	if i := t.placeOf(a); i >= 0 {
 		return t.followers[i].read
@@ -72,7 +74,7 @@ func (t *activity) setMark(a *Account, read uint64) {
 	}
 }
 
-// follow leaves the mark of a follower where it is.
+// follow adds a follower. An existing follower keeps their read mark.
 func (t *activity) follow(a *Account, read uint64) { t.setMark(a, cmp.Or(t.mark(a), read)) }
 
 func (t *activity) lastReply() *Message {
@@ -82,14 +84,14 @@ func (t *activity) lastReply() *Message {
 	return t.replies[len(t.replies)-1]
 }
 
-// subject is a message with the activity that a command is making for it.
+// activityDraft is a message together with the new activity that a command is building for it.
 type subject struct {
 	in  *Conversation
 	msg *Message
 	activity
 }
 
-// subject is namedMessage for a command that changes the message's activity.
+// draftActivity looks up a message as namedMessage does, and starts a draft of its next activity.
 func (m *Model) subject(e *Entry, by *Account, in chat.Where, seq uint64) (*subject, chat.Code) {
 	msg, code := m.namedMessage(e, by, in, seq)
 	if code != chat.OK {
@@ -98,7 +100,7 @@ func (m *Model) subject(e *Entry, by *Account, in chat.Where, seq uint64) (*subj
 	return m.subjectOf(e, msg), chat.OK
 }
 
-// namedMessage finds the message that a command of a member names.
+// namedMessage returns the message that a member's command refers to.
 func (m *Model) namedMessage(e *Entry, by *Account, in chat.Where, seq uint64) (*Message, chat.Code) {
 	member, code := m.membership(by, in)
 	switch {
@@ -114,7 +116,7 @@ func (m *Model) namedMessage(e *Entry, by *Account, in chat.Where, seq uint64) (
 	return msg, chat.OK
 }
 
-// subjectOf begins with the message's newest activity, which the leader must have read.
+// draftOf starts a draft from the message's latest activity, and checks that the leader read that version.
 func (m *Model) subjectOf(e *Entry, msg *Message) *subject {
 	if read := e.Evidence.Activity; !slices.Contains(msg.stored, read) && (read != "" || msg.stored != nil) {
 		m.broken(ofAccounts, "the leader gives an entry an outdated activity as evidence",
@@ -125,7 +127,8 @@ func (m *Model) subjectOf(e *Entry, msg *Message) *subject {
 	return m.presentSubject(msg)
 }
 
-// hasRead says that the leader has read a message as evidence. If not, it notes from when on the leader could have.
+// hasEvidence reports whether the leader attached the message to the entry as evidence. If not, it records the index
+// from which the leader could have done so.
 func (m *Model) hasRead(evidence *chat.Message, member *Membership, msg *Message) bool {
 	if evidence != nil && evidence.Conversation == msg.Conversation && evidence.Seq == msg.Seq {
 		return true
@@ -134,7 +137,7 @@ func (m *Model) hasRead(evidence *chat.Message, member *Membership, msg *Message
 	return false
 }
 
-// publicSubject is subject for a change that others see.
+// publicDraft is draftActivity for a change that other members can see.
 func (m *Model) publicSubject(e *Entry, by *Account, in chat.Where, seq uint64) (*subject, chat.Code) {
 	s, code := m.subject(e, by, in, seq)
 	switch {
@@ -150,7 +153,7 @@ func (m *Model) publicSubject(e *Entry, by *Account, in chat.Where, seq uint64) 
 	return s, chat.OK
 }
 
-// root is subject for the first message of a thread.
+// threadDraft is draftActivity for the root message of a thread.
 func (m *Model) root(e *Entry, by *Account, in chat.Where, seq uint64) (*subject, chat.Result) {
 	s, code := m.subject(e, by, in, seq)
 	if code == chat.OK && s.msg.Placement != chat.InConversation {
@@ -160,8 +163,8 @@ func (m *Model) root(e *Entry, by *Account, in chat.Where, seq uint64) (*subject
 	return s, refusal(code)
 }
 
-// keep makes the subject's activity the message's, if it differs. With private, nobody but the caller
-// sees the difference.
+// saveActivity stores the draft as the message's activity if it differs. If private is set, only the caller can see the
+// change.
 func (m *Model) keep(s *subject, private bool) {
 	old := s.msg.activityAt(Now)
 	if slices.Equal(old.reactions, s.reactions) && old.pinnedBy == s.pinnedBy && len(old.replies) == len(s.replies) &&
@@ -200,7 +203,8 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 		s.reactions = slices.DeleteFunc(s.reactions, func(r reaction) bool { return r == own })
 		s.emoji = slices.DeleteFunc(s.emoji, func(emoji string) bool { return len(s.reactors(emoji)) == 0 })
 	case slices.Contains(s.reactions, own):
-	case !used && m.settings.reached("max-reactions", len(s.emoji)): // no world has the 5,000 reactions in all
+	case !used && m.settings.reached("max-reactions", len(s.emoji)):
+		// No simulation run reaches the other limit, 5,000 reactions in total.
 		m.observer.Met(coverage.ReactionLimitReached)
 		return m.settings.refusalBy("max-reactions", chat.TooManyReactions)
 	case !used:
@@ -266,12 +270,12 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 	return r
 }
 
-// firstFollowers are those whom the first reply makes follow.
+// firstFollowers returns the accounts that start following a thread at its first reply.
 func (m *Model) firstFollowers(e *Entry, root *subject) []*Account {
 	if v := root.in; v.IsDirect() {
 		return []*Account{m.Account(v.pair()[0]), m.Account(v.pair()[1])}
 	}
-	author := m.Account(root.msg.Author) // nil for a warning
+	author := m.Account(root.msg.Author) // nil for a server warning
 	list := append(when(author != nil, []*Account{author}), m.namedByRoot(e, root)...)
 	if author.Erased(Now) {
 		return list
@@ -279,8 +283,9 @@ func (m *Model) firstFollowers(e *Entry, root *subject) []*Account {
 	return append(list, root.in.followersThrough(m.groupsRead(root.msg, root.msg.versions()), author)...)
 }
 
-// namedByRoot lists whom the newest text of a root names that the leader can have read. If that was overwritten, it
-// notes from when on the leader could have known. The leader may have read the text before the level rose.
+// namedByRoot returns the members mentioned by the newest version of the root's text that the leader may have read. If
+// that version has been overwritten, it records the index from which the leader could have known. The leader may have
+// read the text before the feature level was raised.
 func (m *Model) namedByRoot(e *Entry, root *subject) []*Account {
 	author := m.Account(root.msg.Author)
 	versions := root.msg.versions()
@@ -297,7 +302,7 @@ func (m *Model) namedByRoot(e *Entry, root *subject) []*Account {
 	return root.in.namedBy(author, root.msg.At(Now).Body, m.Level())
 }
 
-// namedBy lists the members whom a text names, but for those who block its author.
+// namedBy returns the members whom a text mentions by name, except members who block its author.
 func (v *Conversation) namedBy(author *Account, body string, level uint8) (list []*Account) {
 	names := mentioned(prose(body), level)
 	for _, member := range v.Members {
@@ -339,7 +344,7 @@ func (m *Model) markThread(e *Entry, by *Account, c chat.MarkThread) chat.Result
 	return chat.Result{Conversation: s.in.ID, Seq: s.mark(by)}
 }
 
-// shownActivity is what an account sees of a message's activity at a position, or nil.
+// shownActivity returns a message's activity as an account sees it at a log position, or nil.
 func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activity {
 	t := msg.activity.at(pos)
 	if t == nil {
@@ -373,8 +378,8 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 	return shown
 }
 
-// withActivity adds what an account sees at a position to a message as it is shown. One that was taken
-// back keeps only its thread.
+// withActivity attaches to a message the activity that an account sees at a log position. A deleted message keeps only
+// its thread.
 func (m *Model) withActivity(a *Account, shown chat.Message, pos uint64) chat.Message {
 	if shown.Activity = m.shownActivity(a, m.MessageOf(shown.Index), pos); shown.Activity != nil && shown.Body == "" {
 		shown.Activity.Reactions = nil
@@ -401,12 +406,12 @@ func sameMessage(a, b chat.Message) bool {
 	same := sameActivity(a.Activity, b.Activity)
 	a.Activity = nil
 	b.Activity = nil
-	a.Files = nil // see showsFiles
+	a.Files = nil // checked by checkFiles
 	b.Files = nil
 	return same && a == b
 }
 
-// compareActivity demands that core has changed the same activity in the same way, for everybody who ever was a member.
+// compareActivity checks that core changed the same activity as the model, as seen by every current and former member.
 func (m *Model) compareActivity(e *Entry, got *chat.StoredActivity) {
 	msg := m.want.subject
 	change := func(index uint64) string {

@@ -10,10 +10,11 @@ import (
 	"parley/sim/plan"
 )
 
-// Which messages notify whom, by core/chat/rules/notifications.md. The checker "notifications" holds what
-// servers send to that.
+// This file models which messages notify which users, as specified in core/chat/rules/notifications.md. The
+// "notifications" checker compares what servers send with this model.
 
-// Alert is a message that is to notify an account, until it is read, taken back or crowded out.
+// Alert is a pending notification of a message for an account. It ends when the message is read or deleted, or when
+// newer alerts evict it.
 type Alert struct {
 	*Message
 	Member *Membership
@@ -21,22 +22,22 @@ type Alert struct {
 	span
 	mentioned past[bool]
 	followed  bool
-	// interrupted says that the account has not wanted it at some time. A leader that looked just then
-	// has passed over it for good.
+	// maybeSkipped is set if the alert was unwanted at some point. A leader that checked at that moment has skipped it
+	// permanently.
 	interrupted bool
 }
 
-// root is the number of the message in whose thread this one is a reply, or 0.
+// threadRoot returns the sequence number of the thread's root if the message is a thread reply, and otherwise 0.
 func (msg *Message) root() uint64 { return when(msg.Placement != chat.InConversation, msg.ReplyTo) }
 
-// hearsEverything says that messages without a mention notify the member at a position.
+// notifiesOnAll reports whether messages without a mention notify the member at a log position.
 func (member *Membership) hearsEverything(pos uint64) bool {
 	level := member.level.at(pos)
 	v := member.In
 	return level == chat.NotifyEverything || (level == chat.NotifyDefault && (v.IsDirect() || v.IsGroup()))
 }
 
-// Unwanted says why an alert must not be sent at a position, or nothing.
+// Unwanted returns the reason why an alert must not be sent at a log position, or "" if it may be sent.
 func (m *Model) Unwanted(alert *Alert, pos uint64) string {
 	member := alert.Member
 	switch {
@@ -54,7 +55,8 @@ func (m *Model) Unwanted(alert *Alert, pos uint64) string {
 	return ""
 }
 
-// Alerts lists all that were ever raised for the account behind the subscription's committed position, as of an entry.
+// Alerts returns the account's alerts, including ended ones, that were raised after the subscription's committed
+// position and up to pos.
 func (sub *Subscription) Alerts(pos uint64) []*Alert {
 	all := sub.Device.Account.alerts
 	behind := func(index uint64) int {
@@ -66,14 +68,14 @@ func (sub *Subscription) Alerts(pos uint64) []*Alert {
 	return all[min(behind(sub.through.at(pos)), behind(pos)):behind(pos)]
 }
 
-// Owes says that no leader can have had a reason to pass over an alert of Alerts, up to the newest entry.
+// Owes reports whether an alert from Alerts must still be sent, because no leader can have had a reason to skip it.
 func (sub *Subscription) Owes(alert *Alert) bool {
 	return alert.until == 0 && !alert.interrupted && alert.Index > sub.fenced
 }
 
 func (sub *Subscription) waits() bool { return slices.ContainsFunc(sub.Alerts(Now), sub.Owes) }
 
-// WaitingAlerts lists the account's alerts that have not ended, and that some subscription is not through with.
+// WaitingAlerts returns the account's alerts that have not ended and that some subscription has yet to process.
 func (a *Account) WaitingAlerts() (longest []*Alert) {
 	for _, d := range a.Devices {
 		if sub := d.Subscription(Now); sub != nil {
@@ -85,7 +87,7 @@ func (a *Account) WaitingAlerts() (longest []*Alert) {
 	return filter(longest, func(alert *Alert) bool { return alert.until == 0 })
 }
 
-// followAlerts comes after each command, with its result in m.want.
+// updateAlerts runs after each command, whose result must already be in m.want.
 func (m *Model) followAlerts(cmd chat.Command) {
 	if len(m.push.subscriptions) == 0 {
 		return
@@ -123,7 +125,7 @@ func (m *Model) alertsAfter(cmd chat.Command) {
 			return alert.Conversation == r.Conversation && alert.root() == root && alert.Seq <= upTo
 		}
 	}
-	if post, ok := cmd.(chat.Post); ok && by != nil { // a repeat has no caller
+	if post, ok := cmd.(chat.Post); ok && by != nil { // a retried post has no caller
 		cmd = Carried(post)
 	}
 	switch c := cmd.(type) {
@@ -141,12 +143,13 @@ func (m *Model) alertsAfter(cmd chat.Command) {
 	}
 }
 
-// isRead goes by the mark of the conversation. A thread that the account follows has a mark of its own.
+// isRead reports whether the conversation's read mark covers the alert. Followed threads have their own read marks.
 func (alert *Alert) isRead() bool {
 	return alert.Seq <= alert.Member.read && !(alert.followed && alert.Placement == chat.InThread)
 }
 
-// isMentioned says that the present text of a message addresses the member. A warning of the servers does.
+// isMentioned reports whether the current text of a message mentions the member. A server warning in a room always
+// does.
 func (member *Membership) isMentioned(msg *Message, level uint8) bool {
 	if member.In.IsDirect() {
 		text := msg.At(Now)
@@ -180,8 +183,8 @@ func (m *Model) raiseAlert(member *Membership, msg *Message) {
 	a.alerts = append(a.alerts, alert)
 }
 
-// crowdedOut is the alert that must make room for a new one, or nil. The oldest stays, and so does the oldest that no
-// device has got.
+// alertToEvict returns the alert to drop to make room for a new one, or nil. It never picks the oldest alert, or the
+// oldest that no device has received.
 func (m *Model) crowdedOut(a *Account, next *Alert) *Alert {
 	waiting := a.WaitingAlerts()
 	full := filter(waiting, func(other *Alert) bool {
@@ -206,7 +209,7 @@ func (m *Model) crowdedOut(a *Account, next *Alert) *Alert {
 	return cmp.Or(first(spare, hasNewer), spare[0])
 }
 
-// reviseAlerts follows an edit, which can end a mention but makes none, or the taking back.
+// reviseAlerts updates alerts after an edit or a deletion. An edit can remove an alert's mention but can't add one.
 func (m *Model) reviseAlerts(v *Conversation, seq uint64) {
 	msg := v.Messages[seq-1]
 	for _, member := range v.Members {
@@ -221,7 +224,7 @@ func (m *Model) reviseAlerts(v *Conversation, seq uint64) {
 	}
 }
 
-// endAlerts makes a mark, unless that is empty, for each that it ends.
+// endAlerts ends the account's matching alerts. It records the coverage mark for each, unless mark is empty.
 func (m *Model) endAlerts(a *Account, mark plan.Mark, ends func(*Alert) bool) {
 	for _, alert := range filter(a.WaitingAlerts(), ends) {
 		alert.until = m.at.Index
@@ -229,8 +232,8 @@ func (m *Model) endAlerts(a *Account, mark plan.Mark, ends func(*Alert) bool) {
 	}
 }
 
-// Content is what a notification of an alert says at a position, without the counts. No text of a world
-// is too long for one.
+// Content returns the content of an alert's notification at a log position, without the counts. Simulated texts are
+// never long enough to be truncated.
 func (m *Model) Content(alert *Alert, pos uint64) replica.Content {
 	c := replica.Content{Kind: replica.OfMessage, Conversation: alert.Conversation, Seq: alert.Seq, Index: alert.Index,
 		Root: when(alert.Placement == chat.InThread, alert.ReplyTo), Room: alert.Member.In.name.at(pos),
@@ -249,7 +252,7 @@ func (m *Model) Content(alert *Alert, pos uint64) replica.Content {
 	return c
 }
 
-// Badge is the number on an account's icon at a position.
+// Badge returns the number on an account's app icon at a log position.
 func (m *Model) Badge(a *Account, pos uint64) (n uint64) {
 	for _, v := range m.conversations {
 		switch member := v.Member(a, pos); {
@@ -263,10 +266,10 @@ func (m *Model) Badge(a *Account, pos uint64) (n uint64) {
 	return n
 }
 
-// AlertText names the message of an alert.
+// AlertText describes an alert's message for a failure report.
 func (m *Model) AlertText(alert *Alert) string {
 	return "entry " + m.entryText(alert.Index) + ", for " + m.accountText(alert.Member.Account.UID)
 }
 
-// EverDevice finds a device that is or was open, or gives nil.
+// EverDevice returns an open or closed device, or nil.
 func (m *Model) EverDevice(id chat.DeviceID) *Device { return m.devices[id] }

@@ -12,10 +12,10 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// What an account may see at a position, for each query. An answer must be exactly that, so nothing forbidden is shown
-// and nothing due is missing.
+// This file computes the expected response to each query: what an account may see at a log position. Responses must
+// match exactly, which detects both leaks and omissions.
 
-// answer is the content of a reply.
+// response is the expected content of the reply to a query.
 type answer struct {
 	code     chat.Code
 	page     *replica.Page
@@ -42,8 +42,8 @@ type identity struct {
 	linked, mustLink, noPassword, mustEnrol bool
 }
 
-// expected gives the answer to a query of a device that may read. It says false for a query that is
-// checked in another way.
+// expected returns the expected response to a query from a device that may read. It returns false for queries that are
+// checked elsewhere.
 func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bool) {
 	a := d.Account
 	switch q := query.(type) {
@@ -83,7 +83,7 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 		return m.listRoomReminders(a, q, pos), true
 	case replica.ListMessages:
 		return answer{code: m.listMessagesRefusal(a, q, pos)}, true
-	case replica.Typing: // it is never refused
+	case replica.Typing: // never rejected
 		return answer{}, true
 	case replica.ListConversations:
 		return m.listConversations(a, q, pos), true
@@ -108,7 +108,7 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 	return answer{}, false
 }
 
-// names lists those of some accounts, in order.
+// sortedNames returns the names of the matching accounts in alphabetical order.
 func (m *Model) names(fits func(*Account) bool) (names []string) {
 	list := filter(m.accounts, fits)
 	slices.SortFunc(list, func(x, y *Account) int { return strings.Compare(x.key, y.key) })
@@ -211,8 +211,8 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) answe
 	return want
 }
 
-// history leaves out Authors, Namesake and activities, which may be of other positions. A thread lacks the replies of
-// the lost entries.
+// history returns the expected page of messages. It omits Authors, Namesake and activities, which may come from other
+// log positions. Replies whose entries are in lost are omitted from a thread.
 func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64) answer {
 	if q.Conversation == 0 && !isRoomName(q.With) && (!isGroupName(q.With) || m.level.at(pos) < chat.Teams) {
 		return m.directHistory(a, q, pos, lost)
@@ -221,7 +221,8 @@ func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64
 	switch {
 	case code != chat.OK && code != chat.NoSuchMessage && q.Conversation == 0:
 		return answer{code: code}
-	case code != chat.OK: // a catch-up that comes too late, or a group that has said nothing yet
+	case code != chat.OK:
+		// The catch-up came too late, or the group DM has no messages yet.
 		return m.page(&replica.Thread{Conversation: q.Conversation}, nil, q, pos, nil)
 	case v.IsDirect():
 		q.Members = v.pair()
@@ -274,7 +275,7 @@ func (m *Model) shownNames(pair [2]chat.UID, pos uint64) (names [2]string) {
 	return names
 }
 
-// authorName is the name beside a message.
+// authorName returns the author's name as shown next to a message.
 func (m *Model) authorName(uid chat.UID, pos uint64) string {
 	if a := m.Account(uid); a != nil {
 		return a.shownName(pos)
@@ -282,7 +283,7 @@ func (m *Model) authorName(uid chat.UID, pos uint64) string {
 	return "system"
 }
 
-// page gives t what a History asks for of the messages that its reader may see.
+// page fills t with the page that q requests from the messages that the user may read.
 func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, pos uint64, lost []uint64) answer {
 	if q.Root > t.Last {
 		return answer{code: chat.NoSuchMessage}
@@ -300,7 +301,7 @@ func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, 
 	size := pageSize(q.Limit, 50, m.settings.pageMessages.at(pos))
 	more := false
 	if q.Latest || q.Before != 0 {
-		list = list[:upTo(q.Before-1)] // without Before, that wraps around
+		list = list[:upTo(q.Before-1)] // wraps to the maximum if Before is 0
 		more = len(list) > size
 		list = list[max(0, len(list)-size):]
 	} else {
@@ -325,8 +326,9 @@ func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, 
 	return answer{thread: t}
 }
 
-// warnsOf says whether date is the right warning of a namesake. Everybody who is older than the namesake is warned
-// until they write to it. Servers do not know who wrote the messages from before level Rooms, or imported ones.
+// isRightNamesake reports whether date is the correct warning that other has reused a deleted account's name. Every
+// older account is warned until it writes to the new one. Servers don't know the authors of imported messages or of
+// messages from before level Rooms, so either response is accepted then.
 func (m *Model) warnsOf(date int64, viewer, other *Account, pos uint64) bool {
 	if other == nil || other.recreated == 0 || !other.has(pos) || viewer.UID >= other.UID {
 		return date == 0
@@ -344,7 +346,7 @@ func (m *Model) warnsOf(date int64, viewer, other *Account, pos uint64) bool {
 	return date == other.recreated
 }
 
-// openInvites lists the invites at a position and a cluster time, those that end first at the front.
+// openInvites returns the valid invites at a log position and cluster time, sorted by expiry.
 func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 	for _, v := range filter(m.invites, func(v *invite) bool { return v.open(pos, time) }) {
 		open := chat.OpenInvite{Hash: v.hash, Uses: v.uses.at(pos), Admins: m.adminUses(v, pos, m.level.at(pos)),
@@ -360,7 +362,7 @@ func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 	return list
 }
 
-// searchScope is where the index is to look for a search.
+// searchScope returns the conversations that the search index must look in.
 func (m *Model) searchScope(
 	a *Account, q replica.Search, pos uint64,
 ) (everywhere bool, spans []chat.Span, code chat.Code) {
@@ -370,23 +372,24 @@ func (m *Model) searchScope(
 	if _, _, known := m.leftOut(a, q, pos); !known {
 		return false, nil, replica.BadSearch
 	}
-	// the index may know them as rooms
+	// The index may have recorded imported direct conversations as rooms.
 	list := append(filter(a.directs, func(v *Conversation) bool { return v.Source != "" && v.readableBy(a, pos) }),
 		filter(m.rooms, func(v *Conversation) bool { return v.privateAt(pos) && v.readableBy(a, pos) })...)
-	if a.guest.at(pos) { // it is in all that it may read
+	if a.guest.at(pos) { // guests search only their own conversations
 		readable := func(v *Conversation) bool { return v.readableBy(a, pos) }
 		list = append(filter(a.directs, readable), filter(m.rooms, readable)...)
 	}
 	if q.In != "" {
 		v, code := m.Find(a, parseWhere(q.In), pos)
 		if code != chat.OK {
-			return false, nil, when(code != chat.NoSuchMessage, code) // two who have said nothing yet
+			// A direct conversation with no messages yet is not an error.
+			return false, nil, when(code != chat.NoSuchMessage, code)
 		}
 		list = []*Conversation{v}
 	}
 	for _, v := range list {
 		from := v.FirstFor(a, pos)
-		if v.IsDirect() && q.In == "" { // the index leaves out what is erased by itself
+		if v.IsDirect() && q.In == "" { // the index omits erased messages itself
 			from = 1
 		}
 		spans = append(spans, chat.Span{Conversation: v.ID, First: from})
@@ -394,8 +397,7 @@ func (m *Model) searchScope(
 	return q.In == "" && !a.guest.at(pos), spans, chat.OK
 }
 
-// leftOut gives the authors and the conversations that a search excludes, and whether each of its names
-// means something.
+// searchExclusions returns the authors and conversations that a search excludes, and whether all their names resolve.
 func (m *Model) leftOut(
 	a *Account, q replica.Search, pos uint64,
 ) (authors []chat.UID, places []chat.ConversationID, known bool) {
@@ -415,8 +417,7 @@ func (m *Model) leftOut(
 	return authors, places, known
 }
 
-// hits gives those messages of an index's answer that an account may see at a moment. The index knows the
-// log up to indexed.
+// hits returns the messages from the index's results that an account may see. The index covers the log up to indexed.
 func (m *Model) hits(
 	a *Account, q replica.Search, authors []chat.UID, entries []uint64, indexed uint64, at moment,
 ) (hits []replica.Hit) {
@@ -441,7 +442,7 @@ func (m *Model) hits(
 	return slices.DeleteFunc(hits, func(h replica.Hit) bool { return m.hasWrongTraits(q, &h.Message, pos) })
 }
 
-// hasWrongTraits leaves links to the index.
+// hasWrongTraits reports whether a message fails the search's file or thread filter. Only the index filters by links.
 func (m *Model) hasWrongTraits(q replica.Search, msg *chat.Message, pos uint64) bool {
 	isWrong := func(trait replica.Traits, has bool) bool {
 		return (has && q.Without&trait != 0) || (!has && q.With&trait != 0)
@@ -463,7 +464,7 @@ func sameHit(a, b replica.Hit) bool {
 	return a.In == b.In && a.Author == b.Author && sameMessage(withoutMention(a.Message), b.Message)
 }
 
-// MessageOf gives the message that an entry has made, or nil.
+// MessageOf returns the message that an entry created, or nil.
 func (m *Model) MessageOf(index uint64) *Message {
 	if e := m.entry(index); e != nil {
 		return e.message

@@ -10,8 +10,8 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The commands and reads of a bot that has only its token. No world uses one key both for a command and
-// for a plain post.
+// This file models the commands and queries of a bot that authenticates with only its token. No simulation run uses the
+// same idempotency key for both a command and a plain post.
 
 // TokenOf returns the hash of an account's token, or zero.
 func (m *Model) TokenOf(a *Account) chat.InviteHash {
@@ -21,13 +21,13 @@ func (m *Model) TokenOf(a *Account) chat.InviteHash {
 	return a.program.token.now()
 }
 
-// Carried returns the command in a post, whether or not a bot may give it. nil: there is none.
+// Carried returns the command embedded in a post, whether or not a bot may run it, or nil if there is none.
 func Carried(c chat.Post) chat.Command {
 	cmd, _ := chat.DecodeCommand([]byte(c.Command))
 	return cmd
 }
 
-// RepeatedResult returns the result of a post whose key has taken effect before, in that entry.
+// RepeatedResult returns the result of a retried post whose key first took effect at index.
 func (m *Model) RepeatedResult(p *Program, index uint64) chat.Result {
 	first := m.entry(index).result
 	return m.PostResult(&Message{
@@ -54,7 +54,8 @@ func mayBeCarried(cmd chat.Command, level uint8) bool {
 	return false
 }
 
-// runCarried runs the first command with a key by the rules for a device, without its lease.
+// runBotCommand runs a post's embedded command the first time its key is used. The rules for devices apply, except that
+// there is no lease.
 func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome) chat.Result {
 	cmd := Carried(c)
 	d := &Device{Account: p.Account}
@@ -82,8 +83,8 @@ func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome)
 	return r
 }
 
-// answerToToken demands that a token reads exactly what a device of its bot would. No world asks for
-// files with a token.
+// checkTokenQuery checks that a token reads exactly what a device of its bot would. No simulation run requests files
+// with a token.
 func (s *Server) answerToToken(c Call, r *replica.Reply) {
 	m := s.model
 	pos := uint64(r.Pos.Index)

@@ -7,8 +7,8 @@ import (
 	"parley/core/chat"
 )
 
-// A bot's open envelopes, by core/chat/rules/imports.md. The model leaves out the form of the texts, and
-// the length of the lists.
+// This file models a bot's open (unacknowledged) event envelopes, as specified in core/chat/rules/imports.md. The model
+// doesn't check the format of texts or the length of lists.
 
 type delivery struct {
 	through chat.EnvelopePlace
@@ -87,7 +87,8 @@ func deliveryDifference(s *chat.State, a *Account) *difference {
 	})
 }
 
-// DrawDelivery returns a note about the last events of a device's feed. One in eight goes beyond the feed.
+// DrawDelivery returns a random NoteDelivery about the last events of a device's feed. One in eight points past the end
+// of the feed.
 func DrawDelivery(d *Device, random uint64) chat.NoteDelivery {
 	draw := func(n uint64) uint64 {
 		drawn := random % n

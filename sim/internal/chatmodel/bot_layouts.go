@@ -8,14 +8,14 @@ import (
 	"parley/core/replica"
 )
 
-// Where the attachments begin in the texts that bots have posted.
+// This file models the line at which attachments begin in the texts that bots post.
 
 type layout struct {
 	written, line uint64
 	hasKeyCopy    bool
 }
 
-// noteLayout is for a post that has succeeded with a result.
+// noteLayout records the attachments line of a successful post with result r.
 func (m *Model) noteLayout(c chat.Post, r chat.Result) {
 	switch Carried(c).(type) {
 	case nil, chat.Send, chat.Edit:
@@ -26,13 +26,14 @@ func (m *Model) noteLayout(c chat.Post, r chat.Result) {
 	}
 }
 
-// AttachmentsQuery asks about a message's present text.
+// AttachmentsQuery returns a query for the attachments line of the message's current text.
 func (msg *Message) AttachmentsQuery() replica.FindAttachments {
 	return replica.FindAttachments{Conversation: msg.Conversation, Seq: msg.Seq,
 		Written: max(msg.Index, msg.At(Now).Edited)}
 }
 
-// foundAttachments demands the line of exactly the text that the bot asks about, while it may read its own message.
+// checkAttachments checks that a bot gets the attachments line of exactly the text version that it asked about,
+// provided that it wrote the message and may still read it.
 func (s *Server) foundAttachments(bot *Account, c Call, r *replica.Reply) {
 	m := s.model
 	q := c.Query.(replica.FindAttachments)
@@ -59,8 +60,8 @@ func (s *Server) foundAttachments(bot *Account, c Call, r *replica.Reply) {
 	}
 }
 
-// UploadKey returns the key by which the file's author must still find it, or 0. Only bots do, from level
-// Continuity on.
+// UploadKey returns the upload key by which the file's author must still be able to find it, or 0. This applies only to
+// bots, from level Continuity on.
 func (m *Model) UploadKey(f *File) uint64 {
 	return when(m.Level() >= chat.Continuity && f.upload.Owner != 0 && f.Owner.IsProgram(), f.upload.Key)
 }

@@ -8,8 +8,8 @@ import (
 	"parley/core/chat"
 )
 
-// A bot's settings, its repeat window and its last refusal, by core/chat/rules/imports.md. The model leaves out the
-// form of a refusal's texts.
+// This file models a bot's settings, its deduplication window and its last error, as specified in
+// core/chat/rules/imports.md. The model doesn't check the format of the error's texts.
 
 func (m *Model) setBotOption(c chat.SetBotOption) chat.Result {
 	a := m.Named(c.Name, Now)
@@ -73,7 +73,7 @@ func (m *Model) noteRefusal(c chat.NoteRefusal) chat.Result {
 	return chat.Result{}
 }
 
-// showBot takes a program that may be nil.
+// showBot adds a bot's settings and last errors to an account listing. p may be nil.
 func (m *Model) showBot(shown *chat.Account, p *Program, pos uint64) {
 	if p != nil {
 		shown.Options = m.botOptions(p, pos)
@@ -82,7 +82,8 @@ func (m *Model) showBot(shown *chat.Account, p *Program, pos uint64) {
 	}
 }
 
-// botOptions derives the legacy settings from a program's age and the servers' configuration, until they can be set.
+// botOptions returns the settings of a bot or webhook. Below level Everyday, the legacy settings are derived from its
+// age and the servers' configuration.
 func (m *Model) botOptions(p *Program, pos uint64) chat.BotOptions {
 	o := p.options.at(pos)
 	if m.level.at(pos) < chat.Everyday {
@@ -97,8 +98,8 @@ func (m *Model) predatesLevel9(p *Program, pos uint64) bool {
 	return m.level.at(pos) < chat.Continuity || (p.hasToken(pos) && p.maker.at(pos) == nil)
 }
 
-// keepLegacy runs before an upgrade from below level Everyday. An upgrade to that level follows the rule of release
-// 0.6. An upgrade to a higher level changes nothing for any program.
+// keepLegacy stores the legacy settings before an upgrade from below level Everyday. An upgrade to exactly that level
+// follows the rule of release 0.6. An upgrade to a higher level preserves each bot's and webhook's behaviour.
 func (m *Model) keepLegacy(level uint8) {
 	for _, p := range m.programs {
 		o := m.botOptions(p, Now)
@@ -126,7 +127,8 @@ func (m *Model) CompareStoredOptions(s *chat.State) {
 	}
 }
 
-// TakesAsOne says that two keys are of the same post, by the window that a program has at a position. It may be nil.
+// TakesAsOne reports whether two keys identify the same post, given the deduplication window at a log position. p may
+// be nil.
 func (p *Program) TakesAsOne(a, b chat.PostKey, pos uint64) bool {
 	if a == b || p == nil {
 		return a == b
@@ -137,7 +139,7 @@ func (p *Program) TakesAsOne(a, b chat.PostKey, pos uint64) bool {
 	return window > 0 && slices.Equal(a[:6], b[:6]) && bothTimed && max(x-y, y-x) <= window
 }
 
-// Answers says that the post of an entry stands for one with a key, at some position of a span.
+// Answers reports whether a post with key counts as a duplicate of the post at entry, at some position in [from, to].
 func (p *Program) Answers(entry uint64, key chat.PostKey, from, to uint64) bool {
 	i := slices.IndexFunc(p.posts, func(post storedPost) bool { return post.index == entry })
 	for pos := from; i >= 0 && pos <= max(from, to); pos++ {
@@ -148,7 +150,7 @@ func (p *Program) Answers(entry uint64, key chat.PostKey, from, to uint64) bool 
 	return false
 }
 
-// repeated returns the entry of the kept post that a key repeats, or 0.
+// originalPost returns the index of the remembered post that key duplicates, or 0.
 func (m *Model) repeated(p *Program, key chat.PostKey) uint64 {
 	if last := slices.Max(append(p.Posted(key), 0)); last > m.forgotten(p) {
 		return last

@@ -7,7 +7,8 @@ import (
 	"parley/core/replica"
 )
 
-// The time zones of simulated servers, and when a repeating reminder is due in them. Dates are Unix milliseconds.
+// This file defines the time zones of simulated servers, and computes when a repeating reminder is due in them. Dates
+// are Unix milliseconds.
 
 const (
 	minuteMs = 60_000
@@ -15,15 +16,15 @@ const (
 	dayMs    = 24 * hourMs
 )
 
-// newZone is a zone that only the servers with odd ids know, as if the others had an older database.
+// patchyZone is known only to servers with odd IDs, as if the others had an older time zone database.
 const newZone = "Sim/New"
 
-// A changingZone goes back and forth between two offsets, so often that every world is near a change.
+// A dstZone alternates between two offsets every few days, so that every simulation run is close to a transition.
 type changingZone struct {
 	name           string
-	winter, summer int64 // east of UTC
-	at             int64 // the time of day at which the offset changes, in winter time
-	days           int64 // between two changes
+	winter, summer int64 // offsets east of UTC
+	at             int64 // time of day of the transition, in winter time
+	days           int64 // days between transitions
 }
 
 func changingZones() []changingZone {
@@ -31,17 +32,17 @@ func changingZones() []changingZone {
 		{"Sim/Berlin", hourMs, 2 * hourMs, 2 * hourMs, 3},
 		{"Sim/Lord_Howe", 10*hourMs + 30*minuteMs, 11 * hourMs, 2 * hourMs, 3},
 		{"Sim/Havana", -5 * hourMs, -4 * hourMs, 0, 4},
-		{"Sim/Apia", -10 * hourMs, 14 * hourMs, 0, 9}, // it skips a whole day, and has another twice
+		{"Sim/Apia", -10 * hourMs, 14 * hourMs, 0, 9}, // skips one whole day and repeats another
 		{newZone, 0, hourMs, 2 * hourMs, 5},
 	}
 }
 
-// KnowsZone says that the server with an id knows a zone.
+// KnowsZone reports whether the server with an ID knows a time zone.
 func KnowsZone(server uint64, zone string) bool {
 	return ZoneSpans(zone, 0, 0) != nil && (zone != newZone || server%2 == 1)
 }
 
-// ZoneSpans gives the offsets of a zone from one date to another, or nil if no server knows it.
+// ZoneSpans returns the offsets of a time zone between two dates, or nil if no server knows the zone.
 func ZoneSpans(zone string, from, to int64) (spans []replica.ZoneSpan) {
 	if minutes, fixed := ZoneOffset(zone); fixed {
 		return []replica.ZoneSpan{{From: from, Seconds: 60 * minutes}}
@@ -63,12 +64,13 @@ func ZoneSpans(zone string, from, to int64) (spans []replica.ZoneSpan) {
 // Occurrence is one of the times of a repeating reminder.
 type Occurrence struct {
 	Date    int64
-	Skipped bool // the zone's clocks never show that time on that day
-	Doubled bool // they show it twice
+	Skipped bool // the local time doesn't exist on that day
+	Doubled bool // the local time occurs twice on that day
 }
 
-// NextOccurrence gives the first one after a date. On each chosen day, it is the first moment at which the zone's
-// clocks show that time or a later one. That one rule covers a skipped and a doubled hour. The zone must be known.
+// NextOccurrence returns the first occurrence after a date. On each selected day, that is the first moment at which
+// local time reaches or passes the reminder's time, which covers both skipped and repeated hours. The zone must be
+// known.
 func NextOccurrence(r chat.Repeat, after int64) Occurrence {
 	for day := after/dayMs - 2; ; day++ {
 		if !isChosenDay(r, day) {
@@ -80,7 +82,7 @@ func NextOccurrence(r chat.Repeat, after int64) Occurrence {
 	}
 }
 
-// firstShowing finds when the clocks of a zone first reach a local time.
+// firstReaching returns the first moment at which a zone's clocks reach a local time.
 func firstShowing(zone string, local int64) (o Occurrence) {
 	spans := ZoneSpans(zone, local-2*dayMs, local+2*dayMs)
 	for i, span := range spans {
@@ -97,7 +99,7 @@ func firstShowing(zone string, local int64) (o Occurrence) {
 	return o
 }
 
-// isChosenDay takes the number of a day since 1 January 1970, which was a Thursday.
+// isChosenDay reports whether the reminder is due on a day, counted from 1 January 1970 (a Thursday).
 func isChosenDay(r chat.Repeat, day int64) bool {
 	isChosen := func(period int64) bool { return r.Interval == 0 || period%int64(r.Interval) == int64(r.Phase) }
 	if r.MonthDay == 0 {
@@ -105,7 +107,7 @@ func isChosenDay(r chat.Repeat, day int64) bool {
 	}
 	for month := 0; ; month++ {
 		length := [...]int64{31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}[month%12]
-		if year := 1970 + month/12; month%12 == 1 && year%4 == 0 { // no world reaches 2100
+		if year := 1970 + month/12; month%12 == 1 && year%4 == 0 { // no run reaches the year 2100
 			length++
 		}
 		if day < length {
@@ -115,8 +117,8 @@ func isChosenDay(r chat.Repeat, day int64) bool {
 	}
 }
 
-// DrawRepeat makes a valid Repeat from random numbers below n. It mostly has a time of day that its zone
-// skips or doubles. It has an interval only if the level in force allows that.
+// DrawRepeat returns a random valid Repeat, usually at a time of day that its zone skips or repeats. It sets an
+// interval only if the feature level allows one. upTo returns a random number below n.
 func (m *Model) DrawRepeat(upTo func(n int) int) chat.Repeat {
 	zones := changingZones()
 	z := zones[upTo(len(zones))]

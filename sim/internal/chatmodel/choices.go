@@ -7,7 +7,7 @@ import (
 	"parley/core/chat"
 )
 
-// An account's choices, by core/chat/rules/conversations.md.
+// This file models an account's preferences (chat.Choice), as specified in core/chat/rules/conversations.md.
 
 func (a *Account) choicesAt(pos uint64) []chat.Choice {
 	if list := a.choices.at(pos); list != nil {
@@ -30,6 +30,7 @@ func (m *Model) setChoice(by *Account, c chat.SetChoice) chat.Result {
 		list = append(list, chat.Choice(c))
 	}
 	by.choices.set(m.at.Index, new(slices.DeleteFunc(list, func(c chat.Choice) bool { return c.Value == "" })))
-	m.push.used = true // feeds hear of it as they do of settings for notifications
+	// Feeds learn of the change in the same way as for notification settings.
+	m.push.used = true
 	return chat.Result{}
 }

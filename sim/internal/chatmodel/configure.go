@@ -11,17 +11,18 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Names of rooms, renames, unarchiving and shared histories, by core/chat/rules/conversations.md.
+// This file models room names, renaming, unarchiving and shared history, as specified in
+// core/chat/rules/conversations.md.
 
 const sharedNotice = "let all members read the room's history"
 
-// oldName is an earlier name of a room, while it leads there.
+// oldName is a room's former name. Its span is the period in which it still resolves to the room.
 type oldName struct {
 	span
 	name, key string
 }
 
-// OldNames lists the earlier names that lead to a room at a position, the oldest first.
+// OldNames returns the former names that resolve to the room at a log position, oldest first.
 func (v *Conversation) OldNames(pos uint64) (names []string) {
 	for _, old := range v.oldNames {
 		if old.has(pos) {
@@ -48,8 +49,8 @@ func (m *Model) archive(v *Conversation) {
 	}
 }
 
-// mayBeRoom says that a room may have a name. The servers' shell gives names their normal form, so the
-// log has only those.
+// isValidRoomName reports whether a room may have a name. Servers normalise names before proposing them, so the log
+// contains only normalised names.
 func (m *Model) mayBeRoom(name string) bool {
 	name, found := strings.CutPrefix(name, "#")
 	if !found || m.at.Level < chat.Teams {

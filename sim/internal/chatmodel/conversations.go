@@ -12,82 +12,92 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Conversation is a room, a group or a direct conversation.
+// Conversation is a room, a group DM or a direct conversation.
 type Conversation struct {
 	ID      chat.ConversationID
-	Name    string // the present one; empty: it is a direct conversation
+	Name    string // current name; empty for a direct conversation
 	Private bool
-	// against whom a room counts; nil: it is the cluster's, it was imported, or its creator left below level Teams
+	// Creator is the account whose limits the room counts against. It is nil if the room belongs to the cluster or was
+	// imported, or if its creator left below level Teams.
 	Creator  *Account
 	Messages []*Message
-	Members  []*Membership // present ones, by uid. A direct conversation keeps deleted accounts
+	// Members holds the current members, sorted by UID. A direct conversation keeps deleted accounts.
+	Members []*Membership
 
-	name, key   past[string] // key is in lower case
-	oldNames    []*oldName
-	archived    past[bool]
-	shared      past[bool] // its history
-	configured  uint64     // the last entry that renamed, reopened, shared or hid it
-	activated   uint64     // the first entry that gave a message an activity
-	edited      uint64     // by this entry for the first time
+	name, key past[string] // key is the name in lower case
+	oldNames  []*oldName
+	archived  past[bool]
+	shared    past[bool] // members may read messages from before they joined
+	// configuredAt is the index of the last entry that renamed or reopened the room, or shared or hid its history.
+	configured  uint64
+	activated   uint64 // index of the first entry that gave a message an activity
+	edited      uint64 // index of the first entry that edited a message
 	topic       past[string]
-	memberships []*Membership // former ones too
-	beforeMarks bool          // it has messages from before level Rooms
+	memberships []*Membership // including former members
+	beforeMarks bool          // has messages from before level Rooms
 
 	ownersOnly, autoJoin past[bool]
 
-	retention past[int64]  // its own, as in chat.SetRetention
-	erased    past[uint64] // its messages up to this number
-	swept     uint64       // the rows of those up to this one are deleted
-	deleted   uint64       // by this entry
+	retention past[int64]  // the room's own setting, as in chat.SetRetention
+	erased    past[uint64] // sequence number of the last erased message
+	swept     uint64       // sequence number of the last message whose rows are deleted
+	deleted   uint64       // index of the entry that deleted the room
 
 	origin
 
-	mentionedWithMany []*Account // by any of its messages, ever
+	// mentionedWithMany holds the accounts that were ever among the many mentioned by one message here.
+	mentionedWithMany []*Account
 }
 
-// Membership is one account's part in a conversation, from a join to its end.
+// Membership is an account's membership of a conversation, from joining to leaving.
 type Membership struct {
 	Account *Account
 	In      *Conversation
-	Joined  uint64 // the last number at the join
+	Joined  uint64 // the last sequence number at the time of joining
 
-	readsFrom uint64 // if a restore has brought the member back with a part of the past
+	// readsFrom is the first readable sequence number, if a room restore gave the member only part of the history.
+	readsFrom uint64
 
 	span
 	owner past[bool]
 	level past[chat.NotifyLevel]
-	maker *Account // who joined or invited at level Teams
+	maker *Account // who joined or invited; recorded from level Teams on
 
-	announced bool   // the feed has the join, or needs no word of it
-	fed       uint64 // the feed has the messages up to here, or will never get them
-	delivered uint64 // of a direct conversation: the devices have the messages up to here
+	announced bool // the feed has the join event, or needs none
+	// fedThrough is the last sequence number that was added to the member's feed or permanently skipped.
+	fed uint64
+	// delivered is the last sequence number that the member's devices have received, in a direct conversation.
+	delivered uint64
 	readMark
 }
 
-// Message is a message with its first text, and all later ones.
+// Message is a message with its original text and all its edits.
 type Message struct {
 	chat.Message
 	Edits []Edit
 
 	files    []*File
-	item     *Item // that was scheduled, and has become this message
+	item     *Item // the scheduled item that became this message, if any
 	layout   past[layout]
 	activity past[*activity]
-	// core's bytes of the newest activity, and what sweeps have made of them. The next evidence must be one of these
-	stored   []string
-	unpruned string // the last of these when an erased account took something from the activity
-	swept    uint64 // the entry of the sweep that took all its texts
-	hidden   uint64 // how many messages up to this one are shown only in threads
+	// storedActivity holds core's encoding of the latest activity, followed by the versions that sweeps rewrote it to.
+	// The next entry's evidence must be one of these.
+	stored []string
+	// unpruned is the last element of storedActivity at the time when erasing an account removed part of the activity.
+	unpruned string
+	swept    uint64 // index of the sweep entry that removed all its texts
+	hidden   uint64 // number of thread-only messages up to and including this one
 
-	mentioned    []*mentionedText
-	mentionsLost bool // a fault has taken the row of these from some server's disk
+	mentioned []*mentionedText
+	// mentionsLost is set if a fault has removed the message's mentions row from some server's disk.
+	mentionsLost bool
 
-	// groupsLackKeyCopy is set if it mentioned a user group below level Safeguards, or a fault has
-	// removed that row's key copy.
+	// groupsLackKeyCopy is set if the message mentioned a user group below level Safeguards, or if a fault has removed
+	// the key copy of its mentions row.
 	groupsLackKeyCopy bool
 }
 
-// Edit is an edit, or with an empty Body the loss of the text.
+// Edit is a new version of a message's text. An empty Body means that the text was deleted.
 type Edit struct {
 	Index uint64
 	Body  string
@@ -97,7 +107,7 @@ type Edit struct {
 	imported     bool
 }
 
-// At gives the message with the text that it has at a position.
+// At returns the message with the text that it has at a log position.
 func (msg *Message) At(pos uint64) chat.Message {
 	shown := msg.Message
 	for _, e := range msg.Edits {
@@ -114,7 +124,7 @@ func (msg *Message) At(pos uint64) chat.Message {
 	return shown
 }
 
-// removedBy is the name at a position of who has removed the message, or empty.
+// removedBy returns the name, at a log position, of the moderator who removed the message, or "".
 func (msg *Message) removedBy(pos uint64) string {
 	for _, e := range msg.Edits {
 		if e.remover != nil {
@@ -124,10 +134,10 @@ func (msg *Message) removedBy(pos uint64) string {
 	return ""
 }
 
-// Conversations lists all that ever were, by id.
+// Conversations returns all conversations, including deleted ones, sorted by ID.
 func (m *Model) Conversations() []*Conversation { return m.conversations }
 
-// Conversation finds one by its id, or gives nil.
+// Conversation returns the conversation with an ID, or nil.
 func (m *Model) Conversation(id chat.ConversationID) *Conversation {
 	if i, found := slices.BinarySearchFunc(m.conversations, id, func(v *Conversation, id chat.ConversationID) int {
 		return cmp.Compare(v.ID, id)
@@ -137,12 +147,12 @@ func (m *Model) Conversation(id chat.ConversationID) *Conversation {
 	return nil
 }
 
-// IsDirect says that the conversation is no room.
+// IsDirect reports whether this is a direct conversation.
 func (v *Conversation) IsDirect() bool { return v.Name == "" }
 
 func (v *Conversation) exists(pos uint64) bool { return v != nil && uint64(v.ID) <= pos }
 
-// Last is the number of the last message.
+// Last returns the sequence number of the last message.
 func (v *Conversation) Last() uint64 { return uint64(len(v.Messages)) }
 
 func (v *Conversation) lastAt(pos uint64) uint64 {
@@ -153,20 +163,20 @@ func (v *Conversation) lastAt(pos uint64) uint64 {
 	return n
 }
 
-// Member gives the membership that an account has at a position, or nil.
+// Member returns an account's membership at a log position, or nil.
 func (v *Conversation) Member(a *Account, pos uint64) *Membership {
 	return first(v.memberships, func(member *Membership) bool { return member.Account == a && member.has(pos) })
 }
 
-// WasMember says that an account is or has been a member.
+// WasMember reports whether an account is or ever was a member.
 func (v *Conversation) WasMember(a *Account) bool {
 	return first(v.memberships, func(member *Membership) bool { return member.Account == a }) != nil
 }
 
-// Owner says that the member is an owner.
+// Owner reports whether the member is an owner.
 func (member *Membership) Owner() bool { return member.owner.now() }
 
-// Partner is the other account in a direct conversation, or a itself if it talks to itself.
+// Partner returns the other account in a direct conversation, or a if it is a's conversation with itself.
 func (v *Conversation) Partner(a *Account) *Account {
 	if v.Members[0].Account == a {
 		return v.Members[len(v.Members)-1].Account
@@ -174,12 +184,13 @@ func (v *Conversation) Partner(a *Account) *Account {
 	return v.Members[0].Account
 }
 
-// pair gives the uids of a direct conversation.
+// pair returns the UIDs of the two members of a direct conversation.
 func (v *Conversation) pair() [2]chat.UID {
 	return [2]chat.UID{v.Members[0].Account.UID, v.Members[len(v.Members)-1].Account.UID}
 }
 
-// readableBy is the rule of who may see a conversation at all.
+// readableBy reports whether an account may see the conversation at all. A nil account stands for a non-member who is
+// not a guest.
 func (v *Conversation) readableBy(a *Account, pos uint64) bool {
 	if !v.exists(pos) || v.Deleted(pos) || v.Importing(pos) {
 		return false
@@ -188,8 +199,8 @@ func (v *Conversation) readableBy(a *Account, pos uint64) bool {
 	return needsNoMembership || v.Member(a, pos) != nil
 }
 
-// FirstFor is the first number that an account may read at a position. A private room shows nothing from before the
-// last join, unless its history is shared.
+// FirstFor returns the first sequence number that an account may read at a log position. A private room hides messages
+// from before the member last joined, unless its history is shared.
 func (v *Conversation) FirstFor(a *Account, pos uint64) uint64 {
 	if v.shared.at(pos) && v.Member(a, pos) != nil {
 		return v.Erased(pos) + 1
@@ -210,14 +221,15 @@ func (v *Conversation) firstUnshared(a *Account, pos uint64) uint64 {
 	return v.lastAt(pos) + 1
 }
 
-// direct finds the conversation of two accounts, or gives nil.
+// direct returns the direct conversation between two accounts, or nil.
 func direct(a, b *Account, pos uint64) *Conversation {
 	return first(a.directs, func(v *Conversation) bool {
 		return v.exists(pos) && !v.Importing(pos) && v.Partner(a) == b
 	})
 }
 
-// Find looks up a conversation for a reader. What it may not read is refused like what is not there.
+// Find looks up a conversation for a user. A conversation that the user may not read gets the same error as one that
+// doesn't exist.
 func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, chat.Code) {
 	if w.ID == 0 && isGroupName(w.Name) && reader != nil && m.level.at(pos) >= chat.Teams {
 		_, v, code := m.group(reader, w.Name, pos)
@@ -248,7 +260,7 @@ func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, 
 	return v, chat.OK
 }
 
-// membership is Find for commands that only members may give.
+// membership is Find for commands that require membership.
 func (m *Model) membership(a *Account, w chat.Where) (*Membership, chat.Code) {
 	v, code := m.Find(a, w, Now)
 	if code != chat.OK {
@@ -275,7 +287,7 @@ func (m *Model) admit(v *Conversation, a *Account) *Membership {
 	return member
 }
 
-// write appends a message, and gives the result of a send.
+// write appends a message and returns the result of the send.
 func (m *Model) write(v *Conversation, by *Account, msg chat.Message) chat.Result {
 	if v.Last() > 0 {
 		msg.Chain = v.Messages[v.Last()-1].Chain
@@ -300,7 +312,7 @@ func (m *Model) write(v *Conversation, by *Account, msg chat.Message) chat.Resul
 	return chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: msg.Date, Chain: msg.Chain, Sent: true}
 }
 
-// hiddenUpTo counts the messages up to a number that are shown only in threads.
+// threadOnlyUpTo counts the messages up to seq that are shown only in threads.
 func (v *Conversation) hiddenUpTo(seq uint64) uint64 {
 	if seq == 0 {
 		return 0
@@ -325,8 +337,8 @@ func (m *Model) send(e *Entry, by *Account, c chat.Send) chat.Result {
 	return m.sendDirect(by, c)
 }
 
-// refuseDirect has all refusals of a direct message but that of a full queue. to is nil if the sender
-// sees no such account.
+// refuseDirect checks a direct message for every error except a full queue. to is nil if the sender can't see the
+// recipient.
 func (m *Model) refuseDirect(by, to *Account, c chat.Send) chat.Result {
 	switch {
 	case to == nil:
@@ -368,7 +380,7 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 	return m.withUnreached(r)
 }
 
-// revise edits a message, or takes it back. The leader has read it as evidence.
+// editMessage edits a message, or deletes it if unsend is set. The entry must carry the message as evidence.
 func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Result {
 	member, code := m.membership(by, c.In)
 	if code != chat.OK {
@@ -403,7 +415,8 @@ func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Res
 	return m.rewrite(e, msg, Edit{Body: c.Body})
 }
 
-// rewrite gives a message another text, or none. From level Teams on, its reactions and its pin go with the text.
+// replaceText replaces or deletes a message's text. From level Teams on, deleting the text also removes the reactions
+// and the pin.
 func (m *Model) rewrite(e *Entry, msg *Message, edit Edit) chat.Result {
 	v := m.Conversation(msg.Conversation)
 	by := m.want.actor
@@ -413,7 +426,8 @@ func (m *Model) rewrite(e *Entry, msg *Message, edit Edit) chat.Result {
 	m.metIf(v.HasImported(msg.Seq, Now), coverage.ImportedChanged)
 	msg.Edits = append(msg.Edits, edit)
 	v.edited = cmp.Or(v.edited, m.at.Index)
-	if m.at.Level < chat.Teams && m.Level() >= chat.Teams { // an edit proposed before the upgrade leaves the old text
+	// An edit that was proposed before the upgrade leaves the old text on disk.
+	if m.at.Level < chat.Teams && m.Level() >= chat.Teams {
 		m.requestWalk()
 	}
 	if unsend && m.at.Level >= chat.Teams {

@@ -11,21 +11,21 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Custom emoji, by docs/reference/web-app.md. Each is a file that nobody's quota counts, and that
-// outlives its uploader.
+// This file models custom emoji, as specified in docs/reference/web-app.md. Each is a file that counts against no
+// user's quota and outlives its uploader's account.
 
-// ForEmoji ends the type of an upload that a server has checked as an emoji.
+// ForEmoji is the media type suffix of an upload that a server has validated as an emoji.
 const ForEmoji = ";use=emoji"
 
-// isEmojiName knows the one letter beyond ASCII that workloads draw.
+// isEmojiName reports whether name is valid. The only non-ASCII letter that it accepts is the one that workloads use.
 func isEmojiName(name string) bool {
 	return name != "" && len(name) <= 100 && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_+'-é") == ""
 }
 
-// IsEmoji says that the file is a custom emoji at a position.
+// IsEmoji reports whether the file is a custom emoji at a log position.
 func (f *File) IsEmoji(pos uint64) bool { return f.emoji && f.has(pos) && !f.Waits(pos) }
 
-// CustomEmoji lists the files of the emoji at a position, by name.
+// CustomEmoji returns the custom emoji files at a log position, sorted by name.
 func (m *Model) CustomEmoji(pos uint64) []*File {
 	list := filter(m.files, func(f *File) bool { return f.IsEmoji(pos) })
 	slices.SortFunc(list, func(a, b *File) int { return strings.Compare(a.file.Name, b.file.Name) })
@@ -36,12 +36,13 @@ func (m *Model) emojiNamed(name string, pos uint64) *File {
 	return first(m.files, func(f *File) bool { return f.IsEmoji(pos) && f.file.Name == name })
 }
 
-// isCustomReaction says that a reaction is :name: of a custom emoji.
+// isCustomReaction reports whether a reaction is the :name: of a custom emoji.
 func (m *Model) isCustomReaction(emoji string) bool {
 	return slices.ContainsFunc(m.CustomEmoji(Now), func(f *File) bool { return ":"+f.file.Name+":" == emoji })
 }
 
-// whyMayNotAddEmoji is the label of the refusal, or empty if an account may add emoji. nil is an operator.
+// whyMayNotAddEmoji returns the error label if an account may not add emoji, and otherwise "". a is nil for an
+// operator.
 func (m *Model) whyMayNotAddEmoji(a *Account, pos uint64) string {
 	if a == nil || a.admin.at(pos) {
 		return ""
@@ -50,12 +51,12 @@ func (m *Model) whyMayNotAddEmoji(a *Account, pos uint64) string {
 		when(m.settings.texts["add-emoji"].at(pos) == "admins", "add-emoji=admins"))
 }
 
-// MayAddEmoji says that an account has the right, and that the team has room for one more.
+// MayAddEmoji reports whether an account may add emoji and the cluster is below its limit.
 func (m *Model) MayAddEmoji(a *Account) bool {
 	return m.whyMayNotAddEmoji(a, Now) == "" && len(m.CustomEmoji(Now)) < m.sizes.CustomEmoji
 }
 
-// MayBeRemovedBy says that an account may remove the emoji f. nil is an operator.
+// MayBeRemovedBy reports whether an account may remove the emoji f. a is nil for an operator.
 func (f *File) MayBeRemovedBy(a *Account, pos uint64) bool {
 	return a == nil || a.admin.at(pos) || (f.Owner == a && !a.guest.at(pos))
 }
@@ -74,7 +75,7 @@ func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
 	case !f.MayName(by):
 		return refusal(chat.NoSuchFile)
 	case f.file.Name != c.Name || !strings.HasSuffix(f.file.Type, ForEmoji) || f.file.Width > 1024:
-		// no world has a file of 256 KiB
+		// The 256 KiB limit is not checked, because no simulated file is that large.
 		return refusal(chat.BadFile)
 	case len(m.CustomEmoji(Now)) >= m.sizes.CustomEmoji:
 		return chat.Result{Code: chat.Quota, Label: "cluster-emoji=" + strconv.Itoa(m.sizes.CustomEmoji)}

@@ -9,21 +9,22 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Departures, by docs/admin/offboarding.md. No world has a thousand webhooks, rooms or bots of one account.
+// This file models offboarding, as specified in docs/admin/offboarding.md. It omits the limits of 1,000 webhooks, rooms
+// or bots per account, which no simulation run reaches.
 
-// owners lists those who count as owners at a position.
+// owners returns the accounts that count as the room's owners at a log position.
 func (m *Model) owners(v *Conversation, pos uint64) []*Account {
 	return filter(m.accounts, func(a *Account) bool { return v.ownedBy(a, pos) && !a.ownsNothing.at(pos) })
 }
 
-// heldBy lists the webhooks and the other bots for whose tokens an account answers at a position.
+// tokensHeldBy returns the webhooks and other bots whose tokens an account is responsible for at a log position.
 func (m *Model) heldBy(a *Account, pos uint64) []*Program {
 	return filter(m.programs, func(p *Program) bool {
 		return p.hasToken(pos) && p.maker.at(pos) == a && p.Account != a
 	})
 }
 
-// noteHolder follows a bot's new token. One that an operator gets is the bot's own.
+// setTokenHolder records who holds a bot's new token. If an operator requested the token, the bot itself is the holder.
 func (m *Model) noteHolder(bot *Program) {
 	switch by := m.want.caller; {
 	case m.at.Level < chat.Upkeep:
@@ -35,13 +36,13 @@ func (m *Model) noteHolder(bot *Program) {
 	}
 }
 
-// KnowsHolders says that servers know of each token that an administrator got, now and from now on.
+// KnowsHolders reports whether servers know the holder of every token issued to an administrator, now and in future.
 func (m *Model) KnowsHolders() bool { return m.commandLevel >= chat.Upkeep && !m.olderTokens }
 
-// Maker is who answers for the program's token, or nil.
+// Maker returns the account that is responsible for the token, or nil.
 func (p *Program) Maker() *Account { return p.maker.now() }
 
-// HasToken says that the account is a program's, and has a token at a position.
+// HasToken reports whether the account is a bot or webhook that has a token at a log position.
 func (a *Account) HasToken(pos uint64) bool { return a.program.hasToken(pos) }
 
 func (a *Account) tokenHolder(pos uint64) string {
@@ -106,7 +107,8 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 			held := m.holdItems(p.Account, coverage.LeaversItemHeld)
 			r.Discarded += held
 			heirs := []*Account{to}
-			if to == nil { // no world has more than ten
+			// No simulation run has more than ten administrators.
+			if to == nil {
 				heirs = m.administrators(Now)
 			}
 			m.oweHold(when(held > 0, heirs), p.Account, coverage.LeaversHoldAnnounced)
@@ -135,7 +137,7 @@ func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
 	return chat.Result{UID: c.ID, Conversation: p.Room.ID}
 }
 
-// suspendedIn is what the sender of a message is told about its recipients. A room tells nothing.
+// suspendedIn returns the names of the suspended recipients, which are reported to the sender. It is empty for a room.
 func (m *Model) suspendedIn(v *Conversation) string {
 	if m.at.Level < chat.Upkeep || (!v.IsDirect() && !v.IsGroup()) {
 		return ""
@@ -143,7 +145,8 @@ func (m *Model) suspendedIn(v *Conversation) string {
 	return strings.Join(m.names(func(a *Account) bool { return a.Suspended && v.Member(a, Now) != nil }), ",")
 }
 
-// belongings leaves out what depends on the time of the answer: invites, reset links, and all of a device but its id.
+// belongings returns the expected response to ListBelongings. It omits everything that depends on the time of the
+// response: invites, reset links, and all device fields except the ID.
 func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) answer {
 	bearers := filter(m.bearers(q.Name), func(a *Account) bool { return a.since <= pos })
 	admin := by.admin.at(pos)

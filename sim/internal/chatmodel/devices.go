@@ -10,13 +10,13 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Spans of cluster time.
+// Durations in cluster time.
 const (
 	hour = int64(time.Hour)
 	day  = 24 * hour
 )
 
-// Device is a device that has been open.
+// Device is an open or closed device.
 type Device struct {
 	ID      chat.DeviceID
 	Account *Account
@@ -24,32 +24,33 @@ type Device struct {
 	span
 	login    past[login]
 	fenced   past[bool]
-	cursor   past[uint64] // under the policy multi
+	cursor   past[uint64] // used only under the "multi" login policy
 	endings  []version[chat.Ending]
-	seen     int64 // cluster time of its last use, exact to an hour
+	seen     int64 // cluster time of last use, accurate to an hour
 	leased   bool
 	leaseEnd int64
 
 	proof    proof
-	hasAge   bool // the servers know when it signed in
+	hasAge   bool // the servers know when the device signed in
 	signedIn int64
 
 	subscription past[*Subscription]
 
-	token chat.InviteHash // if not zero, this is no real device, and stands for a bot that reads with that token
+	// token is set if this is not a real device, but represents a bot that reads with that token.
+	token chat.InviteHash
 }
 
-// login is what the last login has made of a device.
+// login holds the device fields that the last login set.
 type login struct {
 	epoch uint64
 	label string
 	date  int64
 }
 
-// Label is what the last login has called the device.
+// Label returns the device's label from its last login.
 func (d *Device) Label() string { return d.login.now().label }
 
-// Device finds an open device, or gives nil.
+// Device returns the open device with an ID, or nil.
 func (m *Model) Device(id chat.DeviceID) *Device {
 	if d := m.devices[id]; d != nil && d.until == 0 {
 		return d
@@ -57,7 +58,7 @@ func (m *Model) Device(id chat.DeviceID) *Device {
 	return nil
 }
 
-// MayRead says that the device is open and not fenced at a position. It may be nil.
+// MayRead reports whether the device is open and not fenced at a log position. d may be nil.
 func (d *Device) MayRead(pos uint64) bool {
 	if d != nil && d.token != (chat.InviteHash{}) {
 		return d.Account.program.token.at(pos) == d.token && !d.Account.suspended.at(pos)
@@ -65,7 +66,8 @@ func (d *Device) MayRead(pos uint64) bool {
 	return d != nil && d.has(pos) && !d.fenced.at(pos)
 }
 
-// cursorOf is how far a device has acknowledged. Under the policy exclusive all devices have the account's cursor.
+// cursorOf returns the last event that a device has acknowledged. Under the "exclusive" login policy, all devices share
+// the account's cursor.
 func (m *Model) cursorOf(d *Device, pos uint64) uint64 {
 	if m.settings.multi.at(pos) {
 		return d.cursor.at(pos)
@@ -96,7 +98,7 @@ func (m *Model) enterByProof(e *Entry, d *Device, a *Account, c chat.Login) chat
 	return m.enter(e, d, a, c)
 }
 
-// enter opens or renews a device whose proof is enough, unless the account's other devices are in the way.
+// admitDevice opens or renews a device that has authenticated, unless the account's other devices prevent it.
 func (m *Model) enter(e *Entry, d *Device, a *Account, c chat.Login) chat.Result {
 	m.metIf(a.IsProgram(), coverage.BotLoggedIn)
 	full := d == nil && len(a.Devices) >= m.settings.maxDevices
@@ -129,7 +131,7 @@ func (m *Model) enter(e *Entry, d *Device, a *Account, c chat.Login) chat.Result
 	return chat.Result{UID: a.UID, Epoch: a.epoch, Cursor: a.cursor.now(), Queued: a.Waiting()}
 }
 
-// replaceUnused closes the device that is unused the longest, if that is 30 days.
+// replaceUnused closes the least recently used device if it has been idle for 30 days, and reports whether it did.
 func (m *Model) replaceUnused(a *Account) bool {
 	d := slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.seen, y.seen) })
 	if m.at.Level < chat.Rooms || m.at.Time-d.seen < 30*day {
@@ -144,7 +146,7 @@ func (a *Account) leaseHolder() *Device {
 	return first(a.Devices, func(d *Device) bool { return d.leased })
 }
 
-// fence ends the feeds and leases of all devices but one, which may be nil.
+// fence ends the feeds and leases of all the account's devices except but, which may be nil.
 func (m *Model) fence(a *Account, but *Device, by string) {
 	a.epoch++
 	for _, d := range a.Devices {
@@ -183,7 +185,7 @@ func (m *Model) closeDevice(d *Device, why chat.EndReason) {
 	m.dropAcknowledged(d.Account)
 }
 
-// closeDevices closes all but one, which may be nil.
+// closeDevices closes all the account's devices except but, which may be nil.
 func (m *Model) closeDevices(a *Account, but *Device, why chat.EndReason) {
 	for _, d := range a.Devices {
 		if d != but {
@@ -192,7 +194,7 @@ func (m *Model) closeDevices(a *Account, but *Device, why chat.EndReason) {
 	}
 }
 
-// renew notes that a device is in use.
+// renewLease extends a device's lease and records its use.
 func (m *Model) renew(d *Device) {
 	d.leaseEnd = m.at.Time + m.settings.lease
 	if m.at.Time-d.seen >= m.seenEvery() {
@@ -221,8 +223,8 @@ func (m *Model) closeIdle(c chat.CloseIdle) {
 	}
 }
 
-// setPolicy changes the login policy. A device that was fenced must not come back without the password. Of several
-// devices, none is preferred.
+// setPolicy changes the login policy. Switching to "multi" closes fenced devices, so that they can't resume without the
+// password. Switching to "exclusive" fences all devices of an account that has several.
 func (m *Model) setPolicy(multi bool) {
 	if multi == m.settings.multi.now() {
 		return

@@ -8,26 +8,27 @@ import (
 	"parley/core/replica"
 )
 
-// Addresses and emailed links, as specified in core/chat/rules/email.md. email_owed.go has the emails that follow.
+// This file models email addresses and emailed links, as specified in core/chat/rules/email.md. email_queue.go models
+// the resulting emails.
 
 // mail is the cluster's email state.
 type mail struct {
 	relay   past[chat.MailRelay]
-	epoch   past[uint64] // of the cluster that may send
-	letters []*Letter    // including finished ones
+	epoch   past[uint64] // epoch of the cluster that may send email
+	letters []*Letter    // including finished emails
 }
 
 // mailbox is an account's email state.
 type mailbox struct {
 	status          past[chat.Email]
-	confirm, reset  *Letter // the newest of each kind, or nil
+	confirm, reset  *Letter // the newest email of each kind, or nil
 	invitation      chat.InviteHash
 	confirms, links allowance
-	missed          []*Alert // including finished ones
+	missed          []*Alert // missed messages, including ended alerts
 	batch           past[uint64]
 }
 
-// allowance counts emails, of which one is forgiven per hour.
+// leakyBucket rate-limits emails. It drains at one email per hour.
 type allowance struct{ debt, at int64 }
 
 func (b allowance) owed(now int64) int64 { return max(0, b.debt-(now-b.at)) }
@@ -60,7 +61,7 @@ func (m *Model) changeEmail(a *Account, change func(*chat.Email)) {
 	a.mail.status.set(m.at.Index, e)
 }
 
-// isEmail knows only the flaws that workloads produce.
+// isEmail validates an address. It detects only the errors that workloads produce.
 func isEmail(address string) bool {
 	local, domain, _ := strings.Cut(address, "@")
 	return strings.Contains(domain, ".") && !strings.HasSuffix(local, ".") && !strings.ContainsAny(address, " \n")

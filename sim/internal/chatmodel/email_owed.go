@@ -7,18 +7,18 @@ import (
 )
 
 // This file derives from the log which emails may be sent, and which must be. The two differ because a leader discards
-// an email that is unwanted when it looks, even if the email becomes wanted again. The checker "email" uses both.
+// an email that is unwanted when it checks, even if the email becomes wanted again. The "email" checker uses both.
 
 // Letter is an email of any kind except chat.MissedMail.
 type Letter struct {
 	Kind    chat.MailKind
 	Entry   uint64
-	Account *Account // nil: it invites a new user
+	Account *Account // nil for an invitation to a new user
 	To      string
 	Link    chat.MailLink
 	Expires int64 // cluster time
 
-	cancelled bool // its confirmation or reset link
+	cancelled bool // its confirmation or reset link was cancelled
 	finished  bool
 	wanted    past[bool]
 }
@@ -48,7 +48,7 @@ func (l *Letter) accepts(code chat.InviteHash, now int64) bool {
 	return l != nil && !l.cancelled && l.Link.Hash == code && now < l.Expires
 }
 
-// Letters lists all that were ever queued.
+// Letters returns all letters that were ever queued.
 func (m *Model) Letters() []*Letter { return m.mail.letters }
 
 // Letter returns the letter that an entry queued, or nil.
@@ -99,7 +99,7 @@ func (m *Model) getsEmails(a *Account) bool {
 	return m.hasRelay(Now) && e.Address != "" && !e.Off && !e.Bounced
 }
 
-// followEmails runs after each command.
+// updateEmails runs after each command.
 func (m *Model) followEmails(cmd chat.Command) {
 	if len(m.mail.relay) == 0 {
 		return
@@ -173,7 +173,7 @@ func (m *Model) miss(member *Membership, msg *Message) {
 	a.mail.missed = append(a.mail.missed, alert)
 }
 
-// excuseNewest allows the newest message that is still owed to make room for another.
+// excuseNewest allows core to evict the newest missed message that must still be reported.
 func excuseNewest(list []*Alert) {
 	for _, alert := range slices.Backward(list) {
 		if alert.until == 0 && !alert.interrupted {
@@ -194,7 +194,7 @@ func (a *Account) LastBatch(pos uint64) (opened, closed uint64) {
 	return 0, 0
 }
 
-// mailed believes the leader, because the checker "email" has already verified the item.
+// applyMailed trusts the leader's report, because the "email" checker has already verified it.
 func (m *Model) mailed(item chat.MailedItem) {
 	entry := item.Letter.Entry
 	if l := m.Letter(entry); l != nil {

@@ -11,27 +11,29 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Retention, deleted rooms, erased accounts and the leader's sweeps, by core/chat/rules/erasure.md. The model keeps
-// every text, so that the checker "erasure" can look for those that must be gone.
+// This file models retention, room deletion, account erasure and the leader's sweeps, as specified in
+// core/chat/rules/erasure.md. The model keeps every text, so that the "erasure" checker can search the disks for texts
+// that must be gone.
 
-// Erased is the number up to which the conversation's messages are erased at a position.
+// Erased returns the sequence number up to which the conversation's messages are erased at a log position.
 func (v *Conversation) Erased(pos uint64) uint64 { return v.erased.at(pos) }
 
-// Swept is the number up to which their rows are deleted.
+// Swept returns the sequence number up to which the rows of erased messages have been deleted.
 func (v *Conversation) Swept() uint64 { return v.swept }
 
-// Deleted says that the conversation is a room that is deleted at a position.
+// Deleted reports whether the conversation is a deleted room at a log position.
 func (v *Conversation) Deleted(pos uint64) bool { return v.deleted != 0 && v.deleted <= pos }
 
-// Erased says that the account's messages are erased at a position. The account may be nil.
+// Erased reports whether the account's messages are erased at a log position. a may be nil.
 func (a *Account) Erased(pos uint64) bool { return a != nil && a.erased != 0 && a.erased <= pos }
 
-// IsErased says that a message has gone at a position, with the beginning of its conversation or with its author.
+// IsErased reports whether a message is erased at a log position, either with the start of its conversation or with its
+// author.
 func (m *Model) IsErased(msg *Message, pos uint64) bool {
 	return msg.Seq <= m.Conversation(msg.Conversation).Erased(pos) || m.ownerOf(msg).Erased(pos)
 }
 
-// Retention is the one in force in a conversation at a position. 0: none.
+// Retention returns a conversation's effective retention period at a log position, or 0 if it has none.
 func (m *Model) Retention(v *Conversation, pos uint64) time.Duration {
 	if v.Importing(pos) {
 		return 0
@@ -39,7 +41,7 @@ func (m *Model) Retention(v *Conversation, pos uint64) time.Duration {
 	return time.Duration(max(cmp.Or(v.retention.at(pos), m.retention.at(pos)), 0)) * time.Second
 }
 
-// retentionTarget finds the room of a SetRetention at a position; nil: the cluster.
+// retentionTarget returns the room that a SetRetention applies to at a log position, or nil for the whole cluster.
 func (m *Model) retentionTarget(c chat.SetRetention, pos uint64) (*Conversation, chat.Code) {
 	const longest = 36_500 * 24 * 3600
 	if c.Cluster == (c.Room != 0) || c.Seconds > longest || c.Seconds < when[int64](!c.Cluster, -1) {
@@ -71,7 +73,7 @@ func (m *Model) setRetention(c chat.SetRetention) chat.Result {
 	return chat.Result{Conversation: c.Room}
 }
 
-// expireMessages goes by the model's own times of the messages, and not by the leader's.
+// expireMessages decides by the model's own message timestamps instead of trusting the leader's.
 func (m *Model) expireMessages(c chat.ExpireMessages) {
 	for _, item := range c.Items {
 		v := m.Conversation(item.Conversation)
@@ -96,8 +98,8 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 	}
 }
 
-// eraseThrough lets the messages count as read and as delivered. A mark that has counted older own
-// messages passes all of these.
+// eraseThrough erases messages up to a sequence number, and counts them as read and delivered. A read mark that has
+// counted older own messages moves past all of those too.
 func (m *Model) eraseThrough(v *Conversation, through uint64) {
 	v.erased.set(m.at.Index, through)
 	for _, member := range v.Members {
@@ -108,7 +110,7 @@ func (m *Model) eraseThrough(v *Conversation, through uint64) {
 	m.forgetErased(nil)
 }
 
-// forgetErased ends the alerts and the reports about what is erased now, and the reports by an account.
+// forgetErased ends the alerts and reports about messages that are now erased, and the reports filed by the account by.
 func (m *Model) forgetErased(by *Account) {
 	m.want.erases = true
 	for _, a := range m.accounts {
@@ -117,7 +119,7 @@ func (m *Model) forgetErased(by *Account) {
 	m.metIf(m.closeReports(func(r *report) bool { return r.by == by || m.IsErased(r.of, Now) }), coverage.ReportErased)
 }
 
-// refuseDeletion is for a room that may be nil, or deleted already.
+// refuseDeletion returns the error for deleting a room. v may be nil or already deleted.
 func refuseDeletion(v *Conversation, pos uint64) chat.Code {
 	if !v.isRoom(pos) {
 		return chat.NoSuchRoom
@@ -171,7 +173,7 @@ func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 	return r
 }
 
-// eraseAccount takes the texts of a deleted account, and its reactions. No activity gets a new position by that.
+// eraseAccount erases the texts and reactions of a deleted account. This doesn't change any activity's log position.
 func (m *Model) eraseAccount(a *Account) {
 	m.observer.Met(cmp.Or(when(a.until == m.at.Index, coverage.AccountErased), coverage.DeletedAccountErased))
 	a.erased = m.at.Index
@@ -202,7 +204,7 @@ func (m *Model) eraseAccount(a *Account) {
 	m.forgetErased(a)
 }
 
-// deleteErased follows a step of the sweep. It changes no answer, but for the quotas of files.
+// deleteErased applies a step of the sweep that deletes rows. It affects no response, except through file quotas.
 func (m *Model) deleteErased(c chat.DeleteErased) {
 	v := m.Conversation(c.Conversation)
 	if v == nil || c.From != v.swept+1 || c.To < c.From || c.To > v.Erased(Now) {
@@ -223,13 +225,14 @@ func (m *Model) sweepText(msg *Message) {
 // Walking reports whether the sweep that blanks erased texts is running.
 func (m *Model) Walking() bool { return m.walkBegan != 0 }
 
-// requestWalk starts that sweep. All requests that arrive during a walk share one further walk.
+// requestSweep starts the sweep that blanks erased texts. All requests that arrive during a sweep share one further
+// sweep.
 func (m *Model) requestWalk() {
 	m.walkAgain = m.Walking()
 	m.walkBegan = cmp.Or(m.walkBegan, m.at.Index)
 }
 
-// blankErased follows a step of a walk. A step of any other walk than the current one has no effect.
+// blankErased applies a step of the running sweep. A step that belongs to another sweep has no effect.
 func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 	current := m.Walking() && c.Walk == m.walkBegan
 	if got.Swept != current {
@@ -246,7 +249,8 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 		case m.ownerOf(msg).Erased(Now):
 			m.observer.Met(coverage.TextBlanked)
 			m.sweepText(msg)
-		case len(msg.Edits) == 0 && msg.Edited == 0: // an imported edit has a row of its own, too
+		case len(msg.Edits) == 0 && msg.Edited == 0:
+			// An imported edit also has its own row.
 			m.broken(ofErasure, "a sweep takes the text of a message that stands",
 				"entry", m.entryText(m.at.Index), "message", m.messageText(&msg.Message))
 		default:
@@ -262,8 +266,8 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 	}
 }
 
-// Unblanked finds a message whose rows still have a text or a reaction of an erased account, and are not about to be
-// deleted; or nil. It needs the hot rows, because an unfinished import has copies of activities there.
+// Unblanked returns a message whose rows still contain an erased account's text or reaction and are not about to be
+// deleted, or nil. It needs the hot rows, because an unfinished import keeps copies of activities there.
 func (m *Model) Unblanked(hot []row.Row) *Message {
 	for _, r := range hot {
 		if r.Table.Name != "imported_thread" {
@@ -286,7 +290,7 @@ func (m *Model) Unblanked(hot []row.Row) *Message {
 	return nil
 }
 
-// written gives the rows that an entry writes into some tables.
+// writtenRows returns the rows that an entry writes to the given tables.
 func written(got *chat.Outcome, tables ...string) (rows []row.Row) {
 	for _, e := range got.Effects {
 		if e.Op != row.Delete && slices.Contains(tables, e.Row.Table.Name) {
@@ -299,10 +303,10 @@ func written(got *chat.Outcome, tables ...string) (rows []row.Row) {
 // ErasedText is a text that nobody may read any more.
 type ErasedText struct {
 	Text string
-	Gone uint64 // no row has it from this entry on; Now: the model does not know of one
+	Gone uint64 // index from which no row may contain the text; Now if unknown
 }
 
-// ErasedTexts lists all of them but notices, whose texts repeat. Below level Teams nothing is erased.
+// ErasedTexts returns all erased texts except notices, whose texts are not unique. Nothing is erased below level Teams.
 func (m *Model) ErasedTexts() (list []ErasedText) {
 	for _, v := range when(m.Level() >= chat.Teams, m.conversations) {
 		for _, msg := range filter(v.Messages, func(msg *Message) bool { return !msg.Notice && msg.Author != 0 }) {
@@ -317,12 +321,12 @@ func (m *Model) ErasedTexts() (list []ErasedText) {
 	return append(list, m.erasedItemTexts()...)
 }
 
-// versions are the first text and all later ones.
+// versions returns the original text followed by all edits.
 func (msg *Message) versions() []Edit {
 	return append([]Edit{{Index: msg.Index, Body: msg.Body}}, msg.Edits...)
 }
 
-// overwritten is the first of some edits that leaves no earlier text in any row, or Now.
+// overwrittenAt returns the index of the first edit that removes all earlier texts from the rows, or Now if none does.
 func (m *Model) overwritten(edits []Edit) uint64 {
 	for _, e := range edits {
 		if !e.authorErased && m.entry(e.Index).level >= chat.Teams {

@@ -11,7 +11,7 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// The answers about erasure: what a device is to drop, previews, reports and the record of actions.
+// This file checks the responses to erasure queries: what a device must drop, previews, reports and the audit log.
 
 func (m *Model) erasedDifference(a *Account, q replica.ListErased, got *replica.ErasedList, pos uint64) *difference {
 	want := replica.ErasedList{RetentionSec: m.retention.at(pos), UnsendAlways: m.unsendAlways(pos)}
@@ -36,7 +36,8 @@ func (m *Model) unsendAlways(pos uint64) bool {
 	return m.settings.texts["take-back"].at(pos) == "always"
 }
 
-// toldErasures demands that a feed hears of each entry of the present step that changes what is erased, or a retention.
+// checkErasurePushes checks that a feed is notified of each entry in the current step that erases messages or changes a
+// retention period.
 func (s *Server) toldErasures(f *subscription) {
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.Erased && uint64(p.Pos.Index) == pos }
@@ -46,8 +47,8 @@ func (s *Server) toldErasures(f *subscription) {
 	}
 }
 
-// preview is the answer of a survey that began at one position and cluster time, and ended at another position. by is
-// nil for an operator.
+// preview returns the expected preview for a scan that started at position began and cluster time now, and ended at
+// pos. by is nil for an operator.
 func (m *Model) preview(
 	by *Account, q replica.PreviewErasure, began uint64, now int64, pos uint64,
 ) (p chat.Preview, code chat.Code) {
@@ -93,7 +94,7 @@ func (m *Model) preview(
 	return p, code
 }
 
-// countErasure adds to a preview what would go with the first messages of a conversation.
+// countErasure adds to a preview what would be lost by erasing a conversation's messages up to through.
 func (m *Model) countErasure(p *chat.Preview, v *Conversation, through, pos uint64) {
 	if through <= v.Erased(pos) {
 		return
@@ -127,7 +128,8 @@ func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64
 	return p, when(a == by, chat.Yourself)
 }
 
-// previewed checks a preview. Cluster time runs on between entries, so the counts must lie between those of two times.
+// checkPreview checks a preview. Cluster time advances between entries, so the counts must lie between those for the
+// earliest and the latest possible time.
 func (s *Server) previewed(by *Account, q replica.PreviewErasure, c Call, r *replica.Reply) {
 	m := s.model
 	pos := uint64(r.Pos.Index)
@@ -162,7 +164,7 @@ func between(least, p, most chat.Preview) bool {
 	least.Messages = within.Messages
 	least.Conversations = within.Conversations
 	least.Files = within.Files
-	least.Imported = min(max(p.Imported, most.Imported), least.Imported) // fewer stay as time passes
+	least.Imported = min(max(p.Imported, most.Imported), least.Imported) // this count falls as time passes
 	least.Pins = min(max(p.Pins, least.Pins), most.Pins)
 	return p == least
 }

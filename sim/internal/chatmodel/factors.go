@@ -9,20 +9,21 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Second factors, by core/chat/rules/factors.md. Workloads draw only seeds and passkeys that are valid and new.
+// This file models 2FA, as specified in core/chat/rules/factors.md. Workloads generate only valid, new seeds and
+// passkeys.
 
 // Factors holds the second factors of one account.
 type Factors struct {
-	App      Factor // zero: it has none
+	App      Factor // the authenticator app; zero if none
 	Passkeys []Factor
 	Recovery []string // unused codes
 
 	failures    int
 	lockedUntil int64
-	challenged  uint64 // challenges from before this entry are spent
+	challenged  uint64 // challenges issued before this index are invalid
 }
 
-// Factor is an app or a passkey.
+// Factor is an authenticator app or a passkey.
 type Factor struct {
 	ID      uint64
 	Seed    string
@@ -32,7 +33,7 @@ type Factor struct {
 	added, used int64
 }
 
-// RecoveryCodes splits the recovery codes of an enrolment, which has them in one string.
+// RecoveryCodes splits the concatenated recovery codes of an enrolment.
 func RecoveryCodes(all string) (list []string) {
 	for ; all != ""; all = all[32:] {
 		list = append(list, all[:32])
@@ -69,7 +70,7 @@ func (m *Model) needsFactor(a *Account, pos uint64) bool {
 		!m.mustLink(a, pos)
 }
 
-// refuseFactors says why an account can have no second factor.
+// refuseFactors returns the reason why an account can't use 2FA, or chat.OK.
 func (m *Model) refuseFactors(a *Account, pos uint64) chat.Code {
 	return cmp.Or(when(!m.settings.passwords, chat.NoPasswords), when(a.IsProgram(), chat.IsBot),
 		when(m.isLinked(a, pos), chat.CompanySignIn))
@@ -110,7 +111,7 @@ func (m *Model) refuseFactor(a *Account, p chat.Proof) chat.Result {
 	return m.refuseCode(a, p)
 }
 
-// refuseCode checks the code of an app, and counts a wrong one towards the lock.
+// refuseCode checks an authenticator app's code, and counts a wrong code towards the lockout.
 func (m *Model) refuseCode(a *Account, p chat.Proof) chat.Result {
 	const second = int64(time.Second)
 	switch f := a.Factors(); {
@@ -224,7 +225,7 @@ func (a *Account) listFactors(pos uint64) *chat.FactorList {
 	return list
 }
 
-// showSignIn adds what administrators see of the ways into an account.
+// showSignIn adds an account's authentication methods to an administrator's listing.
 func (m *Model) showSignIn(shown *chat.Account, a *Account, pos uint64) {
 	f := a.factorsAt(pos)
 	shown.OutsideRules = m.isLinked(a, pos) && !a.link.at(pos).matched && m.hasRules.at(pos)

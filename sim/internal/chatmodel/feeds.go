@@ -7,22 +7,22 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// feed is all events that an account ever had.
+// feed holds all of an account's events, including those that servers have dropped.
 type feed struct {
 	events  []chat.Event
-	cursor  past[uint64] // the furthest that a device has acknowledged
-	dropped past[uint64] // servers keep only the events after this one
+	cursor  past[uint64] // the last event that any device has acknowledged
+	dropped past[uint64] // servers keep only later events
 }
 
 // Waiting counts the events that no device has acknowledged.
 func (f *feed) Waiting() uint64 { return uint64(len(f.events)) - f.cursor.now() }
 
-// Length is the number of the last event at a position.
+// Length returns the number of the last event at a log position.
 func (f *feed) Length(pos uint64) uint64 {
 	return uint64(sort.Search(len(f.events), func(i int) bool { return f.events[i].Index > pos }))
 }
 
-// hasSpace says that a feed is not long: rooms and edits write into it.
+// hasSpace reports whether the account's backlog is short enough to accept room and edit events.
 func (m *Model) hasSpace(a *Account) bool {
 	return a.Waiting() < uint64(m.sizes.RoomQueue) && 2*a.Waiting() < uint64(m.settings.maxQueue)
 }
@@ -39,7 +39,7 @@ func (m *Model) tell(a *Account, v *Conversation, kind chat.EventKind, from, to 
 	m.want.events = append(m.want.events, e)
 }
 
-// placesFor is how much of the queue of an account a direct message in v may use. v is nil for the first message.
+// queueLimit returns how much of the recipient's queue a direct message in v may use. v is nil for the first message.
 func (m *Model) placesFor(v *Conversation, to *Account) uint64 {
 	places := uint64(m.settings.maxQueue)
 	if v == nil || m.at.Level < chat.InboxIsKept {
@@ -56,7 +56,8 @@ func (m *Model) placesFor(v *Conversation, to *Account) uint64 {
 	return places
 }
 
-// tellDirect tells both accounts of the last message. The author's own full queue holds it back, and a block drops it.
+// addDirectEvents adds an event for the last message to both accounts' feeds. The sender's event is deferred if their
+// queue is full, and the recipient's is dropped if they block the sender.
 func (m *Model) tellDirect(v *Conversation, by, to *Account) {
 	seq := v.Last()
 	author := v.Member(by, Now)
@@ -76,8 +77,8 @@ func (m *Model) tellDirect(v *Conversation, by, to *Account) {
 	}
 }
 
-// tellEdit tells those who may read the message, unless their feed is long or they block its author in a direct
-// conversation. A removal is told despite a block.
+// addEditEvents adds an edit event for each member who may read the message, unless their backlog is long or they block
+// the author in a direct conversation. A moderator's removal is reported despite a block.
 func (m *Model) tellEdit(v *Conversation, by *Account, msg *Message) {
 	for _, member := range v.Members {
 		a := member.Account
@@ -91,7 +92,7 @@ func (m *Model) tellEdit(v *Conversation, by *Account, msg *Message) {
 	}
 }
 
-// tellHeldBack gives a feed the join and the messages that it lacks.
+// addDeferredEvents adds the join event and the catch-up event that a member's feed is missing.
 func (m *Model) tellHeldBack(member *Membership) {
 	a := member.Account
 	v := member.In
@@ -111,7 +112,7 @@ func (m *Model) tellHeldBack(member *Membership) {
 	member.fed = v.Last()
 }
 
-// catchUp tells what was held back, as far as there is space: direct conversations first, older ones first.
+// catchUp adds deferred events while the feed has space: direct conversations before rooms, and oldest first.
 func (m *Model) catchUp(a *Account) {
 	for _, v := range a.directs {
 		if a.Waiting() < uint64(m.settings.maxQueue) {
@@ -125,8 +126,8 @@ func (m *Model) catchUp(a *Account) {
 	}
 }
 
-// hear takes acknowledgements. It ignores those of a device that was fenced or has logged in since, and
-// what does not exist.
+// applyAcks applies acknowledgements. It ignores devices that have since been fenced or signed in again, and events or
+// messages that don't exist.
 func (m *Model) hear(c chat.Heard) {
 	for _, item := range c.Items {
 		d := m.Device(item.Device)
@@ -150,8 +151,8 @@ func (m *Model) hear(c chat.Heard) {
 	}
 }
 
-// dropAcknowledged drops the events that all open devices have, some blocks of 16 at a time. From level Upkeep on, each
-// account does so up to a step later.
+// dropAcknowledged drops the events that all open devices have acknowledged, in steps of several 16-event blocks. From
+// level Upkeep on, accounts are staggered by up to one step.
 func (m *Model) dropAcknowledged(a *Account) {
 	all := a.cursor.now()
 	step := 16 * uint64(m.sizes.TrimmedBlocks)
@@ -164,14 +165,14 @@ func (m *Model) dropAcknowledged(a *Account) {
 	a.dropped.set(m.at.Index, max(all/step*step, a.dropped.now()))
 }
 
-// Stored looks at an event that a server is about to store.
+// Stored checks an event that a server is about to store.
 func (m *Model) Stored(server string, e *chat.Event) {
 	if want := m.Event(e.Account, e.N); want == nil || *want != *e {
 		m.wrongEvent(server+" stores an event that the log has not made", e, want)
 	}
 }
 
-// Event gives one of a feed, or nil.
+// Event returns event n of an account's feed, or nil.
 func (m *Model) Event(uid chat.UID, n uint64) *chat.Event {
 	if a := m.Account(uid); a != nil && n-1 < uint64(len(a.events)) {
 		return &a.events[n-1]

@@ -14,27 +14,29 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// The rows of files, and who may name and read them, by docs/using/attachments.md. The checker "files" has the rules
-// about their bytes.
+// This file models attachment rows and who may attach and read each file, as specified in docs/using/attachments.md.
+// The "files" checker verifies the files' contents.
 
-// File is a file from its reservation on.
+// File is an uploaded file, tracked from its reservation on.
 type File struct {
-	Owner   *Account // nil: an operator, until an imported message gives it to its author
-	Message *Message // that names it; nil: none does
+	// Owner is nil for an operator's upload, until an imported message assigns the file to its author.
+	Owner   *Account
+	Message *Message // the message that it is attached to, or nil
 
 	span
-	file    chat.File // without its state
-	upload  chat.Upload
-	item    *Item // the scheduled message that has named it; nil: none has
-	state   past[chat.FileState]
-	bucket  past[uint64] // Since of the last one that has acknowledged it
-	named   uint64       // by this entry, for a message, as a photo or as an emoji; 0: it waits
-	emoji   bool         // it was named as one
+	file   chat.File // State is not set
+	upload chat.Upload
+	item   *Item // the scheduled message that it is attached to, or nil
+	state  past[chat.FileState]
+	bucket past[uint64] // Since of the last bucket that acknowledged the file
+	// attachedAt is the index of the entry that made the file an attachment, photo or emoji, or 0 while it is pending.
+	named   uint64
+	emoji   bool // used as a custom emoji
 	expires int64
-	givenUp bool // it is lost, and an operator has said so
+	givenUp bool // an operator has confirmed that the file is lost
 }
 
-// Key names the file's bytes.
+// Key identifies the file's contents.
 func (f *File) Key() chat.FileKey { return chat.FileKey{ID: f.file.ID, Sum: f.file.Sum} }
 
 // At describes the file at a position.
@@ -44,7 +46,7 @@ func (f *File) At(pos uint64) chat.File {
 	return shown
 }
 
-// State is 0 while the file has no row. f may be nil.
+// State returns the file's state at a log position, or 0 if it has no row. f may be nil.
 func (f *File) State(pos uint64) chat.FileState {
 	if f == nil || !f.has(pos) {
 		return 0
@@ -52,24 +54,24 @@ func (f *File) State(pos uint64) chat.FileState {
 	return f.state.at(pos)
 }
 
-// Removed is the entry that has removed the row, or 0.
+// Removed returns the index of the entry that removed the file's row, or 0.
 func (f *File) Removed() uint64 { return f.until }
 
-// Changed is the last entry that has changed the file's state or its bucket.
+// Changed returns the index of the last entry that changed the file's state or bucket.
 func (f *File) Changed() uint64 { return max(f.state.changed(), f.bucket.changed()) }
 
-// Waits says that the file has a row that nothing names.
+// Waits reports whether the file has a row but is not yet attached to anything.
 func (f *File) Waits(pos uint64) bool { return f.State(pos) != 0 && (f.named == 0 || pos < f.named) }
 
-// ownerAt is the account for whose quota the file counts.
+// ownerAt returns the account whose quota the file counts against, or nil.
 func (f *File) ownerAt(pos uint64) *Account {
 	return when((f.upload.Owner != 0 || !f.Waits(pos)) && !f.IsEmoji(pos), f.Owner)
 }
 
-// Files lists all that ever were, by id.
+// Files returns all files, including removed ones, sorted by ID.
 func (m *Model) Files() []*File { return m.files }
 
-// File finds one by its id, or gives nil.
+// File returns the file with an ID, or nil.
 func (m *Model) File(id chat.FileID) *File {
 	if i, found := slices.BinarySearchFunc(m.files, id, func(f *File, id chat.FileID) int {
 		return cmp.Compare(f.file.ID, id)
@@ -79,10 +81,10 @@ func (m *Model) File(id chat.FileID) *File {
 	return nil
 }
 
-// Buckets lists all that were ever set, in that order.
+// Buckets returns every bucket that was ever configured, oldest first.
 func (m *Model) Buckets() []chat.Bucket { return m.buckets }
 
-// Bucket is the one in force at a position.
+// Bucket returns the bucket that is configured at a log position.
 func (m *Model) Bucket(pos uint64) chat.Bucket {
 	for _, b := range slices.Backward(m.buckets) {
 		if b.Since <= pos {
@@ -92,10 +94,10 @@ func (m *Model) Bucket(pos uint64) chat.Bucket {
 	return chat.Bucket{}
 }
 
-// BucketOf is the last bucket that had acknowledged a file at a position, or zero.
+// BucketOf returns the last bucket that had acknowledged a file at a log position, or zero.
 func (m *Model) BucketOf(f *File, pos uint64) chat.Bucket { return m.Bucket(f.bucket.at(pos)) }
 
-// InBucket says that a cluster of that epoch needs no copy of a file on its disks.
+// InBucket reports whether a file is in the current bucket, so that a cluster of that epoch needs no local copy.
 func (m *Model) InBucket(f *File, pos, epoch uint64) bool {
 	b := m.Bucket(pos)
 	return f.State(pos) == chat.FileStored && b.URL != "" && b.Epoch == epoch && f.bucket.at(pos) == b.Since
@@ -108,13 +110,13 @@ func (m *Model) setBucket(c chat.SetBucket) {
 	}
 }
 
-// uploaded finds the file of an upload, as long as that waits.
+// pendingUpload returns an upload's file if it is not yet attached, and otherwise nil.
 func (m *Model) uploaded(u chat.Upload, pos uint64) *File {
 	return first(m.files, func(f *File) bool { return f.upload == u && f.Waits(pos) })
 }
 
-// refuseFile is the refusal of one more file, or without an account that of an operator. Workloads set limits in bytes,
-// and any other is beyond their files.
+// refuseFile checks one more file against the limits. a is nil for an operator. Workloads set limits in plain bytes,
+// and a limit in any other unit is too large for their files to reach.
 func (m *Model) refuseFile(a *Account, size int64, pos uint64) chat.Result {
 	var own, all, waiting int64
 	for _, f := range filter(m.files, func(f *File) bool { return f.has(pos) }) {
@@ -233,7 +235,7 @@ func (m *Model) dropFile(by *Account, c chat.DropFile) chat.Result {
 	return chat.Result{}
 }
 
-// MayName says that an account can give a file to a message, or make it its photo. f may be nil.
+// MayName reports whether an account can attach the file to a message or use it as a photo. f may be nil.
 func (f *File) MayName(a *Account) bool {
 	return f.State(Now) == chat.FileStored && f.Owner == a && f.Waits(Now)
 }
@@ -259,7 +261,7 @@ func (m *Model) setPhoto(by *Account, c chat.SetPhoto) chat.Result {
 	return chat.Result{}
 }
 
-// photoOf is the key of an account's photo, unless that is lost.
+// photoOf returns the key of an account's photo, or zero if it has none or the file is lost.
 func (m *Model) photoOf(a *Account, pos uint64) chat.FileKey {
 	if f := first(
 		m.files, func(f *File) bool { return f.Owner == a && f.isPhoto(pos) },
@@ -270,7 +272,7 @@ func (m *Model) photoOf(a *Account, pos uint64) chat.FileKey {
 	return chat.FileKey{}
 }
 
-// filesOf finds the files that a Send names. They may be those of a scheduled item, unless that is nil.
+// filesOf returns the files that a Send attaches. They may belong to the scheduled item it, if that is not nil.
 func (m *Model) filesOf(by *Account, c chat.Send, it *Item) ([]*File, chat.Code) {
 	ids := c.Files.List()
 	list := []*File{}
@@ -290,7 +292,7 @@ func (m *Model) filesOf(by *Account, c chat.Send, it *Item) ([]*File, chat.Code)
 	return list, when(!strings.HasSuffix("\n"+c.Body, lines), chat.BadFile)
 }
 
-// sendFiles is a Send that names files.
+// sendFiles runs a Send with attachments.
 func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) chat.Result {
 	list, code := m.filesOf(d.Account, c, m.want.delivers)
 	if code != chat.OK {
@@ -318,7 +320,7 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 	return r
 }
 
-// filesAt describes the files that a message has at a position. msg may be nil.
+// filesAt returns a message's attachments at a log position. msg may be nil.
 func (msg *Message) filesAt(pos uint64) (list []chat.File) {
 	if msg == nil || msg.At(pos).Body == "" {
 		return nil
@@ -336,7 +338,7 @@ func fileText(f *chat.File) string {
 		f.Type, f.Width, f.Height, state)
 }
 
-// compareFiles demands that core has changed the same rows in the same way.
+// compareFiles checks that core changed the same file rows in the same way as the model.
 func (m *Model) compareFiles(got *chat.Outcome) {
 	rows := slices.Clone(got.Files)
 	byID := func(a, b chat.FileRow) int { return cmp.Compare(a.ID, b.ID) }
@@ -354,8 +356,8 @@ func (m *Model) compareFiles(got *chat.Outcome) {
 	}
 }
 
-// MayReadFile gives a file the rights of its message, or of seeing whose photo it is. Before that only its uploader has
-// any. An emoji is for everybody.
+// MayReadFile reports whether an account may read a file. An attachment has the access rules of its message, and a
+// photo those of its user. Only the uploader may read a file that is not yet attached. Everybody may read an emoji.
 func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 	switch {
 	case f.Waits(pos), f.item != nil && (f.Message == nil || pos < f.Message.Index):
@@ -373,7 +375,7 @@ func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 	return v.readableBy(a, pos) && f.Message.Seq >= v.FirstFor(a, pos)
 }
 
-// showsFiles demands that a message that leaves a server has the files that it has at that moment.
+// checkFiles checks that a message that a server sends lists the attachments that it has at that moment.
 func (s *Server) showsFiles(got *chat.Message, of *Message) {
 	var list []chat.File
 	if got.Files != nil {
@@ -392,7 +394,7 @@ func (s *Server) showsFiles(got *chat.Message, of *Message) {
 	}
 }
 
-// showsFilesIn is showsFiles for all messages of a reply.
+// checkFilesIn calls checkFiles for every message in a reply.
 func (s *Server) showsFilesIn(r *replica.Reply) {
 	for i := 0; r.Thread != nil && i < len(r.Thread.Messages); i++ {
 		s.showsFiles(&r.Thread.Messages[i], s.model.MessageOf(r.Thread.Messages[i].Index))
@@ -402,14 +404,14 @@ func (s *Server) showsFilesIn(r *replica.Reply) {
 	}
 }
 
-// fileAnswer is the content of a reply about one file.
+// fileResponse is the content of a reply about one file.
 type fileAnswer struct {
 	result chat.Result
 	file   chat.File
 }
 
-// answersAboutFile checks the answer to a query about one file, and says false for any other query. An upload is
-// answered, and a download is told of a loss, when it has waited: its device may have been closed meanwhile.
+// checkFileQuery checks the response to a query about one file, and returns false for any other query. Upload responses
+// and reports of a lost file are sent after a wait, during which the device may have been closed.
 func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
 	m := s.model
 	d := s.model.devices[chat.DeviceID(c.Device)]
@@ -428,7 +430,8 @@ func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
 		}
 		if first(m.files, isAttempt) == nil {
 			_, daily := m.uploadDay(uploader, q.Size, pos, c.TimeAt(pos))
-			if daily != got.result { // cluster time runs on between entries, so the day may have ended
+			// Cluster time advances between entries, so the daily limit may have been reset.
+			if daily != got.result {
 				_, daily = m.uploadDay(uploader, q.Size, pos, c.TimeAt(pos)+int64(c.Elapsed))
 			}
 			want.result = cmp.Or(m.refuseFile(uploader, q.Size, pos), daily)
@@ -472,7 +475,7 @@ func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
 	return true
 }
 
-// refusalOf is the result of an entry, if that was to reserve this upload.
+// reservationResult returns the result of the entry at index if it tried to reserve this upload, and otherwise zero.
 func (m *Model) refusalOf(u chat.Upload, index uint64) chat.Result {
 	e := cmp.Or(m.entry(index), &entry{})
 	c, reserves := e.command.(chat.ReserveFile)

@@ -11,11 +11,11 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// History lists the entries about the things that the text of a failure names, the most telling first.
+// History returns the indexes of the log entries that relate to the objects named in a failure's text, most relevant
+// first.
 //
-// An entry counts for more the more of these things it is about, the fewer other entries are about them, and the newer
-// it is. It counts for less with each better entry of its kind, so that a hundred sends do not hide one change of a
-// role.
+// An entry scores higher if it involves more of these objects, if few other entries involve them, and if it is recent.
+// Its score falls with each better entry of the same kind, so that a hundred sends don't hide one role change.
 func (m *Model) History(checker, text string) (list []uint64) {
 	about := m.subjectsOfEntries()
 	wanted, last := m.subjectsOfFailure(checker, text, about)
@@ -49,7 +49,7 @@ func (m *Model) History(checker, text string) (list []uint64) {
 	return list
 }
 
-// given returns the command without the envelope of an operator or a bot.
+// unwrapped returns the command without its operator or bot wrapper.
 func (e *entry) given() chat.Command {
 	switch c := e.command.(type) {
 	case chat.ByOperator:
@@ -62,13 +62,13 @@ func (e *entry) given() chat.Command {
 	return e.command
 }
 
-// kind is the same for entries that do the same to different things.
+// kind returns a key that is equal for entries that perform the same operation on different objects.
 func (e *entry) kind() string {
 	set, _ := e.given().(chat.Set)
 	return describe.Kind(e.given(), nil) + describe.Call(e.given()).Kind + set.Name
 }
 
-// CommandText says who gave an entry's command, and what came of it. It is empty if the entry has run none.
+// CommandText describes an entry's command, its sender and its result. It returns "" if the entry ran no command.
 func (m *Model) CommandText(index uint64) string {
 	e := m.entry(index)
 	if e == nil {
@@ -94,7 +94,8 @@ func (m *Model) CommandText(index uint64) string {
 	return text + unlessZero("; it closes %s", join(ended...))
 }
 
-// DeviceName is the label of a crowd's device. Others have their ids, for which a card shows the names of clients.
+// DeviceName returns the label of a device of the chat fuzzer. For other devices it returns the ID, which a failure
+// report replaces with the client's name.
 func (m *Model) DeviceName(id chat.DeviceID) string {
 	if d := m.devices[id]; d != nil && strings.HasPrefix(d.Label(), "crowd.") {
 		return d.Label()
@@ -109,12 +110,12 @@ func (m *Model) everOpen() (list []*Device) {
 	return list
 }
 
-// entries are those that have changed the file's row.
+// entries returns the indexes of the entries that changed the file's row.
 func (f *File) entries() []uint64 {
 	return slices.Concat(f.state.entries(), f.bucket.entries(), []uint64{f.named, f.until})
 }
 
-// entries are those that have changed the value.
+// entries returns the indexes of the entries that changed the value.
 func (p past[T]) entries() (list []uint64) {
 	for _, v := range p {
 		list = append(list, v.since)

@@ -12,18 +12,18 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// A thing is what entries and failures are about: an *Account, *Device, *Conversation, *Message or *File, the
-// chat.InviteHash of an invite, link or token, or a topic.
+// A thing is an object that entries and failures can refer to: an *Account, *Device, *Conversation, *Message or *File,
+// the chat.InviteHash of an invite, link or token, or a topic.
 type thing any
 
-// A topic is a word for something that the whole cluster has, such as a part of the name of a setting.
+// A topic is a keyword for cluster-wide state, such as one word of a setting's name.
 type topic string
 
-// How much something is about a thing.
+// Weights for how closely an entry or a failure relates to a thing.
 const (
-	aside   = 1 // it only takes part, like the author of a send
+	aside   = 1 // only involved, like the author of a send
 	named   = 3
-	changed = 5 // of a failure: it is what is wrong
+	changed = 5 // for a failure, the thing that is wrong
 )
 
 type weighted struct {
@@ -40,7 +40,7 @@ func (s subjects) weightOf(x thing) int {
 	return 0
 }
 
-// add keeps the highest weight of each thing, and ignores those that were not found.
+// add adds things, keeping the highest weight for each. It ignores nil and zero values from failed lookups.
 func (s *subjects) add(weight int, list ...thing) {
 	for _, x := range list {
 		switch x {
@@ -55,7 +55,7 @@ func (s *subjects) add(weight int, list ...thing) {
 	}
 }
 
-// addTopics takes the words of a text in the singular.
+// addTopics adds each word of a text as a topic, without any plural "s".
 func (s *subjects) addTopics(weight int, text string) {
 	for _, word := range strings.FieldsFunc(lower(text), func(r rune) bool { return r < 'a' || r > 'z' }) {
 		if word != "max" {
@@ -64,7 +64,7 @@ func (s *subjects) addTopics(weight int, text string) {
 	}
 }
 
-// subjectsOfEntries returns by index what each command names, and what it has changed without naming it.
+// subjectsOfEntries returns, for each log index, the things that the command refers to or changes.
 func (m *Model) subjectsOfEntries() []subjects {
 	about := make([]subjects, len(m.entries)+1)
 	for i, e := range m.entries {
@@ -82,7 +82,7 @@ func (m *Model) subjectsOfEntries() []subjects {
 	return about
 }
 
-// subjectsOfCommand goes by the types of the fields, so a new command needs no case here.
+// subjectsOfCommand finds subjects by the types of the command's fields, so a new command needs no case here.
 func (m *Model) subjectsOfCommand(e *entry, index uint64) (s subjects) {
 	cmd := e.given()
 	_, sends := cmd.(chat.Send)
@@ -121,7 +121,7 @@ func (m *Model) subjectsOfCommand(e *entry, index uint64) (s subjects) {
 	return s
 }
 
-// governed returns the topics of a command that changes something for the whole cluster.
+// clusterTopics returns the topics of a command that changes cluster-wide state.
 func governed(e *entry) string {
 	switch c := e.given().(type) {
 	case chat.Set:
@@ -139,7 +139,7 @@ func governed(e *entry) string {
 	return when(e.erases, "erasure erased retention")
 }
 
-// sharingIdentifiers returns the files and devices that a command means by an upload's key or by a subscription.
+// sharingIdentifiers returns the files and devices that a command refers to by upload key or by subscription.
 func (m *Model) sharingIdentifiers(cmd chat.Command) (list []thing) {
 	switch c := cmd.(type) {
 	case chat.ReserveFile:
@@ -156,8 +156,8 @@ func (m *Model) sharingIdentifiers(cmd chat.Command) (list []thing) {
 	return list
 }
 
-// conversationsCalled returns what an account means by a name at a position, and all rooms that have ever
-// had that name.
+// conversationsCalled returns the direct conversation that by means by a name at a log position, or else all rooms that
+// ever had that name.
 func (m *Model) conversationsCalled(name string, by *Account, pos uint64) (list []thing) {
 	if other := m.Named(name, pos); other != nil && by != nil {
 		return []thing{first(by.directs, func(v *Conversation) bool { return v.Partner(by) == other })}
@@ -179,7 +179,7 @@ func (v *Conversation) numbered(seq uint64) *Message {
 
 func (s span) ends() []uint64 { return []uint64{s.since, s.until} }
 
-// eachChange tells for each thing which entries have changed it.
+// eachChange calls tell for each thing, with the indexes of the entries that changed it.
 func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) {
 	for _, a := range m.accounts {
 		tell(a, changed, a.span.ends(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
@@ -219,8 +219,8 @@ func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) 
 	}
 }
 
-// subjectsOfFailure returns what a text names by a number, a name, a quotation or an entry, and the last entry that can
-// be its cause.
+// subjectsOfFailure returns the things that a failure's text refers to by ID, name, quotation or log index. It also
+// returns the last entry that can have caused the failure.
 func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s subjects, last uint64) {
 	last = uint64(len(m.entries))
 	s.addTopics(aside+1, checker+" "+text)
@@ -236,7 +236,8 @@ func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s sub
 			isPosition := i >= 2 && (words[i-2] == "at" || words[i-2] == "to")
 			if n < uint64(len(about)) && !isPosition {
 				s.addOfEntry(about[n])
-				last = cmp.Or(when(checker == "history", n), last) // the judge speaks long after the entry
+				// The linearizability checker reports long after the entry.
+				last = cmp.Or(when(checker == "history", n), last)
 			}
 		case slices.Contains(strings.Fields(idLabels), label) || strings.Contains(text, " ("+words[i]+")"):
 			s.add(changed, m.Account(chat.UID(n)), m.Conversation(chat.ConversationID(n)), m.File(chat.FileID(n)))
@@ -248,8 +249,8 @@ func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s sub
 	return s, last
 }
 
-// idLabels are the words that stand before an id, in sentences, fields and columns. An id is the index of the entry
-// that made the thing.
+// idLabels are the words that precede an ID in sentences, fields and columns. An ID is the index of the entry that
+// created the thing.
 const idLabels = "id uid account author owner partner creator maker other conversation conv room file files"
 
 func (s *subjects) addOfEntry(entry subjects) {
@@ -258,7 +259,7 @@ func (s *subjects) addOfEntry(entry subjects) {
 	}
 }
 
-// addNamed adds what has one of some words for its name.
+// addNamed adds the things whose names appear among words.
 func (m *Model) addNamed(s *subjects, words []string, about []subjects) {
 	for _, word := range words {
 		s.add(named, m.conversationsCalled(word, nil, Now)...)
@@ -283,7 +284,7 @@ func (m *Model) addNamed(s *subjects, words []string, about []subjects) {
 	}
 }
 
-// addQuoted adds the messages that have ever had a quoted text, and the last file of that name.
+// addQuoted adds, for each quoted string, the messages that ever had that text and the last file with that name.
 func (m *Model) addQuoted(s *subjects, text string) {
 	for i, quoted := range strings.Split(text, `"`) {
 		body, _ := strconv.Unquote(`"` + quoted + `"`)
@@ -303,7 +304,8 @@ func (m *Model) addQuoted(s *subjects, text string) {
 	}
 }
 
-// addRelated adds what the subjects belong to, and the messages that have these numbers in their conversations.
+// addRelated adds the things that the subjects belong to, and the messages with the sequence numbers seqs in their
+// conversations.
 func (m *Model) addRelated(s *subjects, seqs []uint64) {
 	for i := 0; i < len(*s); i++ {
 		switch x := (*s)[i].thing.(type) {
@@ -325,7 +327,8 @@ func (m *Model) addRelated(s *subjects, seqs []uint64) {
 	}
 }
 
-// makes says that a command has brought a hash into the log. Its invite, link or token may end with its maker's rights.
+// introduces reports whether a successful command added a hash to the log. The entry matters because its invite, link
+// or token may be revoked when its creator loses rights.
 func (e *entry) makes(hash chat.InviteHash) (so bool) {
 	describe.Walk(e.command, func(field any) { so = so || field == hash })
 	return so && e.result.Code == chat.OK

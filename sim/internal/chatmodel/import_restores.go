@@ -6,7 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// Rooms from a backup, by core/chat/rules/imports.md. The model leaves out origins whose runs overlap.
+// This file models restoring a room from a backup, as specified in core/chat/rules/imports.md. It doesn't model origins
+// with overlapping ranges of messages.
 
 func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {
 	v := m.Conversation(c.Finish.Conversation)
@@ -60,7 +61,8 @@ func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
 	return chat.OK
 }
 
-// originAt is what importers are told of a conversation at a position, apart from its late messages.
+// originAt returns the import state that importers see for a conversation at a log position, without the messages that
+// updates added.
 func (v *Conversation) originAt(pos uint64) chat.ImportOrigin {
 	if v.takenOver.Source != "" && pos >= v.finished {
 		return v.takenOver

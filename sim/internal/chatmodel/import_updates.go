@@ -9,30 +9,30 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Updates of finished imports, by core/chat/rules/imports.md. The model never reads a step's basis: it knows the
-// message. So it notices when core takes an outdated one for the truth.
+// This file models updates of finished imports, as specified in core/chat/rules/imports.md. The model uses its own copy
+// of each message instead of the basis that a step carries, so it detects when core trusts an outdated basis.
 
-// update is the import of a later export, from the entry that opens it to the one that ends or outdates it.
+// importUpdate is the import of a newer export. Its span runs from the entry that opens it to the entry that ends or
+// invalidates it.
 type update struct {
 	span
-	steps []uint64 // their positions
+	steps []uint64 // log positions of the applied steps
 }
 
-// continuation is what updates have done to a conversation.
+// continuation holds the changes that import updates have made to a conversation.
 type continuation struct {
 	late        []*Message
-	madePrivate uint64 // by this entry
+	madePrivate uint64 // index of the entry that made the room private
 }
 
 func (v *Conversation) privateAt(pos uint64) bool { return v.Private && pos >= v.madePrivate }
 
-// ImportedMessages lists the imported messages in the order of their import. An ordinal is a place in
-// this list, from 1.
+// ImportedMessages returns the imported messages in import order. An ordinal is a 1-based index into this list.
 func (v *Conversation) ImportedMessages() []*Message {
 	return slices.Concat(v.Messages[:v.imported(Now)], v.late)
 }
 
-// importedAs gives nil if no message has an ordinal.
+// importedAs returns the imported message with an ordinal, or nil.
 func (v *Conversation) importedAs(ordinal uint64) *Message {
 	if list := v.ImportedMessages(); ordinal-1 < uint64(len(list)) {
 		return list[ordinal-1]
@@ -44,7 +44,7 @@ func (msg *Message) isRevised() bool {
 	return slices.ContainsFunc(msg.Edits, func(e Edit) bool { return !e.imported })
 }
 
-// Basis is what an importer would read of a message now.
+// Basis returns what an importer would currently read for a message.
 func (v *Conversation) Basis(ordinal uint64) (b chat.ImportBasis) {
 	if msg := v.importedAs(ordinal); msg != nil {
 		b = chat.ImportBasis{Message: msg.Message, Revised: msg.isRevised(), Unsent: msg.At(Now).Body == ""}
@@ -67,7 +67,7 @@ func (m *Model) Update() (since, steps uint64) {
 	return m.openUpdate().since, uint64(len(m.openUpdate().steps))
 }
 
-// HasApplied says that an imported message or a step has had its effect by a position.
+// HasApplied reports whether an imported message or update step has taken effect by a log position.
 func (m *Model) HasApplied(c *chat.ImportMessage, pos uint64) bool {
 	if c.Late.Update == 0 {
 		return m.Conversation(c.Conversation).HasImported(c.Seq, pos)
@@ -76,7 +76,7 @@ func (m *Model) HasApplied(c *chat.ImportMessage, pos uint64) bool {
 	return u != nil && c.Late.Step-1 < uint64(len(u.steps)) && u.steps[c.Late.Step-1] <= pos
 }
 
-// outdateUpdate ends the open update if its importer may have read a message that changes. nil stands for the whole
+// invalidateUpdate ends the open update if its importer may have read msg, which is changing. A nil msg means the whole
 // conversation.
 func (m *Model) outdateUpdate(v *Conversation, msg *Message) {
 	if u := m.openUpdate(); v.Source != "" && uint64(v.ID) < u.since &&
@@ -247,7 +247,8 @@ func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
 		deed, r = m.rename(v, c.Text)
 	}
 	if deed != "" {
-		verb, _, _ := strings.Cut(deed, " ") // the record of actions goes on in other words than a notice
+		// The audit log and a notice share only their first word.
+		verb, _, _ := strings.Cut(deed, " ")
 		m.want.action = verb + " "
 		v.configured = m.at.Index
 		r.Conversation = v.ID
@@ -309,7 +310,8 @@ func (m *Model) rematchImport(c chat.RematchImport) chat.Result {
 	return chat.Result{}
 }
 
-// isPlaceholder says that an account only stands for an imported author: nobody has claimed it, or it never lived.
+// isPlaceholder reports whether an account merely represents an imported author: it is unclaimed, or was never a real
+// account.
 func (m *Model) isPlaceholder(a *Account) bool {
 	if a.Lives() && m.Unclaimed(a, Now) {
 		return true

@@ -10,52 +10,53 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Imports, by core/chat/rules/imports.md. The model leaves out the sizes of sources, marks and reactions, and accounts
-// that never were.
+// This file models imports, as specified in core/chat/rules/imports.md. It doesn't model the size limits of sources,
+// marks and reactions, or references to accounts that never existed.
 
-// CustomEmoji is the one that workspaces have. People can give it where somebody has, or once it is added.
+// CustomEmoji is the custom emoji that generated workspaces use. Users can react with it on a message that already has
+// that reaction, or anywhere once the emoji has been added.
 const CustomEmoji = ":party:"
 
-// tie says from which entry on a source stands for an account.
+// sourceLink maps a user ID in an export to an account, from entry since on.
 type tie struct {
 	source  string
 	since   uint64
 	account past[*Account]
 }
 
-// origin is what a conversation has that an import has begun.
+// origin is the import state of a conversation that an import created.
 type origin struct {
-	Source    string // empty: it was not imported
+	Source    string // empty if not imported
 	partners  [2]chat.UID
-	marks     []string          // of the imported messages
-	threads   []uint64          // the roots of those that may get more replies
-	finished  uint64            // by this entry
-	takenOver chat.ImportOrigin // by that entry, if it has restored the room
+	marks     []string          // the importer's mark for each imported message
+	threads   []uint64          // roots of the threads that may get more replies
+	finished  uint64            // index of the entry that finished the import
+	takenOver chat.ImportOrigin // set by that entry if it restored the room
 	continuation
 }
 
-// Importing says that the conversation is hidden at a position, because its import is not finished.
+// Importing reports whether the conversation is hidden at a log position because its import is unfinished.
 func (v *Conversation) Importing(pos uint64) bool {
 	return v.Source != "" && !v.Deleted(pos) && (v.finished == 0 || pos < v.finished)
 }
 
-// isRoom says that the conversation is no group and no direct one at a position. All are rooms while they are imported.
-// It may be nil.
+// isRoom reports whether the conversation is a room, rather than a group DM or direct conversation, at a log position.
+// Every conversation is a room while it is being imported. v may be nil.
 func (v *Conversation) isRoom(pos uint64) bool { return v != nil && isRoomName(v.name.at(pos)) }
 
-// HasImported says that a message has been imported by a position. The conversation may be nil.
+// HasImported reports whether message seq has been imported by a log position. v may be nil.
 func (v *Conversation) HasImported(seq, pos uint64) bool {
 	return v != nil && 1 <= seq && seq <= v.imported(pos)
 }
 
 func (v *Conversation) imported(pos uint64) uint64 { return v.originAt(pos).Messages }
 
-// Unclaimed says that the account is an imported person's, and lacks the password that it needs at a position.
+// Unclaimed reports whether the account was imported and still needs a password at a log position.
 func (m *Model) Unclaimed(a *Account, pos uint64) bool {
 	return m.settings.passwords && a.unclaimed.at(pos)
 }
 
-// HasCredential says that somebody can log in to the account.
+// HasCredential reports whether the account has a credential to sign in with.
 func (m *Model) HasCredential(a *Account) bool {
 	if a.noPassword.now() {
 		return m.isLinked(a, Now)
@@ -63,12 +64,13 @@ func (m *Model) HasCredential(a *Account) bool {
 	return !m.Unclaimed(a, Now) && (!m.settings.passwords || !a.IsProgram() || a.program.hasToken(Now))
 }
 
-// importedAs finds the account that a source stands for, or gives nil.
+// importedAs returns the account for a user ID in an export, or nil.
 func (m *Model) importedAs(source string) *Account {
 	return cmp.Or(first(m.ties, func(t *tie) bool { return t.source == source }), &tie{}).account.now()
 }
 
-// Imported finds the conversation that has a source, or else the last that was deleted with it, or gives nil.
+// Imported returns the conversation that was imported from a source, or else the last deleted one with that source, or
+// nil.
 func (m *Model) Imported(source string) (found *Conversation) {
 	for _, v := range m.conversations {
 		if cmp.Or(v.takenOver.Source, v.Source) == source && source != "" && (found == nil || found.Deleted(Now)) {
@@ -173,7 +175,7 @@ func (m *Model) beginImport(c chat.BeginImport) chat.Result {
 	return chat.Result{Conversation: v.ID}
 }
 
-// isLabel says that an account only stands over the messages of a program, and so can be no member.
+// isLabel reports whether an account only labels the messages of a webhook or integration, and so can't be a member.
 func (m *Model) isLabel(uid chat.UID) bool {
 	return m.Account(uid).IsProgram() && m.Account(uid).neverLived()
 }
@@ -260,12 +262,12 @@ func (m *Model) importReactions(own *subject, list []chat.ImportedReaction) {
 	}
 }
 
-// compareImported looks at the row of the message, because the outcome tells nobody of it.
+// compareImported checks the message's row, because the outcome of an import doesn't include the message.
 func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 	var stored chat.Message
 	if rows := written(got, "message"); len(rows) == 1 {
 		stored, _ = chat.MessageOf(rows[0])
-		stored.Program = msg.Program // rows do not have it
+		stored.Program = msg.Program // not stored in the row
 	}
 	if stored != msg.Message {
 		m.broken(ofImports, "an entry imports another message than it should", "entry", m.entryText(m.at.Index),
@@ -273,8 +275,9 @@ func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 	}
 }
 
-// importActivities gives the last message its reactions and its pin, and counts it for its thread. From the last reply
-// on, the living authors of the root, of that reply and of the kept ones before it follow the thread.
+// importActivities adds the last message's reactions and pin, and adds it to its thread. At a thread's last reply, the
+// authors of the root, of that reply and of the retained earlier replies start following it, unless their accounts are
+// deleted.
 func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) {
 	own := &subject{v, m.want.message, activity{pinnedBy: m.Account(c.PinnedBy)}}
 	m.importReactions(own, c.Reactions)
@@ -404,7 +407,7 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 	return r
 }
 
-// limitImported has only the limits of the cluster: an imported room counts against no account.
+// checkImportLimits checks only cluster-wide limits, because an imported room counts against no account.
 func (m *Model) limitImported(members []*Account) chat.Result {
 	s := &m.settings
 	return cmp.Or(when(s.reached("max-members", len(members)-1), s.refusalBy("max-members", chat.RoomFull)),
@@ -441,8 +444,7 @@ func (m *Model) finishDirect(v *Conversation) chat.Result {
 	return chat.Result{}
 }
 
-// SiteDifference says in what a server tells an importer something else of earlier runs than the log has made by a
-// position, or nothing.
+// SiteDifference describes how a server's report of earlier imports differs from the log at a position, or returns "".
 func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
 	var is, want []string
 	for _, a := range site.Accounts {

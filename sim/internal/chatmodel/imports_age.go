@@ -7,9 +7,9 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Imported messages that age by their dates, by core/chat/rules/erasure.md.
+// This file models the expiry of imported messages by their original dates, as specified in core/chat/rules/erasure.md.
 
-// calendar is the date that an operator has given, and the cluster time of that entry.
+// dateAnchor pairs the date that an operator supplied with the cluster time of that entry.
 type calendar struct{ dateMs, time int64 }
 
 func (m *Model) ageImports(c chat.AgeImports) chat.Result {
@@ -20,13 +20,13 @@ func (m *Model) ageImports(c chat.AgeImports) chat.Result {
 	return chat.Result{}
 }
 
-// Today is the date at a position and a cluster time, or 0 if imported messages age from their import.
+// Today returns the date at a log position and cluster time, or 0 if imported messages age from the time of import.
 func (m *Model) Today(pos uint64, now int64) int64 {
 	c := m.calendar.at(pos)
 	return when(c.dateMs != 0, c.dateMs+time.Duration(now-c.time).Milliseconds())
 }
 
-// OldByDate counts the first messages that are imported, and have reached an age at a date.
+// OldByDate counts the leading imported messages that have reached an age on the date todayMs.
 func (v *Conversation) OldByDate(todayMs int64, age time.Duration, pos uint64) (n uint64) {
 	for todayMs > 0 && age > 0 && v.HasImported(n+1, pos) && todayMs-v.Messages[n].Date >= age.Milliseconds() {
 		n++
@@ -34,7 +34,7 @@ func (v *Conversation) OldByDate(todayMs int64, age time.Duration, pos uint64) (
 	return n
 }
 
-// expireImported goes by the model's own dates of the messages, and not by the leader's.
+// expireImported decides by the model's own message dates instead of trusting the leader's.
 func (m *Model) expireImported(c chat.ExpireImported) {
 	for _, item := range c.Items {
 		v := m.Conversation(item.Conversation)

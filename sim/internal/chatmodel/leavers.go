@@ -10,9 +10,10 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// What keeps leavers out and accounts together from level Continuity on, by core/chat/rules/sign-in.md.
+// This file models the SSO rules of level Continuity, which keep former employees out and preserve account links when
+// the provider moves. See core/chat/rules/sign-in.md.
 
-// isAddressList knows only the mistakes that the crowd makes.
+// isAddressList validates a list of addresses. It detects only the errors that the chat fuzzer produces.
 func isAddressList(text string) bool {
 	list := strings.Split(text, ",")
 	return len(list) <= 10 && !slices.ContainsFunc(list, func(address string) bool {
@@ -21,7 +22,7 @@ func isAddressList(text string) bool {
 	})
 }
 
-// refuseAddress refuses to link an identity whose address an offboarding has named.
+// refuseAddress rejects an identity whose address was barred when a user was offboarded.
 func (m *Model) refuseAddress(c chat.Claims) chat.Result {
 	for _, a := range m.accounts {
 		refuses := func(claim string) bool { return slices.Contains(a.refused, lower(claim)) }
@@ -33,7 +34,8 @@ func (m *Model) refuseAddress(c chat.Claims) chat.Result {
 	return chat.Result{}
 }
 
-// announceAdmission follows the link that a sign-in has made.
+// announceAdmission runs after an SSO sign-in has linked an account. It warns administrators if the admission is
+// suspicious.
 func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 	if m.Level() < chat.Continuity {
 		return
@@ -60,7 +62,8 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 	}
 }
 
-// dismissFromWarningRooms follows a role that is taken away, and the rise to the level.
+// dismissFromWarningRooms removes non-administrators from the warning room. It runs after a demotion, and on the
+// upgrade to level Continuity.
 func (m *Model) dismissFromWarningRooms() {
 	for _, v := range when(m.Level() >= chat.Continuity, m.rooms) {
 		for _, member := range when(v.key.now() == warningRoom, v.Members) {

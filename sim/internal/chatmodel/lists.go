@@ -11,17 +11,17 @@ import (
 	"parley/sim/plan"
 )
 
-// The lists of mentions, followed threads, pins and files, by core/chat/rules/conversations.md and
-// docs/using/messages.md.
+// This file models the lists of mentions, followed threads, pins and files, as specified in
+// core/chat/rules/conversations.md and docs/using/messages.md.
 
-// listed is a message in a list. The highest place comes first.
+// listItem is a message in a list. Lists are in descending order of sortKey.
 type listed struct {
 	place uint64
 	*Message
 }
 
-// listMention puts a message on an account's list of mentions, or takes it off. shared says that it is
-// listed once for many.
+// listMention adds a message to an account's mentions list, or removes it. shared means that one row lists the message
+// for many accounts.
 func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 	switch had := a.mentionIn(msg); {
 	case m.at.Level < chat.Teams:
@@ -34,8 +34,8 @@ func (m *Model) listMention(a *Account, msg *Message, mentions, shared bool) {
 	}
 }
 
-// relist follows a text that changes whom a message mentions. A message that is listed once for many is then listed
-// anew, for those who count it: former members lose it.
+// relist updates the mentions lists after a text changes whom a message mentions. A message with a shared row is listed
+// afresh for the members whose mention counts include it, so former members lose it.
 func (m *Model) relist(v *Conversation, msg *Message, gained, kept, lost []*Account) {
 	all := slices.Concat(gained, kept)
 	shared := m.at.Level >= chat.Upkeep && len(all) >= m.sizes.ManyMentioned
@@ -69,10 +69,11 @@ func (a *Account) mentionIn(msg *Message) *mention {
 	return first(a.mentions, func(x *mention) bool { return x.of == msg && x.until == 0 })
 }
 
-// list gives what stands in a list at a position, whether the account may read it or not. shrunk says that something
-// has left its place.
+// list returns the items of a list at a log position, whether or not the account may read them. shrunk reports whether
+// the store may hold rows that are not among these items.
 func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []listed, shrunk bool) {
-	if shrunk = q.Kind == replica.Mentions && a.sharesMentions; shrunk { // others' mentions stand between its own
+	// Shared rows also contain other users' mentions.
+	if shrunk = q.Kind == replica.Mentions && a.sharesMentions; shrunk {
 		m.observer.Met(coverage.ManyMentioned)
 	}
 	for _, x := range when(q.Kind == replica.Mentions, a.mentions) {
@@ -105,7 +106,7 @@ func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []lis
 			list = append(list, listed{msg.Seq, msg})
 		}
 	}
-	all := len(list) // the rows of what is erased wait for the sweep
+	all := len(list) // rows of erased messages remain until the sweep
 	list = slices.DeleteFunc(list, func(x listed) bool { return x.Seq <= m.Conversation(x.Conversation).Erased(pos) })
 	shrunk = shrunk || len(list) < all
 	list = slices.DeleteFunc(list, func(x listed) bool { return q.Before != 0 && x.place >= q.Before })
@@ -117,12 +118,12 @@ func ofConversation(kind replica.ListKind) bool { return kind == replica.Pins ||
 
 func (m *Model) listMessagesRefusal(a *Account, q replica.ListMessages, pos uint64) chat.Code {
 	_, code := m.Find(a, q.In, pos)
-	// those who have said nothing yet have an empty list
+	// A direct conversation with no messages yet has an empty list.
 	return when(ofConversation(q.Kind) && code != chat.NoSuchMessage, code)
 }
 
-// listDifference holds the places of a page to the answer's position, and what it shows of them to the
-// moment at which it leaves.
+// listDifference checks a page's items against the response's log position, and their content against the moment at
+// which the response is sent.
 func (s *Server) listDifference(d *Device, c Call, r *replica.Reply) *difference {
 	q := c.Query.(replica.ListMessages)
 	diff := s.pageDifference(d, c, r, q)
@@ -171,7 +172,8 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 			m.observer.Met(coverage.ListContinues)
 			next = page[len(page)-1].place
 		}
-		// The store may still have had rows that are gone. Then the page ends early, at the place of one of them.
+		// The store may still have had rows for removed items. The page then ends early, at the sort key of one of
+		// them.
 		if n := count(list, func(x listed) bool { return x.place >= got.Next }); shrunk && got.Next != 0 &&
 			got.Next < cmp.Or(q.Before, Now) && n <= len(page) {
 			page = page[:n]
@@ -193,7 +195,7 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 	})
 }
 
-// listedHits gives those messages of a page that an account may see at a moment.
+// listedHits returns the messages of a page that an account may see at a moment.
 func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listed, at moment) (hits []replica.Hit) {
 	for _, x := range page {
 		v := m.Conversation(x.Conversation)
@@ -212,16 +214,16 @@ func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listed, at 
 	return hits
 }
 
-// A loss is a row that a fault has taken from a server's disk.
+// A lostRow is a row that a fault has removed from a server's disk.
 type loss struct {
 	table string
-	owner uint64 // the conversation or the account whose list it is in
-	entry uint64 // of the message that it lists
-	until uint64 // the server's position when it was last seen to be lost
+	owner uint64 // the conversation or account that the list belongs to
+	entry uint64 // log index of the listed message
+	until uint64 // the server's position when the row was last seen missing
 }
 
-// Lost says that a server lacks a row that lists a message, as of the present step. A list, or either end of a page of
-// a thread, may then lack that message.
+// Lost records that the server is missing a row that lists a message, as of the current step. A list, or either end of
+// a thread page, may then omit that message.
 func (s *Server) Lost(table string, owner, entry uint64) {
 	if msg := s.model.MessageOf(entry); msg != nil && table == "mentioned" {
 		msg.mentionsLost = true
@@ -232,7 +234,7 @@ func (s *Server) Lost(table string, owner, entry uint64) {
 	s.losses = append(s.losses, loss{table, owner, entry, s.applied})
 }
 
-// lostDuring gives the entries whose rows a list has lacked at some time since a call came.
+// lostDuring returns the entries whose rows have been missing from a list at some time since a call arrived.
 func (s *Server) lostDuring(c Call, table string, owner uint64) (entries []uint64) {
 	for _, l := range s.losses {
 		if l.table == table && l.owner == owner && l.until >= c.Applied {
@@ -242,7 +244,7 @@ func (s *Server) lostDuring(c Call, table string, owner uint64) (entries []uint6
 	return entries
 }
 
-// despiteLosses is nil if there is no difference once some of the lost entries are left out.
+// allowingLosses returns nil if omitting some subset of the lost entries removes the difference.
 func despiteLosses(lost []uint64, without func(lost []uint64) *difference) *difference {
 	diff := without(nil)
 	sets := [][]uint64{nil}

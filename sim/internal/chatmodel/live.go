@@ -10,19 +10,19 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The pushes that are no events: a change of an activity, and who is typing. Each goes to exactly the feeds that have
-// asked for them and whose accounts may see it.
+// This file checks the pushes that are not feed events: activity changes and typing indicators. Each must go to exactly
+// the feeds that requested them and whose accounts may see them.
 
-// typingBurst is how many Typings of an account a server passes on before it limits them.
+// typingBurst is how many of an account's Typing requests a server forwards before it rate-limits them.
 const typingBurst = 3
 
-// typing is a Typing that a server has taken.
+// typing is a Typing request that a server has received.
 type typing struct {
 	replica.Typing
 	device chat.DeviceID
 }
 
-// activityPush is what an account is to be told of the entry at a position, or nil.
+// activityPush returns the activity change to push to an account for the entry at pos, or nil.
 func (m *Model) activityPush(a *Account, pos uint64) *replica.ActivityChange {
 	e := m.entry(pos)
 	if e == nil || e.subject == nil {
@@ -53,7 +53,7 @@ func (s *Server) pushedActivity(f *subscription, got *replica.ActivityChange, po
 	f.toldActivity = pos
 }
 
-// toldActivities demands that a feed has got all changes of the present step.
+// checkActivitiesSent checks that a feed received all activity changes of the current step.
 func (s *Server) toldActivities(f *subscription) {
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		want := s.model.activityPush(f.device.Account, pos)
@@ -65,7 +65,7 @@ func (s *Server) toldActivities(f *subscription) {
 	}
 }
 
-// pushes says that the present step gives a feed such a push.
+// hasPush reports whether the current step sends a matching push to a feed.
 func (s *Server) pushes(f *subscription, fits func(*replica.Push) bool) bool {
 	for i := range s.out.Pushes {
 		if p := &s.out.Pushes[i]; p.Conn == f.Conn && p.Sub == f.Sub && fits(p) {
@@ -75,7 +75,7 @@ func (s *Server) pushes(f *subscription, fits func(*replica.Push) bool) bool {
 	return false
 }
 
-// typist is what a server is to pass on for a Typing that it answers at a position, or nil.
+// typist returns the typing indicator that a server should forward for a request that it handles at pos, or nil.
 func (m *Model) typist(t typing, pos uint64) *replica.Typist {
 	d := m.devices[t.device]
 	if !d.MayRead(pos) {
@@ -90,7 +90,7 @@ func (m *Model) typist(t typing, pos uint64) *replica.Typist {
 	return &replica.Typist{Conversation: v.ID, Root: t.Root, UID: a.UID, Name: a.Name}
 }
 
-// hearsTyping says that a feed is to be told of a typist at a position.
+// seesTyping reports whether a feed should receive a typing indicator at a log position.
 func (m *Model) hearsTyping(f *subscription, t *replica.Typist, pos uint64) bool {
 	a := f.device.Account
 	v := m.Conversation(t.Conversation)
@@ -100,7 +100,8 @@ func (m *Model) hearsTyping(f *subscription, t *replica.Typist, pos uint64) bool
 	return v.exists(pos) && v.Member(a, pos) != nil && !a.Blocks(m.Account(t.UID), pos)
 }
 
-// passesOn demands that a typist of the present step comes from another server, or from a device that may type there.
+// checkTypistSource checks that a typing indicator in the current step came from another server, or from a device that
+// may write in the conversation.
 func (s *Server) passesOn(t *replica.Typist) {
 	if s.heard != nil && *s.heard == *t {
 		return
@@ -125,7 +126,7 @@ func (s *Server) pushedTypist(f *subscription, t *replica.Typist, pos uint64) {
 	}
 }
 
-// toldTypist demands that the present step tells the feeds of a typist, as of a position.
+// checkTypistSent checks that the current step sends a typing indicator to every feed that should receive it at pos.
 func (s *Server) toldTypist(t *replica.Typist, pos uint64) {
 	for _, f := range s.feeds {
 		if f.device != nil && f.grantedIn < s.steps && s.model.hearsTyping(f, t, pos) &&
@@ -135,7 +136,8 @@ func (s *Server) toldTypist(t *replica.Typist, pos uint64) {
 	}
 }
 
-// typed follows the answer to a Typing. The model has no clock, so it demands only those that no limit can stop.
+// checkTyping runs when a server responds to a Typing request. The model has no clock, so it requires only the
+// indicators that the rate limit can't drop.
 func (s *Server) typed(asked typing, pos uint64) {
 	if t := s.model.typist(asked, pos); t != nil {
 		if s.typists = append(s.typists, t.UID); count(

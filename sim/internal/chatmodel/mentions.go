@@ -11,18 +11,19 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Whom the names of user groups reach, and what each reader is told of a message, by core/chat/rules/user-groups.md. No
-// text of a world names 20 groups.
+// This file models whom user group mentions reach, and which mention flag each reader gets with a message, as specified
+// in core/chat/rules/user-groups.md. No simulated text reaches the limit of 20 groups.
 
-// mentionedText is whom one text of a message mentions.
+// mentionedText records whom one version of a message's text mentions.
 type mentionedText struct {
 	written  uint64
 	accounts []*Account
 	groups   []groupMention
-	stored   string // core's bytes of the groups, by which the model knows what the leader has read
+	// stored is core's encoding of the groups. It identifies which version the leader read.
+	stored string
 }
 
-// groupMention is the name of a user group in a text, and whom it has reached.
+// groupMention is a user group's name in a text, with the accounts that it reached.
 type groupMention struct {
 	name    string
 	reached []*Account
@@ -32,17 +33,18 @@ func reaches(groups []groupMention, a *Account) bool {
 	return slices.ContainsFunc(groups, func(g groupMention) bool { return slices.Contains(g.reached, a) })
 }
 
-// mentionsAt returns whom the text of a position mentions. It is empty if readers are not told.
+// mentionsAt returns the mentions of the text version written at an index. The result is empty if they are not reported
+// to readers.
 func (msg *Message) mentionsAt(written uint64) *mentionedText {
 	return cmp.Or(first(msg.mentioned, func(t *mentionedText) bool { return t.written == written }), &mentionedText{})
 }
 
-// NamesUserGroup says that the message's present text mentions a user group.
+// NamesUserGroup reports whether the message's current text mentions a user group.
 func (msg *Message) NamesUserGroup() bool {
 	return len(msg.mentionsAt(max(msg.Index, msg.At(Now).Edited)).groups) > 0
 }
 
-// namesIn lists the names behind an '@' in a text, from level Everyday on.
+// namesIn returns the names that follow an '@' in a text. It returns none below level Everyday.
 func (m *Model) namesIn(text string) []string {
 	return slices.DeleteFunc(when(m.at.Level >= chat.Everyday,
 		mentioned(prose(text), m.at.Level)), func(name string) bool {
@@ -50,8 +52,8 @@ func (m *Model) namesIn(text string) []string {
 	})
 }
 
-// groupsIn finds the user groups in a message's newest text, and notes whom they miss. A name keeps whom it has reached
-// in the text that the leader has read.
+// groupsIn returns the user groups in a message's latest text, and records the group members whom they don't reach. A
+// group that was already in the version that the leader read keeps the accounts that it reached then.
 func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []groupMention) {
 	names := m.namesIn(msg.At(Now).Body)
 	var earlier []groupMention
@@ -79,8 +81,8 @@ func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []g
 	return groups
 }
 
-// groupsRead returns the user groups of the newest of some texts that the leader can have read. If that is not the
-// last, it notes from when on the leader could have known.
+// groupsRead returns the user groups of the newest version that the leader may have read. If that is not the last
+// version, it records the index from which the leader could have known.
 func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
 	read := m.evidence.UserGroups
 	if read == "" && msg.mentionsLost && msg.groupsLackKeyCopy {
@@ -100,7 +102,7 @@ func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
 	return nil
 }
 
-// withUnreached adds to a result whom the entry's text does not reach.
+// withUnreached adds to a result the group members whom the entry's text doesn't reach.
 func (m *Model) withUnreached(r chat.Result) chat.Result {
 	names := m.want.unreached
 	m.metIf(len(names) > 0, coverage.UnreachedTold)
@@ -109,7 +111,7 @@ func (m *Model) withUnreached(r chat.Result) chat.Result {
 	return r
 }
 
-// tellMentioned notes whom a message's newest text mentions, if its readers are to be told.
+// recordMentions records whom a message's latest text mentions, if that is to be reported to readers.
 func (m *Model) tellMentioned(v *Conversation, msg *Message, accounts []*Account, groups []groupMention) {
 	body := msg.At(Now).Body
 	quotes := !v.IsDirect() && body != "" && msg.ReplyTo != 0 && msg.Placement == chat.InConversation
@@ -128,7 +130,7 @@ func (m *Model) tellMentioned(v *Conversation, msg *Message, accounts []*Account
 	m.want.mentioned = t
 }
 
-// mentionPartner is countMentions for a direct conversation, in which nothing is counted.
+// mentionPartner is countMentions for a direct conversation, which has no mention count.
 func (m *Model) mentionPartner(v *Conversation, by *Account, msg *Message) {
 	groups := m.groupsIn(v, by, msg)
 	p := v.Partner(by)
@@ -137,7 +139,7 @@ func (m *Model) mentionPartner(v *Conversation, by *Account, msg *Message) {
 	m.tellMentioned(v, msg, when(isMeant && hears, []*Account{p}), groups)
 }
 
-// followersThrough lists the members whom some user groups make follow a thread.
+// followersThrough returns the members who start following a thread because of user group mentions.
 func (v *Conversation) followersThrough(groups []groupMention, author *Account) (list []*Account) {
 	for _, member := range v.Members {
 		if a := member.Account; reaches(groups, a) && !a.Blocks(author, Now) {
@@ -147,7 +149,7 @@ func (v *Conversation) followersThrough(groups []groupMention, author *Account) 
 	return list
 }
 
-// toldTo returns what an account is to be told with this text.
+// forReader returns the mention flag and group names that an account should receive with this text.
 func (t *mentionedText) toldTo(a *Account) (chat.Mention, string) {
 	var names []string
 	for _, g := range t.groups {
@@ -169,8 +171,8 @@ func mentionText(mention chat.Mention, as string) string {
 		unlessZero(" as %q", as)
 }
 
-// compareMentions demands that an entry would tell each account the right thing, whether anybody reads
-// the message or not.
+// compareMentions checks that an entry has the right mention flag for every account, whether or not anyone reads the
+// message.
 func (m *Model) compareMentions(got *chat.Outcome) {
 	want := cmp.Or(m.want.mentioned, &mentionedText{})
 	msg := cmp.Or(got.Message, got.Edited, &chat.Message{})
@@ -184,12 +186,13 @@ func (m *Model) compareMentions(got *chat.Outcome) {
 	}
 }
 
-// tellsMention demands that a reader is told exactly what holds for the text that it gets. Other comparisons use
-// withoutMention.
+// checkMention checks that a reader's mention flag matches the text version that it receives. Other comparisons ignore
+// the flag by using withoutMention.
 func (s *Server) tellsMention(checker string, a *Account, got *chat.Message) {
 	m := s.model
 	want := &mentionedText{}
-	said := when(got.Conversation != 0, m.MessageOf(got.Index)) // a substitute is no message
+	// A substitute for an older client is not a real message.
+	said := when(got.Conversation != 0, m.MessageOf(got.Index))
 	if said != nil && got.Body != chat.ReplacedBody {
 		want = said.mentionsAt(max(got.Index, got.Edited))
 	}
@@ -203,7 +206,7 @@ func (s *Server) tellsMention(checker string, a *Account, got *chat.Message) {
 	}
 }
 
-// tellsMentionsIn is tellsMention for the messages of a reply.
+// checkMentionsIn calls checkMention for every message in a reply.
 func (s *Server) tellsMentionsIn(a *Account, r *replica.Reply) {
 	for _, msg := range cmp.Or(r.Thread, &replica.Thread{}).Messages {
 		s.tellsMention(ofAnswers, a, &msg)

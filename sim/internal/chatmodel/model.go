@@ -19,12 +19,12 @@ import (
 	"parley/sim/plan"
 )
 
-// Now stands for the newest position.
+// Now represents the latest log position.
 const Now = 1<<64 - 1
 
-// Model is the chat at every position of one log.
+// Model holds the expected chat state at every position of one log.
 type Model struct {
-	NoLegacy chat.LegacySet // what all servers are configured with
+	NoLegacy chat.LegacySet // the configuration of all servers
 
 	observer Observer
 
@@ -32,55 +32,58 @@ type Model struct {
 	settings settings
 	sizes    chat.Sizes
 
-	accounts      []*Account // deleted ones too, by uid
+	accounts      []*Account // sorted by UID, including deleted accounts
 	devices       map[chat.DeviceID]*Device
 	invites       []*invite
-	conversations []*Conversation // by id
-	rooms         []*Conversation // those of them that are rooms
-	active        []*Message      // those with an activity
-	files         []*File         // by id
-	buckets       []chat.Bucket   // all that were set
+	conversations []*Conversation // sorted by ID
+	rooms         []*Conversation // the conversations that are rooms or group DMs
+	active        []*Message      // messages that have an activity
+	files         []*File         // sorted by ID
+	buckets       []chat.Bucket   // every bucket that was ever configured
 	push          webPush
 	mail          mail
 	later         schedule
-	olderRooms    bool  // below level Teams somebody joined a room, or a creator left
-	olderTokens   bool  // below level Upkeep an administrator got the token of a bot
-	commandLevel  uint8 // of the last command of a device: none of a lower level can follow
-	operatorSeq   uint64
-	warnings      []chat.Warn // the open ones, oldest first
-	retention     past[int64] // the cluster's, in seconds
-	calendar      past[calendar]
-	reports       []*report // closed ones too
-	actions       []chat.Action
-	programs      []*Program // by uid
-	tokens        []chat.InviteHash
-	ties          []*tie
-	updates       []*update
-	provider      chat.Provider
-	issuer        past[string]
-	hasRules      past[bool] // the provider admits only some domains or groups
-	userGroups    []*UserGroup
-	walkBegan     uint64 // the entry that started the running sweep of erased texts, or 0
-	walkAgain     bool   // another such sweep must follow
+	// hasLegacyRooms is set if a user joined a room, or a creator left one, below level Teams.
+	olderRooms bool
+	// hasLegacyTokens is set if an administrator obtained a bot's token below level Upkeep.
+	olderTokens bool
+	// commandLevel is the feature level of the last command from a device. No later command can have a lower level.
+	commandLevel uint8
+	operatorSeq  uint64
+	warnings     []chat.Warn // unresolved warnings, oldest first
+	retention    past[int64] // cluster-wide retention, in seconds
+	calendar     past[calendar]
+	reports      []*report // including closed reports
+	actions      []chat.Action
+	programs     []*Program // bots and webhooks, sorted by UID
+	tokens       []chat.InviteHash
+	ties         []*tie
+	updates      []*update
+	provider     chat.Provider
+	issuer       past[string]
+	hasRules     past[bool] // the provider admits only some domains or groups
+	userGroups   []*UserGroup
+	walkBegan    uint64 // index of the entry that started the running text sweep, or 0
+	walkAgain    bool   // another sweep must follow the running one
 
-	entries []*entry // by index, from 1; nil: it has no command
+	entries []*entry // entries[i] has index i+1; nil if it has no command
 
-	// While an entry is applied:
+	// These fields describe the entry that is being applied.
 	at       chat.Stamp
 	evidence *chat.Evidence
 	want     outcome
 }
 
-// An Observer hears what the model finds.
+// An Observer receives the rule violations and coverage marks that the model finds.
 type Observer interface {
-	// Broken says that a rule is broken. The first line of the text names the rule, and the others give the details.
+	// Broken reports a rule violation. The first line of text names the rule, and the rest gives details.
 	Broken(checker, text string)
 	Met(plan.Mark)
 }
 
-// The names under which the model fails.
+// The checker names under which the model reports violations.
 const (
-	ofAccounts = "accounts" // the result of a command
+	ofAccounts = "accounts" // command results
 	ofFeed     = "feed"
 	ofAnswers  = "answers"
 	ofErasure  = "erasure"
@@ -89,7 +92,7 @@ const (
 	ofLater    = "later"
 )
 
-// New makes the model of a cluster that is founded with these settings.
+// New returns the model of a cluster that is created with these settings.
 func New(founded chat.Settings, sizes chat.Sizes, o Observer) *Model {
 	m := &Model{observer: o, settings: newSettings(founded), sizes: withDefaults(sizes),
 		devices: map[chat.DeviceID]*Device{}}
@@ -100,55 +103,58 @@ func New(founded chat.Settings, sizes chat.Sizes, o Observer) *Model {
 	return m
 }
 
-// Entry is a command of the committed log that is to run.
+// Entry is a committed command to apply.
 type Entry struct {
 	chat.Stamp
 	Command  chat.Command
-	Numbered bool // it comes from Device; otherwise from the leader
+	Numbered bool // true if sent by Device, false if proposed by the leader
 	Device   chat.DeviceID
 	Evidence chat.Evidence
 
 	Term uint64
-	Show func(chat.UID, *chat.StoredActivity) *chat.Activity // how core reads an activity that it has made
+	// Show is core's function for rendering a stored activity for an account.
+	Show func(chat.UID, *chat.StoredActivity) *chat.Activity
 }
 
-// entry is what the model keeps of an Entry.
+// entry is the model's record of an applied Entry.
 type entry struct {
 	command chat.Command
-	caller  *Account // nil: the leader, or a stranger
+	caller  *Account // nil for the leader or an unauthenticated client
 	result  chat.Result
-	message *Message // that it made
+	message *Message // the message that the entry created
 	changed []counter
 	term    uint64
 	time    int64
 	level   uint8
-	erases  bool     // it changes what is erased in bulk, or for how long messages stay
-	actor   *Account // as whose the change of an activity counts
-	subject *Message // whose activity it changed
-	private bool     // only the caller sees that change
-	// knowable is set if the entry lacks evidence. A leader that had applied this entry could have had it.
+	erases  bool     // erases in bulk, or changes how long messages are kept
+	actor   *Account // the account to which an activity change is attributed
+	subject *Message // the message whose activity changed
+	private bool     // only the caller can see the activity change
+	// knowableAt is set if the entry is missing evidence. A leader that had applied the log up to this index could have
+	// supplied it.
 	knowable uint64
 
-	device chat.DeviceID   // that gave it
-	invite chat.InviteHash // that came with it
+	device chat.DeviceID   // the device that sent the command
+	invite chat.InviteHash // the invite sent with the command
 
-	regroups  bool           // it changes a user group
-	mentioned *mentionedText // whom its text mentions; nil: readers are not told
-	unreached []string       // the members of that text's user groups of whom its writer is told
+	regroups  bool           // changes a user group
+	mentioned *mentionedText // whom the text mentions; nil if not reported to readers
+	// unreached names the members of mentioned user groups whom the text didn't reach, as reported to the sender.
+	unreached []string
 
-	delivers     *Item      // the scheduled item that it sends, or tries to
-	itemsChanged []*Account // whose scheduled items it has changed
+	delivers     *Item      // the scheduled item that the entry sends or tries to send
+	itemsChanged []*Account // accounts whose scheduled items changed
 	afterRewind  bool       // see SentAfterRewind
 	onlyDebts    bool       // see ToldOnlyDebts
 }
 
-// counter names the unread count of an account in a conversation.
+// unreadKey identifies an account's unread count in a conversation.
 type counter struct {
 	account      *Account
 	conversation chat.ConversationID
 }
 
-// outcome is what an entry must come to.
+// outcome is the expected effect of an entry.
 type outcome struct {
 	*entry
 	events  []chat.Event
@@ -156,12 +162,13 @@ type outcome struct {
 	closed  []chat.DeviceID
 	lapsed  []chat.DeviceID
 	files   []chat.FileRow
-	action  string // how its line in the record begins, if it is about erasure, a program or an import
-	checker string // under which a wrong outcome fails, if not the usual one
-	unheard bool   // nobody is told of its message
+	// action is the expected prefix of the audit log line, for erasure, bot, webhook and import commands, among others.
+	action  string
+	checker string // overrides the checker name for a wrong outcome
+	unheard bool   // the entry's message is not announced to anyone
 }
 
-// Apply takes the next entry that runs, and what core has made of it.
+// Apply applies the next entry to the model, and compares the result with core's outcome.
 func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	w := &m.want
 	given := &entry{command: e.Command, term: e.Term, time: e.Time, level: e.Level, device: e.Device,
@@ -197,7 +204,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	m.compareAction(e, got)
 }
 
-// fromDevice is steps 5 to 7 of the preamble.
+// fromDevice runs a device's command, with the checks that precede every command (steps 5 to 7 of the preamble).
 func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 	d := m.Device(e.Device)
 	_, login := e.Command.(chat.Login)
@@ -242,7 +249,7 @@ func forAdministrators(cmd chat.Command) bool {
 	return false
 }
 
-// execute runs a command of a device. d is nil for a first contact, an operator and the leader.
+// execute runs a command. d is nil for a device's first contact, an operator or the leader.
 func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome) chat.Result {
 	by := m.want.caller
 	switch c := cmd.(type) {
@@ -287,7 +294,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		m.deleteErased(c)
 	case chat.BlankErased:
 		m.blankErased(e, c, got)
-	case chat.IndexThreads: // it changes no response
+	case chat.IndexThreads: // affects no response
 	case chat.RemoveMessage:
 		return m.removeMessage(e, by, c)
 	case chat.ReportMessage:
@@ -436,7 +443,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.Warn:
 		return m.warn(c)
 	case chat.SetDomain, chat.BeginOrder, chat.UpdateOrder, chat.RenewCertificates:
-		// the checker "certificates" has their rules
+		// The "certificates" checker verifies these commands.
 		return got.Result
 	case chat.ByOperator:
 		if c.Seq != m.operatorSeq+1 {
@@ -466,7 +473,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 
 func refusal(code chat.Code) chat.Result { return chat.Result{Code: code} }
 
-// Level is the feature level in force.
+// Level returns the current feature level.
 func (m *Model) Level() uint8 { return m.level.now() }
 
 func (m *Model) raise(level uint8) {
@@ -483,7 +490,7 @@ func (m *Model) raise(level uint8) {
 	m.level.set(m.at.Index, max(level, m.Level()))
 }
 
-// compare demands that core has come to the same outcome.
+// compare checks that core's outcome matches the model's.
 func (m *Model) compare(got *chat.Outcome) {
 	w := &m.want
 	differs := func(checker string, rule, is, want string) {
@@ -494,7 +501,7 @@ func (m *Model) compare(got *chat.Outcome) {
 		message = w.message.Message
 	}
 	said := *cmp.Or(got.Message, &chat.Message{})
-	said.Files = nil // compareFiles has them
+	said.Files = nil // checked by compareFiles
 	switch {
 	case got.Result.Code != w.result.Code:
 		differs(ofAccounts, "a command is refused or allowed against the rules",
@@ -517,7 +524,7 @@ func sameItems[T comparable](a, b []T) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(b, func(item T) bool { return !slices.Contains(a, item) })
 }
 
-// compareEvents looks at each feed alone: the order between feeds is free.
+// compareEvents compares each feed separately, because the order of events across feeds is unspecified.
 func (m *Model) compareEvents(got []chat.Event) {
 	for _, e := range slices.Concat(m.want.events, got) {
 		ofOthers := func(other chat.Event) bool { return other.Account != e.Account }
@@ -532,7 +539,7 @@ func (m *Model) compareEvents(got []chat.Event) {
 	}
 }
 
-// past is a value with all that it has been.
+// versioned is a value with its full history, indexed by log position.
 type past[T comparable] []version[T]
 
 type version[T comparable] struct {
@@ -540,7 +547,7 @@ type version[T comparable] struct {
 	value T
 }
 
-// at gives the value when the log is applied up to pos: the zero value before the first set.
+// at returns the value after the log has been applied up to pos, or the zero value if it had not been set by then.
 func (p past[T]) at(pos uint64) (value T) {
 	for i := len(p) - 1; i >= 0; i-- {
 		if p[i].since <= pos {
@@ -558,7 +565,7 @@ func (p *past[T]) set(pos uint64, value T) {
 	}
 }
 
-// changed is the position of the last change.
+// changed returns the log position of the last change.
 func (p past[T]) changed() uint64 {
 	if len(p) == 0 {
 		return 0
@@ -566,10 +573,10 @@ func (p past[T]) changed() uint64 {
 	return p[len(p)-1].since
 }
 
-// span is from which entry to which something exists.
+// span is the range of log positions [since, until) in which something exists.
 type span struct {
 	since uint64
-	until uint64 // 0: it still does
+	until uint64 // 0 while it still exists
 }
 
 func (s span) has(pos uint64) bool { return s.since <= pos && (s.until == 0 || pos < s.until) }

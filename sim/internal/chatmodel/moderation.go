@@ -9,9 +9,9 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Removing and reporting messages, and the record of actions, by core/chat/rules/erasure.md.
+// This file models message removal, reports and the audit log, as specified in core/chat/rules/erasure.md.
 
-// report is one person's, until it is closed.
+// report is one user's report of a message. Its span ends when the report is closed.
 type report struct {
 	span
 	of     *Message
@@ -24,7 +24,7 @@ func (m *Model) openReports(pos uint64) []*report {
 	return filter(m.reports, func(r *report) bool { return r.has(pos) })
 }
 
-// Reported lists the messages of the open reports.
+// Reported returns the messages that have open reports.
 func (m *Model) Reported() (list []*Message) {
 	for _, r := range m.openReports(Now) {
 		list = append(list, r.of)
@@ -32,13 +32,14 @@ func (m *Model) Reported() (list []*Message) {
 	return list
 }
 
-// reported finds a message on which a report is open at a position, or gives nil.
+// reported returns a message if it has an open report at a log position, and otherwise nil.
 func (m *Model) reported(id chat.ConversationID, seq, pos uint64) *Message {
 	return cmp.Or(first(m.openReports(pos), func(r *report) bool { return r.of.Conversation == id && r.of.Seq == seq }),
 		&report{}).of
 }
 
-// reportedIn is reported for an administrator, who need not be able to read the conversation that an id names.
+// reportedIn returns a reported message if by is an administrator, who may name by ID a conversation that they can't
+// read.
 func (m *Model) reportedIn(by *Account, in chat.Where, seq uint64) *Message {
 	if v, code := m.Find(by, in, Now); code == chat.OK {
 		in.ID = v.ID
@@ -46,7 +47,7 @@ func (m *Model) reportedIn(by *Account, in chat.Where, seq uint64) *Message {
 	return when(by.Admin(), m.reported(in.ID, seq, Now))
 }
 
-// closeReports says whether there were any.
+// closeReports closes the matching open reports, and reports whether there were any.
 func (m *Model) closeReports(closes func(*report) bool) bool {
 	list := filter(m.openReports(Now), closes)
 	for _, r := range list {
@@ -55,7 +56,7 @@ func (m *Model) closeReports(closes func(*report) bool) bool {
 	return len(list) > 0
 }
 
-// readable finds a message that an account may read.
+// readableMessage looks up a message that an account may read.
 func (m *Model) readable(by *Account, in chat.Where, seq uint64) (*Message, chat.Code) {
 	v, code := m.Find(by, in, Now)
 	if code != chat.OK {
@@ -67,7 +68,7 @@ func (m *Model) readable(by *Account, in chat.Where, seq uint64) (*Message, chat
 	return v.Messages[seq-1], chat.OK
 }
 
-// refuseTextless checks that the leader has read a message, and that it has a text.
+// refuseTextless returns an error unless the entry carries the message as evidence and the message still has a text.
 func refuseTextless(e *Entry, msg *Message) chat.Code {
 	if read := e.Evidence.Message; read == nil || read.Index != msg.Index {
 		return chat.Retry
@@ -75,7 +76,7 @@ func refuseTextless(e *Entry, msg *Message) chat.Code {
 	return when(msg.At(Now).Body == "", chat.Unsent)
 }
 
-// removable finds a message that an account may remove without a report.
+// removableMessage looks up a message that an account may remove without a report.
 func (m *Model) removable(by *Account, c chat.RemoveMessage) (*Message, chat.Code) {
 	msg, code := m.readable(by, c.In, c.Seq)
 	if code != chat.OK {
@@ -103,7 +104,8 @@ func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.
 	m.observer.Met(coverage.MessageRemoved)
 	m.closeReports(func(r *report) bool { return r.of == msg })
 	m.want.action = when(by.Admin(), "removed "+m.actionOn(msg))
-	if m.Conversation(msg.Conversation).IsDirect() { // the partners hear of it as if its author had taken it back
+	// The two members are notified as if the author had deleted the message.
+	if m.Conversation(msg.Conversation).IsDirect() {
 		m.want.actor = m.Account(msg.Author)
 	}
 	return m.rewrite(e, msg, Edit{remover: by})
@@ -148,13 +150,13 @@ func (m *Model) dismissReport(by *Account, c chat.DismissReport) chat.Result {
 	return chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}
 }
 
-// actionOn names a message in the record.
+// auditName describes a message for the audit log.
 func (m *Model) actionOn(msg *Message) string {
 	return fmt.Sprintf("message %d of %s in %s",
 		msg.Seq, m.authorName(msg.Author, Now), m.Conversation(msg.Conversation).nameForAll(Now))
 }
 
-// nameForAll is the name of a room or a group, or those of the two partners.
+// nameForAll returns the name of a room or group DM, or the names of both members of a direct conversation.
 func (v *Conversation) nameForAll(pos uint64) string {
 	if !v.IsDirect() {
 		return v.name.at(pos)
@@ -162,7 +164,7 @@ func (v *Conversation) nameForAll(pos uint64) string {
 	return v.Members[0].Account.Name + "," + v.Members[len(v.Members)-1].Account.Name
 }
 
-// recorded says whether a command that has succeeded must stand in the record, and whether it may.
+// isAudited reports whether a successful command must appear in the audit log, and whether it may.
 func (m *Model) recorded(cmd chat.Command) (must, may bool) {
 	switch c := cmd.(type) {
 	case chat.ByOperator:
@@ -185,13 +187,13 @@ func (m *Model) recorded(cmd chat.Command) (must, may bool) {
 		chat.RenewCertificates, chat.AgeImports:
 		return true, true
 	case chat.DeleteUser, chat.ManageRoom, chat.CleanRooms, chat.EndDevices, chat.ChangeRoom, chat.ConfigureRoom:
-		// if a role has made a difference
+		// These are audited only if the caller's role made a difference.
 		return false, m.want.caller == nil || m.want.caller.admin.at(m.at.Index-1)
 	}
 	return false, false
 }
 
-// compareAction demands that an entry adds what it should to the record, and no text of a message.
+// compareAction checks that an entry adds the expected line to the audit log, and that the line quotes no message text.
 func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 	_, operated := e.Command.(chat.ByOperator)
 	byToken := !e.Numbered && !operated && m.want.caller != nil

@@ -12,11 +12,12 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Profiles, guests and groups, by core/chat/rules/conversations.md.
+// This file models profiles, guests and group DMs, as specified in core/chat/rules/conversations.md.
 
 type profile struct{ displayName, title, status string }
 
-// The model knows only those odd characters that workloads draw: a mark of direction, a space, and two without width.
+// The model knows only the special characters that workloads use: a direction override, a no-break space and two
+// zero-width characters.
 const (
 	rightToLeft = '\u202e'
 	blanks      = "\u00a0\u200b\u200d"
@@ -54,10 +55,10 @@ func (m *Model) setProfile(by *Account, c chat.SetProfile) chat.Result {
 	return r
 }
 
-// Guest says that the account is a guest.
+// Guest reports whether the account is a guest.
 func (a *Account) Guest() bool { return a.guest.now() }
 
-// sees says that an account may know of another at a position.
+// canSee reports whether account a may know that other exists at a log position.
 func (m *Model) sees(a, other *Account, pos uint64) bool {
 	if !a.guest.at(pos) || a == other || direct(a, other, pos) != nil ||
 		first(m.rooms, func(v *Conversation) bool {
@@ -69,7 +70,7 @@ func (m *Model) sees(a, other *Account, pos uint64) bool {
 	return false
 }
 
-// seen is Named as far as an account may know.
+// findVisible is Named, restricted to the accounts that a can see.
 func (m *Model) seen(a *Account, name string, pos uint64) *Account {
 	other := m.Named(name, pos)
 	return when(other != nil && m.sees(a, other, pos), other)
@@ -100,11 +101,11 @@ func (m *Model) listPeople(a *Account, q replica.ListPeople, pos uint64) *replic
 
 func isGroupName(name string) bool { return !isRoomName(name) && strings.Contains(name, ",") }
 
-// IsGroup says that the conversation is a group.
+// IsGroup reports whether the conversation is a group DM.
 func (v *Conversation) IsGroup() bool { return isGroupName(v.Name) }
 
-// group gives the people whom an account means by a list of names, in the order of their names. Their group is nil if
-// they have none.
+// group resolves a comma-separated list of names for an account. It returns the users, including a, sorted by name, and
+// their group DM, which is nil if they have none.
 func (m *Model) group(a *Account, names string, pos uint64) ([]*Account, *Conversation, chat.Code) {
 	people := []*Account{a}
 	for name := range strings.SplitSeq(names, ",") {
@@ -139,7 +140,7 @@ func (m *Model) sendToGroup(e *Entry, by *Account, c chat.Send) chat.Result {
 	return m.sendToRoom(e, by, v, c)
 }
 
-// refuseGroup is for the first message.
+// refuseGroup checks the first message of a group DM, which creates it.
 func (m *Model) refuseGroup(by *Account, people []*Account, c chat.Send) chat.Result {
 	blocked := slices.ContainsFunc(people, func(a *Account) bool { return by.Blocks(a, Now) })
 	unwanted := slices.ContainsFunc(people, func(a *Account) bool { return a.Blocks(by, Now) })

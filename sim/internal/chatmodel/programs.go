@@ -11,21 +11,24 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Webhooks, bots and their posts, by docs/programming/webhooks.md and docs/programming/bots.md.
+// This file models webhooks, bots and their posts, as specified in docs/programming/webhooks.md and
+// docs/programming/bots.md.
 
 // Program is a webhook, a bot or an imported integration.
 type Program struct {
-	Account *Account      // under which it writes. Only that of a bot lives
-	Room    *Conversation // of a webhook
+	// Account is the author of the program's messages. Only a bot's is a real account.
+	Account *Account
+	Room    *Conversation // set for a webhook
 
-	maker    past[*Account] // or who has taken the webhook over, or got the bot's token
+	// maker is the creator, or the user who took over the webhook or obtained the bot's token.
+	maker    past[*Account]
 	date     int64
-	token    past[chat.InviteHash] // zero: it has none
+	token    past[chat.InviteHash] // zero if it has no token
 	lastDate past[int64]
 	options  past[chat.BotOptions]
 	refusal  past[chat.BotRefusal]
 	delivery delivery
-	posts    []storedPost // all that have taken effect, also those whose keys are forgotten
+	posts    []storedPost // all applied posts, even if their keys are forgotten
 
 	toldMiss toldMiss
 }
@@ -37,28 +40,28 @@ type storedPost struct {
 
 const hookNotice = "added the webhook "
 
-// HashOf makes the hash of a token, an invite or a reset link out of a number.
+// HashOf derives the hash of a token, invite or reset link from a number.
 func HashOf(n uint64) (hash chat.InviteHash) {
 	binary.BigEndian.PutUint64(hash[:], n)
 	return hash
 }
 
-// Tokens lists the hashes of all that were ever in force, the newest last.
+// Tokens returns the hashes of all tokens that were ever valid, oldest first.
 func (m *Model) Tokens() []chat.InviteHash { return m.tokens }
 
-// Holder finds the program that has a token at a position, or gives nil.
+// Holder returns the bot or webhook that has a token at a log position, or nil.
 func (m *Model) Holder(hash chat.InviteHash, pos uint64) *Program {
 	return first(m.programs, func(p *Program) bool { return hash != chat.InviteHash{} && p.token.at(pos) == hash })
 }
 
 func (p *Program) hasToken(pos uint64) bool { return p != nil && p.token.at(pos) != chat.InviteHash{} }
 
-// Hooks lists the webhooks that work at a position.
+// Hooks returns the webhooks that have a valid token at a log position.
 func (m *Model) Hooks(pos uint64) []*Program {
 	return filter(m.programs, func(p *Program) bool { return p.Room != nil && p.hasToken(pos) })
 }
 
-// RoomOfHook returns the room of a webhook, also of one that has ended, or nil.
+// RoomOfHook returns the room of a webhook, even a revoked one, or nil.
 func (m *Model) RoomOfHook(id chat.UID) *Conversation {
 	if p := first(m.programs, func(p *Program) bool { return p.Account.UID == id }); p != nil {
 		return p.Room
@@ -66,8 +69,8 @@ func (m *Model) RoomOfHook(id chat.UID) *Conversation {
 	return nil
 }
 
-// Posted lists the entries in which a post with a key took effect. There are several only if the key was
-// forgotten in between.
+// Posted returns the entries in which a post with a key took effect. There are several only if the key was forgotten in
+// between.
 func (p *Program) Posted(key chat.PostKey) (entries []uint64) {
 	for _, post := range p.posts {
 		if post.key == key {
@@ -77,7 +80,7 @@ func (p *Program) Posted(key chat.PostKey) (entries []uint64) {
 	return entries
 }
 
-// forgotten is the entry of the last post whose key is no longer kept, or 0.
+// lastForgottenPost returns the index of the last post whose key is no longer remembered, or 0.
 func (m *Model) forgotten(p *Program) uint64 {
 	if n := len(p.posts) - m.sizes.KeptPosts; n > 0 {
 		return p.posts[n-1].index
@@ -85,27 +88,29 @@ func (m *Model) forgotten(p *Program) uint64 {
 	return 0
 }
 
-// IsProgram says that the account is a bot, or only stands over the messages of a program.
+// IsProgram reports whether the account is a bot, or labels the messages of a webhook or integration.
 func (a *Account) IsProgram() bool { return a.program != nil }
 
 func (a *Account) neverLived() bool { return a.since == a.until }
 
-// addAuthor makes an account that never lives.
+// addAuthor creates an author-only account, which labels messages but never exists as a user.
 func (m *Model) addAuthor(name string) *Account {
 	a := &Account{UID: chat.UID(m.at.Index), Name: name, key: lower(name), span: span{m.at.Index, m.at.Index}}
 	m.accounts = append(m.accounts, a)
 	return a
 }
 
-// authorsCalled lists the accounts of a name that never lived, labels first, and then its bearers.
+// authorsCalled returns the accounts with a name: webhook and integration labels, then other author-only accounts, then
+// real accounts.
 func (m *Model) authorsCalled(name string) []*Account {
 	authors := filter(m.accounts, func(a *Account) bool { return a.neverLived() && a.key == lower(name) })
 	return slices.Concat(filter(authors, (*Account).IsProgram),
 		filter(authors, func(a *Account) bool { return !a.IsProgram() }), m.bearers(name))
 }
 
-// authorsMeant lists those whom a reader's search for a name means at a position: the last who has got it, and unless
-// that is a living person, all others of that name that never lived. A guest sees the webhooks of its rooms.
+// resolveAuthors returns the authors that a name in a search refers to at a log position. That is the last account with
+// the name and, unless it is an existing human user, all author-only accounts with the name. A guest can see the
+// webhooks of their own rooms.
 func (m *Model) authorsMeant(reader *Account, name string, pos uint64) (uids []chat.UID) {
 	all := filter(m.authorsCalled(name), func(a *Account) bool { return a.since <= pos })
 	if len(all) == 0 {
@@ -129,7 +134,7 @@ func (m *Model) markProgram(a *Account, hash chat.InviteHash) *Program {
 	return a.program
 }
 
-// setToken takes a program that may be nil.
+// setToken sets a program's token, or revokes it if hash is zero. p may be nil.
 func (m *Model) setToken(p *Program, hash chat.InviteHash) {
 	if p == nil {
 		return
@@ -149,7 +154,7 @@ func (v *Conversation) ownedBy(a *Account, pos uint64) bool {
 	return member != nil && member.owner.at(pos)
 }
 
-// hasAllHooks counts revoked webhooks too.
+// atHookLimit reports whether an account has reached its webhook limit, which includes revoked webhooks.
 func (m *Model) hasAllHooks(a *Account) bool {
 	return count(m.programs, func(p *Program) bool { return p.Room != nil && p.Maker() == a }) >= m.sizes.OwnHooks
 }
@@ -267,7 +272,7 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 	return r
 }
 
-// setPassword is that of an administrator or an operator. A bot has a token instead.
+// setPassword sets a password on behalf of an administrator or operator. It rejects bots, which use tokens.
 func (m *Model) setPassword(by *Account, name string) chat.Result {
 	if a := m.Named(name, Now); a != nil && a != by && a.IsProgram() {
 		return refusal(chat.IsBot)
@@ -277,8 +282,8 @@ func (m *Model) setPassword(by *Account, name string) chat.Result {
 	return m.manage(by, name, m.resetPassword)
 }
 
-// storePost stores only the first post with a key. The maker of a webhook answers for it, also with a
-// daily limit for all of them.
+// storePost applies a post, once per idempotency key. A webhook's posts depend on its maker, who must not be suspended
+// and has one daily limit for all their webhooks.
 func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Result {
 	m.want.checker = ofPrograms
 	m.at.Date = c.Date
@@ -307,7 +312,8 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	}
 	m.metIf(r.Code != chat.OK, coverage.PostRefusedInLog)
 	if r.Code != chat.OK {
-		r.UID = when(outcome.Result.UID != 0, p.Account.UID) // a refusal need not name the program
+		// An error need not identify the program.
+		r.UID = when(outcome.Result.UID != 0, p.Account.UID)
 		return r
 	}
 	m.observer.Met(cmp.Or(when(p.Room != nil, coverage.HookPosted), coverage.BotPosted))
@@ -318,7 +324,7 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 	return m.PostResult(m.want.message)
 }
 
-// PostResult is that of a post that is stored, and of all its repeats.
+// PostResult returns the result of a stored post, which all its retries also get.
 func (m *Model) PostResult(msg *Message) chat.Result {
 	r := chat.Result{UID: msg.Author, Conversation: msg.Conversation, Seq: msg.Seq}
 	if v := m.Conversation(msg.Conversation); v != nil && v.IsDirect() {
@@ -342,13 +348,13 @@ func (m *Model) sendPost(e *Entry, p *Program, c chat.Post) chat.Result {
 	return r
 }
 
-// Decided gives the command of an entry and its result. The command is nil if the entry has none that ran.
+// Decided returns an entry's command and its result. The command is nil if the entry ran none.
 func (m *Model) Decided(index uint64) (chat.Command, chat.Result) {
 	e := cmp.Or(m.entry(index), &entry{})
 	return e.command, e.result
 }
 
-// Relayed says that the message came without a device: in a post or an import.
+// Relayed reports whether the message came from a post or an import rather than from a device.
 func (m *Model) Relayed(msg *Message) bool {
 	switch m.entry(msg.Index).command.(type) {
 	case chat.Post, chat.ImportMessage:
@@ -357,8 +363,8 @@ func (m *Model) Relayed(msg *Message) bool {
 	return false
 }
 
-// ScheduledTwice says that a bot has scheduled the message, and has repeated that call after its key was forgotten.
-// The checker "programs" compares how often a call took effect with how often it was made.
+// ScheduledTwice reports whether a bot scheduled the message and retried that call after its key was forgotten. The
+// "programs" checker compares how often a call took effect with how often it was made.
 func (m *Model) ScheduledTwice(msg *Message) bool {
 	if msg.item == nil || !msg.item.Writer.IsProgram() {
 		return false

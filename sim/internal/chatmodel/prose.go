@@ -1,10 +1,11 @@
 package chatmodel
 
-// The parts of a text in which a name is a mention, by docs/reference/message-syntax.md.
+// This file finds the parts of a text in which a name counts as a mention, as specified in
+// docs/reference/message-syntax.md.
 
 import "strings"
 
-// prose gives a text with a space in the place of each piece of code and each link.
+// prose returns text with each code span, code block and link replaced by a space.
 func prose(text string) string {
 	kept := []byte{' '}
 	for text != "" {
@@ -15,7 +16,8 @@ func prose(text string) string {
 		case text[0] == '`':
 			rest = strings.TrimLeft(text, "`")
 			kept = append(kept, ' ')
-		case text[0] == '@' && strings.IndexByte(alphanumeric, kept[len(kept)-1]) < 0: // no link begins within a name
+		case text[0] == '@' && strings.IndexByte(alphanumeric, kept[len(kept)-1]) < 0:
+			// A link can't start inside a name.
 			rest = strings.TrimLeft(text[1:], alphanumeric+punctuation)
 			kept = append(kept, text[:len(text)-len(rest)]...)
 		default:
@@ -77,7 +79,7 @@ func cutLabelledLink(text string) (rest string, found bool) {
 	return "", false
 }
 
-// cutAny removes one of the prefixes, in any case.
+// cutAny removes the first matching prefix, ignoring case.
 func cutAny(text string, prefixes ...string) (rest string, found bool) {
 	for _, prefix := range prefixes {
 		if len(text) >= len(prefix) && lower(text[:len(prefix)]) == prefix {
@@ -87,7 +89,7 @@ func cutAny(text string, prefixes ...string) (rest string, found bool) {
 	return "", false
 }
 
-// isLatin knows the letters and accents beyond ASCII that core/chat/rules/conversations.md lists.
+// isLatin reports whether r is one of the non-ASCII letters and accents that core/chat/rules/conversations.md lists.
 func isLatin(r rune) bool {
 	within := func(first, last rune) bool { return first <= r && r <= last }
 	isAccent := within(0x300, 0x36f) || within(0x1ab0, 0x1aff) || within(0xfe20, 0xfe2f)

@@ -10,19 +10,19 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Company sign-in, by core/chat/rules/sign-in.md. Workloads draw only valid providers, addresses and names, and no
-// display names.
+// This file models SSO, as specified in core/chat/rules/sign-in.md. Workloads use only valid providers, addresses and
+// names, and no display names.
 
 const byProvider = "your company's sign-in"
 
-// link ties an account to an identity. The zero value is none.
+// ssoLink links an account to an identity at the provider. The zero value means no link.
 type link struct {
 	issuer, subject  string
 	matched, removed bool
 	standing         standing
 }
 
-// Provider returns the company's provider, or zero if none is set.
+// Provider returns the identity provider, or zero if none is set.
 func (m *Model) Provider() chat.Provider { return m.provider }
 
 func (m *Model) isLinked(a *Account, pos uint64) bool {
@@ -35,7 +35,7 @@ func (m *Model) mustLink(a *Account, pos uint64) bool {
 		!m.isLinked(a, pos)
 }
 
-// Subject is who an account is at the present provider, or empty. The account may be nil.
+// Subject returns an account's subject at the current identity provider, or "". a may be nil.
 func (m *Model) Subject(a *Account) string {
 	if a == nil || !m.isLinked(a, Now) {
 		return ""
@@ -43,7 +43,7 @@ func (m *Model) Subject(a *Account) string {
 	return a.link.now().subject
 }
 
-// HasRefreshToken says that the leader has a refresh token with which it can ask the provider about the account.
+// HasRefreshToken reports whether the leader has a refresh token with which to check the account at the provider.
 func (a *Account) HasRefreshToken() bool { return len(a.tokens) > 0 && a.Lives() }
 
 func (m *Model) linkedTo(subject string) *Account {
@@ -102,7 +102,8 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 	return chat.OK
 }
 
-// refuseRequirement says why the setting company-sign-in cannot become required. An administrator must be linked first.
+// refuseRequirement returns the reason why company-sign-in can't be set to "required", or chat.OK. An administrator
+// must be linked first.
 func (m *Model) refuseRequirement() chat.Code {
 	tried := first(m.accounts, func(a *Account) bool {
 		return a.isWarned() && m.isLinked(a, Now) && !a.link.now().removed
@@ -111,7 +112,7 @@ func (m *Model) refuseRequirement() chat.Code {
 		cmp.Or(when(m.provider.Issuer == "", chat.NoProvider), when(tried == nil, chat.LinkNeeded)))
 }
 
-// matches says that a rule of the provider admits the claims.
+// matchesRule reports whether one of the provider's admission rules matches the claims.
 func (m *Model) matches(c chat.Claims) bool {
 	p := &m.provider
 	return p.Everybody || slices.Contains(p.Domains, c.Domain) || count(p.Groups, func(g string) bool {
@@ -119,7 +120,7 @@ func (m *Model) matches(c chat.Claims) bool {
 	}) > 0
 }
 
-// passes says that the claims match, or that the provider has no rules.
+// passesRules reports whether the claims match an admission rule, or the provider has no rules.
 func (m *Model) passes(c chat.Claims) bool {
 	return m.matches(c) || len(m.provider.Domains)+len(m.provider.Groups) == 0
 }
@@ -139,8 +140,8 @@ func (m *Model) refuseIdentity(a *Account, c chat.Claims) chat.Code {
 		when(a.link.now().matched && !m.passes(c), chat.NotAdmitted))
 }
 
-// admission finds the account for an identity that is not linked, or nil for a new one. It also gives the
-// invite that is used up.
+// admission returns the account to link a new identity to, or nil if an account must be created. It also returns the
+// invite that this uses.
 func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invite, chat.Result) {
 	if r := m.refuseAddress(c); r.Code != chat.OK {
 		return nil, nil, r
@@ -173,7 +174,7 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 	return nil, v, chat.Result{}
 }
 
-// mayBeLeaver says that the account is a suspended person's, has no link, and shares a name with the claims.
+// mayBeLeaver reports whether the account is a suspended, unlinked user's and shares a name with the claims.
 func (m *Model) mayBeLeaver(a *Account, c chat.Claims) bool {
 	if !a.Lives() || !a.Suspended || a.IsProgram() || m.isLinked(a, Now) {
 		return false

@@ -10,16 +10,17 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Refresh tokens and doubt, by core/chat/rules/sign-in.md. The model believes the leader that a refusal is final. The
-// checker "sign-in" does not.
+// This file models SSO refresh tokens and unconfirmed sign-ins, as specified in core/chat/rules/sign-in.md. The model
+// trusts the leader's decision that a rejection is final. The "sign-in" checker verifies that decision.
 
-// refreshToken is the token of one session at the provider. Its times are 0 if there are none.
+// refreshToken is the refresh token of one session at the provider. Unset times are 0.
 type refreshToken struct {
-	version          uint64 // the entry that brought it, or the last answer about it
-	of               proof  // zero while the token is one of level Upkeep
+	version          uint64 // index of the entry that added it, or of its last refresh result
+	of               proof  // zero for a token stored at level Upkeep
 	loggedOut        bool
 	checked, expires int64
-	doubt, refused   int64 // the first failure since it was checked, and the first refusal
+	// These are the times of the first failure and the first rejection since the last successful check.
+	doubt, refused int64
 }
 
 func (t *refreshToken) covers(p proof) bool {
@@ -33,16 +34,18 @@ func (a *Account) newestToken() *refreshToken {
 	return a.tokens[len(a.tokens)-1]
 }
 
-// NewestToken is the entry that brought the account's newest refresh token or the last answer about it, or 0.
+// NewestToken returns the index of the entry that added the account's newest refresh token or recorded its last refresh
+// result, or 0.
 func (a *Account) NewestToken() uint64 { return a.newestToken().version }
 
-// InDoubt says that the last renewal of that token has failed.
+// InDoubt reports whether the last refresh of the account's newest token failed.
 func (a *Account) InDoubt() bool { return a.HasRefreshToken() && a.newestToken().doubt != 0 }
 
-// UnconfirmedMax is that setting, in nanoseconds.
+// UnconfirmedMax returns the unconfirmed-max setting, in nanoseconds.
 func (m *Model) UnconfirmedMax() int64 { return period(m.Setting("unconfirmed-max")) }
 
-// tokensOf gives a token of level Upkeep its session, once level Continuity is in force.
+// tokensOf returns an account's refresh tokens. From level Continuity on, it first assigns a session to a token that
+// was stored at level Upkeep.
 func (m *Model) tokensOf(a *Account) []*refreshToken {
 	if t := a.newestToken(); t.of.way != chat.ByProvider && m.Level() >= chat.Continuity {
 		t.of.way = chat.ByProvider
@@ -72,7 +75,7 @@ func (m *Model) dropToken(a *Account, removed bool) {
 	a.link.set(m.at.Index, l)
 }
 
-// confirmLink notes that the provider has accepted the person, and given or renewed a token.
+// confirmLink records that the provider has accepted the user, and issued or refreshed a token.
 func (m *Model) confirmLink(a *Account, c chat.Claims, t *refreshToken) {
 	l := a.link.now()
 	l.matched = l.matched || (c.Subject != "" && m.matches(c))
@@ -222,7 +225,8 @@ func (m *Model) logOutToken(a *Account, ends func(proof) bool) {
 	}
 }
 
-// endSignIns ends the devices and grants that go back to certain proofs. It counts the devices that were not fenced.
+// endSignIns revokes the devices and grants that derive from matching proofs. It returns how many of the devices were
+// not fenced.
 func (m *Model) endSignIns(a *Account, ends func(proof) bool) (n uint64) {
 	for _, d := range filter(a.Devices, func(d *Device) bool { return ends(d.proof) }) {
 		n += when(!d.fenced.now(), uint64(1))

@@ -13,18 +13,18 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// Call is a call as it came to a server.
+// Call is a call as a server received it.
 type Call struct {
 	*replica.Call
-	Applied uint64 // by that server then
-	Told    uint64 // the latest entry of which anybody had heard by then
-	Only    bool   // no other attempt can have brought its command into the log
+	Applied uint64 // the server's applied index when the call arrived
+	Told    uint64 // the highest index that anyone had been told of by then
+	Only    bool   // no other attempt can have put the command in the log
 
-	TimeAt  func(pos uint64) int64 // the cluster time of an entry
-	Elapsed time.Duration          // on the server's clock, since it came to be at Applied
+	TimeAt  func(pos uint64) int64 // returns an entry's cluster time
+	Elapsed time.Duration          // server clock time since it reached Applied
 }
 
-// Replied looks at a reply of the present step.
+// Replied checks a reply in the current step.
 func (s *Server) Replied(c Call, r *replica.Reply) {
 	switch {
 	case r.Class != session.Applied && r.Class != session.Rejected:
@@ -41,8 +41,8 @@ func (s *Server) Replied(c Call, r *replica.Reply) {
 	}
 }
 
-// result demands the result of the entry that a reply names. That it names the right one is for the
-// checker of sessions.
+// checkResult checks that a reply has the result of the entry that it names. The session checker verifies that it names
+// the right entry.
 func (s *Server) result(c Call, r *replica.Reply) {
 	m := s.model
 	index := uint64(r.Pos.Index)
@@ -53,8 +53,8 @@ func (s *Server) result(c Call, r *replica.Reply) {
 	wrong := func(rule, got, want string) {
 		m.broken(ofAnswers, s.name+" "+rule, "entry", m.entryText(index), "got", got, "expected", want)
 	}
-	// The first message has a warning about the partner. Only an older server, or one that does not know the device any
-	// more, repeats a recorded one about the sender.
+	// The result of a first message warns if the recipient's name was reused. Only an older server, or one that no
+	// longer knows the device, may return a recorded warning about the sender instead.
 	want := e.result
 	hasWarning := want.Recreated != 0 && want.Seq != 0
 	if v, d := m.Conversation(want.Conversation), m.devices[chat.DeviceID(c.Device)]; hasWarning && !s.older &&
@@ -73,13 +73,13 @@ func (s *Server) result(c Call, r *replica.Reply) {
 	}
 }
 
-// warning is the date of which the first message of a direct conversation warns an account.
+// namesakeDate returns the date for the name reuse warning that a gets with the first message of a direct conversation.
 func warning(v *Conversation, a *Account) int64 {
 	return when(v.Partner(a) != a, v.Partner(a).recreated)
 }
 
-// respelled is the name of the account that a command names, if the command spells it otherwise and its
-// device may know.
+// canonicalName returns the name of the account that a command refers to, if the command spells it differently and the
+// caller can see the account. Otherwise it returns "".
 func (m *Model) respelled(call Call, pos uint64) string {
 	asked := ""
 	switch c := call.Command.(type) {
@@ -101,7 +101,7 @@ func (m *Model) respelled(call Call, pos uint64) string {
 	return ""
 }
 
-// answer demands exactly what the device may see at the position that the reply names.
+// checkQuery checks that a reply contains exactly what the device may see at the reply's log position.
 func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 	m := s.model
 	pos := uint64(r.Pos.Index)
@@ -109,12 +109,14 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 		m.broken(ofAnswers, s.name+" "+rule, "query", m.queryText(d, c.Query, pos), "got", got, "expected", want)
 	}
 	switch c.Query.(type) {
-	case replica.Barrier, replica.Require, replica.Operate, replica.Change: // they need no device
+	case replica.Barrier, replica.Require, replica.Operate, replica.Change:
+		// These queries need no device.
 		return
-	case replica.TryNotify: // its answer comes later than its rights are checked: see the checker "notifications"
+	case replica.TryNotify:
+		// The response comes after the permission check, so the "notifications" checker verifies it instead.
 		return
 	}
-	// it answers when it has counted
+	// A preview is sent only when counting has finished, so the device may have lost access in between.
 	if q, ok := c.Query.(replica.PreviewErasure); ok && r.Preview != nil && (d.MayRead(pos) || d.MayRead(c.Applied)) {
 		s.previewed(d.Account, q, c, r)
 		return
@@ -128,7 +130,8 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 	want, known := m.expected(d, c.Query, pos)
 	switch q := c.Query.(type) {
 	case replica.History:
-		if s.older { // it reads no rooms: it ignores an id, and takes "#ops" for an account's name
+		// An older server has no rooms: it ignores an ID, and treats "#ops" as an account name.
+		if s.older {
 			want = m.directHistory(d.Account, q, pos, nil)
 		}
 	case replica.Typing:
@@ -141,7 +144,7 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 	case replica.PreviewErasure:
 		s.previewed(d.Account, q, c, r)
 		return
-	case replica.ShowNotify, replica.ShowEmail, replica.ListErased: // they are never refused
+	case replica.ShowNotify, replica.ShowEmail, replica.ListErased: // never rejected
 	case replica.ListInvites:
 		want.code = when(!d.Account.admin.at(pos), chat.NotAdmin)
 	default:
@@ -159,20 +162,20 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 	s.tellsMentionsIn(d.Account, r)
 }
 
-// A difference is the first thing in which an answer is wrong.
+// A difference describes the first mismatch between a response and the expected response.
 type difference struct{ got, want string }
 
 func differ[T comparable](got, want T, text func(*T) string) *difference {
 	if got == want {
 		return nil
 	}
-	// Only now do they go to the heap.
+	// Copy the values, so that they escape to the heap only on this path.
 	a := got
 	b := want
 	return contrast(a, b, text(&a), text(&b))
 }
 
-// contentsDiffer is differ for structs that hold lists.
+// contentsDiffer is differ for structs that contain slices.
 func contentsDiffer[T any](got, want *T) *difference {
 	if a, b := fields(got), fields(want); a != b {
 		return contrast(got, want, a, b)
@@ -180,7 +183,7 @@ func contentsDiffer[T any](got, want *T) *difference {
 	return nil
 }
 
-// contrast names the fields that differ first, because a card cuts long lines.
+// contrast puts the differing fields first, because a failure report truncates long lines.
 func contrast[T any](got, want T, gotText, wantText string) *difference {
 	gotText, wantText = describe.Contrast(got, want, gotText, wantText)
 	return &difference{gotText, wantText}
@@ -333,12 +336,12 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	); diff != nil {
 		return diff
 	}
-	// A lost run of replies shows only if one of them would be on the page. Beyond the page they pass for
-	// further messages.
+	// A lost row for a run of replies is detectable only if one of them would be on the page. Beyond the page, the
+	// server takes them for further messages.
 	if t.More != want.More && (!t.More || s.lostDuring(c, "reply_run", uint64(t.Conversation)) == nil) {
 		return differ(t.More, want.More, moreText)
 	}
-	// Names and activities are added when the messages have been read.
+	// Servers add names and activities after reading the messages, so these may come from a later position.
 	diff := s.leastDifference(pos, func(pos uint64) *difference {
 		if diff := s.activitiesDifference(d, r, want.Messages, pos); diff != nil {
 			return diff
@@ -356,7 +359,8 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 		}
 		return listsDiffer(t.Authors, authors, func(name *string) string { return "the author " + *name })
 	})
-	// A page that an edit overtakes moves to a later position, and keeps its warning.
+	// If an edit commits while a page is being read, the page moves to a later position but keeps its name reuse
+	// warning.
 	overtaken := slices.ContainsFunc(t.Messages, func(msg chat.Message) bool { return msg.Edited > c.Applied })
 	for at := pos; !m.warnsOf(t.Namesake, a, m.Account(t.Members[1]), at); at-- {
 		if !overtaken || at <= c.Applied {
@@ -368,8 +372,8 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	return diff
 }
 
-// activitiesDifference demands that a page has the activities of a position, and that its reader may still see them
-// then. A page may have none if its conversation had none at the answer's own position.
+// activitiesDifference checks that a page has the activities at pos, and that its reader may still see them there. A
+// page may have no activities if its conversation had none at the response's own position.
 func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.Message, pos uint64) *difference {
 	m := s.model
 	got := r.Thread.Messages
@@ -391,8 +395,8 @@ func (s *Server) activitiesDifference(d *Device, r *replica.Reply, texts []chat.
 	return nil
 }
 
-// invitesDifference takes the server's cluster time from the list: it runs on from that of its last entry. An empty
-// list can only be compared with the invites that outlast the longest leap of a clock.
+// invitesDifference infers the server's cluster time from the list, because time advances after the last entry. An
+// empty list can be compared only with the invites that outlast the longest clock jump.
 func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64, entryTime int64) *difference {
 	earliest := entryTime - int64(time.Millisecond) // a drifting clock may step back a little
 	time := m.at.Time + 100*day
@@ -404,15 +408,16 @@ func (m *Model) invitesDifference(got []chat.OpenInvite, pos uint64, entryTime i
 	return listsDiffer(got, m.openInvites(pos, time), fields)
 }
 
-// search is one that has asked the index. Searches are told apart by their words.
+// search is a search that has queried the index. Searches are identified by their words.
 type search struct {
 	replica.Match
 	replica.Matched
-	lost []uint64 // those of its entries whose message a fault had taken from the disk while the search was under way
+	// lost holds the matching entries whose messages a fault had removed from disk while the search was running.
+	lost []uint64
 }
 
-// Lacks says which messages a fault has taken from the server's disk, as of the present step. A search may leave these
-// out: a server cannot tell them from entries that the index names wrongly. Every other read must notice the loss.
+// Lacks records which messages a fault has removed from the server's disk, as of the current step. A search may omit
+// them, because a server can't distinguish them from wrong index entries. Every other read must detect the loss.
 func (s *Server) Lacks(lost func(entry uint64) bool) {
 	for _, x := range s.searches {
 		for _, entry := range x.Entries {
@@ -423,8 +428,8 @@ func (s *Server) Lacks(lost func(entry uint64) bool) {
 	}
 }
 
-// foundDifference compares the hits with the messages that the index has named and that the account may see when the
-// reply leaves.
+// foundDifference compares the hits with the messages that the index returned and that the account may see when the
+// reply is sent.
 func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) *difference {
 	m := s.model
 	pos := uint64(r.Pos.Index)

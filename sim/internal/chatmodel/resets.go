@@ -10,13 +10,13 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Ending devices, reset links and the lists of administrators, as docs/reference/administration.md and
-// docs/operating/security.md have them.
+// This file models signing out devices, reset links and administrators' lists, as specified in
+// docs/reference/administration.md and docs/operating/security.md.
 
-// resetLink is the link of an account. The zero value is none.
+// resetLink is an account's password reset link. The zero value means no link.
 type resetLink struct {
 	hash    chat.InviteHash
-	by      *Account // nil: an operator
+	by      *Account // the creator; nil for an operator
 	expires int64    // cluster time
 }
 
@@ -32,7 +32,7 @@ func (m *Model) createReset(by *Account, c chat.CreateReset) chat.Result {
 	return r
 }
 
-// refuseLink is the result of making a reset link or a rescue link.
+// refuseLink validates the creation of a reset link or rescue link, and returns the command's result.
 func (m *Model) refuseLink(by *Account, c chat.CreateReset, longest int64) chat.Result {
 	r := m.manage(by, c.Name, func(*Account) {})
 	switch a := m.Account(r.UID); {
@@ -74,7 +74,7 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 	return m.enter(e, nil, a, chat.Login{Label: c.Label})
 }
 
-// endResets ends the links that an account has made and, with own, the one for itself.
+// endResets revokes the reset links that an account created. If own is set, it also revokes the link for that account.
 func (m *Model) endResets(of *Account, own bool) {
 	for _, a := range m.accounts {
 		if a.reset.now().by == of || (own && a == of) {
@@ -83,7 +83,8 @@ func (m *Model) endResets(of *Account, own bool) {
 	}
 }
 
-// devicesOf finds the account whose devices a caller may see or end at a position. The caller is nil for an operator.
+// targetAccount returns the named account if the caller may list or sign out its devices at a log position. by is nil
+// for an operator.
 func (m *Model) devicesOf(name string, by *Account, pos uint64) (*Account, chat.Code) {
 	switch a := m.Named(name, pos); {
 	case by != nil && (name == "" || a == by):
@@ -131,10 +132,10 @@ func (m *Model) endAllDevices(a *Account, by string) {
 	}
 }
 
-// endDevice closes a device, and tells its feed who did that.
+// endDevice closes a device, and tells its feed who closed it.
 func (m *Model) endDevice(d *Device, by string) {
 	m.endFeed(d, chat.DeviceClosed, by)
-	d.fenced.set(m.at.Index, true) // so that closing it tells nothing more
+	d.fenced.set(m.at.Index, true) // keeps closeDevice from ending the feed again
 	m.closeDevice(d, chat.DeviceClosed)
 }
 
@@ -160,7 +161,7 @@ func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
 	return chat.Result{}
 }
 
-// loggedIn lists the devices of an account that may read at a position, the newest login first.
+// loggedIn returns the account's devices that may read at a log position, most recent login first.
 func (m *Model) loggedIn(a *Account, pos uint64) []*Device {
 	list := filter(a.everOpen, func(d *Device) bool { return d.MayRead(pos) })
 	slices.SortFunc(list, func(x, y *Device) int {
@@ -169,7 +170,7 @@ func (m *Model) loggedIn(a *Account, pos uint64) []*Device {
 	return list
 }
 
-// listRefusal says why a device does not get one of these lists.
+// listRefusal returns the error for a device or administrator list query, or chat.OK.
 func (m *Model) listRefusal(d *Device, query replica.Query, pos uint64) chat.Code {
 	if q, ok := query.(replica.ListDevices); ok {
 		_, code := m.devicesOf(q.Name, d.Account, pos)
@@ -178,7 +179,8 @@ func (m *Model) listRefusal(d *Device, query replica.Query, pos uint64) chat.Cod
 	return when(!d.Account.admin.at(pos), chat.NotAdmin)
 }
 
-// devicesDifference leaves out when each device was used: the model keeps no past of that.
+// devicesDifference compares a device list. It ignores idle times and presence, because the model keeps no history of
+// them.
 func (m *Model) devicesDifference(
 	from *Device, q replica.ListDevices, got *replica.DeviceList, pos uint64,
 ) *difference {
@@ -224,7 +226,7 @@ func (m *Model) roomsDifference(q replica.ListAllRooms, got []chat.RoomOverview,
 	return listsDifferBy(func(x, y chat.RoomOverview) bool { return fields(&x) == fields(&y) }, got, want, fields)
 }
 
-// overview leaves one account out of the owners, unless that is nil.
+// overview returns a room's summary for administrators. It omits but, which may be nil, from the owners.
 func (m *Model) overview(v *Conversation, but *Account, pos uint64) chat.RoomOverview {
 	r := chat.RoomOverview{ID: v.ID, Name: v.name.at(pos), Members: count(m.accounts, func(a *Account) bool {
 		return v.Member(a, pos) != nil

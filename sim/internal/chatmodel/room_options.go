@@ -8,11 +8,11 @@ import (
 	"parley/core/chat"
 )
 
-// A room's options, by core/chat/rules/conversations.md.
+// This file models room options, as specified in core/chat/rules/conversations.md.
 
 const ownersOnlyNotice = "let only owners begin messages"
 
-// setRoomOption takes nil for an operator.
+// setRoomOption applies a SetRoomOption. by is nil for an operator.
 func (m *Model) setRoomOption(by *Account, c chat.SetRoomOption) chat.Result {
 	v := m.room(c.Room, Now)
 	switch {
@@ -36,8 +36,8 @@ func (m *Model) setRoomOption(by *Account, c chat.SetRoomOption) chat.Result {
 	return chat.Result{Conversation: v.ID, Seq: v.Last()}
 }
 
-// allowsAutoJoin says that AutoJoin may be set to this value. A private room lacks the option, and
-// #general keeps it on.
+// allowsAutoJoin reports whether AutoJoin may be set to this value. Private rooms don't have the option, and #general
+// always has it on.
 func (v *Conversation) allowsAutoJoin(on bool) bool { return !v.Private && (on || !v.IsGeneral()) }
 
 func (v *Conversation) repliesOnly(a *Account, pos uint64) bool {

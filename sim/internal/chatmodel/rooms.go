@@ -11,7 +11,7 @@ import (
 
 const general = "#general"
 
-// The notices that tell who made a room whose creator is not stored.
+// These notices identify the creator of a room whose creator is not stored.
 const (
 	createdNotice  = "created the room"
 	archivedNotice = "archived the room"
@@ -19,19 +19,19 @@ const (
 
 func isRoomName(name string) bool { return strings.HasPrefix(name, "#") }
 
-// IsGeneral says that the room has the name of the one that new accounts join.
+// IsGeneral reports whether the room is #general, which new accounts join.
 func (v *Conversation) IsGeneral() bool { return v.key.now() == general }
 
-// ofCluster says that the room counts against no account.
+// isSystemRoom reports whether the room belongs to the cluster, and so counts against no account's limits.
 func (v *Conversation) ofCluster() bool { return v.IsGeneral() || v.key.now() == warningRoom }
 
-// Active says that the conversation is a room, and not archived at a position.
+// Active reports whether the conversation is a room or group DM that is not archived at a log position.
 func (v *Conversation) Active(pos uint64) bool {
 	return !v.IsDirect() && v.exists(pos) && !v.archived.at(pos)
 }
 
-// ManagedBy says that an account is an owner at a position, or an administrator while the room has no owner. Nobody
-// manages a group.
+// ManagedBy reports whether an account is an owner at a log position, or an administrator while the room has no owner.
+// Nobody manages a group DM.
 func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
 	owners := filter(v.memberships, func(member *Membership) bool {
 		return member.has(pos) && member.owner.at(pos) && !member.Account.ownsNothing.at(pos)
@@ -40,16 +40,16 @@ func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
 	return standsIn || first(owners, func(member *Membership) bool { return member.Account == a }) != nil
 }
 
-// KnowsMakers says that servers know who made each room and membership, now and from now on. Below level
-// Teams they do not.
+// KnowsMakers reports whether servers know who created every room and membership, now and in future. They don't record
+// this below level Teams.
 func (m *Model) KnowsMakers() bool { return m.commandLevel >= chat.Teams && !m.olderRooms }
 
-// inviter is who made the membership for its member, or nil if nobody is known to have.
+// inviter returns the account that added the member, or nil if the member joined unaided or it is unknown.
 func (member *Membership) inviter() *Account {
 	return when(member.maker != member.Account, member.maker)
 }
 
-// room finds a room at a position, whoever may see it. Only an active one has a name.
+// room looks up a room at a log position, without an access check. Only active rooms can be found by name.
 func (m *Model) room(w chat.Where, pos uint64) *Conversation {
 	if w.ID != 0 {
 		v := m.Conversation(w.ID)
@@ -71,7 +71,7 @@ func (m *Model) openRoom(name string, private bool) *Conversation {
 	return v
 }
 
-// beginRooms puts level Rooms in force. What was said so far counts as read.
+// beginRooms performs the upgrade to level Rooms. All existing messages count as read.
 func (m *Model) beginRooms() {
 	for _, v := range m.conversations {
 		v.beforeMarks = true
@@ -96,7 +96,7 @@ func (m *Model) joinIfOpen(v *Conversation, a *Account) {
 	}
 }
 
-// refuseInRoom is for a message to a room or a group. v is nil if there is none.
+// refuseInRoom checks a message to a room or group DM. v is nil if it doesn't exist.
 func (m *Model) refuseInRoom(by *Account, v *Conversation, c chat.Send) chat.Result {
 	switch {
 	case !v.readableBy(by, Now), c.ToUID != 0 && uint64(c.ToUID) != uint64(v.ID):
@@ -113,7 +113,7 @@ func (m *Model) refuseInRoom(by *Account, v *Conversation, c chat.Send) chat.Res
 	return chat.Result{}
 }
 
-// sendToRoom sends to a room or a group. v is nil if there is none.
+// sendToRoom sends a message to a room or group DM. v is nil if it doesn't exist.
 func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) chat.Result {
 	if r := m.refuseInRoom(by, v, c); r.Code != chat.OK {
 		return r
@@ -123,7 +123,8 @@ func (m *Model) sendToRoom(e *Entry, by *Account, v *Conversation, c chat.Send) 
 	return m.withUnreached(r)
 }
 
-// quotedAuthor is whom a quoted reply mentions, or nil. The leader must have read the quoted message.
+// quotedAuthor returns the author whom a quoting reply mentions, or nil. The entry must carry the quoted message as
+// evidence.
 func (m *Model) quotedAuthor(e *Entry, by *Membership, c chat.Send) *Account {
 	if m.at.Level < chat.Teams || c.ReplyTo == 0 || c.Placement != chat.InConversation {
 		return nil
@@ -206,7 +207,8 @@ func (m *Model) changeRoom(by *Account, c chat.ChangeRoom) chat.Result {
 	return m.changeMember(v, by, user, c)
 }
 
-// refuseChange has the order of core/chat/rules/rooms.md. An outsider cannot tell a private room from none.
+// refuseChange checks a room change, in the order given in core/chat/rules/rooms.md. A non-member can't distinguish a
+// private room from one that doesn't exist.
 func (m *Model) refuseChange(v *Conversation, by, user *Account, op chat.RoomOp) chat.Code {
 	if v == nil || (v.archived.now() && op != chat.LeaveRoom) {
 		return chat.NoSuchRoom
@@ -266,7 +268,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 	return r
 }
 
-// announce tells a private room of a change of members. That alone makes it unread for nobody.
+// announce posts a membership notice in a private room. The notice alone doesn't make the room unread for anyone.
 func (m *Model) announce(v *Conversation, by *Account, text string) {
 	m.observer.Met(coverage.MembersAnnounced)
 	for _, member := range v.Members {
@@ -296,7 +298,7 @@ func (m *Model) setOwner(member *Membership, owner bool) {
 	member.owner.set(m.at.Index, owner)
 }
 
-// dismiss ends a membership, and tells the feed if that has the join.
+// removeMember ends a membership. It adds an event to the feed only if the feed has the join event.
 func (m *Model) dismiss(member *Membership, removed bool) {
 	if v := member.In; member.announced {
 		if !member.upToDate() {
@@ -329,7 +331,7 @@ func (m *Model) endMembership(member *Membership) {
 	}
 }
 
-// Cleaning up. No world has the thousand rooms at which one command stops.
+// cleanRooms applies a CleanRooms. No simulation run reaches the default limit of 1,000 rooms per command.
 
 func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 	if c.Name == "" {
@@ -379,8 +381,8 @@ func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 		})}
 }
 
-// createdBy says that one of the accounts is known to have created a room. If the creator left below level Teams, that
-// is known only of a room that has nothing but the creator's notices of its creation and its end.
+// createdBy reports whether one of the accounts is known to have created the room. If the creator left below level
+// Teams, this is known only for a room that contains nothing but the creator's notices of creating and archiving it.
 func (v *Conversation) createdBy(accounts []*Account) bool {
 	if v.Creator != nil || v.ofCluster() || v.Source != "" {
 		return slices.Contains(accounts, v.Creator)
@@ -391,12 +393,13 @@ func (v *Conversation) createdBy(accounts []*Account) bool {
 	return slices.Contains(accounts, founder) && hasOnlyNotices
 }
 
-// invitedBy takes the room's creator for the inviter where nobody is known to have made the membership.
+// invitedBy reports whether one of the accounts added the member. If the inviter is unknown, it assumes the room's
+// creator.
 func (member *Membership) invitedBy(accounts []*Account) bool {
 	return slices.Contains(accounts, member.inviter()) || (member.maker == nil && member.In.createdBy(accounts))
 }
 
-// dismissSilent ends those memberships that are due and have no message, and counts them.
+// removeSilent ends up to most matching memberships whose members have written no message, and returns their number.
 func (m *Model) dismissSilent(list []*Membership, most int, removed bool, due func(*Membership) bool) uint64 {
 	list = filter(list, func(member *Membership) bool { return due(member) && !member.hasWritten() })
 	list = list[:min(len(list), most)]
@@ -420,7 +423,8 @@ func (m *Model) archiveAll(most int, due func(*Conversation) bool) uint64 {
 	return uint64(len(list))
 }
 
-// archiveExcess follows the deletion of an account that has more active rooms than the limit, also where that is off.
+// archiveExcess archives a deleted account's empty rooms if it has more active rooms than max-rooms, even if that limit
+// is disabled.
 func (m *Model) archiveExcess(a *Account) {
 	if m.at.Level >= chat.Teams && m.Usage("max-rooms", a, a, nil) > m.settings.limits["max-rooms"] {
 		m.archiveAll(len(m.rooms), func(v *Conversation) bool { return v.Creator == a && len(v.Members) == 0 })

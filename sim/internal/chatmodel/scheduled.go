@@ -9,43 +9,44 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// What writers do with scheduled messages, reminders and the ends of statuses, by core/chat/rules/later.md. All three
-// are items. scheduled_delivery.go has what happens when one is due, and scheduled_answers.go what its writer sees.
+// This file models the commands for scheduled messages, reminders and status expiries (together, items), as specified
+// in core/chat/rules/later.md. scheduled_delivery.go covers what happens when an item is due, and scheduled_queries.go
+// what its author sees.
 
-// Item is a scheduled message, a reminder or the end of a status, also after it has gone.
+// Item is a scheduled message, a reminder or a status expiry. The model keeps it after it has ended.
 type Item struct {
 	ID     chat.ScheduledID
 	Kind   chat.ScheduledKind
 	Writer *Account
 
-	// It goes to one of these. One's own reminder and a status have none.
-	Room    *Conversation // or a group
+	// The recipient is one of the next three fields. Personal reminders and status expiries have none.
+	Room    *Conversation // a room or group DM
 	Partner *Account
-	people  []*Account // of a group that did not exist when it was scheduled
+	people  []*Account // members of a group DM that didn't exist at scheduling time
 
 	span
-	to        string // the target's name at that time
+	to        string // the recipient's name at scheduling time
 	replyTo   uint64
 	placement chat.Placement
 	about     *Conversation
 	aboutSeq  uint64
 	created   int64
 	terms     past[Terms]
-	untold    news     // what its writer is yet to be told
-	sentTexts []string // that have become messages
+	untold    news     // what the author has yet to be told
+	sentTexts []string // texts that were sent as messages
 
-	groups  []*UserGroup // that its writer has mentioned
-	rewound bool         // since it was last sent
+	groups  []*UserGroup // user groups that the author mentioned
+	rewound bool         // rewound since it was last sent
 }
 
-// Terms are the parts of an item that change.
+// Terms holds the mutable fields of an item.
 type Terms struct {
 	State   chat.ScheduledState
 	Due     int64
 	Repeat  chat.Repeat
 	Body    string
 	Files   chat.FileIDs
-	Version uint64 // the entry of its writer's last change
+	Version uint64 // index of the author's last change
 
 	cause   chat.Code
 	label   string
@@ -55,31 +56,31 @@ type Terms struct {
 	leap    leap
 }
 
-// schedule is the cluster's part of scheduled items.
+// schedule is the cluster-wide state of scheduled items.
 type schedule struct {
-	items    []*Item // by id
-	debts    []*debt // the oldest first
+	items    []*Item // sorted by ID
+	debts    []*debt // pending notices, oldest first
 	hadDebts bool
 
-	confirmedAt    uint64 // the entry of the last restore's confirmation …
-	confirmedDate  int64  // … its date …
-	confirmedEpoch uint64 // … and the epoch that it names
+	confirmedAt    uint64 // index of the last restore confirmation
+	confirmedDate  int64  // date of the last restore confirmation
+	confirmedEpoch uint64 // epoch of the last restore confirmation
 }
 
 const (
 	longestReminder = 4000
 	furthestAhead   = 366 * dayMs
-	bytesPerItem    = 4096 // that an account's texts may have on average, at its limit
+	bytesPerItem    = 4096 // text budget per item that max-scheduled allows
 	reminderPrefix  = "Reminder: "
 )
 
-// Items lists those that exist, by id.
+// Items returns the existing items, sorted by ID.
 func (m *Model) Items() []*Item { return filter(m.later.items, (*Item).exists) }
 
-// EverItems lists all that ever were, by id.
+// EverItems returns all items, including ended ones, sorted by ID.
 func (m *Model) EverItems() []*Item { return m.later.items }
 
-// Item finds one that is or was, or gives nil.
+// Item returns an existing or ended item, or nil.
 func (m *Model) Item(id chat.ScheduledID) *Item {
 	return first(m.later.items, func(it *Item) bool { return it.ID == id })
 }
@@ -88,18 +89,18 @@ func (m *Model) itemsOf(a *Account, pos uint64) []*Item {
 	return filter(m.later.items, func(it *Item) bool { return it.Writer == a && it.has(pos) })
 }
 
-// At gives the item's terms at a position.
+// At returns the item's terms at a log position.
 func (it *Item) At(pos uint64) Terms { return it.terms.at(pos) }
 
-// IsOwnReminder says that the item reminds only its writer.
+// IsOwnReminder reports whether the item is a personal reminder, which only its author receives.
 func (it *Item) IsOwnReminder() bool { return it.Kind == chat.Reminder && it.to == "" }
 
 func (it *Item) exists() bool { return it != nil && it.until == 0 }
 
-// Repeats says that the item has more than one time.
+// Repeats reports whether the item is recurring.
 func (t Terms) Repeats() bool { return t.Repeat != chat.Repeat{} }
 
-// isOver says that a single own reminder has been sent, and waits to be put off or marked done.
+// isOver reports whether a one-off personal reminder has been sent, and is waiting to be snoozed or marked done.
 func (t Terms) isOver() bool { return t.State == chat.Reminded && t.Due == 0 }
 
 func (m *Model) setTerms(it *Item, t Terms) {
@@ -113,14 +114,14 @@ func (m *Model) noteItemsChanged(a *Account) {
 	}
 }
 
-// endItem also removes the files that no message has got.
+// endItem ends an item, and removes its files unless they are attached to a message.
 func (m *Model) endItem(it *Item) {
 	it.until = m.at.Index
 	m.noteItemsChanged(it.Writer)
 	m.removeFiles(func(f *File) bool { return f.item == it && f.Message == nil })
 }
 
-// endItemsOf follows the deletion of an account.
+// endItemsOf ends the items of a deleted account.
 func (m *Model) endItemsOf(a *Account) {
 	m.later.debts = filter(m.later.debts, func(d *debt) bool { return d.to != a })
 	for _, it := range slices.Backward(m.itemsOf(a, Now)) {
@@ -131,19 +132,19 @@ func (m *Model) endItemsOf(a *Account) {
 	}
 }
 
-// statusEnd finds the end of an account's status, or gives nil.
+// statusEnd returns an account's status expiry, or nil.
 func (m *Model) statusEnd(a *Account) *Item {
 	return first(m.itemsOf(a, Now), func(it *Item) bool { return it.Kind == chat.StatusEnd })
 }
 
-// dropStatusEnd follows a new status.
+// dropStatusEnd cancels an account's status expiry, which a new status makes obsolete.
 func (m *Model) dropStatusEnd(a *Account) {
 	if it := m.statusEnd(a); it != nil {
 		m.endItem(it)
 	}
 }
 
-// laterCommand runs a command about scheduled items. by is nil for the leader.
+// scheduleCommand runs a command about scheduled items. by is nil for the leader.
 func (m *Model) laterCommand(e *Entry, by *Account, cmd chat.Command, got *chat.Outcome) chat.Result {
 	m.want.checker = ofLater
 	switch c := cmd.(type) {
@@ -167,7 +168,7 @@ func (m *Model) laterCommand(e *Entry, by *Account, cmd chat.Command, got *chat.
 	return chat.Result{}
 }
 
-// fitsKind says that a command has only the fields that its kind takes.
+// hasValidFields reports whether a command sets only the fields that its kind allows.
 func fitsKind(c chat.Schedule) bool {
 	hasTarget := c.To != "" || c.ToUID != 0
 	isAbout := c.About != chat.Where{}
@@ -196,7 +197,8 @@ func isRepeat(r chat.Repeat) bool {
 	return isZoneName && isMinute && isCycle && hasDays
 }
 
-// refuseTime takes the leader's word only for the zone that some servers lack.
+// refuseTime validates a due time and recurrence. It trusts the leader's evidence only for the time zone that some
+// servers don't know.
 func (m *Model) refuseTime(e *Entry, kind chat.ScheduledKind, due int64, r chat.Repeat) chat.Result {
 	repeats := r != chat.Repeat{}
 	isUnknown := ZoneSpans(r.Zone, 0, 0) == nil || (r.Zone == newZone && e.Evidence.UnknownZone)
@@ -206,7 +208,7 @@ func (m *Model) refuseTime(e *Entry, kind chat.ScheduledKind, due int64, r chat.
 	return when(label != "", chat.Result{Code: chat.BadTime, Label: label, Date: m.at.Date})
 }
 
-// refuseItemText is for the text of a message or a reminder.
+// refuseItemText validates the text of a scheduled message or reminder.
 func (m *Model) refuseItemText(it *Item, body string) chat.Result {
 	switch {
 	case it.Kind == chat.ScheduledMessage || (body == "" && it.about == nil):
@@ -219,7 +221,7 @@ func (m *Model) refuseItemText(it *Item, body string) chat.Result {
 	return refusal(when(body != "", m.refuseBody(body)))
 }
 
-// refuseMore refuses one more item of an account, with a text of a length.
+// refuseAnotherItem checks one more item, with a text of the given length, against the limits.
 func (m *Model) refuseMore(a *Account, length int) chat.Result {
 	exceeds := func(limit string, have []*Item) chat.Result {
 		return when(m.settings.reached(limit, len(have)), m.settings.refusalBy(limit, chat.TooManyScheduled))
@@ -228,7 +230,7 @@ func (m *Model) refuseMore(a *Account, length int) chat.Result {
 		m.refuseBytes(a, length))
 }
 
-// refuseBytes refuses so many more bytes in an account's items.
+// refuseBytes checks whether an account's item texts may grow by more bytes.
 func (m *Model) refuseBytes(a *Account, more int) chat.Result {
 	most := bytesPerItem * m.settings.limits["max-scheduled"]
 	for _, it := range m.itemsOf(a, Now) {
@@ -267,7 +269,7 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 	return chat.Result{Seq: uint64(it.ID), Date: c.Due}
 }
 
-// bindItem finds what a new item names, or refuses it.
+// bindItem resolves the recipient or message that a new item refers to, or returns an error.
 func (m *Model) bindItem(e *Entry, it *Item, c chat.Schedule) chat.Result {
 	switch {
 	case c.Kind == chat.StatusEnd:
@@ -297,7 +299,7 @@ func (it *Item) asSend(c chat.Send, body string, files chat.FileIDs) chat.Send {
 	return c
 }
 
-// bindTarget refuses what a Send would be refused now, but for a full queue.
+// bindTarget resolves an item's recipient. It returns any error that a Send would get now, except a full queue.
 func (m *Model) bindTarget(e *Entry, it *Item, c chat.Send) chat.Result {
 	by := it.Writer
 	if _, code := m.filesOf(by, c, nil); code != chat.OK {
@@ -335,7 +337,7 @@ func (m *Model) bindTarget(e *Entry, it *Item, c chat.Send) chat.Result {
 	return m.refuseInRoom(by, it.Room, c)
 }
 
-// holdFiles gives an item these files, and removes its others.
+// holdFiles attaches these files to an item, and removes its other files.
 func (m *Model) holdFiles(it *Item, files chat.FileIDs) {
 	m.removeFiles(func(f *File) bool { return f.item == it && !slices.Contains(files.List(), f.file.ID) })
 	for _, id := range files.List() {
@@ -347,7 +349,7 @@ func (m *Model) holdFiles(it *Item, files chat.FileIDs) {
 	}
 }
 
-// ownItem finds an item on which its writer can still act, or gives nil.
+// ownItem returns an item that belongs to by and can still be changed, or nil.
 func (m *Model) ownItem(by *Account, id chat.ScheduledID) *Item {
 	it := m.Item(id)
 	if it == nil || it.Writer != by {
@@ -401,8 +403,8 @@ func (t Terms) pendingAt(due int64) Terms {
 	return t
 }
 
-// reschedule gives an item the terms that its writer has chosen. An entry that the leader has made for the old ones
-// then does nothing.
+// reschedule sets an item's terms at its author's request. An entry that the leader proposed for the old terms then has
+// no effect.
 func (m *Model) reschedule(it *Item, t Terms) chat.Result {
 	t.Version = m.at.Index
 	it.untold = ""

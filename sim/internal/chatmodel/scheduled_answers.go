@@ -10,9 +10,10 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// What a writer sees of scheduled items, and which of their texts must be gone. scheduled_rooms.go has what others see.
+// This file models what an author sees of their scheduled items, and which item texts must be erased.
+// scheduled_rooms.go covers what other users see.
 
-// listScheduled leaves out the limit on a page's bytes, which no world reaches.
+// listScheduled omits the limit on a page's size in bytes, which no simulation run reaches.
 func (m *Model) listScheduled(a *Account, q replica.ListScheduled, pos uint64) *replica.ScheduledList {
 	items, more := pageOf(filter(m.itemsOf(a, pos), func(it *Item) bool { return it.ID > q.After }), q.Limit, 100, 500)
 	list := &replica.ScheduledList{More: more}
@@ -44,8 +45,8 @@ func (m *Model) shownItem(it *Item, pos uint64) chat.Scheduled {
 	return s
 }
 
-// aboutName names the conversation of the message that a reminder is about. It is empty if the writer may
-// not read that message.
+// aboutName returns the name of the conversation that contains the message that a reminder refers to, or "" if the
+// reminder's author may not read that message.
 func (it *Item) aboutName(pos uint64) string {
 	v := it.about
 	switch {
@@ -68,8 +69,8 @@ func (m *Model) scheduledDifference(got, want *replica.ScheduledList) *differenc
 	return cmp.Or(listsDifferBy(sameItem, got.List, want.List, fields), differ(got.More, want.More, moreText))
 }
 
-// CompareItems says whether the last entry has changed the items of an account. If so, it demands that a state has the
-// same. A list shows a wrong item only if somebody asks in time.
+// CompareItems reports whether the last entry changed any account's items, and checks that s has the same items. List
+// queries alone would reveal a wrong item only if a client asked in time.
 func (m *Model) CompareItems(s *chat.State) bool {
 	for _, a := range m.want.itemsChanged {
 		m.compareItemsOf(a, s)
@@ -86,7 +87,8 @@ func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 		m.broken(ofLater, "an entry leaves other scheduled items than it should", "entry", m.entryText(m.at.Index),
 			"account", m.accountText(a.UID), "got", diff.got, "expected", diff.want)
 	}
-	// A later erasure would have the text purged too, so a search of the disks seldom finds that this one is missing.
+	// Check the purge request directly. A later erasure would purge this text too, so searching the disks would rarely
+	// reveal a missing request.
 	if s.LastErasure() != m.at.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool {
 		return t.Gone == m.at.Index
 	}) {
@@ -94,7 +96,7 @@ func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 	}
 }
 
-// toldItemChanges demands that a feed hears of each entry of the present step that changes its account's items.
+// checkItemPushes checks that a feed is notified of each entry in the current step that changes its account's items.
 func (s *Server) toldItemChanges(f *subscription) {
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
@@ -106,14 +108,15 @@ func (s *Server) toldItemChanges(f *subscription) {
 	}
 }
 
-// erasedItemTexts lists the texts that were replaced, cancelled or deleted with their account, and never
-// became a message.
+// erasedItemTexts returns the item texts that were never sent, and were replaced, cancelled or deleted with their
+// account.
 func (m *Model) erasedItemTexts() (list []ErasedText) {
 	for _, it := range filter(m.later.items, func(it *Item) bool { return it.Kind != chat.StatusEnd }) {
 		for i, t := range it.terms {
 			gone := it.until
 			if i+1 < len(it.terms) {
-				next := it.terms[i+1] // with the same version, it differs only by the name of a user group
+				// If the version is unchanged, the text differs only by a renamed user group.
+				next := it.terms[i+1]
 				gone = when(next.value.Body != t.value.Body && next.value.Version != t.value.Version, next.since)
 			}
 			if gone != 0 && t.value.Body != "" && !slices.Contains(it.sentTexts, t.value.Body) {
@@ -124,7 +127,7 @@ func (m *Model) erasedItemTexts() (list []ErasedText) {
 	return list
 }
 
-// ItemText says in words what an item is, and how it stands.
+// ItemText describes an item and its state for a failure report.
 func (m *Model) ItemText(it *Item) string {
 	t := it.At(Now)
 	return join(fmt.Sprintf("%d, a %s of %s", it.ID, fields(&it.Kind), m.accountText(it.Writer.UID)),

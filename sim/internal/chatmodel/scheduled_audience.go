@@ -10,21 +10,21 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The audience rule of core/chat/rules/later.md: when a scheduled item is due, either everyone whom it addresses is
-// alerted as their settings allow, or someone responsible is told why not.
+// This file models the audience rule of core/chat/rules/later.md: when a scheduled item is due, either everyone whom it
+// addresses is alerted as their settings allow, or someone responsible is told why not.
 //
-// The model decides whom an item addresses from the user groups that its writer meant, whatever they are called now.
-// Each of those people must either be mentioned in core's own outcome, or be explained by a debt. A debt must be paid
-// by a notice, and the deadlines of the checker "later" apply to it.
+// The model decides whom an item addresses from the user groups that its author meant, whatever they are called now.
+// Each of those users must either be mentioned in core's own outcome, or be explained by a dueNotice. The servers must
+// send each dueNotice within the deadlines of the "later" checker.
 
-// debt is a line that the servers owe somebody.
+// dueNotice is a line that the servers must send to a user in a notice.
 type debt struct {
 	to    *Account
-	about *Item    // for a program's post, an item that only describes it
+	about *Item    // a placeholder item for a bot's or webhook's post
 	says  []string // what the line must contain
 }
 
-// toldMiss is the last debt for a program's post.
+// missNotice is the last notice that a bot's or webhook's post missed someone. It suppresses duplicates.
 type toldMiss struct {
 	text string
 	time int64
@@ -37,10 +37,10 @@ func (m *Model) owe(to []*Account, about *Item, says ...string) {
 	}
 }
 
-// UsesScheduler says that the leader has had an item or a notice to look after.
+// UsesScheduler reports whether the leader has ever had a scheduled item or a notice to process.
 func (m *Model) UsesScheduler() bool { return len(m.later.items) > 0 || m.later.hadDebts }
 
-// takeDebts removes the debts that the next notice for an account must pay.
+// takeNotices removes and returns the lines that the account's next notice must contain.
 func (m *Model) takeDebts(a *Account) []*debt {
 	own := filter(m.later.debts, func(d *debt) bool { return d.to == a })
 	own = own[:min(len(own), linesInNotice)]
@@ -48,7 +48,7 @@ func (m *Model) takeDebts(a *Account) []*debt {
 	return own
 }
 
-// checkPaid takes the lines of a notice, which must end with one for each debt.
+// checkNoticeLines checks that a notice ends with one matching line for each dueNotice.
 func (m *Model) checkPaid(debts []*debt, lines []string) {
 	for i, d := range debts {
 		line := lines[max(len(lines)-len(debts)+i, 0)]
@@ -60,7 +60,7 @@ func (m *Model) checkPaid(debts []*debt, lines []string) {
 	}
 }
 
-// compareUntold demands that core intends to notify exactly those who are owed a notice.
+// compareNotices checks that core intends to notify exactly the users who are due a notice.
 func (m *Model) compareUntold(s *chat.State) {
 	var want []chat.UID
 	about := m.Awaiting(0)
@@ -86,7 +86,7 @@ func (a *Account) isActiveMember() bool {
 	return a.Lives() && !a.Suspended && !a.Guest() && !a.IsProgram()
 }
 
-// responsibleFor lists who hears about what an account schedules or posts.
+// responsibleFor returns the users to notify about what an account schedules or posts.
 func responsibleFor(a *Account) []*Account {
 	if !a.IsProgram() {
 		return []*Account{a}
@@ -106,7 +106,7 @@ func (m *Model) responsibleIn(v *Conversation, author *Account) []*Account {
 	return m.managers(v)
 }
 
-// managers lists the people who manage a room. No world has more than ten.
+// managers returns the users who manage a room. No simulation run has more than ten.
 func (m *Model) managers(v *Conversation) []*Account {
 	return filter(m.accounts, func(a *Account) bool { return a.isActiveMember() && v.ManagedBy(a, Now) })
 }
@@ -117,11 +117,11 @@ func (m *Model) groupsNamed(text string) []*UserGroup {
 	return filter(m.UserGroups(Now), func(g *UserGroup) bool { return slices.Contains(names, lower(g.Name())) })
 }
 
-// MeansUserGroup says that the item's writer has mentioned a user group that still exists.
+// MeansUserGroup reports whether the item's author mentioned the user group g, and g still exists.
 func (it *Item) MeansUserGroup(g *UserGroup) bool { return g.has(Now) && slices.Contains(it.groups, g) }
 
-// explainMissed checks the entry's message for the members of some groups and for some other people. It returns the
-// reasons why some are not alerted, as far as the author may know them.
+// explainMissed checks that the entry's message alerts the given users and group members. It returns the reasons why
+// some are not alerted, as far as the author may know them.
 func (m *Model) explainMissed(groups []*UserGroup, people []*Account, got *chat.Outcome) (why []string) {
 	v := m.Conversation(m.want.message.Conversation)
 	author := m.Account(m.want.message.Author)
@@ -147,13 +147,13 @@ func (m *Model) explainMissed(groups []*UserGroup, people []*Account, got *chat.
 	return why
 }
 
-// spelledOut returns the reasons that one line must contain: the first ten in alphabetical order.
+// firstReasons returns the reasons that a notice line must contain: the first ten in alphabetical order.
 func spelledOut(why []string) []string {
 	why = slices.Compact(slices.Sorted(slices.Values(why)))
 	return why[:min(len(why), 10)]
 }
 
-// checkAudience follows the message of an item that was due.
+// checkAudience applies the audience rule to the message that a due item has just sent.
 func (m *Model) checkAudience(it *Item, got *chat.Outcome) {
 	if m.at.Level < chat.Safeguards || it.IsOwnReminder() {
 		return
@@ -203,12 +203,13 @@ func (m *Model) addressesWriter(it *Item, v *Conversation, groups []*UserGroup) 
 	return isInGroup || (isCalled && !v.IsDirect())
 }
 
-// title is how a notice names the item.
+// title returns the words with which a notice names the item.
 func (it *Item) title() string {
 	return fmt.Sprintf("Scheduled %s %d ", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
 }
 
-// checkPost follows a program's post that has succeeded. Only user groups count, and the same news comes once a day.
+// checkPost applies the audience rule to a bot's or webhook's successful post. Only user group mentions count, and the
+// same notice is sent at most once a day.
 func (m *Model) checkPost(p *Program, got *chat.Outcome) {
 	msg := m.want.message
 	if m.at.Level < chat.Safeguards || msg == nil || msg.Notice {
@@ -228,7 +229,7 @@ func (m *Model) checkPost(p *Program, got *chat.Outcome) {
 	}
 }
 
-// followGroup comes before a user group gets another name, or with an empty name is deleted.
+// updateGroupMentions updates the items that mention a user group before it is renamed, or deleted if name is empty.
 func (m *Model) followGroup(g *UserGroup, name string) {
 	items := m.Items()
 	slices.SortStableFunc(items, func(x, y *Item) int { return cmp.Compare(x.Writer.UID, y.Writer.UID) })
@@ -250,8 +251,8 @@ func (m *Model) followGroup(g *UserGroup, name string) {
 	}
 }
 
-// withNewName replaces the mentions of old. One that also names somebody else, such as "@dev.", stays and gets the new
-// name after it.
+// withNewName replaces the mentions of old with name. An ambiguous mention such as "@dev.", which also names someone
+// else, is kept and followed by the new name.
 func (m *Model) withNewName(text, old, name string) string {
 	exists := func(name string) bool { return m.Named(name, Now) != nil || m.userGroup(name) != nil }
 	for i := strings.LastIndexByte(text, '@'); i >= 0; i = strings.LastIndexByte(text[:i], '@') {

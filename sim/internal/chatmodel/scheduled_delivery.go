@@ -11,11 +11,11 @@ import (
 	"parley/sim/plan"
 )
 
-// What happens to a scheduled item when it is due: it is sent, fails or is held, and its writer is told. The model
-// takes the date and the next time from the leader's entry. The checker "later" compares those with the servers' clocks
-// and with the calendar.
+// This file models what happens when a scheduled item is due: it is sent, fails or is held, and its author is notified.
+// The model takes the date and the next due time from the leader's entry. The "later" checker compares those with the
+// servers' clocks and the calendar.
 
-// news is what a notice must say of an item.
+// itemStatus is the phrase that a notice must contain about an item.
 type news string
 
 const (
@@ -25,11 +25,11 @@ const (
 	isInReview news = "is held for review"
 )
 
-// linesInNotice is how many items a notice names.
+// linesInNotice is the maximum number of items that one notice lists.
 const linesInNotice = 5
 
-// Awaiting gives the first item on which the leader has to act at a date, or nil: it is due, or its
-// writer or somebody else is yet to be told of it.
+// Awaiting returns the first item that the leader must act on at a date, or nil. The item is either due or has a
+// pending notice.
 func (m *Model) Awaiting(date int64) (next *Item) {
 	if len(m.later.debts) > 0 {
 		return m.later.debts[0].about
@@ -44,10 +44,10 @@ func (m *Model) Awaiting(date int64) (next *Item) {
 	return next
 }
 
-// SendRate is how many of one account's items may be sent in a second. 0: any number.
+// SendRate returns how many of one account's items may be sent per second, or 0 for no limit.
 func (m *Model) SendRate() int { return m.settings.sendRate }
 
-// confirmItems follows a ConfirmRestore.
+// confirmItems applies a ConfirmRestore to the scheduled items.
 func (m *Model) confirmItems(epoch uint64) {
 	if len(m.Items()) > 0 && epoch != m.later.confirmedEpoch {
 		m.later.confirmedAt = m.at.Index
@@ -112,13 +112,14 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 	return r
 }
 
-// halfDayMs is the least jump of the clocks that a repeating reminder undoes.
+// halfDayMs is the smallest clock jump after which a repeating reminder is rewound.
 const halfDayMs = dayMs / 2
 
-// leap is the range of dates over which the clocks may have jumped while a reminder has followed them. Zero: none.
+// clockJump is the range of dates over which the clocks may have jumped forward, taking a reminder with them. The zero
+// value means no jump.
 type leap struct{ from, to int64 }
 
-// leapOf returns the leap of an item after the entry has handled its present time.
+// clockJumpOf returns an item's clock jump after the entry has handled its current due time.
 func (m *Model) leapOf(it *Item) leap {
 	t := it.At(Now)
 	if t.leap == (leap{}) {
@@ -146,10 +147,11 @@ func (m *Model) rewind(c chat.Rewind) {
 	}
 }
 
-// SentAfterRewind says that the last entry has sent a reminder for the first time since it was rewound.
+// SentAfterRewind reports whether the last entry sent a reminder for the first time since it was rewound.
 func (m *Model) SentAfterRewind() bool { return m.want.afterRewind }
 
-// ToldOnlyDebts says that the last entry has written a notice which names no failed, held or late item of its reader.
+// ToldOnlyDebts reports whether the last entry wrote a notice that lists none of its reader's own failed, held or late
+// items.
 func (m *Model) ToldOnlyDebts() bool { return m.want.onlyDebts }
 
 func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
@@ -164,7 +166,7 @@ func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
 	return chat.Result{UID: a.UID, Discarded: held}
 }
 
-// oweHold requires that some people learn how many of a bot's items are held for review, if any are.
+// expectHoldNotice requires that the given users are told how many of a bot's items are held for review, if any are.
 func (m *Model) oweHold(to []*Account, bot *Account, why plan.Mark) {
 	held := filter(m.itemsOf(bot, Now), func(it *Item) bool {
 		return it.At(Now).State == chat.Held && it.At(Now).label == "review"
@@ -175,7 +177,7 @@ func (m *Model) oweHold(to []*Account, bot *Account, why plan.Mark) {
 	}
 }
 
-// holdItems stops every item that would still send a message for an account.
+// holdItems holds for review every item that would still send a message for an account, and returns their number.
 func (m *Model) holdItems(a *Account, why plan.Mark) (held uint64) {
 	for _, it := range m.itemsOf(a, Now) {
 		if before := it.At(Now); before.Due != 0 && it.Kind != chat.StatusEnd {
@@ -192,7 +194,8 @@ func (m *Model) holdItems(a *Account, why plan.Mark) (held uint64) {
 	return held
 }
 
-// refuseLeaver refuses to send in the name of an account that may not act any more.
+// refuseLeaver rejects sending on behalf of an account that is suspended, was removed at the identity provider, or has
+// lost its token.
 func (m *Model) refuseLeaver(a *Account) chat.Result {
 	switch {
 	case a.Suspended:
@@ -205,11 +208,11 @@ func (m *Model) refuseLeaver(a *Account) chat.Result {
 	return chat.Result{}
 }
 
-// report notes what the writer is to be told. A bot is told nothing.
+// queueNotice records what the item's author must be told. Bots get no notices.
 func (it *Item) report(what news) { it.untold = when(!it.Writer.IsProgram(), what) }
 
-// failed follows a refused delivery. t has the terms for the next time, which still comes if the cause
-// passes by itself.
+// recordFailure records a rejected delivery. t holds the terms for the next occurrence, which stays scheduled if the
+// error is transient.
 func (m *Model) failed(it *Item, t Terms, r chat.Result) {
 	m.observer.Met(coverage.ItemFailed)
 	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit
@@ -227,7 +230,7 @@ func (m *Model) failed(it *Item, t Terms, r chat.Result) {
 	m.setTerms(it, t)
 }
 
-// sent follows a delivery with a result. t has the terms for the next time.
+// recordSent records a successful delivery with result r. t holds the terms for the next occurrence.
 func (m *Model) sent(it *Item, t Terms, r chat.Result, late bool) {
 	it.sentTexts = append(it.sentTexts, t.Body)
 	t.sentIn = r.Conversation
@@ -252,7 +255,8 @@ func (m *Model) sent(it *Item, t Terms, r chat.Result, late bool) {
 
 func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	r := m.deliver(e, it, got)
-	if m.want.knowable != 0 { // only a leader that has applied the item knows what to read
+	// Only a leader that has applied the item's entry knows what evidence to read.
+	if m.want.knowable != 0 {
 		m.want.knowable = max(m.want.knowable, it.since)
 	}
 	if r.Code != chat.OK {
@@ -268,7 +272,7 @@ func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	return r
 }
 
-// deliver makes the item's message, by the rules for a Send of its writer.
+// deliver sends the item's message under the rules for a Send by its author.
 func (m *Model) deliver(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	t := it.At(Now)
 	if it.IsOwnReminder() {
@@ -296,7 +300,8 @@ func (m *Model) deliver(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	return r
 }
 
-// target gives a Send the present name of what the item was bound to. Whoever has got the old name since is not meant.
+// target returns a Send addressed to the current name of the item's recipient, and never to a new holder of the old
+// name.
 func (it *Item) target() (chat.Send, chat.Code) {
 	if v := it.Room; v != nil {
 		return chat.Send{To: v.Name}, when(!v.Active(Now) || !v.readableBy(it.Writer, Now), chat.NoSuchRoom)
@@ -306,7 +311,7 @@ func (it *Item) target() (chat.Send, chat.Code) {
 		when(isDeleted(it.Partner) || slices.ContainsFunc(it.people, isDeleted), chat.NoSuchUser)
 }
 
-// remind sends one's own reminder. It names the message that it is about, and has none of that message's text.
+// remind sends a personal reminder. The reminder identifies the message that it refers to, but quotes none of its text.
 func (m *Model) remind(it *Item, body string) chat.Result {
 	if it.Writer.Waiting() >= uint64(m.settings.maxQueue) {
 		return refusal(chat.QueueFull)
@@ -329,7 +334,7 @@ func (m *Model) remind(it *Item, body string) chat.Result {
 	})
 }
 
-// writeToSelf puts a message of the servers into an account's conversation with itself.
+// writeToSelf adds a system message to an account's conversation with itself.
 func (m *Model) writeToSelf(a *Account, text string) chat.Result {
 	v := direct(a, a, Now)
 	if v == nil {
@@ -345,7 +350,8 @@ func (m *Model) writeToSelf(a *Account, text string) chat.Result {
 	return r
 }
 
-// ownerOf is the account with which a message is erased: its author, or whom it reminds. It is nil for a warning.
+// ownerOf returns the account whose erasure also erases a message: its author, or the recipient of a personal reminder.
+// It returns nil for a server warning.
 func (m *Model) ownerOf(msg *Message) *Account {
 	if v := m.Conversation(msg.Conversation); msg.Author == 0 && v.IsDirect() {
 		return v.Members[0].Account
@@ -353,7 +359,8 @@ func (m *Model) ownerOf(msg *Message) *Account {
 	return m.Account(msg.Author)
 }
 
-// tellWriter takes the words of a notice from core, if they say all that they must.
+// notifyAuthor sends an account its pending notice. It uses core's wording, after checking that it contains everything
+// required.
 func (m *Model) tellWriter(a *Account, got *chat.Outcome) {
 	untold := filter(m.itemsOf(a, Now), func(it *Item) bool { return it.untold != "" })
 	debts := m.takeDebts(a)
@@ -387,8 +394,8 @@ func (m *Model) tellWriter(a *Account, got *chat.Outcome) {
 	m.writeToSelf(a, text)
 }
 
-// MayRepeat says that another message may have the same text: this one is a reminder, or was scheduled before a
-// restore. The model sees to it that each time of an item makes one message.
+// MayRepeat reports whether another message may have the same text, because this one is a reminder or was scheduled
+// before a restore. The model itself checks that each occurrence of an item creates one message.
 func (msg *Message) MayRepeat(fork uint64) bool {
 	return msg.item != nil && (msg.item.Kind == chat.Reminder || msg.item.since <= fork)
 }

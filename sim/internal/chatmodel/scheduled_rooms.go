@@ -8,16 +8,16 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The repeating reminders that belong to a room, by core/chat/rules/later.md.
+// This file models the repeating reminders that belong to a room, as specified in core/chat/rules/later.md.
 
-// repeatsInRoom is false once the room is archived or deleted.
+// repeatsInRoom reports whether the item is a repeating reminder in a room that is neither archived nor deleted.
 func (it *Item) repeatsInRoom(pos uint64) bool {
 	v := it.Room
 	isInRoom := v != nil && !v.IsGroup() && v.Active(pos) && !v.Deleted(pos)
 	return isInRoom && it.has(pos) && it.At(pos).Repeats()
 }
 
-// BelongsToRoom says that the item is a repeating reminder that has posted in its room, at a position.
+// BelongsToRoom reports whether the item is a repeating reminder that has posted in its room by a log position.
 func (it *Item) BelongsToRoom(pos uint64) bool {
 	return it.repeatsInRoom(pos) && it.At(pos).sentSeq != 0
 }
@@ -30,7 +30,8 @@ func (it *Item) isManagedBy(a *Account, pos uint64) bool {
 	return isLeftBehind || it.Room.ManagedBy(a, pos)
 }
 
-// listRoomReminders shows no text, and names the last message only to those who may read it.
+// listRoomReminders returns a room's reminders without their texts. It identifies the last message only to users who
+// may read it.
 func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos uint64) answer {
 	only := m.room(q.Room, pos)
 	if q.Room != (chat.Where{}) && (only == nil || (!only.readableBy(a, pos) && !only.ManagedBy(a, pos))) {
@@ -120,7 +121,7 @@ func (m *Model) takeOver(e *Entry, by *Account, old *Item, c chat.ManageReminder
 	return r
 }
 
-// tellRoom follows the end of a reminder that its writer has not chosen.
+// notifyManagers tells a room's managers that a reminder has stopped without its author cancelling it.
 func (m *Model) tellRoom(it *Item) {
 	if it.BelongsToRoom(Now) {
 		m.metIf(m.at.Level >= chat.Safeguards, coverage.RoomReminderStopped)
@@ -129,7 +130,7 @@ func (m *Model) tellRoom(it *Item) {
 	}
 }
 
-// leftReminders lists an account's reminders for its belongings, as another account sees them.
+// leftReminders returns a's repeating room reminders for ListBelongings, as by sees them.
 func (m *Model) leftReminders(a, by *Account, pos uint64) (list []chat.LeftReminder) {
 	for _, it := range m.itemsOf(a, pos) {
 		if it.repeatsInRoom(pos) {

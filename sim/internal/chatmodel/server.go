@@ -10,33 +10,35 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Server watches one life of a server, and checks what it shows to clients at the moment at which it leaves. One step
-// may apply many entries, so what has no position of its own must be right at some position of its step.
+// Server observes one incarnation of a server, and checks everything that it sends to clients at the moment of sending.
+// One step may apply many entries, so output without its own log position must be correct at some position within the
+// step.
 type Server struct {
 	model           *Model
-	older           bool // it is the version before
+	older           bool // the server runs the previous version
 	acks            Acknowledgements
 	name            string
-	before, applied uint64 // where the present step began and ended
+	before, applied uint64 // applied index before and after the current step
 	feeds           []*subscription
 	searches        []*search
-	fetches         []fetch // that the store has not answered
-	fetched         fetch   // that the present step answers; otherwise zero
+	fetches         []fetch // outstanding store reads
+	fetched         fetch   // the read that the current step completes, or zero
 	losses          []loss
 
 	steps   uint64
-	out     *replica.Output // of the present step
-	heard   *replica.Typist // from another server, in the present step
+	out     *replica.Output // output of the current step
+	heard   *replica.Typist // received from a peer in the current step
 	typings []typing
-	typists []chat.UID // of the Typings that it was to pass on
+	typists []chat.UID // the sender of each Typing request that was due for forwarding
 }
 
-// fetch is a question to the store, with the positions of the step that asked.
+// fetch is a store read, with the applied indexes before and after the step that issued it.
 type fetch struct{ id, before, applied uint64 }
 
-// A moment is when a server shows a message. It reads the edits of only those conversations that have any when it asks
-// its store. So it misses the first edit of a conversation if that comes while the store works, as if it had shown the
-// message a little earlier. The same holds for the first activity.
+// A readMoment is the log position at which a server returns a message (pos), and the position at which it issued the
+// store read (asked). A server reads edits only for conversations that have any at asked. It therefore misses a
+// conversation's first edit if that commits during the read, as if it had responded slightly earlier. The same applies
+// to the first activity.
 type moment struct{ pos, asked uint64 }
 
 func (at moment) text(v *Conversation, said *Message) chat.Message {
@@ -46,7 +48,7 @@ func (at moment) text(v *Conversation, said *Message) chat.Message {
 	return said.Message
 }
 
-// atSomeMoment is leastDifference for what shows texts.
+// atSomeMoment is differenceInStep for output that contains message texts.
 func (s *Server) atSomeMoment(since uint64, at func(moment) *difference) *difference {
 	return s.leastDifference(since, func(pos uint64) *difference {
 		diff := at(moment{pos, pos})
@@ -57,25 +59,25 @@ func (s *Server) atSomeMoment(since uint64, at func(moment) *difference) *differ
 	})
 }
 
-// subscription is a feed that a client has asked for.
+// watchedFeed is a feed that a client has requested.
 type subscription struct {
 	replica.Attach
-	device  *Device      // nil: it is not granted yet
-	granted uint64       // at this position
-	pushed  uint64       // the number of the last event
-	acked   acknowledged // what the log is to learn
+	device  *Device      // nil until the feed is granted
+	granted uint64       // log position at which the feed was granted
+	pushed  uint64       // number of the last event pushed
+	acked   acknowledged // acknowledgements that must reach the log
 
-	grantedIn    uint64 // this step
-	toldActivity uint64 // of this entry last
+	grantedIn    uint64 // the step in which the feed was granted
+	toldActivity uint64 // log position of the last activity push
 }
 
-// Watch begins to watch a life of the server of that name.
+// Watch starts observing a new incarnation of the named server.
 func (m *Model) Watch(name string, older bool, acks Acknowledgements) *Server {
 	return &Server{model: m, name: name, older: older, acks: acks, applied: Now}
 }
 
-// Stepped looks at a step after which the server has applied the log up to a position. Its replies come
-// next: see Replied.
+// Stepped checks a step after which the server has applied the log up to applied. Call Replied afterwards for each of
+// the step's replies.
 func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) {
 	s.before = min(s.applied, applied)
 	s.applied = applied
@@ -145,7 +147,7 @@ func (s *Server) took(in replica.Input) {
 	}
 }
 
-// leastDifference is nil if there is no difference at some position of the step, from since on.
+// differenceInStep returns nil if there is no difference at some position of the step that is at least since.
 func (s *Server) leastDifference(since uint64, at func(pos uint64) *difference) (diff *difference) {
 	for pos := max(since, s.before); pos <= max(since, s.applied); pos++ {
 		if diff = at(pos); diff == nil {
@@ -171,7 +173,7 @@ func (s *Server) wrongFeed(f *subscription, rule string, pos uint64, got, want s
 		got, "expected", want)
 }
 
-// attached demands that a feed begins where it was asked to, unless the servers have dropped those events.
+// checkAttached checks that a feed starts at the requested event, unless the servers have already dropped it.
 func (s *Server) attached(a *replica.Attached) {
 	m := s.model
 	f := s.feed(a.Conn, a.Sub, false)
@@ -201,13 +203,15 @@ func (s *Server) attached(a *replica.Attached) {
 	f.granted = pos
 	f.grantedIn = s.steps
 	f.pushed = a.After
-	s.acks.of(d.ID).add(a.After, nil) // a feed that begins there says as much
+	// Starting a feed after an event implicitly acknowledges that event.
+	s.acks.of(d.ID).add(a.After, nil)
 }
 
-// knows says that the client of a feed may be told the state of a conversation.
+// supports reports whether the feed's client is new enough to receive the state of a conversation.
 func (f *subscription) knows(v *Conversation) bool { return f.Level >= chat.Teams || !v.IsGroup() }
 
-// ending gives the first entry that ends a granted feed, and why. It is 0 if none does.
+// ending returns the index of the first entry that ends a granted feed, and the reason. The index is 0 if there is
+// none.
 func (f *subscription) ending() (uint64, chat.Ending) {
 	for _, end := range f.device.endings {
 		if end.since > f.granted {
@@ -217,7 +221,7 @@ func (f *subscription) ending() (uint64, chat.Ending) {
 	return 0, chat.Ending{}
 }
 
-// closed demands that a feed is told the true reason for its end. A server may always send it elsewhere.
+// checkClosing checks that a feed is closed for the true reason. A server may always redirect the client elsewhere.
 func (s *Server) closed(c *replica.Closing) {
 	f := cmp.Or(s.feed(c.Conn, c.Sub, true), s.feed(c.Conn, c.Sub, false))
 	pos := uint64(c.Pos.Index)
@@ -239,8 +243,8 @@ func (s *Server) closed(c *replica.Closing) {
 	}
 }
 
-// goesOn looks at a feed that goes on after a step that has applied entries. It must not have ended, and it has all new
-// counts and activities.
+// checkOpenFeed checks a feed that is still open after a step that applied entries. The feed must not have ended, and
+// must have received all new counts and activities.
 func (s *Server) goesOn(f *subscription) {
 	if f.device == nil {
 		return
@@ -305,7 +309,8 @@ func (s *Server) pushed(p *replica.Push) {
 		return
 	}
 	if p.Read != nil {
-		want := chat.Summary{ID: p.Read.ID} // and nothing else, of a private room that the account has left
+		// Only the ID is sent for a private room that the account has left.
+		want := chat.Summary{ID: p.Read.ID}
 		if v, code := m.Find(a, chat.Where{ID: want.ID}, pos); code == chat.OK {
 			want = m.summary(v, a, pos)
 		}
@@ -325,7 +330,8 @@ func (s *Server) pushed(p *replica.Push) {
 		return
 	}
 	got := shownBy(p)
-	s.showsFiles(&got.message, when(p.Event.Conversation != 0, m.MessageOf(got.message.Index))) // a substitute has none
+	// A substitute for an older client has no files.
+	s.showsFiles(&got.message, when(p.Event.Conversation != 0, m.MessageOf(got.message.Index)))
 	got.message.Files = nil
 	s.tellsMention(ofFeed, a, &got.message)
 	got.message = withoutMention(got.message)
@@ -338,7 +344,7 @@ func (s *Server) pushed(p *replica.Push) {
 	}
 }
 
-// shown is what a client reads of a push.
+// visiblePush is the part of a push that a client sees.
 type shown struct {
 	event        chat.Event
 	message      chat.Message
@@ -354,14 +360,14 @@ func shownBy(p *replica.Push) shown {
 	if p.Message != nil {
 		got.message = *p.Message
 	}
-	// the substitute of an event without a message has the server's date
+	// Ignore the date in the substitute for an event without a message, because it comes from the server's clock.
 	if p.Event.Conversation == 0 && got.message.Time == 0 {
 		got.message.Date = 0
 	}
 	return got
 }
 
-// shown is an event as a feed is to get it at a moment.
+// expectedPush returns an event as a feed should receive it at a moment.
 func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 	m := s.model
 	a := f.device.Account
@@ -386,7 +392,8 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 	}
 	if byNumber := e.Kind == chat.CatchUpEvent || e.Kind == chat.UndeliverableEvent; byNumber && v.IsDirect() &&
 		f.Level < chat.Teams {
-		if e.To <= v.Erased(pos) { // an older client would ask for them, and stop
+		// An older client would request the erased messages and then stall.
+		if e.To <= v.Erased(pos) {
 			return m.asMessage(a, &want, fmt.Sprintf("messages %d to %d of a direct conversation are erased",
 				e.From, e.To), pos)
 		}
@@ -403,7 +410,7 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 		return m.substitute(a, &want, "to use rooms and edits", pos)
 	}
 	showsNotice := want.message.Notice && want.message.Body != ""
-	// A client of level Rooms knows no renames, so it gets the notice of one under the name that it knows.
+	// A client at level Rooms doesn't support renames, so it gets a rename notice under the room's previous name.
 	if said := want.message.Index; f.Level < chat.Teams && showsNotice && v.exists(said-1) &&
 		v.name.at(said-1) != v.name.at(said) {
 		want.room = v.name.at(said - 1)
@@ -411,16 +418,16 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 	return want
 }
 
-// textInFeed is "Which text is shown" in docs/reference/protocol.md. A feed has the present text. But it withholds one
-// that is newer than the event from who may not read the message any more, and from who blocks its author or cannot
-// block it any more. Taking back always shows.
+// textInFeed implements "Which text is shown" in docs/reference/protocol.md. A feed normally has the current text. A
+// text that is newer than the event is withheld from a user who may no longer read the message, who blocks its author,
+// or who can no longer block the author because the account is deleted. A deletion is always shown.
 func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment) chat.Message {
 	said := v.Messages[e.From-1]
 	pos := at.pos
 	present := at.text(v, said)
 	author := m.Account(said.Author)
 	withheld := said.Message
-	if m.level.at(pos) >= chat.Teams { // the first text is erased
+	if m.level.at(pos) >= chat.Teams { // the original text has been erased
 		withheld.Body = chat.ReplacedBody
 		withheld.Edited = present.Edited
 	}
@@ -444,7 +451,7 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment
 	return present
 }
 
-// substitute is the direct message that an older client gets in place of an event.
+// substitute returns the direct message that an older client gets in place of an event.
 func (m *Model) substitute(a *Account, of *shown, why string, pos uint64) shown {
 	e := &of.event
 	msg := &of.message
@@ -473,7 +480,7 @@ func (m *Model) substitute(a *Account, of *shown, why string, pos uint64) shown 
 	return m.asMessage(a, of, words+" [upgrade parley "+why+"]", pos)
 }
 
-// asMessage is a direct message with some words, under the number of an event.
+// asMessage returns a direct message with the given words, numbered as the event that it replaces.
 func (m *Model) asMessage(a *Account, of *shown, words string, pos uint64) shown {
 	e := &of.event
 	msg := &of.message

@@ -13,7 +13,7 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// settings are those that a rule of the model reads.
+// settings holds the cluster settings that the model's rules depend on.
 type settings struct {
 	passwords    bool
 	registration string
@@ -24,8 +24,8 @@ type settings struct {
 	sendRate, maxBody, maxQueue, maxDevices int
 	lease, sessionIdle, sessionMax          int64
 
-	limits map[string]int          // those of docs/reference/limits.md
-	texts  map[string]past[string] // all settings, as administrators are shown them
+	limits map[string]int          // the limits in docs/reference/limits.md
+	texts  map[string]past[string] // all settings, as administrators see them
 }
 
 func newSettings(founded chat.Settings) settings {
@@ -63,8 +63,8 @@ func newSettings(founded chat.Settings) settings {
 	return s
 }
 
-// set takes every value of its settings for allowed: the workloads draw no others. A setting that no rule here reads
-// gets core's result, which is for its own checker.
+// set changes a setting. It accepts most values without validation, because workloads use only valid ones. For a
+// setting that no rule here depends on, it adopts core's result and leaves it to that setting's own checker.
 func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 	s := &m.settings
 	n, _ := strconv.Atoi(c.Value)
@@ -143,10 +143,10 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 	return chat.Result{}
 }
 
-// Setting returns the present value of a setting.
+// Setting returns the current value of a setting.
 func (m *Model) Setting(name string) string { return m.settings.texts[name].now() }
 
-// show notes the value that a setting has from an entry on.
+// setText records a setting's displayed value from a log position on.
 func (s *settings) show(pos uint64, name, value string) {
 	text := s.texts[name]
 	text.set(pos, value)
@@ -167,18 +167,18 @@ func (s *settings) difference(got []chat.Setting, pos uint64) *difference {
 	return listsDiffer(have, want, fields)
 }
 
-// reached says that a limit is in force, and that who has so many may have no more.
+// reached reports whether a limit is enabled and a count of have has reached it.
 func (s *settings) reached(limit string, have int) bool {
 	onWriting := []string{"daily-bytes", "max-rooms", "max-created", "max-added", "max-added-room", "max-invites"}
 	return have >= s.limits[limit] && (s.sendRate != 0 || !slices.Contains(onWriting, limit))
 }
 
-// refusalBy names the limit, and its value.
+// limitError returns an error result that names a limit and its value.
 func (s *settings) refusalBy(limit string, code chat.Code) chat.Result {
 	return chat.Result{Code: code, Label: fmt.Sprintf("%s=%d", limit, s.limits[limit])}
 }
 
-// withinDay runs a command of a device, unless it would exceed the daily limit.
+// withDailyLimit runs a device's command, unless that would exceed the account's daily limit.
 func (m *Model) withinDay(d *Device, cmd chat.Command, run func() chat.Result) chat.Result {
 	if d == nil || m.at.Level < chat.Teams || m.settings.sendRate == 0 {
 		return run()
@@ -186,10 +186,10 @@ func (m *Model) withinDay(d *Device, cmd chat.Command, run func() chat.Result) c
 	return m.spend(&d.Account.day, m.dailyCost(d.Account, cmd), cmd, run)
 }
 
-// writingDay is what counts against a daily limit. Without bytes no day has begun.
+// dailyBytes is the usage that counts against a daily limit. If bytes is 0, no day has started.
 type writingDay struct{ since, bytes int64 }
 
-// perMessage is what a text costs beside its bytes.
+// messageCost is the fixed cost of a text in addition to its length.
 const perMessage = 128
 
 func (m *Model) spend(spent *writingDay, cost int64, cmd chat.Command, run func() chat.Result) chat.Result {
@@ -213,8 +213,8 @@ func (m *Model) spend(spent *writingDay, cost int64, cmd chat.Command, run func(
 	return r
 }
 
-// reachedMembers is the size of the room in which a command has written @here, @channel, @everyone or the name of a
-// user group, or 0.
+// reachedMembers returns the size of the room if a command's text contains @here, @channel, @everyone or a user group
+// mention, and otherwise 0.
 func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 	text := ""
 	switch c := cmd.(type) {
@@ -258,7 +258,7 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 		text = when(!c.Remove, c.Emoji)
 	case chat.SetRoomOption:
 		text = when(c.Option == chat.OwnersOnly, ownersOnlyNotice)
-	case chat.ConfigureRoom: // whatever its notice turns out to be
+	case chat.ConfigureRoom: // the cost doesn't depend on the actual notice
 		text = when(c.Op != chat.FreeRoomName, sharedNotice+c.Name)
 	case chat.ChangeRoom:
 		if c.Op == chat.SetTopic || c.Topic != "" {
@@ -274,9 +274,9 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 	return int64(len(text)) + perMessage
 }
 
-// roomLimit refuses a membership that by makes for user in v, if a limit forbids it. v is nil for a new room.
+// roomLimit checks the limits on by adding user to v. v is nil for a new room.
 func (m *Model) roomLimit(by, user *Account, v *Conversation) chat.Result {
-	if m.at.Level < chat.Teams { // no world reaches those limits
+	if m.at.Level < chat.Teams { // no run reaches the limits of earlier levels
 		return chat.Result{}
 	}
 	order := []string{"max-members", "max-added-person", "max-added-room", "max-added"}
@@ -295,7 +295,7 @@ func (m *Model) roomLimit(by, user *Account, v *Conversation) chat.Result {
 	return chat.Result{}
 }
 
-// when gives the value if the condition holds, and the zero value if not.
+// when returns value if the condition holds, and otherwise the zero value.
 func when[T any](holds bool, value T) (zero T) {
 	if holds {
 		return value
@@ -303,7 +303,7 @@ func when[T any](holds bool, value T) (zero T) {
 	return zero
 }
 
-// Usage counts what stands against a limit when by puts user into v.
+// Usage returns the current count against a limit that applies when by adds user to v.
 func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) {
 	invited := func(member *Membership) bool { return member.inviter() == by }
 	switch limit {
@@ -334,7 +334,7 @@ func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) 
 	return n
 }
 
-// chosen says that a membership counts against the member's own limit.
+// isVoluntary reports whether a membership counts against the member's own max-joined limit.
 func (member *Membership) chosen() bool {
 	v := member.In
 	if !v.Active(Now) {

@@ -8,7 +8,7 @@ import (
 	"parley/core/chat"
 )
 
-// An account's sidebar sections, by core/chat/rules/conversations.md.
+// This file models an account's sidebar sections, as specified in core/chat/rules/conversations.md.
 
 var defaultSidebar = []chat.Section{{ID: 1}, {ID: 2}, {ID: 3}}
 
@@ -64,7 +64,7 @@ func (m *Model) changeSidebar(by *Account, c chat.ChangeSidebar) chat.Result {
 	if moved := *section; is(chat.DeleteSection) || (is(chat.CreateSection, chat.MoveSection) && c.Before != id) {
 		list = slices.Delete(list, find(id), find(id)+1)
 		if to := find(c.Before); !is(chat.DeleteSection) {
-			list = slices.Insert(list, (to+len(list)+1)%(len(list)+1), moved) // -1 is the end
+			list = slices.Insert(list, (to+len(list)+1)%(len(list)+1), moved) // an index of -1 appends
 		}
 	}
 	switch {
@@ -75,12 +75,13 @@ func (m *Model) changeSidebar(by *Account, c chat.ChangeSidebar) chat.Result {
 			Label: fmt.Sprint("section-conversations=", m.sizes.SectionConversations)}
 	case !slices.EqualFunc(list, by.Sidebar(Now), sameSection):
 		by.sidebar.set(m.at.Index, &list)
-		m.push.used = true // feeds are notified as they are for choices
+		m.push.used = true // feeds are notified as they are for preferences
 	}
 	return chat.Result{Seq: uint64(when(is(chat.CreateSection), id))}
 }
 
-// placeConversation leaves a conversation in only one section, or with 0 in none. It counts all placed conversations.
+// placeConversation moves a conversation to one section, or to none if in is 0. It returns the total number of placed
+// conversations.
 func placeConversation(list []chat.Section, id chat.ConversationID, in chat.SectionID) (placed int) {
 	for i, s := range list {
 		ids := slices.DeleteFunc(s.Conversations, func(other chat.ConversationID) bool { return other == id })

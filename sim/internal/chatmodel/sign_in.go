@@ -8,12 +8,12 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The ways into an account, fresh proofs and grants, by core/chat/rules/sign-in.md. The model believes an entry's
-// evidence. The checker "sign-in" does not.
+// This file models authentication methods, fresh proofs and grants, as specified in core/chat/rules/sign-in.md. The
+// model trusts an entry's evidence, which the "sign-in" checker verifies.
 
 const freshFor = hour / 6
 
-// proof is how a device has last shown who uses it, or the device that has made a grant.
+// proof records how a device last authenticated. In a grant, it describes the device that created the grant.
 type proof struct {
 	way        chat.Way
 	session    string
@@ -21,7 +21,7 @@ type proof struct {
 	freshUntil int64
 }
 
-// grant is an approval, a single-use password or a rescue link. The zero value is none.
+// grant is a device approval, a single-use password or a rescue link. The zero value means no grant.
 type grant struct {
 	proof
 	hash    chat.InviteHash
@@ -29,13 +29,13 @@ type grant struct {
 	expires int64
 }
 
-// ApprovalHash is what a grant keeps of a terminal's token, or of its code.
+// ApprovalHash returns the part of a terminal's token or approval code that a grant stores.
 func ApprovalHash(token []byte) (hash chat.InviteHash) {
 	copy(hash[:10], token)
 	return hash
 }
 
-// Grant is the secret of the account's grant for a way, or zero. The account may be nil.
+// Grant returns the secret of the account's grant for an authentication method, or zero. a may be nil.
 func (a *Account) Grant(way chat.Way) chat.InviteHash {
 	if a == nil || int(way) >= len(a.grants) {
 		return chat.InviteHash{}
@@ -50,10 +50,10 @@ func (a *Account) endGrants() {
 
 func (m *Model) hasGrant(a *Account, way chat.Way) bool { return m.at.Time < a.grants[way].expires }
 
-// WasGuest says that the account was a guest after an entry. If that entry deleted the account, it looks just before.
+// WasGuest reports whether the account was a guest after an entry, or just before it if that entry deleted the account.
 func (a *Account) WasGuest(pos uint64) bool { return a.guest.at(pos - when(a.until == pos, uint64(1))) }
 
-// HadReset says that the account had a reset link with this code at a position.
+// HadReset reports whether the account had a reset link with this code at a log position.
 func (a *Account) HadReset(code chat.InviteHash, pos uint64) bool {
 	return code != chat.InviteHash{} && a.reset.at(pos).hash == code
 }
@@ -65,7 +65,7 @@ func (e *Entry) proof() chat.Proof {
 	return *e.Evidence.Proof
 }
 
-// hasWrongWay says that a command came with a proof that it does not take.
+// hasWrongMethod reports whether the entry's proof uses an authentication method that its command doesn't accept.
 func (e *Entry) hasWrongWay() bool {
 	var takes []chat.Way
 	switch e.Command.(type) {
@@ -114,7 +114,8 @@ func (m *Model) signInCommand(e *Entry, d *Device, cmd chat.Command) chat.Result
 	return m.providerCommand(e, d, cmd)
 }
 
-// tooWeak says why a way is not enough for what an account has.
+// tooWeak returns an error if an authentication method is too weak for the account, given its SSO link and second
+// factors.
 func (m *Model) tooWeak(a *Account, way chat.Way) chat.Code {
 	switch {
 	case a.IsProgram() || way == chat.ByRescue:
@@ -127,7 +128,7 @@ func (m *Model) tooWeak(a *Account, way chat.Way) chat.Code {
 	return when(a.hasFactors(Now) && !isFactor(way), chat.CodeNeeded)
 }
 
-// refuseWay is tooWeak, and also refuses a way that the settings do not allow.
+// refuseMethod is like tooWeak, but also rejects methods that the cluster's settings don't allow.
 func (m *Model) refuseWay(a *Account, way chat.Way) chat.Code {
 	required := cmp.Or(when(m.mustLink(a, Now), chat.LinkNeeded),
 		when(m.needsFactor(a, Now) && !isFactor(way), chat.FactorNeeded))
@@ -145,7 +146,8 @@ func (m *Model) refuseProof(a *Account, p chat.Proof) chat.Result {
 		chat.Retry))
 }
 
-// behind returns the proof by which an entry is judged. A grant counts as the proof of the device that made it.
+// effectiveProof returns the proof by which an entry is judged. A grant counts as the proof of the device that created
+// it.
 func (m *Model) behind(a *Account, p chat.Proof) proof {
 	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
 		return a.grants[p.Way].proof
@@ -163,8 +165,8 @@ func (m *Model) refuseEntry(e *Entry, a *Account) chat.Result {
 	return r
 }
 
-// entered follows a sign-in that has succeeded. A password alone makes no device fresh, and an approval
-// only one that was open.
+// recordSignIn updates a device after a successful sign-in. A password alone never counts as a fresh proof, and an
+// approval counts only for a device that was already open.
 func (m *Model) entered(e *Entry, d *Device) {
 	p := e.proof()
 	if d.hasAge = d.hasAge || p.Way != chat.ByPassword || m.limitsAges(); d.hasAge {
@@ -235,7 +237,7 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	return r
 }
 
-// grantor finds the account that has a valid grant with this secret, or nil. An empty name fits any account.
+// grantor returns the account that has a valid grant with this secret, or nil. An empty name matches any account.
 func (m *Model) grantor(name string, way chat.Way, hash chat.InviteHash) *Account {
 	return first(m.accounts, func(a *Account) bool {
 		holdsSecret := a.Lives() && m.hasGrant(a, way) && a.Grant(way) == hash
@@ -263,7 +265,7 @@ func (m *Model) prove(e *Entry, d *Device) chat.Result {
 	return chat.Result{}
 }
 
-// isFresh says that a device has a fresh proof which is enough for what its account has.
+// isFresh reports whether a device has a fresh proof that is strong enough for its account.
 func (m *Model) isFresh(d *Device) bool {
 	return m.at.Time < d.proof.freshUntil && m.tooWeak(d.Account, d.proof.way) == chat.OK
 }
@@ -273,14 +275,14 @@ func (m *Model) refuseUnproved(d *Device) chat.Code {
 	return cmp.Or(when(code == chat.LinkNeeded, code), when(code != chat.OK || !m.isFresh(d), chat.ProofNeeded))
 }
 
-// endProofs ends the fresh proofs of all devices but one, which may be nil.
+// endProofs expires the fresh proofs of all the account's devices except but, which may be nil.
 func (a *Account) endProofs(but *Device) {
 	for _, d := range a.Devices {
 		d.proof.freshUntil = when(d == but, d.proof.freshUntil)
 	}
 }
 
-// refuseHolder is for the commands that take the present password or a fresh proof.
+// refuseReauth checks a command that requires the current password or a fresh proof.
 func (m *Model) refuseHolder(e *Entry, d *Device) chat.Code {
 	if e.proof().Way == chat.ByFreshProof {
 		return m.refuseUnproved(d)
@@ -298,7 +300,8 @@ func (m *Model) makeGrant(d *Device, way chat.Way, hash chat.InviteHash) chat.Co
 	return code
 }
 
-// setCredential gives an account a password, or leaves it claimed without one. Whatever stood in for the old one ends.
+// setCredential gives an account a password, or marks it as claimed without one. It revokes the SSO link, grants and
+// emailed links that could substitute for the old password.
 func (m *Model) setCredential(a *Account, password bool) {
 	a.password = m.at.Index
 	a.address = ""

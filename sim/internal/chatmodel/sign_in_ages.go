@@ -9,9 +9,9 @@ import (
 	"parley/core/chat"
 )
 
-// The time limits of sessions, by core/chat/rules/sign-in.md.
+// This file models session time limits, as specified in core/chat/rules/sign-in.md.
 
-// period reads a setting as workloads write it: off, or in minutes or days.
+// parsePeriod parses a duration setting in the forms that workloads use: "off", minutes or days.
 func period(text string) int64 {
 	n, _ := strconv.ParseInt(text[:len(text)-1], 10, 64)
 	return n * cmp.Or(when(text[len(text)-1] == 'd', day), int64(time.Minute))
@@ -19,7 +19,7 @@ func period(text string) int64 {
 
 func (m *Model) limitsAges() bool { return m.settings.sessionMax != 0 || m.Provider().Issuer != "" }
 
-// seenEvery is how often a device's last use is noted.
+// lastUsedInterval returns how often a device's last use is recorded.
 func (m *Model) seenEvery() int64 { return min(hour, cmp.Or(m.settings.sessionIdle/4, hour)) }
 
 func (m *Model) openDevices(yield func(*Device) bool) {
@@ -32,7 +32,7 @@ func (m *Model) openDevices(yield func(*Device) bool) {
 	}
 }
 
-// beginAges follows a new limit. Devices whose age is not known count it from now.
+// beginAges runs when a limit is set. Devices with an unknown sign-in time start ageing now.
 func (m *Model) beginAges() {
 	for d := range m.openDevices {
 		if !d.hasAge && m.limitsAges() {
@@ -42,8 +42,8 @@ func (m *Model) beginAges() {
 	}
 }
 
-// restartAges counts the ages of some accounts' devices from now, so that a shorter default limit does
-// not end them at once.
+// restartAges resets the session age of the matching accounts' devices, so that a shorter default limit doesn't expire
+// them immediately.
 func (m *Model) restartAges(of func(*Account) bool) {
 	for d := range m.openDevices {
 		if of(d.Account) {
@@ -53,7 +53,8 @@ func (m *Model) restartAges(of func(*Account) bool) {
 	}
 }
 
-// setSessionIdle lets no device end early because its last use was noted less exactly.
+// setSessionIdle sets the idle limit. It adjusts last-use times that were recorded at a coarser interval, so that no
+// device expires early.
 func (m *Model) setSessionIdle(idle int64) {
 	was := m.seenEvery()
 	m.settings.sessionIdle = idle
@@ -74,7 +75,7 @@ func (m *Model) isTooOld(d *Device, now int64) bool {
 	return !a.IsProgram() && (signedInTooLong || idleTooLong)
 }
 
-// OverdueSession names an open device that had reached a time limit by a cluster time, or nothing.
+// OverdueSession describes an open device that had reached a time limit by a cluster time, or returns "".
 func (m *Model) OverdueSession(by int64) string {
 	for d := range m.openDevices {
 		if m.Level() >= chat.Upkeep && m.isTooOld(d, by) {

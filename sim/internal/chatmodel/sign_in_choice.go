@@ -2,9 +2,9 @@ package chatmodel
 
 import "parley/core/chat"
 
-// What workloads ask, to choose a way in that should work.
+// This file helps workloads to choose an authentication method that should succeed.
 
-// Ways lists the ways by which an account can prove itself, the most usual first. The account may be nil.
+// Ways returns the authentication methods that an account can use, the most common first. a may be nil.
 func (m *Model) Ways(a *Account) []chat.Way {
 	if m.Subject(a) != "" {
 		return []chat.Way{chat.ByProvider}
@@ -18,7 +18,7 @@ func (m *Model) Ways(a *Account) []chat.Way {
 	return append(ways, when(len(own.Recovery) > 0, []chat.Way{chat.ByRecoveryCode})...)
 }
 
-// AccountFor is the account that a command of a device is about, or nil.
+// AccountFor returns the account that a device's command authenticates as, or nil.
 func (m *Model) AccountFor(id chat.DeviceID, cmd chat.Command) *Account {
 	switch c := cmd.(type) {
 	case chat.Signup, chat.ResetPassword:
@@ -36,14 +36,15 @@ func (m *Model) AccountFor(id chat.DeviceID, cmd chat.Command) *Account {
 	return nil
 }
 
-// NeedsNoPassword says that a sign-in should work, and is to be preferred to a login.
+// NeedsNoPassword reports whether a SignIn should succeed and should be preferred to a Login.
 func (m *Model) NeedsNoPassword(c chat.SignIn) bool {
 	a := m.Named(c.Name, Now)
 	return m.UsualWay(a, c, false) != chat.ByPassword && !m.singlePasswordWorks(a)
 }
 
-// UsualWay returns the way that a command should take. If none can work, it is one that the log refuses: a client that
-// is refused before the log would try for ever. With recovers it prefers a recovery code.
+// UsualWay returns the authentication method that a command should use. If none can succeed, it returns one that is
+// rejected when the entry is applied, because a client that is rejected before that would retry for ever. If recovers
+// is set, it prefers a recovery code.
 func (m *Model) UsualWay(a *Account, cmd chat.Command, recovers bool) chat.Way {
 	if a == nil {
 		return chat.ByPassword
@@ -78,7 +79,8 @@ func (m *Model) UsualWay(a *Account, cmd chat.Command, recovers bool) chat.Way {
 	return way
 }
 
-// singlePasswordWorks is false for one that was made before the account got a second factor or a link.
+// singlePasswordWorks reports whether the account has a usable single-use password. One that was created before the
+// account got a second factor or an SSO link is not usable.
 func (m *Model) singlePasswordWorks(a *Account) bool {
 	return m.hasGrant(a, chat.BySinglePassword) && m.refuseWay(a, a.grants[chat.BySinglePassword].proof.way) == chat.OK
 }

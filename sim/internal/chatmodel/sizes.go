@@ -6,8 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// withDefaults fills in the sizes that the manual and the pages of rules give. The model has no rule that
-// depends on the others.
+// withDefaults fills in the default sizes from the manual and the rule specifications. It omits sizes that the model
+// doesn't depend on.
 func withDefaults(z chat.Sizes) chat.Sizes {
 	return chat.Sizes{
 		KeptPosts:     cmp.Or(z.KeptPosts, 1000),

@@ -10,19 +10,21 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// Lost domains and groups from level Everyday on, by core/chat/rules/sign-in.md. Workloads give a provider one rule at
-// most, and never omit groups or change subjects.
+// This file models what happens when users lose the SSO domain or group that admitted them, from level Everyday on, as
+// specified in core/chat/rules/sign-in.md. Workloads give a provider at most one rule, and never omit groups or change
+// subjects.
 
-// standing is the part of a link that says by which rule the provider admits the person, and whether that
-// rule was lost.
+// ruleStatus records which admission rule admits a linked user, and whether the user has stopped matching it.
 type standing struct {
-	rule  string // that admitted the person last; empty: that was below level Everyday
-	after uint64 // the entry of the loss, or the one after which the last renewal was asked for
+	rule string // the rule that last admitted the user; empty below level Everyday
+	// after is the index of the entry that recorded the loss, or of the entry after which the last refresh was
+	// requested.
+	after uint64
 	cause string
 	state string // empty, or one of the constants below
 }
 
-// The states of a standing.
+// The values of ruleStatus.state.
 const (
 	awaitsWitnesses = "awaits witnesses"
 	lostWithOthers  = "lost with others"
@@ -36,7 +38,7 @@ func (m *Model) onlyRule() string {
 	return cmp.Or(domain, when(len(p.Groups) > 0, "group "+strings.Join(p.Groups, "")))
 }
 
-// presentRule is the one by which an account passes now.
+// presentRule returns the rule that currently admits an account.
 func (m *Model) presentRule(a *Account) string {
 	return cmp.Or(when(!a.link.now().matched, "invite"), m.onlyRule(), "anybody")
 }
@@ -108,7 +110,8 @@ func (m *Model) loseRule(a *Account, c chat.Claims) {
 	m.endResets(a, true)
 }
 
-// witnesses counts the accounts of a rule that have a token.
+// witnesses counts the accounts that a rule admitted and that have a refresh token: those confirmed since lastLoss,
+// those whose refresh is failing, and those not yet checked.
 func (m *Model) witnesses(rule string, lastLoss uint64) (passed, inDoubt, open int) {
 	all := m.withRule(rule, filter(m.accounts, (*Account).HasRefreshToken))
 	others := filter(all, func(a *Account) bool { return a.link.now().standing.after < lastLoss })
@@ -116,7 +119,8 @@ func (m *Model) witnesses(rule string, lastLoss uint64) (passed, inDoubt, open i
 	return len(all) - len(others), inDoubt, len(others) - inDoubt
 }
 
-// judgeLosses follows an answer of the provider, whose result is r so far.
+// classifyLosses runs after a response from the provider. It decides whether the users who lost a rule have left, or
+// the rule itself has broken. r is the entry's result so far.
 func (m *Model) judgeLosses(r chat.Result, date int64) chat.Result {
 	var lastLoss uint64
 	var rules []string
@@ -167,7 +171,8 @@ func listNames(accounts []*Account) string {
 		fmt.Sprintf(", and %d more", len(accounts)-mostNamed))
 }
 
-// nameThoseNotBack returns what follows the end of the warning about the rules.
+// absenteeList returns the text that lists the users who have not signed in again, for when the warning about the rules
+// is resolved.
 func (m *Model) nameThoseNotBack() string {
 	all := m.inState(notBack)
 	for _, a := range all {

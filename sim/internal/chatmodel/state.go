@@ -6,8 +6,8 @@ import (
 	"parley/core/chat"
 )
 
-// CompareState demands that a state at the newest position gives each account its summaries and its alerts. An answer
-// shows a wrong count only if somebody asks in time, and a notification a wrong alert only if that is the newest.
+// CompareState checks each account's summaries and alerts in a state at the latest position. Responses would reveal a
+// wrong count only if a client asked in time, and notifications would reveal a wrong alert only if it were the newest.
 func (m *Model) CompareState(s *chat.State) {
 	for _, a := range filter(m.accounts, func(a *Account) bool { return len(a.Devices) > 0 }) {
 		if diff := cmp.Or(

@@ -12,31 +12,32 @@ import (
 	"parley/sim/plan"
 )
 
-// The cluster's key, subscriptions, and what accounts choose, by core/chat/rules/notifications.md. alerts.go has the
-// messages that notify.
+// This file models the cluster's web push key, subscriptions and notification preferences, as specified in
+// core/chat/rules/notifications.md. alerts.go models which messages notify whom.
 
-// webPush is what the cluster has of notifications, beside its settings.
+// webPush is the cluster's notification state, apart from its settings.
 type webPush struct {
-	used          bool // a command about notifications has run. Until then there is nothing to follow
+	// used is set once a notification command has run. Until then there is nothing to check.
+	used          bool
 	key           past[chat.PushKey]
-	epoch         past[uint64]    // of the cluster that may send
-	subscriptions []*Subscription // present ones, the oldest first
+	epoch         past[uint64]    // epoch of the cluster that may send notifications
+	subscriptions []*Subscription // current subscriptions, oldest first
 }
 
-// Subscription is one Subscribe, from its entry to its end.
+// Subscription is a device's push subscription, created by one Subscribe command.
 type Subscription struct {
 	chat.Subscribe
 	ID     uint64
 	Device *Device
 
-	through past[uint64] // as leaders have committed it
-	fenced  uint64       // the last entry after which its device was fenced
+	through past[uint64] // the last log index that leaders have committed as notified
+	fenced  uint64       // the last log index at which the device was fenced
 }
 
-// Subscriptions lists the present ones.
+// Subscriptions returns the current subscriptions.
 func (m *Model) Subscriptions() []*Subscription { return m.push.subscriptions }
 
-// Subscription is the one that the device has at a position, or nil. The device may be nil, too.
+// Subscription returns the device's subscription at a log position, or nil. d may be nil.
 func (d *Device) Subscription(pos uint64) *Subscription {
 	if d == nil {
 		return nil
@@ -44,20 +45,20 @@ func (d *Device) Subscription(pos uint64) *Subscription {
 	return d.subscription.at(pos)
 }
 
-// PushKey is the cluster's key at a position, or zero.
+// PushKey returns the cluster's web push key at a log position, or zero.
 func (m *Model) PushKey(pos uint64) chat.PushKey { return m.push.key.at(pos) }
 
-// PushOff says that the setting push is off at a position.
+// PushOff reports whether the push setting is off at a log position.
 func (m *Model) PushOff(pos uint64) bool { return m.settings.texts["push"].at(pos) == "off" }
 
-// PushDelay is the setting push-delay at a position.
+// PushDelay returns the push-delay setting at a log position.
 func (m *Model) PushDelay(pos uint64) time.Duration {
 	delay, _ := time.ParseDuration(m.settings.texts["push-delay"].at(pos))
 	return delay
 }
 
-// PushUnconfirmed says that the cluster of an epoch has its key from an ancestor, and that no operator
-// has let it use that.
+// PushUnconfirmed reports whether the cluster of an epoch inherited its key through a restore that no operator has
+// confirmed.
 func (m *Model) PushUnconfirmed(pos, epoch uint64) bool {
 	return m.PushKey(pos) != chat.PushKey{} && m.push.epoch.at(pos) != epoch
 }
@@ -104,7 +105,7 @@ func (m *Model) confirmRestore(c chat.ConfirmRestore) {
 	}
 }
 
-// setPush changes one of the cluster's settings. Of wrong values, workloads draw only "0s" and "maybe".
+// setPush changes one of the cluster's push settings. The only invalid values that workloads use are "0s" and "maybe".
 func (m *Model) setPush(c chat.Set) chat.Result {
 	m.push.used = true
 	switch {
@@ -152,16 +153,16 @@ func (m *Model) setNotify(by *Account, c chat.SetNotify) chat.Result {
 	return chat.Result{}
 }
 
-// NotifySettings are those of the account at a position.
+// NotifySettings returns the account's notification settings at a log position.
 func (a *Account) NotifySettings(pos uint64) chat.NotifySettings { return a.notify.at(pos) }
 
-// ZoneOffset says how many minutes a time zone is east of UTC, if simulated servers know it.
+// ZoneOffset returns a fixed time zone's offset in minutes east of UTC, if simulated servers know the zone.
 func ZoneOffset(zone string) (minutes int, known bool) {
 	minutes, known = map[string]int{"UTC": 0, "Asia/Kathmandu": 345, "America/New_York": -300}[zone]
 	return minutes, known
 }
 
-// Silent says that a pause or quiet hours hold at a position and a date.
+// Silent reports whether a pause or quiet hours apply at a log position and date.
 func (a *Account) Silent(pos uint64, date int64) bool {
 	n := a.notify.at(pos)
 	offset, known := ZoneOffset(n.Zone)
@@ -170,20 +171,21 @@ func (a *Account) Silent(pos uint64, date int64) bool {
 	if weekday := (local/minutesOfDay + 4) % 7; n.QuietDays&(1<<weekday) != 0 { // day 0 is a Thursday
 		return true
 	}
-	if n.QuietFrom > n.QuietTo { // over midnight
+	if n.QuietFrom > n.QuietTo { // the quiet hours span midnight
 		return date < n.PausedUntil || minute >= n.QuietFrom || minute < n.QuietTo
 	}
 	return date < n.PausedUntil || (minute >= n.QuietFrom && minute < n.QuietTo)
 }
 
-// hostOf is empty if an endpoint is no plain HTTPS address. It knows only those flaws that workloads draw.
+// hostOf returns an endpoint's host, or "" if it is not a plain HTTPS URL. It detects only the errors that workloads
+// produce.
 func hostOf(endpoint string) string {
 	rest, secure := strings.CutPrefix(endpoint, "https://")
 	host, _, hasPath := strings.Cut(rest, "/")
 	return when(secure && hasPath && !strings.ContainsAny(rest, `@#\ `), host)
 }
 
-// Service is the push service of an endpoint at a position. It is zero if servers may not send there.
+// Service returns an endpoint's push service at a log position, or zero if servers may not send to it.
 func (m *Model) Service(endpoint string, pos uint64) chat.PushService {
 	host := hostOf(endpoint)
 	is := func(pattern string) bool {
@@ -237,7 +239,7 @@ func (m *Model) subscribe(d *Device, c chat.Subscribe) chat.Result {
 		sub.through.set(m.at.Index, m.at.Index)
 	case old.Subscribe == c:
 		return chat.Result{}
-	default: // what waits goes to the new endpoint
+	default: // pending alerts go to the new endpoint
 		m.metIf(old.waits(), coverage.SubscriptionRenewed)
 		sub.through = slices.Clone(old.through)
 		sub.fenced = old.fenced
@@ -249,7 +251,7 @@ func (m *Model) subscribe(d *Device, c chat.Subscribe) chat.Result {
 	return chat.Result{}
 }
 
-// endSubscriptions makes a mark, unless that is empty, for each that it ends.
+// endSubscriptions ends the matching subscriptions. It records the coverage mark for each, unless mark is empty.
 func (m *Model) endSubscriptions(mark plan.Mark, ends func(*Subscription) bool) {
 	m.push.subscriptions = filter(m.push.subscriptions, func(sub *Subscription) bool {
 		if ends(sub) {
@@ -266,7 +268,7 @@ func (m *Model) metIf(so bool, mark plan.Mark) {
 	}
 }
 
-// notified takes the leader's word. The checker "notifications" has seen to its truth.
+// applyNotified trusts the leader's report, because the "notifications" checker has already verified it.
 func (m *Model) notified(item chat.NotifiedItem) {
 	if sub := first(m.push.subscriptions, func(sub *Subscription) bool {
 		return sub.ID == item.Subscription
@@ -276,7 +278,7 @@ func (m *Model) notified(item chat.NotifiedItem) {
 	}
 }
 
-// notifyState is the answer to a ShowNotify, and its levels apart.
+// notifyState is the response to ShowNotify, without the per-conversation levels.
 type notifyState struct {
 	settings            chat.NotifySettings
 	serverKey, endpoint string
@@ -303,8 +305,8 @@ func (m *Model) notifyDifference(d *Device, r *replica.Reply) *difference {
 		fields), listsDiffer(n.Levels, levels, fields))
 }
 
-// toldNotifyChanges demands that a feed hears of each entry of the present step that changes its answer to ShowNotify
-// or ListChoices.
+// checkNotifyPushes checks that a feed is notified of each entry in the current step that changes its response to
+// ShowNotify or ListChoices.
 func (s *Server) toldNotifyChanges(f *subscription) {
 	m := s.model
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live && m.push.used; pos++ {

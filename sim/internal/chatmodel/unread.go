@@ -8,37 +8,37 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// readMark is how far a member has read.
+// readMark is a member's read position, with the data needed to count unread messages.
 type readMark struct {
 	read     uint64
-	own      []uint64 // the last own messages of this membership
-	older    uint64   // own messages behind the mark that are not among those
+	own      []uint64 // sequence numbers of the member's latest own messages
+	older    uint64   // own messages after the mark that are no longer in own
 	mentions []uint64
 	counts   past[counts]
 }
 
-// counts are the mark, and what stands behind it.
+// unreadCounts holds the read mark and the numbers of own messages and mentions after it.
 type counts struct {
 	read, own, mentions uint64
-	ownReplies          *[]uint64 // those of the kept own messages that are shown only in threads; nil: none
+	ownReplies          *[]uint64 // the retained own messages that are thread-only, or nil
 }
 
 func (member *Membership) hasWritten() bool { return len(member.own) > 0 }
 
-// CountsOlder says that own messages stand behind the mark whose numbers it does not keep.
+// CountsOlder reports whether own messages follow the read mark whose sequence numbers are no longer retained.
 func (member *Membership) CountsOlder() bool { return member.older > 0 }
 
-// KeepsOwn says that the read mark has the number of an own message.
+// KeepsOwn reports whether the read mark retains the sequence number of an own message.
 func (member *Membership) KeepsOwn(seq uint64) bool { return slices.Contains(member.own, seq) }
 
-// unread counts the messages of others behind the mark.
+// unread counts other users' messages after the read mark.
 func (member *Membership) unread(pos uint64) uint64 {
 	c := member.counts.at(pos)
 	return member.In.lastAt(pos) - c.read - c.own
 }
 
-// unreadReplies counts those of them that are shown only in threads. Own replies whose numbers the mark
-// does not keep count too.
+// unreadReplies counts the unread messages that are shown only in threads. Own replies whose sequence numbers are no
+// longer retained count too.
 func (m *Model) unreadReplies(member *Membership, pos uint64) uint64 {
 	v := member.In
 	c := member.counts.at(pos)
@@ -51,8 +51,8 @@ func (m *Model) unreadReplies(member *Membership, pos uint64) uint64 {
 	return min(n, member.unread(pos))
 }
 
-// beforeLastRuns returns the number before the last so many runs of replies among the messages
-// after+1…last, or else after.
+// beforeLastRuns looks at the runs of consecutive thread replies in (after, last]. It returns the sequence number just
+// before the last runs of them, or after if there are fewer.
 func (v *Conversation) beforeLastRuns(after, last uint64, runs int) uint64 {
 	if v.hiddenUpTo(last)-v.hiddenUpTo(after) <= uint64(runs) {
 		return after
@@ -68,7 +68,7 @@ func (v *Conversation) beforeLastRuns(after, last uint64, runs int) uint64 {
 	return after
 }
 
-// recount follows each change of a readMark.
+// recount updates a member's counts. Call it after each change to the readMark.
 func (m *Model) recount(member *Membership) {
 	behind := func(list []uint64) uint64 {
 		i, _ := slices.BinarySearch(list, member.read+1)
@@ -80,21 +80,21 @@ func (m *Model) recount(member *Membership) {
 			replies = append(replies, seq)
 		}
 	}
-	kept := member.counts.now().ownReplies // the same list must not count as a change
+	kept := member.counts.now().ownReplies // reuse the pointer, so that an equal list is not a change
 	if kept == nil || !slices.Equal(*kept, replies) {
 		kept = when(replies != nil, &replies)
 	}
 	member.counts.set(m.at.Index, counts{member.read, behind(member.own) + member.older, behind(member.mentions), kept})
 }
 
-// countChanged notes that devices which ask for it are to be told a count anew.
+// countChanged records that the account's subscribed devices must be sent a new unread count.
 func (m *Model) countChanged(a *Account, id chat.ConversationID) {
 	if c := (counter{a, id}); m.Level() >= chat.Rooms && !slices.Contains(m.want.changed, c) {
 		m.want.changed = append(m.want.changed, c)
 	}
 }
 
-// wrote notes that the last message is the member's own.
+// recordOwnMessage records that the member wrote the conversation's last message.
 func (m *Model) wrote(member *Membership) {
 	if member.own = append(member.own, member.In.Last()); len(member.own) > m.sizes.KeptNumbers {
 		switch dropped := member.own[0]; {
@@ -109,7 +109,7 @@ func (m *Model) wrote(member *Membership) {
 	m.recount(member)
 }
 
-// passMark moves a mark up to a number, and past the older own messages.
+// advanceMark moves a read mark forward to seq, and past any own messages that are no longer retained.
 func (m *Model) passMark(member *Membership, seq uint64) {
 	if member.read >= seq {
 		return
@@ -122,7 +122,8 @@ func (m *Model) passMark(member *Membership, seq uint64) {
 	m.recount(member)
 }
 
-// markRead moves a mark. gaveUp says that core has answered E_RETRY, which it may if the leader's count is of no use.
+// markRead moves a read mark. gaveUp means that core returned E_RETRY, which it may do if the leader's count of own
+// messages is unusable.
 func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, gaveUp bool) chat.Result {
 	member, code := m.membership(by, c.In)
 	if code != chat.OK {
@@ -140,7 +141,8 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 			if !m.keepsAllOwn(member, seq) {
 				seq = m.countedFrom(evidence, seq)
 			}
-			if c.Back && seq > member.read { // the count has not even reached the mark
+			// The leader's count doesn't reach back to the mark.
+			if c.Back && seq > member.read {
 				m.countChanged(by, v.ID)
 				return chat.Result{Conversation: v.ID, Seq: member.read}
 			}
@@ -158,26 +160,29 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 	return chat.Result{Conversation: v.ID, Seq: member.read}
 }
 
-// countedFrom is where the leader's count for a mark at seq begins: it reads only so many messages.
+// countedFrom returns where the leader starts counting for a mark at seq, given that it reads a limited number of
+// messages.
 func (m *Model) countedFrom(counted chat.OwnCount, seq uint64) uint64 {
 	return max(seq, counted.To-min(counted.To, uint64(m.sizes.Counted)))
 }
 
-// keepsAllOwn says that the mark alone shows that it has all own messages behind seq, so that no count is needed.
+// keepsAllOwn reports whether the read mark is known to retain all own messages after seq, so that no count is needed.
 func (m *Model) keepsAllOwn(member *Membership, seq uint64) bool {
 	sinceJoin := !member.In.IsDirect() && seq >= member.Joined && len(member.own) < m.sizes.KeptNumbers
 	return sinceJoin || (len(member.own) > 0 && member.own[0] <= seq+1)
 }
 
-// suffices says that the leader has counted from seq on, and that the mark keeps all own messages that came later.
+// isCountUsable reports whether the leader counted from seq on, and the read mark retains all own messages written
+// since.
 func (m *Model) suffices(member *Membership, counted chat.OwnCount, seq uint64) bool {
 	overtaken := len(member.own) == m.sizes.KeptNumbers && member.own[0] > counted.To
 	return counted.Conversation == member.In.ID && counted.After == m.countedFrom(counted, seq) &&
 		counted.To >= member.Joined && !overtaken
 }
 
-// countMentions counts a message for the members whom its present text addresses. quoted is whom it answers, or nil.
-// The others lose the mention, unless the text cannot tell whom it has mentioned.
+// countMentions updates the members' mention counts for a message's current text. quoted is the author of the quoted
+// message, or nil. Members who are no longer mentioned lose the mention, unless the text alone can't show whom it
+// mentioned (@here or a quote).
 func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted *Account) {
 	seq := msg.Seq
 	body := msg.At(Now).Body
@@ -228,8 +233,8 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	m.tellMentioned(v, msg, slices.Concat(gained, stayed, quotedOnly), groups)
 }
 
-// mentioned lists the names behind an '@' that is not inside a word. Punctuation at the end may belong to the name or
-// to the sentence. From level Continuity on, a name does not end inside a Latin word.
+// mentionedNames returns the names that follow an '@' that is not inside a word. Trailing punctuation may belong to the
+// name or the sentence, so it returns both forms. From level Continuity on, a name can't end inside a Latin word.
 func mentioned(body string, level uint8) (names []string) {
 	for {
 		before, after, found := strings.Cut(body, "@")

@@ -11,9 +11,10 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// User groups, by core/chat/rules/user-groups.md. No world has 20 managers, or more groups than fit on a page.
+// This file models user groups, as specified in core/chat/rules/user-groups.md. No simulation run has 20 managers, or
+// more groups than fit on a page.
 
-// UserGroup is one that exists or has existed.
+// UserGroup is an existing or deleted user group.
 type UserGroup struct {
 	ID chat.UserGroupID
 
@@ -22,18 +23,18 @@ type UserGroup struct {
 	state   past[*groupState]
 }
 
-// groupState is a user group from one change to the next.
+// groupState is one version of a user group.
 type groupState struct {
 	name, description string
-	members, managers []*Account // by uid
+	members, managers []*Account // sorted by UID
 	membersManage     bool
 	updated           int64
 }
 
-// Name is the group's present or last one.
+// Name returns the group's current name, or its last name if it is deleted.
 func (g *UserGroup) Name() string { return g.state.now().name }
 
-// UserGroups lists those that exist at a position, by name.
+// UserGroups returns the user groups that exist at a log position, sorted by name.
 func (m *Model) UserGroups(pos uint64) []*UserGroup {
 	list := filter(m.userGroups, func(g *UserGroup) bool { return g.has(pos) })
 	slices.SortFunc(list, func(x, y *UserGroup) int {
@@ -46,20 +47,20 @@ func (m *Model) userGroup(name string) *UserGroup {
 	return first(m.userGroups, func(g *UserGroup) bool { return g.has(Now) && lower(g.Name()) == lower(name) })
 }
 
-// isTaken says that no new account can have a name.
+// isTaken reports whether an account or user group already has a name.
 func (m *Model) isTaken(name string) bool {
 	m.metIf(m.userGroup(name) != nil, coverage.GroupNameSpared)
 	return m.Named(name, Now) != nil || m.userGroup(name) != nil
 }
 
-// MayChange says that an account may change the members at a position.
+// MayChange reports whether an account may change the group's members at a log position.
 func (g *UserGroup) MayChange(a *Account, pos uint64) bool {
 	s := g.state.at(pos)
 	isChosen := slices.Contains(s.managers, a) || (s.membersManage && slices.Contains(s.members, a))
 	return a.admin.at(pos) || (isChosen && !a.guest.at(pos))
 }
 
-// changeUserGroup is for an account, or with nil for an operator.
+// changeUserGroup applies a ChangeUserGroup. by is nil for an operator.
 func (m *Model) changeUserGroup(by *Account, c chat.ChangeUserGroup) chat.Result {
 	g := m.userGroup(c.Name)
 	if c.ID != 0 {
@@ -120,7 +121,7 @@ func actionOnGroup(op chat.UserGroupOp, old, name string) string {
 	return "changed the user group " + name + ": added "
 }
 
-// changedGroup returns what a command makes of a group, and the first thing that is wrong with that.
+// changedGroup returns a group's state after a command, and the first validation error.
 func (m *Model) changedGroup(g *UserGroup, c chat.ChangeUserGroup) (groupState, chat.Result) {
 	s := *g.state.now()
 	people, unknown := m.accountsNamed(c.People)
@@ -159,7 +160,8 @@ func (m *Model) changedGroup(g *UserGroup, c chat.ChangeUserGroup) (groupState, 
 
 func reachesMany(name string) bool { return name == "here" || name == "channel" || name == "everyone" }
 
-// accountsNamed returns the accounts of a list of short names, by uid, and a refusal if one has none.
+// accountsNamed resolves comma-separated user names to accounts, sorted by UID. It also returns an error if a name is
+// unknown.
 func (m *Model) accountsNamed(list string) (people []*Account, unknown chat.Result) {
 	names := when(list != "", strings.Split(list, ","))
 	if i := slices.IndexFunc(names, func(name string) bool { return m.Named(name, Now) == nil }); i >= 0 {
@@ -170,7 +172,7 @@ func (m *Model) accountsNamed(list string) (people []*Account, unknown chat.Resu
 	}), unknown
 }
 
-// keepGroup gives a group its next state, if that differs.
+// saveGroup stores a group's next state if it differs from the current one.
 func (m *Model) keepGroup(g *UserGroup, next groupState) {
 	s := g.state.now()
 	samePeople := slices.Equal(s.members, next.members) && slices.Equal(s.managers, next.managers) &&
@@ -182,7 +184,7 @@ func (m *Model) keepGroup(g *UserGroup, next groupState) {
 	}
 }
 
-// leaveUserGroups is for an account that is deleted or offboarded.
+// leaveUserGroups removes a deleted or offboarded account from all user groups.
 func (m *Model) leaveUserGroups(a *Account) {
 	stays := func(other *Account) bool { return other != a }
 	for _, g := range m.UserGroups(Now) {
@@ -228,7 +230,7 @@ func (m *Model) listUserGroups(a *Account, q replica.ListUserGroups, pos uint64)
 	return list
 }
 
-// userGroupsOf names the groups among an account's belongings, as another sees them.
+// userGroupsOf returns the names of the user groups that a belongs to or manages, as by sees them.
 func (m *Model) userGroupsOf(a, by *Account, pos uint64) (names []string) {
 	for _, g := range m.UserGroups(pos) {
 		s := g.state.at(pos)
@@ -244,12 +246,12 @@ func userGroupsDifference(got, want *replica.UserGroupList) *difference {
 	return cmp.Or(listsDifferBy(same, got.List, want.List, fields), differ(got.More, want.More, moreText))
 }
 
-// hearsOfUserGroups says that a feed is to be told that the entry at a position has changed a user group.
+// wantsGroupPush reports whether a feed must be notified that the entry at pos changed a user group.
 func (m *Model) hearsOfUserGroups(f *subscription, pos uint64) bool {
 	return f.Live && f.Level >= chat.Everyday && cmp.Or(m.entry(pos), &entry{}).regroups
 }
 
-// toldUserGroups demands that a feed has heard of all changes of the present step.
+// checkGroupPushes checks that a feed is notified of all user group changes in the current step.
 func (s *Server) toldUserGroups(f *subscription) {
 	for pos := max(s.before, f.granted) + 1; pos <= s.applied; pos++ {
 		tells := func(p *replica.Push) bool { return p.UserGroupsChanged && uint64(p.Pos.Index) == pos }

@@ -8,13 +8,13 @@ import (
 	"parley/sim/internal/coverage"
 )
 
-// The rules of docs/reference/servers.md.
+// This file models the servers' warnings to administrators, as specified in docs/reference/servers.md.
 
 const warningRoom = "#parley"
 
 func (a *Account) isWarned() bool { return a.Lives() && a.Admin() && !a.Suspended }
 
-// warn tells administrators once of a warning, and once of its end.
+// warn notifies administrators once when a warning is raised, and once when it is resolved.
 func (m *Model) warn(c chat.Warn) chat.Result {
 	m.at.Date = c.Date
 	i := slices.IndexFunc(m.warnings, func(w chat.Warn) bool { return w.Topic == c.Topic })
@@ -41,8 +41,8 @@ func (m *Model) warn(c chat.Warn) chat.Result {
 	return chat.Result{}
 }
 
-// repeatWarnings tells the open warnings again if the entry, whatever its command, has added somebody to those who are
-// warned. Both lists are from before the entry.
+// repeatWarnings posts the open warnings again if the entry, whatever its command, has added an account that gets
+// warnings. Both arguments are from before the entry.
 func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 	if len(open) == 0 || m.at.Level < chat.Upkeep || first(m.accounts, func(a *Account) bool {
 		return a.isWarned() && !slices.Contains(warned, a)
@@ -58,12 +58,14 @@ func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 		left = left[1:]
 	}
 	m.tellAdministrators(text + more())
-	if _, signsIn := m.want.command.(chat.SignIn); signsIn { // the account is new, so its whole feed waits
+	// The account is new, so its whole feed is queued.
+	if _, signsIn := m.want.command.(chat.SignIn); signsIn {
 		m.want.result.Queued = m.Account(m.want.result.UID).Length(Now)
 	}
 }
 
-// tellAdministrators makes them the only members of their room, and then writes there as nobody.
+// postWarning makes the active administrators the only members of the warning room, and then posts a system message
+// there.
 func (m *Model) tellAdministrators(text string) chat.Result {
 	m.observer.Met(coverage.AdministratorsWarned)
 	v := m.room(chat.Where{Name: warningRoom}, Now)

@@ -12,9 +12,9 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// Failures in plain words.
+// This file formats the model's values for failure reports.
 
-// broken reports a rule, and a line for each label and text that follow it.
+// fail reports a rule violation. details are pairs of a label and a text, each printed on its own line.
 func (m *Model) broken(checker string, rule string, details ...string) {
 	for pair := range slices.Chunk(details, 2) {
 		rule += when(pair[1] != "", fmt.Sprintf("\n  %-9s %s", pair[0]+":", pair[1]))
@@ -22,8 +22,8 @@ func (m *Model) broken(checker string, rule string, details ...string) {
 	m.observer.Broken(checker, rule)
 }
 
-// NameFor is what an account calls a conversation at a position: the partner, "#ops", or "#ops:57" once
-// the name is free.
+// NameFor returns an account's name for a conversation at a log position: the other user's name, "#ops", or "#ops:57"
+// once the room is archived.
 func (v *Conversation) NameFor(a *Account, pos uint64) string {
 	switch {
 	case v.IsDirect():
@@ -34,7 +34,7 @@ func (v *Conversation) NameFor(a *Account, pos uint64) string {
 	return v.name.at(pos)
 }
 
-// parseWhere reads what NameFor writes.
+// parseWhere parses a name in the format of NameFor.
 func parseWhere(name string) chat.Where {
 	_, number, _ := strings.Cut(name, ":")
 	id, _ := strconv.ParseUint(number, 10, 64)
@@ -75,7 +75,7 @@ func (m *Model) conversationText(id chat.ConversationID) string {
 	}
 }
 
-// entryText says who gave which command.
+// entryText describes an entry's command and its sender.
 func (m *Model) entryText(index uint64) string {
 	e := m.entry(index)
 	if e == nil {
@@ -88,7 +88,7 @@ func (m *Model) entryText(index uint64) string {
 	return fmt.Sprintf("%d%s at level %d: %s", index, by, m.level.at(index-1), describe.Command(e.command))
 }
 
-// EntriesText has a line for each entry from one index to another.
+// EntriesText describes the entries in [from, to], one per line.
 func (m *Model) EntriesText(from, to uint64) (text string) {
 	for index := from; index <= to; index++ {
 		text += "\n  " + m.entryText(index)
@@ -96,7 +96,7 @@ func (m *Model) EntriesText(from, to uint64) (text string) {
 	return text
 }
 
-// sinceText lists what has happened to the message of an event up to a position, and to its reader's right to see it.
+// sinceText lists the entries up to pos that changed an event's message or the recipient's right to see it.
 func (m *Model) sinceText(e *chat.Event, pos uint64) string {
 	v := m.Conversation(e.Conversation)
 	a := m.Account(e.Account)
@@ -163,7 +163,7 @@ func (m *Model) eventsText(list []chat.Event) string {
 	return cmp.Or(strings.Join(texts, "; "), "no event")
 }
 
-// join lists the texts that are not empty.
+// join joins the non-empty texts with commas.
 func join(texts ...string) string {
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), ", ")
 }

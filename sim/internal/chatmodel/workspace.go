@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// Workspace is a made-up export of another chat. Its uids are places in People, from 1 on.
+// Workspace is a generated export from another chat system. Its UIDs are 1-based indexes into People.
 type Workspace struct {
 	People   []chat.ImportAccount
 	Channels []*Channel
@@ -19,19 +19,20 @@ type Channel struct {
 	Begin    chat.BeginImport
 	Messages []Exported
 	Finish   chat.FinishImport
-	Later    []Exported // the steps that a later export needs: amendments, and then at least one message
+	// Later holds the steps for importing a newer export: amendments, and then at least one message.
+	Later []Exported
 }
 
-// Exported is a message of a channel. An importer may leave out its file, if the cluster's limits refuse that.
+// Exported is a message of a channel. An importer may omit its file if the cluster's limits reject it.
 type Exported struct {
 	chat.ImportMessage
 	FileName, FileBytes string
 }
 
-// WithoutFile ends the text of a message whose file is left out.
+// WithoutFile is appended to the text of a message whose file is omitted.
 const WithoutFile = " (no file)"
 
-// Difference says how the conversation that the newest entry has finished differs from its channel, or nothing.
+// Difference describes how a conversation whose import has just finished differs from its channel, or returns "".
 func (m *Model) Difference(ws *Workspace, ch *Channel, v *Conversation) string {
 	if len(v.Messages) != len(ch.Messages) {
 		return fmt.Sprintf("it has %d messages, and the export has %d", len(v.Messages), len(ch.Messages))
@@ -50,7 +51,7 @@ func (m *Model) Difference(ws *Workspace, ch *Channel, v *Conversation) string {
 	return ""
 }
 
-// essence is what an import keeps of a message.
+// importedFields holds the fields of a message that an import must preserve.
 type essence struct {
 	Author, PinnedBy chat.UID
 	Date             int64
@@ -73,7 +74,7 @@ func (m *Model) essenceOf(msg *Message) essence {
 	return e
 }
 
-// essenceOfExported leaves out what has gone with an erased account.
+// exportedFields returns the expected fields of a channel's message i, without the content of erased accounts.
 func (m *Model) essenceOfExported(ch *Channel, i int, person func(chat.UID) *Account, withFile bool) essence {
 	x := &ch.Messages[i]
 	e := essence{Author: person(x.Author).uid(), Date: x.Date, Notice: x.Notice, ReplyTo: max(x.Root, x.Quote),
@@ -100,7 +101,7 @@ func (m *Model) essenceOfExported(ch *Channel, i int, person func(chat.UID) *Acc
 	return e
 }
 
-// uid is 0 for no account.
+// uid returns the account's UID, or 0 if a is nil.
 func (a *Account) uid() chat.UID {
 	if a == nil {
 		return 0
