@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of administration.
+// Coverage marks for administration.
 const (
 	OperatedOnFollower   plan.Mark = "operator's command done through a follower"
 	OperatorInDoubt      plan.Mark = "operator's command left in doubt"
@@ -21,14 +21,14 @@ const (
 	GuestOverDailyFiles   plan.Mark = "guest's upload over the daily limit"
 )
 
-// The marks of settings and of what operators do to accounts.
+// Coverage marks for settings, and for operators' changes to accounts.
 const (
 	SettingChanged    plan.Mark = "setting changed"
 	PolicyEndedDevice plan.Mark = "device fenced or closed by a new login policy"
 	DeletedByOperator plan.Mark = "account deleted by an operator"
 )
 
-// SearchHit marks a search that has found something.
+// SearchHit marks a search that found a message.
 const SearchHit plan.Mark = "message found by a search"
 
 var accountMarks = []plan.Mark{

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of reactions, pins and threads.
+// Coverage marks for reactions, pins and threads.
 const (
 	ActivityContended    plan.Mark = "activity changed by two people within 50 ms"
 	ActivityAcrossTerms  plan.Mark = "activity changed under two leaders"
@@ -18,7 +18,7 @@ const (
 	PinHidden            plan.Mark = "pin hidden from a newcomer"
 )
 
-// The marks of mentions and lists.
+// Coverage marks for mentions and message lists.
 const (
 	QuoteMentioned plan.Mark = "quoted reply mentions whom it answers"
 	AbsentSpared   plan.Mark = "@here spares a member who is not online"
@@ -29,7 +29,7 @@ const (
 	ListContinues  plan.Mark = "list of messages goes on"
 )
 
-// The marks of people, groups and the settings of rooms.
+// Coverage marks for profiles, guests, group DMs and room settings.
 const (
 	ProfileShown    plan.Mark = "profile shown"
 	TypingRelayed   plan.Mark = "typing passed on by another server"

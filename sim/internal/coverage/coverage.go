@@ -11,7 +11,7 @@ import (
 	"parley/sim/plan"
 )
 
-// Marks returns the marks of this package. Features and checkers list further ones themselves.
+// Marks returns this package's marks. Features and checkers list their own additional marks.
 func Marks() []plan.Mark {
 	return slices.Concat(accountMarks, clientMarks, conversationMarks, diskMarks, electionMarks, erasureMarks,
 		feedMarks, fileMarks, liveMarks, logMarks,
@@ -20,31 +20,33 @@ func Marks() []plan.Mark {
 		UserGroupMarks(), laterMarks)
 }
 
-// IsRare says that a sweep of ten thousand seeds may miss a mark.
+// IsRare reports whether a sweep of ten thousand seeds may miss a mark.
 func IsRare(m plan.Mark) bool {
 	return slices.Contains([]plan.Mark{
 		CallBusy, CallForgotten, CallGap, CallRetry, CallReused, EntriesMended, EntriesMissed,
 		FeedSkipped, HigherLeads, OldOrder, PeerNotBelieved, PersonCame, ReplicasDiffer,
 		SnapshotCuts, SnapshotHalf, SnapshotSpoiled, StoppedForDamage, VoteRepeated,
 		DoubtTooLong, SpareTookOver,
-		// TestRules demands these
+		// TestRules requires all the remaining marks.
 		AddressRefused, AdmissionAnnounced, DemotedDismissed, LinkMoved, LeaverRefused, WarningsRepeated,
-		GroupLeft, GroupNameSpared, GroupMemberHidden, // and these
+		GroupLeft, GroupNameSpared, GroupMemberHidden,
 	}, m)
 }
 
-// Watcher makes the marks that can be told from the steps of replicas alone.
+// Watcher records the marks that can be derived from replicas' steps alone.
 type Watcher struct {
-	mark    func(plan.Mark, plan.Target)
-	now     time.Duration
-	sent    [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark // from, to: the end of the last entries …
-	offered [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark // … and the last snapshot
+	mark func(plan.Mark, plan.Target)
+	now  time.Duration
+	// lastSent is the last entry sent, indexed by sender and receiver.
+	sent [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
+	// lastSnapshot is the last snapshot sent, indexed by sender and receiver.
+	offered [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
 }
 
-// NewWatcher returns a watcher that gives its marks to a function, with whom each is about.
+// NewWatcher returns a watcher that calls mark with each mark and the server that it concerns.
 func NewWatcher(mark func(plan.Mark, plan.Target)) *Watcher { return &Watcher{mark: mark} }
 
-// Stepped marks what a step came to, before its output is carried out.
+// Stepped records the marks for a replica's step. Call it before the step's output is executed.
 func (w *Watcher) Stepped(step view.Step) {
 	s := step.Server
 	in := step.In

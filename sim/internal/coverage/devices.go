@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of ended devices and reset links. The feature "devices" lists them.
+// Coverage marks for device sign-outs and reset links. The "devices" feature lists them, so Marks doesn't.
 const (
 	DevicesListed    plan.Mark = "devices listed"
 	DeviceEnded      plan.Mark = "device ended from elsewhere"

@@ -7,7 +7,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The marks of disks.
+// Coverage marks for disk faults and recovery from them.
 const (
 	SaveFailed        plan.Mark = "save failed"
 	SaveOverdue       plan.Mark = "save overdue"
@@ -60,7 +60,7 @@ var diskMarks = []plan.Mark{
 	DamageForbidden, PeerNotBelieved, BeyondExcused, RolledBackRejoined, RollbackUndetectable,
 }
 
-// watchSpace marks what a replica does because its disk fills up.
+// watchSpace marks a replica's reactions to a full disk.
 func (w *Watcher) watchSpace(s *view.Server) {
 	for i := range s.Out.Replies {
 		w.markIf(s.Out.Replies[i].Code == string(replica.NoSpace), CommandRefusedForSpace, s.Name)

@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The marks of elections and handing over.
+// Coverage marks for elections and leadership transfer.
 const (
 	ElectionWon        plan.Mark = "election won"
 	LeaderUnsaved      plan.Mark = "election won, first entry not yet saved"
@@ -52,7 +52,7 @@ var electionMarks = []plan.Mark{
 	ResignIdle,
 }
 
-// watchElection marks what a step was about elections and handing over.
+// watchElection records a step's marks for elections and leadership transfer.
 func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Status) {
 	now := &s.Status.Raft
 	term := now.Role.Term
@@ -101,7 +101,7 @@ func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Stat
 	w.watchRefusal(s, m, was)
 }
 
-// raftIn is the message of raft that came in, if one did.
+// raftIn returns the Raft message in an input, or nil.
 func raftIn(in replica.Input) *raft.Message {
 	if p, ok := in.(replica.Peer); ok {
 		return p.Message.Raft
@@ -152,7 +152,7 @@ func (w *Watcher) watchBallot(s *view.Server, m *raft.Message) {
 	}
 }
 
-// watchRefusal marks why a vote is refused, or given once more.
+// watchVoteReply marks why a vote was rejected, or that it was granted again.
 func (w *Watcher) watchRefusal(s *view.Server, asked *raft.Message, was *raft.Status) {
 	if asked.Kind != raft.Vote || len(s.Out.Sends) == 0 {
 		return
@@ -169,6 +169,7 @@ func (w *Watcher) watchRefusal(s *view.Server, asked *raft.Message, was *raft.St
 	case m.Reject && asked.Term == was.Role.Term && was.Vote != 0:
 		w.mark(VoteRefusedTaken, s.Name)
 	case !m.Reject:
-		w.mark(VoteRepeated, s.Name) // one that is new is told only when it is saved
+		// A new vote is sent only after it has been saved, so this one is a repeat.
+		w.mark(VoteRepeated, s.Name)
 	}
 }

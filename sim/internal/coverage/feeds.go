@@ -8,7 +8,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The marks of feeds.
+// Coverage marks for feeds.
 const (
 	FeedOpened      plan.Mark = "feed attached"
 	FeedWaits       plan.Mark = "attach has to wait"
@@ -31,7 +31,7 @@ var feedMarks = []plan.Mark{
 	FeedHungUp,
 }
 
-// watchFeeds marks what a step was about feeds.
+// watchFeeds records a step's marks for feeds.
 func (w *Watcher) watchFeeds(s *view.Server, in replica.Input) {
 	for i := range s.Out.Attached {
 		w.mark(FeedOpened, s.Name)
@@ -76,7 +76,7 @@ func (w *Watcher) watchFeeds(s *view.Server, in replica.Input) {
 	}
 }
 
-// served marks what a step of a server tells its clients.
+// watchPushes marks pushes that report an undeliverable message.
 func (w *Watcher) served(s *view.Server) {
 	for i := range s.Out.Pushes {
 		w.markIf(s.Out.Pushes[i].Event.Kind == chat.UndeliverableEvent, Undeliverable, s.Name)

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of scheduled messages and reminders in the chat.
+// Coverage marks for scheduled messages and reminders.
 const (
 	ItemScheduled       plan.Mark = "message or reminder scheduled"
 	ItemScheduledByBot  plan.Mark = "message scheduled by a bot"
@@ -46,7 +46,7 @@ const (
 	BotHoldAnnounced     plan.Mark = "token holder notified of a bot's held items"
 )
 
-// AudienceMarks lists those of the audience rule and of rooms' reminders, which a crowd must meet.
+// AudienceMarks returns the marks for the audience rule and for room reminders, which the chat fuzzer must reach.
 func AudienceMarks() []plan.Mark {
 	return []plan.Mark{ItemMissedSomebody, ItemAddressedWriter, ItemFollowedGroup, ItemLostGroup, PostMissedSomebody,
 		RoomReminderListed, RoomReminderTaken, RoomReminderStopped, ReminderSkipped}

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of lives and clocks.
+// Coverage marks for crashes, pauses, restarts and clock faults.
 const (
 	DiedSaving       plan.Mark = "died with a save in flight"
 	DiedUntold       plan.Mark = "died with a save durable and not told"
@@ -21,7 +21,7 @@ const (
 	ClockDrifted     plan.Mark = "clock changed its pace"
 )
 
-// LevelRaised is the moment at which a replica has a newer level in force.
+// LevelRaised marks the moment at which a replica switches to a newer feature level.
 const LevelRaised plan.Mark = "a newer feature level is in force"
 
 var liveMarks = []plan.Mark{

@@ -7,7 +7,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The marks of the log.
+// Coverage marks for log replication and persistence.
 const (
 	AppendRefused      plan.Mark = "append rejected"
 	AppendGap          plan.Mark = "append leaves a gap"
@@ -40,7 +40,7 @@ var logMarks = []plan.Mark{
 	SaveRows, SaveBoth, LogShort, ReplayedAtStart,
 }
 
-// watchLog marks what a step was about the log.
+// watchLog records a step's marks for log replication and persistence.
 func (w *Watcher) watchLog(s *view.Server, in replica.Input, was *raft.Status) {
 	now := &s.Status.Raft
 	if now.Commit > was.Commit {

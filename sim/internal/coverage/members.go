@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of changes.
+// Coverage marks for cluster membership changes.
 const (
 	ConfigAppended        plan.Mark = "configuration with the same voters appended"
 	JointAppended         plan.Mark = "joint configuration appended"
@@ -26,7 +26,8 @@ const (
 	OlderStopped          plan.Mark = "older version stops at a feature level, and is upgraded"
 )
 
-// The marks of takeOver. Without Plan.Prefer they show how often the lowest voter wins by itself.
+// Coverage marks for which voter takes over as leader. Without Plan.Prefer, they show how often the lowest voter wins
+// unaided.
 const (
 	LowestLeads plan.Mark = "the lowest voter that runs has taken over"
 	HigherLeads plan.Mark = "another than the lowest voter has taken over"

@@ -7,7 +7,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The moments, beside those of elections.
+// Marks for moments at which a fault can be triggered. elections.go has more.
 const (
 	CampaignBegun      plan.Mark = "votes asked for"
 	VoteUnsaved        plan.Mark = "vote granted, not yet saved"
@@ -32,7 +32,8 @@ var momentMarks = []plan.Mark{
 	SnapshotStaged, CallersAtInstall, DamagedRowRead,
 }
 
-// lookedAt marks the moments of a step: it came to s.out, which is about to be carried out.
+// watchFaultPoints marks the moments in a step at which a fault can be triggered. The step's output, s.Out, is about to
+// be executed.
 func (w *Watcher) lookedAt(s *view.Server, in replica.Input) {
 	out := &s.Out
 	now := &s.Status.Raft

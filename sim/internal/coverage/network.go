@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of links.
+// Coverage marks for network faults.
 const (
 	Overtaken       plan.Mark = "packet overtaken"
 	LateCopy        plan.Mark = "late copy delivered"

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of notifications in the chat. The checker "notifications" has those of sending.
+// Coverage marks for push subscriptions and alerts. The "notifications" checker has the marks for sending.
 const (
 	Subscribed          plan.Mark = "device subscribes to notifications"
 	SubscriptionRefused plan.Mark = "subscription refused"

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of imports, webhooks and bots in the chat.
+// Coverage marks for imports, webhooks and bots.
 const (
 	AccountImported  plan.Mark = "account imported"
 	AccountTied      plan.Mark = "imported person tied to a living account"

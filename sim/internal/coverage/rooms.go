@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of rooms.
+// Coverage marks for rooms.
 const (
 	RoomCatchUp      plan.Mark = "catch-up event of a room"
 	RoomJoinDeferred plan.Mark = "event of a join deferred"
@@ -19,7 +19,7 @@ const (
 	MarkPushedOn     plan.Mark = "read mark moved by the 33rd own message"
 )
 
-// The marks of texts and counts.
+// Coverage marks for withheld edits and unread counts.
 const (
 	BlockedEditHidden        plan.Mark = "feed shows a message without its edit from after a block"
 	DeletedEditHidden        plan.Mark = "feed shows a message without the edit of a deleted partner"
@@ -28,7 +28,7 @@ const (
 	OlderOwnCounted          plan.Mark = "read mark put before own messages that are not kept"
 )
 
-// The marks of limits.
+// Coverage marks for limits and room clean-up.
 const (
 	RoomLimitReached  plan.Mark = "room or membership refused by a limit"
 	DailyLimitReached plan.Mark = "text refused by the daily limit"

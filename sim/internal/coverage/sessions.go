@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-// The marks of calls and sessions.
+// Coverage marks for calls and sessions.
 const (
 	CallElsewhere   plan.Mark = "answered with another leader"
 	CallLeaderless  plan.Mark = "answered that nobody leads"
@@ -42,7 +42,7 @@ var sessionMarks = []plan.Mark{
 	AccountClosed, DeviceOpened, LeaseOver, AnswerOwed,
 }
 
-// watchCalls marks what a step was about calls and sessions.
+// watchCalls records a step's marks for calls and sessions.
 func (w *Watcher) watchCalls(s *view.Server, in replica.Input) {
 	for i := range s.Out.Replies {
 		r := &s.Out.Replies[i]
@@ -74,7 +74,7 @@ func (w *Watcher) watchCalls(s *view.Server, in replica.Input) {
 	}
 }
 
-// codeMark is the mark of an answer.
+// codeMark returns the mark for a response's error code, or "".
 func codeMark(code string) plan.Mark {
 	switch code {
 	case "":

@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of signing in, which the model makes.
+// Coverage marks for signing in, which the chat model records.
 const (
 	FactorUsed         plan.Mark = "code, recovery code or passkey used"
 	CodeRepeated       plan.Mark = "one-time code refused as used"
@@ -31,7 +31,7 @@ const (
 	SessionTooOld      plan.Mark = "device ended by a time limit for sessions"
 )
 
-// SignInMarks returns the marks of signing in.
+// SignInMarks returns the marks for signing in.
 func SignInMarks() []plan.Mark {
 	return []plan.Mark{FactorUsed, CodeRepeated, CodesLocked, WayTooWeak, ApprovalUsed, SinglePasswordUsed, Rescued,
 		JoinedByProvider, LinkedByInvite,

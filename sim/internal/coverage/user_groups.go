@@ -2,7 +2,7 @@ package coverage
 
 import "parley/sim/plan"
 
-// The marks of user groups.
+// Coverage marks for user groups.
 const (
 	GroupManaged      plan.Mark = "user group changed by somebody who is no administrator"
 	GroupLeft         plan.Mark = "user group loses somebody who departs"
@@ -13,8 +13,8 @@ const (
 	FormerMemberTold  plan.Mark = "former member of a user group reads its mention"
 )
 
-// UserGroupMarks returns the marks of user groups. Few worlds have a guest or a departure beside one, so TestRules
-// demands them all.
+// UserGroupMarks returns the marks for user groups. Few simulation runs combine a user group with a guest or an
+// offboarding, so TestRules requires them all.
 func UserGroupMarks() []plan.Mark {
 	return []plan.Mark{GroupManaged, GroupLeft, GroupNameSpared, GroupMemberHidden, GroupKeptByEdit,
 		UnreachedTold, FormerMemberTold}
