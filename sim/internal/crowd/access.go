@@ -7,7 +7,7 @@ import (
 	"parley/core/replica"
 )
 
-// signInOften reaches the limit of devices, and tries a name that nobody has.
+// signInOften signs in until it reaches the device limit, and then tries an unknown name with hide-names on.
 func (c *crowd) signInOften(name string) {
 	c.set("max-devices", "2")
 	for range 3 {
@@ -21,11 +21,12 @@ func (c *crowd) signInOften(name string) {
 	c.set("hide-names", "on")
 	c.login(fmt.Sprint("nobody", c.next()), false)
 	c.commit()
-	// the clients of a world sign up when they hear that their name is unknown
+	// Turn the setting off again, because simulated clients sign up only when told that their name is unknown.
 	c.operate(chat.Set{Name: "hide-names", Value: "off"})
 }
 
-// addGuest has a plain member add a guest to a room. Then somebody tries to remove it, and so does that member.
+// addGuest has an ordinary member add a guest to a room. Then the named user tries to remove the guest, and so does
+// that member.
 func (c *crowd) addGuest(name string) {
 	inviter := c.names[1]
 	guest := c.names[2]

@@ -11,9 +11,10 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The commands of devices, reset links, limits, moderation and rooms without an owner, and the lists of administrators.
+// This file exercises the commands for devices, reset links, limits, moderation and ownerless rooms, and the
+// administrators' list queries.
 
-// administer adds a command to the round: of an operator, of an administrator, or of a person who may be neither.
+// administer sends a command as an operator, as an administrator, or as the named user, who may be neither.
 func (c *crowd) administer(name string, cmd chat.Command) {
 	if c.oneIn(3) {
 		c.operate(cmd)
@@ -22,7 +23,7 @@ func (c *crowd) administer(name string, cmd chat.Command) {
 	}
 }
 
-// endDevices aims at any device of the person or of somebody else.
+// endDevices tries to sign out a random device of the named user or of another user.
 func (c *crowd) endDevices(name string) {
 	whose := pick(c, name, c.whom(), c.whom())
 	c.login(whose, true)
@@ -36,7 +37,7 @@ func (c *crowd) endDevices(name string) {
 	c.administer(name, cmd)
 }
 
-// resetPassword makes a link. Something may end it before it is tried.
+// resetPassword creates a reset link and tries it twice. Another command may revoke it first.
 func (c *crowd) resetPassword(name string) {
 	const week = 7 * 24 * time.Hour
 	whose := pick(c, c.whom(), c.whom(), c.anyAccount().Name)
@@ -54,7 +55,7 @@ func (c *crowd) resetPassword(name string) {
 	}
 }
 
-// manageRoom has an operator manage a room, which its owner may just have left.
+// manageRoom has an operator manage a room whose owner may have just left.
 func (c *crowd) manageRoom(name string) {
 	if v := c.conversation(name, c.oneIn(12)); v != nil {
 		c.do(name, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}})
@@ -62,7 +63,8 @@ func (c *crowd) manageRoom(name string) {
 	}
 }
 
-// manageAccount changes what somebody may do, and reads the lists that show it.
+// manageAccount changes an account's role, password or suspension, or an invite, and reads the lists that show the
+// change.
 func (c *crowd) manageAccount(name string) {
 	whose := pick(c, c.whom(), c.anyAccount().Name)
 	if c.oneIn(4) {
@@ -77,7 +79,7 @@ func (c *crowd) manageAccount(name string) {
 		replica.ListSettings{})
 }
 
-// eraseUser mostly names an account that must be refused.
+// eraseUser sends EraseUser commands, most of which must be rejected.
 func (c *crowd) eraseUser(name string) {
 	if admin, a := c.account(c.administrator()), c.anyAccount(); c.erases() && admin != nil {
 		c.do(admin.Name, chat.EraseUser{Name: admin.Name, UID: admin.UID})
@@ -85,7 +87,7 @@ func (c *crowd) eraseUser(name string) {
 	}
 }
 
-// moderate has people react to a message that was removed, and to one whose author they block.
+// moderate has a user react to a removed message, and to a message whose author they block.
 func (c *crowd) moderate(string) {
 	author, reader := c.two()
 	in := chat.Where{Name: chat.General}
@@ -99,7 +101,8 @@ func (c *crowd) moderate(string) {
 	c.do(reader, chat.Block{Name: author}, chat.React{In: in, Seq: seq, Emoji: c.emoji()}, chat.Unblock{Name: author})
 }
 
-// reachLimits sets some limits of rooms in turn to what somebody has, or one more, who then invites and creates.
+// reachLimits sets several room limits in turn to a user's current usage, or one more. That user then invites a member
+// and creates a room.
 func (c *crowd) reachLimits(string) {
 	order := slices.Concat(c.names, c.names)[c.upTo(len(c.names)):]
 	name := order[0]
@@ -113,10 +116,10 @@ func (c *crowd) reachLimits(string) {
 	change := func(op chat.RoomOp, user string) chat.Command {
 		return chat.ChangeRoom{Op: op, Room: chat.Where{ID: v.ID}, User: user}
 	}
-	for _, owns := range []bool{true, c.oneIn(4)} { // max-added-room spares owners
+	for _, owns := range []bool{true, c.oneIn(4)} { // owners are exempt from max-added-room
 		c.do(owner, chat.ChangeRoom{Op: chat.SetMemberRole, Room: chat.Where{ID: v.ID}, User: name, Owner: owns})
 	}
-	c.do(name, change(chat.InviteMember, c.model.Accounts()[0].Name)) // a fourth person
+	c.do(name, change(chat.InviteMember, c.model.Accounts()[0].Name)) // a fourth user
 	c.set("send-rate", pick(c, "0", "1000", "1000", "1000", "1000"))
 	for range 4 {
 		limit := pick(c, "max-rooms", "max-created", "max-joined", "max-added", "max-added-person",
@@ -130,7 +133,8 @@ func (c *crowd) reachLimits(string) {
 	}
 }
 
-// anyAccount is mostly that of one of the people. Otherwise it may be deleted, imported or a program's.
+// anyAccount usually returns the account of one of the fuzzer's users. Otherwise it may return a deleted, imported, bot
+// or webhook account.
 func (c *crowd) anyAccount() *chatmodel.Account {
 	if a := c.account(c.somebody()); a != nil && !c.oneIn(3) {
 		return a

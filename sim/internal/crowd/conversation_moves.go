@@ -10,12 +10,13 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The single commands and queries of core/chat/rules/conversations.md.
+// This file generates the individual commands and queries of core/chat/rules/conversations.md.
 
-// converses says that the crowd tries these rules, and that their feature level is in force.
+// fuzzesThreads reports whether the fuzzer exercises these rules and the cluster's feature level supports them.
 func (c *crowd) converses() bool { return c.conversational && c.model.Level() >= chat.Teams }
 
-// converse is move for these commands.
+// threadMove adds a random command about threads, reactions, room configuration, group DMs, profiles or guests to the
+// round.
 func (c *crowd) converse(name string) {
 	v := c.conversation(name, c.oneIn(4))
 	root := c.root(name, v)
@@ -39,7 +40,7 @@ func (c *crowd) converse(name string) {
 	}
 }
 
-// root is mostly a message that has an activity already.
+// pickRoot returns a message's sequence number, usually of a message that already has an activity.
 func (c *crowd) root(name string, v *chatmodel.Conversation) uint64 {
 	if v != nil && !c.oneIn(3) {
 		for _, msg := range slices.Backward(v.Messages) {
@@ -51,12 +52,12 @@ func (c *crowd) root(name string, v *chatmodel.Conversation) uint64 {
 	return c.number(name, v)
 }
 
-// markThread moves a third of the marks back, where the level allows that.
+// markThread returns a MarkThread command. A third of them move the mark back, if the feature level allows it.
 func (c *crowd) markThread(in chat.Where, root, seq uint64) chat.MarkThread {
 	return chat.MarkThread{In: in, Root: root, Seq: seq, Back: (root+seq)%3 == 0 && c.model.Level() >= chat.Continuity}
 }
 
-// attachment is any command that may change the activity of a message.
+// activityCommand returns a random command that may change a message's reactions, pin or thread.
 func (c *crowd) attachment(name string, v *chatmodel.Conversation, seq uint64) chat.Command {
 	switch n, in := c.upTo(12), c.where(name, v); {
 	case n < 4:
@@ -81,7 +82,7 @@ func (c *crowd) reply(to string, root uint64) chat.Send {
 		Placement: pick(c, chat.InThread, chat.InThread, chat.InThread, chat.InBoth)}
 }
 
-// emoji is seldom none.
+// emoji returns a random emoji, which is occasionally invalid.
 func (c *crowd) emoji() string {
 	if c.oneIn(12) {
 		return pick(c, "", "x", ":tada:", "👍👍", "1", "\ufe0f", "👍\xff", strings.Repeat("👩\u200d", 9)+"💻")
@@ -89,7 +90,7 @@ func (c *crowd) emoji() string {
 	return pick(c, chatmodel.Emoji()[:pick(c, 2, 4, len(chatmodel.Emoji()))]...)
 }
 
-// line is a part of a profile. Seldom it is at the limit of its size, or no line.
+// profileLine returns a random value for a profile field. Occasionally it is at the length limit or invalid.
 func (c *crowd) line(limit int) string {
 	if c.oneIn(6) {
 		return pick(c, strings.Repeat("ü", limit), strings.Repeat("ü", limit+1), " x", "\u200dx", "x\ny",
@@ -98,7 +99,7 @@ func (c *crowd) line(limit int) string {
 	return pick(c, "", "Zoë Müller", "李", "👩\u200d💻 busy", fmt.Sprint("p", c.next()))
 }
 
-// groupName writes names in any order and case, seldom with one that is double or unknown.
+// groupName joins names in random order and case, occasionally adding a duplicate or unknown name.
 func (c *crowd) groupName(names ...string) string {
 	var list []string
 	for _, name := range names {
@@ -110,8 +111,8 @@ func (c *crowd) groupName(names ...string) string {
 	return strings.Join(list, ",")
 }
 
-// address is a name that leads to a conversation, which may be nil. It may be an old one, or a group's in
-// another order.
+// address returns a name for a conversation, which may be nil. It may be a former room name, or a group DM's members in
+// a different order.
 func (c *crowd) address(name string, v *chatmodel.Conversation) string {
 	switch {
 	case v == nil:
@@ -129,7 +130,7 @@ func (c *crowd) address(name string, v *chatmodel.Conversation) string {
 	return c.spell(v.Name)
 }
 
-// configuration is any change of a room's name, archive or history.
+// configuration returns a random command that renames or unarchives a room, frees a name or changes history sharing.
 func (c *crowd) configuration(name string, v *chatmodel.Conversation) chat.ConfigureRoom {
 	cmd := chat.ConfigureRoom{Room: c.where(name, v), Op: pick(c, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName,
 		chat.UnarchiveRoom, chat.ShareHistory, chat.HideHistory)}
@@ -144,14 +145,14 @@ func (c *crowd) configuration(name string, v *chatmodel.Conversation) chat.Confi
 	return cmd
 }
 
-// foreignName is at the edge of what a room's name may be from level Teams on.
+// unicodeName returns a room name at the boundary of what is valid from level Teams on.
 func (c *crowd) foreignName() string {
 	long := fmt.Sprintf("%s%06d", strings.Repeat("ä", 75), c.next())
 	return "#" + pick(c, "ärger", "日本", "🎉", "a\u200bb", "a\u00a0b", "a\u202eb", "a\xffb", "a,b,c",
 		long, long[len("ä"):])
 }
 
-// threadQuery is a page with gaps, a list, or a word about people.
+// threadQuery returns a random query: a history or thread page, a message list, a typing indicator or a list of users.
 func (c *crowd) threadQuery(name string, v *chatmodel.Conversation, root uint64) replica.Query {
 	in := c.where(name, v)
 	page := replica.History{With: in.Name, Conversation: in.ID, Limit: pick(c, 0, 1, 2, 3, 6)}
@@ -181,7 +182,7 @@ func (c *crowd) threadQuery(name string, v *chatmodel.Conversation, root uint64)
 	return page
 }
 
-// list asks for a first page, or for one before some message of a conversation.
+// listQuery returns a query for the first page of a message list, or for the page before a random message.
 func (c *crowd) list(kind replica.ListKind, in chat.Where, v *chatmodel.Conversation) replica.ListMessages {
 	q := replica.ListMessages{Kind: kind, In: in, Limit: pick(c, 0, 1, 2)}
 	q.Unread = kind == replica.FollowedThreads && c.left%2 == 0
@@ -195,7 +196,7 @@ func (c *crowd) list(kind replica.ListKind, in chat.Where, v *chatmodel.Conversa
 	return q
 }
 
-// filtered gives a search an author, or dates that lie at some message.
+// withFilters randomly adds an author filter to a search, and date filters that fall exactly on a message.
 func (c *crowd) filtered(q replica.Search) replica.Search {
 	if c.oneIn(2) {
 		q.From = c.whom()

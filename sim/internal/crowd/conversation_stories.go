@@ -10,20 +10,20 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// tellConversationStory is tellStory for the rules of core/chat/rules/conversations.md.
+// runConversationStory is runStory for the rules of core/chat/rules/conversations.md.
 func (c *crowd) tellConversationStory() {
 	c.tellOneOf(&c.untoldConversation, c.busyMessage, c.followers, c.newcomer, c.gaps, c.mentions, c.largeRoom,
 		c.guest, c.group, c.renamed)
 }
 
-// lookAtThread has a person read a message, its thread and the lists that may have it.
+// readThread has a user read a message, its thread and the lists that may contain it.
 func (c *crowd) lookAtThread(name string, v *chatmodel.Conversation, root uint64) {
 	c.ask(name, replica.History{Conversation: v.ID, Root: root, Limit: pick(c, 0, 2)},
 		replica.ListMessages{Kind: replica.Pins, In: chat.Where{ID: v.ID}},
 		c.list(replica.FollowedThreads, chat.Where{}, v), c.threadQuery(name, v, root), c.search(""))
 }
 
-// listen gives everybody a feed, unless they have one that works.
+// attachAll opens a feed for each user who has no working feed, and reopens some of the others.
 func (c *crowd) listen() {
 	for _, name := range c.names {
 		if f := c.feeds[name]; f == nil || !f.device.MayRead(chatmodel.Now) || c.oneIn(3) {
@@ -32,7 +32,7 @@ func (c *crowd) listen() {
 	}
 }
 
-// busyMessage has everybody change one message at once, while they read it, and while servers restart.
+// busyMessage has all users change and read one message concurrently, while servers restart.
 func (c *crowd) busyMessage() {
 	v := c.newRoom(c.names[0], c.oneIn(2), c.names[1:]...)
 	if v == nil {
@@ -59,8 +59,8 @@ func (c *crowd) busyMessage() {
 	c.lookAtThread(c.somebody(), v, root)
 }
 
-// followers has people stop before the first reply, be named, block, leave and mark. Some threads are longer than what
-// is kept of them.
+// followers has users unfollow a thread before its first reply, be mentioned, block, leave and mark it read. Some
+// threads have more replies than an activity retains.
 func (c *crowd) followers() {
 	author, other := c.two()
 	v := c.newRoom(author, c.oneIn(2), c.names...)
@@ -93,8 +93,8 @@ func (c *crowd) followers() {
 	c.lookAtThread(other, v, root)
 }
 
-// newcomer has somebody join a private room behind a pinned thread, and try to reach it while the history is hidden,
-// shared and hidden again.
+// newcomer has a user join a private room after a thread was pinned, and try to access the thread while the history is
+// hidden, shared and hidden again.
 func (c *crowd) newcomer() {
 	owner, late := c.two()
 	v := c.newRoom(owner, true)
@@ -120,7 +120,7 @@ func (c *crowd) newcomer() {
 	c.look(late, in)
 }
 
-// gaps mixes runs of replies with other messages, and has them read from every end.
+// interleavedReplies mixes runs of thread replies with other messages, and pages through them in both directions.
 func (c *crowd) gaps() {
 	writer, reader := c.two()
 	c.drain(writer, reader)
@@ -152,7 +152,7 @@ func (c *crowd) gaps() {
 		replica.ListConversations{})
 }
 
-// mentions has a text reach many, while some are offline. Then edits add and remove mentions.
+// mentions sends texts that mention many users, some of them offline. Edits then add and remove mentions.
 func (c *crowd) mentions() {
 	writer, reader := c.two()
 	v := c.newRoom(writer, c.oneIn(2), c.names...)
@@ -186,8 +186,8 @@ func (c *crowd) mentions() {
 	c.do(reader, chat.Unblock{Name: writer})
 }
 
-// largeRoom has messages mention so many members that one row lists them for all. The room is just large enough, and
-// its members come and go.
+// largeRoom mentions enough members that one shared row lists the message for all of them. The room is just large
+// enough for that, and members join and leave.
 func (c *crowd) largeRoom() {
 	if c.model.Level() < chat.Upkeep || c.account("m0") != nil {
 		return
@@ -197,7 +197,7 @@ func (c *crowd) largeRoom() {
 	members := slices.Clone(c.names)
 	for i := range 66 - len(members) {
 		members = append(members, fmt.Sprint("m", i))
-		// several at once get E_BUSY
+		// Import one account at a time, because concurrent imports get E_BUSY.
 		c.operate(chat.ImportAccount{Source: fmt.Sprint("M", i), Name: fmt.Sprint("m", i), Role: chat.AsMember})
 	}
 	c.set("max-members", "1000", "cluster-memberships", "1000000")
@@ -231,8 +231,8 @@ func (c *crowd) largeRoom() {
 	}
 }
 
-// guest has somebody become a guest, by an invite or by a role. The guest asks about all that there is,
-// in and out of a room.
+// guest makes a user a guest, by invite or role change. The guest then tries all kinds of queries, inside and outside a
+// room.
 func (c *crowd) guest() {
 	admin := c.administrator()
 	name := c.names[1]
@@ -276,7 +276,8 @@ func (c *crowd) guest() {
 	c.ask(admin, replica.ListPeople{Only: name})
 }
 
-// group has three people begin the same group at once, perhaps behind a block or at a limit. Then one of them goes.
+// group has three users start the same group DM concurrently, possibly with a block in place or at a limit. Then an
+// account is deleted, or its rooms are cleaned up.
 func (c *crowd) group() {
 	people := c.names[c.upTo(len(c.names)-2):][:3]
 	first := c.account(people[0])
@@ -307,7 +308,7 @@ func (c *crowd) group() {
 		c.do(name, c.configuration(name, v), c.attachment(name, v, v.Last()))
 	}
 	c.commit()
-	if c.oneIn(3) && v.Creator != nil { // an imported group has none
+	if c.oneIn(3) && v.Creator != nil { // an imported group DM has no creator
 		c.do(c.administrator(), chat.CleanRooms{Name: v.Creator.Name})
 	} else {
 		c.do(people[2], chat.DeleteAccount{})
@@ -319,8 +320,8 @@ func (c *crowd) group() {
 	c.look(pick(c, people...), chat.Where{ID: v.ID})
 }
 
-// renamed has a room change its name while it is read, and others reach for its names. Then it is
-// archived, and perhaps reopened.
+// renamedRoom renames a room while it is being read, and has another user try to use its names. The room is then
+// archived, and possibly reopened.
 func (c *crowd) renamed() {
 	owner, other := c.two()
 	v := c.newRoom(owner, c.oneIn(2), other)

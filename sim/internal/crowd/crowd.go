@@ -1,9 +1,11 @@
-// Package crowd is the workload that exercises the chat's rules and access control. A few users submit valid and
-// invalid commands in rapid rounds, and read everything through every available path while those commands commit. The
-// crowd checks nothing itself and leaves that to package chatmodel.
+// Package crowd is a workload that fuzzes the chat's rules and access control. A few users submit valid and invalid
+// commands in rapid rounds, and read everything through every available path while those commands commit. The fuzzer
+// checks nothing itself and leaves that to package chatmodel. Plans and failure reports call it "crowd".
+//
+// A move is a small random action, and a story is a scripted scenario that leads to an edge case.
 //
 // Ordinary simulated clients cannot do this, because each of their calls needs a stream and an outbox slot, and their
-// history may contain only a few rejections that the linearizability checker has no rule for. The crowd therefore runs
+// history may contain only a few rejections that the linearizability checker has no rule for. The fuzzer therefore runs
 // last, calls the servers directly and gets its knowledge of the state from the model.
 package crowd
 
@@ -19,81 +21,83 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// Cluster is what the crowd needs of a world. Servers are named by any number: it picks one of those that are up.
+// Cluster is the fuzzer's interface to a simulation run. A server argument can be any number, which selects one of the
+// running servers.
 type Cluster interface {
 	turns
-	// Commit gives commands to the leader and queries to a server, all at once, and waits for the results
-	// of the commands.
+	// Commit concurrently sends commands to the leader and queries to a server, and waits for the commands' results.
 	Commit(orders []Order, server int, queries []Order)
-	// Attach asks a server for a feed of a device, and returns a way to reach it again.
+	// Attach requests a device's feed from a server, and returns a function that sends further inputs for that feed.
 	Attach(server int, in replica.Attach) func(replica.Input)
-	// Wait lets the world go on until something is so, or for a moment at most.
+	// Wait runs the simulation until the condition holds, or for a short time at most.
 	Wait(until func() bool)
-	// Settle demands that all calls are answered, all feeds are pushed, and all acknowledgements reach the log.
+	// Settle requires that all calls get responses, all feed events are pushed, and all acknowledgements reach the log.
 	Settle()
-	// Restart replaces a server's life. The next one may have to catch up by a snapshot.
+	// Restart restarts a server, which may then have to catch up from a snapshot.
 	Restart(server int)
-	// CatchUp demands that a server that is away comes back and catches up, although erase is called
-	// again and again meanwhile.
+	// CatchUp requires that a stopped server comes back and catches up, even though erase is called repeatedly
+	// meanwhile.
 	CatchUp(erase func())
-	// Leap moves cluster time on.
+	// Leap advances cluster time.
 	Leap(time.Duration)
-	// Date is what the wall clock of a server shows.
+	// Date returns a server's wall clock time.
 	Date() int64
-	// AwaitDate lets time pass until a date, and demands that all scheduled items which are due then are dealt with.
+	// AwaitDate advances time to a date, and requires that all scheduled items that are due by then are processed.
 	AwaitDate(int64)
-	// SubscriptionAt makes a valid subscription whose endpoint has a path.
+	// SubscriptionAt returns a valid push subscription whose endpoint has the given path.
 	SubscriptionAt(path string) chat.Subscribe
-	// Recalls says that people show old values again.
+	// Recalls reports whether the fuzzer should replay old requests and values.
 	Recalls() bool
-	// Over says that the world has failed.
+	// Over reports whether the simulation run has failed.
 	Over() bool
 }
 
-// Order is a command or a query of a device, or without a device the query of an operator.
+// Order is a device's command or query. Without a device, it is an operator's query.
 type Order struct {
 	Device  chat.DeviceID
 	Command chat.Command
 	Query   replica.Query
 	Invite  chat.InviteHash
-	Token   chat.Token      // if not zero, the command is a first contact with this token, whoever has the device's id
-	Bot     chat.InviteHash // if not zero, the query comes with this token and without a device
-	Proof   *proofs.Proof   // nil: the one that the account takes
+	// If Token is set, the command is a first contact with this token, even if the device ID is already in use.
+	Token chat.Token
+	Bot   chat.InviteHash // if set, the query uses this bot token instead of a device
+	Proof *proofs.Proof   // if nil, a proof that the account accepts is used
 }
 
-// TokenOf is the token of a device that the crowd has made.
+// TokenOf returns the token of a device that the fuzzer created.
 func TokenOf(id chat.DeviceID) chat.Token { return chat.Token(append(id[:], id[:]...)) }
 
+// fuzzer generates rounds of commands and queries for a few users.
 type crowd struct {
 	cluster Cluster
 	model   *chatmodel.Model
-	upTo    func(n int) int // draws from 0 to n-1
+	upTo    func(n int) int // returns a random number in [0, n)
 
 	names   []string
-	feeds   map[string]*feed // by name; looked up only
-	untold  []int            // stories
-	orders  []Order          // of the next round
+	feeds   map[string]*feed // by user name; never iterated, to keep runs deterministic
+	untold  []int            // indexes of the stories that have not run yet
+	orders  []Order          // commands for the next round
 	queries []Order
-	serial  uint64 // makes texts, devices and feeds unique
-	left    int    // commands to give
+	serial  uint64 // counter that makes texts, devices and feeds unique
+	left    int    // number of commands left to send
 	memory  memory
 
-	conversational     bool // it also tries the rules of threads, reactions, groups and guests
+	conversational     bool // also fuzz threads, reactions, group DMs and guests
 	untoldConversation []int
-	erasing            bool // it also tries the rules of erasure
+	erasing            bool // also fuzz erasure
 	untoldErasure      []int
-	all                bool // it also makes furtherMoves
+	all                bool // also use allRulesMoves
 }
 
-// Interests are the rules on which a crowd spends most of its commands.
+// Interests selects the rules on which the fuzzer spends most of its commands.
 type Interests struct {
 	Conversation bool // core/chat/rules/conversations.md
 	Erasure      bool // core/chat/rules/erasure.md
 	Later        bool // core/chat/rules/later.md
-	All          bool // also the features of furtherMoves
+	All          bool // also the features in allRulesMoves
 }
 
-// Run lets a crowd give about so many commands.
+// Run runs the fuzzer for approximately the given number of commands.
 func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
 	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: in.Conversation ||
 		in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
@@ -143,8 +147,8 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 	c.restartAndLook()
 }
 
-// furtherMoves lists what only a crowd with Interests.All does. Each move takes the name of a person. A new command
-// gets its move here, so that generated plans keep their traces.
+// allRulesMoves returns the moves that are used only with Interests.All. Each takes a user's name. Add the move for a
+// new command here, so that generated plans keep their traces.
 func (c *crowd) furtherMoves() []func(name string) {
 	return []func(string){
 		c.endDevices, c.resetPassword, c.manageRoom, c.manageAccount, c.eraseUser, c.reachLimits, c.moderate,
@@ -160,9 +164,9 @@ func (c *crowd) furtherMoves() []func(name string) {
 	}
 }
 
-// require asks for a feature level. A leader raises the level once a second at most, and until then refuses at once
-// what needs it. With one server no time passes meanwhile, so a crowd that does not wait may spend all its commands on
-// refusals.
+// requireLevel requests a feature level. A leader raises the level at most once a second, and until then immediately
+// rejects commands that need it. With one server no time passes meanwhile, so without waiting the fuzzer could spend
+// all its commands on rejections.
 func (c *crowd) require(level uint8) {
 	c.order(Order{Query: replica.Require{Level: level}})
 	c.commit()
@@ -171,14 +175,14 @@ func (c *crowd) require(level uint8) {
 	}
 }
 
-// operate gives a command of an operator, with the orders that have gathered.
+// operate adds an operator's command to the round, and commits the round.
 func (c *crowd) operate(cmd chat.Command) {
 	c.order(Order{Query: replica.Operate{Command: cmd}})
 	c.commit()
 }
 
-// gather signs people up, some with names that are easily confused, and draws the settings. One account
-// may have a past.
+// setUp signs up the users, some with easily confused names, and chooses random settings. One account may already exist
+// from earlier in the run.
 func (c *crowd) gather() {
 	c.names = []string{"Ann", "bob", "bob.", "Z-z_", pick(c, "u0", "u1", "e")}[:3+c.upTo(3)]
 	c.operate(chat.Set{Name: "registration", Value: "open"})
@@ -202,7 +206,7 @@ func (c *crowd) next() uint64 { c.serial++; return c.serial }
 
 func (c *crowd) account(name string) *chatmodel.Account { return c.model.Named(name, chatmodel.Now) }
 
-// device is one with which a person may read, or nil.
+// device returns a random device with which the user may read, or nil.
 func (c *crowd) device(name string) *chatmodel.Device {
 	a := c.account(name)
 	if a == nil || len(a.Devices) == 0 {
@@ -217,7 +221,7 @@ func (c *crowd) device(name string) *chatmodel.Device {
 	return nil
 }
 
-// stranger is a device that no server knows.
+// newDeviceID returns a device ID that no server knows.
 func (c *crowd) stranger() (id chat.DeviceID) {
 	binary.BigEndian.PutUint64(id[:], c.next())
 	id[0] = byte(c.upTo(256))
@@ -226,8 +230,8 @@ func (c *crowd) stranger() (id chat.DeviceID) {
 
 func (c *crowd) label() string { return fmt.Sprint("crowd.", c.next()) }
 
-// enterAll gives everybody an account and a device, unless they are suspended or refused. Guests do not
-// stay guests for long.
+// signInAll tries to give every user an account and a device. It sometimes resumes suspended users and promotes guests,
+// so that neither state lasts long.
 func (c *crowd) enterAll() {
 	for _, name := range c.names {
 		switch a := c.account(name); {
@@ -249,7 +253,7 @@ func (c *crowd) signup(name string, invite chat.InviteHash) {
 	c.order(Order{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: invite})
 }
 
-// login is on a new device, or on one that the account has.
+// login adds a Login to the round, on a new device or on one that the account already has.
 func (c *crowd) login(name string, takeover bool) {
 	id := c.stranger()
 	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
@@ -265,7 +269,7 @@ func (c *crowd) order(o Order) {
 	c.left--
 }
 
-// do adds commands of a person to the next round.
+// do adds a user's commands to the next round. It does nothing if the user has no usable device.
 func (c *crowd) do(name string, commands ...chat.Command) {
 	if d := c.device(name); d != nil {
 		for _, cmd := range commands {
@@ -274,7 +278,7 @@ func (c *crowd) do(name string, commands ...chat.Command) {
 	}
 }
 
-// reader is a device of a person that now and then is fenced, or nil.
+// reader returns one of a user's devices, which is occasionally a fenced one, or nil.
 func (c *crowd) reader(name string) *chatmodel.Device {
 	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(16) {
 		return pick(c, a.Devices...)
@@ -282,7 +286,7 @@ func (c *crowd) reader(name string) *chatmodel.Device {
 	return c.device(name)
 }
 
-// ask adds queries of a person to the next round.
+// ask adds a user's queries to the next round.
 func (c *crowd) ask(name string, queries ...replica.Query) {
 	d := c.reader(name)
 	for _, q := range queries {
@@ -292,7 +296,7 @@ func (c *crowd) ask(name string, queries ...replica.Query) {
 	}
 }
 
-// commit ends a round.
+// commit sends the round's commands and queries, and starts a new round.
 func (c *crowd) commit() {
 	if len(c.orders)+len(c.queries) > 0 && !c.cluster.Over() {
 		c.remember(c.orders, c.queries)
@@ -302,7 +306,7 @@ func (c *crowd) commit() {
 	c.queries = nil
 }
 
-// administrator is the first person, who is made one if need be.
+// administrator returns the first user's name, after making that user an administrator if necessary.
 func (c *crowd) administrator() string {
 	if a := c.account(c.names[0]); a != nil && !a.Admin() {
 		c.operate(chat.SetRole{Name: a.Name, Admin: true})
@@ -310,7 +314,7 @@ func (c *crowd) administrator() string {
 	return c.names[0]
 }
 
-// set takes pairs of a name and a value.
+// set changes settings as the administrator. Its arguments alternate between names and values.
 func (c *crowd) set(pairs ...string) {
 	for i := 0; i < len(pairs); i += 2 {
 		c.do(c.administrator(), chat.Set{Name: pairs[i], Value: pairs[i+1]})
@@ -318,14 +322,14 @@ func (c *crowd) set(pairs ...string) {
 	c.commit()
 }
 
-// feed is the newest one of a person.
+// feed is a user's most recently opened feed.
 type feed struct {
 	send   func(replica.Input)
 	sub    uint64
 	device *chatmodel.Device
 }
 
-// attach reads a person's feed again, from a little way back. A quarter of the readers know no rooms.
+// attach reopens a user's feed a few events back. A quarter of the feeds act as old clients that don't support rooms.
 func (c *crowd) attach(name string) { c.attachBack(name, uint64(8+c.upTo(16))) }
 
 func (c *crowd) attachBack(name string, events uint64) {
@@ -338,7 +342,8 @@ func (c *crowd) attachBack(name string, events uint64) {
 	}
 	length := d.Account.Length(chatmodel.Now)
 	in := replica.Attach{Sub: c.next(), Device: [16]byte(d.ID), After: length - min(length, events)}
-	if waiting := d.Account.Waiting(); waiting < 30 { // what a feed skips counts as acknowledged
+	// Events that a feed skips count as acknowledged.
+	if waiting := d.Account.Waiting(); waiting < 30 {
 		in.After = min(in.After, length-waiting)
 		in.FromCursor = c.oneIn(4)
 	}
@@ -353,7 +358,7 @@ func (c *crowd) attachBack(name string, events uint64) {
 	c.feeds[name] = &feed{c.cluster.Attach(c.upTo(12), in), in.Sub, d}
 }
 
-// acknowledge confirms what a person's feed has sent, or a part of it, and some of the direct messages.
+// acknowledge acknowledges all or part of a user's feed, and some direct messages.
 func (c *crowd) acknowledge(name string) {
 	f := c.feeds[name]
 	if f == nil || !f.device.MayRead(chatmodel.Now) {
@@ -373,7 +378,7 @@ func (c *crowd) acknowledge(name string) {
 	f.send(in)
 }
 
-// drain has people acknowledge their feeds, so that a story finds space there.
+// drain has users acknowledge their feeds, so that there is space for a story's events.
 func (c *crowd) drain(names ...string) {
 	for _, name := range names {
 		if a := c.account(name); a != nil && a.Waiting() > 2 {

@@ -8,7 +8,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// askForEmoji meets the refusals of custom emoji that need no upload. Workloads and the jobs on files have the rest.
+// tryCustomEmoji triggers the custom emoji errors that need no upload. Other workloads and the file jobs cover the
+// rest.
 func (c *crowd) askForEmoji(name string) {
 	if c.model.Level() < chat.Everyday {
 		return
@@ -20,7 +21,7 @@ func (c *crowd) askForEmoji(name string) {
 	c.commit()
 }
 
-// nameFile is the command that keeps a waiting file: AddEmoji if it was uploaded for that, or else the given one.
+// useFile returns the command that uses a pending file: AddEmoji if it was uploaded as an emoji, or else otherwise.
 func nameFile(file chat.File, otherwise chat.Command) chat.Command {
 	if strings.HasSuffix(file.Type, chatmodel.ForEmoji) {
 		return chat.AddEmoji{Name: file.Name, File: file.ID}

@@ -6,7 +6,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// depart gives somebody a room, a webhook and a bot. Then they are suspended or offboarded, and others take over.
+// offboardUser gives a user a room, a webhook and a bot. The user is then suspended or offboarded, and others take
+// over.
 func (c *crowd) depart(string) {
 	name, other := c.two()
 	a := c.account(name)
@@ -51,7 +52,8 @@ func (c *crowd) depart(string) {
 	c.operate(chat.Resume{Name: name})
 }
 
-// cleanUpReaders cleans up after somebody who has a private room and a group, in which the others only read.
+// cleanUpReaders cleans up the rooms of a user who has a private room and a group DM in which the other members only
+// read.
 func (c *crowd) cleanUpReaders(third string) {
 	name, reader := c.two()
 	if v := c.newRoom(name, true, reader); v != nil {

@@ -8,7 +8,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The commands of core/chat/rules/email.md. All other moves then cause and cancel emails.
+// This file exercises the commands of core/chat/rules/email.md. Once email is set up, all other moves cause and cancel
+// emails.
 
 // MailRelay returns the configuration of the simulated relay.
 func MailRelay() chat.MailRelay {
@@ -33,7 +34,8 @@ func (c *crowd) someAddress() string {
 	return pick(c, "home", "home", "work", "work", "unknown", "two words") + "@example.org"
 }
 
-// tellEmailStory alternates email with other moves, so that those meet addresses and open links.
+// runEmailStory alternates email commands with other moves, so that those moves run while addresses and valid links
+// exist.
 func (c *crowd) tellEmailStory() {
 	for i := 0; i < 6 && c.model.Level() >= chat.Safeguards && !c.cluster.Over(); i++ {
 		c.enterAll()

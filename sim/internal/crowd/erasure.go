@@ -12,12 +12,12 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The commands, queries and stories of core/chat/rules/erasure.md.
+// This file has the commands, queries and stories for core/chat/rules/erasure.md.
 
-// erases says that the crowd tries these rules, and that their feature level is in force.
+// fuzzesErasure reports whether the fuzzer exercises erasure and the cluster's feature level supports it.
 func (c *crowd) erases() bool { return c.erasing && c.model.Level() >= chat.Teams }
 
-// erase is move for these commands.
+// erasureMove adds a random moderation, erasure or retention command to the round, with related queries.
 func (c *crowd) erase(name string) {
 	v := c.conversation(name, c.oneIn(4))
 	admin := pick(c, name, c.names[0], c.names[0], c.names[0])
@@ -51,12 +51,12 @@ func (c *crowd) erase(name string) {
 	c.ask(c.memberOf(v), c.queryOf(name, v))
 }
 
-// seconds is a retention, and seldom none that is allowed.
+// anyRetention returns a random retention period in seconds, which is occasionally invalid.
 func (c *crowd) seconds() int64 {
 	return pick(c, 0, 0, 1, 1, 2, 3600, chat.KeepForever, -2, chat.MaxRetentionSec, chat.MaxRetentionSec+1)
 }
 
-// erasureQuery is any of these. The conversation may be nil.
+// erasureQuery returns a random query about erasure. v may be nil.
 func (c *crowd) erasureQuery(v *chatmodel.Conversation) replica.Query {
 	room := c.roomName()
 	past := uint64(0)
@@ -76,7 +76,7 @@ func (c *crowd) tellErasureStory() {
 		c.lateTakingBack, c.steadyErasure)
 }
 
-// busyRoom makes a room with threads, reactions, pins, mentions and edits. It is nil if that was refused.
+// busyRoom creates a room with threads, reactions, pins, mentions and edits. It returns nil if the room was rejected.
 func (c *crowd) busyRoom(a, b string, messages int) *chatmodel.Conversation {
 	v := c.newRoom(a, c.oneIn(2), b, c.somebody())
 	if v != nil {
@@ -90,7 +90,7 @@ func (c *crowd) busyRoom(a, b string, messages int) *chatmodel.Conversation {
 	return v
 }
 
-// stir has people attach something to the messages of a conversation, and read it.
+// addActivity has users react to, pin or reply to a conversation's messages, and read it.
 func (c *crowd) stir(v *chatmodel.Conversation, names ...string) {
 	for _, name := range names {
 		root := c.root(name, v)
@@ -99,7 +99,7 @@ func (c *crowd) stir(v *chatmodel.Conversation, names ...string) {
 	}
 }
 
-// expiringRoom has the first part of a room expire, or the room be deleted, while people use it.
+// expiringRoom expires a room's oldest messages, or deletes the room, while it is in use.
 func (c *crowd) expiringRoom() {
 	a, b := c.two()
 	v := c.busyRoom(a, b, pick(c, 3, 3, 70))
@@ -126,7 +126,7 @@ func (c *crowd) expiringRoom() {
 	c.do(admin, chat.SetRetention{Cluster: true})
 }
 
-// erasedAuthor has one of the people in a busy room be erased.
+// erasedAuthor erases one of the users in a busy room.
 func (c *crowd) erasedAuthor() {
 	a, b := c.two()
 	v := c.busyRoom(a, b, 2)
@@ -142,9 +142,9 @@ func (c *crowd) erasedAuthor() {
 	c.look(c.memberOf(v), chat.Where{ID: v.ID})
 }
 
-// overtakenSweep has reactions under way to the messages whose activities a sweep is reading. Only the first command
-// after the erasure leaves the sweep anything to rewrite, so each goes to another message. The sweep begins with the
-// oldest room.
+// racingSweep races reactions against a sweep that is reading the same messages' activities. Only the first command on
+// a message after the erasure leaves the sweep anything to rewrite, so each reaction goes to a different message. The
+// story uses #general because the sweep starts with the oldest room.
 func (c *crowd) overtakenSweep() {
 	const messages = 12
 	a, b := c.two()
@@ -168,7 +168,8 @@ func (c *crowd) overtakenSweep() {
 	c.look(a, in)
 }
 
-// lateTakingBack tries the day of an edit with either setting.
+// lateUnsend edits and deletes messages before and after the 24-hour window, with either value of the take-back
+// setting.
 func (c *crowd) lateTakingBack() {
 	a, b := c.two()
 	in := chat.Where{Name: b}
@@ -183,7 +184,7 @@ func (c *crowd) lateTakingBack() {
 	c.look(b, chat.Where{Name: a})
 }
 
-// steadyErasure has a server catch up while a message is edited without end.
+// steadyErasure has a server catch up while a message is edited continuously.
 func (c *crowd) steadyErasure() {
 	a, b := c.two()
 	seq := c.say(a, b, 1)

@@ -9,13 +9,14 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// A story has the sequences that its author thought of. An episode has the others: it takes one thing and a few kinds
-// of commands about it, and gives these in any order. With so few kinds, many of their sequences of three occur.
+// A story covers only the sequences that its author thought of. An episode covers others: it picks one object and a few
+// kinds of commands on it, and sends them in random order. With so few kinds, many of the possible sequences of three
+// occur.
 
-// Focus is the kind of thing on which a world spends most commands.
+// Focus is the kind of object on which a simulation run spends most of its commands.
 type Focus int
 
-// The kinds. Zero is none.
+// The values of Focus. Zero means no focus.
 const (
 	OneAccount Focus = iota + 1
 	OneRoom
@@ -27,17 +28,18 @@ const (
 	hour         = int64(time.Hour)
 )
 
-// episode is about a person, their room, and their message. The other person is in that room too.
+// An episode centres on one user, their room and their message. The other user is also in that room.
 type episode struct {
 	*crowd
 	person, other string
-	room, place   *chatmodel.Conversation // the message is in place, which is the room or their direct conversation
-	seq           uint64
-	secrets       [2]chat.InviteHash // for all invites, links and tokens
-	stalled       []Order            // decided, and not given yet
+	// The message is in place, which is either the room or the two users' direct conversation.
+	room, place *chatmodel.Conversation
+	seq         uint64
+	secrets     [2]chat.InviteHash // shared by all invites, links and tokens
+	stalled     []Order            // commands that were generated but not yet sent
 }
 
-// RunFocused lets a crowd give about so many commands in episodes.
+// RunFocused runs episodes for approximately the given number of commands.
 func RunFocused(
 	cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, focus Focus, erasing bool,
 ) {
@@ -71,7 +73,8 @@ func (c *crowd) playEpisode(focus Focus, n int) {
 		e.furnish(focus)
 	}
 	all := [][]func(){OneAccount: e.accountMoves(), OneRoom: e.roomMoves(), OneMessage: e.messageMoves()}
-	moves := []func(){pick(c, pick(c, all[OneAccount:]...)...)} // one may be about what the thing belongs to, or holds
+	// The first move may be of any kind, so it can affect what the object belongs to or contains.
+	moves := []func(){pick(c, pick(c, all[OneAccount:]...)...)}
 	for range 2 + c.upTo(6) {
 		moves = append(moves, pick(c, all[focus]...))
 	}
@@ -88,12 +91,12 @@ func (c *crowd) playEpisode(focus Focus, n int) {
 	c.drain(c.names...)
 }
 
-// newEpisode returns nil if the room was refused.
+// newEpisode returns nil if the room was rejected.
 func (c *crowd) newEpisode(focus Focus) *episode {
 	c.enterAll()
 	e := &episode{crowd: c, secrets: [2]chat.InviteHash{chatmodel.HashOf(c.next()), chatmodel.HashOf(c.next())}}
 	e.person, e.other = c.two()
-	c.administrator() // or else the lists are refused
+	c.administrator() // otherwise the list queries are rejected
 	e.room = c.newRoom(e.person, c.oneIn(2), e.other)
 	if e.room == nil {
 		return nil
@@ -108,7 +111,7 @@ func (c *crowd) newEpisode(focus Focus) *episode {
 	return e
 }
 
-// step makes a move. Its commands may share a round with the next ones, or stall while others are given
+// step makes a move. Its commands may share a round with the next move's, or be delayed while other commands are sent
 // and servers restart.
 func (e *episode) step(move func()) {
 	move()
@@ -132,7 +135,8 @@ func (e *episode) step(move func()) {
 	}
 }
 
-// lists are an administrator's queries. They show the effects that no result shows, such as that of revoking an invite.
+// adminQueries returns an administrator's list queries. They reveal effects that no result shows, such as that of
+// revoking an invite.
 func (e *episode) lists() []replica.Query {
 	return []replica.Query{replica.ListAccounts{}, replica.ListAllRooms{}, replica.ListInvites{}, replica.ListHooks{},
 		replica.ListReports{}, replica.ListDevices{Name: e.person}, replica.ListBelongings{Name: e.person}}
@@ -144,12 +148,12 @@ func (e *episode) secret() chat.InviteHash {
 	return pick(e.crowd, e.secrets[0], e.secrets[0], e.secrets[1])
 }
 
-// oneOf has somebody give one of the commands.
+// oneOf has the named user send one of the commands, chosen at random.
 func (e *episode) oneOf(name string, commands ...chat.Command) {
 	e.do(name, pick(e.crowd, commands...))
 }
 
-// byAdmin has an administrator or an operator give one of the commands.
+// byAdmin sends one of the commands, usually as an administrator or operator.
 func (e *episode) byAdmin(commands ...chat.Command) {
 	e.administer(e.other, pick(e.crowd, commands...))
 }

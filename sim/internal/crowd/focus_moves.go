@@ -9,7 +9,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The kinds of commands in episodes. One move has a command and its opposite, so that an episode can do, undo and redo.
+// This file lists the moves of episodes. A move includes both a command and its inverse, so that an episode can do,
+// undo and redo.
 
 func (e *episode) accountMoves() []func() {
 	name := e.person
@@ -92,8 +93,8 @@ func (e *episode) messageMoves() []func() {
 	}
 }
 
-// furnish gives the thing what commands can take away or replace. An episode has too few kinds of moves
-// to build that up itself.
+// populate gives the episode's object some state that commands can remove or replace. An episode has too few kinds of
+// moves to build that state itself.
 func (e *episode) furnish(focus Focus) {
 	in := e.in()
 	room := chat.Where{ID: e.room.ID}
@@ -117,7 +118,7 @@ func (e *episode) furnish(focus Focus) {
 	e.commit()
 }
 
-// addDevice mostly gives the person a second device. With one, a command cannot show which devices it ends.
+// addDevice usually gives the user a second device. With only one, a command can't reveal which devices it signs out.
 func (e *episode) addDevice() {
 	if a := e.account(e.person); a != nil && len(a.Devices) < 2 && !e.oneIn(8) {
 		e.login(e.person, true)
@@ -125,7 +126,7 @@ func (e *episode) addDevice() {
 	}
 }
 
-// owner is mostly somebody who may manage the room.
+// owner returns a user's name, usually that of an owner of the room.
 func (e *episode) owner() string {
 	for _, m := range e.room.Members {
 		if m.Owner() && !e.oneIn(6) {
@@ -149,7 +150,7 @@ func (e *episode) answer() {
 	e.do(name, e.reply(e.address(name, e.place), e.seq))
 }
 
-// revise changes the message, or a later one such as a reply.
+// revise edits or deletes the episode's message, or a later one such as a reply.
 func (e *episode) revise() {
 	name := e.either()
 	seq := e.ownNumber(name, e.place)
@@ -179,7 +180,7 @@ func (e *episode) block() {
 	e.oneOf(by, chat.Block{Name: whom}, chat.Unblock{Name: whom}, chat.Unblock{Name: whom})
 }
 
-// membership mostly takes a member out of the room, and brings somebody else in.
+// membership usually removes a member from the room or adds a non-member. Occasionally it tries the opposite.
 func (e *episode) membership() {
 	name := pick(e.crowd, e.other, e.other, e.person, e.somebody())
 	in := chat.Where{ID: e.room.ID}
@@ -231,7 +232,7 @@ func (e *episode) resetLink() {
 	}
 }
 
-// asAdmin has the person give one of the commands, mostly with the right to.
+// asAdmin has the episode's user send one of the commands, usually after becoming an administrator.
 func (e *episode) asAdmin(commands ...chat.Command) {
 	if a := e.account(e.person); a != nil && !a.Admin() && !e.oneIn(4) {
 		e.operate(chat.SetRole{Name: a.Name, Admin: true})

@@ -7,8 +7,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// restoreRoom deletes a room, and finishes an import as its copy. Then people use the copy, and a later export
-// continues it.
+// restoreRoom deletes a room and restores it through an import. Users then use the restored room, and a newer export
+// updates it.
 func (c *crowd) restoreRoom(name string) {
 	former := c.newRoom(name, c.oneIn(2))
 	if former == nil || c.model.Level() < chat.Continuity {

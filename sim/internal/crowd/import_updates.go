@@ -8,8 +8,8 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// continueImport gives a finished conversation what a later export has. People change each message after
-// the importer has read it.
+// continueImport updates an imported conversation from a newer export. Users change each message after the importer has
+// read it.
 func (c *crowd) continueImport(name string, v *chatmodel.Conversation) {
 	if c.model.Level() < chat.Upkeep {
 		return

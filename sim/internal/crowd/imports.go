@@ -9,9 +9,9 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The commands of core/chat/rules/imports.md, also such as no importer would give.
+// This file exercises the commands of core/chat/rules/imports.md, including ones that no real importer would send.
 
-// source returns the id that something has in an export. It is mostly new.
+// source returns an ID for an object in an export. The ID is usually new.
 func (c *crowd) source() string {
 	if c.oneIn(5) {
 		return pick(c, "", "again", "again")
@@ -36,7 +36,8 @@ func (c *crowd) importAccounts(name string) {
 	}
 }
 
-// importConversation brings a room, a group or a direct conversation, while people go on. It may stay unfinished.
+// importConversation imports a room, group DM or direct conversation while users keep working. The import may stay
+// unfinished.
 func (c *crowd) importConversation(name string) {
 	begin := chat.BeginImport{Source: c.source(),
 		Name: pick(c, c.roomName(), c.roomName(), c.roomName(), c.foreignName()), Private: !c.oneIn(3)}

@@ -8,8 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// ageImports imports a room of which a part is an hour old by its dates, and gives it that retention. A change may
-// overtake the expiry.
+// ageImports imports a room in which some messages are dated over an hour ago, and sets a retention of one hour. A
+// settings change may race with the expiry.
 func (c *crowd) ageImports(name string) {
 	const hourMs = 3_600_000
 	if c.model.Level() < chat.Upkeep {
@@ -35,7 +35,8 @@ func (c *crowd) ageImports(name string) {
 	today := pick[int64](c, -1, hourMs, 3*hourMs, 3*hourMs, 1e14)
 	preview := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: begin.Name, Seconds: 60,
 		DateMs: today, Pins: true}
-	if !slices.IsSorted(hours) { // the count would only be a bound
+	// With unsorted dates, the preview's count would only be a bound.
+	if !slices.IsSorted(hours) {
 		preview.Seconds = chat.KeepForever
 	}
 	c.ask(c.administrator(), preview)

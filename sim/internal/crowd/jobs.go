@@ -9,50 +9,51 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// A job is work that servers do in many stages, such as a sweep or an upload. A stage takes a millisecond or so, and a
-// command seldom falls into one by chance. So the world holds a stage back, and the crowd interferes meanwhile.
-// jobs_list.go has the jobs.
+// A job is background work that servers do in many stages, such as a sweep or an upload. A stage takes about a
+// millisecond, so a command rarely arrives during one by chance. The simulator therefore pauses a stage while the
+// fuzzer interferes. jobs_list.go lists the jobs.
 
-// Work is a set of kinds of stages.
+// Work is a bit set of stage kinds.
 type Work uint8
 
 // The kinds of stages.
 const (
-	Reads     Work = 1 << iota // of the store and the search index
-	Purges                     // of a disk
-	Copies                     // of files, and the reports about them
-	Pushes                     // requests to push services, and readings of the wall clock
-	Snapshots                  // from the export to the installation
-	Passwords                  // checks and hashes
-	Forwards                   // what a follower passes on to the leader
+	Reads     Work = 1 << iota // reads of the store and the search index
+	Purges                     // disk purges
+	Copies                     // file copies, and the reports about them
+	Pushes                     // requests to push services, and wall clock reads
+	Snapshots                  // snapshot transfers, from export to installation
+	Passwords                  // password checks and hashing
+	Forwards                   // requests that a follower forwards to the leader
 )
 
-// JobCluster is what the crowd needs of a world to interfere with its jobs.
+// JobCluster is the interface through which the fuzzer interferes with a simulation run's jobs.
 type JobCluster interface {
 	Cluster
 
-	// Begin names the next job, and returns its random values.
+	// Begin starts the named job, and returns its source of random numbers.
 	Begin(name string) (upTo func(n int) int)
-	// Watch lets the stage go on that is held back, if there is one, and will hold back a later one of these kinds.
+	// Watch resumes the paused stage, if any, and arranges to pause a later stage of one of these kinds.
 	Watch(Work)
-	// Held waits until a stage is held back, and says whether that has happened in time.
+	// Held waits until a stage is paused, and reports whether that happened in time.
 	Held(within time.Duration) bool
-	// Propose is a Commit that waits only until the leader has appended an entry.
+	// Propose is like Commit, but waits only until the leader has appended an entry.
 	Propose(orders []Order, server int, queries []Order)
-	// DelayCommits ends the stage, and lets the leader go on for so long without a commit. So it decides without the
-	// last commands.
+	// DelayCommits ends the paused stage, and runs the leader for the given time without committing. The leader
+	// therefore makes decisions without seeing the last commands.
 	DelayCommits(time.Duration)
-	// Disrupt makes the stage fail, restarts a server, or cuts the stage's server off while the others do something.
+	// Disrupt makes the stage fail, restarts a server, or isolates the stage's server while meanwhile runs on the
+	// others.
 	Disrupt(meanwhile func())
-	// Finish demands that all work ends that has begun, although load is called again and again. That may be nil.
+	// Finish requires that all started work completes, even though load is called repeatedly. load may be nil.
 	Finish(load func())
 
-	// Identifier draws from the pool that all callers share.
+	// Identifier returns a random value from the pool that all callers share.
 	Identifier() uint64
-	// Subscription is one that other devices may have, too.
+	// Subscription returns a push subscription that other devices may also have.
 	Subscription() chat.Subscribe
 
-	// The others begin something, and do not wait for its end.
+	// The remaining methods start an operation without waiting for it to finish.
 	Upload(by chat.DeviceID)
 	Download(by chat.DeviceID, file chat.FileID)
 	Post(replica.Post)
@@ -60,24 +61,24 @@ type JobCluster interface {
 	OrderCertificate()
 	ReplaceLeader()
 	ReplaceServer()
-	// LeaveBehind stops a follower while the others do something. It may then need one snapshot until the
-	// job is finished.
+	// LeaveBehind stops a follower while meanwhile runs on the others. The follower is then allowed one snapshot
+	// transfer before the job finishes.
 	LeaveBehind(meanwhile func())
 }
 
-// job says how one kind begins, and what may get in its way.
+// job describes how to start one kind of job, and which moves can interfere with it.
 type job struct {
 	name     string
 	work     Work
-	prepare  move          // makes data for the job; may be nil
-	start    move          // also comes again in the middle, for the same target and for another
-	settings []move        // change what governs the job
-	others   []move        // change what it works on
-	rival    move          // changes what the leader's next entry for it is about; may be nil
-	pause    time.Duration // the longest between two stages, if that is more than a moment
+	prepare  move          // creates data for the job; may be nil
+	start    move          // also repeated mid-job, for the same or another target
+	settings []move        // moves that change the job's settings
+	others   []move        // moves that change the job's data
+	rival    move          // changes what the job's next entry depends on; may be nil
+	pause    time.Duration // the longest gap between two stages, if it is significant
 }
 
-// target is whom and what a job is about. The room is never nil.
+// target is the user and room that a job works on. The room is never nil.
 type target struct {
 	person string
 	room   *chatmodel.Conversation
@@ -86,19 +87,19 @@ type target struct {
 // move adds commands about a target to the round.
 type move func(*team, target)
 
-// team is a crowd that interferes with jobs.
+// jobFuzzer is a fuzzer that interferes with background jobs.
 type team struct {
 	*crowd
 	cluster JobCluster
-	rooms   [2]*chatmodel.Conversation // of the present job
-	nth     int                        // the number of the present job, from 0
-	filled  int                        // how many jobs had begun when a room was last made long
+	rooms   [2]*chatmodel.Conversation // the current job's rooms
+	nth     int                        // 0-based index of the current job
+	filled  int                        // jobIndex+1 when fillRooms last made a room long
 }
 
 // Jobs returns how many kinds of jobs there are.
 func Jobs() int { return len(jobs()) }
 
-// RunJobs has a new cluster do the jobs of these kinds, one after the other.
+// RunJobs runs jobs of the given kinds on a new cluster, one after another.
 func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 	c := &team{cluster: cluster, crowd: &crowd{cluster: cluster, model: model, names: []string{"u0", "u1", "u2", "u3"},
 		conversational: true, erasing: true, feeds: map[string]*feed{}}}
@@ -118,7 +119,7 @@ func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 	}
 }
 
-// interferences is how many stages of a job the crowd meets.
+// interferences is the number of times that the fuzzer tries to interfere with each job.
 const interferences = 16
 
 func (c *team) run(j *job) {
@@ -132,7 +133,7 @@ func (c *team) run(j *job) {
 		if !c.turn(j.name, 1+i) {
 			continue
 		}
-		// it may wait for a timer
+		// The job may be waiting for a timer.
 		if c.cluster.Held(cmp.Or(j.pause, 100*time.Millisecond)/time.Duration(pick(c.crowd, 1, 1, 4))) || c.oneIn(3) {
 			c.interfere(j, t)
 		} else {
@@ -141,7 +142,7 @@ func (c *team) run(j *job) {
 	}
 	c.turn(j.name, 1+interferences)
 	c.cluster.Watch(0)
-	// Load could hide a job that nothing wakes, so half of the jobs end without.
+	// Load could mask a missed wake-up, so half of the jobs finish without it.
 	if ok && (c.oneIn(2) || j.work&Snapshots != 0) {
 		c.cluster.Finish(func() { c.load(j, t) })
 	} else {
@@ -150,7 +151,7 @@ func (c *team) run(j *job) {
 	c.endRetentions()
 }
 
-// start begins a job for a new target. It says false if the settings allow no rooms.
+// start starts a job for a new target. It returns false if the settings don't allow creating the rooms.
 func (c *team) start(j *job) (t target, ok bool) {
 	c.cluster.Watch(0)
 	if c.oneIn(2) {
@@ -186,8 +187,8 @@ func (c *team) propose() {
 	c.queries = nil
 }
 
-// interfere makes a few moves, and lets the stage end. The last move is applied before that, or its entry comes just
-// before or just behind what the job proposes next.
+// interfere makes a few moves, and then resumes the paused stage. The last move is either applied first, or its entry
+// lands just before or just after the job's next proposal.
 func (c *team) interfere(j *job, t target) {
 	if c.oneIn(4) {
 		c.cluster.Disrupt(func() {
@@ -208,7 +209,8 @@ func (c *team) interfere(j *job, t target) {
 		if !c.oneIn(4) {
 			c.cluster.DelayCommits(cmp.Or(j.pause, 20*time.Millisecond))
 		}
-	case 3, 4: // so that the jobs get ahead which the moves have begun
+	case 3, 4:
+		// Let the jobs that these moves started make progress.
 		c.commit()
 		c.cluster.Wait(func() bool { return false })
 	default:
@@ -218,8 +220,8 @@ func (c *team) interfere(j *job, t target) {
 	c.commit()
 }
 
-// race keeps the rival's commands uncommitted through the first steps of a job. So the leader decides each step without
-// them, and its entry is applied behind them.
+// race keeps the rival move's commands uncommitted during the first steps of a job. The leader therefore decides each
+// step without seeing them, but the step's entry is applied after them.
 func (c *team) race(j *job, t target) {
 	pause := cmp.Or(j.pause, 20*time.Millisecond)
 	for range pick(c.crowd, 0, 4, 8) {
@@ -235,8 +237,8 @@ func (c *team) race(j *job, t target) {
 	}
 }
 
-// someMove mostly makes one of the job's own moves. Now and then it makes any, in case the job's lists
-// lack one that matters.
+// someMove usually makes one of the job's own moves. Occasionally it makes any move, in case the job's lists omit one
+// that matters.
 func (c *team) someMove(j *job, t target) {
 	if c.oneIn(12) {
 		j = new(pick(c.crowd, jobs()...))
@@ -257,7 +259,7 @@ func (c *team) someMove(j *job, t target) {
 	}
 }
 
-// fillLog commits more entries than a leader with the shortest log keeps for a follower.
+// fillLog commits more entries than a leader with the shortest log retention keeps for a follower.
 func (c *team) fillLog(target) {
 	for range 2 {
 		for _, name := range c.names {
@@ -267,7 +269,7 @@ func (c *team) fillLog(target) {
 	c.commit()
 }
 
-// load is one round of what gives a job more to do.
+// load commits one round of commands that give a job more work.
 func (c *team) load(j *job, t target) {
 	c.write(t)
 	c.revise(t)

@@ -12,7 +12,7 @@ import (
 
 const upgradeJob = "an upgrade"
 
-// jobs lists all kinds. Plans name them by their places, so a new one comes last.
+// jobs returns all kinds of jobs. Plans refer to them by index, so add new ones at the end.
 func jobs() []job {
 	type c = *team
 	var (
@@ -69,7 +69,7 @@ func jobs() []job {
 	}
 }
 
-// settingValues has a row for each setting that governs a job: its name, its usual value, and others.
+// settingValues has a row for each setting that affects a job: its name, its usual value and its other values.
 var settingValues = [][]string{
 	{"registration", "open", "invite", "closed"}, {"login-policy", "multi", "exclusive"},
 	{"max-devices", "16", "1", "2"}, {"lease", "30", "20"},
@@ -82,7 +82,7 @@ var settingValues = [][]string{
 	{"push-hosts", "push.example.org,*.example.net", "none", "*.example.org"},
 }
 
-// set gives one of some settings another value than it has.
+// set returns a move that changes one of the named settings to a different value.
 func set(names ...string) move {
 	return func(c *team, _ target) {
 		name := pick(c.crowd, names...)
@@ -106,10 +106,10 @@ func (c *team) asOperator(cmd chat.Command) { c.order(Order{Query: replica.Opera
 
 func (t target) in() chat.Where { return chat.Where{ID: t.room.ID} }
 
-// hash is that of a token, an invite or a reset link. They share one pool.
+// hash returns the hash of a token, invite or reset link. All three kinds share one pool.
 func (c *team) hash() chat.InviteHash { return chatmodel.HashOf(c.cluster.Identifier()) }
 
-// ---- Messages and their erasure.
+// ---- Messages and erasure.
 
 func (c *team) write(t target) {
 	if a := c.account(t.person); a != nil && t.room.Member(a, chatmodel.Now) == nil {
@@ -118,10 +118,10 @@ func (c *team) write(t target) {
 	c.do(t.person, chat.Send{To: t.room.Name, Body: c.longText()})
 }
 
-// longText is one that the checker "erasure" searches for, and that no later text contains.
+// longText returns a text that is long enough for the "erasure" checker to search for, and that no later text contains.
 func (c *team) longText() string { return "text " + c.text() + ";" }
 
-// writeAll has everybody write in both rooms and to somebody, and then change a message.
+// writeAll has every user write in both rooms and send a direct message, and then change a message.
 func (c *team) writeAll(t target) {
 	for _, name := range c.names {
 		c.write(target{name, c.rooms[0]})
@@ -135,8 +135,8 @@ func (c *team) writeAll(t target) {
 	}
 }
 
-// fillRooms makes a room longer than one step of a sweep, the first time in a job. A new leader begins
-// with short steps.
+// fillRooms makes a room longer than one sweep step, on its first call in a job. It then replaces the leader, because a
+// new leader starts with short steps.
 func (c *team) fillRooms(t target) {
 	const firstStep = 64
 	if c.filled != c.nth+1 {
@@ -154,7 +154,7 @@ func (c *team) fillRooms(t target) {
 	c.writeAll(t)
 }
 
-// ageRooms leaves messages that are too old for a short retention, and behind them some that are not.
+// ageRooms creates messages that are too old for a short retention period, followed by one that is not.
 func (c *team) ageRooms(t target) {
 	c.endRetentions()
 	c.fillRooms(t)
@@ -170,7 +170,7 @@ func (c *team) react(t target) {
 	c.do(c.somebody(), c.attachment(t.person, t.room, seq))
 }
 
-// reactToAll changes the last few activities of each room, so that one of them is in the hands of the job.
+// reactToAll changes the last few activities in each room, so that the job is likely to be working on one of them.
 func (c *team) reactToAll(target) {
 	for _, v := range c.rooms {
 		active := slices.DeleteFunc(slices.Clone(v.Messages), func(msg *chatmodel.Message) bool {
@@ -188,8 +188,8 @@ func (c *team) revise(t target) {
 	c.do(t.person, pick[chat.Command](c.crowd, edit, edit, edit, chat.Unsend{In: t.in(), Seq: seq}))
 }
 
-// read is anything for which a server asks its store: a page, a search, a preview, a feed, or a command
-// about an old message.
+// read makes a request for which a server reads its store: a history page, a search, a preview, a feed, or a command on
+// an old message.
 func (c *team) read(t target) {
 	switch c.upTo(6) {
 	case 0:
@@ -212,7 +212,7 @@ func (c *team) reshapeRoom(t target) {
 		chat.RemoveMessage{In: t.in(), Seq: c.number(t.person, t.room)}))
 }
 
-// eraseAccount takes the last bearer of the name, who may be erased already.
+// eraseAccount erases the most recent account with the target's name, which may already be erased.
 func (c *team) eraseAccount(t target) {
 	if c.device(t.person) != nil && c.oneIn(4) {
 		c.do(t.person, chat.DeleteAccount{Erase: true})
@@ -226,7 +226,7 @@ func (c *team) eraseAccount(t target) {
 	}
 }
 
-// deleteRoom may give the name of a deleted room to a new one.
+// deleteRoom deletes the target room. If it is already deleted, a new room may take its name.
 func (c *team) deleteRoom(t target) {
 	c.asOperator(chat.DeleteRoom{Room: t.room.ID, Name: t.room.Name})
 	if t.room.Deleted(chatmodel.Now) && c.oneIn(2) {
@@ -272,7 +272,7 @@ func (c *team) files(fits func(*chatmodel.File) bool) []*chatmodel.File {
 	})
 }
 
-// someFile is often the newest one. It is nil if there is none.
+// someFile returns a random file, often the newest, or nil if there is none.
 func (c *team) someFile() *chatmodel.File {
 	if list := c.files(func(*chatmodel.File) bool { return true }); len(list) > 0 {
 		return pick(c.crowd, list[len(list)-1], pick(c.crowd, list...))
@@ -280,7 +280,7 @@ func (c *team) someFile() *chatmodel.File {
 	return nil
 }
 
-// storeFiles sees to it that there are more files than a server copies at once.
+// storeFiles ensures that there are more stored files than a server copies at once.
 func (c *team) storeFiles(t target) {
 	const enough = 6
 	stored := func() int {
@@ -293,7 +293,7 @@ func (c *team) storeFiles(t target) {
 	c.share(t)
 }
 
-// share has most files that wait be sent, or made a photo or an emoji.
+// share uses most pending files as attachments, photos or emoji.
 func (c *team) share(t target) {
 	for _, f := range c.files(func(f *chatmodel.File) bool { return f.Waits(chatmodel.Now) && !c.oneIn(4) }) {
 		file := f.At(chatmodel.Now)
@@ -350,7 +350,7 @@ func (c *team) subscribe(t target) {
 	}
 }
 
-// renew gives everybody a new endpoint that nobody else has, and a message to be told of.
+// renewEndpoints gives every user a new, unique push endpoint, and sends a message that notifies them.
 func (c *team) renew(t target) {
 	for _, name := range c.names {
 		sub := c.cluster.Subscription()
@@ -368,7 +368,7 @@ func (c *team) alert(t target) {
 	}
 }
 
-// dismiss changes or ends a message that waits for the person.
+// changeAlert reads, edits, deletes or erases a message that has a pending notification for the target user.
 func (c *team) dismiss(t target) {
 	a := c.account(t.person)
 	if a == nil || len(a.WaitingAlerts()) == 0 {
@@ -389,7 +389,7 @@ func (c *team) dismiss(t target) {
 	}
 }
 
-// quietMorning has quiet hours that hold in Kathmandu alone: worlds begin at midnight in UTC.
+// quietMorning returns quiet hours that are active only in Kathmandu, because simulation runs start at midnight UTC.
 func quietMorning(zone string) chat.NotifySettings {
 	return chat.NotifySettings{Zone: zone, QuietFrom: 5 * 60, QuietTo: 8 * 60}
 }
@@ -403,11 +403,11 @@ func (c *team) setNotify(t target) {
 		chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet, Settings: n}))
 }
 
-// ---- Imports and programs.
+// ---- Imports, bots and webhooks.
 
 func (c *team) importWorkspace(target) { c.cluster.Import(c.oneIn(2)) }
 
-// meetImport deletes an unfinished conversation, gives it a retention, or takes its name.
+// disturbImport deletes an unfinished import's conversation, sets its retention, reads it, or takes its name.
 func (c *team) meetImport(t target) {
 	list := slices.DeleteFunc(slices.Clone(c.model.Conversations()), func(v *chatmodel.Conversation) bool {
 		return !v.Importing(chatmodel.Now)
@@ -451,8 +451,8 @@ func (c *team) changeToken(target) {
 	}
 }
 
-// post sends two, so that their keys meet on the way. A stored key is answered at once, so the pool moves
-// on with the messages.
+// post sends two posts, so that their keys can collide in flight. A stored key gets an immediate response, so the key
+// pool advances as messages are sent.
 func (c *team) post(t target) {
 	tokens := c.model.Tokens()
 	for range min(2, len(tokens)) {
@@ -471,7 +471,7 @@ func (c *team) issueCode(t target) {
 		chat.RevokeInvite{Hash: c.hash()})
 }
 
-// signIn is any command that needs a password. The id and the token of a new device come from the pool.
+// signIn sends a random command that needs a password. A new device's ID and token come from the shared pool.
 func (c *team) signIn(t target) {
 	id := chat.DeviceID{1, byte(c.cluster.Identifier()), byte(c.serial / 4), byte(c.nth)}
 	token := chat.Token(c.hash())
@@ -487,7 +487,8 @@ func (c *team) signIn(t target) {
 			chat.Signup{Name: pick(c.crowd, t.person, fmt.Sprint("new", c.serial/8)), Token: token, Label: label})})
 }
 
-// lockOut ends the person's devices, password or account. A newcomer may then get the name.
+// lockOut signs out, suspends, demotes or deletes the target user, or resets their password. A new account may then
+// take the name.
 func (c *team) lockOut(t target) {
 	a := c.account(t.person)
 	if a == nil || c.device(t.person) == nil {

@@ -8,9 +8,9 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// Scheduled messages, reminders, and statuses that end.
+// This file exercises scheduled messages, reminders and expiring statuses (together, items).
 
-// soonMs is how far ahead most items are due. A few rounds of commands fit in.
+// soonMs is how far ahead most items are due. It leaves time for a few rounds of commands.
 const soonMs = 40
 
 const dayMs = 24 * 3600 * 1000
@@ -24,7 +24,7 @@ func (c *crowd) useLater(name string) {
 
 func (c *crowd) soon() int64 { return c.cluster.Date() + soonMs }
 
-// anyDue is seldom at the edge of what is allowed.
+// anyDue returns a due time, which is occasionally at the boundary of what is allowed.
 func (c *crowd) anyDue() int64 {
 	if c.oneIn(8) {
 		return c.cluster.Date() + pick[int64](c, -1, 0, 1, 366*dayMs, 366*dayMs+1)
@@ -32,7 +32,7 @@ func (c *crowd) anyDue() int64 {
 	return c.soon()
 }
 
-// anyRepeat is mostly none, and seldom a wrong one.
+// anyRepeat usually returns no recurrence, and occasionally an invalid one.
 func (c *crowd) anyRepeat() chat.Repeat {
 	r := c.model.DrawRepeat(c.upTo)
 	switch c.upTo(24) {
@@ -54,11 +54,12 @@ func (c *crowd) anyRepeat() chat.Repeat {
 	return r
 }
 
-// anySchedule is of any kind. It seldom has the fields of another kind.
+// anySchedule returns a Schedule command of a random kind. Occasionally it has the fields of another kind.
 func (c *crowd) anySchedule(name string) chat.Schedule {
 	v := c.conversation(name, c.oneIn(3))
 	s := c.send(name, v)
-	if chatmodel.Lower(s.To) == chat.WarningRoom { // the judge does not know what is said there
+	// The linearizability checker doesn't track messages in the warning room.
+	if chatmodel.Lower(s.To) == chat.WarningRoom {
 		s.To = chat.General
 	}
 	cmd := chat.Schedule{Kind: chat.Reminder, Due: c.anyDue(), Body: s.Body, Repeat: c.anyRepeat()}
@@ -86,7 +87,7 @@ func (c *crowd) anySchedule(name string) chat.Schedule {
 	return cmd
 }
 
-// someItem is mostly a recent item of the person, whether or not it has gone.
+// someItem usually returns the ID of one of the user's recent items, which may have ended.
 func (c *crowd) someItem(name string) chat.ScheduledID {
 	all := c.model.EverItems()
 	for i := len(all) - 1; i >= 0; i-- {
@@ -97,7 +98,7 @@ func (c *crowd) someItem(name string) chat.ScheduledID {
 	return 1
 }
 
-// anyRevision is any command about an item.
+// anyRevision returns a random command that changes or manages an item.
 func (c *crowd) anyRevision(id chat.ScheduledID) chat.Command {
 	if c.oneIn(2) {
 		return chat.ManageScheduled{ID: id, Op: chat.ScheduledOp(1 + c.upTo(5)), Due: c.anyDue()}
@@ -106,7 +107,7 @@ func (c *crowd) anyRevision(id chat.ScheduledID) chat.Command {
 	return chat.ChangeScheduled{ID: id, Parts: parts, Body: c.anyText(600), Due: c.anyDue(), Repeat: c.anyRepeat()}
 }
 
-// revisit has a person come back to some items, while they and others read their lists.
+// reviseItems has a user change some items, while they or other users list their own.
 func (c *crowd) revisit(name string) {
 	for range 3 {
 		c.do(name, c.anyRevision(c.someItem(name)))
@@ -116,7 +117,7 @@ func (c *crowd) revisit(name string) {
 	c.commit()
 }
 
-// awaitItems ends the round, and lets all that is due soon be sent.
+// awaitItems commits the round, and waits until all items that are due soon have been sent.
 func (c *crowd) awaitItems() {
 	c.commit()
 	c.cluster.AwaitDate(c.soon())
@@ -142,8 +143,8 @@ func (c *crowd) scheduleAnything(name string) {
 	c.look(name, chat.Where{Name: name})
 }
 
-// loseRights schedules one item of each sort, and takes something away that they need. Afterwards the writer tries
-// those that have failed.
+// loseRights schedules one item of each sort, and then removes something that they depend on. Afterwards the author
+// retries the failed items.
 func (c *crowd) loseRights(string) {
 	writer, other := c.two()
 	v := c.newRoom(other, !c.oneIn(3), writer)
@@ -172,7 +173,8 @@ func (c *crowd) loseRights(string) {
 	c.revisit(writer)
 }
 
-// takeRight may give the name of the room or of the partner to another.
+// revokeAccess does something that can make the author's items fail. It may give the name of the room or recipient to
+// another.
 func (c *crowd) takeRight(writer, owner string, v *chatmodel.Conversation) {
 	in := chat.Where{ID: v.ID}
 	switch c.upTo(9) {
@@ -202,7 +204,8 @@ func (c *crowd) takeRight(writer, owner string, v *chatmodel.Conversation) {
 	}
 }
 
-// keepReminder has a repeating reminder come several times, on time or late. Its owner answers it in between.
+// repeatReminder lets a repeating reminder fire several times, on time or late. In between, its author snoozes it,
+// marks it done or sends it.
 func (c *crowd) keepReminder(name string) {
 	before := len(c.model.EverItems())
 	c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.soon(), Repeat: c.model.DrawRepeat(c.upTo), Body: c.text(),
@@ -218,7 +221,7 @@ func (c *crowd) keepReminder(name string) {
 	c.cancelItems(name)
 }
 
-// cancelItems keeps the lists short.
+// cancelItems cancels a user's items, to keep the lists short.
 func (c *crowd) cancelItems(name string) {
 	for _, it := range c.model.Items() {
 		if it.Writer == c.account(name) && it.IsOwnReminder() {
@@ -231,7 +234,7 @@ func (c *crowd) cancelItems(name string) {
 	c.commit()
 }
 
-// fillSchedule meets the limits on how many items wait, and on the length of a reminder.
+// fillSchedule reaches the limits on the number of pending items and on the length of a reminder.
 func (c *crowd) fillSchedule(name string) {
 	limit := pick(c, "max-scheduled", "cluster-scheduled")
 	c.cancelItems(name)
@@ -250,7 +253,8 @@ func (c *crowd) fillSchedule(name string) {
 	c.set(limit, "1000", "max-body", "600")
 }
 
-// scheduleAsBot has a bot schedule with its token, which may be revoked in time, directly or by an offboarding.
+// scheduleAsBot has a bot schedule messages with its token. The token may be revoked before they are due, directly or
+// by offboarding its holder.
 func (c *crowd) scheduleAsBot(name string) {
 	const bot = "tick"
 	c.operate(chat.CreateBot{Name: bot, Hash: chatmodel.HashOf(c.next())})

@@ -6,10 +6,10 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// Whom scheduled items address, and the reminders that belong to a room.
+// This file exercises whom scheduled items address, and the reminders that belong to a room.
 
-// changeAudience schedules items that mention people and user groups. While those wait, groups are renamed, emptied or
-// deleted, and people are removed or offboarded. A webhook and a bot then mention the same groups.
+// changeAudience schedules items that mention users and user groups. While the items are pending, groups are renamed,
+// emptied or deleted, and users are removed or offboarded. A webhook and a bot then mention the same groups.
 func (c *crowd) changeAudience(third string) {
 	writer, reader := c.two()
 	c.setUserGroup("oncall", reader+pick(c, "", ","+third, ","+writer))
@@ -48,7 +48,7 @@ func (c *crowd) changeAudience(third string) {
 	c.enterAll()
 }
 
-// loseReader may take somebody out of the audience of a room's items.
+// loseReader may remove a user from the audience of a room's items.
 func (c *crowd) loseReader(owner, reader string, v *chatmodel.Conversation) {
 	a := c.account(reader)
 	switch kind := c.upTo(7); {
@@ -66,8 +66,8 @@ func (c *crowd) loseReader(owner, reader string, v *chatmodel.Conversation) {
 	c.commit()
 }
 
-// shareReminder has everybody try to list and manage a room's reminder: before it has posted, after its writer has
-// changed it, and after its writer may have left.
+// shareReminder has all users try to list and manage a room's reminder: before it has posted, after its author has
+// changed it, and after its author may have left.
 func (c *crowd) shareReminder(third string) {
 	writer, owner := c.two()
 	v := c.newRoom(owner, c.oneIn(2), writer)

@@ -10,8 +10,8 @@ import (
 
 // These stories take an account or a message exactly to one of its limits.
 
-// fullQueue has one sender reach the reserve of a queue, and another fill that. Its owner's own messages wait, and get
-// a place at a time.
+// fullQueue has one sender fill a user's queue up to its reserve, and other senders fill the reserve. The events for
+// the user's own messages are then deferred, and added as space becomes available.
 func (c *crowd) fullQueue() {
 	writer, reader := c.two()
 	c.drain(reader)
@@ -36,7 +36,8 @@ func (c *crowd) fullQueue() {
 	c.set("max-queue", fmt.Sprint(places+1), "max-queue", pick(c, "41", "10000"))
 }
 
-// lowLimits sets some limits in turn to what somebody has, or one more, who then tries all that may count against one.
+// lowLimits sets several limits in turn to a user's current usage, or one more. That user then tries everything that
+// may count against a limit.
 func (c *crowd) lowLimits() {
 	name, other := c.two()
 	foreign := c.newRoom(other, c.oneIn(2), name)
@@ -75,8 +76,8 @@ func (c *crowd) lowLimits() {
 	}
 }
 
-// dailyLimit has somebody do all that counts for a day, and what does not. Then the limit is set to just what one more
-// text needs, or a byte less.
+// dailyLimit has a user send commands that do and don't count against the daily limit. It then sets the limit to
+// exactly what one more text needs, or one byte less.
 func (c *crowd) dailyLimit() {
 	name, other := c.two()
 	c.set("send-rate", pick(c, "0", "1000", "1000", "1000"))
@@ -119,7 +120,7 @@ func (c *crowd) dailyLimit() {
 	c.set("daily-bytes", "1000000", "send-rate", "1000")
 }
 
-// unusedDevices has logins at the device limit, when the other devices have been unused for about a month.
+// unusedDevices signs in at the device limit, when the other devices have been idle for about a month.
 func (c *crowd) unusedDevices() {
 	name := c.somebody()
 	c.set("login-policy", "multi", "max-devices", "3")
@@ -135,7 +136,7 @@ func (c *crowd) unusedDevices() {
 	c.login(name, false)
 }
 
-// editWindow has a message edited just before its day ends, and just after.
+// editWindow edits a message just before and just after its 24-hour edit window ends.
 func (c *crowd) editWindow() {
 	writer, reader := c.two()
 	in := chat.Where{Name: reader}

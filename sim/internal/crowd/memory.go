@@ -11,8 +11,8 @@ import (
 	"parley/sim/internal/recall"
 )
 
-// A crowd keeps all its calls. It makes them again, at once and much later: as they were, as somebody else,
-// or with a value of another call.
+// callHistory holds the fuzzer's past calls. The fuzzer replays them, both immediately and much later: unchanged, as
+// another user, or with a value from another call.
 
 type memory struct {
 	values  recall.Memory
@@ -25,7 +25,7 @@ func (c *crowd) remember(orders, queries []Order) {
 		return
 	}
 	for _, o := range orders {
-		// it brings its own secrets, so it may work again: see reused
+		// An enrolment carries its own secrets, so a replay could legitimately succeed. See proofFromEnrolment.
 		if o.Proof != nil && o.Proof.Way == chat.ByNewFactor {
 			continue
 		}
@@ -39,7 +39,7 @@ func (c *crowd) remember(orders, queries []Order) {
 	c.memory.queries = append(c.memory.queries, queries...)
 }
 
-// showOldValues ends the round, and has one with an old command and an old query.
+// replayOldCall commits the current round, and then a round with an old command and an old query.
 func (c *crowd) showOldValues() {
 	m := &c.memory
 	if len(m.orders) == 0 {
@@ -57,7 +57,8 @@ func (c *crowd) showOldValues() {
 	c.commit()
 }
 
-// again varies an old order. A first contact is repeated on a new device, with its old token, code and proof.
+// varyOrder returns a variation of an old order. A first contact is replayed on a new device, with its old token, code
+// and proof.
 func (c *crowd) again(o Order) Order {
 	o = recall.WithText(o, c.text())
 	if c.oneIn(3) {
@@ -73,7 +74,7 @@ func (c *crowd) again(o Order) Order {
 	return o
 }
 
-// showOldProof shows a proof that the person has made before, in any of the commands that take one.
+// replayProof replays one of the user's earlier proofs, in any command that accepts it.
 func (c *signInCrowd) showOldProof(name string) {
 	if len(c.shown[name]) == 0 {
 		return
@@ -102,8 +103,8 @@ func (c *signInCrowd) showOldProof(name string) {
 	}
 }
 
-// reused turns an enrolment into what it has used up or handed out: its code, its signature, a recovery
-// code, or its passkey.
+// proofFromEnrolment turns a 2FA enrolment into a proof that reuses one of its secrets: its code, its signature, a
+// recovery code or its passkey. It returns other proofs unchanged.
 func (c *signInCrowd) reused(old *proofs.Proof) *proofs.Proof {
 	if old.Way != chat.ByNewFactor {
 		return old
@@ -124,7 +125,7 @@ func (c *signInCrowd) reused(old *proofs.Proof) *proofs.Proof {
 	return &p
 }
 
-// keepProofs notes the proofs of orders that have been given, under the names of their accounts.
+// keepProofs records the proofs of sent orders, by account name.
 func (c *signInCrowd) keepProofs(orders []Order) {
 	for _, o := range orders {
 		d := c.model.Device(o.Device)

@@ -11,10 +11,9 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// Single commands and queries. Each argument is mostly one that makes sense, and now and then one that must be refused.
+// This file generates individual commands and queries. Arguments are usually valid, and occasionally must be rejected.
 
-// mingle is a round of so many random commands. People look at the conversations that these change,
-// meanwhile and afterwards.
+// randomRound commits a round of random commands. Users read the affected conversations during and after the round.
 func (c *crowd) mingle(commands int) {
 	for range commands {
 		if c.erases() && c.oneIn(3) {
@@ -39,13 +38,13 @@ func (c *crowd) mingle(commands int) {
 
 func (c *crowd) somebody() string { return pick(c, c.names...) }
 
-// two are different people.
+// twoUsers returns the names of two different users.
 func (c *crowd) two() (a, b string) {
 	i := c.upTo(len(c.names))
 	return c.names[i], c.names[(i+1+c.upTo(len(c.names)-1))%len(c.names)]
 }
 
-// spell writes a name in another case, now and then.
+// varyCase occasionally changes the case of one letter of a name.
 func (c *crowd) spell(name string) string {
 	b := []byte(name)
 	if i := c.upTo(4 * len(b)); i < len(b) && 'a' <= b[i]|0x20 && b[i]|0x20 <= 'z' {
@@ -54,7 +53,7 @@ func (c *crowd) spell(name string) string {
 	return string(b)
 }
 
-// whom is the name of somebody, or seldom of nobody.
+// anyName returns a user's name, or occasionally a name that doesn't exist.
 func (c *crowd) whom() string {
 	if c.oneIn(20) {
 		return "nobody"
@@ -62,16 +61,17 @@ func (c *crowd) whom() string {
 	return c.spell(c.somebody())
 }
 
-// text is unique, and half of the time has something like a mention.
+// text returns a unique text. Half of the texts contain a mention or something that resembles one.
 func (c *crowd) text() string {
 	text := fmt.Sprint("c", c.next())
 	for c.oneIn(2) && len(text) < 40 {
 		form := pick(c, " @%s", " @%s", " @%s.", " (@%s)", " @%s, ", " x@%s", " @%sx", " %s")
 		if strings.Contains(form, "x") && c.model.Level() >= chat.Teams && !strings.HasSuffix(text, "`") {
-			form = "`@%s`" // as long, and no mention either, so a seed's schedule does not depend on it
+			// This form has the same length and is not a mention either, so a seed's schedule doesn't depend on it.
+			form = "`@%s`"
 		}
 		if form == " @%s, " && c.model.Level() >= chat.Teams {
-			// only a Latin letter goes on with a name
+			// Only a Latin letter continues a name.
 			form = [...]string{form, " @%sã", " @%sж"}[int(text[len(text)-1])%3]
 		}
 		text += fmt.Sprintf(form, c.whom())
@@ -79,8 +79,8 @@ func (c *crowd) text() string {
 	return text
 }
 
-// filler is at least size bytes that mention nobody. From level Teams on it begins with names in links
-// and in a code block.
+// filler returns at least size bytes of text that mention nobody. From level Teams on, it starts with names inside
+// links and a code block.
 func (c *crowd) filler(size int) string {
 	if c.model.Level() < chat.Teams {
 		return strings.Repeat("x", size)
@@ -89,7 +89,7 @@ func (c *crowd) filler(size int) string {
 	return fmt.Sprintf(form, c.names[0], c.names[1], c.names[2]) + strings.Repeat("x", size)
 }
 
-// anyText is seldom empty, no text, or at the limit of its size.
+// anyText returns a text that is occasionally empty, invalid, or at or just over the size limit.
 func (c *crowd) anyText(limit int) string {
 	if text := c.text(); !c.oneIn(12) {
 		return text
@@ -98,7 +98,8 @@ func (c *crowd) anyText(limit int) string {
 	return pick(c, "", "", c.text()+"\x00", c.text()+"\xff", long[:limit], long[:limit+1])
 }
 
-// conversation is mostly a newer one of the person, and otherwise any. It is nil if there is none.
+// conversation usually returns one of the user's recent conversations, and otherwise any recent one. It returns nil if
+// there is none.
 func (c *crowd) conversation(name string, direct bool) *chatmodel.Conversation {
 	a := c.account(name)
 	anyOne := c.oneIn(5)
@@ -124,7 +125,7 @@ func (c *crowd) roomName() string {
 	return c.spell(pick(c, "#a", "#b", "#c", "#d", "#e", "#f", chat.General))
 }
 
-// where names a conversation by its id or by a name. The conversation may be nil.
+// where identifies a conversation by ID or by name. v may be nil.
 func (c *crowd) where(name string, v *chatmodel.Conversation) chat.Where {
 	isArchived := v != nil && !v.IsDirect() && !v.Active(chatmodel.Now)
 	if v != nil && (c.oneIn(3) || (isArchived && !c.oneIn(4))) {
@@ -133,7 +134,7 @@ func (c *crowd) where(name string, v *chatmodel.Conversation) chat.Where {
 	return chat.Where{Name: c.address(name, v)}
 }
 
-// number is one near the end of a conversation, near the person's join, or any.
+// anySeq returns a sequence number near the end of a conversation, near where the user joined, or anywhere in it.
 func (c *crowd) number(name string, v *chatmodel.Conversation) uint64 {
 	if v == nil {
 		return uint64(c.upTo(3))
@@ -147,7 +148,7 @@ func (c *crowd) number(name string, v *chatmodel.Conversation) uint64 {
 	return v.Last() + 1 - min(v.Last(), uint64(c.upTo(4)))
 }
 
-// ownNumber is mostly that of one of the person's last messages.
+// ownSeq usually returns the sequence number of one of the user's latest messages.
 func (c *crowd) ownNumber(name string, v *chatmodel.Conversation) uint64 {
 	if a := c.account(name); v != nil && a != nil && !c.oneIn(6) {
 		for _, msg := range slices.Backward(v.Messages) {
@@ -159,7 +160,7 @@ func (c *crowd) ownNumber(name string, v *chatmodel.Conversation) uint64 {
 	return c.number(name, v)
 }
 
-// move adds a command of a person to the round, and a query of somebody whom it concerns.
+// randomMove adds a random command from a user to the round, and sometimes a query from an affected user.
 func (c *crowd) move(name string) {
 	v := c.conversation(name, c.oneIn(3))
 	switch n := c.upTo(40); {
@@ -187,7 +188,7 @@ func (c *crowd) move(name string) {
 	}
 }
 
-// memberOf is mostly a member of a conversation, which may be nil.
+// memberOf returns a user's name, usually that of a member of v, which may be nil.
 func (c *crowd) memberOf(v *chatmodel.Conversation) string {
 	if v == nil || len(v.Members) == 0 || c.oneIn(5) {
 		return c.somebody()
@@ -205,7 +206,8 @@ func (c *crowd) send(name string, v *chatmodel.Conversation) chat.Send {
 	if c.oneIn(4) {
 		cmd.ReplyTo = c.number(name, v)
 	}
-	if v != nil && c.oneIn(4) { // the name may be another's by now
+	// The name may now belong to a different account or room.
+	if v != nil && c.oneIn(4) {
 		cmd.ToUID = chat.UID(v.ID)
 		if v.IsDirect() {
 			cmd.ToUID = v.Partner(c.account(name)).UID
@@ -243,7 +245,7 @@ func (c *crowd) changeRoom(name string, v *chatmodel.Conversation) {
 	c.do(name, cmd)
 }
 
-// oddName is at the edge of what a name may be.
+// oddName returns a name at the boundary of what is valid.
 func (c *crowd) oddName(prefix string) string {
 	long := fmt.Sprintf("n%032d", c.next())
 	return prefix + pick(c, "", "-x", "x y", "x:", "x@", "x[", "x{", "é", "System", "Parley", "parley", long, long[1:])
@@ -258,7 +260,7 @@ func (c *crowd) clean(name string) {
 	}
 }
 
-// manage is a command about accounts, devices or invites.
+// accountMove adds a random command about accounts, devices or invites to the round.
 func (c *crowd) manage(name string) {
 	admin := pick(c, name, c.names[0], c.names[0])
 	switch c.upTo(12) {
@@ -267,7 +269,7 @@ func (c *crowd) manage(name string) {
 	case 3:
 		c.do(name, pick[chat.Command](c, chat.Logout{}, chat.Passwd{}, chat.Passwd{CloseOthers: true},
 			chat.DeleteAccount{}))
-	case 4: // of a device that may be fenced
+	case 4: // a command from a device that may be fenced
 		if a := c.account(name); a != nil && len(a.Devices) > 0 {
 			c.order(Order{Device: pick(c, a.Devices...).ID,
 				Command: pick[chat.Command](c, c.send(name, nil), chat.Logout{},
@@ -304,7 +306,7 @@ func (c *crowd) newInvite() chat.CreateInvite {
 	return cmd
 }
 
-// someInvite is one of the last two, or none.
+// someInvite returns the hash of one of the two newest invites, or zero.
 func (c *crowd) someInvite() (hash chat.InviteHash) {
 	if !c.oneIn(5) {
 		hash, _ = c.model.RecentInvite(c.upTo)
@@ -312,10 +314,10 @@ func (c *crowd) someInvite() (hash chat.InviteHash) {
 	return hash
 }
 
-// query is any that a person might ask.
+// query returns a random query for a user.
 func (c *crowd) query(name string) replica.Query {
 	v := c.conversation(name, c.oneIn(3))
-	if c.conversational && c.oneIn(2) { // these need no feature level
+	if c.conversational && c.oneIn(2) { // these queries work at any feature level
 		return pick(c, c.threadQuery(name, v, c.root(name, v)), c.threadQuery(name, v, c.root(name, v)),
 			replica.Query(c.filtered(c.search(""))))
 	}
@@ -342,7 +344,7 @@ func (c *crowd) query(name string) replica.Query {
 	return c.queryOf(name, v)
 }
 
-// queryOf is a query about a conversation, which may be nil, as a person would name it.
+// queryOf returns a random query about a conversation, named as the given user would name it. v may be nil.
 func (c *crowd) queryOf(name string, v *chatmodel.Conversation) replica.Query {
 	in := c.where(name, v)
 	page := replica.History{With: in.Name, Conversation: in.ID, Limit: pick(c, 0, 1, 3, 3, 6, 6)}

@@ -7,9 +7,10 @@ import (
 	"parley/core/replica"
 )
 
-// The commands of core/chat/rules/notifications.md. All other moves then make and end alerts.
+// This file exercises the commands of core/chat/rules/notifications.md. Once subscriptions exist, all other moves raise
+// and end alerts.
 
-// changeSubscription draws from few endpoints, so that devices take them from each other.
+// changeSubscription subscribes all users. It uses few endpoints, so that devices take them from each other.
 func (c *crowd) changeSubscription(name string) {
 	c.do(name, chat.AskPushKey{})
 	c.commit()
@@ -35,7 +36,7 @@ func (c *crowd) chooseNotifications(name string) {
 	c.ask(name, replica.ShowNotify{})
 }
 
-// answerAlert has a message that waits for the person be read, changed or answered.
+// actOnAlert reads, edits, deletes or unfollows a message that has a pending notification for the user.
 func (c *crowd) answerAlert(name string) {
 	a := c.account(name)
 	if a == nil || len(a.WaitingAlerts()) == 0 {

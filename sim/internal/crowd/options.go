@@ -8,7 +8,7 @@ import (
 	"parley/core/replica"
 )
 
-// The options of rooms, the choices of accounts, and the settings edit and team-name.
+// This file exercises room options, account preferences, and the edit and team-name settings.
 
 func (c *crowd) useOptions(name string) {
 	if c.model.Level() >= chat.Upkeep {
@@ -68,6 +68,7 @@ func (c *crowd) choose(name string) {
 
 func (c *crowd) editLate(name string) {
 	c.operate(chat.Set{Name: "edit", Value: pick(c, "always", "day")})
-	c.set("edit", "always", "team-name", pick(c, "", name)) // an administrator may set only the second
+	// An administrator may set team-name, but not edit.
+	c.set("edit", "always", "team-name", pick(c, "", name))
 	c.editWindow()
 }

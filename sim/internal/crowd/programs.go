@@ -6,9 +6,9 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The commands of webhooks and bots.
+// This file exercises the commands of webhooks and bots.
 
-// newToken mostly returns a new token. Otherwise it returns zero, or one that a program has or had.
+// newToken usually returns a new token. Otherwise it returns zero, or a current or former token of a bot or webhook.
 func (c *crowd) newToken() chat.InviteHash {
 	if c.oneIn(4) {
 		return pick(c, c.recentToken(), c.recentToken(), chat.InviteHash{})
@@ -23,7 +23,7 @@ func (c *crowd) recentToken() chat.InviteHash {
 	return chatmodel.HashOf(1)
 }
 
-// postTwice ends the round with two posts. They draw from few keys, so some are repeats.
+// postTwice commits the round with two posts. They use few idempotency keys, so some count as retries.
 func (c *crowd) postTwice(token chat.InviteHash) {
 	for range 2 {
 		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(8))},
@@ -33,7 +33,7 @@ func (c *crowd) postTwice(token chat.InviteHash) {
 	c.commit()
 }
 
-// useHook makes a webhook, which posts before and after something happens to it, its room or its maker.
+// useHook creates a webhook, which posts before and after a change to it, its room or its creator.
 func (c *crowd) useHook(name string) {
 	v := c.conversation(name, c.oneIn(12))
 	token := c.newToken()
@@ -78,7 +78,7 @@ func (c *crowd) configureHook(maker string, token chat.InviteHash) {
 	c.commit()
 }
 
-// useBot makes a bot, which posts and does what people do. Then its token changes.
+// useBot creates a bot, which posts and sends the same commands as users. Then its token changes.
 func (c *crowd) useBot(name string) {
 	bot := pick(c, "robo", "robo", "tin")
 	c.administer(name, chat.CreateBot{Name: pick(c, bot, bot, bot, c.oddName("")), Hash: c.newToken()})
@@ -106,8 +106,8 @@ func (c *crowd) useBot(name string) {
 	c.readByToken(name, token)
 }
 
-// configureBot changes a bot's settings, and has it post without keys of its own. Some posts fall within
-// its repeat window.
+// configureBot changes a bot's settings, and has it post with derived keys. Some posts fall within its deduplication
+// window.
 func (c *crowd) configureBot(name, bot string) {
 	if c.model.Level() < chat.Continuity {
 		return
@@ -130,7 +130,7 @@ func (c *crowd) configureBot(name, bot string) {
 	c.ask(name, replica.ListAccounts{})
 }
 
-// noteDeliveries has servers note a bot's open envelopes, as several sockets would that know nothing of each other.
+// noteDeliveries records a bot's open envelopes, as several independent socket connections would.
 func (c *crowd) noteDeliveries(name, bot string) {
 	for i := 0; i < 4 && c.model.Level() >= chat.Everyday; i++ {
 		c.do(name, chat.Send{To: bot, Body: c.text()})
@@ -141,8 +141,8 @@ func (c *crowd) noteDeliveries(name, bot string) {
 	}
 }
 
-// upgradeWithBots puts the newest level in force. It often stops at an older level and creates a bot there, because
-// the upgrade path decides which legacy settings a program keeps.
+// upgradeWithBots upgrades to the newest feature level. It often stops at an older level and creates a bot there,
+// because the upgrade path decides which legacy settings a bot or webhook keeps.
 func (c *crowd) upgradeWithBots() {
 	if len(c.model.Tokens()) == 0 && c.oneIn(2) {
 		c.require(chat.NewestLevel)
@@ -158,7 +158,7 @@ func (c *crowd) upgradeWithBots() {
 	}
 }
 
-// readByToken asks with a token what a person would ask, so the program often has no right to it.
+// readByToken sends a user's queries with a bot or webhook token, which often lacks permission for them.
 func (c *crowd) readByToken(person string, token chat.InviteHash) {
 	if token == (chat.InviteHash{}) {
 		return
@@ -171,7 +171,8 @@ func (c *crowd) readByToken(person string, token chat.InviteHash) {
 	}
 }
 
-// commandByToken has a bot give commands without its device. They draw from few keys, so some are repeats.
+// commandByToken has a bot send commands with its token instead of its device. They use few idempotency keys, so some
+// count as retries.
 func (c *crowd) commandByToken(bot string) {
 	for i := 0; i < 6 && c.device(bot) != nil; i++ {
 		v := c.conversation(bot, c.oneIn(8))
@@ -188,7 +189,7 @@ func (c *crowd) commandByToken(bot string) {
 	}
 }
 
-// roomChangeOfBot also draws the two changes that a post must not carry.
+// roomChangeOfBot returns a random room change, including the two that a post must not carry.
 func (c *crowd) roomChangeOfBot(in chat.Where) chat.ChangeRoom {
 	op := pick(c, chat.CreateRoom, chat.SetTopic, chat.ArchiveRoom, chat.JoinRoom, chat.LeaveRoom, chat.InviteMember,
 		chat.RemoveMember, chat.SetMemberRole)
@@ -203,7 +204,8 @@ func (c *crowd) roomChangeOfBot(in chat.Where) chat.ChangeRoom {
 	return chat.ChangeRoom{Op: op, Room: in}
 }
 
-// findAttachments asks about one message of a conversation, and about its last: for their present and first texts.
+// findAttachments queries the attachments of message seq and of the last message, for both their current and original
+// texts.
 func (c *crowd) findAttachments(bot string, v *chatmodel.Conversation, seq uint64) {
 	token := c.model.TokenOf(c.account(bot))
 	if v == nil || token == (chat.InviteHash{}) {

@@ -6,7 +6,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// arrangeSidebar changes a person's sections, and sometimes names sections that belong to someone else.
+// arrangeSidebar changes a user's sidebar sections, and sometimes refers to another user's sections.
 func (c *crowd) arrangeSidebar(name string) {
 	if c.model.Level() < chat.Safeguards {
 		return

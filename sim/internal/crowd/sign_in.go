@@ -11,48 +11,50 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// A crowd of its own tries all ways to sign in: the right ones, weaker ones, used ones and other people's. Its settings
-// would lock any other workload out.
+// A separate fuzzer tries every authentication method, with correct, too weak, already used and other users' proofs. It
+// runs alone, because its settings would lock out any other workload.
 
-// SignInCluster is what that crowd needs of a world.
+// SignInCluster is the sign-in fuzzer's interface to a simulation run.
 type SignInCluster interface {
 	Cluster
 	Provider() *proofs.Provider
 	Token(chat.DeviceID) chat.Token
 	Position() (epoch, index uint64)
-	// Term is that of the last committed entry.
+	// Term returns the term of the last committed entry.
 	Term() uint64
-	// CutOffProvider has requests time out for a while. With loses, the provider acts on them first.
+	// CutOffProvider makes requests to the identity provider time out for d. If loses is set, the provider processes
+	// them and only the responses are lost.
 	CutOffProvider(d time.Duration, loses bool)
-	// RefuseAllTokens has the provider refuse good refresh tokens too, from now on for so long.
+	// RefuseAllTokens makes the provider reject all refresh tokens, even valid ones, for d.
 	RefuseAllTokens(d time.Duration, with chat.TokenFailure)
-	// Await lets the world run until done says so, or the time is over.
+	// Await runs the simulation until done returns true or the time is up.
 	Await(most time.Duration, done func() bool)
-	// Give hands orders to the leader, and does not wait.
+	// Give sends orders to the leader without waiting.
 	Give(...Order)
-	// Interrupt gives orders, and waits until the leader's shell has checked a proof or a refresh token. Then it calls
-	// meanwhile or, if that is nil, kills the leader before or after the commit. Last it repeats the orders, and waits
-	// for their results.
+	// Interrupt sends orders, and waits until the leader's shell has checked a proof or a refresh token. It then calls
+	// meanwhile or, if that is nil, kills the leader before or after the commit. Finally it retries the orders and
+	// waits for their results.
 	Interrupt(orders []Order, meanwhile func())
-	// SettleSignIns demands that all devices end whose people are removed, or whose sessions are too old.
+	// SettleSignIns requires that devices are signed out if their users were removed or their sessions have expired.
 	SettleSignIns()
 }
 
 type signInCrowd struct {
 	*crowd
 	world SignInCluster
-	used  map[string][]*proofs.Proof // by name; looked up only
-	shown map[string][]*proofs.Proof // on devices that were open afterwards; likewise
+	used  map[string][]*proofs.Proof // by user name; never iterated, to keep runs deterministic
+	// sentProofs holds the proofs whose devices were open afterwards, by user name. It is never iterated either.
+	shown map[string][]*proofs.Proof
 }
 
-// SignInOptions say what a sign-in crowd does beside its moves.
+// SignInOptions selects what the sign-in fuzzer does in addition to its moves.
 type SignInOptions struct {
-	AllRules     bool // it ends with stories that its moves do not reach
-	UpgradesLate bool // it begins at the level in force, and raises that in the middle
-	UnevenOutage bool // it ends with an outage from which the provider recovers for one person after another
+	AllRules     bool // end with the stories that random moves don't reach
+	UpgradesLate bool // start at the current feature level, and upgrade halfway
+	UnevenOutage bool // end with an outage that the provider recovers from user by user
 }
 
-// RunSignIns lets a crowd give about so many commands.
+// RunSignIns runs the sign-in fuzzer for approximately the given number of commands.
 func RunSignIns(cluster SignInCluster, model *chatmodel.Model, upTo func(n int) int, commands int, o SignInOptions) {
 	c := &signInCrowd{&crowd{cluster: cluster, model: model, upTo: upTo, left: commands, all: true, serial: 1 << 48,
 		names: []string{"Sam", "tess", "uma"}, feeds: map[string]*feed{}}, cluster, map[string][]*proofs.Proof{},
@@ -115,7 +117,7 @@ func (c *signInCrowd) pos() uint64 {
 	return index
 }
 
-// run ends a round with these orders. Now and then the leader dies before it has answered them.
+// run commits a round with these orders. Occasionally the leader dies before it responds.
 func (c *signInCrowd) run(orders ...Order) {
 	c.left -= len(orders)
 	defer c.keepProofs(orders)
@@ -127,7 +129,7 @@ func (c *signInCrowd) run(orders ...Order) {
 	c.commit()
 }
 
-// proof makes a new proof for a person. It is valid if the account has that way.
+// proof creates a new proof for a user. It is valid if the account supports that authentication method.
 func (c *signInCrowd) proof(name string, way chat.Way) *proofs.Proof {
 	p := proofs.Next(cmp.Or(c.account(name), &chatmodel.Account{}), way, c.pos(), c.upTo(10))
 	switch way {
@@ -141,7 +143,7 @@ func (c *signInCrowd) proof(name string, way chat.Way) *proofs.Proof {
 	return p
 }
 
-// rightProof makes a proof that the account accepts.
+// rightProof creates a proof that the account accepts.
 func (c *signInCrowd) rightProof(name string) *proofs.Proof {
 	return c.proof(name, pick(c.crowd, c.model.Ways(c.account(name))...))
 }
@@ -160,7 +162,7 @@ func (c *signInCrowd) anyProof(name string) *proofs.Proof {
 	return p
 }
 
-// entry opens a device with a proof, mostly by the command that takes it.
+// signInOrder returns an order that signs in with a proof, usually with the command that accepts that kind of proof.
 func (c *signInCrowd) entry(name string, id chat.DeviceID, p *proofs.Proof) Order {
 	login := chat.Login{Name: name, Token: c.world.Token(id), Label: c.label(), Takeover: !c.oneIn(10)}
 	if alone := p.Way == chat.ByProvider || p.Way == chat.ByPasskey || p.Way == chat.ByApproval ||
@@ -172,7 +174,7 @@ func (c *signInCrowd) entry(name string, id chat.DeviceID, p *proofs.Proof) Orde
 
 func (c *signInCrowd) enter(name string, p *proofs.Proof) { c.run(c.entry(name, c.stranger(), p)) }
 
-// getIn tries to give a person an account and a device, with an operator's help if need be.
+// ensureSignedIn tries to give a user an account and a device, with an operator's help if necessary.
 func (c *signInCrowd) getIn(name string) {
 	switch a := c.account(name); {
 	case a == nil:
@@ -193,7 +195,7 @@ func (c *signInCrowd) getIn(name string) {
 	}
 }
 
-// proved gives a command on a device of a person, mostly after a fresh proof.
+// sendWithProof sends a command from one of a user's devices, usually after reauthenticating.
 func (c *signInCrowd) proved(name string, cmd chat.Command, way chat.Way) {
 	d := c.device(name)
 	if d == nil {
@@ -215,14 +217,14 @@ func (c *signInCrowd) proved(name string, cmd chat.Command, way chat.Way) {
 	c.run(Order{Device: d.ID, Command: cmd, Proof: p})
 }
 
-// disturb does something that may end or weaken a proof, a grant or a link before its use.
+// disturb does something that may revoke or weaken a proof, grant or link before it is used.
 func (c *signInCrowd) disturb(name string) {
 	pick(c.crowd, c.addFactor, c.addFactor, c.removeFactor, c.link, c.leaveCompany, c.logOutAtProvider,
 		c.changeAccount, c.changeSetting,
 		c.letTimePass, c.letTimePass)(name)
 }
 
-// tryAnyWay signs in with any proof, on a new device or on one that is open.
+// tryAnyMethod signs in with a random proof, on a new or an open device.
 func (c *signInCrowd) tryAnyWay(name string) {
 	id := c.stranger()
 	if a := c.account(pick(c.crowd, name, c.somebody())); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
@@ -231,7 +233,7 @@ func (c *signInCrowd) tryAnyWay(name string) {
 	c.run(c.entry(name, id, c.anyProof(name)))
 }
 
-// useTwice shows one proof on two devices: at once, or one after the other.
+// useTwice uses one proof on two devices, concurrently or one after the other.
 func (c *signInCrowd) useTwice(name string) {
 	p := c.rightProof(name)
 	if c.oneIn(2) {
@@ -242,7 +244,7 @@ func (c *signInCrowd) useTwice(name string) {
 	c.enter(name, p)
 }
 
-// overtakeProof changes what a proof was checked against, before its entry is in the log.
+// raceProof changes the state that a proof was checked against, before the proof's entry reaches the log.
 func (c *signInCrowd) overtakeProof(name string) {
 	p := c.rightProof(name)
 	var change chat.Command = chat.ResetFactors{Name: name}
@@ -261,13 +263,13 @@ func (c *signInCrowd) overtakeProof(name string) {
 
 func (c *signInCrowd) addFactor(name string) { c.proved(name, chat.AddFactor{}, chat.ByNewFactor) }
 
-// resetWithFactor tries a reset link on an account that has just got a second factor.
+// resetWithFactor tries a reset link on an account that has just enrolled a second factor.
 func (c *signInCrowd) resetWithFactor(name string) {
 	c.addFactor(name)
 	c.useResetLink(name)
 }
 
-// removeFactor removes one factor or all, and then tries a proof that was made before.
+// removeFactor removes one or all second factors, and then tries a proof that was created beforehand.
 func (c *signInCrowd) removeFactor(name string) {
 	own := cmp.Or(c.account(name), &chatmodel.Account{}).Factors()
 	old := c.rightProof(name)
@@ -279,7 +281,7 @@ func (c *signInCrowd) removeFactor(name string) {
 	c.enter(name, old)
 }
 
-// guessCodes spreads wrong codes over the lives of leaders, and ends with the right one.
+// guessCodes sends wrong codes, possibly across leader restarts, and ends with the right one.
 func (c *signInCrowd) guessCodes(name string) {
 	if c.account(name).Factors().App.ID == 0 {
 		return
@@ -295,12 +297,13 @@ func (c *signInCrowd) grant(name string) {
 	c.useGrant(name, first, second)
 }
 
-// makeGrant approves a terminal, or makes a single-use password. It returns the tries of two devices with
-// the same token.
+// makeGrant approves a terminal or creates a single-use password. It returns sign-in attempts from two devices with the
+// same token.
 func (c *signInCrowd) makeGrant(name string) (first, second Order) {
 	id := c.stranger()
 	p := &proofs.Proof{Way: chat.BySinglePassword, Secret: chatmodel.HashOf(c.next())}
-	if d := c.device(name); d != nil && c.oneIn(5) { // a terminal that is signed in gets its fresh proof in this way
+	// This is how a signed-in terminal gets a fresh proof.
+	if d := c.device(name); d != nil && c.oneIn(5) {
 		id = d.ID
 	}
 	token := c.world.Token(id)
@@ -338,7 +341,7 @@ func (c *signInCrowd) rescue(name string) {
 	c.useGrant(name, c.entry(c.somebody(), c.stranger(), p), c.entry(name, c.stranger(), p))
 }
 
-// useResetLink tries a link alone, as a personal invite, or with a second factor.
+// useResetLink tries a reset link on its own, as a personal SSO invite, or with a second factor.
 func (c *signInCrowd) useResetLink(name string) {
 	code := chatmodel.HashOf(c.next())
 	c.administer(name, chat.CreateReset{Name: name, Hash: code, LifeNs: int64(time.Hour)})
@@ -391,7 +394,8 @@ func (c *signInCrowd) changeSetting(name string) {
 	c.enter(name, &proofs.Proof{})
 }
 
-// requireMore signs somebody up with a password, and then asks for more than that. Mostly it does so only for a while.
+// tightenPolicy signs up a user with a password, and then requires 2FA or SSO. It usually lifts the requirement
+// afterwards.
 func (c *signInCrowd) requireMore(string) {
 	name := fmt.Sprint("n", c.next())
 	setting := pick(c.crowd, "second-factor", "company-sign-in")

@@ -10,11 +10,12 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// employeeName is the person of these moves. Were they to link the others, few accounts would keep a second factor.
+// employeeName is the dedicated user for these moves. If they linked the other users to SSO, few accounts would keep a
+// second factor.
 const employeeName = "vic"
 
-// employee signs a person in at the provider, and links the account first if need be. It is nil if that
-// brings no token.
+// employee signs a user in through SSO, linking the account first if necessary. It returns nil if that yields no
+// refresh token.
 func (c *signInCrowd) employee(name string) *chatmodel.Account {
 	c.getIn(name)
 	if c.account(name) == nil {
@@ -33,8 +34,8 @@ func (c *signInCrowd) employee(name string) *chatmodel.Account {
 	return nil
 }
 
-// sufferRefusals has the provider refuse everybody. Meanwhile a person tries to approve a device, and may really leave.
-// The leader may change, and the outage may outlast unconfirmed-max.
+// rejectAllTokens has the provider reject every refresh token. Meanwhile a user tries to approve a device, and may
+// really leave. The leader may change, and the outage may outlast unconfirmed-max.
 func (c *signInCrowd) sufferRefusals(string) {
 	const name = employeeName
 	c.run(c.newcomer(fmt.Sprint("w", c.next())))
@@ -45,7 +46,8 @@ func (c *signInCrowd) sufferRefusals(string) {
 	c.operate(chat.Set{Name: "unconfirmed-max", Value: pick(c.crowd, "3d", "2m")})
 	c.world.RefuseAllTokens(2*time.Minute, pick(c.crowd, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused))
 	c.world.Await(2*time.Second, a.InDoubt)
-	if !c.oneIn(4) { // or else the outage ends while the witnesses are asked
+	// Otherwise the outage ends while the leader is still checking other users' tokens.
+	if !c.oneIn(4) {
 		c.do(name, chat.CreateSinglePassword{Hash: chatmodel.HashOf(c.next())})
 		c.ask(c.administrator(), replica.ListAccounts{})
 		c.commit()
@@ -64,7 +66,8 @@ func (c *signInCrowd) sufferRefusals(string) {
 	c.world.SettleSignIns()
 }
 
-// endNewestSession kills the token of a person's latest sign-in, with or without a logout. Their other sessions go on.
+// endNewestSession revokes the token of a user's latest sign-in, with or without a logout. Their other sessions
+// continue.
 func (c *signInCrowd) endNewestSession(string) {
 	const name = employeeName
 	if c.employee(name) == nil {
@@ -80,8 +83,9 @@ func (c *signInCrowd) endNewestSession(string) {
 	c.world.SettleSignIns()
 }
 
-// renameGroup has one of a few colleagues leave, and then renames the domain and the group of the others. The leader
-// may die while it asks the witnesses. Last the old name is back, somebody signs in again, and the warning ends.
+// renameGroup has one of several users leave, and then renames the others' domain and group. The leader may die while
+// it checks the other users' tokens. Finally the old name is restored, a user signs in again, and the warning is
+// resolved.
 func (c *signInCrowd) renameGroup() {
 	p := c.model.Provider()
 	if p.Issuer == "" {

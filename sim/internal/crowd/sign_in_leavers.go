@@ -10,8 +10,8 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// returnAfterLeaving offboards an administrator who is not linked. People then come through the provider: with the
-// refused address, with another name, and with a reset link.
+// returnAfterLeaving offboards an administrator who is not linked to SSO. Users then sign in through the provider: with
+// the barred address, with another name, and with a reset link.
 func (c *signInCrowd) returnAfterLeaving(stays string) {
 	name := fmt.Sprint("L", c.next())
 	code := chatmodel.HashOf(c.next())
@@ -37,7 +37,8 @@ func (c *signInCrowd) returnAfterLeaving(stays string) {
 	c.run(back)
 }
 
-// moveProvider gives the provider its other issuer. The operator may say so only after somebody has signed in there.
+// moveProvider switches the provider to its other issuer. The operator may run the move only after a user has already
+// signed in there.
 func (c *signInCrowd) moveProvider(name string) {
 	p := c.model.Provider()
 	who := c.person(name)

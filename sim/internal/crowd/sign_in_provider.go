@@ -11,14 +11,15 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// The moves of the sign-in crowd at the company's provider.
+// This file has the sign-in fuzzer's moves that involve the identity provider.
 
-// person is who the account of that name is linked to, or else its namesake at the provider.
+// person returns the identity that the named account is linked to, or else the identity with the same name at the
+// provider.
 func (c *signInCrowd) person(name string) *proofs.Person {
 	return c.world.Provider().Person(cmp.Or(c.model.Subject(c.account(name)), name))
 }
 
-// someProvider mostly keeps the issuer and the client.
+// someProvider returns a random provider configuration, usually with the same issuer and client ID.
 func (c *signInCrowd) someProvider() chat.SetProvider {
 	p := pick(c.crowd, chat.Provider{Domains: []string{proofs.Domain}}, chat.Provider{Domains: []string{proofs.Domain}},
 		chat.Provider{Groups: []string{proofs.Group}}, chat.Provider{Everybody: true}, chat.Provider{})
@@ -37,13 +38,13 @@ func (c *signInCrowd) someProvider() chat.SetProvider {
 	return chat.SetProvider{Provider: p}
 }
 
-// setProvider changes the provider, and then lets a stranger try the new rules.
+// setProvider changes the provider, and then has an unknown user try the new admission rules.
 func (c *signInCrowd) setProvider() {
 	c.operate(c.someProvider())
 	c.run(c.newcomer("stranger"))
 }
 
-// link links an account, and then tries the way in that the account had before.
+// link links an account to SSO, and then tries its previous authentication method.
 func (c *signInCrowd) link(name string) {
 	old := c.rightProof(name)
 	c.person(name).NoRefreshToken = c.oneIn(3)
@@ -57,7 +58,7 @@ func (c *signInCrowd) link(name string) {
 	}
 }
 
-// newcomer signs somebody in whom the cluster does not know, and who may be no employee.
+// newcomer returns an SSO sign-in for an identity that the cluster doesn't know, and that may be outside the company.
 func (c *signInCrowd) newcomer(name string) Order {
 	who := c.world.Provider().Person(fmt.Sprint("n", c.next()))
 	who.Name = name
@@ -66,7 +67,7 @@ func (c *signInCrowd) newcomer(name string) Order {
 	return c.entry(pick(c.crowd, name, ""), c.stranger(), c.world.Provider().Authorize(who, c.model.Provider().Issuer))
 }
 
-// join asks for a new account, with or without an invite. The name may be taken.
+// join requests a new account, with or without an invite. The name may be taken.
 func (c *signInCrowd) join(name string) {
 	o := c.newcomer(name)
 	if (c.account(name) == nil && !c.oneIn(4)) || c.oneIn(3) {
@@ -87,9 +88,9 @@ func (c *signInCrowd) join(name string) {
 	}
 }
 
-// replaceAdministrator suspends one who is not linked, while warnings are open. A person of that name then comes
-// through the provider, first without an invite, and then with one for an administrator. Last the old account is
-// resumed.
+// replaceAdministrator suspends an administrator who is not linked to SSO, while warnings are open. A user with the
+// same name then signs in through the provider, first without an invite and then with an administrator invite. Finally
+// the old account is resumed.
 func (c *signInCrowd) replaceAdministrator() {
 	name := fmt.Sprint("L", c.next())
 	invite := chatmodel.HashOf(c.next())
@@ -111,7 +112,8 @@ func (c *signInCrowd) replaceAdministrator() {
 	c.operate(chat.Resume{Name: name})
 }
 
-// claim gives one address to an imported account, to two, or to one that is claimed. Then somebody signs in with it.
+// claim assigns an email address to one or two imported accounts, or to an account that is already claimed. A user then
+// signs in with that address.
 func (c *signInCrowd) claim(string) {
 	local := fmt.Sprint("i", c.next())
 	for range pick(c.crowd, 1, 1, 2) {
@@ -128,8 +130,8 @@ func (c *signInCrowd) claim(string) {
 	c.run(c.newcomer(local))
 }
 
-// leaveCompany removes a person, or moves them out of the allowed domain and group. The provider may be away at first,
-// and the person may be back while its refusal is on the way.
+// leaveCompany removes a user at the provider, or moves them out of the allowed domain and group. The provider may be
+// unreachable at first, and the user may sign in again while its rejection is in flight.
 func (c *signInCrowd) leaveCompany(name string) {
 	who := c.person(name)
 	if c.model.Subject(c.account(name)) == "" {
@@ -155,7 +157,8 @@ func (c *signInCrowd) leaveCompany(name string) {
 	c.world.SettleSignIns()
 }
 
-// sufferOutage has a refresh fail, lose its leader, or meet a change of the provider. People go on.
+// disruptRefresh makes a token refresh fail, lose its leader, or race with a change of provider. The user keeps
+// working.
 func (c *signInCrowd) sufferOutage(name string) {
 	switch c.upTo(4) {
 	case 0:
@@ -170,7 +173,7 @@ func (c *signInCrowd) sufferOutage(name string) {
 	c.commit()
 }
 
-// logOutAtProvider ends one of the person's sessions there, or all up to that one.
+// logOutAtProvider ends one of the user's sessions at the provider, or all sessions up to that one.
 func (c *signInCrowd) logOutAtProvider(name string) {
 	cmd := chat.EndProviderSession{Version: c.model.Provider().Version - uint64(c.upTo(8)/7)}
 	for _, p := range c.used[name] {

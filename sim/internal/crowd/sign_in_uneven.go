@@ -8,16 +8,16 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// Elsewhere tokens are renewed every few seconds, which is also the pause after a failure. Here the interval is five
-// pauses long, so a leader that only asks again differs from one that waits for an interval.
+// In other stories, tokens are refreshed every few seconds, which is also the retry delay after a failure. Here the
+// refresh interval is five retry delays, which distinguishes a leader that merely retries from one that waits for a
+// full interval.
 const (
 	retryPause   = time.Minute
 	longInterval = 5 * retryPause
 )
 
-// sufferUnevenOutage has the provider refuse some colleagues, and later everybody. It recovers for one after another,
-// within an interval. Nobody may lose a device by that. Then one of them really leaves, and must still be found out
-// (G22).
+// partialOutage has the provider reject some users, and later all of them. It recovers user by user within one refresh
+// interval, and nobody may be signed out as a result. Then one user really leaves, which must still be detected (G22).
 func (c *signInCrowd) sufferUnevenOutage() {
 	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true,
 		RefreshSec: int64(longInterval / time.Second)}
@@ -35,14 +35,15 @@ func (c *signInCrowd) sufferUnevenOutage() {
 	c.refuseEverybody(colleagues)
 	colleagues[0].Refusal = pick(c.crowd, chat.TokenRefused, chat.TokenInvalid)
 	provider.Remove(colleagues[0])
-	// SettleSignIns waits for a minute, which a token that two leaders have spent would otherwise outlast
+	// Shorten the interval, because SettleSignIns waits only a minute, and a token that two leaders have used would
+	// last longer.
 	p.RefreshSec = 1
 	c.operate(chat.SetProvider{Provider: p})
 	c.passSlowly(retryPause)
 }
 
-// approachRenewals has all tokens renewed, and goes on to just before they are due again. Its last command gives the
-// log that time, from which the checker counts how long refusals last.
+// approachRenewals lets all tokens be refreshed, and then advances time to just before they are due again. Its last
+// command records that time in the log, from which the checker measures how long rejections last.
 func (c *signInCrowd) approachRenewals() {
 	c.world.Leap(longInterval)
 	c.world.Await(time.Second, func() bool { return false })
@@ -50,7 +51,7 @@ func (c *signInCrowd) approachRenewals() {
 	c.operate(chat.Set{Name: "unconfirmed-max", Value: "3d"})
 }
 
-// refuseSome has the provider answer with an error for some people, while it renews the others.
+// refuseSome has the provider return an error for some users, while it refreshes the others' tokens.
 func (c *signInCrowd) refuseSome(people []*proofs.Person) {
 	c.approachRenewals()
 	for _, who := range people {
@@ -60,8 +61,9 @@ func (c *signInCrowd) refuseSome(people []*proofs.Person) {
 	c.recoverInTurn(people)
 }
 
-// refuseEverybody lasts until the leader has asked about all accounts. It then goes on only for the colleagues. A
-// leader that has seen all of it must not take their invalid_grant for a departure, although others work again.
+// refuseEverybody has the provider reject all tokens until the leader has checked every account, and then only the
+// colleagues' tokens. A leader that has seen the whole outage must not treat their invalid_grant as a departure, even
+// though other tokens work again.
 func (c *signInCrowd) refuseEverybody(colleagues []*proofs.Person) {
 	failure := pick(c.crowd, chat.TokenInvalid, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused)
 	c.approachRenewals()
@@ -79,8 +81,8 @@ func (c *signInCrowd) refuseEverybody(colleagues []*proofs.Person) {
 	}
 }
 
-// recoverInTurn ends the outage of most people within a pause, and that of the first two pauses later.
-// Then all are asked again.
+// recoverInTurn ends the outage for most users within one retry delay, and for the first user two delays later. It then
+// waits until all have been retried.
 func (c *signInCrowd) recoverInTurn(people []*proofs.Person) {
 	for range 2 {
 		for _, who := range people[1:] {
@@ -98,8 +100,8 @@ func (c *signInCrowd) recoverInTurn(people []*proofs.Person) {
 	c.passSlowly(retryPause + retryPause/2)
 }
 
-// passSlowly lets cluster time pass in steps of half a pause, and gives the provider time to answer after each. A
-// leader with peers takes each step for their silence, so only a lone server stays in its term.
+// advanceSlowly advances cluster time in steps of half a retry delay, and gives the provider time to respond after
+// each. A leader with peers interprets each step as silence from them, so only a single server keeps its term.
 func (c *signInCrowd) passSlowly(d time.Duration) {
 	for ; d > 0 && !c.world.Over(); d -= retryPause / 2 {
 		c.world.Leap(retryPause / 2)

@@ -8,10 +8,10 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// Stories lead to the dangerous moments, which chance would seldom reach. Any step may be refused, and then the story
-// only tries other rules.
+// Stories are scripted scenarios that lead to edge cases which random commands would rarely reach. Any step may be
+// rejected, in which case the story simply exercises other rules.
 
-// tellStory tells one that this crowd has not had, until it has had all.
+// runStory runs a random story. No story repeats until all have run.
 func (c *crowd) tellStory() {
 	c.tellOneOf(&c.untold, c.formerMember, c.formerMember, c.blockedPartner, c.overtakenRead, c.overtakenDirect,
 		c.namesake, c.longFeed,
@@ -20,7 +20,7 @@ func (c *crowd) tellStory() {
 		c.unusedDevices, c.severalDevices, c.changedPassword, c.invited, c.restartAndLook)
 }
 
-// look has a person read a conversation in every way, and the feed again.
+// readAll has a user read a conversation in every way, and reopen their feed.
 func (c *crowd) look(name string, in chat.Where) {
 	scope := in.Name
 	if in.ID != 0 {
@@ -35,7 +35,7 @@ func (c *crowd) look(name string, in chat.Where) {
 	c.commit()
 }
 
-// newRoom has a person create a room and invite others. It is nil if that was refused.
+// newRoom has a user create a room and invite others. It returns nil if the room was rejected.
 func (c *crowd) newRoom(owner string, private bool, others ...string) *chatmodel.Conversation {
 	in := chat.Where{Name: fmt.Sprint("#r", c.next())}
 	c.do(owner, chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: private, Topic: c.text()})
@@ -49,7 +49,7 @@ func (c *crowd) newRoom(owner string, private bool, others ...string) *chatmodel
 	return nil
 }
 
-// say sends so many messages, and gives the number of the last. to is a room or a partner.
+// sendTexts sends the given number of messages to a room or user, and returns the conversation's last sequence number.
 func (c *crowd) say(name, to string, messages int) uint64 {
 	for range messages {
 		c.do(name, chat.Send{To: to, Body: c.text()})
@@ -65,7 +65,7 @@ func (c *crowd) edit(in chat.Where, seq uint64) chat.Edit {
 	return chat.Edit{In: in, Seq: seq, Body: c.text()}
 }
 
-// formerMember has texts change while one of their readers is out of the room, and perhaps comes back.
+// formerMember edits messages while one of their readers is out of the room. The reader may then rejoin.
 func (c *crowd) formerMember() {
 	writer, reader := c.two()
 	c.drain(reader)
@@ -102,7 +102,7 @@ func (c *crowd) formerMember() {
 	c.look(reader, in)
 }
 
-// blockedPartner has somebody write, edit, invite and mention behind a block, which then may end.
+// blockedPartner has a blocked user send, edit, invite and mention. The block may then end.
 func (c *crowd) blockedPartner() {
 	writer, reader := c.two()
 	c.drain(writer, reader)
@@ -140,7 +140,7 @@ func (c *crowd) blockedPartner() {
 	c.look(reader, back)
 }
 
-// overtakenRead has a page and a search under way while their texts, and the reader's rights, change.
+// racingRead races a history page and a search against changes to their texts and to the reader's permissions.
 func (c *crowd) overtakenRead() {
 	writer, reader := c.two()
 	v := c.newRoom(writer, true, reader)
@@ -174,7 +174,7 @@ func (c *crowd) overtakenRead() {
 	}
 }
 
-// overtakenDirect is overtakenRead for a direct conversation, whose name may become free.
+// racingDirectRead is racingRead for a direct conversation, in which the other account may be deleted.
 func (c *crowd) overtakenDirect() {
 	writer, reader := c.two()
 	in := chat.Where{Name: reader}
@@ -192,7 +192,7 @@ func (c *crowd) overtakenDirect() {
 	}
 }
 
-// namesake has a name change hands, with messages, a block and a room of its first bearer around.
+// reusedName deletes an account and reuses its name, while the old account's messages, room and a block of it remain.
 func (c *crowd) namesake() {
 	name, other := c.two()
 	old := c.account(name)
@@ -220,7 +220,8 @@ func (c *crowd) namesake() {
 	c.look(name, chat.Where{Name: other})
 }
 
-// longFeed has joins, messages, edits and roles held back. Then there is space again.
+// longFeed makes a feed's backlog long enough that join, message, edit and role events are held back. It then frees
+// space.
 func (c *crowd) longFeed() {
 	writer, reader := c.two()
 	a := c.account(reader)
@@ -245,7 +246,7 @@ func (c *crowd) longFeed() {
 	c.set("max-queue", pick(c, "41", "10000"))
 }
 
-// manyOwn writes more than a read mark keeps, and puts the mark before that.
+// manyOwnMessages writes more messages than a read mark retains, and moves the mark to before them.
 func (c *crowd) manyOwn() {
 	writer, other := c.two()
 	c.set("max-queue", "10000")
@@ -274,8 +275,8 @@ func (c *crowd) manyOwn() {
 	}
 }
 
-// flood makes a feed long by its number of events, with more mentions than a mark keeps. It costs much,
-// so it is seldom.
+// flood fills a feed's backlog to the event limit, with more mentions than a read mark retains. It is expensive, so it
+// usually does nothing.
 func (c *crowd) flood() {
 	writer, reader := c.two()
 	if !c.oneIn(3) {
@@ -298,13 +299,14 @@ func (c *crowd) flood() {
 	c.look(reader, chat.Where{ID: v.ID})
 	c.drain(reader)
 	c.cluster.Settle()
-	c.attachBack(reader, 1000) // the servers may have dropped these by now
+	// The servers may have dropped these events by now.
+	c.attachBack(reader, 1000)
 	c.do(reader, chat.Passwd{CloseOthers: true})
 	c.look(reader, chat.Where{ID: v.ID})
 	c.attachBack(reader, 1000)
 }
 
-// ownerless has an administrator manage a room from outside, while it has an owner and after.
+// ownerlessRoom has an administrator who is not a member manage a room, before and after it loses its owner.
 func (c *crowd) ownerless() {
 	admin := c.administrator()
 	owner := c.names[1]
@@ -329,7 +331,7 @@ func (c *crowd) ownerless() {
 	}
 }
 
-// newGeneral has an administrator replace #general, and a newcomer find it private, full or gone.
+// newGeneral has an administrator replace #general, so that a new user finds it private, full or missing.
 func (c *crowd) newGeneral() {
 	admin := c.administrator()
 	in := chat.Where{Name: chat.General}
@@ -347,8 +349,8 @@ func (c *crowd) newGeneral() {
 	c.ask(admin, replica.ListMembers{Room: in})
 }
 
-// cleanUp has somebody make rooms and invite people, of whom one writes. Then that is undone. A cluster that is not at
-// the newest level is upgraded in between, so servers do not know who made all of these.
+// cleanUp has a user create rooms and invite others, one of whom writes, and then cleans those rooms up. A cluster
+// below the newest feature level is upgraded in between, so servers don't know who created every room and membership.
 func (c *crowd) cleanUp() {
 	maker, guest := c.two()
 	for range 2 {
@@ -367,7 +369,7 @@ func (c *crowd) cleanUp() {
 	c.commit()
 	c.upgradeWithBots()
 	if c.oneIn(2) {
-		c.set("max-rooms", pick(c, "1", "2", "1000")) // a deletion archives the excess
+		c.set("max-rooms", pick(c, "1", "2", "1000")) // deleting the account archives rooms over the limit
 		c.do(maker, chat.DeleteAccount{})
 		c.commit()
 		c.enterAll()
@@ -384,7 +386,7 @@ func (c *crowd) cleanUp() {
 	c.ask(guest, replica.ListRooms{})
 }
 
-// severalDevices ends devices in every way, while one of them has a feed and another lags behind.
+// severalDevices signs out devices in every way, while one of them has a feed and another lags behind.
 func (c *crowd) severalDevices() {
 	name, other := c.two()
 	c.set("login-policy", pick(c, "multi", "exclusive"))
@@ -405,7 +407,7 @@ func (c *crowd) severalDevices() {
 	c.login(name, false)
 }
 
-// changedPassword has commands under way whose password is checked just before it changes.
+// changedPassword races a password change against commands whose password has just been checked.
 func (c *crowd) changedPassword() {
 	name := c.somebody()
 	c.set("login-policy", "multi")
@@ -418,7 +420,8 @@ func (c *crowd) changedPassword() {
 	c.operate(chat.SetPassword{Name: name, Hash: fmt.Sprint("0$", c.next())})
 }
 
-// invited has an administrator make invites, lose the right to, and strangers use them before and after.
+// revokedInviter has an administrator create invites and then lose that right. New users try the invites before and
+// after.
 func (c *crowd) invited() {
 	admin := c.administrator()
 	second := c.names[1]
@@ -445,7 +448,7 @@ func (c *crowd) invited() {
 	c.ask(admin, replica.ListInvites{})
 }
 
-// restartAndLook has everybody ask a server that has just loaded its state, or got it by a snapshot.
+// restartAndRead has every user query a server that has just loaded its state from disk or from a snapshot.
 func (c *crowd) restartAndLook() {
 	c.commit()
 	server := c.upTo(12)

@@ -5,24 +5,25 @@ import (
 	"slices"
 )
 
-// turns is how a plan leaves out parts of what a crowd does: see plan.Move.
+// turns lets a plan skip parts of the fuzzer's work, so that a failure can be shrunk. See plan.Move.
 type turns interface {
-	// Turn begins a turn, and says whether it takes place. It returns how many commands were left when
-	// the plan was recorded.
+	// Turn starts a named part, and reports whether it should run. It also returns how many commands were left at this
+	// point when the plan was recorded.
 	Turn(name string, left int) (int, bool)
-	// Story says whether the turn's story is told, and which one.
+	// Story returns which story the current turn runs, and whether it runs one.
 	Story(drawn int) (int, bool)
 }
 
-// turn begins a part that shrinking may leave out, and says whether it takes place. Its name and number
-// must be unique in a world.
+// turn starts a part that shrinking may skip, and reports whether it should run. Its name and number must be unique
+// within a simulation run.
 func (c *crowd) turn(name string, number int) bool {
 	left, ok := c.cluster.Turn(fmt.Sprint(name, " ", number), c.left)
 	c.left = left
 	return ok
 }
 
-// tellOneOf tells a story that this crowd has not had, until it has had all. untold are places in the list.
+// runOneOf runs a random story, and repeats none until all have run. untold holds the indexes of the stories that have
+// not run yet.
 func (c *crowd) tellOneOf(untold *[]int, stories ...func()) {
 	if len(*untold) == 0 {
 		for i := range stories {

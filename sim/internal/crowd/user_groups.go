@@ -8,7 +8,7 @@ import (
 	"parley/sim/internal/chatmodel"
 )
 
-// The rules of core/chat/rules/user-groups.md.
+// This file exercises the rules of core/chat/rules/user-groups.md.
 
 func (c *crowd) useUserGroups(name string) {
 	if c.model.Level() >= chat.Everyday {
@@ -18,7 +18,7 @@ func (c *crowd) useUserGroups(name string) {
 
 func (c *crowd) userGroupName() string { return c.spell(pick(c, "oncall", "oncall", "dev", "dev.")) }
 
-// people is a list of names, some of them twice.
+// nameList returns a comma-separated list of random names, possibly with duplicates.
 func (c *crowd) people() string {
 	var names []string
 	for range c.upTo(5) {
@@ -27,13 +27,14 @@ func (c *crowd) people() string {
 	return strings.Join(names, ",")
 }
 
-// setUserGroup has an operator give a group these members, whether it exists or not.
+// setUserGroup has an operator set a group's members, creating the group if necessary.
 func (c *crowd) setUserGroup(group, people string) {
 	c.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: group})
 	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: group, People: people})
 }
 
-// groupChange draws any change. All fields are set, because those of other operations must be ignored.
+// groupChange returns a random user group command. It sets every field, because servers must ignore the fields of other
+// operations.
 func (c *crowd) groupChange() chat.ChangeUserGroup {
 	cmd := chat.ChangeUserGroup{Op: chat.UserGroupOp(1 + c.upTo(8)), Name: c.userGroupName(), People: c.people(),
 		MembersManage: c.oneIn(2),
@@ -45,7 +46,8 @@ func (c *crowd) groupChange() chat.ChangeUserGroup {
 	return cmd
 }
 
-// manageUserGroup has administrators, managers, guests, a bot and anybody change groups, while a live feed listens.
+// manageUserGroup has administrators, managers, guests, a bot and ordinary users change groups while a live feed is
+// open.
 func (c *crowd) manageUserGroup(name string) {
 	if d := c.device(name); d != nil {
 		in := replica.Attach{Sub: c.next(), Device: [16]byte(d.ID), FromCursor: true,
@@ -74,8 +76,8 @@ func (c *crowd) manageUserGroup(name string) {
 	}
 }
 
-// rotateDuty mentions user groups in every kind of conversation. Then their members change, and the messages are
-// edited, answered and read.
+// rotateDuty mentions user groups in every kind of conversation. Their members then change, and the messages are
+// edited, replied to and read.
 func (c *crowd) rotateDuty(third string) {
 	writer, reader := c.two()
 	c.setUserGroup("oncall", reader+","+c.somebody()+","+c.somebody())
@@ -113,7 +115,7 @@ func (c *crowd) rotateDuty(third string) {
 	c.do(reader, chat.Unblock{Name: writer})
 }
 
-// competeForName has groups and all kinds of new accounts ask for the same name.
+// competeForName has user groups and all kinds of new accounts request the same name.
 func (c *crowd) competeForName(person string) {
 	const name = "gia"
 	for range 5 {
@@ -138,7 +140,8 @@ func (c *crowd) competeForName(person string) {
 	}
 }
 
-// leaveUserGroup has a member and manager depart, after a guest who shares no room with it has looked at the group.
+// leaveUserGroup removes a user who is both a member and a manager of a group, after a guest who shares no room with
+// that user has listed the group.
 func (c *crowd) leaveUserGroup(string) {
 	const leaver = "lea"
 	guest := c.names[2]
