@@ -20,7 +20,7 @@ func (m *Model) replaceIdlest(a *Account, c chat.Login) bool {
 	}
 	d := slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.leaseEnd, y.leaseEnd) })
 	if idle := filter(a.Devices, func(d *Device) bool { return !d.leased }); len(idle) > 0 {
-		d = slices.MinFunc(idle, func(x, y *Device) int { return cmp.Compare(x.seen, y.seen) })
+		d = slices.MinFunc(idle, func(x, y *Device) int { return cmp.Compare(x.lastUsed, y.lastUsed) })
 	}
 	m.observer.Met(coverage.IdlestDeviceReplaced)
 	m.endDevice(d, "a new sign-in to your account, which had reached its limit of devices")
@@ -31,7 +31,7 @@ func (m *Model) replaceIdlest(a *Account, c chat.Login) bool {
 // without a correct password.
 func (m *Model) unknownName(e *Entry) chat.Result {
 	if hide := m.settings.texts["hide-names"]; hide.now() == "on" && m.settings.passwords && e.Evidence.Version == 0 {
-		m.want.knowable = max(1, hide.changed())
+		m.want.knowableAt = max(1, hide.changed())
 	}
 	return refusal(chat.NoSuchUser)
 }
@@ -47,7 +47,7 @@ func (member *Membership) isGuestOf(a *Account, pos uint64) bool {
 }
 
 // pushGuestCount expects the room's members to get a new summary when a guest joins or leaves without a notice.
-func (m *Model) showGuests(v *Conversation, user *Account) {
+func (m *Model) pushGuestCount(v *Conversation, user *Account) {
 	if m.at.Level >= chat.Upkeep && user.Guest() {
 		for _, member := range v.Members {
 			m.countChanged(member.Account, v.ID)
@@ -57,19 +57,19 @@ func (m *Model) showGuests(v *Conversation, user *Account) {
 
 // uploadDay returns a guest's daily upload usage including one more file, or zero if no limit applies. It parses only
 // plain byte counts, because workloads set the limit below 1,000 bytes.
-func (m *Model) uploadDay(a *Account, size int64, pos uint64, time int64) (writingDay, chat.Result) {
+func (m *Model) uploadDay(a *Account, size int64, pos uint64, time int64) (dailyBytes, chat.Result) {
 	text := m.settings.texts["guest-daily-files"].at(pos)
 	most, err := strconv.ParseInt(strings.TrimSuffix(text, "B"), 10, 64)
 	if err != nil || a == nil || !a.guest.at(pos) {
-		return writingDay{}, chat.Result{}
+		return dailyBytes{}, chat.Result{}
 	}
 	spent := a.uploads.at(pos)
 	if spent.bytes == 0 || time-spent.since >= day {
-		spent = writingDay{since: time}
+		spent = dailyBytes{since: time}
 	}
 	if spent.bytes += size; spent.bytes > most {
 		m.observer.Met(coverage.GuestOverDailyFiles)
-		return writingDay{}, chat.Result{Code: chat.Quota, Label: "guest-daily-files=" + text}
+		return dailyBytes{}, chat.Result{Code: chat.Quota, Label: "guest-daily-files=" + text}
 	}
 	return spent, chat.Result{}
 }

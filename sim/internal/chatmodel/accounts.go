@@ -18,24 +18,24 @@ type Account struct {
 
 	span
 	key      string // the name in lower case
-	admin    past[bool]
-	guest    past[bool]
-	online   past[bool]
-	profile  past[profile]
-	notify   past[chat.NotifySettings]
-	choices  past[*[]chat.Choice]
-	sidebar  past[*[]chat.Section]
+	admin    versioned[bool]
+	guest    versioned[bool]
+	online   versioned[bool]
+	profile  versioned[profile]
+	notify   versioned[chat.NotifySettings]
+	choices  versioned[*[]chat.Choice]
+	sidebar  versioned[*[]chat.Section]
 	alerts   []*Alert   // oldest first, including ended alerts
 	mentions []*mention // the account's mentions list
 
 	// sharesMentions is set if the account is in some room's mentionedWithMany.
 	sharesMentions bool
-	reset          past[resetLink]
-	everOpen       []*Device
+	reset          versioned[resetLink]
+	allDevices     []*Device
 	blocks         []*block
-	password       uint64 // index of the entry that set the password
+	passwordSetAt  uint64 // index of the entry that set the password
 	epoch          uint64
-	erased         uint64 // index of the entry that erased the account's messages
+	erasedAt       uint64 // index of the entry that erased the account's messages
 	deletedOn      int64  // date of deletion
 	recreated      int64  // deletion date of the previous account with this name
 
@@ -43,25 +43,25 @@ type Account struct {
 	directs []*Conversation // direct conversations, sorted by ID
 	rooms   []*Membership   // current memberships, sorted by room ID
 
-	suspended past[bool] // history of Suspended; false once deleted
+	suspended versioned[bool] // history of Suspended; false once deleted
 	// ownsNothing is set while the account is suspended, from level Upkeep on. It then doesn't count as a room owner.
-	ownsNothing past[bool]
+	ownsNothing versioned[bool]
 
-	day, dayOfHooks writingDay
-	uploads         past[writingDay] // daily upload usage as a guest
-	program         *Program         // nil unless this is a bot or webhook
-	unclaimed       past[bool]       // imported, and has no password yet
+	dailyUsage, hookUsage dailyBytes
+	uploads               versioned[dailyBytes] // daily upload usage as a guest
+	program               *Program              // nil unless this is a bot or webhook
+	unclaimed             versioned[bool]       // imported, and has no password yet
 
-	noPassword past[bool] // claimed, but has no password
-	link       past[link]
+	noPassword versioned[bool] // claimed, but has no password
+	link       versioned[ssoLink]
 	tokens     []*refreshToken // oldest first
-	inDoubt    past[bool]
+	inDoubt    versioned[bool]
 	// An SSO sign-in with this email address claims the account.
-	address string
-	factors past[*Factors]                   // nil without 2FA
-	grants  [chat.BySinglePassword + 1]grant // indexed by authentication method
+	claimAddress string
+	factors      versioned[*Factors]              // nil without 2FA
+	grants       [chat.BySinglePassword + 1]grant // indexed by authentication method
 
-	refused []string // addresses barred from SSO when the user was offboarded
+	bannedEmails []string // addresses barred from SSO when the user was offboarded
 
 	mail mailbox
 }
@@ -74,7 +74,7 @@ func (a *Account) Admin() bool { return a.admin.now() }
 
 // shownName returns the name that other users see at a log position.
 func (a *Account) shownName(pos uint64) string {
-	if a.IsProgram() && a.neverLived() {
+	if a.IsProgram() && a.isAuthorOnly() {
 		return a.Name + " (bot)"
 	}
 	if a.until != 0 && a.until <= pos {
@@ -103,9 +103,9 @@ func (m *Model) Named(name string, pos uint64) *Account {
 }
 
 // everNamed returns the accounts that have or had a name.
-func (m *Model) bearers(name string) []*Account {
+func (m *Model) everNamed(name string) []*Account {
 	key := lower(name)
-	return filter(m.accounts, func(a *Account) bool { return a.key == key && !a.neverLived() })
+	return filter(m.accounts, func(a *Account) bool { return a.key == key && !a.isAuthorOnly() })
 }
 
 // Lower is an ASCII-only strings.ToLower, which needs no Unicode tables.
@@ -153,12 +153,12 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 	case m.isTaken(c.Name):
 		return refusal(chat.NameTaken)
 	}
-	if r := m.refuseEntry(e, &Account{guest: past[bool]{{0, invited && v.guest}}}); r.Code != chat.OK {
+	if r := m.refuseSignIn(e, &Account{guest: versioned[bool]{{0, invited && v.guest}}}); r.Code != chat.OK {
 		return refusal(cmp.Or(when(r.Code == chat.LinkNeeded, chat.CompanySignIn), r.Code))
 	}
 	a := m.addAccount(c.Name)
 	m.openDevice(a, e.Device, c.Label)
-	m.entered(e, m.Device(e.Device))
+	m.recordSignIn(e, m.Device(e.Device))
 	if invited {
 		m.observer.Met(coverage.InviteUsed)
 		v.uses.set(m.at.Index, v.uses.now()-1)
@@ -174,8 +174,8 @@ func (m *Model) signup(e *Entry, d *Device, c chat.Signup) chat.Result {
 
 func (m *Model) addAccount(name string) *Account {
 	a := &Account{UID: chat.UID(m.at.Index), Name: name, key: lower(name), span: span{since: m.at.Index},
-		password: m.at.Index, epoch: 1}
-	for _, earlier := range m.bearers(name) {
+		passwordSetAt: m.at.Index, epoch: 1}
+	for _, earlier := range m.everNamed(name) {
 		a.recreated = earlier.deletedOn
 	}
 	m.accounts = append(m.accounts, a)
@@ -184,14 +184,14 @@ func (m *Model) addAccount(name string) *Account {
 
 // passwordChanged reports whether the account's password has changed since the leader checked it.
 func (m *Model) passwordChanged(e *Entry, a *Account) bool {
-	return m.settings.passwords && e.Evidence.Version != a.password
+	return m.settings.passwords && e.Evidence.Version != a.passwordSetAt
 }
 
 func (m *Model) passwd(e *Entry, d *Device, c chat.Passwd) chat.Result {
 	if d.Account.IsProgram() {
 		return refusal(chat.IsBot)
 	}
-	if code := cmp.Or(when(m.isLinked(d.Account, Now), chat.CompanySignIn), m.refuseHolder(e, d)); code != chat.OK {
+	if code := cmp.Or(when(m.isLinked(d.Account, Now), chat.CompanySignIn), m.refuseReauth(e, d)); code != chat.OK {
 		return refusal(code)
 	}
 	d.Account.endProofs(d)
@@ -211,7 +211,7 @@ func (m *Model) newPassword(a *Account) {
 }
 
 // manageUser runs an administrator's or operator's command on another account. by is nil for an operator.
-func (m *Model) manage(by *Account, name string, do func(*Account)) chat.Result {
+func (m *Model) manageUser(by *Account, name string, do func(*Account)) chat.Result {
 	a := m.Named(name, Now)
 	switch {
 	case a == nil:
@@ -247,7 +247,7 @@ func (m *Model) suspend(a *Account) {
 }
 
 func (m *Model) resetPassword(a *Account) {
-	m.tellOldAddress(a)
+	m.notifyOldAddress(a)
 	m.removeEmail(a)
 	m.newPassword(a)
 	m.closeDevices(a, nil, chat.DeviceClosed)
@@ -257,7 +257,7 @@ func (m *Model) resetPassword(a *Account) {
 func (m *Model) deleteUser(c chat.DeleteUser) chat.Result {
 	a := m.Named(c.Name, Now)
 	if a == nil || a.UID != c.UID {
-		if first(m.bearers(c.Name), func(a *Account) bool { return !a.Lives() }) == nil {
+		if first(m.everNamed(c.Name), func(a *Account) bool { return !a.Lives() }) == nil {
 			return refusal(chat.NoSuchUser)
 		}
 		return chat.Result{}
@@ -279,7 +279,7 @@ func (m *Model) deleteAccount(a *Account) chat.Result {
 	a.deletedOn = m.at.Date
 	for _, v := range a.directs {
 		if partner, delivered := v.Partner(a), v.Member(a, Now).delivered; partner.Lives() && delivered < v.Last() {
-			m.tell(partner, v, chat.UndeliverableEvent, delivered+1, v.Last())
+			m.addEvent(partner, v, chat.UndeliverableEvent, delivered+1, v.Last())
 		}
 	}
 	for _, member := range slices.Clone(a.rooms) {
@@ -307,7 +307,7 @@ func (a *Account) blockOf(other *Account, pos uint64) *block {
 func (a *Account) Blocks(other *Account, pos uint64) bool { return a.blockOf(other, pos) != nil }
 
 func (m *Model) block(by *Account, c chat.Block) chat.Result {
-	other := m.seen(by, c.Name, Now)
+	other := m.findVisible(by, c.Name, Now)
 	switch {
 	case other == nil:
 		return refusal(chat.NoSuchUser)
@@ -325,7 +325,7 @@ func (m *Model) block(by *Account, c chat.Block) chat.Result {
 func (m *Model) unblock(by *Account, c chat.Unblock) chat.Result {
 	other := m.Named(c.Name, Now)
 	switch {
-	case other == nil, !by.Blocks(other, Now) && !m.sees(by, other, Now):
+	case other == nil, !by.Blocks(other, Now) && !m.canSee(by, other, Now):
 		return refusal(chat.NoSuchUser)
 	case !by.Blocks(other, Now):
 		return refusal(chat.NotBlocked)
@@ -340,10 +340,10 @@ type invite struct {
 	by      *Account // the creator; nil for an operator
 	admin   bool
 	guest   bool
-	expires int64        // cluster time
-	uses    past[uint64] // remaining uses; 0 once revoked
+	expires int64             // cluster time
+	uses    versioned[uint64] // remaining uses; 0 once revoked
 
-	awaitsFounder past[bool] // set on the founding invite until it creates an account
+	awaitsFounder versioned[bool] // set on the founding invite until it creates an account
 }
 
 // AddFoundingInvite adds the invite of chat.GenesisWithInvite. Call it before the first entry.

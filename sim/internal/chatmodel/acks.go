@@ -11,21 +11,21 @@ import (
 // This file checks that the log records no more than devices have acknowledged, and eventually records all of it.
 
 // Acknowledgements holds what each device has acknowledged to any server. It survives a restore from backup.
-type Acknowledgements map[chat.DeviceID]*acknowledged
+type Acknowledgements map[chat.DeviceID]*ackState
 
-type acknowledged struct {
+type ackState struct {
 	cursor uint64
 	marks  []chat.Mark
 }
 
-func (all Acknowledgements) of(id chat.DeviceID) *acknowledged {
+func (all Acknowledgements) of(id chat.DeviceID) *ackState {
 	if all[id] == nil {
-		all[id] = &acknowledged{}
+		all[id] = &ackState{}
 	}
 	return all[id]
 }
 
-func (a *acknowledged) add(cursor uint64, marks []chat.Mark) {
+func (a *ackState) add(cursor uint64, marks []chat.Mark) {
 	a.cursor = max(a.cursor, cursor)
 	for _, mark := range marks {
 		if i := slices.IndexFunc(a.marks, func(had chat.Mark) bool {
@@ -58,7 +58,7 @@ func (all Acknowledgements) Exceeded(item *chat.HeardItem) string {
 
 // recordAck records an Ack. A server must ignore acknowledgements of events that it has not sent, and of conversations
 // that it doesn't know.
-func (s *Server) acknowledged(in *replica.Ack) {
+func (s *Server) recordAck(in *replica.Ack) {
 	f := s.feed(in.Conn, in.Sub, true)
 	if f == nil {
 		return
@@ -66,8 +66,8 @@ func (s *Server) acknowledged(in *replica.Ack) {
 	s.acks.of(f.device.ID).add(min(in.N, f.pushed), in.Marks)
 	f.acked.add(min(in.N, f.pushed), nil)
 	for _, mark := range in.Marks {
-		if v := s.model.Conversation(mark.Conversation); v.readableBy(f.device.Account, s.before) && v.IsDirect() {
-			f.acked.add(0, []chat.Mark{{Conversation: v.ID, Seq: min(mark.Seq, v.lastAt(s.before))}})
+		if v := s.model.Conversation(mark.Conversation); v.readableBy(f.device.Account, s.appliedBefore) && v.IsDirect() {
+			f.acked.add(0, []chat.Mark{{Conversation: v.ID, Seq: min(mark.Seq, v.lastAt(s.appliedBefore))}})
 		}
 	}
 }

@@ -49,25 +49,25 @@ func (msg *Message) activityAt(pos uint64) *activity {
 }
 
 // Active returns the messages that have an activity.
-func (m *Model) Active() []*Message { return m.active }
+func (m *Model) Active() []*Message { return m.withActivities }
 
 // HasActivity reports whether the message has ever had a reaction, pin, reply or follower.
 func (msg *Message) HasActivity() bool { return len(msg.activity) > 0 }
 
 // readMark returns the account's read mark in the thread, or 0 if it doesn't follow the thread.
-func (t *activity) mark(a *Account) uint64 {
-	if i := t.placeOf(a); i >= 0 {
+func (t *activity) readMark(a *Account) uint64 {
+	if i := t.followerIndex(a); i >= 0 {
 		return t.followers[i].read
 	}
 	return 0
 }
 
-func (t *activity) placeOf(a *Account) int {
+func (t *activity) followerIndex(a *Account) int {
 	return slices.IndexFunc(t.followers, func(f follower) bool { return f.account == a })
 }
 
 func (t *activity) setMark(a *Account, read uint64) {
-	if i := t.placeOf(a); i >= 0 {
+	if i := t.followerIndex(a); i >= 0 {
 		t.followers[i].read = read
 	} else {
 		t.followers = append(t.followers, follower{a, read})
@@ -75,7 +75,7 @@ func (t *activity) setMark(a *Account, read uint64) {
 }
 
 // follow adds a follower. An existing follower keeps their read mark.
-func (t *activity) follow(a *Account, read uint64) { t.setMark(a, cmp.Or(t.mark(a), read)) }
+func (t *activity) follow(a *Account, read uint64) { t.setMark(a, cmp.Or(t.readMark(a), read)) }
 
 func (t *activity) lastReply() *Message {
 	if len(t.replies) == 0 {
@@ -85,19 +85,19 @@ func (t *activity) lastReply() *Message {
 }
 
 // activityDraft is a message together with the new activity that a command is building for it.
-type subject struct {
+type activityDraft struct {
 	in  *Conversation
 	msg *Message
 	activity
 }
 
 // draftActivity looks up a message as namedMessage does, and starts a draft of its next activity.
-func (m *Model) subject(e *Entry, by *Account, in chat.Where, seq uint64) (*subject, chat.Code) {
+func (m *Model) draftActivity(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Code) {
 	msg, code := m.namedMessage(e, by, in, seq)
 	if code != chat.OK {
 		return nil, code
 	}
-	return m.subjectOf(e, msg), chat.OK
+	return m.draftOf(e, msg), chat.OK
 }
 
 // namedMessage returns the message that a member's command refers to.
@@ -110,36 +110,36 @@ func (m *Model) namedMessage(e *Entry, by *Account, in chat.Where, seq uint64) (
 		return nil, chat.NoSuchMessage
 	}
 	msg := member.In.Messages[seq-1]
-	if !m.hasRead(e.Evidence.Message, member, msg) {
+	if !m.hasEvidence(e.Evidence.Message, member, msg) {
 		return nil, chat.Retry
 	}
 	return msg, chat.OK
 }
 
 // draftOf starts a draft from the message's latest activity, and checks that the leader read that version.
-func (m *Model) subjectOf(e *Entry, msg *Message) *subject {
-	if read := e.Evidence.Activity; !slices.Contains(msg.stored, read) && (read != "" || msg.stored != nil) {
-		m.broken(ofAccounts, "the leader gives an entry an outdated activity as evidence",
+func (m *Model) draftOf(e *Entry, msg *Message) *activityDraft {
+	if read := e.Evidence.Activity; !slices.Contains(msg.storedActivity, read) && (read != "" || msg.storedActivity != nil) {
+		m.fail(ofAccounts, "the leader gives an entry an outdated activity as evidence",
 			"entry", m.entryText(m.at.Index),
 			"changed", m.entryText(msg.activity.changed()), "got", fmt.Sprintf("%x", e.Evidence.Activity), "expected",
-			fmt.Sprintf("%x", msg.stored))
+			fmt.Sprintf("%x", msg.storedActivity))
 	}
-	return m.presentSubject(msg)
+	return m.currentDraft(msg)
 }
 
 // hasEvidence reports whether the leader attached the message to the entry as evidence. If not, it records the index
 // from which the leader could have done so.
-func (m *Model) hasRead(evidence *chat.Message, member *Membership, msg *Message) bool {
+func (m *Model) hasEvidence(evidence *chat.Message, member *Membership, msg *Message) bool {
 	if evidence != nil && evidence.Conversation == msg.Conversation && evidence.Seq == msg.Seq {
 		return true
 	}
-	m.want.knowable = max(msg.Index, member.since, member.In.configured)
+	m.want.knowableAt = max(msg.Index, member.since, member.In.configuredAt)
 	return false
 }
 
 // publicDraft is draftActivity for a change that other members can see.
-func (m *Model) publicSubject(e *Entry, by *Account, in chat.Where, seq uint64) (*subject, chat.Code) {
-	s, code := m.subject(e, by, in, seq)
+func (m *Model) publicDraft(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Code) {
+	s, code := m.draftActivity(e, by, in, seq)
 	switch {
 	case code != chat.OK:
 		return nil, code
@@ -154,8 +154,8 @@ func (m *Model) publicSubject(e *Entry, by *Account, in chat.Where, seq uint64) 
 }
 
 // threadDraft is draftActivity for the root message of a thread.
-func (m *Model) root(e *Entry, by *Account, in chat.Where, seq uint64) (*subject, chat.Result) {
-	s, code := m.subject(e, by, in, seq)
+func (m *Model) threadDraft(e *Entry, by *Account, in chat.Where, seq uint64) (*activityDraft, chat.Result) {
+	s, code := m.draftActivity(e, by, in, seq)
 	if code == chat.OK && s.msg.Placement != chat.InConversation {
 		m.observer.Met(coverage.ThreadOnReply)
 		return nil, chat.Result{Code: chat.IsReply, Seq: s.msg.ReplyTo}
@@ -165,7 +165,7 @@ func (m *Model) root(e *Entry, by *Account, in chat.Where, seq uint64) (*subject
 
 // saveActivity stores the draft as the message's activity if it differs. If private is set, only the caller can see the
 // change.
-func (m *Model) keep(s *subject, private bool) {
+func (m *Model) saveActivity(s *activityDraft, private bool) {
 	old := s.msg.activityAt(Now)
 	if slices.Equal(old.reactions, s.reactions) && old.pinnedBy == s.pinnedBy && len(old.replies) == len(s.replies) &&
 		slices.Equal(old.followers, s.followers) {
@@ -179,23 +179,23 @@ func (m *Model) keep(s *subject, private bool) {
 		}
 	}
 	if !s.msg.HasActivity() {
-		m.active = append(m.active, s.msg)
-		s.in.activated = cmp.Or(s.in.activated, m.at.Index)
+		m.withActivities = append(m.withActivities, s.msg)
+		s.in.firstActivity = cmp.Or(s.in.firstActivity, m.at.Index)
 	}
 	s.since = m.at.Index
 	s.msg.activity.set(m.at.Index, &s.activity)
-	m.want.subject = s.msg
+	m.want.activityOf = s.msg
 	m.want.private = private
 }
 
 func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
-	s, code := m.publicSubject(e, by, c.In, c.Seq)
+	s, code := m.publicDraft(e, by, c.In, c.Seq)
 	if code != chat.OK {
 		return refusal(code)
 	}
 	own := reaction{plainEmoji(c.Emoji), by}
 	used := slices.ContainsFunc(s.reactions, func(r reaction) bool { return r.emoji == own.emoji })
-	m.metIf(s.in.HasImported(c.Seq, Now), coverage.ImportedChanged)
+	m.markIf(s.in.HasImported(c.Seq, Now), coverage.ImportedChanged)
 	switch {
 	case !used && !slices.Contains(Emoji(), c.Emoji) && !m.isCustomReaction(c.Emoji):
 		return refusal(chat.BadEmoji)
@@ -206,15 +206,15 @@ func (m *Model) react(e *Entry, by *Account, c chat.React) chat.Result {
 	case !used && m.settings.reached("max-reactions", len(s.emoji)):
 		// No simulation run reaches the other limit, 5,000 reactions in total.
 		m.observer.Met(coverage.ReactionLimitReached)
-		return m.settings.refusalBy("max-reactions", chat.TooManyReactions)
+		return m.settings.limitError("max-reactions", chat.TooManyReactions)
 	case !used:
-		m.metIf(m.isCustomReaction(c.Emoji), coverage.EmojiGiven)
+		m.markIf(m.isCustomReaction(c.Emoji), coverage.EmojiGiven)
 		s.emoji = append(s.emoji, c.Emoji)
 		fallthrough
 	default:
 		s.reactions = append(s.reactions, own)
 	}
-	m.keep(s, false)
+	m.saveActivity(s, false)
 	return chat.Result{Conversation: s.in.ID, Seq: c.Seq}
 }
 
@@ -229,18 +229,18 @@ func (t *activity) reactors(emoji string) (list []*Account) {
 }
 
 func (m *Model) pin(e *Entry, by *Account, c chat.Pin) chat.Result {
-	s, code := m.publicSubject(e, by, c.In, c.Seq)
+	s, code := m.publicDraft(e, by, c.In, c.Seq)
 	if code != chat.OK {
 		return refusal(code)
 	}
 	s.pinnedBy = when(!c.Remove, cmp.Or(s.pinnedBy, by))
-	m.keep(s, false)
+	m.saveActivity(s, false)
 	return chat.Result{Conversation: s.in.ID, Seq: c.Seq}
 }
 
 // reply sends a message into a thread.
 func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
-	s, r := m.root(e, by, chat.Where{Name: c.To}, c.ReplyTo)
+	s, r := m.threadDraft(e, by, chat.Where{Name: c.To}, c.ReplyTo)
 	if r.Code != chat.OK {
 		return r
 	}
@@ -249,9 +249,9 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 	}
 	if len(s.replies) == 0 {
 		for _, a := range m.firstFollowers(e, s) {
-			if s.placeOf(a) < 0 {
+			if s.followerIndex(a) < 0 {
 				s.follow(a, c.ReplyTo)
-			} else if s.mark(a) == 0 {
+			} else if s.readMark(a) == 0 {
 				m.observer.Met(coverage.StoppedBeforeReply)
 			}
 		}
@@ -266,12 +266,12 @@ func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
 		return s.in.Member(f.account, Now) == nil || s.in.FirstFor(f.account, Now) > c.ReplyTo
 	})
 	s.replies = append(slices.Clip(s.replies), m.want.message)
-	m.keep(s, false)
+	m.saveActivity(s, false)
 	return r
 }
 
 // firstFollowers returns the accounts that start following a thread at its first reply.
-func (m *Model) firstFollowers(e *Entry, root *subject) []*Account {
+func (m *Model) firstFollowers(e *Entry, root *activityDraft) []*Account {
 	if v := root.in; v.IsDirect() {
 		return []*Account{m.Account(v.pair()[0]), m.Account(v.pair()[1])}
 	}
@@ -286,15 +286,15 @@ func (m *Model) firstFollowers(e *Entry, root *subject) []*Account {
 // namedByRoot returns the members mentioned by the newest version of the root's text that the leader may have read. If
 // that version has been overwritten, it records the index from which the leader could have known. The leader may have
 // read the text before the feature level was raised.
-func (m *Model) namedByRoot(e *Entry, root *subject) []*Account {
+func (m *Model) namedByRoot(e *Entry, root *activityDraft) []*Account {
 	author := m.Account(root.msg.Author)
 	versions := root.msg.versions()
 	read := root.in.namedBy(author, e.Evidence.Named, m.Level())
 	for i, version := range slices.Backward(when(!author.Erased(Now), versions)) {
 		isReadAt := func(level uint8) bool { return slices.Equal(root.in.namedBy(author, version.Body, level), read) }
 		if isReadAt(m.Level()) || isReadAt(m.level.at(version.Index)) {
-			if since := m.overwritten(versions[i+1:]); since != Now {
-				m.want.knowable = since
+			if since := m.overwrittenAt(versions[i+1:]); since != Now {
+				m.want.knowableAt = since
 			}
 			return read
 		}
@@ -304,7 +304,7 @@ func (m *Model) namedByRoot(e *Entry, root *subject) []*Account {
 
 // namedBy returns the members whom a text mentions by name, except members who block its author.
 func (v *Conversation) namedBy(author *Account, body string, level uint8) (list []*Account) {
-	names := mentioned(prose(body), level)
+	names := mentionedNames(prose(body), level)
 	for _, member := range v.Members {
 		if a := member.Account; slices.Contains(names, a.key) && !a.Blocks(author, Now) {
 			list = append(list, a)
@@ -314,7 +314,7 @@ func (v *Conversation) namedBy(author *Account, body string, level uint8) (list 
 }
 
 func (m *Model) follow(e *Entry, by *Account, c chat.Follow) chat.Result {
-	s, r := m.root(e, by, c.In, c.Seq)
+	s, r := m.threadDraft(e, by, c.In, c.Seq)
 	switch {
 	case r.Code != chat.OK:
 		return r
@@ -325,23 +325,23 @@ func (m *Model) follow(e *Entry, by *Account, c chat.Follow) chat.Result {
 	default:
 		s.followers = slices.DeleteFunc(s.followers, func(f follower) bool { return f.account == by && f.read != 0 })
 	}
-	m.keep(s, true)
+	m.saveActivity(s, true)
 	return chat.Result{Conversation: s.in.ID, Seq: c.Seq}
 }
 
 func (m *Model) markThread(e *Entry, by *Account, c chat.MarkThread) chat.Result {
-	s, r := m.root(e, by, c.In, c.Root)
+	s, r := m.threadDraft(e, by, c.In, c.Root)
 	if r.Code != chat.OK {
 		return r
 	}
-	switch read := s.mark(by); {
+	switch read := s.readMark(by); {
 	case c.Back:
 		s.setMark(by, max(c.Root, min(c.Seq, cmp.Or(read, s.lastReply().Seq))))
 	case read != 0:
 		s.setMark(by, max(read, min(c.Seq, s.lastReply().Seq)))
 	}
-	m.keep(s, true)
-	return chat.Result{Conversation: s.in.ID, Seq: s.mark(by)}
+	m.saveActivity(s, true)
+	return chat.Result{Conversation: s.in.ID, Seq: s.readMark(by)}
 }
 
 // shownActivity returns a message's activity as an account sees it at a log position, or nil.
@@ -352,7 +352,7 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 	}
 	last := t.lastReply()
 	shown := &chat.Activity{Changed: t.since, Replies: uint64(len(t.replies)), LastReply: last.Seq,
-		LastReplyDate: last.Date, Read: t.mark(a)}
+		LastReplyDate: last.Date, Read: t.readMark(a)}
 	for _, emoji := range t.emoji {
 		all := t.reactors(emoji)
 		r := chat.Reaction{Emoji: emoji, Count: len(all), Mine: slices.Contains(all, a)}
@@ -413,20 +413,20 @@ func sameMessage(a, b chat.Message) bool {
 
 // compareActivity checks that core changed the same activity as the model, as seen by every current and former member.
 func (m *Model) compareActivity(e *Entry, got *chat.StoredActivity) {
-	msg := m.want.subject
+	msg := m.want.activityOf
 	change := func(index uint64) string {
 		return cmp.Or(unlessZero("a change of the message of entry %d", index), "no change")
 	}
 	if is, want := cmp.Or(got, &chat.StoredActivity{}).Message, cmp.Or(msg, &Message{}).Index; is != want {
 		m.wrongActivity(ofAccounts, "", change(is), change(want))
 	} else if msg != nil {
-		msg.stored = []string{got.Bytes}
+		msg.storedActivity = []string{got.Bytes}
 		m.compareShown(ofAccounts, e, msg, got)
 	}
 }
 
 func (m *Model) wrongActivity(checker, of, is, want string) {
-	m.broken(checker, "an entry leaves another activity than it should",
+	m.fail(checker, "an entry leaves another activity than it should",
 		"entry", m.entryText(m.at.Index), "for", of, "got", is, "expected", want)
 }
 

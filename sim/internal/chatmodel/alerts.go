@@ -20,18 +20,20 @@ type Alert struct {
 	Member *Membership
 
 	span
-	mentioned past[bool]
+	mentioned versioned[bool]
 	followed  bool
 	// maybeSkipped is set if the alert was unwanted at some point. A leader that checked at that moment has skipped it
 	// permanently.
-	interrupted bool
+	maybeSkipped bool
 }
 
 // threadRoot returns the sequence number of the thread's root if the message is a thread reply, and otherwise 0.
-func (msg *Message) root() uint64 { return when(msg.Placement != chat.InConversation, msg.ReplyTo) }
+func (msg *Message) threadRoot() uint64 {
+	return when(msg.Placement != chat.InConversation, msg.ReplyTo)
+}
 
 // notifiesOnAll reports whether messages without a mention notify the member at a log position.
-func (member *Membership) hearsEverything(pos uint64) bool {
+func (member *Membership) notifiesOnAll(pos uint64) bool {
 	level := member.level.at(pos)
 	v := member.In
 	return level == chat.NotifyEverything || (level == chat.NotifyDefault && (v.IsDirect() || v.IsGroup()))
@@ -49,7 +51,7 @@ func (m *Model) Unwanted(alert *Alert, pos uint64) string {
 		return "the account blocks its author"
 	case member.level.at(pos) == chat.NotifyNothing,
 		!alert.mentioned.at(pos) && !alert.followed &&
-			(alert.Placement == chat.InThread || !member.hearsEverything(pos)):
+			(alert.Placement == chat.InThread || !member.notifiesOnAll(pos)):
 		return "the conversation's level leaves it out"
 	}
 	return ""
@@ -70,10 +72,10 @@ func (sub *Subscription) Alerts(pos uint64) []*Alert {
 
 // Owes reports whether an alert from Alerts must still be sent, because no leader can have had a reason to skip it.
 func (sub *Subscription) Owes(alert *Alert) bool {
-	return alert.until == 0 && !alert.interrupted && alert.Index > sub.fenced
+	return alert.until == 0 && !alert.maybeSkipped && alert.Index > sub.fenced
 }
 
-func (sub *Subscription) waits() bool { return slices.ContainsFunc(sub.Alerts(Now), sub.Owes) }
+func (sub *Subscription) hasPending() bool { return slices.ContainsFunc(sub.Alerts(Now), sub.Owes) }
 
 // WaitingAlerts returns the account's alerts that have not ended and that some subscription has yet to process.
 func (a *Account) WaitingAlerts() (longest []*Alert) {
@@ -88,20 +90,20 @@ func (a *Account) WaitingAlerts() (longest []*Alert) {
 }
 
 // updateAlerts runs after each command, whose result must already be in m.want.
-func (m *Model) followAlerts(cmd chat.Command) {
+func (m *Model) updateAlerts(cmd chat.Command) {
 	if len(m.push.subscriptions) == 0 {
 		return
 	}
 	m.endSubscriptions("", func(sub *Subscription) bool {
-		m.metIf(sub.Device.until != 0 && sub.waits(), coverage.SubscriberEnded)
+		m.markIf(sub.Device.until != 0 && sub.hasPending(), coverage.SubscriberEnded)
 		return sub.Device.until != 0
 	})
-	if m.want.result.Code == chat.OK && !m.want.unheard {
+	if m.want.result.Code == chat.OK && !m.want.silent {
 		m.alertsAfter(cmd)
 	}
 	for _, sub := range m.push.subscriptions {
 		if sub.Device.fenced.now() {
-			m.metIf(sub.waits(), coverage.SubscriberFenced)
+			m.markIf(sub.hasPending(), coverage.SubscriberFenced)
 			sub.fenced = m.at.Index
 		}
 		m.endAlerts(sub.Device.Account, coverage.AlertUnwanted, func(alert *Alert) bool {
@@ -109,9 +111,9 @@ func (m *Model) followAlerts(cmd chat.Command) {
 		})
 		m.endAlerts(sub.Device.Account, coverage.AlertRead, (*Alert).isRead)
 		for _, alert := range sub.Alerts(Now) {
-			if alert.until == 0 && !alert.interrupted && m.Unwanted(alert, Now) != "" {
+			if alert.until == 0 && !alert.maybeSkipped && m.Unwanted(alert, Now) != "" {
 				m.observer.Met(coverage.AlertUnwanted)
-				alert.interrupted = true
+				alert.maybeSkipped = true
 			}
 		}
 	}
@@ -122,7 +124,7 @@ func (m *Model) alertsAfter(cmd chat.Command) {
 	r := m.want.result
 	inThread := func(root, upTo uint64) func(*Alert) bool {
 		return func(alert *Alert) bool {
-			return alert.Conversation == r.Conversation && alert.root() == root && alert.Seq <= upTo
+			return alert.Conversation == r.Conversation && alert.threadRoot() == root && alert.Seq <= upTo
 		}
 	}
 	if post, ok := cmd.(chat.Post); ok && by != nil { // a retried post has no caller
@@ -154,7 +156,7 @@ func (member *Membership) isMentioned(msg *Message, level uint8) bool {
 	if member.In.IsDirect() {
 		text := msg.At(Now)
 		isInGroup := reaches(msg.mentionsAt(max(text.Index, text.Edited)).groups, member.Account)
-		return isInGroup || slices.Contains(mentioned(prose(text.Body), level), member.Account.key)
+		return isInGroup || slices.Contains(mentionedNames(prose(text.Body), level), member.Account.key)
 	}
 	return msg.Author == 0 || slices.Contains(member.mentions, msg.Seq)
 }
@@ -162,7 +164,7 @@ func (member *Membership) isMentioned(msg *Message, level uint8) bool {
 func (m *Model) newAlert(member *Membership, msg *Message) *Alert {
 	alert := &Alert{Message: msg, Member: member, span: span{since: msg.Index}}
 	alert.mentioned.set(msg.Index, member.isMentioned(msg, m.Level()))
-	alert.followed = msg.root() != 0 && member.In.Messages[msg.root()-1].activityAt(Now).mark(member.Account) != 0
+	alert.followed = msg.threadRoot() != 0 && member.In.Messages[msg.threadRoot()-1].activityAt(Now).readMark(member.Account) != 0
 	return alert
 }
 
@@ -175,7 +177,7 @@ func (m *Model) raiseAlert(member *Membership, msg *Message) {
 	if m.Unwanted(alert, Now) != "" {
 		return
 	}
-	if old := m.crowdedOut(a, alert); old != nil {
+	if old := m.alertToEvict(a, alert); old != nil {
 		m.observer.Met(coverage.AlertCrowdedOut)
 		old.until = msg.Index
 	}
@@ -185,10 +187,10 @@ func (m *Model) raiseAlert(member *Membership, msg *Message) {
 
 // alertToEvict returns the alert to drop to make room for a new one, or nil. It never picks the oldest alert, or the
 // oldest that no device has received.
-func (m *Model) crowdedOut(a *Account, next *Alert) *Alert {
+func (m *Model) alertToEvict(a *Account, next *Alert) *Alert {
 	waiting := a.WaitingAlerts()
 	full := filter(waiting, func(other *Alert) bool {
-		return other.Member == next.Member && other.root() == next.root()
+		return other.Member == next.Member && other.threadRoot() == next.threadRoot()
 	})
 	if len(full) < m.sizes.AlertsInPlace {
 		if full = waiting; len(full) < m.sizes.Alerts {
@@ -228,7 +230,7 @@ func (m *Model) reviseAlerts(v *Conversation, seq uint64) {
 func (m *Model) endAlerts(a *Account, mark plan.Mark, ends func(*Alert) bool) {
 	for _, alert := range filter(a.WaitingAlerts(), ends) {
 		alert.until = m.at.Index
-		m.metIf(mark != "", mark)
+		m.markIf(mark != "", mark)
 	}
 }
 
@@ -257,7 +259,7 @@ func (m *Model) Badge(a *Account, pos uint64) (n uint64) {
 	for _, v := range m.conversations {
 		switch member := v.Member(a, pos); {
 		case member == nil, member.level.at(pos) == chat.NotifyNothing, v.IsDirect() && a.Blocks(v.Partner(a), pos):
-		case member.hearsEverything(pos):
+		case member.notifiesOnAll(pos):
 			n += max(member.unread(pos)-m.unreadReplies(member, pos), member.counts.at(pos).mentions)
 		default:
 			n += member.counts.at(pos).mentions

@@ -16,7 +16,7 @@ import (
 // match exactly, which detects both leaks and omissions.
 
 // response is the expected content of the reply to a query.
-type answer struct {
+type response struct {
 	code     chat.Code
 	page     *replica.Page
 	thread   *replica.Thread
@@ -44,47 +44,47 @@ type identity struct {
 
 // expected returns the expected response to a query from a device that may read. It returns false for queries that are
 // checked elsewhere.
-func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bool) {
+func (m *Model) expected(d *Device, query replica.Query, pos uint64) (response, bool) {
 	a := d.Account
 	switch q := query.(type) {
 	case replica.Whoami:
 		login := d.login.at(pos)
 		cursor := m.cursorOf(d, pos)
-		return answer{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor,
+		return response{identity: &identity{a.UID, a.Name, login.label, login.epoch, cursor, a.Length(pos) - cursor,
 				a.admin.at(pos), a.guest.at(pos), a.IsProgram(),
 				m.isLinked(a, pos), m.mustLink(a, pos), a.noPassword.at(pos),
 				m.needsFactor(a, pos) && !a.hasFactors(pos)}},
 			true
 	case replica.ListFactors:
-		return answer{factors: a.listFactors(pos)}, true
+		return response{factors: a.listFactors(pos)}, true
 	case replica.List:
 		prefix := lower(q.Prefix)
 		after := lower(q.After)
-		names := m.names(func(o *Account) bool {
-			return o.has(pos) && strings.HasPrefix(o.key, prefix) && o.key > after && m.sees(a, o, pos)
+		names := m.sortedNames(func(o *Account) bool {
+			return o.has(pos) && strings.HasPrefix(o.key, prefix) && o.key > after && m.canSee(a, o, pos)
 		})
 		names, more := pageOf(names, q.Limit, 100, m.settings.pageAccounts.at(pos))
-		return answer{page: &replica.Page{Names: names, More: more}}, true
+		return response{page: &replica.Page{Names: names, More: more}}, true
 	case replica.ListBlocked:
-		return answer{page: &replica.Page{Names: m.names(func(o *Account) bool { return a.Blocks(o, pos) })}}, true
+		return response{page: &replica.Page{Names: m.sortedNames(func(o *Account) bool { return a.Blocks(o, pos) })}}, true
 	case replica.History:
 		return m.history(a, q, pos, nil), true
 	case replica.ListPeople:
-		return answer{people: m.listPeople(a, q, pos)}, true
+		return response{people: m.listPeople(a, q, pos)}, true
 	case replica.ListUserGroups:
-		return answer{userGroups: m.listUserGroups(a, q, pos)}, true
+		return response{userGroups: m.listUserGroups(a, q, pos)}, true
 	case replica.ListEmoji:
-		return answer{emoji: m.listEmoji(a, q, pos)}, true
+		return response{emoji: m.listEmoji(a, q, pos)}, true
 	case replica.ListChoices:
-		return answer{choices: &replica.ChoiceList{List: a.choicesAt(pos), Sections: a.listedSections(pos)}}, true
+		return response{choices: &replica.ChoiceList{List: a.choicesAt(pos), Sections: a.listedSections(pos)}}, true
 	case replica.ListScheduled:
-		return answer{scheduled: m.listScheduled(a, q, pos)}, true
+		return response{scheduled: m.listScheduled(a, q, pos)}, true
 	case replica.ListRoomReminders:
 		return m.listRoomReminders(a, q, pos), true
 	case replica.ListMessages:
-		return answer{code: m.listMessagesRefusal(a, q, pos)}, true
+		return response{code: m.listMessagesRefusal(a, q, pos)}, true
 	case replica.Typing: // never rejected
-		return answer{}, true
+		return response{}, true
 	case replica.ListConversations:
 		return m.listConversations(a, q, pos), true
 	case replica.ListRooms:
@@ -105,11 +105,11 @@ func (m *Model) expected(d *Device, query replica.Query, pos uint64) (answer, bo
 	case replica.ListMembers:
 		return m.listMembers(a, q, pos), true
 	}
-	return answer{}, false
+	return response{}, false
 }
 
 // sortedNames returns the names of the matching accounts in alphabetical order.
-func (m *Model) names(fits func(*Account) bool) (names []string) {
+func (m *Model) sortedNames(fits func(*Account) bool) (names []string) {
 	list := filter(m.accounts, fits)
 	slices.SortFunc(list, func(x, y *Account) int { return strings.Compare(x.key, y.key) })
 	for _, a := range list {
@@ -140,7 +140,7 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 		s.Members = count(v.memberships, func(member *Membership) bool { return member.has(pos) })
 		s.Archived = !v.Active(pos)
 		s.Group = v.IsGroup()
-		s.SharedHistory = v.shared.at(pos)
+		s.SharedHistory = v.sharedHistory.at(pos)
 		s.OwnersOnly = v.ownersOnly.at(pos)
 		s.AutoJoin = v.autoJoin.at(pos)
 		s.RepliesOnly = v.repliesOnly(a, pos)
@@ -164,16 +164,16 @@ func (m *Model) summary(v *Conversation, a *Account, pos uint64) chat.Summary {
 	return s
 }
 
-func (m *Model) listing(a *Account, list []*Conversation, limit int, pos uint64) answer {
+func (m *Model) listing(a *Account, list []*Conversation, limit int, pos uint64) response {
 	l := &replica.Listing{}
 	list, l.More = pageOf(list, limit, 1000, 1000)
 	for _, v := range list {
 		l.Conversations = append(l.Conversations, m.summary(v, a, pos))
 	}
-	return answer{listing: l}
+	return response{listing: l}
 }
 
-func (m *Model) listConversations(a *Account, q replica.ListConversations, pos uint64) answer {
+func (m *Model) listConversations(a *Account, q replica.ListConversations, pos uint64) response {
 	if q.Only == (chat.Where{}) {
 		return m.listing(a, filter(m.conversations, func(v *Conversation) bool {
 			if v.ID <= q.After || v.Member(a, pos) == nil {
@@ -185,18 +185,18 @@ func (m *Model) listConversations(a *Account, q replica.ListConversations, pos u
 	}
 	v, code := m.Find(a, q.Only, pos)
 	if code != chat.OK {
-		return answer{code: code}
+		return response{code: code}
 	}
 	return m.listing(a, []*Conversation{v}, 1, pos)
 }
 
-func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) answer {
+func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) response {
 	v := m.room(q.Room, pos)
 	if q.Room.ID == 0 && isGroupName(q.Room.Name) {
 		_, v, _ = m.group(a, q.Room.Name, pos)
 	}
 	if v == nil || (!v.readableBy(a, pos) && !v.ManagedBy(a, pos)) {
-		return answer{code: chat.NoSuchRoom}
+		return response{code: chat.NoSuchRoom}
 	}
 	want := m.listing(a, []*Conversation{v}, 1, pos)
 	want.listing.OldNames = v.OldNames(pos)
@@ -213,14 +213,14 @@ func (m *Model) listMembers(a *Account, q replica.ListMembers, pos uint64) answe
 
 // history returns the expected page of messages. It omits Authors, Namesake and activities, which may come from other
 // log positions. Replies whose entries are in lost are omitted from a thread.
-func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64) answer {
+func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64) response {
 	if q.Conversation == 0 && !isRoomName(q.With) && (!isGroupName(q.With) || m.level.at(pos) < chat.Teams) {
 		return m.directHistory(a, q, pos, lost)
 	}
 	v, code := m.Find(a, chat.Where{Name: q.With, ID: q.Conversation}, pos)
 	switch {
 	case code != chat.OK && code != chat.NoSuchMessage && q.Conversation == 0:
-		return answer{code: code}
+		return response{code: code}
 	case code != chat.OK:
 		// The catch-up came too late, or the group DM has no messages yet.
 		return m.page(&replica.Thread{Conversation: q.Conversation}, nil, q, pos, nil)
@@ -238,22 +238,22 @@ func (m *Model) history(a *Account, q replica.History, pos uint64, lost []uint64
 	return m.page(t, v.Messages[t.First-1:t.Last], q, pos, lost)
 }
 
-func (m *Model) directHistory(a *Account, q replica.History, pos uint64, lost []uint64) answer {
+func (m *Model) directHistory(a *Account, q replica.History, pos uint64, lost []uint64) response {
 	t := &replica.Thread{Members: q.Members}
 	if t.Members == ([2]chat.UID{}) {
-		partner := m.seen(a, q.With, pos)
+		partner := m.findVisible(a, q.With, pos)
 		if partner == nil {
-			return answer{code: chat.NoSuchUser}
+			return response{code: chat.NoSuchUser}
 		}
 		t.Members = [2]chat.UID{min(a.UID, partner.UID), max(a.UID, partner.UID)}
 	}
 	i := slices.Index(t.Members[:], a.UID)
 	if i < 0 {
-		return answer{code: chat.NotMember}
+		return response{code: chat.NotMember}
 	}
 	partner := m.Account(t.Members[1-i])
-	if !m.sees(a, partner, pos) {
-		return answer{code: chat.NoSuchUser}
+	if !m.canSee(a, partner, pos) {
+		return response{code: chat.NoSuchUser}
 	}
 	t.Names = m.shownNames(t.Members, pos)
 	var readable []*Message
@@ -284,9 +284,9 @@ func (m *Model) authorName(uid chat.UID, pos uint64) string {
 }
 
 // page fills t with the page that q requests from the messages that the user may read.
-func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, pos uint64, lost []uint64) answer {
+func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, pos uint64, lost []uint64) response {
 	if q.Root > t.Last {
-		return answer{code: chat.NoSuchMessage}
+		return response{code: chat.NoSuchMessage}
 	}
 	root := first(when(q.Root != 0, readable), func(msg *Message) bool { return msg.Seq == q.Root })
 	list := readable
@@ -323,19 +323,19 @@ func (m *Model) page(t *replica.Thread, readable []*Message, q replica.History, 
 	for i, msg := range list {
 		t.Messages[i] = msg.At(pos)
 	}
-	return answer{thread: t}
+	return response{thread: t}
 }
 
 // isRightNamesake reports whether date is the correct warning that other has reused a deleted account's name. Every
 // older account is warned until it writes to the new one. Servers don't know the authors of imported messages or of
 // messages from before level Rooms, so either response is accepted then.
-func (m *Model) warnsOf(date int64, viewer, other *Account, pos uint64) bool {
+func (m *Model) isRightNamesake(date int64, viewer, other *Account, pos uint64) bool {
 	if other == nil || other.recreated == 0 || !other.has(pos) || viewer.UID >= other.UID {
 		return date == 0
 	}
 	v := direct(viewer, other, pos)
 	switch {
-	case v != nil && (v.beforeMarks || v.Source != "" || m.level.at(pos) < chat.Rooms):
+	case v != nil && (v.predatesRooms || v.Source != "" || m.level.at(pos) < chat.Rooms):
 		return date == 0 || date == other.recreated
 	case v != nil && first(v.Messages[:v.lastAt(pos)], func(msg *Message) bool {
 		return msg.Author == viewer.UID
@@ -366,10 +366,10 @@ func (m *Model) openInvites(pos uint64, time int64) (list []chat.OpenInvite) {
 func (m *Model) searchScope(
 	a *Account, q replica.Search, pos uint64,
 ) (everywhere bool, spans []chat.Span, code chat.Code) {
-	if q.From != "" && m.authorsMeant(a, q.From, pos) == nil {
+	if q.From != "" && m.resolveAuthors(a, q.From, pos) == nil {
 		return false, nil, replica.BadSearch
 	}
-	if _, _, known := m.leftOut(a, q, pos); !known {
+	if _, _, known := m.searchExclusions(a, q, pos); !known {
 		return false, nil, replica.BadSearch
 	}
 	// The index may have recorded imported direct conversations as rooms.
@@ -398,12 +398,12 @@ func (m *Model) searchScope(
 }
 
 // searchExclusions returns the authors and conversations that a search excludes, and whether all their names resolve.
-func (m *Model) leftOut(
+func (m *Model) searchExclusions(
 	a *Account, q replica.Search, pos uint64,
 ) (authors []chat.UID, places []chat.ConversationID, known bool) {
 	known = true
 	for _, name := range when(q.NotFrom != "", strings.Split(q.NotFrom, "\n")) {
-		meant := m.authorsMeant(a, name, pos)
+		meant := m.resolveAuthors(a, name, pos)
 		authors = append(authors, meant...)
 		known = known && meant != nil
 	}
@@ -419,7 +419,7 @@ func (m *Model) leftOut(
 
 // hits returns the messages from the index's results that an account may see. The index covers the log up to indexed.
 func (m *Model) hits(
-	a *Account, q replica.Search, authors []chat.UID, entries []uint64, indexed uint64, at moment,
+	a *Account, q replica.Search, authors []chat.UID, entries []uint64, indexed uint64, at readMoment,
 ) (hits []replica.Hit) {
 	pos := at.pos
 	for _, index := range entries {
@@ -453,8 +453,8 @@ func (m *Model) hasWrongTraits(q replica.Search, msg *chat.Message, pos uint64) 
 	return isWrong(replica.HasFile, hasFile) || isWrong(replica.IsThread, isReply || isRoot)
 }
 
-func (m *Model) hit(a *Account, v *Conversation, msg chat.Message, at moment) replica.Hit {
-	if v.activated <= at.asked {
+func (m *Model) hit(a *Account, v *Conversation, msg chat.Message, at readMoment) replica.Hit {
+	if v.firstActivity <= at.asked {
 		msg = m.withActivity(a, msg, at.pos)
 	}
 	return replica.Hit{Message: msg, In: v.NameFor(a, at.pos), Author: m.authorName(msg.Author, at.pos)}

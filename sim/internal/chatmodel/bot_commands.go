@@ -35,7 +35,7 @@ func (m *Model) RepeatedResult(p *Program, index uint64) chat.Result {
 	})
 }
 
-func mayBeCarried(cmd chat.Command, level uint8) bool {
+func allowedInPost(cmd chat.Command, level uint8) bool {
 	switch c := cmd.(type) {
 	case chat.Send, chat.Edit, chat.Unsend, chat.React:
 		return true
@@ -56,19 +56,19 @@ func mayBeCarried(cmd chat.Command, level uint8) bool {
 
 // runBotCommand runs a post's embedded command the first time its key is used. The rules for devices apply, except that
 // there is no lease.
-func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome) chat.Result {
+func (m *Model) runBotCommand(e *Entry, p *Program, c chat.Post, got *chat.Outcome) chat.Result {
 	cmd := Carried(c)
 	d := &Device{Account: p.Account}
 	switch {
 	case p.Room == nil && p.Account.Suspended, p.Room != nil && p.Maker().Suspended:
 		return refusal(chat.Suspended)
-	case p.Room != nil || !mayBeCarried(cmd, m.at.Level):
+	case p.Room != nil || !allowedInPost(cmd, m.at.Level):
 		return refusal(chat.NotAllowed)
 	}
 	e.Evidence, _ = chat.DecodeEvidence([]byte(c.Evidence))
 	m.want.caller = p.Account
 	m.want.actor = p.Account
-	r := m.withinDay(d, cmd, func() chat.Result { return m.execute(e, d, cmd, got) })
+	r := m.withDailyLimit(d, cmd, func() chat.Result { return m.execute(e, d, cmd, got) })
 	if r.Code != chat.OK {
 		return r
 	}
@@ -85,7 +85,7 @@ func (m *Model) runCarried(e *Entry, p *Program, c chat.Post, got *chat.Outcome)
 
 // checkTokenQuery checks that a token reads exactly what a device of its bot would. No simulation run requests files
 // with a token.
-func (s *Server) answerToToken(c Call, r *replica.Reply) {
+func (s *Server) checkTokenQuery(c Call, r *replica.Reply) {
 	m := s.model
 	pos := uint64(r.Pos.Index)
 	token := chat.InviteHash(c.Token)
@@ -98,18 +98,18 @@ func (s *Server) answerToToken(c Call, r *replica.Reply) {
 			want = chat.NoSuchHook
 		case p.Account.suspended.at(pos):
 			want = chat.Suspended
-		case asks[replica.FindAttachments](c):
-			s.foundAttachments(p.Account, c, r)
+		case isQuery[replica.FindAttachments](c):
+			s.checkAttachments(p.Account, c, r)
 			return
 		default:
 			m.observer.Met(coverage.BotRead)
-			s.answer(&Device{Account: p.Account, token: token}, c, r)
-			s.showsFilesIn(r)
+			s.checkQuery(&Device{Account: p.Account, token: token}, c, r)
+			s.checkFilesIn(r)
 			return
 		}
 	}
 	if r.Code != string(want) {
-		m.broken(ofAnswers, s.name+" does not refuse a token as it must", "query", m.queryText(nil, c.Query, pos),
+		m.fail(ofAnswers, s.name+" does not refuse a token as it must", "query", m.queryText(nil, c.Query, pos),
 			"got", cmp.Or(r.Code, "an answer"), "expected", string(want))
 	}
 }

@@ -13,7 +13,7 @@ import (
 type delivery struct {
 	through chat.EnvelopePlace
 	open    []chat.Envelope
-	givenUp past[chat.GivenUp]
+	givenUp versioned[chat.GivenUp]
 }
 
 func comparePlaces(a, b chat.EnvelopePlace) int {

@@ -21,7 +21,7 @@ func (m *Model) noteLayout(c chat.Post, r chat.Result) {
 	case nil, chat.Send, chat.Edit:
 		if c.AttachmentsLine != 0 {
 			l := layout{m.at.Index, c.AttachmentsLine, m.at.Level >= chat.Safeguards}
-			m.Conversation(r.Conversation).numbered(r.Seq).layout.set(m.at.Index, l)
+			m.Conversation(r.Conversation).messageAt(r.Seq).layout.set(m.at.Index, l)
 		}
 	}
 }
@@ -34,14 +34,14 @@ func (msg *Message) AttachmentsQuery() replica.FindAttachments {
 
 // checkAttachments checks that a bot gets the attachments line of exactly the text version that it asked about,
 // provided that it wrote the message and may still read it.
-func (s *Server) foundAttachments(bot *Account, c Call, r *replica.Reply) {
+func (s *Server) checkAttachments(bot *Account, c Call, r *replica.Reply) {
 	m := s.model
 	q := c.Query.(replica.FindAttachments)
 	pos := uint64(r.Pos.Index)
 	var want chat.Result
 	v, code := m.Find(bot, chat.Where{ID: q.Conversation}, pos)
 	if code == chat.OK && v.FirstFor(bot, pos) <= q.Seq && q.Seq <= v.lastAt(pos) {
-		msg := v.numbered(q.Seq)
+		msg := v.messageAt(q.Seq)
 		known := msg.layout.at(pos)
 		lacks := func(table string) bool { return slices.Contains(s.lostDuring(c, table, uint64(v.ID)), msg.Index) }
 		lostWithoutTrace := lacks("message_layout") && (!known.hasKeyCopy || lacks("message_layout_key"))
@@ -54,7 +54,7 @@ func (s *Server) foundAttachments(bot *Account, c Call, r *replica.Reply) {
 		}
 	}
 	if r.Result != want {
-		m.broken(ofAnswers, s.name+" tells a bot a wrong beginning of its attachments", "query",
+		m.fail(ofAnswers, s.name+" tells a bot a wrong beginning of its attachments", "query",
 			m.queryText(nil, q, pos),
 			"got", fmt.Sprint(r.Code, r.Result.Seq), "expected", fmt.Sprint(want.Code, want.Seq))
 	}

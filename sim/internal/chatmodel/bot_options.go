@@ -119,7 +119,7 @@ func (m *Model) CompareStoredOptions(s *chat.State) {
 			want = chat.BotOptions{LegacyMentions: p.options.now().LegacyMentions}
 		}
 		if got := s.BotOptions(p.Account.UID); got != want {
-			m.broken(ofAnswers, "an upgrade stores the wrong settings for a bot or webhook",
+			m.fail(ofAnswers, "an upgrade stores the wrong settings for a bot or webhook",
 				"entry", m.entryText(m.at.Index),
 				"account", m.accountText(p.Account.UID), "got", fmt.Sprintf("%+v", got), "expected",
 				fmt.Sprintf("%+v", want))
@@ -151,12 +151,12 @@ func (p *Program) Answers(entry uint64, key chat.PostKey, from, to uint64) bool 
 }
 
 // originalPost returns the index of the remembered post that key duplicates, or 0.
-func (m *Model) repeated(p *Program, key chat.PostKey) uint64 {
-	if last := slices.Max(append(p.Posted(key), 0)); last > m.forgotten(p) {
+func (m *Model) originalPost(p *Program, key chat.PostKey) uint64 {
+	if last := slices.Max(append(p.Posted(key), 0)); last > m.lastForgottenPost(p) {
 		return last
 	}
 	for _, post := range p.posts {
-		if post.index > m.forgotten(p) && p.TakesAsOne(post.key, key, Now) {
+		if post.index > m.lastForgottenPost(p) && p.TakesAsOne(post.key, key, Now) {
 			return post.index
 		}
 	}

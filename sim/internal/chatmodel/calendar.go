@@ -17,29 +17,29 @@ const (
 )
 
 // patchyZone is known only to servers with odd IDs, as if the others had an older time zone database.
-const newZone = "Sim/New"
+const patchyZone = "Sim/New"
 
 // A dstZone alternates between two offsets every few days, so that every simulation run is close to a transition.
-type changingZone struct {
+type dstZone struct {
 	name           string
 	winter, summer int64 // offsets east of UTC
 	at             int64 // time of day of the transition, in winter time
 	days           int64 // days between transitions
 }
 
-func changingZones() []changingZone {
-	return []changingZone{
+func dstZones() []dstZone {
+	return []dstZone{
 		{"Sim/Berlin", hourMs, 2 * hourMs, 2 * hourMs, 3},
 		{"Sim/Lord_Howe", 10*hourMs + 30*minuteMs, 11 * hourMs, 2 * hourMs, 3},
 		{"Sim/Havana", -5 * hourMs, -4 * hourMs, 0, 4},
 		{"Sim/Apia", -10 * hourMs, 14 * hourMs, 0, 9}, // skips one whole day and repeats another
-		{newZone, 0, hourMs, 2 * hourMs, 5},
+		{patchyZone, 0, hourMs, 2 * hourMs, 5},
 	}
 }
 
 // KnowsZone reports whether the server with an ID knows a time zone.
 func KnowsZone(server uint64, zone string) bool {
-	return ZoneSpans(zone, 0, 0) != nil && (zone != newZone || server%2 == 1)
+	return ZoneSpans(zone, 0, 0) != nil && (zone != patchyZone || server%2 == 1)
 }
 
 // ZoneSpans returns the offsets of a time zone between two dates, or nil if no server knows the zone.
@@ -47,11 +47,11 @@ func ZoneSpans(zone string, from, to int64) (spans []replica.ZoneSpan) {
 	if minutes, fixed := ZoneOffset(zone); fixed {
 		return []replica.ZoneSpan{{From: from, Seconds: 60 * minutes}}
 	}
-	i := slices.IndexFunc(changingZones(), func(z changingZone) bool { return z.name == zone })
+	i := slices.IndexFunc(dstZones(), func(z dstZone) bool { return z.name == zone })
 	if i < 0 {
 		return nil
 	}
-	z := changingZones()[i]
+	z := dstZones()[i]
 	firstChange := z.at - z.winter
 	season := z.days * dayMs
 	for n := (from - firstChange) / season; spans == nil || firstChange+n*season <= to; n++ {
@@ -76,14 +76,14 @@ func NextOccurrence(r chat.Repeat, after int64) Occurrence {
 		if !isChosenDay(r, day) {
 			continue
 		}
-		if o := firstShowing(r.Zone, day*dayMs+int64(r.Minute)*minuteMs); o.Date > after {
+		if o := firstReaching(r.Zone, day*dayMs+int64(r.Minute)*minuteMs); o.Date > after {
 			return o
 		}
 	}
 }
 
 // firstReaching returns the first moment at which a zone's clocks reach a local time.
-func firstShowing(zone string, local int64) (o Occurrence) {
+func firstReaching(zone string, local int64) (o Occurrence) {
 	spans := ZoneSpans(zone, local-2*dayMs, local+2*dayMs)
 	for i, span := range spans {
 		date := local - 1000*int64(span.Seconds)
@@ -120,7 +120,7 @@ func isChosenDay(r chat.Repeat, day int64) bool {
 // DrawRepeat returns a random valid Repeat, usually at a time of day that its zone skips or repeats. It sets an
 // interval only if the feature level allows one. upTo returns a random number below n.
 func (m *Model) DrawRepeat(upTo func(n int) int) chat.Repeat {
-	zones := changingZones()
+	zones := dstZones()
 	z := zones[upTo(len(zones))]
 	r := chat.Repeat{Zone: z.name, Minute: int(z.at/minuteMs) + []int{0, 15, 15, 30, 60, 9 * 60, 21*60 + 59}[upTo(7)]}
 	switch upTo(8) {

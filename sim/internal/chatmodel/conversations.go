@@ -24,24 +24,24 @@ type Conversation struct {
 	// Members holds the current members, sorted by UID. A direct conversation keeps deleted accounts.
 	Members []*Membership
 
-	name, key past[string] // key is the name in lower case
-	oldNames  []*oldName
-	archived  past[bool]
-	shared    past[bool] // members may read messages from before they joined
+	name, key     versioned[string] // key is the name in lower case
+	oldNames      []*oldName
+	archived      versioned[bool]
+	sharedHistory versioned[bool] // members may read messages from before they joined
 	// configuredAt is the index of the last entry that renamed or reopened the room, or shared or hid its history.
-	configured  uint64
-	activated   uint64 // index of the first entry that gave a message an activity
-	edited      uint64 // index of the first entry that edited a message
-	topic       past[string]
-	memberships []*Membership // including former members
-	beforeMarks bool          // has messages from before level Rooms
+	configuredAt  uint64
+	firstActivity uint64 // index of the first entry that gave a message an activity
+	firstEdit     uint64 // index of the first entry that edited a message
+	topic         versioned[string]
+	memberships   []*Membership // including former members
+	predatesRooms bool          // has messages from before level Rooms
 
-	ownersOnly, autoJoin past[bool]
+	ownersOnly, autoJoin versioned[bool]
 
-	retention past[int64]  // the room's own setting, as in chat.SetRetention
-	erased    past[uint64] // sequence number of the last erased message
-	swept     uint64       // sequence number of the last message whose rows are deleted
-	deleted   uint64       // index of the entry that deleted the room
+	retention    versioned[int64]  // the room's own setting, as in chat.SetRetention
+	erased       versioned[uint64] // sequence number of the last erased message
+	sweptThrough uint64            // sequence number of the last message whose rows are deleted
+	deletedAt    uint64            // index of the entry that deleted the room
 
 	origin
 
@@ -59,13 +59,13 @@ type Membership struct {
 	readsFrom uint64
 
 	span
-	owner past[bool]
-	level past[chat.NotifyLevel]
-	maker *Account // who joined or invited; recorded from level Teams on
+	owner   versioned[bool]
+	level   versioned[chat.NotifyLevel]
+	addedBy *Account // who joined or invited; recorded from level Teams on
 
 	announced bool // the feed has the join event, or needs none
 	// fedThrough is the last sequence number that was added to the member's feed or permanently skipped.
-	fed uint64
+	fedThrough uint64
 	// delivered is the last sequence number that the member's devices have received, in a direct conversation.
 	delivered uint64
 	readMark
@@ -78,15 +78,15 @@ type Message struct {
 
 	files    []*File
 	item     *Item // the scheduled item that became this message, if any
-	layout   past[layout]
-	activity past[*activity]
+	layout   versioned[layout]
+	activity versioned[*activity]
 	// storedActivity holds core's encoding of the latest activity, followed by the versions that sweeps rewrote it to.
 	// The next entry's evidence must be one of these.
-	stored []string
+	storedActivity []string
 	// unpruned is the last element of storedActivity at the time when erasing an account removed part of the activity.
-	unpruned string
-	swept    uint64 // index of the sweep entry that removed all its texts
-	hidden   uint64 // number of thread-only messages up to and including this one
+	unpruned        string
+	sweptAt         uint64 // index of the sweep entry that removed all its texts
+	threadOnlyCount uint64 // number of thread-only messages up to and including this one
 
 	mentioned []*mentionedText
 	// mentionsLost is set if a fault has removed the message's mentions row from some server's disk.
@@ -202,7 +202,7 @@ func (v *Conversation) readableBy(a *Account, pos uint64) bool {
 // FirstFor returns the first sequence number that an account may read at a log position. A private room hides messages
 // from before the member last joined, unless its history is shared.
 func (v *Conversation) FirstFor(a *Account, pos uint64) uint64 {
-	if v.shared.at(pos) && v.Member(a, pos) != nil {
+	if v.sharedHistory.at(pos) && v.Member(a, pos) != nil {
 		return v.Erased(pos) + 1
 	}
 	if member := v.Member(a, pos); member != nil && member.readsFrom != 0 {
@@ -239,7 +239,7 @@ func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, 
 		if reader == nil {
 			return nil, chat.NoSuchUser
 		}
-		partner := m.seen(reader, w.Name, pos)
+		partner := m.findVisible(reader, w.Name, pos)
 		if partner == nil {
 			return nil, chat.NoSuchUser
 		}
@@ -254,7 +254,7 @@ func (m *Model) Find(reader *Account, w chat.Where, pos uint64) (*Conversation, 
 		if v.readableBy(nil, pos) {
 			m.observer.Met(coverage.RoomHidden)
 		}
-		m.metIf(v.exists(pos) && v.Importing(pos), coverage.ImportHidden)
+		m.markIf(v.exists(pos) && v.Importing(pos), coverage.ImportHidden)
 		return nil, chat.NoSuchRoom
 	}
 	return v, chat.OK
@@ -270,9 +270,9 @@ func (m *Model) membership(a *Account, w chat.Where) (*Membership, chat.Code) {
 	return member, when(member == nil, chat.NotMember)
 }
 
-func (m *Model) admit(v *Conversation, a *Account) *Membership {
+func (m *Model) addMembership(v *Conversation, a *Account) *Membership {
 	member := &Membership{Account: a, In: v, Joined: v.Last(), span: span{since: m.at.Index},
-		announced: true, fed: v.Last()}
+		announced: true, fedThrough: v.Last()}
 	member.read = v.Last()
 	m.recount(member)
 	v.Members = append(slices.Clip(v.Members), member)
@@ -302,22 +302,22 @@ func (m *Model) write(v *Conversation, by *Account, msg chat.Message) chat.Resul
 	link := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(msg.Chain[:], msg.Seq), uint64(by.UID))
 	msg.Chain = checksum.Of(append(link, msg.Body...)).Bytes()
 	m.want.message = &Message{Message: msg,
-		hidden: v.hiddenUpTo(v.Last()) + when(msg.Placement == chat.InThread, uint64(1))}
+		threadOnlyCount: v.threadOnlyUpTo(v.Last()) + when(msg.Placement == chat.InThread, uint64(1))}
 	m.want.message.item = m.want.delivers
 	v.Messages = append(v.Messages, m.want.message)
 	if member := v.Member(by, Now); member != nil && m.Level() >= chat.Rooms {
-		m.wrote(member)
+		m.recordOwnMessage(member)
 	}
 	m.countChanged(by, v.ID)
 	return chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: msg.Date, Chain: msg.Chain, Sent: true}
 }
 
 // threadOnlyUpTo counts the messages up to seq that are shown only in threads.
-func (v *Conversation) hiddenUpTo(seq uint64) uint64 {
+func (v *Conversation) threadOnlyUpTo(seq uint64) uint64 {
 	if seq == 0 {
 		return 0
 	}
-	return v.Messages[seq-1].hidden
+	return v.Messages[seq-1].threadOnlyCount
 }
 
 func isText(text string) bool { return utf8.ValidString(text) && !strings.Contains(text, "\x00") }
@@ -356,23 +356,23 @@ func (m *Model) refuseDirect(by, to *Account, c chat.Send) chat.Result {
 }
 
 func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
-	to := m.seen(by, c.To, Now)
+	to := m.findVisible(by, c.To, Now)
 	if r := m.refuseDirect(by, to, c); r.Code != chat.OK {
 		return r
 	}
 	v := direct(by, to, Now)
 	switch {
-	case to.Waiting() >= m.placesFor(v, to):
+	case to.Waiting() >= m.queueLimit(v, to):
 		return refusal(chat.QueueFull)
 	case v == nil:
 		v = &Conversation{ID: chat.ConversationID(m.at.Index)}
 		m.conversations = append(m.conversations, v)
 		for _, a := range slices.Compact([]*Account{by, to}) {
-			m.admit(v, a)
+			m.addMembership(v, a)
 		}
 	}
 	r := m.write(v, by, chat.Message{Body: c.Body, ReplyTo: c.ReplyTo, Placement: c.Placement})
-	m.tellDirect(v, by, to)
+	m.addDirectEvents(v, by, to)
 	r.Members = v.pair()
 	r.Sent = to.leaseHolder() != nil
 	r.Recreated = when(r.Seq == 1, cmp.Or(to.recreated, by.recreated))
@@ -381,7 +381,7 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 }
 
 // editMessage edits a message, or deletes it if unsend is set. The entry must carry the message as evidence.
-func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Result {
+func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Result {
 	member, code := m.membership(by, c.In)
 	if code != chat.OK {
 		return refusal(code)
@@ -400,7 +400,7 @@ func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Res
 	msg := v.Messages[c.Seq-1]
 	allowedAtAnyAge := (unsend && m.unsendAlways(Now)) || (!unsend && m.Setting("edit") == "always")
 	switch {
-	case !m.hasRead(e.Evidence.Message, member, msg):
+	case !m.hasEvidence(e.Evidence.Message, member, msg):
 		return refusal(chat.Retry)
 	case msg.Author != by.UID || msg.Notice:
 		return refusal(chat.NotAllowed)
@@ -411,31 +411,31 @@ func (m *Model) revise(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Res
 		m.observer.Met(coverage.EditOfUnsent)
 		return refusal(chat.Unsent)
 	}
-	m.metIf(m.at.Time-msg.Time >= day, coverage.TakenBackLate)
-	return m.rewrite(e, msg, Edit{Body: c.Body})
+	m.markIf(m.at.Time-msg.Time >= day, coverage.TakenBackLate)
+	return m.replaceText(e, msg, Edit{Body: c.Body})
 }
 
 // replaceText replaces or deletes a message's text. From level Teams on, deleting the text also removes the reactions
 // and the pin.
-func (m *Model) rewrite(e *Entry, msg *Message, edit Edit) chat.Result {
+func (m *Model) replaceText(e *Entry, msg *Message, edit Edit) chat.Result {
 	v := m.Conversation(msg.Conversation)
 	by := m.want.actor
 	unsend := edit.Body == ""
 	edit.Index = m.at.Index
-	m.outdateUpdate(v, msg)
-	m.metIf(v.HasImported(msg.Seq, Now), coverage.ImportedChanged)
+	m.invalidateUpdate(v, msg)
+	m.markIf(v.HasImported(msg.Seq, Now), coverage.ImportedChanged)
 	msg.Edits = append(msg.Edits, edit)
-	v.edited = cmp.Or(v.edited, m.at.Index)
+	v.firstEdit = cmp.Or(v.firstEdit, m.at.Index)
 	// An edit that was proposed before the upgrade leaves the old text on disk.
 	if m.at.Level < chat.Teams && m.Level() >= chat.Teams {
-		m.requestWalk()
+		m.requestSweep()
 	}
 	if unsend && m.at.Level >= chat.Teams {
-		s := m.subjectOf(e, msg)
+		s := m.draftOf(e, msg)
 		s.reactions = nil
 		s.emoji = nil
 		s.pinnedBy = nil
-		m.keep(s, false)
+		m.saveActivity(s, false)
 	}
 	if !v.IsDirect() && (unsend || m.at.Level >= chat.Teams) {
 		m.countMentions(v, by, msg, nil)
@@ -445,6 +445,6 @@ func (m *Model) rewrite(e *Entry, msg *Message, edit Edit) chat.Result {
 	if unsend && m.removeFiles(func(f *File) bool { return f.Message == msg }) > 0 {
 		m.observer.Met(coverage.FileTakenBack)
 	}
-	m.tellEdit(v, by, msg)
+	m.addEditEvents(v, by, msg)
 	return m.withUnreached(chat.Result{Conversation: v.ID, Seq: msg.Seq, Date: m.at.Date})
 }

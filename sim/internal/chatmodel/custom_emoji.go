@@ -81,7 +81,7 @@ func (m *Model) addEmoji(by *Account, c chat.AddEmoji) chat.Result {
 		return chat.Result{Code: chat.Quota, Label: "cluster-emoji=" + strconv.Itoa(m.sizes.CustomEmoji)}
 	}
 	f.emoji = true
-	f.named = m.at.Index
+	f.attachedAt = m.at.Index
 	m.touchFile(f)
 	m.want.action = "added the emoji :" + c.Name + ":"
 	m.observer.Met(coverage.EmojiAdded)
@@ -115,11 +115,11 @@ func (m *Model) listEmoji(a *Account, q replica.ListEmoji, pos uint64) *replica.
 	for _, f := range files {
 		e := chat.CustomEmoji{Name: f.file.Name, File: f.At(pos), MayRemove: f.MayBeRemovedBy(a, pos)}
 		e.File.Type = strings.TrimSuffix(e.File.Type, ForEmoji)
-		isErased := f.Owner != nil && f.Owner.erased != 0 && f.Owner.erased <= pos
+		isErased := f.Owner != nil && f.Owner.erasedAt != 0 && f.Owner.erasedAt <= pos
 		if f.Owner != nil && !isErased && !a.guest.at(pos) {
 			e.By = f.Owner.shownName(pos)
 		}
-		m.metIf(f.Owner != nil && !f.Owner.has(pos), coverage.EmojiOutlivedAdder)
+		m.markIf(f.Owner != nil && !f.Owner.has(pos), coverage.EmojiOutlivedAdder)
 		want.List = append(want.List, e)
 	}
 	return want

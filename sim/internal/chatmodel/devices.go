@@ -22,11 +22,11 @@ type Device struct {
 	Account *Account
 
 	span
-	login    past[login]
-	fenced   past[bool]
-	cursor   past[uint64] // used only under the "multi" login policy
+	login    versioned[login]
+	fenced   versioned[bool]
+	cursor   versioned[uint64] // used only under the "multi" login policy
 	endings  []version[chat.Ending]
-	seen     int64 // cluster time of last use, accurate to an hour
+	lastUsed int64 // cluster time of last use, accurate to an hour
 	leased   bool
 	leaseEnd int64
 
@@ -34,7 +34,7 @@ type Device struct {
 	hasAge   bool // the servers know when the device signed in
 	signedIn int64
 
-	subscription past[*Subscription]
+	subscription versioned[*Subscription]
 
 	// token is set if this is not a real device, but represents a bot that reads with that token.
 	token chat.InviteHash
@@ -88,19 +88,19 @@ func (m *Model) login(e *Entry, d *Device, c chat.Login) chat.Result {
 		m.observer.Met(coverage.LoginSuspended)
 		return refusal(chat.Suspended)
 	}
-	return m.enterByProof(e, d, a, c)
+	return m.signInWithProof(e, d, a, c)
 }
 
-func (m *Model) enterByProof(e *Entry, d *Device, a *Account, c chat.Login) chat.Result {
-	if r := m.refuseEntry(e, a); r.Code != chat.OK {
+func (m *Model) signInWithProof(e *Entry, d *Device, a *Account, c chat.Login) chat.Result {
+	if r := m.refuseSignIn(e, a); r.Code != chat.OK {
 		return r
 	}
-	return m.enter(e, d, a, c)
+	return m.admitDevice(e, d, a, c)
 }
 
 // admitDevice opens or renews a device that has authenticated, unless the account's other devices prevent it.
-func (m *Model) enter(e *Entry, d *Device, a *Account, c chat.Login) chat.Result {
-	m.metIf(a.IsProgram(), coverage.BotLoggedIn)
+func (m *Model) admitDevice(e *Entry, d *Device, a *Account, c chat.Login) chat.Result {
+	m.markIf(a.IsProgram(), coverage.BotLoggedIn)
 	full := d == nil && len(a.Devices) >= m.settings.maxDevices
 	if full {
 		m.observer.Met(coverage.DeviceLimitMet)
@@ -127,14 +127,14 @@ func (m *Model) enter(e *Entry, d *Device, a *Account, c chat.Login) chat.Result
 		d.login.set(m.at.Index, login{a.epoch, c.Label, m.at.Date})
 		d.fenced.set(m.at.Index, false)
 	}
-	m.entered(e, m.Device(e.Device))
+	m.recordSignIn(e, m.Device(e.Device))
 	return chat.Result{UID: a.UID, Epoch: a.epoch, Cursor: a.cursor.now(), Queued: a.Waiting()}
 }
 
 // replaceUnused closes the least recently used device if it has been idle for 30 days, and reports whether it did.
 func (m *Model) replaceUnused(a *Account) bool {
-	d := slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.seen, y.seen) })
-	if m.at.Level < chat.Rooms || m.at.Time-d.seen < 30*day {
+	d := slices.MinFunc(a.Devices, func(x, y *Device) int { return cmp.Compare(x.lastUsed, y.lastUsed) })
+	if m.at.Level < chat.Rooms || m.at.Time-d.lastUsed < 30*day {
 		return false
 	}
 	m.observer.Met(coverage.UnusedDeviceReplaced)
@@ -167,12 +167,12 @@ func (m *Model) endFeed(d *Device, why chat.EndReason, by string) {
 }
 
 func (m *Model) openDevice(a *Account, id chat.DeviceID, label string) {
-	d := &Device{ID: id, Account: a, span: span{since: m.at.Index}, seen: m.at.Time}
+	d := &Device{ID: id, Account: a, span: span{since: m.at.Index}, lastUsed: m.at.Time}
 	d.login.set(m.at.Index, login{a.epoch, label, m.at.Date})
 	d.cursor.set(m.at.Index, a.cursor.now())
 	m.devices[id] = d
 	a.Devices = append(a.Devices, d)
-	a.everOpen = append(a.everOpen, d)
+	a.allDevices = append(a.allDevices, d)
 	slices.SortFunc(a.Devices, func(x, y *Device) int { return bytes.Compare(x.ID[:], y.ID[:]) })
 }
 
@@ -195,14 +195,14 @@ func (m *Model) closeDevices(a *Account, but *Device, why chat.EndReason) {
 }
 
 // renewLease extends a device's lease and records its use.
-func (m *Model) renew(d *Device) {
+func (m *Model) renewLease(d *Device) {
 	d.leaseEnd = m.at.Time + m.settings.lease
-	if m.at.Time-d.seen >= m.seenEvery() {
-		d.seen = m.at.Time
+	if m.at.Time-d.lastUsed >= m.lastUsedInterval() {
+		d.lastUsed = m.at.Time
 	}
 }
 
-func (m *Model) expire(c chat.Expire) {
+func (m *Model) expireLeases(c chat.Expire) {
 	for _, l := range c.Leases {
 		if d := m.Device(l.Device); d != nil && d.login.now().epoch == l.Epoch && d.leased && d.leaseEnd <= m.at.Time {
 			d.leased = false
@@ -213,7 +213,7 @@ func (m *Model) expire(c chat.Expire) {
 
 func (m *Model) closeIdle(c chat.CloseIdle) {
 	for _, id := range c.Devices {
-		if d := m.Device(id); d != nil && m.at.Time-d.seen >= 90*day+hour {
+		if d := m.Device(id); d != nil && m.at.Time-d.lastUsed >= 90*day+hour {
 			m.observer.Met(coverage.IdleDeviceClosed)
 			m.closeDevice(d, chat.DeviceClosed)
 		} else if d != nil && m.isTooOld(d, m.at.Time) {

@@ -13,29 +13,29 @@ import (
 
 // mail is the cluster's email state.
 type mail struct {
-	relay   past[chat.MailRelay]
-	epoch   past[uint64] // epoch of the cluster that may send email
-	letters []*Letter    // including finished emails
+	relay   versioned[chat.MailRelay]
+	epoch   versioned[uint64] // epoch of the cluster that may send email
+	letters []*Letter         // including finished emails
 }
 
 // mailbox is an account's email state.
 type mailbox struct {
-	status          past[chat.Email]
+	status          versioned[chat.Email]
 	confirm, reset  *Letter // the newest email of each kind, or nil
 	invitation      chat.InviteHash
-	confirms, links allowance
+	confirms, links leakyBucket
 	missed          []*Alert // missed messages, including ended alerts
-	batch           past[uint64]
+	batch           versioned[uint64]
 }
 
 // leakyBucket rate-limits emails. It drains at one email per hour.
-type allowance struct{ debt, at int64 }
+type leakyBucket struct{ debt, at int64 }
 
-func (b allowance) owed(now int64) int64 { return max(0, b.debt-(now-b.at)) }
+func (b leakyBucket) owed(now int64) int64 { return max(0, b.debt-(now-b.at)) }
 
-func (b allowance) isSpent(now, most int64) bool { return b.owed(now)+hour > most*hour }
+func (b leakyBucket) isSpent(now, most int64) bool { return b.owed(now)+hour > most*hour }
 
-func (b *allowance) spend(now int64) { *b = allowance{b.owed(now) + hour, now} }
+func (b *leakyBucket) spend(now int64) { *b = leakyBucket{b.owed(now) + hour, now} }
 
 // MailRelay returns the configuration at a position.
 func (m *Model) MailRelay(pos uint64) chat.MailRelay { return m.mail.relay.at(pos) }
@@ -77,12 +77,12 @@ func (m *Model) emailCommand(d *Device, cmd chat.Command) (r chat.Result) {
 	case chat.ConfirmEmail:
 		r.Code = m.confirmEmail(by, c)
 	case chat.RemoveEmail:
-		a, code := m.devicesOf(c.Name, by, Now)
+		a, code := m.targetAccount(c.Name, by, Now)
 		if code != chat.OK {
 			return refusal(code)
 		}
 		m.want.action = when(a != by && a.Email(Now).Address != "", "removed the email address of "+a.Name)
-		m.tellOldAddress(a)
+		m.notifyOldAddress(a)
 		m.removeEmail(a)
 		r.UID = a.UID
 	case chat.SetEmailNotify:
@@ -102,7 +102,7 @@ func (m *Model) emailCommand(d *Device, cmd chat.Command) (r chat.Result) {
 		return m.mailInvite(by, c)
 	case chat.Mailed:
 		for _, item := range c.Done {
-			m.mailed(item)
+			m.applyMailed(item)
 		}
 	}
 	return r
@@ -156,7 +156,7 @@ func (m *Model) confirmEmail(a *Account, c chat.ConfirmEmail) chat.Code {
 	}
 	old := a.Email(Now)
 	if a.mail.confirm.To != old.Address {
-		m.tellOldAddress(a)
+		m.notifyOldAddress(a)
 	}
 	hasUnsubscribed := old.Address != "" && old.Off
 	a.mail.status.set(m.at.Index, chat.Email{Address: a.mail.confirm.To, Off: hasUnsubscribed, Version: m.at.Index})
@@ -164,7 +164,7 @@ func (m *Model) confirmEmail(a *Account, c chat.ConfirmEmail) chat.Code {
 	return chat.OK
 }
 
-func (m *Model) tellOldAddress(a *Account) {
+func (m *Model) notifyOldAddress(a *Account) {
 	if old := a.Email(Now).Address; old != "" && m.hasRelay(Now) {
 		m.queueLetter(chat.ChangedMail, a, old, chat.MailLink{}, 7*day)
 	}

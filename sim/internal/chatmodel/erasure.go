@@ -19,13 +19,13 @@ import (
 func (v *Conversation) Erased(pos uint64) uint64 { return v.erased.at(pos) }
 
 // Swept returns the sequence number up to which the rows of erased messages have been deleted.
-func (v *Conversation) Swept() uint64 { return v.swept }
+func (v *Conversation) Swept() uint64 { return v.sweptThrough }
 
 // Deleted reports whether the conversation is a deleted room at a log position.
-func (v *Conversation) Deleted(pos uint64) bool { return v.deleted != 0 && v.deleted <= pos }
+func (v *Conversation) Deleted(pos uint64) bool { return v.deletedAt != 0 && v.deletedAt <= pos }
 
 // Erased reports whether the account's messages are erased at a log position. a may be nil.
-func (a *Account) Erased(pos uint64) bool { return a != nil && a.erased != 0 && a.erased <= pos }
+func (a *Account) Erased(pos uint64) bool { return a != nil && a.erasedAt != 0 && a.erasedAt <= pos }
 
 // IsErased reports whether a message is erased at a log position, either with the start of its conversation or with its
 // author.
@@ -83,7 +83,7 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 		said := v.Messages[item.Through-1]
 		keep := m.Retention(v, Now)
 		if item.Time != said.Time {
-			m.broken(ofErasure, "the leader gives a message another time than it has",
+			m.fail(ofErasure, "the leader gives a message another time than it has",
 				"entry", m.entryText(m.at.Index), "message", m.messageText(&said.Message))
 		}
 		if keep == 0 || m.at.Time-said.Time < int64(keep) {
@@ -91,8 +91,8 @@ func (m *Model) expireMessages(c chat.ExpireMessages) {
 			continue
 		}
 		m.observer.Met(coverage.MessagesExpired)
-		m.metIf(first(v.Messages[item.Through:], func(msg *Message) bool {
-			return msg.root() != 0 && msg.root() <= item.Through
+		m.markIf(first(v.Messages[item.Through:], func(msg *Message) bool {
+			return msg.threadRoot() != 0 && msg.threadRoot() <= item.Through
 		}) != nil, coverage.ReplyOutlivesRoot)
 		m.eraseThrough(v, item.Through)
 	}
@@ -104,9 +104,9 @@ func (m *Model) eraseThrough(v *Conversation, through uint64) {
 	v.erased.set(m.at.Index, through)
 	for _, member := range v.Members {
 		member.delivered = max(member.delivered, through)
-		m.passMark(member, through)
+		m.advanceMark(member, through)
 	}
-	m.outdateUpdate(v, nil)
+	m.invalidateUpdate(v, nil)
 	m.forgetErased(nil)
 }
 
@@ -116,7 +116,7 @@ func (m *Model) forgetErased(by *Account) {
 	for _, a := range m.accounts {
 		m.endAlerts(a, coverage.AlertErased, func(alert *Alert) bool { return m.IsErased(alert.Message, Now) })
 	}
-	m.metIf(m.closeReports(func(r *report) bool { return r.by == by || m.IsErased(r.of, Now) }), coverage.ReportErased)
+	m.markIf(m.closeReports(func(r *report) bool { return r.by == by || m.IsErased(r.message, Now) }), coverage.ReportErased)
 }
 
 // refuseDeletion returns the error for deleting a room. v may be nil or already deleted.
@@ -138,7 +138,7 @@ func (m *Model) deleteRoom(c chat.DeleteRoom) chat.Result {
 		return chat.Result{Conversation: v.ID}
 	}
 	m.observer.Met(coverage.RoomDeleted)
-	m.metIf(v.Importing(Now), coverage.ImportAbandoned)
+	m.markIf(v.Importing(Now), coverage.ImportAbandoned)
 	r := chat.Result{Conversation: v.ID, Discarded: v.Last() - v.Erased(Now)}
 	m.want.action = fmt.Sprintf("deleted the room %s with %d message", v.Name, r.Discarded)
 	m.removeRoom(v)
@@ -148,9 +148,9 @@ func (m *Model) deleteRoom(c chat.DeleteRoom) chat.Result {
 func (m *Model) removeRoom(v *Conversation) {
 	m.archive(v)
 	for _, member := range v.Members {
-		m.dismiss(member, true)
+		m.removeMember(member, true)
 	}
-	v.deleted = m.at.Index
+	v.deletedAt = m.at.Index
 	m.endHooks(func(p *Program) bool { return p.Room == v })
 	m.eraseThrough(v, v.Last())
 }
@@ -176,28 +176,28 @@ func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {
 // eraseAccount erases the texts and reactions of a deleted account. This doesn't change any activity's log position.
 func (m *Model) eraseAccount(a *Account) {
 	m.observer.Met(cmp.Or(when(a.until == m.at.Index, coverage.AccountErased), coverage.DeletedAccountErased))
-	a.erased = m.at.Index
-	m.requestWalk()
+	a.erasedAt = m.at.Index
+	m.requestSweep()
 	m.setToken(a.program, chat.InviteHash{})
 	for _, v := range m.conversations {
 		for _, msg := range filter(v.Messages, func(msg *Message) bool { return m.ownerOf(msg) == a }) {
 			msg.Edits = append(msg.Edits, Edit{Index: m.at.Index, authorErased: true})
 		}
 	}
-	for _, msg := range m.active {
+	for _, msg := range m.withActivities {
 		t := *msg.activityAt(Now)
 		own := m.ownerOf(msg) == a
 		left := slices.DeleteFunc(slices.Clone(t.reactions), func(r reaction) bool { return own || r.by == a })
 		if len(left) < len(t.reactions) || (own && t.pinnedBy != nil) {
-			m.metIf(!own, coverage.ReactionErased)
+			m.markIf(!own, coverage.ReactionErased)
 			t.reactions = left
 			t.pinnedBy = when(!own, t.pinnedBy)
 			t.emoji = slices.DeleteFunc(slices.Clone(t.emoji), func(emoji string) bool {
 				return len(t.reactors(emoji)) == 0
 			})
 			msg.activity.set(m.at.Index, &t)
-			if len(msg.stored) > 0 {
-				msg.unpruned = msg.stored[len(msg.stored)-1]
+			if len(msg.storedActivity) > 0 {
+				msg.unpruned = msg.storedActivity[len(msg.storedActivity)-1]
 			}
 		}
 	}
@@ -207,41 +207,41 @@ func (m *Model) eraseAccount(a *Account) {
 // deleteErased applies a step of the sweep that deletes rows. It affects no response, except through file quotas.
 func (m *Model) deleteErased(c chat.DeleteErased) {
 	v := m.Conversation(c.Conversation)
-	if v == nil || c.From != v.swept+1 || c.To < c.From || c.To > v.Erased(Now) {
+	if v == nil || c.From != v.sweptThrough+1 || c.To < c.From || c.To > v.Erased(Now) {
 		return
 	}
 	m.observer.Met(coverage.RowsSwept)
-	v.swept = c.To
+	v.sweptThrough = c.To
 	for _, msg := range v.Messages[c.From-1 : c.To] {
 		m.sweepText(msg)
 	}
 }
 
 func (m *Model) sweepText(msg *Message) {
-	msg.swept = cmp.Or(msg.swept, m.at.Index)
-	m.metIf(m.removeFiles(func(f *File) bool { return f.Message == msg }) > 0, coverage.FileErased)
+	msg.sweptAt = cmp.Or(msg.sweptAt, m.at.Index)
+	m.markIf(m.removeFiles(func(f *File) bool { return f.Message == msg }) > 0, coverage.FileErased)
 }
 
 // Walking reports whether the sweep that blanks erased texts is running.
-func (m *Model) Walking() bool { return m.walkBegan != 0 }
+func (m *Model) Walking() bool { return m.sweepStart != 0 }
 
 // requestSweep starts the sweep that blanks erased texts. All requests that arrive during a sweep share one further
 // sweep.
-func (m *Model) requestWalk() {
-	m.walkAgain = m.Walking()
-	m.walkBegan = cmp.Or(m.walkBegan, m.at.Index)
+func (m *Model) requestSweep() {
+	m.sweepAgain = m.Walking()
+	m.sweepStart = cmp.Or(m.sweepStart, m.at.Index)
 }
 
 // blankErased applies a step of the running sweep. A step that belongs to another sweep has no effect.
 func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
-	current := m.Walking() && c.Walk == m.walkBegan
+	current := m.Walking() && c.Walk == m.sweepStart
 	if got.Swept != current {
-		m.broken(ofErasure, "a sweep step must apply exactly if its walk is running", "entry", m.entryText(m.at.Index),
+		m.fail(ofErasure, "a sweep step must apply exactly if its walk is running", "entry", m.entryText(m.at.Index),
 			"got", fmt.Sprint(got.Swept), "expected", fmt.Sprint(current))
 	}
 	if current && c.Done == (chat.Cursor{}) {
-		m.walkBegan = when(m.walkAgain, m.at.Index)
-		m.walkAgain = false
+		m.sweepStart = when(m.sweepAgain, m.at.Index)
+		m.sweepAgain = false
 	}
 	for _, b := range when(current, c.Messages) {
 		switch msg := m.MessageOf(b.Message.Index); {
@@ -251,17 +251,17 @@ func (m *Model) blankErased(e *Entry, c chat.BlankErased, got *chat.Outcome) {
 			m.sweepText(msg)
 		case len(msg.Edits) == 0 && msg.Edited == 0:
 			// An imported edit also has its own row.
-			m.broken(ofErasure, "a sweep takes the text of a message that stands",
+			m.fail(ofErasure, "a sweep takes the text of a message that stands",
 				"entry", m.entryText(m.at.Index), "message", m.messageText(&msg.Message))
 		default:
 			m.observer.Met(coverage.OlderEditBlanked)
 		}
 	}
-	activities, _, _ := chat.ActivitiesOf(written(got, "activity", "activity_key"))
+	activities, _, _ := chat.ActivitiesOf(writtenRows(got, "activity", "activity_key"))
 	for i := range activities {
 		m.observer.Met(coverage.ActivitySwept)
 		msg := m.MessageOf(activities[i].Message)
-		msg.stored = append(msg.stored, activities[i].Bytes)
+		msg.storedActivity = append(msg.storedActivity, activities[i].Bytes)
 		m.compareShown(ofErasure, e, msg, &activities[i])
 	}
 }
@@ -281,8 +281,8 @@ func (m *Model) Unblanked(hot []row.Row) *Message {
 	for _, v := range m.conversations {
 		for _, msg := range v.Messages[v.Erased(Now):] {
 			author := m.ownerOf(msg)
-			hasText := author.Erased(Now) && msg.swept == 0 && msg.At(author.erased-1).Body != ""
-			if hasText || (msg.unpruned != "" && msg.unpruned == msg.stored[len(msg.stored)-1]) {
+			hasText := author.Erased(Now) && msg.sweptAt == 0 && msg.At(author.erasedAt-1).Body != ""
+			if hasText || (msg.unpruned != "" && msg.unpruned == msg.storedActivity[len(msg.storedActivity)-1]) {
 				return msg
 			}
 		}
@@ -291,7 +291,7 @@ func (m *Model) Unblanked(hot []row.Row) *Message {
 }
 
 // writtenRows returns the rows that an entry writes to the given tables.
-func written(got *chat.Outcome, tables ...string) (rows []row.Row) {
+func writtenRows(got *chat.Outcome, tables ...string) (rows []row.Row) {
 	for _, e := range got.Effects {
 		if e.Op != row.Delete && slices.Contains(tables, e.Row.Table.Name) {
 			rows = append(rows, e.Row)
@@ -313,7 +313,7 @@ func (m *Model) ErasedTexts() (list []ErasedText) {
 			versions := msg.versions()
 			for i, e := range versions {
 				if e.Body != "" && (i+1 < len(versions) || msg.Seq <= v.Erased(Now)) {
-					list = append(list, ErasedText{e.Body, min(m.overwritten(versions[i+1:]), cmp.Or(msg.swept, Now))})
+					list = append(list, ErasedText{e.Body, min(m.overwrittenAt(versions[i+1:]), cmp.Or(msg.sweptAt, Now))})
 				}
 			}
 		}
@@ -327,7 +327,7 @@ func (msg *Message) versions() []Edit {
 }
 
 // overwrittenAt returns the index of the first edit that removes all earlier texts from the rows, or Now if none does.
-func (m *Model) overwritten(edits []Edit) uint64 {
+func (m *Model) overwrittenAt(edits []Edit) uint64 {
 	for _, e := range edits {
 		if !e.authorErased && m.entry(e.Index).level >= chat.Teams {
 			return e.Index

@@ -10,8 +10,8 @@ import (
 // feed holds all of an account's events, including those that servers have dropped.
 type feed struct {
 	events  []chat.Event
-	cursor  past[uint64] // the last event that any device has acknowledged
-	dropped past[uint64] // servers keep only later events
+	cursor  versioned[uint64] // the last event that any device has acknowledged
+	dropped versioned[uint64] // servers keep only later events
 }
 
 // Waiting counts the events that no device has acknowledged.
@@ -27,9 +27,11 @@ func (m *Model) hasSpace(a *Account) bool {
 	return a.Waiting() < uint64(m.sizes.RoomQueue) && 2*a.Waiting() < uint64(m.settings.maxQueue)
 }
 
-func (member *Membership) upToDate() bool { return member.announced && member.fed == member.In.Last() }
+func (member *Membership) upToDate() bool {
+	return member.announced && member.fedThrough == member.In.Last()
+}
 
-func (m *Model) tell(a *Account, v *Conversation, kind chat.EventKind, from, to uint64) {
+func (m *Model) addEvent(a *Account, v *Conversation, kind chat.EventKind, from, to uint64) {
 	e := chat.Event{Account: a.UID, N: uint64(len(a.events)) + 1, Kind: kind, Index: m.at.Index, Conversation: v.ID,
 		From: from, To: to}
 	if kind == chat.EditEvent {
@@ -40,7 +42,7 @@ func (m *Model) tell(a *Account, v *Conversation, kind chat.EventKind, from, to 
 }
 
 // queueLimit returns how much of the recipient's queue a direct message in v may use. v is nil for the first message.
-func (m *Model) placesFor(v *Conversation, to *Account) uint64 {
+func (m *Model) queueLimit(v *Conversation, to *Account) uint64 {
 	places := uint64(m.settings.maxQueue)
 	if v == nil || m.at.Level < chat.InboxIsKept {
 		return places
@@ -58,28 +60,28 @@ func (m *Model) placesFor(v *Conversation, to *Account) uint64 {
 
 // addDirectEvents adds an event for the last message to both accounts' feeds. The sender's event is deferred if their
 // queue is full, and the recipient's is dropped if they block the sender.
-func (m *Model) tellDirect(v *Conversation, by, to *Account) {
+func (m *Model) addDirectEvents(v *Conversation, by, to *Account) {
 	seq := v.Last()
 	author := v.Member(by, Now)
 	if m.at.Level >= chat.OwnIsDelivered && author.delivered == seq-1 {
 		author.delivered = seq
 	}
 	if by.Waiting() < uint64(m.settings.maxQueue) {
-		author.fed = seq
-		m.tell(by, v, chat.MessageEvent, seq, seq)
+		author.fedThrough = seq
+		m.addEvent(by, v, chat.MessageEvent, seq, seq)
 	}
 	if to == by {
 		return
 	}
-	v.Member(to, Now).fed = seq
+	v.Member(to, Now).fedThrough = seq
 	if !to.Blocks(by, Now) {
-		m.tell(to, v, chat.MessageEvent, seq, seq)
+		m.addEvent(to, v, chat.MessageEvent, seq, seq)
 	}
 }
 
 // addEditEvents adds an edit event for each member who may read the message, unless their backlog is long or they block
 // the author in a direct conversation. A moderator's removal is reported despite a block.
-func (m *Model) tellEdit(v *Conversation, by *Account, msg *Message) {
+func (m *Model) addEditEvents(v *Conversation, by *Account, msg *Message) {
 	for _, member := range v.Members {
 		a := member.Account
 		due := member.upToDate() && msg.Seq >= v.FirstFor(a, Now)
@@ -87,48 +89,48 @@ func (m *Model) tellEdit(v *Conversation, by *Account, msg *Message) {
 			due = a.Lives() && (!a.Blocks(by, Now) || msg.At(Now).RemovedBy != "")
 		}
 		if due && m.hasSpace(a) {
-			m.tell(a, v, chat.EditEvent, msg.Seq, msg.Seq)
+			m.addEvent(a, v, chat.EditEvent, msg.Seq, msg.Seq)
 		}
 	}
 }
 
 // addDeferredEvents adds the join event and the catch-up event that a member's feed is missing.
-func (m *Model) tellHeldBack(member *Membership) {
+func (m *Model) addDeferredEvents(member *Membership) {
 	a := member.Account
 	v := member.In
 	if !member.announced {
 		if member.since < m.at.Index {
 			m.observer.Met(coverage.RoomJoinDeferred)
 		}
-		m.tell(a, v, chat.JoinedEvent, member.Joined, member.Joined)
+		m.addEvent(a, v, chat.JoinedEvent, member.Joined, member.Joined)
 	}
-	if member.fed < v.Last() {
+	if member.fedThrough < v.Last() {
 		if !v.IsDirect() {
 			m.observer.Met(coverage.RoomCatchUp)
 		}
-		m.tell(a, v, chat.CatchUpEvent, member.fed+1, v.Last())
+		m.addEvent(a, v, chat.CatchUpEvent, member.fedThrough+1, v.Last())
 	}
 	member.announced = true
-	member.fed = v.Last()
+	member.fedThrough = v.Last()
 }
 
 // catchUp adds deferred events while the feed has space: direct conversations before rooms, and oldest first.
 func (m *Model) catchUp(a *Account) {
 	for _, v := range a.directs {
 		if a.Waiting() < uint64(m.settings.maxQueue) {
-			m.tellHeldBack(v.Member(a, Now))
+			m.addDeferredEvents(v.Member(a, Now))
 		}
 	}
 	for _, member := range a.rooms {
 		if m.hasSpace(a) {
-			m.tellHeldBack(member)
+			m.addDeferredEvents(member)
 		}
 	}
 }
 
 // applyAcks applies acknowledgements. It ignores devices that have since been fenced or signed in again, and events or
 // messages that don't exist.
-func (m *Model) hear(c chat.Heard) {
+func (m *Model) applyAcks(c chat.Heard) {
 	for _, item := range c.Items {
 		d := m.Device(item.Device)
 		if !d.MayRead(Now) || d.login.now().epoch != item.Epoch {
@@ -147,7 +149,7 @@ func (m *Model) hear(c chat.Heard) {
 			m.dropAcknowledged(a)
 			m.catchUp(a)
 		}
-		m.renew(d)
+		m.renewLease(d)
 	}
 }
 
@@ -187,6 +189,6 @@ func (m *Model) wrongEvent(rule string, got, want *chat.Event) {
 		expected = m.eventText(want)
 		cause = want.Index
 	}
-	m.broken(ofFeed, rule, "entry", m.entryText(cause), "feed", m.feedText(got.Account), "got", m.eventText(got),
+	m.fail(ofFeed, rule, "entry", m.entryText(cause), "feed", m.feedText(got.Account), "got", m.eventText(got),
 		"expected", expected)
 }

@@ -27,13 +27,13 @@ type File struct {
 	file   chat.File // State is not set
 	upload chat.Upload
 	item   *Item // the scheduled message that it is attached to, or nil
-	state  past[chat.FileState]
-	bucket past[uint64] // Since of the last bucket that acknowledged the file
+	state  versioned[chat.FileState]
+	bucket versioned[uint64] // Since of the last bucket that acknowledged the file
 	// attachedAt is the index of the entry that made the file an attachment, photo or emoji, or 0 while it is pending.
-	named   uint64
-	emoji   bool // used as a custom emoji
-	expires int64
-	givenUp bool // an operator has confirmed that the file is lost
+	attachedAt uint64
+	emoji      bool // used as a custom emoji
+	expires    int64
+	givenUp    bool // an operator has confirmed that the file is lost
 }
 
 // Key identifies the file's contents.
@@ -61,7 +61,9 @@ func (f *File) Removed() uint64 { return f.until }
 func (f *File) Changed() uint64 { return max(f.state.changed(), f.bucket.changed()) }
 
 // Waits reports whether the file has a row but is not yet attached to anything.
-func (f *File) Waits(pos uint64) bool { return f.State(pos) != 0 && (f.named == 0 || pos < f.named) }
+func (f *File) Waits(pos uint64) bool {
+	return f.State(pos) != 0 && (f.attachedAt == 0 || pos < f.attachedAt)
+}
 
 // ownerAt returns the account whose quota the file counts against, or nil.
 func (f *File) ownerAt(pos uint64) *Account {
@@ -111,7 +113,7 @@ func (m *Model) setBucket(c chat.SetBucket) {
 }
 
 // pendingUpload returns an upload's file if it is not yet attached, and otherwise nil.
-func (m *Model) uploaded(u chat.Upload, pos uint64) *File {
+func (m *Model) pendingUpload(u chat.Upload, pos uint64) *File {
 	return first(m.files, func(f *File) bool { return f.upload == u && f.Waits(pos) })
 }
 
@@ -141,7 +143,7 @@ func (m *Model) refuseFile(a *Account, size int64, pos uint64) chat.Result {
 }
 
 func (m *Model) reserveFile(c chat.ReserveFile) chat.Result {
-	if m.uploaded(c.Upload, Now) != nil {
+	if m.pendingUpload(c.Upload, Now) != nil {
 		return chat.Result{}
 	}
 	if r := m.refuseFile(m.Account(c.Owner), c.Size, Now); r.Code != chat.OK {
@@ -255,7 +257,7 @@ func (m *Model) setPhoto(by *Account, c chat.SetPhoto) chat.Result {
 	}
 	m.removeFiles(func(old *File) bool { return old.Owner == by && old.isPhoto(Now) })
 	if f != nil {
-		f.named = m.at.Index
+		f.attachedAt = m.at.Index
 		m.touchFile(f)
 	}
 	return chat.Result{}
@@ -307,7 +309,7 @@ func (m *Model) sendFiles(e *Entry, d *Device, c chat.Send, got *chat.Outcome) c
 	msg.files = list
 	for _, f := range list {
 		f.Message = msg
-		f.named = cmp.Or(f.named, m.at.Index)
+		f.attachedAt = cmp.Or(f.attachedAt, m.at.Index)
 		m.touchFile(f)
 	}
 	m.observer.Met(coverage.FileSent)
@@ -351,7 +353,7 @@ func (m *Model) compareFiles(got *chat.Outcome) {
 		return fileText(&f.File) + unlessZero(", in the bucket of entry %d", f.Bucket)
 	}
 	if diff := listsDiffer(rows, m.want.files, text); diff != nil {
-		m.broken(ofAccounts, "an entry changes other files than it should",
+		m.fail(ofAccounts, "an entry changes other files than it should",
 			"entry", m.entryText(m.at.Index), "got", diff.got, "expected", diff.want)
 	}
 }
@@ -365,7 +367,7 @@ func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 	case f.emoji:
 		return true
 	case f.Message == nil:
-		return m.sees(a, f.Owner, pos)
+		return m.canSee(a, f.Owner, pos)
 	case m.IsErased(f.Message, pos):
 		return false
 	case a.admin.at(pos) && m.reported(f.Message.Conversation, f.Message.Seq, pos) != nil:
@@ -376,17 +378,17 @@ func (m *Model) MayReadFile(a *Account, f *File, pos uint64) bool {
 }
 
 // checkFiles checks that a message that a server sends lists the attachments that it has at that moment.
-func (s *Server) showsFiles(got *chat.Message, of *Message) {
+func (s *Server) checkFiles(got *chat.Message, of *Message) {
 	var list []chat.File
 	if got.Files != nil {
 		list = got.Files.List
 	} else if of == nil || of.files == nil {
 		return
 	}
-	if diff := s.leastDifference(0, func(pos uint64) *difference {
+	if diff := s.differenceInStep(0, func(pos uint64) *difference {
 		return listsDiffer(list, of.filesAt(pos), fileText)
 	}); diff != nil {
-		s.model.broken(ofAnswers, s.name+" shows a message with other files than it has", "entry",
+		s.model.fail(ofAnswers, s.name+" shows a message with other files than it has", "entry",
 			s.model.entryText(got.Index), "got", diff.got, "expected", diff.want)
 	}
 	if slices.ContainsFunc(list, func(f chat.File) bool { return f.State == chat.FileLost }) {
@@ -395,28 +397,28 @@ func (s *Server) showsFiles(got *chat.Message, of *Message) {
 }
 
 // checkFilesIn calls checkFiles for every message in a reply.
-func (s *Server) showsFilesIn(r *replica.Reply) {
+func (s *Server) checkFilesIn(r *replica.Reply) {
 	for i := 0; r.Thread != nil && i < len(r.Thread.Messages); i++ {
-		s.showsFiles(&r.Thread.Messages[i], s.model.MessageOf(r.Thread.Messages[i].Index))
+		s.checkFiles(&r.Thread.Messages[i], s.model.MessageOf(r.Thread.Messages[i].Index))
 	}
 	for i := 0; r.Found != nil && i < len(r.Found.Hits); i++ {
-		s.showsFiles(&r.Found.Hits[i].Message, s.model.MessageOf(r.Found.Hits[i].Message.Index))
+		s.checkFiles(&r.Found.Hits[i].Message, s.model.MessageOf(r.Found.Hits[i].Message.Index))
 	}
 }
 
 // fileResponse is the content of a reply about one file.
-type fileAnswer struct {
+type fileResponse struct {
 	result chat.Result
 	file   chat.File
 }
 
 // checkFileQuery checks the response to a query about one file, and returns false for any other query. Upload responses
 // and reports of a lost file are sent after a wait, during which the device may have been closed.
-func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
+func (s *Server) checkFileQuery(c Call, r *replica.Reply) bool {
 	m := s.model
 	d := s.model.devices[chat.DeviceID(c.Device)]
 	pos := uint64(r.Pos.Index)
-	got, want := fileAnswer{r.Result, *cmp.Or(r.File, &chat.File{})}, fileAnswer{}
+	got, want := fileResponse{r.Result, *cmp.Or(r.File, &chat.File{})}, fileResponse{}
 	got.result.Code = chat.Code(r.Code)
 	got.result.UID = 0
 	uploader := cmp.Or(d, &Device{}).Account
@@ -442,9 +444,9 @@ func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
 		}
 		u := chat.Upload{Owner: uploader.uid(), Key: q.Key, Size: q.Size, Sum: q.Sum,
 			Name: q.Name[strings.LastIndex(q.Name, "/")+1:]}
-		if f := m.uploaded(u, pos); f.State(pos) == chat.FileStored {
+		if f := m.pendingUpload(u, pos); f.State(pos) == chat.FileStored {
 			want.file = f.At(pos)
-		} else if want.result = m.refusalOf(u, pos); want.result.Code == chat.OK {
+		} else if want.result = m.reservationResult(u, pos); want.result.Code == chat.OK {
 			want.result.Code = "no answer yet"
 		}
 	case replica.OpenFile:
@@ -465,18 +467,18 @@ func (s *Server) answersAboutFile(c Call, r *replica.Reply) bool {
 	default:
 		return false
 	}
-	text := func(a *fileAnswer) string {
+	text := func(a *fileResponse) string {
 		return join(m.resultText(a.result), when(a.file.ID != 0, fileText(&a.file)))
 	}
 	if got != want || (r.Class == session.Applied) != (r.Code == "") {
-		m.broken(ofAnswers, s.name+" takes, refuses or serves a file against the rules", "query",
+		m.fail(ofAnswers, s.name+" takes, refuses or serves a file against the rules", "query",
 			m.queryText(d, c.Query, pos), "got", text(&got), "expected", text(&want))
 	}
 	return true
 }
 
 // reservationResult returns the result of the entry at index if it tried to reserve this upload, and otherwise zero.
-func (m *Model) refusalOf(u chat.Upload, index uint64) chat.Result {
+func (m *Model) reservationResult(u chat.Upload, index uint64) chat.Result {
 	e := cmp.Or(m.entry(index), &entry{})
 	c, reserves := e.command.(chat.ReserveFile)
 	return when(reserves && c.Upload == u, e.result)

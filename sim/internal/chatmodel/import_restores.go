@@ -22,13 +22,13 @@ func (m *Model) finishRestore(c chat.FinishRestore) chat.Result {
 		return r
 	}
 	for i, first := range c.First {
-		v.shared.set(m.at.Index, false)
+		v.sharedHistory.set(m.at.Index, false)
 		if member := v.Member(m.Account(c.Finish.Members[i]), Now); member != nil {
 			member.readsFrom = first
 		}
 	}
 	if holder := m.Imported(c.Origin.Source); c.Origin.Source != "" && (holder == nil || holder.Deleted(Now)) {
-		v.takenOver = c.Origin
+		v.restoredOrigin = c.Origin
 		for run := range slices.Chunk(c.Origin.Late, 2) {
 			v.late = append(v.late, v.Messages[run[0]-1:run[1]]...)
 		}
@@ -64,8 +64,8 @@ func (m *Model) refuseRestore(v *Conversation, c chat.FinishRestore) chat.Code {
 // originAt returns the import state that importers see for a conversation at a log position, without the messages that
 // updates added.
 func (v *Conversation) originAt(pos uint64) chat.ImportOrigin {
-	if v.takenOver.Source != "" && pos >= v.finished {
-		return v.takenOver
+	if v.restoredOrigin.Source != "" && pos >= v.finishedAt {
+		return v.restoredOrigin
 	}
 	o := chat.ImportOrigin{Source: v.Source, Messages: min(uint64(len(v.marks)), v.lastAt(pos))}
 	if o.Messages > 0 {

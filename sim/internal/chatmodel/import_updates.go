@@ -14,7 +14,7 @@ import (
 
 // importUpdate is the import of a newer export. Its span runs from the entry that opens it to the entry that ends or
 // invalidates it.
-type update struct {
+type importUpdate struct {
 	span
 	steps []uint64 // log positions of the applied steps
 }
@@ -51,15 +51,15 @@ func (v *Conversation) Basis(ordinal uint64) (b chat.ImportBasis) {
 		b.Message.Body = ""
 		b.Message.Edited = 0
 		b.Message.Program = false
-		if len(msg.stored) > 0 {
-			b.Activity = msg.stored[len(msg.stored)-1]
+		if len(msg.storedActivity) > 0 {
+			b.Activity = msg.storedActivity[len(msg.storedActivity)-1]
 		}
 	}
 	return b
 }
 
-func (m *Model) openUpdate() *update {
-	return cmp.Or(first(m.updates, func(u *update) bool { return u.until == 0 }), &update{})
+func (m *Model) openUpdate() *importUpdate {
+	return cmp.Or(first(m.updates, func(u *importUpdate) bool { return u.until == 0 }), &importUpdate{})
 }
 
 // Update returns the entry that began the open update, or 0, and how many steps that update has had.
@@ -72,13 +72,13 @@ func (m *Model) HasApplied(c *chat.ImportMessage, pos uint64) bool {
 	if c.Late.Update == 0 {
 		return m.Conversation(c.Conversation).HasImported(c.Seq, pos)
 	}
-	u := first(m.updates, func(u *update) bool { return u.since == c.Late.Update })
+	u := first(m.updates, func(u *importUpdate) bool { return u.since == c.Late.Update })
 	return u != nil && c.Late.Step-1 < uint64(len(u.steps)) && u.steps[c.Late.Step-1] <= pos
 }
 
 // invalidateUpdate ends the open update if its importer may have read msg, which is changing. A nil msg means the whole
 // conversation.
-func (m *Model) outdateUpdate(v *Conversation, msg *Message) {
+func (m *Model) invalidateUpdate(v *Conversation, msg *Message) {
 	if u := m.openUpdate(); v.Source != "" && uint64(v.ID) < u.since &&
 		(msg == nil || slices.Contains(v.ImportedMessages(), msg)) {
 		u.until = m.at.Index
@@ -92,11 +92,11 @@ func (m *Model) updateImport(c chat.UpdateImport) chat.Result {
 	if c.End != 0 {
 		return chat.Result{}
 	}
-	m.updates = append(m.updates, &update{span: span{since: m.at.Index}})
+	m.updates = append(m.updates, &importUpdate{span: span{since: m.at.Index}})
 	return chat.Result{Seq: m.at.Index}
 }
 
-func (m *Model) takeStep(e *Entry, c chat.ImportMessage, got *chat.Outcome) (code chat.Code) {
+func (m *Model) applyUpdateStep(e *Entry, c chat.ImportMessage, got *chat.Outcome) (code chat.Code) {
 	v := m.Conversation(c.Conversation)
 	u := m.openUpdate()
 	switch {
@@ -116,7 +116,7 @@ func (m *Model) takeStep(e *Entry, c chat.ImportMessage, got *chat.Outcome) (cod
 	}
 	if code == chat.OK {
 		u.steps = append(u.steps, m.at.Index)
-		m.want.changed = nil
+		m.want.changedCounts = nil
 		for _, member := range when(c.Late.Shows, v.Members) {
 			if member.Account.Lives() && v.FirstFor(member.Account, Now) <= v.Last() {
 				m.countChanged(member.Account, v.ID)
@@ -126,8 +126,8 @@ func (m *Model) takeStep(e *Entry, c chat.ImportMessage, got *chat.Outcome) (cod
 	return code
 }
 
-func (m *Model) presentSubject(msg *Message) *subject {
-	s := &subject{m.Conversation(msg.Conversation), msg, *msg.activityAt(Now)}
+func (m *Model) currentDraft(msg *Message) *activityDraft {
+	s := &activityDraft{m.Conversation(msg.Conversation), msg, *msg.activityAt(Now)}
 	s.reactions = slices.Clone(s.reactions)
 	s.emoji = slices.Clone(s.emoji)
 	s.followers = slices.Clone(s.followers)
@@ -157,24 +157,24 @@ func (m *Model) addLate(e *Entry, v *Conversation, c chat.ImportMessage, got *ch
 	for _, member := range v.Members {
 		if member.unread(Now) == 0 {
 			member.read = v.Last() + 1
-			member.older = 0
+			member.olderOwn = 0
 			m.recount(member)
 		}
-		member.fed += when(member.upToDate(), uint64(1))
+		member.fedThrough += when(member.upToDate(), uint64(1))
 		member.delivered += when(member.delivered == v.Last(), uint64(1))
 	}
 	msg := m.writeImported(v, author, c, answered.Seq, got)
 	v.late = append(v.late, msg)
 	m.importActivities(e, v, chat.ImportMessage{Reactions: c.Reactions, PinnedBy: c.PinnedBy}, got)
 	if c.Root != 0 {
-		m.replyLate(m.presentSubject(answered), msg)
+		m.replyLate(m.currentDraft(answered), msg)
 	}
 	return chat.OK
 }
 
-func (m *Model) replyLate(root *subject, msg *Message) {
+func (m *Model) replyLate(root *activityDraft, msg *Message) {
 	for _, by := range append([]*Message{msg}, when(len(root.replies) == 0, []*Message{root.msg})...) {
-		if a := m.Account(by.Author); a != nil && a.Lives() && root.placeOf(a) < 0 {
+		if a := m.Account(by.Author); a != nil && a.Lives() && root.followerIndex(a) < 0 {
 			root.follow(a, msg.Seq)
 		}
 	}
@@ -187,7 +187,7 @@ func (m *Model) replyLate(root *subject, msg *Message) {
 		}
 	}
 	root.replies = append(slices.Clip(root.replies), msg)
-	m.keep(root, false)
+	m.saveActivity(root, false)
 }
 
 func (m *Model) amend(v *Conversation, c chat.ImportMessage) chat.Code {
@@ -202,10 +202,10 @@ func (m *Model) amend(v *Conversation, c chat.ImportMessage) chat.Code {
 		return m.refuseBody(c.Body)
 	default:
 		msg.Edits = append(msg.Edits, Edit{Index: m.at.Index, Body: c.Body, imported: true})
-		v.edited = cmp.Or(v.edited, m.at.Index)
+		v.firstEdit = cmp.Or(v.firstEdit, m.at.Index)
 	}
 	m.observer.Met(coverage.ImportAmended)
-	s := m.presentSubject(msg)
+	s := m.currentDraft(msg)
 	for _, r := range c.Late.Withdrawn {
 		s.reactions = slices.DeleteFunc(s.reactions, func(given reaction) bool {
 			return given.emoji == plainEmoji(r.Emoji) && slices.Contains(r.By, given.by.UID)
@@ -214,7 +214,7 @@ func (m *Model) amend(v *Conversation, c chat.ImportMessage) chat.Code {
 	s.emoji = slices.DeleteFunc(s.emoji, func(emoji string) bool { return len(s.reactors(emoji)) == 0 })
 	m.importReactions(s, c.Reactions)
 	s.pinnedBy = when(!c.Late.Unpins, cmp.Or(s.pinnedBy, m.Account(c.PinnedBy)))
-	m.keep(s, false)
+	m.saveActivity(s, false)
 	return chat.OK
 }
 
@@ -250,7 +250,7 @@ func (m *Model) adjustImport(c chat.AdjustImport) (r chat.Result) {
 		// The audit log and a notice share only their first word.
 		verb, _, _ := strings.Cut(deed, " ")
 		m.want.action = verb + " "
-		v.configured = m.at.Index
+		v.configuredAt = m.at.Index
 		r.Conversation = v.ID
 		for _, member := range v.Members {
 			m.countChanged(member.Account, v.ID)
@@ -266,12 +266,12 @@ func (m *Model) adjustMember(v *Conversation, a *Account, op chat.AdjustOp) chat
 		return refusal(chat.NoSuchUser)
 	case op == chat.AdjustRemoveMember && member != nil:
 		m.want.action = "removed " + a.Name
-		m.dismiss(member, true)
+		m.removeMember(member, true)
 	case op == chat.AdjustRemoveMember || member != nil:
 	case s.reached("max-members", len(v.Members)):
-		return s.refusalBy("max-members", chat.RoomFull)
+		return s.limitError("max-members", chat.RoomFull)
 	case s.reached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)):
-		return s.refusalBy("cluster-memberships", chat.TooManyRooms)
+		return s.limitError("cluster-memberships", chat.TooManyRooms)
 	default:
 		m.want.action = "added " + a.Name
 		m.addMember(v, a, nil)
@@ -283,10 +283,10 @@ func (m *Model) adjustMember(v *Conversation, a *Account, op chat.AdjustOp) chat
 func (m *Model) makePrivate(v *Conversation) {
 	v.Private = true
 	v.madePrivate = m.at.Index
-	v.shared.set(m.at.Index, true)
+	v.sharedHistory.set(m.at.Index, true)
 	v.autoJoin.set(m.at.Index, false)
 	for _, member := range v.Members {
-		m.passMark(member, member.Joined)
+		m.advanceMark(member, member.Joined)
 	}
 	if len(v.Members) == 0 {
 		m.archive(v)
@@ -294,7 +294,7 @@ func (m *Model) makePrivate(v *Conversation) {
 }
 
 func (m *Model) rematchImport(c chat.RematchImport) chat.Result {
-	t := first(m.ties, func(t *tie) bool { return t.source == c.Source })
+	t := first(m.sourceLinks, func(t *sourceLink) bool { return t.source == c.Source })
 	a := m.Account(c.UID)
 	if t == nil || a == nil || !a.Lives() {
 		return refusal(chat.NoSuchUser)
@@ -316,5 +316,5 @@ func (m *Model) isPlaceholder(a *Account) bool {
 	if a.Lives() && m.Unclaimed(a, Now) {
 		return true
 	}
-	return a.neverLived() && !a.IsProgram() && !a.Erased(Now)
+	return a.isAuthorOnly() && !a.IsProgram() && !a.Erased(Now)
 }

@@ -18,26 +18,26 @@ import (
 const CustomEmoji = ":party:"
 
 // sourceLink maps a user ID in an export to an account, from entry since on.
-type tie struct {
+type sourceLink struct {
 	source  string
 	since   uint64
-	account past[*Account]
+	account versioned[*Account]
 }
 
 // origin is the import state of a conversation that an import created.
 type origin struct {
-	Source    string // empty if not imported
-	partners  [2]chat.UID
-	marks     []string          // the importer's mark for each imported message
-	threads   []uint64          // roots of the threads that may get more replies
-	finished  uint64            // index of the entry that finished the import
-	takenOver chat.ImportOrigin // set by that entry if it restored the room
+	Source         string // empty if not imported
+	partners       [2]chat.UID
+	marks          []string          // the importer's mark for each imported message
+	threads        []uint64          // roots of the threads that may get more replies
+	finishedAt     uint64            // index of the entry that finished the import
+	restoredOrigin chat.ImportOrigin // set by that entry if it restored the room
 	continuation
 }
 
 // Importing reports whether the conversation is hidden at a log position because its import is unfinished.
 func (v *Conversation) Importing(pos uint64) bool {
-	return v.Source != "" && !v.Deleted(pos) && (v.finished == 0 || pos < v.finished)
+	return v.Source != "" && !v.Deleted(pos) && (v.finishedAt == 0 || pos < v.finishedAt)
 }
 
 // isRoom reports whether the conversation is a room, rather than a group DM or direct conversation, at a log position.
@@ -66,14 +66,14 @@ func (m *Model) HasCredential(a *Account) bool {
 
 // importedAs returns the account for a user ID in an export, or nil.
 func (m *Model) importedAs(source string) *Account {
-	return cmp.Or(first(m.ties, func(t *tie) bool { return t.source == source }), &tie{}).account.now()
+	return cmp.Or(first(m.sourceLinks, func(t *sourceLink) bool { return t.source == source }), &sourceLink{}).account.now()
 }
 
 // Imported returns the conversation that was imported from a source, or else the last deleted one with that source, or
 // nil.
 func (m *Model) Imported(source string) (found *Conversation) {
 	for _, v := range m.conversations {
-		if cmp.Or(v.takenOver.Source, v.Source) == source && source != "" && (found == nil || found.Deleted(Now)) {
+		if cmp.Or(v.restoredOrigin.Source, v.Source) == source && source != "" && (found == nil || found.Deleted(Now)) {
 			found = v
 		}
 	}
@@ -97,7 +97,7 @@ func (m *Model) importCommand(e *Entry, cmd chat.Command, got *chat.Outcome) cha
 		return m.rematchImport(c)
 	case chat.ImportMessage:
 		if c.Late.Update != 0 {
-			return chat.Result{Code: m.takeStep(e, c, got), Conversation: c.Conversation, Seq: c.Seq}
+			return chat.Result{Code: m.applyUpdateStep(e, c, got), Conversation: c.Conversation, Seq: c.Seq}
 		}
 		return chat.Result{Code: m.importMessage(e, c, got), Conversation: c.Conversation, Seq: c.Seq}
 	case chat.FinishRestore:
@@ -106,7 +106,7 @@ func (m *Model) importCommand(e *Entry, cmd chat.Command, got *chat.Outcome) cha
 		return r
 	case chat.FinishImport:
 		r := m.finishImport(c)
-		m.metIf(r.Code == chat.NameTaken, coverage.ImportNameTaken)
+		m.markIf(r.Code == chat.NameTaken, coverage.ImportNameTaken)
 		r.Conversation = c.Conversation
 		return r
 	}
@@ -138,7 +138,7 @@ func (m *Model) importAccount(c chat.ImportAccount) chat.Result {
 	default:
 		a = m.addImported(c)
 	}
-	m.ties = append(m.ties, &tie{c.Source, m.at.Index, past[*Account]{{m.at.Index, a}}})
+	m.sourceLinks = append(m.sourceLinks, &sourceLink{c.Source, m.at.Index, versioned[*Account]{{m.at.Index, a}}})
 	return chat.Result{UID: a.UID}
 }
 
@@ -162,7 +162,7 @@ func (m *Model) beginImport(c chat.BeginImport) chat.Result {
 	case v != nil && !v.Deleted(Now):
 	case c.Source == "":
 		return refusal(chat.BadImport)
-	case !m.mayBeRoom(c.Name):
+	case !m.isValidRoomName(c.Name):
 		return refusal(chat.BadName)
 	case c.Pair[0] != 0 && slices.ContainsFunc(c.Pair[:], m.isLabel):
 		return refusal(chat.NoSuchUser)
@@ -177,7 +177,7 @@ func (m *Model) beginImport(c chat.BeginImport) chat.Result {
 
 // isLabel reports whether an account only labels the messages of a webhook or integration, and so can't be a member.
 func (m *Model) isLabel(uid chat.UID) bool {
-	return m.Account(uid).IsProgram() && m.Account(uid).neverLived()
+	return m.Account(uid).IsProgram() && m.Account(uid).isAuthorOnly()
 }
 
 func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome) chat.Code {
@@ -213,7 +213,7 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 		return chat.NoSuchFile
 	}
 	m.observer.Met(coverage.MessageImported)
-	m.outdateUpdate(v, nil)
+	m.invalidateUpdate(v, nil)
 	v.marks = append(v.marks, c.Mark)
 	v.threads = slices.DeleteFunc(v.threads, func(root uint64) bool { return c.EndsThread && root == c.Root })
 	v.threads = append(v.threads, when(c.OpensThread, []uint64{c.Seq})...)
@@ -223,7 +223,7 @@ func (m *Model) importMessage(e *Entry, c chat.ImportMessage, got *chat.Outcome)
 		f := m.File(id)
 		f.Owner = m.Account(c.Author)
 		f.Message = msg
-		f.named = m.at.Index
+		f.attachedAt = m.at.Index
 		msg.files = append(msg.files, f)
 		m.touchFile(f)
 	}
@@ -237,20 +237,20 @@ func (m *Model) writeImported(
 	m.at.Date = c.Date
 	m.write(v, author, chat.Message{Body: c.Body, Notice: c.Notice, ReplyTo: replyTo, Placement: c.Placement})
 	msg := m.want.message
-	m.want.changed = nil
-	m.want.unheard = true
+	m.want.changedCounts = nil
+	m.want.silent = true
 	m.compareImported(msg, got)
 	if author.Erased(Now) {
 		m.observer.Met(coverage.ImportedOfErased)
-		msg.Edits = append(msg.Edits, Edit{Index: author.erased, authorErased: true})
+		msg.Edits = append(msg.Edits, Edit{Index: author.erasedAt, authorErased: true})
 	} else if c.Edited || c.Body == "" {
 		msg.Edited = m.at.Index
-		v.edited = cmp.Or(v.edited, m.at.Index)
+		v.firstEdit = cmp.Or(v.firstEdit, m.at.Index)
 	}
 	return msg
 }
 
-func (m *Model) importReactions(own *subject, list []chat.ImportedReaction) {
+func (m *Model) importReactions(own *activityDraft, list []chat.ImportedReaction) {
 	for _, r := range list {
 		for _, uid := range r.By {
 			if by := m.Account(uid); !by.Erased(Now) &&
@@ -265,12 +265,12 @@ func (m *Model) importReactions(own *subject, list []chat.ImportedReaction) {
 // compareImported checks the message's row, because the outcome of an import doesn't include the message.
 func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 	var stored chat.Message
-	if rows := written(got, "message"); len(rows) == 1 {
+	if rows := writtenRows(got, "message"); len(rows) == 1 {
 		stored, _ = chat.MessageOf(rows[0])
 		stored.Program = msg.Program // not stored in the row
 	}
 	if stored != msg.Message {
-		m.broken(ofImports, "an entry imports another message than it should", "entry", m.entryText(m.at.Index),
+		m.fail(ofImports, "an entry imports another message than it should", "entry", m.entryText(m.at.Index),
 			"got", m.messageText(&stored), "expected", m.messageText(&msg.Message))
 	}
 }
@@ -279,11 +279,11 @@ func (m *Model) compareImported(msg *Message, got *chat.Outcome) {
 // authors of the root, of that reply and of the retained earlier replies start following it, unless their accounts are
 // deleted.
 func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage, got *chat.Outcome) {
-	own := &subject{v, m.want.message, activity{pinnedBy: m.Account(c.PinnedBy)}}
+	own := &activityDraft{v, m.want.message, activity{pinnedBy: m.Account(c.PinnedBy)}}
 	m.importReactions(own, c.Reactions)
-	subjects := []*subject{own}
+	subjects := []*activityDraft{own}
 	if c.Root != 0 {
-		root := &subject{v, v.Messages[c.Root-1], *v.Messages[c.Root-1].activityAt(Now)}
+		root := &activityDraft{v, v.Messages[c.Root-1], *v.Messages[c.Root-1].activityAt(Now)}
 		kept := root.replies[max(len(root.replies)-m.sizes.KeptNumbers, 0):]
 		root.replies = append(slices.Clip(root.replies), own.msg)
 		for _, msg := range when(c.EndsThread, append([]*Message{root.msg, own.msg}, kept...)) {
@@ -293,19 +293,19 @@ func (m *Model) importActivities(e *Entry, v *Conversation, c chat.ImportMessage
 		}
 		subjects = append(subjects, root)
 	}
-	rows, _, _ := chat.ActivitiesOf(written(got, "activity", "activity_key"))
+	rows, _, _ := chat.ActivitiesOf(writtenRows(got, "activity", "activity_key"))
 	for _, s := range subjects {
-		m.keep(s, false)
+		m.saveActivity(s, false)
 		m.compareImportedActivity(e, s.msg, rows)
 	}
-	m.want.subject = nil
+	m.want.activityOf = nil
 }
 
 // compareImportedActivity compares what each account will see.
 func (m *Model) compareImportedActivity(e *Entry, msg *Message, rows []chat.StoredActivity) {
 	i := slices.IndexFunc(rows, func(a chat.StoredActivity) bool { return a.Message == msg.Index })
 	if i >= 0 {
-		msg.stored = []string{rows[i].Bytes}
+		msg.storedActivity = []string{rows[i].Bytes}
 	}
 	for _, a := range m.accounts {
 		var is *chat.Activity
@@ -332,7 +332,7 @@ func (m *Model) finishImport(c chat.FinishImport) (r chat.Result) {
 		return r
 	case slices.ContainsFunc(c.Members, m.isLabel):
 		return refusal(chat.NoSuchUser)
-	case c.Name != "" && !m.mayBeRoom(c.Name):
+	case c.Name != "" && !m.isValidRoomName(c.Name):
 		return refusal(chat.BadName)
 	case c.Name != "":
 		r = m.finishRoom(v, people, c)
@@ -344,8 +344,8 @@ func (m *Model) finishImport(c chat.FinishImport) (r chat.Result) {
 		r = m.finishGroup(v, people, c.Archived)
 	}
 	if r.Code == chat.OK {
-		m.outdateUpdate(v, nil)
-		v.finished = m.at.Index
+		m.invalidateUpdate(v, nil)
+		v.finishedAt = m.at.Index
 		for _, member := range v.Members {
 			m.countChanged(member.Account, v.ID)
 		}
@@ -362,7 +362,7 @@ func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImpo
 	})
 	archived := c.Archived || (v.Private && len(members) == 0)
 	if r := cmp.Or(
-		refusal(when(old != nil && !archived && !replaces, chat.NameTaken)), m.limitImported(members),
+		refusal(when(old != nil && !archived && !replaces, chat.NameTaken)), m.checkImportLimits(members),
 	); r.Code != chat.OK {
 		return r
 	}
@@ -376,7 +376,7 @@ func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImpo
 	}
 	m.observer.Met(coverage.RoomImported)
 	v.topic.set(m.at.Index, c.Topic)
-	m.showImported(v, c.Name, archived, members)
+	m.publishImported(v, c.Name, archived, members)
 	for _, member := range v.Members {
 		member.owner.set(m.at.Index, slices.Contains(c.Owners, member.Account.UID))
 	}
@@ -398,31 +398,31 @@ func (m *Model) finishGroup(v *Conversation, people []*Account, archived bool) c
 	case !archived && m.room(chat.Where{Name: name}, Now) != nil:
 		return refusal(chat.NameTaken)
 	}
-	r := m.limitImported(members)
+	r := m.checkImportLimits(members)
 	if r.Code == chat.OK {
 		m.observer.Met(coverage.GroupImported)
 		v.retention.set(m.at.Index, 0)
-		m.showImported(v, name, archived, members)
+		m.publishImported(v, name, archived, members)
 	}
 	return r
 }
 
 // checkImportLimits checks only cluster-wide limits, because an imported room counts against no account.
-func (m *Model) limitImported(members []*Account) chat.Result {
+func (m *Model) checkImportLimits(members []*Account) chat.Result {
 	s := &m.settings
-	return cmp.Or(when(s.reached("max-members", len(members)-1), s.refusalBy("max-members", chat.RoomFull)),
+	return cmp.Or(when(s.reached("max-members", len(members)-1), s.limitError("max-members", chat.RoomFull)),
 		when(s.reached("cluster-rooms", m.Usage("cluster-rooms", nil, nil, nil)),
-			s.refusalBy("cluster-rooms", chat.TooManyRooms)),
+			s.limitError("cluster-rooms", chat.TooManyRooms)),
 		when(s.reached("cluster-memberships", m.Usage("cluster-memberships", nil, nil, nil)+len(members)-1),
-			s.refusalBy("cluster-memberships", chat.TooManyRooms)))
+			s.limitError("cluster-memberships", chat.TooManyRooms)))
 }
 
-func (m *Model) showImported(v *Conversation, name string, archived bool, members []*Account) {
+func (m *Model) publishImported(v *Conversation, name string, archived bool, members []*Account) {
 	m.setName(v, name)
 	v.archived.set(m.at.Index, archived)
-	v.shared.set(m.at.Index, v.Private)
+	v.sharedHistory.set(m.at.Index, v.Private)
 	for _, a := range members {
-		m.admit(v, a)
+		m.addMembership(v, a)
 	}
 }
 
@@ -436,7 +436,7 @@ func (m *Model) finishDirect(v *Conversation) chat.Result {
 	v.Private = false
 	m.rooms = filter(m.rooms, func(other *Conversation) bool { return other != v })
 	v.retention.set(m.at.Index, 0)
-	m.showImported(v, "", false, slices.Compact([]*Account{a, b}))
+	m.publishImported(v, "", false, slices.Compact([]*Account{a, b}))
 	for _, member := range v.Members {
 		member.delivered = v.Last()
 		slices.SortFunc(member.Account.directs, func(x, y *Conversation) int { return cmp.Compare(x.ID, y.ID) })
@@ -450,7 +450,7 @@ func (m *Model) SiteDifference(site *chat.ImportSite, pos uint64) string {
 	for _, a := range site.Accounts {
 		is = append(is, fmt.Sprintf("%q is account %d", a.Source, a.UID))
 	}
-	for _, t := range filter(m.ties, func(t *tie) bool { return t.since <= pos }) {
+	for _, t := range filter(m.sourceLinks, func(t *sourceLink) bool { return t.since <= pos }) {
 		want = append(want, fmt.Sprintf("%q is account %d", t.source, t.account.at(pos).UID))
 	}
 	for _, c := range site.Conversations {

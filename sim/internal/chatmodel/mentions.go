@@ -47,7 +47,7 @@ func (msg *Message) NamesUserGroup() bool {
 // namesIn returns the names that follow an '@' in a text. It returns none below level Everyday.
 func (m *Model) namesIn(text string) []string {
 	return slices.DeleteFunc(when(m.at.Level >= chat.Everyday,
-		mentioned(prose(text), m.at.Level)), func(name string) bool {
+		mentionedNames(prose(text), m.at.Level)), func(name string) bool {
 		return strings.TrimRight(name, punctuation) == ""
 	})
 }
@@ -66,7 +66,7 @@ func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []g
 		switch kept, g := slices.IndexFunc(earlier, hasName), m.userGroup(name); {
 		case slices.ContainsFunc(groups, hasName):
 		case kept >= 0:
-			m.metIf(g == nil || g.state.changed() > msg.Index, coverage.GroupKeptByEdit)
+			m.markIf(g == nil || g.state.changed() > msg.Index, coverage.GroupKeptByEdit)
 			groups = append(groups, earlier[kept])
 		case g != nil:
 			others := filter(g.state.now().members, func(a *Account) bool { return a != by })
@@ -77,7 +77,7 @@ func (m *Model) groupsIn(v *Conversation, by *Account, msg *Message) (groups []g
 			})...)
 		}
 	}
-	m.want.unreached = m.names(func(a *Account) bool { return slices.Contains(missed, a) && m.sees(by, a, Now) })
+	m.want.unreached = m.sortedNames(func(a *Account) bool { return slices.Contains(missed, a) && m.canSee(by, a, Now) })
 	return groups
 }
 
@@ -91,12 +91,12 @@ func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
 	for i, version := range slices.Backward(versions) {
 		if t := msg.mentionsAt(version.Index); t.stored == read {
 			if i+1 < len(versions) {
-				m.want.knowable = min(cmp.Or(m.want.knowable, Now), versions[i+1].Index)
+				m.want.knowableAt = min(cmp.Or(m.want.knowableAt, Now), versions[i+1].Index)
 			}
 			return t.groups
 		}
 	}
-	m.broken(ofAccounts, "the leader gives an entry other user groups than its message has had",
+	m.fail(ofAccounts, "the leader gives an entry other user groups than its message has had",
 		"entry", m.entryText(m.at.Index),
 		"message", m.messageText(&msg.Message), "got", fmt.Sprintf("%q", read))
 	return nil
@@ -105,14 +105,14 @@ func (m *Model) groupsRead(msg *Message, versions []Edit) []groupMention {
 // withUnreached adds to a result the group members whom the entry's text doesn't reach.
 func (m *Model) withUnreached(r chat.Result) chat.Result {
 	names := m.want.unreached
-	m.metIf(len(names) > 0, coverage.UnreachedTold)
+	m.markIf(len(names) > 0, coverage.UnreachedTold)
 	r.Unreached = strings.Join(names[:min(len(names), 20)], ",")
 	r.UnreachedCount = uint64(len(names))
 	return r
 }
 
 // recordMentions records whom a message's latest text mentions, if that is to be reported to readers.
-func (m *Model) tellMentioned(v *Conversation, msg *Message, accounts []*Account, groups []groupMention) {
+func (m *Model) recordMentions(v *Conversation, msg *Message, accounts []*Account, groups []groupMention) {
 	body := msg.At(Now).Body
 	quotes := !v.IsDirect() && body != "" && msg.ReplyTo != 0 && msg.Placement == chat.InConversation
 	if m.at.Level < chat.Everyday || (!quotes && len(m.namesIn(body)) == 0) {
@@ -136,7 +136,7 @@ func (m *Model) mentionPartner(v *Conversation, by *Account, msg *Message) {
 	p := v.Partner(by)
 	isMeant := slices.Contains(m.namesIn(msg.At(Now).Body), p.key) || reaches(groups, p)
 	hears := p != by && p.Lives() && !p.Blocks(by, Now)
-	m.tellMentioned(v, msg, when(isMeant && hears, []*Account{p}), groups)
+	m.recordMentions(v, msg, when(isMeant && hears, []*Account{p}), groups)
 }
 
 // followersThrough returns the members who start following a thread because of user group mentions.
@@ -150,7 +150,7 @@ func (v *Conversation) followersThrough(groups []groupMention, author *Account) 
 }
 
 // forReader returns the mention flag and group names that an account should receive with this text.
-func (t *mentionedText) toldTo(a *Account) (chat.Mention, string) {
+func (t *mentionedText) forReader(a *Account) (chat.Mention, string) {
 	var names []string
 	for _, g := range t.groups {
 		if slices.Contains(g.reached, a) {
@@ -178,8 +178,8 @@ func (m *Model) compareMentions(got *chat.Outcome) {
 	msg := cmp.Or(got.Message, got.Edited, &chat.Message{})
 	want.stored = got.Mentions.UserGroups()
 	for _, a := range when(got.Mentions != nil || m.want.mentioned != nil, m.accounts) {
-		if is, due := mentionText(got.Mentions.For(a.UID, msg)), mentionText(want.toldTo(a)); is != due {
-			m.broken(ofFeed, "an entry mentions others than it should", "entry", m.entryText(m.at.Index),
+		if is, due := mentionText(got.Mentions.For(a.UID, msg)), mentionText(want.forReader(a)); is != due {
+			m.fail(ofFeed, "an entry mentions others than it should", "entry", m.entryText(m.at.Index),
 				"reader", m.accountText(a.UID), "got", is, "expected", due)
 			return
 		}
@@ -188,7 +188,7 @@ func (m *Model) compareMentions(got *chat.Outcome) {
 
 // checkMention checks that a reader's mention flag matches the text version that it receives. Other comparisons ignore
 // the flag by using withoutMention.
-func (s *Server) tellsMention(checker string, a *Account, got *chat.Message) {
+func (s *Server) checkMention(checker string, a *Account, got *chat.Message) {
 	m := s.model
 	want := &mentionedText{}
 	// A substitute for an older client is not a real message.
@@ -197,8 +197,8 @@ func (s *Server) tellsMention(checker string, a *Account, got *chat.Message) {
 		want = said.mentionsAt(max(got.Index, got.Edited))
 	}
 	isLost := got.Mention == chat.MentionUntold && said != nil && said.mentionsLost
-	if is, due := mentionText(got.Mention, got.MentionedAs), mentionText(want.toldTo(a)); is != due && !isLost {
-		m.broken(checker, s.name+" tells a reader the wrong thing about a mention", "message", m.messageText(got),
+	if is, due := mentionText(got.Mention, got.MentionedAs), mentionText(want.forReader(a)); is != due && !isLost {
+		m.fail(checker, s.name+" tells a reader the wrong thing about a mention", "message", m.messageText(got),
 			"reader", m.accountText(a.UID), "got", is, "expected", due)
 	}
 	if g := m.userGroup(got.MentionedAs); g != nil && !slices.Contains(g.state.now().members, a) {
@@ -207,15 +207,15 @@ func (s *Server) tellsMention(checker string, a *Account, got *chat.Message) {
 }
 
 // checkMentionsIn calls checkMention for every message in a reply.
-func (s *Server) tellsMentionsIn(a *Account, r *replica.Reply) {
+func (s *Server) checkMentionsIn(a *Account, r *replica.Reply) {
 	for _, msg := range cmp.Or(r.Thread, &replica.Thread{}).Messages {
-		s.tellsMention(ofAnswers, a, &msg)
+		s.checkMention(ofAnswers, a, &msg)
 	}
 	for _, hit := range cmp.Or(r.Found, &replica.Found{}).Hits {
-		s.tellsMention(ofAnswers, a, &hit.Message)
+		s.checkMention(ofAnswers, a, &hit.Message)
 	}
 	for _, report := range cmp.Or(r.Reports, &replica.ReportList{}).Reports {
-		s.tellsMention(ofAnswers, a, &report.Message)
+		s.checkMention(ofAnswers, a, &report.Message)
 	}
 }
 

@@ -28,43 +28,43 @@ type Model struct {
 
 	observer Observer
 
-	level    past[uint8]
+	level    versioned[uint8]
 	settings settings
 	sizes    chat.Sizes
 
-	accounts      []*Account // sorted by UID, including deleted accounts
-	devices       map[chat.DeviceID]*Device
-	invites       []*invite
-	conversations []*Conversation // sorted by ID
-	rooms         []*Conversation // the conversations that are rooms or group DMs
-	active        []*Message      // messages that have an activity
-	files         []*File         // sorted by ID
-	buckets       []chat.Bucket   // every bucket that was ever configured
-	push          webPush
-	mail          mail
-	later         schedule
+	accounts       []*Account // sorted by UID, including deleted accounts
+	devices        map[chat.DeviceID]*Device
+	invites        []*invite
+	conversations  []*Conversation // sorted by ID
+	rooms          []*Conversation // the conversations that are rooms or group DMs
+	withActivities []*Message      // messages that have an activity
+	files          []*File         // sorted by ID
+	buckets        []chat.Bucket   // every bucket that was ever configured
+	push           webPush
+	mail           mail
+	scheduler      schedule
 	// hasLegacyRooms is set if a user joined a room, or a creator left one, below level Teams.
-	olderRooms bool
+	hasLegacyRooms bool
 	// hasLegacyTokens is set if an administrator obtained a bot's token below level Upkeep.
-	olderTokens bool
+	hasLegacyTokens bool
 	// commandLevel is the feature level of the last command from a device. No later command can have a lower level.
 	commandLevel uint8
 	operatorSeq  uint64
-	warnings     []chat.Warn // unresolved warnings, oldest first
-	retention    past[int64] // cluster-wide retention, in seconds
-	calendar     past[calendar]
+	warnings     []chat.Warn      // unresolved warnings, oldest first
+	retention    versioned[int64] // cluster-wide retention, in seconds
+	calendar     versioned[dateAnchor]
 	reports      []*report // including closed reports
 	actions      []chat.Action
 	programs     []*Program // bots and webhooks, sorted by UID
 	tokens       []chat.InviteHash
-	ties         []*tie
-	updates      []*update
+	sourceLinks  []*sourceLink
+	updates      []*importUpdate
 	provider     chat.Provider
-	issuer       past[string]
-	hasRules     past[bool] // the provider admits only some domains or groups
+	issuer       versioned[string]
+	hasRules     versioned[bool] // the provider admits only some domains or groups
 	userGroups   []*UserGroup
-	walkBegan    uint64 // index of the entry that started the running text sweep, or 0
-	walkAgain    bool   // another sweep must follow the running one
+	sweepStart   uint64 // index of the entry that started the running text sweep, or 0
+	sweepAgain   bool   // another sweep must follow the running one
 
 	entries []*entry // entries[i] has index i+1; nil if it has no command
 
@@ -118,27 +118,27 @@ type Entry struct {
 
 // entry is the model's record of an applied Entry.
 type entry struct {
-	command chat.Command
-	caller  *Account // nil for the leader or an unauthenticated client
-	result  chat.Result
-	message *Message // the message that the entry created
-	changed []counter
-	term    uint64
-	time    int64
-	level   uint8
-	erases  bool     // erases in bulk, or changes how long messages are kept
-	actor   *Account // the account to which an activity change is attributed
-	subject *Message // the message whose activity changed
-	private bool     // only the caller can see the activity change
+	command       chat.Command
+	caller        *Account // nil for the leader or an unauthenticated client
+	result        chat.Result
+	message       *Message // the message that the entry created
+	changedCounts []unreadKey
+	term          uint64
+	time          int64
+	level         uint8
+	erases        bool     // erases in bulk, or changes how long messages are kept
+	actor         *Account // the account to which an activity change is attributed
+	activityOf    *Message // the message whose activity changed
+	private       bool     // only the caller can see the activity change
 	// knowableAt is set if the entry is missing evidence. A leader that had applied the log up to this index could have
 	// supplied it.
-	knowable uint64
+	knowableAt uint64
 
 	device chat.DeviceID   // the device that sent the command
 	invite chat.InviteHash // the invite sent with the command
 
-	regroups  bool           // changes a user group
-	mentioned *mentionedText // whom the text mentions; nil if not reported to readers
+	changesGroup bool           // changes a user group
+	mentioned    *mentionedText // whom the text mentions; nil if not reported to readers
 	// unreached names the members of mentioned user groups whom the text didn't reach, as reported to the sender.
 	unreached []string
 
@@ -149,7 +149,7 @@ type entry struct {
 }
 
 // unreadKey identifies an account's unread count in a conversation.
-type counter struct {
+type unreadKey struct {
 	account      *Account
 	conversation chat.ConversationID
 }
@@ -165,7 +165,7 @@ type outcome struct {
 	// action is the expected prefix of the audit log line, for erasure, bot, webhook and import commands, among others.
 	action  string
 	checker string // overrides the checker name for a wrong outcome
-	unheard bool   // the entry's message is not announced to anyone
+	silent  bool   // the entry's message is not announced to anyone
 }
 
 // Apply applies the next entry to the model, and compares the result with core's outcome.
@@ -178,7 +178,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 	*w = outcome{given, w.events[:0], w.endings[:0], w.closed[:0], w.lapsed[:0], w.files[:0], "", "", false}
 	m.entries = append(append(m.entries, make([]*entry, int(e.Index)-1-len(m.entries))...), w.entry)
 	open := m.warnings
-	warned := filter(when(len(open) > 0, m.accounts), (*Account).isWarned)
+	warned := filter(when(len(open) > 0, m.accounts), (*Account).getsWarnings)
 	if e.Numbered {
 		m.commandLevel = e.Level
 		w.result = m.fromDevice(e, got)
@@ -186,7 +186,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 		w.result = m.execute(e, nil, e.Command, got)
 	}
 	m.repeatWarnings(open, warned)
-	m.followAlerts(e.Command)
+	m.updateAlerts(e.Command)
 	for i := range w.events {
 		m.countChanged(m.Account(w.events[i].Account), w.events[i].Conversation)
 	}
@@ -196,7 +196,7 @@ func (m *Model) Apply(e *Entry, got *chat.Outcome) {
 		a.inDoubt.set(e.Index, a.InDoubt())
 		a.ownsNothing.set(e.Index, a.Suspended && m.Level() >= chat.Upkeep)
 	}
-	m.followEmails(e.Command)
+	m.updateEmails(e.Command)
 	m.compare(got)
 	m.compareMentions(got)
 	m.compareFiles(got)
@@ -220,19 +220,19 @@ func (m *Model) fromDevice(e *Entry, got *chat.Outcome) (r chat.Result) {
 	switch {
 	case d != nil && d.fenced.now() && !passesFence:
 		return refusal(chat.Fenced)
-	case e.hasWrongWay():
+	case e.hasWrongMethod():
 		r = refusal(chat.BadProof)
 	case forAdministrators(e.Command) && !d.Account.Admin():
 		r = refusal(chat.NotAdmin)
 	default:
-		r = m.withinDay(d, e.Command, func() chat.Result { return m.execute(e, d, e.Command, got) })
+		r = m.withDailyLimit(d, e.Command, func() chat.Result { return m.execute(e, d, e.Command, got) })
 	}
 	if _, sends := e.Command.(chat.Send); sends && r.Code == chat.OK {
 		r.Label = m.suspendedIn(m.Conversation(r.Conversation))
 	}
 	if d = m.Device(e.Device); d != nil && !d.fenced.now() && (!login || r.Code == chat.OK) {
 		d.leased = true
-		m.renew(d)
+		m.renewLease(d)
 	}
 	return r
 }
@@ -270,7 +270,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.Passwd:
 		return m.passwd(e, d, c)
 	case chat.DeleteAccount:
-		if code := m.refuseHolder(e, d); code != chat.OK {
+		if code := m.refuseReauth(e, d); code != chat.OK {
 			return refusal(code)
 		}
 		r := m.deleteAccount(by)
@@ -346,7 +346,7 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.emailCommand(d, c)
 	case chat.Schedule, chat.ChangeScheduled, chat.ManageScheduled, chat.HoldScheduled, chat.Fire, chat.TellWriter,
 		chat.ManageReminder, chat.Rewind:
-		return m.laterCommand(e, by, c, got)
+		return m.scheduleCommand(e, by, c, got)
 	case chat.SetNotify, chat.SetNotifyLevel, chat.AskPushKey, chat.SetPushKey, chat.Subscribe,
 		chat.Unsubscribe, chat.Notified:
 		return m.notifyCommand(d, c)
@@ -367,9 +367,9 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 	case chat.ChangeRoom:
 		return m.changeRoom(by, c)
 	case chat.Edit:
-		return m.revise(e, by, c, false)
+		return m.editMessage(e, by, c, false)
 	case chat.Unsend:
-		return m.revise(e, by, chat.Edit{In: c.In, Seq: c.Seq}, true)
+		return m.editMessage(e, by, chat.Edit{In: c.In, Seq: c.Seq}, true)
 	case chat.MarkRead:
 		return m.markRead(by, c, e.Evidence.Own, got.Result.Code == chat.Retry)
 	case chat.CleanRooms:
@@ -384,18 +384,18 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		if c.Admin && c.Guest {
 			return refusal(chat.NotAllowed)
 		}
-		return m.manage(by, c.Name, func(a *Account) {
+		return m.manageUser(by, c.Name, func(a *Account) {
 			m.setRole(a, c.Admin, c.Guest)
 			if !c.Admin {
 				m.dismissFromWarningRooms()
 			}
 		})
 	case chat.Suspend:
-		return m.manage(by, c.Name, m.suspend)
+		return m.manageUser(by, c.Name, m.suspend)
 	case chat.Resume:
-		return m.manage(by, c.Name, func(a *Account) {
+		return m.manageUser(by, c.Name, func(a *Account) {
 			a.Suspended = false
-			a.refused = nil
+			a.bannedEmails = nil
 		})
 	case chat.ResetPassword:
 		return m.setPassword(by, c.Name)
@@ -459,9 +459,9 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 			m.dismissFromWarningRooms()
 		}
 	case chat.Heard:
-		m.hear(c)
+		m.applyAcks(c)
 	case chat.Expire:
-		m.expire(c)
+		m.expireLeases(c)
 	case chat.CloseIdle:
 		m.closeIdle(c)
 	default:
@@ -480,9 +480,9 @@ func (m *Model) raise(level uint8) {
 	if m.Level() < chat.Rooms && level >= chat.Rooms {
 		m.beginRooms()
 	}
-	edited := func(v *Conversation) bool { return v.edited != 0 }
+	edited := func(v *Conversation) bool { return v.firstEdit != 0 }
 	if m.Level() < chat.Teams && level >= chat.Teams && first(m.conversations, edited) != nil {
-		m.requestWalk()
+		m.requestSweep()
 	}
 	if m.Level() < chat.Everyday && level >= chat.Everyday {
 		m.keepLegacy(level)
@@ -494,10 +494,10 @@ func (m *Model) raise(level uint8) {
 func (m *Model) compare(got *chat.Outcome) {
 	w := &m.want
 	differs := func(checker string, rule, is, want string) {
-		m.broken(cmp.Or(w.checker, checker), rule, "entry", m.entryText(m.at.Index), "got", is, "expected", want)
+		m.fail(cmp.Or(w.checker, checker), rule, "entry", m.entryText(m.at.Index), "got", is, "expected", want)
 	}
 	var message chat.Message
-	if w.message != nil && !w.unheard {
+	if w.message != nil && !w.silent {
 		message = w.message.Message
 	}
 	said := *cmp.Or(got.Message, &chat.Message{})
@@ -531,7 +531,7 @@ func (m *Model) compareEvents(got []chat.Event) {
 		is := slices.DeleteFunc(slices.Clone(got), ofOthers)
 		want := slices.DeleteFunc(slices.Clone(m.want.events), ofOthers)
 		if !slices.Equal(is, want) {
-			m.broken(cmp.Or(m.want.checker, ofFeed), "an entry gives a feed other events than it should",
+			m.fail(cmp.Or(m.want.checker, ofFeed), "an entry gives a feed other events than it should",
 				"entry", m.entryText(m.at.Index),
 				"feed", m.feedText(e.Account), "got", m.eventsText(is), "expected", m.eventsText(want))
 			return
@@ -540,7 +540,7 @@ func (m *Model) compareEvents(got []chat.Event) {
 }
 
 // versioned is a value with its full history, indexed by log position.
-type past[T comparable] []version[T]
+type versioned[T comparable] []version[T]
 
 type version[T comparable] struct {
 	since uint64
@@ -548,7 +548,7 @@ type version[T comparable] struct {
 }
 
 // at returns the value after the log has been applied up to pos, or the zero value if it had not been set by then.
-func (p past[T]) at(pos uint64) (value T) {
+func (p versioned[T]) at(pos uint64) (value T) {
 	for i := len(p) - 1; i >= 0; i-- {
 		if p[i].since <= pos {
 			return p[i].value
@@ -557,16 +557,16 @@ func (p past[T]) at(pos uint64) (value T) {
 	return value
 }
 
-func (p past[T]) now() T { return p.at(Now) }
+func (p versioned[T]) now() T { return p.at(Now) }
 
-func (p *past[T]) set(pos uint64, value T) {
+func (p *versioned[T]) set(pos uint64, value T) {
 	if p.now() != value {
 		*p = append(*p, version[T]{pos, value})
 	}
 }
 
 // changed returns the log position of the last change.
-func (p past[T]) changed() uint64 {
+func (p versioned[T]) changed() uint64 {
 	if len(p) == 0 {
 		return 0
 	}

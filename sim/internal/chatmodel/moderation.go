@@ -14,10 +14,10 @@ import (
 // report is one user's report of a message. Its span ends when the report is closed.
 type report struct {
 	span
-	of     *Message
-	by     *Account
-	date   int64
-	reason string
+	message *Message
+	by      *Account
+	date    int64
+	reason  string
 }
 
 func (m *Model) openReports(pos uint64) []*report {
@@ -27,15 +27,15 @@ func (m *Model) openReports(pos uint64) []*report {
 // Reported returns the messages that have open reports.
 func (m *Model) Reported() (list []*Message) {
 	for _, r := range m.openReports(Now) {
-		list = append(list, r.of)
+		list = append(list, r.message)
 	}
 	return list
 }
 
 // reported returns a message if it has an open report at a log position, and otherwise nil.
 func (m *Model) reported(id chat.ConversationID, seq, pos uint64) *Message {
-	return cmp.Or(first(m.openReports(pos), func(r *report) bool { return r.of.Conversation == id && r.of.Seq == seq }),
-		&report{}).of
+	return cmp.Or(first(m.openReports(pos), func(r *report) bool { return r.message.Conversation == id && r.message.Seq == seq }),
+		&report{}).message
 }
 
 // reportedIn returns a reported message if by is an administrator, who may name by ID a conversation that they can't
@@ -57,7 +57,7 @@ func (m *Model) closeReports(closes func(*report) bool) bool {
 }
 
 // readableMessage looks up a message that an account may read.
-func (m *Model) readable(by *Account, in chat.Where, seq uint64) (*Message, chat.Code) {
+func (m *Model) readableMessage(by *Account, in chat.Where, seq uint64) (*Message, chat.Code) {
 	v, code := m.Find(by, in, Now)
 	if code != chat.OK {
 		return nil, code
@@ -77,8 +77,8 @@ func refuseTextless(e *Entry, msg *Message) chat.Code {
 }
 
 // removableMessage looks up a message that an account may remove without a report.
-func (m *Model) removable(by *Account, c chat.RemoveMessage) (*Message, chat.Code) {
-	msg, code := m.readable(by, c.In, c.Seq)
+func (m *Model) removableMessage(by *Account, c chat.RemoveMessage) (*Message, chat.Code) {
+	msg, code := m.readableMessage(by, c.In, c.Seq)
 	if code != chat.OK {
 		return nil, code
 	}
@@ -89,7 +89,7 @@ func (m *Model) removable(by *Account, c chat.RemoveMessage) (*Message, chat.Cod
 }
 
 func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.Result {
-	msg, code := m.removable(by, c)
+	msg, code := m.removableMessage(by, c)
 	if reported := m.reportedIn(by, c.In, c.Seq); reported != nil && code != chat.OK {
 		m.observer.Met(coverage.RemovedForReport)
 		msg = reported
@@ -102,18 +102,18 @@ func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.
 		return refusal(code)
 	}
 	m.observer.Met(coverage.MessageRemoved)
-	m.closeReports(func(r *report) bool { return r.of == msg })
-	m.want.action = when(by.Admin(), "removed "+m.actionOn(msg))
+	m.closeReports(func(r *report) bool { return r.message == msg })
+	m.want.action = when(by.Admin(), "removed "+m.auditName(msg))
 	// The two members are notified as if the author had deleted the message.
 	if m.Conversation(msg.Conversation).IsDirect() {
 		m.want.actor = m.Account(msg.Author)
 	}
-	return m.rewrite(e, msg, Edit{remover: by})
+	return m.replaceText(e, msg, Edit{remover: by})
 }
 
 func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.Result {
 	const longestReason = 500
-	msg, code := m.readable(by, c.In, c.Seq)
+	msg, code := m.readableMessage(by, c.In, c.Seq)
 	if code == chat.OK {
 		code = cmp.Or(refuseTextless(e, msg), when(msg.Author == by.UID, chat.Yourself),
 			when(len(c.Reason) > longestReason, chat.TooLarge),
@@ -122,15 +122,15 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 	switch own := filter(m.openReports(Now), func(r *report) bool { return r.by == by }); {
 	case code != chat.OK:
 		return refusal(code)
-	case first(own, func(r *report) bool { return r.of == msg }) != nil:
+	case first(own, func(r *report) bool { return r.message == msg }) != nil:
 	case len(own) >= m.sizes.OwnReports:
 		return chat.Result{Code: chat.TooManyReports, Label: fmt.Sprint("own-reports=", m.sizes.OwnReports)}
 	case count(m.reports, func(r *report) bool { return r.has(Now) }) >= m.sizes.Reports:
 		return chat.Result{Code: chat.TooManyReports, Label: fmt.Sprint("reports=", m.sizes.Reports)}
 	default:
 		m.observer.Met(coverage.MessageReported)
-		if m.reported(msg.Conversation, msg.Seq, Now) == nil && first(m.accounts, (*Account).isWarned) != nil {
-			m.tellAdministrators(
+		if m.reported(msg.Conversation, msg.Seq, Now) == nil && first(m.accounts, (*Account).getsWarnings) != nil {
+			m.postWarning(
 				"A message was reported. The page has it under Administration, Reports; so has the command parley reports.",
 			)
 		}
@@ -145,13 +145,13 @@ func (m *Model) dismissReport(by *Account, c chat.DismissReport) chat.Result {
 		return refusal(chat.NoSuchReport)
 	}
 	m.observer.Met(coverage.ReportDismissed)
-	m.closeReports(func(r *report) bool { return r.of == msg })
-	m.want.action = "dismissed the reports on " + m.actionOn(msg)
+	m.closeReports(func(r *report) bool { return r.message == msg })
+	m.want.action = "dismissed the reports on " + m.auditName(msg)
 	return chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}
 }
 
 // auditName describes a message for the audit log.
-func (m *Model) actionOn(msg *Message) string {
+func (m *Model) auditName(msg *Message) string {
 	return fmt.Sprintf("message %d of %s in %s",
 		msg.Seq, m.authorName(msg.Author, Now), m.Conversation(msg.Conversation).nameForAll(Now))
 }
@@ -165,12 +165,12 @@ func (v *Conversation) nameForAll(pos uint64) string {
 }
 
 // isAudited reports whether a successful command must appear in the audit log, and whether it may.
-func (m *Model) recorded(cmd chat.Command) (must, may bool) {
+func (m *Model) isAudited(cmd chat.Command) (must, may bool) {
 	switch c := cmd.(type) {
 	case chat.ByOperator:
-		return m.recorded(c.Command)
+		return m.isAudited(c.Command)
 	case chat.Post:
-		return m.recorded(Carried(c))
+		return m.isAudited(Carried(c))
 	case chat.RemoveMessage, chat.DismissReport, chat.DeleteRoom, chat.EraseUser, chat.SetRetention, chat.SetRoomOption,
 		chat.Offboard, chat.TakeHook,
 		chat.CreateHook, chat.RevokeHook, chat.CreateBot, chat.SetBotToken, chat.RecordImport,
@@ -197,15 +197,15 @@ func (m *Model) recorded(cmd chat.Command) (must, may bool) {
 func (m *Model) compareAction(e *Entry, got *chat.Outcome) {
 	_, operated := e.Command.(chat.ByOperator)
 	byToken := !e.Numbered && !operated && m.want.caller != nil
-	must, may := m.recorded(e.Command)
+	must, may := m.isAudited(e.Command)
 	hasActor := e.Numbered || operated || byToken
 	if m.at.Level < chat.Teams || m.want.result.Code != chat.OK || !hasActor {
 		must = false
 		may = false
 	}
-	rows := written(got, "admin_action")
+	rows := writtenRows(got, "admin_action")
 	wrong := func(is string) {
-		m.broken(ofErasure, "an entry leaves another line in the record of actions than it should",
+		m.fail(ofErasure, "an entry leaves another line in the record of actions than it should",
 			"entry", m.entryText(m.at.Index), "got", is, "expected", m.want.action)
 	}
 	if len(rows) < when(must, 1) || len(rows) > when(may, 1) {

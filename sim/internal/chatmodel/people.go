@@ -59,7 +59,7 @@ func (m *Model) setProfile(by *Account, c chat.SetProfile) chat.Result {
 func (a *Account) Guest() bool { return a.guest.now() }
 
 // canSee reports whether account a may know that other exists at a log position.
-func (m *Model) sees(a, other *Account, pos uint64) bool {
+func (m *Model) canSee(a, other *Account, pos uint64) bool {
 	if !a.guest.at(pos) || a == other || direct(a, other, pos) != nil ||
 		first(m.rooms, func(v *Conversation) bool {
 			return v.Member(a, pos) != nil && v.Member(other, pos) != nil
@@ -71,19 +71,19 @@ func (m *Model) sees(a, other *Account, pos uint64) bool {
 }
 
 // findVisible is Named, restricted to the accounts that a can see.
-func (m *Model) seen(a *Account, name string, pos uint64) *Account {
+func (m *Model) findVisible(a *Account, name string, pos uint64) *Account {
 	other := m.Named(name, pos)
-	return when(other != nil && m.sees(a, other, pos), other)
+	return when(other != nil && m.canSee(a, other, pos), other)
 }
 
 func (m *Model) listPeople(a *Account, q replica.ListPeople, pos uint64) *replica.People {
 	names := strings.Split(q.Only, ",")
 	if q.Only == "" {
-		names = m.names(func(o *Account) bool { return o.has(pos) && o.key > lower(q.After) })
+		names = m.sortedNames(func(o *Account) bool { return o.has(pos) && o.key > lower(q.After) })
 	}
 	var list []chat.Person
 	for _, name := range names {
-		if o := m.seen(a, name, pos); o != nil {
+		if o := m.findVisible(a, name, pos); o != nil {
 			p := o.profile.at(pos)
 			list = append(list,
 				chat.Person{UID: o.UID, Name: o.Name, DisplayName: p.displayName, Title: p.title, Status: p.status,
@@ -109,7 +109,7 @@ func (v *Conversation) IsGroup() bool { return isGroupName(v.Name) }
 func (m *Model) group(a *Account, names string, pos uint64) ([]*Account, *Conversation, chat.Code) {
 	people := []*Account{a}
 	for name := range strings.SplitSeq(names, ",") {
-		people = append(people, m.seen(a, name, pos))
+		people = append(people, m.findVisible(a, name, pos))
 	}
 	if slices.Contains(people, nil) {
 		return nil, nil, chat.NoSuchUser
@@ -154,7 +154,7 @@ func (m *Model) refuseGroup(by *Account, people []*Account, c chat.Send) chat.Re
 	}
 	exceeds := func(limit string, more int) chat.Result {
 		return when(m.settings.reached(limit, m.Usage(limit, by, by, nil)+more-1),
-			m.settings.refusalBy(limit, chat.TooManyRooms))
+			m.settings.limitError(limit, chat.TooManyRooms))
 	}
 	r = cmp.Or(r, exceeds("max-added", len(people)-1), exceeds("cluster-memberships", len(people)))
 	return r
@@ -172,7 +172,7 @@ func (m *Model) openGroup(by *Account, people []*Account) *Conversation {
 	v := m.openRoom(groupName(people), true)
 	v.Creator = by
 	for _, a := range people {
-		m.admit(v, a).maker = by
+		m.addMembership(v, a).addedBy = by
 	}
 	return v
 }

@@ -29,21 +29,21 @@ func (s *Server) Replied(c Call, r *replica.Reply) {
 	switch {
 	case r.Class != session.Applied && r.Class != session.Rejected:
 	case c.Command != nil:
-		s.result(c, r)
+		s.checkResult(c, r)
 	case c.Bot:
-		s.answerToToken(c, r)
-	case s.answersAboutFile(c, r):
-	case asks[replica.PreviewForOperator](c):
-		s.previewed(nil, c.Query.(replica.PreviewForOperator).PreviewErasure, c, r)
+		s.checkTokenQuery(c, r)
+	case s.checkFileQuery(c, r):
+	case isQuery[replica.PreviewForOperator](c):
+		s.checkPreview(nil, c.Query.(replica.PreviewForOperator).PreviewErasure, c, r)
 	case c.Device != session.DeviceID{}:
-		s.answer(s.model.devices[chat.DeviceID(c.Device)], c, r)
-		s.showsFilesIn(r)
+		s.checkQuery(s.model.devices[chat.DeviceID(c.Device)], c, r)
+		s.checkFilesIn(r)
 	}
 }
 
 // checkResult checks that a reply has the result of the entry that it names. The session checker verifies that it names
 // the right entry.
-func (s *Server) result(c Call, r *replica.Reply) {
+func (s *Server) checkResult(c Call, r *replica.Reply) {
 	m := s.model
 	index := uint64(r.Pos.Index)
 	e := m.entry(index)
@@ -51,7 +51,7 @@ func (s *Server) result(c Call, r *replica.Reply) {
 		return
 	}
 	wrong := func(rule, got, want string) {
-		m.broken(ofAnswers, s.name+" "+rule, "entry", m.entryText(index), "got", got, "expected", want)
+		m.fail(ofAnswers, s.name+" "+rule, "entry", m.entryText(index), "got", got, "expected", want)
 	}
 	// The result of a first message warns if the recipient's name was reused. Only an older server, or one that no
 	// longer knows the device, may return a recorded warning about the sender instead.
@@ -59,28 +59,28 @@ func (s *Server) result(c Call, r *replica.Reply) {
 	hasWarning := want.Recreated != 0 && want.Seq != 0
 	if v, d := m.Conversation(want.Conversation), m.devices[chat.DeviceID(c.Device)]; hasWarning && !s.older &&
 		(d.has(s.applied) || r.Result != want) {
-		want.Recreated = warning(v, e.caller)
+		want.Recreated = namesakeDate(v, e.caller)
 	}
-	name := func(pos uint64) string { return when(r.Code == "" || r.Name != "", m.respelled(c, pos)) }
+	name := func(pos uint64) string { return when(r.Code == "" || r.Name != "", m.canonicalName(c, pos)) }
 	switch {
 	case r.Result != want:
 		wrong("answers a command with another result than its entry has", m.resultText(r.Result), m.resultText(want))
-	case e.knowable != 0 && e.knowable <= max(c.Told, c.Applied) && c.Only && !r.Replayed:
+	case e.knowableAt != 0 && e.knowableAt <= max(c.Told, c.Applied) && c.Only && !r.Replayed:
 		wrong("proposes a command without evidence, though it knew all that it needed when the call came",
 			cmp.Or(r.Code, "no mention"), "the evidence")
-	case !s.sometime(0, func(pos uint64) bool { return r.Name == name(pos) }):
+	case !s.holdsInStep(0, func(pos uint64) bool { return r.Name == name(pos) }):
 		wrong("tells a wrong spelling of a name", fmt.Sprintf("%q", r.Name), fmt.Sprintf("%q", name(s.applied)))
 	}
 }
 
 // namesakeDate returns the date for the name reuse warning that a gets with the first message of a direct conversation.
-func warning(v *Conversation, a *Account) int64 {
+func namesakeDate(v *Conversation, a *Account) int64 {
 	return when(v.Partner(a) != a, v.Partner(a).recreated)
 }
 
 // canonicalName returns the name of the account that a command refers to, if the command spells it differently and the
 // caller can see the account. Otherwise it returns "".
-func (m *Model) respelled(call Call, pos uint64) string {
+func (m *Model) canonicalName(call Call, pos uint64) string {
 	asked := ""
 	switch c := call.Command.(type) {
 	case chat.Send:
@@ -95,18 +95,18 @@ func (m *Model) respelled(call Call, pos uint64) string {
 	d := m.devices[chat.DeviceID(call.Device)]
 	a := m.Named(asked, pos)
 	spelledOtherwise := a != nil && a.Name != asked
-	if spelledOtherwise && (d == nil || !d.has(pos) || m.sees(d.Account, a, pos)) {
+	if spelledOtherwise && (d == nil || !d.has(pos) || m.canSee(d.Account, a, pos)) {
 		return a.Name
 	}
 	return ""
 }
 
 // checkQuery checks that a reply contains exactly what the device may see at the reply's log position.
-func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
+func (s *Server) checkQuery(d *Device, c Call, r *replica.Reply) {
 	m := s.model
 	pos := uint64(r.Pos.Index)
 	wrong := func(rule, got, want string) {
-		m.broken(ofAnswers, s.name+" "+rule, "query", m.queryText(d, c.Query, pos), "got", got, "expected", want)
+		m.fail(ofAnswers, s.name+" "+rule, "query", m.queryText(d, c.Query, pos), "got", got, "expected", want)
 	}
 	switch c.Query.(type) {
 	case replica.Barrier, replica.Require, replica.Operate, replica.Change:
@@ -118,7 +118,7 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 	}
 	// A preview is sent only when counting has finished, so the device may have lost access in between.
 	if q, ok := c.Query.(replica.PreviewErasure); ok && r.Preview != nil && (d.MayRead(pos) || d.MayRead(c.Applied)) {
-		s.previewed(d.Account, q, c, r)
+		s.checkPreview(d.Account, q, c, r)
 		return
 	}
 	if !d.MayRead(pos) {
@@ -135,14 +135,14 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 			want = m.directHistory(d.Account, q, pos, nil)
 		}
 	case replica.Typing:
-		s.typed(typing{q, d.ID}, pos)
+		s.checkTyping(typing{q, d.ID}, pos)
 	case replica.Search:
 		_, _, want.code = m.searchScope(d.Account, q, pos)
 	case replica.ListDevices, replica.ListAccounts, replica.ListAllRooms, replica.ListSettings, replica.ListReports,
 		replica.ListActions:
 		want.code = m.listRefusal(d, q, pos)
 	case replica.PreviewErasure:
-		s.previewed(d.Account, q, c, r)
+		s.checkPreview(d.Account, q, c, r)
 		return
 	case replica.ShowNotify, replica.ShowEmail, replica.ListErased: // never rejected
 	case replica.ListInvites:
@@ -159,7 +159,7 @@ func (s *Server) answer(d *Device, c Call, r *replica.Reply) {
 	} else if diff := s.difference(d, c, r, &want); diff != nil {
 		wrong("shows an account something else than it may see", diff.got, diff.want)
 	}
-	s.tellsMentionsIn(d.Account, r)
+	s.checkMentionsIn(d.Account, r)
 }
 
 // A difference describes the first mismatch between a response and the expected response.
@@ -217,28 +217,28 @@ func fields[T any](v *T) string { return describe.Value(v) }
 
 func moreText(more *bool) string { return fmt.Sprint("more follows: ", *more) }
 
-func asks[Q replica.Query](c Call) bool {
+func isQuery[Q replica.Query](c Call) bool {
 	_, ok := c.Query.(Q)
 	return ok
 }
 
-func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *difference {
+func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *response) *difference {
 	m := s.model
 	switch granted := want.code == chat.OK; {
 	case (r.Class == session.Applied) != granted,
-		(r.Found != nil) != (granted && (asks[replica.Search](c) || asks[replica.ListMessages](c))),
+		(r.Found != nil) != (granted && (isQuery[replica.Search](c) || isQuery[replica.ListMessages](c))),
 		(r.People == nil) != (want.people == nil), (r.Choices == nil) != (want.choices == nil),
-		(r.Invites != nil) != (granted && asks[replica.ListInvites](c)),
-		(r.Devices != nil) != (granted && asks[replica.ListDevices](c)),
-		(r.Accounts != nil) != (granted && asks[replica.ListAccounts](c)),
-		(r.Rooms != nil) != (granted && asks[replica.ListAllRooms](c)),
-		(r.Settings != nil) != (granted && asks[replica.ListSettings](c)),
-		(r.Notify != nil) != (granted && asks[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil),
+		(r.Invites != nil) != (granted && isQuery[replica.ListInvites](c)),
+		(r.Devices != nil) != (granted && isQuery[replica.ListDevices](c)),
+		(r.Accounts != nil) != (granted && isQuery[replica.ListAccounts](c)),
+		(r.Rooms != nil) != (granted && isQuery[replica.ListAllRooms](c)),
+		(r.Settings != nil) != (granted && isQuery[replica.ListSettings](c)),
+		(r.Notify != nil) != (granted && isQuery[replica.ShowNotify](c)), (r.Page == nil) != (want.page == nil),
 		(r.Thread == nil) != (want.thread == nil),
-		(r.Erased != nil) != (granted && asks[replica.ListErased](c)),
-		(r.Reports != nil) != (granted && asks[replica.ListReports](c)),
-		(r.Actions != nil) != (granted && asks[replica.ListActions](c)), r.Preview != nil,
-		(r.Email != nil) != (granted && asks[replica.ShowEmail](c)),
+		(r.Erased != nil) != (granted && isQuery[replica.ListErased](c)),
+		(r.Reports != nil) != (granted && isQuery[replica.ListReports](c)),
+		(r.Actions != nil) != (granted && isQuery[replica.ListActions](c)), r.Preview != nil,
+		(r.Email != nil) != (granted && isQuery[replica.ShowEmail](c)),
 		(r.Hooks == nil) != (want.hooks == nil),
 		(r.Factors == nil) != (want.factors == nil), (r.UserGroups == nil) != (want.userGroups == nil),
 		(r.Emoji == nil) != (want.emoji == nil), (r.Scheduled == nil) != (want.scheduled == nil),
@@ -279,14 +279,14 @@ func (s *Server) difference(d *Device, c Call, r *replica.Reply, want *answer) *
 		return cmp.Or(listsDiffer(r.People.List, want.people.List, fields),
 			differ(r.People.More, want.people.More, moreText))
 	case r.Thread != nil:
-		return despiteLosses(s.lostDuring(c, "reply", uint64(r.Thread.Conversation)), func(lost []uint64) *difference {
+		return allowingLosses(s.lostDuring(c, "reply", uint64(r.Thread.Conversation)), func(lost []uint64) *difference {
 			if lost == nil {
 				return s.threadDifference(d, c, r, want.thread)
 			}
 			return s.threadDifference(d, c, r,
 				m.history(d.Account, c.Query.(replica.History), uint64(r.Pos.Index), lost).thread)
 		})
-	case r.Found != nil && asks[replica.ListMessages](c):
+	case r.Found != nil && isQuery[replica.ListMessages](c):
 		return s.listDifference(d, c, r)
 	case r.Found != nil:
 		return s.foundDifference(d, c.Query.(replica.Search), r)
@@ -342,7 +342,7 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 		return differ(t.More, want.More, moreText)
 	}
 	// Servers add names and activities after reading the messages, so these may come from a later position.
-	diff := s.leastDifference(pos, func(pos uint64) *difference {
+	diff := s.differenceInStep(pos, func(pos uint64) *difference {
 		if diff := s.activitiesDifference(d, r, want.Messages, pos); diff != nil {
 			return diff
 		}
@@ -362,7 +362,7 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	// If an edit commits while a page is being read, the page moves to a later position but keeps its name reuse
 	// warning.
 	overtaken := slices.ContainsFunc(t.Messages, func(msg chat.Message) bool { return msg.Edited > c.Applied })
-	for at := pos; !m.warnsOf(t.Namesake, a, m.Account(t.Members[1]), at); at-- {
+	for at := pos; !m.isRightNamesake(t.Namesake, a, m.Account(t.Members[1]), at); at-- {
 		if !overtaken || at <= c.Applied {
 			return &difference{cmp.Or(unlessZero("a warning of a name that was deleted at %d", t.Namesake),
 				"no warning of a namesake"),
@@ -455,8 +455,8 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 			return h.Message.Index == entry
 		})
 	})
-	authors := m.authorsMeant(d.Account, q.From, pos)
-	notFrom, notIn, _ := m.leftOut(d.Account, q, pos)
+	authors := m.resolveAuthors(d.Account, q.From, pos)
+	notFrom, notIn, _ := m.searchExclusions(d.Account, q, pos)
 	isLeftOut := func(h replica.Hit) bool {
 		return slices.Contains(notFrom, h.Message.Author) || slices.Contains(notIn, h.Message.Conversation)
 	}
@@ -481,7 +481,7 @@ func (s *Server) foundDifference(d *Device, q replica.Search, r *replica.Reply) 
 		listsDiffer(x.Namesakes, authors[min(1, len(authors)):], fields), listsDiffer(x.Hidden, hidden, fields),
 		listsDiffer(x.NotFrom, notFrom, fields), listsDiffer(x.NotIn, notIn, fields),
 		differ(x.Aliases, q.Aliases, fields), differ(x.ExcludeForms, q.ExcludeForms, fields),
-		s.atSomeMoment(pos, func(at moment) *difference {
+		s.atSomeMoment(pos, func(at readMoment) *difference {
 			if !d.MayRead(at.pos) {
 				return &difference{"hits", "a refusal: the device was closed or fenced meanwhile"}
 			}

@@ -23,7 +23,7 @@ func isRoomName(name string) bool { return strings.HasPrefix(name, "#") }
 func (v *Conversation) IsGeneral() bool { return v.key.now() == general }
 
 // isSystemRoom reports whether the room belongs to the cluster, and so counts against no account's limits.
-func (v *Conversation) ofCluster() bool { return v.IsGeneral() || v.key.now() == warningRoom }
+func (v *Conversation) isSystemRoom() bool { return v.IsGeneral() || v.key.now() == warningRoom }
 
 // Active reports whether the conversation is a room or group DM that is not archived at a log position.
 func (v *Conversation) Active(pos uint64) bool {
@@ -42,11 +42,11 @@ func (v *Conversation) ManagedBy(a *Account, pos uint64) bool {
 
 // KnowsMakers reports whether servers know who created every room and membership, now and in future. They don't record
 // this below level Teams.
-func (m *Model) KnowsMakers() bool { return m.commandLevel >= chat.Teams && !m.olderRooms }
+func (m *Model) KnowsMakers() bool { return m.commandLevel >= chat.Teams && !m.hasLegacyRooms }
 
 // inviter returns the account that added the member, or nil if the member joined unaided or it is unknown.
 func (member *Membership) inviter() *Account {
-	return when(member.maker != member.Account, member.maker)
+	return when(member.addedBy != member.Account, member.addedBy)
 }
 
 // room looks up a room at a log position, without an access check. Only active rooms can be found by name.
@@ -74,7 +74,7 @@ func (m *Model) openRoom(name string, private bool) *Conversation {
 // beginRooms performs the upgrade to level Rooms. All existing messages count as read.
 func (m *Model) beginRooms() {
 	for _, v := range m.conversations {
-		v.beforeMarks = true
+		v.predatesRooms = true
 		for _, member := range v.Members {
 			member.read = v.Last()
 			m.recount(member)
@@ -92,7 +92,7 @@ func (m *Model) joinIfOpen(v *Conversation, a *Account) {
 	full := func(limit string) bool { return m.settings.reached(limit, m.Usage(limit, a, a, v)) }
 	mayJoin := v != nil && !v.Private && !a.Guest()
 	if mayJoin && !full("max-members") && !full("cluster-memberships") {
-		m.admit(v, a).maker = when(v.autoJoin.now(), a)
+		m.addMembership(v, a).addedBy = when(v.autoJoin.now(), a)
 	}
 }
 
@@ -130,8 +130,8 @@ func (m *Model) quotedAuthor(e *Entry, by *Membership, c chat.Send) *Account {
 		return nil
 	}
 	quoted := by.In.Messages[c.ReplyTo-1]
-	if !m.hasRead(e.Evidence.Message, by, quoted) {
-		m.want.knowable = max(m.want.knowable, m.level.changed())
+	if !m.hasEvidence(e.Evidence.Message, by, quoted) {
+		m.want.knowableAt = max(m.want.knowableAt, m.level.changed())
 		return nil
 	}
 	if quoted.Notice || quoted.Author == by.Account.UID {
@@ -144,9 +144,9 @@ func (m *Model) quotedAuthor(e *Entry, by *Membership, c chat.Send) *Account {
 func (m *Model) post(v *Conversation, by *Account, msg chat.Message) chat.Result {
 	r := m.write(v, by, msg)
 	for _, member := range v.Members {
-		if member.announced && member.fed == r.Seq-1 && m.hasSpace(member.Account) {
-			member.fed = r.Seq
-			m.tell(member.Account, v, chat.MessageEvent, r.Seq, r.Seq)
+		if member.announced && member.fedThrough == r.Seq-1 && m.hasSpace(member.Account) {
+			member.fedThrough = r.Seq
+			m.addEvent(member.Account, v, chat.MessageEvent, r.Seq, r.Seq)
 		}
 	}
 	return r
@@ -164,7 +164,7 @@ func (m *Model) createRoom(by *Account, c chat.ChangeRoom) chat.Result {
 	switch name := c.Room.Name; {
 	case by.Guest():
 		return refusal(chat.NotAllowed)
-	case !m.mayBeRoom(name):
+	case !m.isValidRoomName(name):
 		return refusal(chat.BadName)
 	case m.room(chat.Where{Name: name}, Now) != nil:
 		return refusal(chat.NameTaken)
@@ -177,7 +177,7 @@ func (m *Model) createRoom(by *Account, c chat.ChangeRoom) chat.Result {
 	v := m.openRoom(c.Room.Name, c.Private)
 	v.Creator = when(!v.IsGeneral(), by)
 	v.topic.set(m.at.Index, c.Topic)
-	m.admit(v, by).owner.set(m.at.Index, true)
+	m.addMembership(v, by).owner.set(m.at.Index, true)
 	return m.notice(v, by, createdNotice)
 }
 
@@ -188,7 +188,7 @@ func (m *Model) changeRoom(by *Account, c chat.ChangeRoom) chat.Result {
 	v := m.room(c.Room, Now)
 	user := by
 	if c.Op == chat.InviteMember || c.Op == chat.RemoveMember || c.Op == chat.SetMemberRole {
-		user = m.seen(by, c.User, Now)
+		user = m.findVisible(by, c.User, Now)
 	}
 	if code := m.refuseChange(v, by, user, c.Op); code != chat.OK {
 		return refusal(code)
@@ -245,13 +245,13 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 	case c.Op == chat.SetMemberRole:
 		m.setOwner(member, c.Owner)
 	case c.Op == chat.LeaveRoom || c.Op == chat.RemoveMember:
-		m.dismiss(member, user != by)
+		m.removeMember(member, user != by)
 		notice = cmp.Or(when(user == by, "left the room"), "removed "+user.Name)
 	case member == nil:
 		if refused := m.roomLimit(by, user, v); refused.Code != chat.OK {
 			return refused
 		}
-		m.olderRooms = m.olderRooms || m.at.Level < chat.Teams
+		m.hasLegacyRooms = m.hasLegacyRooms || m.at.Level < chat.Teams
 		if !user.Blocks(by, Now) {
 			m.addMember(v, user, when(m.at.Level >= chat.Teams, by))
 			notice = "added " + user.Name
@@ -263,7 +263,7 @@ func (m *Model) changeMember(v *Conversation, by, user *Account, c chat.ChangeRo
 		m.announce(v, by, notice)
 		r.Date = m.at.Date
 	} else if notice != "" {
-		m.showGuests(v, user)
+		m.pushGuestCount(v, user)
 	}
 	return r
 }
@@ -274,7 +274,7 @@ func (m *Model) announce(v *Conversation, by *Account, text string) {
 	for _, member := range v.Members {
 		if member.unread(Now) == 0 {
 			member.read = v.Last() + 1
-			member.older = 0
+			member.olderOwn = 0
 			m.recount(member)
 		}
 	}
@@ -282,30 +282,30 @@ func (m *Model) announce(v *Conversation, by *Account, text string) {
 }
 
 func (m *Model) addMember(v *Conversation, a, maker *Account) {
-	member := m.admit(v, a)
+	member := m.addMembership(v, a)
 	member.announced = false
-	member.maker = maker
+	member.addedBy = maker
 	if m.hasSpace(a) {
-		m.tellHeldBack(member)
+		m.addDeferredEvents(member)
 	}
 }
 
 func (m *Model) setOwner(member *Membership, owner bool) {
 	v := member.In
 	if member.owner.now() != owner && member.upToDate() && m.hasSpace(member.Account) {
-		m.tell(member.Account, v, cmp.Or(when(owner, chat.OwnerEvent), chat.MemberEvent), v.Last(), v.Last())
+		m.addEvent(member.Account, v, cmp.Or(when(owner, chat.OwnerEvent), chat.MemberEvent), v.Last(), v.Last())
 	}
 	member.owner.set(m.at.Index, owner)
 }
 
 // removeMember ends a membership. It adds an event to the feed only if the feed has the join event.
-func (m *Model) dismiss(member *Membership, removed bool) {
+func (m *Model) removeMember(member *Membership, removed bool) {
 	if v := member.In; member.announced {
 		if !member.upToDate() {
 			m.observer.Met(coverage.RoomLeftBehind)
 		}
-		m.tellHeldBack(member)
-		m.tell(member.Account, v, cmp.Or(when(removed, chat.RemovedEvent), chat.LeftEvent), v.Last(), v.Last())
+		m.addDeferredEvents(member)
+		m.addEvent(member.Account, v, cmp.Or(when(removed, chat.RemovedEvent), chat.LeftEvent), v.Last(), v.Last())
 	} else {
 		m.observer.Met(coverage.MembershipUntold)
 	}
@@ -321,7 +321,7 @@ func (m *Model) endMembership(member *Membership) {
 	a.rooms = filter(a.rooms, others)
 	if v.Creator == a && m.at.Level < chat.Teams {
 		v.Creator = nil
-		m.olderRooms = true
+		m.hasLegacyRooms = true
 	}
 	if v.IsGroup() && v.Active(Now) {
 		m.observer.Met(coverage.GroupArchived)
@@ -341,7 +341,7 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 		return r
 	}
 	wantsLiving := m.Named(c.Name, Now) != nil && !c.Deleted
-	meant := filter(m.bearers(c.Name), func(a *Account) bool { return a.Lives() == wantsLiving })
+	meant := filter(m.everNamed(c.Name), func(a *Account) bool { return a.Lives() == wantsLiving })
 	if len(meant) == 0 {
 		return refusal(chat.NoSuchUser)
 	}
@@ -356,7 +356,7 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 			r.Queued += when((v.IsGroup() && v.Active(Now)) || reader != nil, uint64(1))
 			continue
 		}
-		r.Discarded += m.dismissSilent(v.Members, m.sizes.Cleaned-
+		r.Discarded += m.removeSilent(v.Members, m.sizes.Cleaned-
 			int(r.Seq+r.Discarded), true, func(member *Membership) bool {
 			return member.invitedBy(meant)
 		})
@@ -365,7 +365,7 @@ func (m *Model) cleanRooms(c chat.CleanRooms) (r chat.Result) {
 }
 
 func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
-	meant := m.bearers(c.InvitedBy)
+	meant := m.everNamed(c.InvitedBy)
 	if c.InvitedBy != "" && len(meant) == 0 && !by.Guest() {
 		return refusal(chat.NoSuchUser)
 	}
@@ -376,7 +376,7 @@ func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 		return stays(member) && member.invitedBy(meant) && !member.hasWritten()
 	})
 	return chat.Result{Queued: uint64(spared),
-		Discarded: m.dismissSilent(by.rooms, m.sizes.Cleaned, false, func(member *Membership) bool {
+		Discarded: m.removeSilent(by.rooms, m.sizes.Cleaned, false, func(member *Membership) bool {
 			return (member.invitedBy(meant) && !stays(member)) || (c.InvitedBy == "" && !member.In.Active(Now))
 		})}
 }
@@ -384,7 +384,7 @@ func (m *Model) leaveRooms(by *Account, c chat.LeaveRooms) chat.Result {
 // createdBy reports whether one of the accounts is known to have created the room. If the creator left below level
 // Teams, this is known only for a room that contains nothing but the creator's notices of creating and archiving it.
 func (v *Conversation) createdBy(accounts []*Account) bool {
-	if v.Creator != nil || v.ofCluster() || v.Source != "" {
+	if v.Creator != nil || v.isSystemRoom() || v.Source != "" {
 		return slices.Contains(accounts, v.Creator)
 	}
 	founder := v.memberships[0].Account
@@ -396,16 +396,17 @@ func (v *Conversation) createdBy(accounts []*Account) bool {
 // invitedBy reports whether one of the accounts added the member. If the inviter is unknown, it assumes the room's
 // creator.
 func (member *Membership) invitedBy(accounts []*Account) bool {
-	return slices.Contains(accounts, member.inviter()) || (member.maker == nil && member.In.createdBy(accounts))
+	return slices.Contains(accounts, member.inviter()) || (member.addedBy == nil && member.In.createdBy(accounts))
 }
 
-// removeSilent ends up to most matching memberships whose members have written no message, and returns their number.
-func (m *Model) dismissSilent(list []*Membership, most int, removed bool, due func(*Membership) bool) uint64 {
+// removeSilent ends the matching memberships whose members have written no message, up to a maximum, and returns their
+// number.
+func (m *Model) removeSilent(list []*Membership, most int, removed bool, due func(*Membership) bool) uint64 {
 	list = filter(list, func(member *Membership) bool { return due(member) && !member.hasWritten() })
 	list = list[:min(len(list), most)]
 	for _, member := range list {
 		m.observer.Met(coverage.InvitationUndone)
-		m.dismiss(member, removed)
+		m.removeMember(member, removed)
 	}
 	return uint64(len(list))
 }

@@ -25,15 +25,15 @@ type Item struct {
 	people  []*Account // members of a group DM that didn't exist at scheduling time
 
 	span
-	to        string // the recipient's name at scheduling time
-	replyTo   uint64
-	placement chat.Placement
-	about     *Conversation
-	aboutSeq  uint64
-	created   int64
-	terms     past[Terms]
-	untold    news     // what the author has yet to be told
-	sentTexts []string // texts that were sent as messages
+	to            string // the recipient's name at scheduling time
+	replyTo       uint64
+	placement     chat.Placement
+	about         *Conversation
+	aboutSeq      uint64
+	created       int64
+	terms         versioned[Terms]
+	pendingNotice itemStatus // what the author has yet to be told
+	sentTexts     []string   // texts that were sent as messages
 
 	groups  []*UserGroup // user groups that the author mentioned
 	rewound bool         // rewound since it was last sent
@@ -53,14 +53,14 @@ type Terms struct {
 	lastDue int64
 	sentIn  chat.ConversationID
 	sentSeq uint64
-	leap    leap
+	leap    clockJump
 }
 
 // schedule is the cluster-wide state of scheduled items.
 type schedule struct {
-	items    []*Item // sorted by ID
-	debts    []*debt // pending notices, oldest first
-	hadDebts bool
+	items      []*Item      // sorted by ID
+	notices    []*dueNotice // pending notices, oldest first
+	hadNotices bool
 
 	confirmedAt    uint64 // index of the last restore confirmation
 	confirmedDate  int64  // date of the last restore confirmation
@@ -75,18 +75,18 @@ const (
 )
 
 // Items returns the existing items, sorted by ID.
-func (m *Model) Items() []*Item { return filter(m.later.items, (*Item).exists) }
+func (m *Model) Items() []*Item { return filter(m.scheduler.items, (*Item).exists) }
 
 // EverItems returns all items, including ended ones, sorted by ID.
-func (m *Model) EverItems() []*Item { return m.later.items }
+func (m *Model) EverItems() []*Item { return m.scheduler.items }
 
 // Item returns an existing or ended item, or nil.
 func (m *Model) Item(id chat.ScheduledID) *Item {
-	return first(m.later.items, func(it *Item) bool { return it.ID == id })
+	return first(m.scheduler.items, func(it *Item) bool { return it.ID == id })
 }
 
 func (m *Model) itemsOf(a *Account, pos uint64) []*Item {
-	return filter(m.later.items, func(it *Item) bool { return it.Writer == a && it.has(pos) })
+	return filter(m.scheduler.items, func(it *Item) bool { return it.Writer == a && it.has(pos) })
 }
 
 // At returns the item's terms at a log position.
@@ -123,10 +123,10 @@ func (m *Model) endItem(it *Item) {
 
 // endItemsOf ends the items of a deleted account.
 func (m *Model) endItemsOf(a *Account) {
-	m.later.debts = filter(m.later.debts, func(d *debt) bool { return d.to != a })
+	m.scheduler.notices = filter(m.scheduler.notices, func(d *dueNotice) bool { return d.to != a })
 	for _, it := range slices.Backward(m.itemsOf(a, Now)) {
 		m.observer.Met(coverage.ItemErased)
-		m.tellRoom(it)
+		m.notifyManagers(it)
 		it.until = m.at.Index
 		m.noteItemsChanged(a)
 	}
@@ -145,7 +145,7 @@ func (m *Model) dropStatusEnd(a *Account) {
 }
 
 // scheduleCommand runs a command about scheduled items. by is nil for the leader.
-func (m *Model) laterCommand(e *Entry, by *Account, cmd chat.Command, got *chat.Outcome) chat.Result {
+func (m *Model) scheduleCommand(e *Entry, by *Account, cmd chat.Command, got *chat.Outcome) chat.Result {
 	m.want.checker = ofLater
 	switch c := cmd.(type) {
 	case chat.Schedule:
@@ -163,13 +163,13 @@ func (m *Model) laterCommand(e *Entry, by *Account, cmd chat.Command, got *chat.
 	case chat.Fire:
 		return m.fire(e, c, got)
 	case chat.TellWriter:
-		m.tellWriter(m.Account(c.Account), got)
+		m.notifyAuthor(m.Account(c.Account), got)
 	}
 	return chat.Result{}
 }
 
 // hasValidFields reports whether a command sets only the fields that its kind allows.
-func fitsKind(c chat.Schedule) bool {
+func hasValidFields(c chat.Schedule) bool {
 	hasTarget := c.To != "" || c.ToUID != 0
 	isAbout := c.About != chat.Where{}
 	isPlain := c.ReplyTo == 0 && c.Placement == chat.InConversation && c.Files == ""
@@ -201,7 +201,7 @@ func isRepeat(r chat.Repeat) bool {
 // servers don't know.
 func (m *Model) refuseTime(e *Entry, kind chat.ScheduledKind, due int64, r chat.Repeat) chat.Result {
 	repeats := r != chat.Repeat{}
-	isUnknown := ZoneSpans(r.Zone, 0, 0) == nil || (r.Zone == newZone && e.Evidence.UnknownZone)
+	isUnknown := ZoneSpans(r.Zone, 0, 0) == nil || (r.Zone == patchyZone && e.Evidence.UnknownZone)
 	label := cmp.Or(when(repeats && (kind != chat.Reminder || !isRepeat(r)), "repeat"),
 		when(repeats && isUnknown, "zone"),
 		when(due <= m.at.Date, "past"), when(due > m.at.Date+furthestAhead, "max-ahead=366d"))
@@ -222,15 +222,15 @@ func (m *Model) refuseItemText(it *Item, body string) chat.Result {
 }
 
 // refuseAnotherItem checks one more item, with a text of the given length, against the limits.
-func (m *Model) refuseMore(a *Account, length int) chat.Result {
+func (m *Model) refuseAnotherItem(a *Account, length int) chat.Result {
 	exceeds := func(limit string, have []*Item) chat.Result {
-		return when(m.settings.reached(limit, len(have)), m.settings.refusalBy(limit, chat.TooManyScheduled))
+		return when(m.settings.reached(limit, len(have)), m.settings.limitError(limit, chat.TooManyScheduled))
 	}
 	return cmp.Or(exceeds("max-scheduled", m.itemsOf(a, Now)), exceeds("cluster-scheduled", m.Items()),
 		m.refuseBytes(a, length))
 }
 
-// refuseBytes checks whether an account's item texts may grow by more bytes.
+// refuseBytes checks whether an account's item texts may grow by the given number of bytes.
 func (m *Model) refuseBytes(a *Account, more int) chat.Result {
 	most := bytesPerItem * m.settings.limits["max-scheduled"]
 	for _, it := range m.itemsOf(a, Now) {
@@ -240,7 +240,7 @@ func (m *Model) refuseBytes(a *Account, more int) chat.Result {
 }
 
 func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result {
-	if !fitsKind(c) {
+	if !hasValidFields(c) {
 		return refusal(chat.BadSchedule)
 	}
 	if r := m.refuseTime(e, c.Kind, c.Due, c.Repeat); r.Code != chat.OK {
@@ -251,7 +251,7 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 		replyTo: c.ReplyTo, placement: c.Placement}
 	r := m.bindItem(e, it, c)
 	if replaces := c.Kind == chat.StatusEnd && m.statusEnd(by) != nil; r.Code == chat.OK && !replaces {
-		r = m.refuseMore(by, len(c.Body))
+		r = m.refuseAnotherItem(by, len(c.Body))
 	}
 	if r.Code != chat.OK {
 		return r
@@ -260,8 +260,8 @@ func (m *Model) scheduleItem(e *Entry, by *Account, c chat.Schedule) chat.Result
 		m.setProfile(by, chat.SetProfile{Parts: chat.ProfileStatus, Status: c.Body})
 	}
 	m.observer.Met(coverage.ItemScheduled)
-	m.metIf(by.IsProgram(), coverage.ItemScheduledByBot)
-	m.later.items = append(m.later.items, it)
+	m.markIf(by.IsProgram(), coverage.ItemScheduledByBot)
+	m.scheduler.items = append(m.scheduler.items, it)
 	it.groups = m.groupsNamed(c.Body)
 	m.holdFiles(it, c.Files)
 	m.setTerms(it, Terms{State: chat.Pending, Due: c.Due, Repeat: c.Repeat, Body: c.Body, Files: c.Files,
@@ -318,7 +318,7 @@ func (m *Model) bindTarget(e *Entry, it *Item, c chat.Send) chat.Result {
 	case isRoomName(c.To):
 		it.Room = m.room(chat.Where{Name: c.To}, Now)
 	case !isGroupName(c.To):
-		it.Partner = m.seen(by, c.To, Now)
+		it.Partner = m.findVisible(by, c.To, Now)
 		it.to = cmp.Or(it.Partner, &Account{}).Name
 		return m.refuseDirect(by, it.Partner, c)
 	default:
@@ -343,7 +343,7 @@ func (m *Model) holdFiles(it *Item, files chat.FileIDs) {
 	for _, id := range files.List() {
 		if f := m.File(id); f.item == nil {
 			f.item = it
-			f.named = m.at.Index
+			f.attachedAt = m.at.Index
 			m.touchFile(f)
 		}
 	}
@@ -356,7 +356,7 @@ func (m *Model) ownItem(by *Account, id chat.ScheduledID) *Item {
 		return nil
 	}
 	isGone := !it.exists() || it.At(Now).State == chat.SentLate
-	m.metIf(isGone && it.sentTexts != nil, coverage.ItemGone)
+	m.markIf(isGone && it.sentTexts != nil, coverage.ItemGone)
 	return when(!isGone, it)
 }
 
@@ -375,7 +375,7 @@ func (m *Model) changeItem(e *Entry, by *Account, c chat.ChangeScheduled) (r cha
 		r = m.refuseTime(e, it.Kind, c.Due, c.Repeat)
 		t = t.pendingAt(c.Due)
 		t.Repeat = c.Repeat
-		t.leap = leap{}
+		t.leap = clockJump{}
 	}
 	if newText {
 		_, code := m.filesOf(by, chat.Send{Body: c.Body, Files: c.Files}, it)
@@ -407,7 +407,7 @@ func (t Terms) pendingAt(due int64) Terms {
 // no effect.
 func (m *Model) reschedule(it *Item, t Terms) chat.Result {
 	t.Version = m.at.Index
-	it.untold = ""
+	it.pendingNotice = ""
 	m.setTerms(it, t)
 	return chat.Result{Seq: uint64(it.ID), Date: t.Due}
 }
@@ -430,7 +430,7 @@ func (m *Model) manageItem(e *Entry, by *Account, c chat.ManageScheduled, got *c
 			return r
 		}
 		m.observer.Met(coverage.ReminderPutOff)
-		t.leap = leap{}
+		t.leap = clockJump{}
 		return m.reschedule(it, t.pendingAt(c.Due))
 	case c.Op != chat.ReminderDone || (!it.IsOwnReminder() && !t.Repeats()):
 		return refusal(chat.BadSchedule)
@@ -438,7 +438,7 @@ func (m *Model) manageItem(e *Entry, by *Account, c chat.ManageScheduled, got *c
 		m.observer.Met(coverage.ReminderDone)
 		m.endItem(it)
 	default:
-		it.untold = ""
+		it.pendingNotice = ""
 		m.setTerms(it, t.pendingAt(t.Due))
 	}
 	return chat.Result{Seq: uint64(it.ID)}

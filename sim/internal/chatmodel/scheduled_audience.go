@@ -18,55 +18,57 @@ import (
 // send each dueNotice within the deadlines of the "later" checker.
 
 // dueNotice is a line that the servers must send to a user in a notice.
-type debt struct {
-	to    *Account
-	about *Item    // a placeholder item for a bot's or webhook's post
-	says  []string // what the line must contain
+type dueNotice struct {
+	to      *Account
+	about   *Item    // a placeholder item for a bot's or webhook's post
+	phrases []string // what the line must contain
 }
 
 // missNotice is the last notice that a bot's or webhook's post missed someone. It suppresses duplicates.
-type toldMiss struct {
+type missNotice struct {
 	text string
 	time int64
 }
 
-func (m *Model) owe(to []*Account, about *Item, says ...string) {
+func (m *Model) expectNotice(to []*Account, about *Item, says ...string) {
 	for _, a := range when(m.at.Level >= chat.Safeguards, to) {
-		m.later.debts = append(m.later.debts, &debt{a, about, says})
-		m.later.hadDebts = true
+		m.scheduler.notices = append(m.scheduler.notices, &dueNotice{a, about, says})
+		m.scheduler.hadNotices = true
 	}
 }
 
 // UsesScheduler reports whether the leader has ever had a scheduled item or a notice to process.
-func (m *Model) UsesScheduler() bool { return len(m.later.items) > 0 || m.later.hadDebts }
+func (m *Model) UsesScheduler() bool { return len(m.scheduler.items) > 0 || m.scheduler.hadNotices }
 
 // takeNotices removes and returns the lines that the account's next notice must contain.
-func (m *Model) takeDebts(a *Account) []*debt {
-	own := filter(m.later.debts, func(d *debt) bool { return d.to == a })
+func (m *Model) takeNotices(a *Account) []*dueNotice {
+	own := filter(m.scheduler.notices, func(d *dueNotice) bool { return d.to == a })
 	own = own[:min(len(own), linesInNotice)]
-	m.later.debts = filter(m.later.debts, func(d *debt) bool { return !slices.Contains(own, d) })
+	m.scheduler.notices = filter(m.scheduler.notices, func(d *dueNotice) bool { return !slices.Contains(own, d) })
 	return own
 }
 
 // checkNoticeLines checks that a notice ends with one matching line for each dueNotice.
-func (m *Model) checkPaid(debts []*debt, lines []string) {
+func (m *Model) checkNoticeLines(debts []*dueNotice, lines []string) {
 	for i, d := range debts {
 		line := lines[max(len(lines)-len(debts)+i, 0)]
-		if slices.ContainsFunc(d.says, func(words string) bool { return !strings.Contains(line, words) }) {
-			m.broken(ofLater, "a notice does not say what has become of something unattended",
+		if slices.ContainsFunc(d.phrases, func(words string) bool { return !strings.Contains(line, words) }) {
+			m.fail(ofLater, "a notice does not say what has become of something unattended",
 				"entry", m.entryText(m.at.Index), "item", m.ItemText(d.about),
-				"got", fmt.Sprintf("%q", line), "expected", fmt.Sprintf("a line with %q", d.says))
+				"got", fmt.Sprintf("%q", line), "expected", fmt.Sprintf("a line with %q", d.phrases))
 		}
 	}
 }
 
 // compareNotices checks that core intends to notify exactly the users who are due a notice.
-func (m *Model) compareUntold(s *chat.State) {
+func (m *Model) compareNotices(s *chat.State) {
 	var want []chat.UID
 	about := m.Awaiting(0)
 	for _, a := range when(about != nil, m.accounts) {
-		hasUntold := first(m.later.items, func(it *Item) bool { return it.Writer == a && it.exists() && it.untold != "" })
-		if hasUntold != nil || first(m.later.debts, func(d *debt) bool { return d.to == a }) != nil {
+		hasUntold := first(m.scheduler.items, func(it *Item) bool {
+			return it.Writer == a && it.exists() && it.pendingNotice != ""
+		})
+		if hasUntold != nil || first(m.scheduler.notices, func(d *dueNotice) bool { return d.to == a }) != nil {
 			want = append(want, a.UID)
 		}
 	}
@@ -75,10 +77,10 @@ func (m *Model) compareUntold(s *chat.State) {
 		return
 	}
 	why := ""
-	if d := first(m.later.debts, func(d *debt) bool { return !slices.Contains(got, d.to.UID) }); d != nil {
-		why = fmt.Sprintf("%s must read %q about %s", m.accountText(d.to.UID), d.says, m.ItemText(d.about))
+	if d := first(m.scheduler.notices, func(d *dueNotice) bool { return !slices.Contains(got, d.to.UID) }); d != nil {
+		why = fmt.Sprintf("%s must read %q about %s", m.accountText(d.to.UID), d.phrases, m.ItemText(d.about))
 	}
-	m.broken(ofLater, "other people are to be told of scheduled items than are responsible",
+	m.fail(ofLater, "other people are to be told of scheduled items than are responsible",
 		"entry", m.entryText(m.at.Index), "got", fmt.Sprint(got), "expected", fmt.Sprint(want), "because", why)
 }
 
@@ -133,13 +135,13 @@ func (m *Model) explainMissed(groups []*UserGroup, people []*Account, got *chat.
 	}
 	for _, a := range people {
 		switch mention, _ := got.Mentions.For(a.UID, cmp.Or(got.Message, &chat.Message{})); {
-		case a == author || !m.sees(author, a, Now):
+		case a == author || !m.canSee(author, a, Now):
 		case a.Suspended:
 			why = append(why, a.Name+" is suspended")
 		case v.Member(a, Now) == nil:
 			why = append(why, a.Name+" is not in the conversation")
 		case mention != chat.Mentioned && !a.Blocks(author, Now):
-			m.broken(ofLater, "an unattended message does not alert somebody whom it addresses, and nobody is told",
+			m.fail(ofLater, "an unattended message does not alert somebody whom it addresses, and nobody is told",
 				"entry", m.entryText(m.at.Index), "message", m.messageText(cmp.Or(got.Message, &chat.Message{})),
 				"missed", m.accountText(a.UID))
 		}
@@ -148,7 +150,7 @@ func (m *Model) explainMissed(groups []*UserGroup, people []*Account, got *chat.
 }
 
 // firstReasons returns the reasons that a notice line must contain: the first ten in alphabetical order.
-func spelledOut(why []string) []string {
+func firstReasons(why []string) []string {
 	why = slices.Compact(slices.Sorted(slices.Values(why)))
 	return why[:min(len(why), 10)]
 }
@@ -167,7 +169,7 @@ func (m *Model) checkAudience(it *Item, got *chat.Outcome) {
 	for _, name := range when(isRoom, m.namesIn(msg.Body)) {
 		if a := m.Named(name, Now); a != nil {
 			named = append(named, a)
-		} else if len(m.bearers(name)) > 0 && m.userGroup(name) == nil && !it.Writer.Guest() {
+		} else if len(m.everNamed(name)) > 0 && m.userGroup(name) == nil && !it.Writer.Guest() {
 			why = append(why, "the account "+name+" was deleted")
 		}
 	}
@@ -178,11 +180,11 @@ func (m *Model) checkAudience(it *Item, got *chat.Outcome) {
 	}
 	if why = append(why, m.explainMissed(groups, named, got)...); len(why) > 0 {
 		m.observer.Met(coverage.ItemMissedSomebody)
-		m.owe(m.responsibleIn(v, it.Writer), it, append(spelledOut(why), it.title())...)
+		m.expectNotice(m.responsibleIn(v, it.Writer), it, append(firstReasons(why), it.title())...)
 	}
 	if !it.Writer.IsProgram() && m.addressesWriter(it, v, groups) {
 		m.observer.Met(coverage.ItemAddressedWriter)
-		m.owe([]*Account{it.Writer}, it, it.title())
+		m.expectNotice([]*Account{it.Writer}, it, it.title())
 	}
 }
 
@@ -220,17 +222,17 @@ func (m *Model) checkPost(p *Program, got *chat.Outcome) {
 		return
 	}
 	v := m.Conversation(msg.Conversation)
-	says := append(spelledOut(why), p.Account.Name, v.Name)
-	if text := fmt.Sprint(says); text != p.toldMiss.text || m.at.Time-p.toldMiss.time >= day {
+	says := append(firstReasons(why), p.Account.Name, v.Name)
+	if text := fmt.Sprint(says); text != p.lastMissNotice.text || m.at.Time-p.lastMissNotice.time >= day {
 		m.observer.Met(coverage.PostMissedSomebody)
-		p.toldMiss = toldMiss{text, m.at.Time}
+		p.lastMissNotice = missNotice{text, m.at.Time}
 		post := &Item{ID: chat.ScheduledID(m.at.Index), Kind: chat.ScheduledMessage, Writer: p.Account, to: v.Name}
-		m.owe(m.responsibleIn(v, p.Account), post, says...)
+		m.expectNotice(m.responsibleIn(v, p.Account), post, says...)
 	}
 }
 
 // updateGroupMentions updates the items that mention a user group before it is renamed, or deleted if name is empty.
-func (m *Model) followGroup(g *UserGroup, name string) {
+func (m *Model) updateGroupMentions(g *UserGroup, name string) {
 	items := m.Items()
 	slices.SortStableFunc(items, func(x, y *Item) int { return cmp.Compare(x.Writer.UID, y.Writer.UID) })
 	for _, it := range when(lower(name) != lower(g.Name()), items) {
@@ -246,7 +248,7 @@ func (m *Model) followGroup(g *UserGroup, name string) {
 		it.groups = filter(it.groups, func(other *UserGroup) bool { return other != g })
 		if mayFollow {
 			m.observer.Met(coverage.ItemLostGroup)
-			m.owe(responsibleFor(it.Writer), it, it.title(), "@"+g.Name(), "will notify nobody")
+			m.expectNotice(responsibleFor(it.Writer), it, it.title(), "@"+g.Name(), "will notify nobody")
 		}
 	}
 }

@@ -16,13 +16,13 @@ import (
 // servers' clocks and the calendar.
 
 // itemStatus is the phrase that a notice must contain about an item.
-type news string
+type itemStatus string
 
 const (
-	wasLate    news = "was sent late"
-	wasNotSent news = "was not sent"
-	isHeld     news = "is held"
-	isInReview news = "is held for review"
+	wasLate    itemStatus = "was sent late"
+	wasNotSent itemStatus = "was not sent"
+	isHeld     itemStatus = "is held"
+	isInReview itemStatus = "is held for review"
 )
 
 // linesInNotice is the maximum number of items that one notice lists.
@@ -31,11 +31,11 @@ const linesInNotice = 5
 // Awaiting returns the first item that the leader must act on at a date, or nil. The item is either due or has a
 // pending notice.
 func (m *Model) Awaiting(date int64) (next *Item) {
-	if len(m.later.debts) > 0 {
-		return m.later.debts[0].about
+	if len(m.scheduler.notices) > 0 {
+		return m.scheduler.notices[0].about
 	}
-	since := func(it *Item) int64 { return cmp.Or(when[int64](it.untold != "", -1), it.At(Now).Due) }
-	for _, it := range m.later.items {
+	since := func(it *Item) int64 { return cmp.Or(when[int64](it.pendingNotice != "", -1), it.At(Now).Due) }
+	for _, it := range m.scheduler.items {
 		awaits := it.exists() && since(it) != 0 && since(it) <= date
 		if awaits && (next == nil || since(it) < since(next)) {
 			next = it
@@ -49,10 +49,10 @@ func (m *Model) SendRate() int { return m.settings.sendRate }
 
 // confirmItems applies a ConfirmRestore to the scheduled items.
 func (m *Model) confirmItems(epoch uint64) {
-	if len(m.Items()) > 0 && epoch != m.later.confirmedEpoch {
-		m.later.confirmedAt = m.at.Index
-		m.later.confirmedDate = m.at.Date
-		m.later.confirmedEpoch = epoch
+	if len(m.Items()) > 0 && epoch != m.scheduler.confirmedEpoch {
+		m.scheduler.confirmedAt = m.at.Index
+		m.scheduler.confirmedDate = m.at.Date
+		m.scheduler.confirmedEpoch = epoch
 	}
 }
 
@@ -64,7 +64,7 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 	t := it.At(Now)
 	isOutdated := !it.exists() || t.Version != c.Version || t.Due != c.Due
 	if isOutdated || t.Due == 0 || m.at.Date < t.Due {
-		m.metIf(t.Version != c.Version || (!it.exists() && it.sentTexts == nil), coverage.ItemOvertaken)
+		m.markIf(t.Version != c.Version || (!it.exists() && it.sentTexts == nil), coverage.ItemOvertaken)
 		return r
 	}
 	if it.Kind == chat.StatusEnd {
@@ -72,10 +72,10 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 		return m.setProfile(it.Writer, chat.SetProfile{Parts: chat.ProfileStatus})
 	}
 	inherited := t.Version <= c.Fork
-	released := m.later.confirmedAt > c.Fork && t.Due > m.later.confirmedDate
+	released := m.scheduler.confirmedAt > c.Fork && t.Due > m.scheduler.confirmedDate
 	after := t.pendingAt(when(t.Repeats(), c.Next))
 	after.lastDue = t.Due
-	after.leap = m.leapOf(it)
+	after.leap = m.clockJumpOf(it)
 	e.Evidence, _ = chat.DecodeEvidence([]byte(c.Evidence))
 	switch {
 	case t.Repeats() && c.Next <= m.at.Date:
@@ -84,14 +84,14 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 		m.observer.Met(coverage.ItemHeld)
 		after.State = chat.Held
 		m.setTerms(it, after)
-		it.report(isHeld)
+		it.queueNotice(isHeld)
 		if m.at.Level >= chat.Oversight && it.Writer.IsProgram() {
-			m.owe(responsibleFor(it.Writer), it, it.title(), string(isHeld))
+			m.expectNotice(responsibleFor(it.Writer), it, it.title(), string(isHeld))
 		}
 		return r
 	default:
 		r = m.refuseLeaver(it.Writer)
-		m.metIf(r.Code != chat.OK, coverage.ItemOfLeaver)
+		m.markIf(r.Code != chat.OK, coverage.ItemOfLeaver)
 	}
 	if r.Code == chat.OK {
 		r = m.deliver(e, it, got)
@@ -100,14 +100,14 @@ func (m *Model) fire(e *Entry, c chat.Fire, got *chat.Outcome) (r chat.Result) {
 	case chat.Retry:
 	case chat.OK:
 		m.observer.Met(coverage.ItemSent)
-		m.metIf(inherited, coverage.InheritedItemSent)
-		m.metIf(t.Repeats() && t.sentSeq != 0, coverage.ReminderRepeated)
+		m.markIf(inherited, coverage.InheritedItemSent)
+		m.markIf(t.Repeats() && t.sentSeq != 0, coverage.ReminderRepeated)
 		m.want.afterRewind = it.rewound
 		it.rewound = false
 		m.checkAudience(it, got)
-		m.sent(it, after, r, m.at.Date-t.Due > int64(m.sizes.LateAfterMs))
+		m.recordSent(it, after, r, m.at.Date-t.Due > int64(m.sizes.LateAfterMs))
 	default:
-		m.failed(it, after, r)
+		m.recordFailure(it, after, r)
 	}
 	return r
 }
@@ -117,16 +117,16 @@ const halfDayMs = dayMs / 2
 
 // clockJump is the range of dates over which the clocks may have jumped forward, taking a reminder with them. The zero
 // value means no jump.
-type leap struct{ from, to int64 }
+type clockJump struct{ from, to int64 }
 
 // clockJumpOf returns an item's clock jump after the entry has handled its current due time.
-func (m *Model) leapOf(it *Item) leap {
+func (m *Model) clockJumpOf(it *Item) clockJump {
 	t := it.At(Now)
-	if t.leap == (leap{}) {
+	if t.leap == (clockJump{}) {
 		isLeap := m.at.Level >= chat.Safeguards && t.Repeats() && m.at.Date >= t.Due+halfDayMs
-		return when(isLeap, leap{max(it.created, when(t.lastDue < t.Due, t.lastDue)), m.at.Date})
+		return when(isLeap, clockJump{max(it.created, when(t.lastDue < t.Due, t.lastDue)), m.at.Date})
 	}
-	return leap{t.leap.from, m.at.Date}
+	return clockJump{t.leap.from, m.at.Date}
 }
 
 // rewind takes the date and the next time from the leader, as fire does.
@@ -137,10 +137,10 @@ func (m *Model) rewind(c chat.Rewind) {
 	}
 	t := it.At(Now)
 	isCurrent := t.Version == c.Version && t.Due == c.Due && t.Due != 0
-	isBack := t.leap != leap{} && t.leap.from <= m.at.Date+halfDayMs && m.at.Date+halfDayMs <= t.leap.to
+	isBack := t.leap != clockJump{} && t.leap.from <= m.at.Date+halfDayMs && m.at.Date+halfDayMs <= t.leap.to
 	if isCurrent && isBack {
 		m.observer.Met(coverage.ReminderRewound)
-		t.leap = leap{}
+		t.leap = clockJump{}
 		t.Due = min(t.Due, max(c.Next, m.at.Date))
 		it.rewound = true
 		m.setTerms(it, t)
@@ -155,25 +155,25 @@ func (m *Model) SentAfterRewind() bool { return m.want.afterRewind }
 func (m *Model) ToldOnlyDebts() bool { return m.want.onlyDebts }
 
 func (m *Model) holdScheduled(by *Account, c chat.HoldScheduled) chat.Result {
-	a, code := m.devicesOf(c.Name, by, Now)
+	a, code := m.targetAccount(c.Name, by, Now)
 	if code != chat.OK {
 		return refusal(code)
 	}
 	held := m.holdItems(a, coverage.ItemHeldForReview)
 	m.want.action = when(held > 0 && a != by, "held the scheduled messages of "+a.Name)
 	others := filter(responsibleFor(a), func(holder *Account) bool { return holder != by })
-	m.oweHold(when(held > 0 && a.IsProgram(), others), a, coverage.BotHoldAnnounced)
+	m.expectHoldNotice(when(held > 0 && a.IsProgram(), others), a, coverage.BotHoldAnnounced)
 	return chat.Result{UID: a.UID, Discarded: held}
 }
 
 // expectHoldNotice requires that the given users are told how many of a bot's items are held for review, if any are.
-func (m *Model) oweHold(to []*Account, bot *Account, why plan.Mark) {
+func (m *Model) expectHoldNotice(to []*Account, bot *Account, why plan.Mark) {
 	held := filter(m.itemsOf(bot, Now), func(it *Item) bool {
 		return it.At(Now).State == chat.Held && it.At(Now).label == "review"
 	})
 	if m.at.Level >= chat.Oversight && len(held) > 0 && len(to) > 0 {
 		m.observer.Met(why)
-		m.owe(to, held[0], "the bot "+bot.Name+" ", fmt.Sprintf("held for review (%d in total)", len(held)))
+		m.expectNotice(to, held[0], "the bot "+bot.Name+" ", fmt.Sprintf("held for review (%d in total)", len(held)))
 	}
 }
 
@@ -187,7 +187,7 @@ func (m *Model) holdItems(a *Account, why plan.Mark) (held uint64) {
 			t.label = "review"
 			t.lastDue = before.Due
 			m.setTerms(it, t)
-			it.report(isInReview)
+			it.queueNotice(isInReview)
 			held++
 		}
 	}
@@ -209,19 +209,19 @@ func (m *Model) refuseLeaver(a *Account) chat.Result {
 }
 
 // queueNotice records what the item's author must be told. Bots get no notices.
-func (it *Item) report(what news) { it.untold = when(!it.Writer.IsProgram(), what) }
+func (it *Item) queueNotice(what itemStatus) { it.pendingNotice = when(!it.Writer.IsProgram(), what) }
 
 // recordFailure records a rejected delivery. t holds the terms for the next occurrence, which stays scheduled if the
 // error is transient.
-func (m *Model) failed(it *Item, t Terms, r chat.Result) {
+func (m *Model) recordFailure(it *Item, t Terms, r chat.Result) {
 	m.observer.Met(coverage.ItemFailed)
 	passes := r.Code == chat.QueueFull || r.Code == chat.DailyLimit
 	if isOldNews := passes && it.At(Now).State == chat.Failed; !isOldNews {
-		it.report(wasNotSent)
-		m.owe(when(it.Writer.IsProgram(), responsibleFor(it.Writer)), it, it.title(), string(wasNotSent), string(r.Code))
+		it.queueNotice(wasNotSent)
+		m.expectNotice(when(it.Writer.IsProgram(), responsibleFor(it.Writer)), it, it.title(), string(wasNotSent), string(r.Code))
 	}
 	if !passes {
-		m.tellRoom(it)
+		m.notifyManagers(it)
 	}
 	t.State = chat.Failed
 	t.Due = when(passes, t.Due)
@@ -231,19 +231,19 @@ func (m *Model) failed(it *Item, t Terms, r chat.Result) {
 }
 
 // recordSent records a successful delivery with result r. t holds the terms for the next occurrence.
-func (m *Model) sent(it *Item, t Terms, r chat.Result, late bool) {
+func (m *Model) recordSent(it *Item, t Terms, r chat.Result, late bool) {
 	it.sentTexts = append(it.sentTexts, t.Body)
 	t.sentIn = r.Conversation
 	t.sentSeq = r.Seq
 	if late {
 		m.observer.Met(coverage.ItemSentLate)
-		it.report(wasLate)
+		it.queueNotice(wasLate)
 	}
 	switch {
 	case it.IsOwnReminder():
 		t.State = chat.Reminded
 	case t.Repeats():
-	case it.untold == wasLate:
+	case it.pendingNotice == wasLate:
 		t.State = chat.SentLate
 		t.Body = ""
 		t.Files = ""
@@ -256,8 +256,8 @@ func (m *Model) sent(it *Item, t Terms, r chat.Result, late bool) {
 func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	r := m.deliver(e, it, got)
 	// Only a leader that has applied the item's entry knows what evidence to read.
-	if m.want.knowable != 0 {
-		m.want.knowable = max(m.want.knowable, it.since)
+	if m.want.knowableAt != 0 {
+		m.want.knowableAt = max(m.want.knowableAt, it.since)
 	}
 	if r.Code != chat.OK {
 		return r
@@ -267,8 +267,8 @@ func (m *Model) sendNow(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	if staysFailed := t.Repeats() && t.Due == 0 && !it.IsOwnReminder(); !staysFailed {
 		t = t.pendingAt(when(t.Repeats(), t.Due))
 	}
-	it.untold = ""
-	m.sent(it, t, r, false)
+	it.pendingNotice = ""
+	m.recordSent(it, t, r, false)
 	return r
 }
 
@@ -291,10 +291,10 @@ func (m *Model) deliver(e *Entry, it *Item, got *chat.Outcome) chat.Result {
 	m.want.caller = it.Writer
 	m.want.actor = it.Writer
 	m.want.delivers = it
-	r := m.withinDay(d, c, func() chat.Result { return m.execute(e, d, c, got) })
+	r := m.withDailyLimit(d, c, func() chat.Result { return m.execute(e, d, c, got) })
 	if r.Code == chat.OK {
-		m.metIf(c.Placement != chat.InConversation, coverage.ItemSentToThread)
-		m.metIf(c.Files != "", coverage.ItemSentWithFiles)
+		m.markIf(c.Placement != chat.InConversation, coverage.ItemSentToThread)
+		m.markIf(c.Files != "", coverage.ItemSentWithFiles)
 		r.Label = m.suspendedIn(m.Conversation(r.Conversation))
 	}
 	return r
@@ -328,7 +328,7 @@ func (m *Model) remind(it *Item, body string) chat.Result {
 		text += fmt.Sprintf(" about message %d with %s", it.aboutSeq, name)
 	}
 	text += unlessZero(": %s", body)
-	return m.withinDay(&Device{Account: it.Writer}, chat.Send{Body: text}, func() chat.Result {
+	return m.withDailyLimit(&Device{Account: it.Writer}, chat.Send{Body: text}, func() chat.Result {
 		m.observer.Met(coverage.OwnReminderSent)
 		return m.writeToSelf(it.Writer, text)
 	})
@@ -340,11 +340,11 @@ func (m *Model) writeToSelf(a *Account, text string) chat.Result {
 	if v == nil {
 		v = &Conversation{ID: chat.ConversationID(m.at.Index)}
 		m.conversations = append(m.conversations, v)
-		m.admit(v, a)
+		m.addMembership(v, a)
 	}
 	r := m.write(v, &Account{}, chat.Message{Body: text})
-	v.Member(a, Now).fed = r.Seq
-	m.tell(a, v, chat.MessageEvent, r.Seq, r.Seq)
+	v.Member(a, Now).fedThrough = r.Seq
+	m.addEvent(a, v, chat.MessageEvent, r.Seq, r.Seq)
 	r.Members = v.pair()
 	r.Sent = false
 	return r
@@ -361,9 +361,9 @@ func (m *Model) ownerOf(msg *Message) *Account {
 
 // notifyAuthor sends an account its pending notice. It uses core's wording, after checking that it contains everything
 // required.
-func (m *Model) tellWriter(a *Account, got *chat.Outcome) {
-	untold := filter(m.itemsOf(a, Now), func(it *Item) bool { return it.untold != "" })
-	debts := m.takeDebts(a)
+func (m *Model) notifyAuthor(a *Account, got *chat.Outcome) {
+	untold := filter(m.itemsOf(a, Now), func(it *Item) bool { return it.pendingNotice != "" })
+	debts := m.takeNotices(a)
 	if len(untold)+len(debts) == 0 {
 		return
 	}
@@ -371,22 +371,22 @@ func (m *Model) tellWriter(a *Account, got *chat.Outcome) {
 	m.observer.Met(coverage.WriterTold)
 	text := cmp.Or(got.Message, &chat.Message{}).Body
 	lines := strings.Split(text, "\n")
-	m.checkPaid(debts, lines)
+	m.checkNoticeLines(debts, lines)
 	for i, it := range untold {
 		want := fmt.Sprintf("Scheduled %s %d", cmp.Or(when(it.Kind == chat.Reminder, "reminder"), "message"), it.ID)
 		isNamed := i < len(lines) && (strings.HasPrefix(lines[i], want+" ") || strings.HasPrefix(lines[i], want+","))
-		isTold := isNamed && strings.Contains(lines[i], string(it.untold))
+		isTold := isNamed && strings.Contains(lines[i], string(it.pendingNotice))
 		if i == linesInNotice {
 			want = fmt.Sprintf("And %d more.", len(untold)-i)
 			isTold = slices.Contains(lines, want)
 		}
 		if i <= linesInNotice && !isTold {
-			m.broken(ofLater, "a writer is not told what has become of a scheduled item",
+			m.fail(ofLater, "a writer is not told what has become of a scheduled item",
 				"entry", m.entryText(m.at.Index),
 				"item", m.ItemText(it), "got", fmt.Sprintf("%q", text), "expected",
 				fmt.Sprintf("a line that begins with %q", want))
 		}
-		it.untold = ""
+		it.pendingNotice = ""
 		if it.At(Now).State == chat.SentLate {
 			m.endItem(it)
 		}

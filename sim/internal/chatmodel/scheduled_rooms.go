@@ -32,12 +32,12 @@ func (it *Item) isManagedBy(a *Account, pos uint64) bool {
 
 // listRoomReminders returns a room's reminders without their texts. It identifies the last message only to users who
 // may read it.
-func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos uint64) answer {
+func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos uint64) response {
 	only := m.room(q.Room, pos)
 	if q.Room != (chat.Where{}) && (only == nil || (!only.readableBy(a, pos) && !only.ManagedBy(a, pos))) {
-		return answer{code: chat.NoSuchRoom}
+		return response{code: chat.NoSuchRoom}
 	}
-	items, more := pageOf(filter(m.later.items, func(it *Item) bool {
+	items, more := pageOf(filter(m.scheduler.items, func(it *Item) bool {
 		return it.ID > q.After && (only == nil || it.Room == only) && it.isManagedBy(a, pos)
 	}), q.Limit, 100, 500)
 	list := &replica.ScheduledList{More: more}
@@ -56,7 +56,7 @@ func (m *Model) listRoomReminders(a *Account, q replica.ListRoomReminders, pos u
 		m.observer.Met(coverage.RoomReminderListed)
 		list.List = append(list.List, s)
 	}
-	return answer{scheduled: list}
+	return response{scheduled: list}
 }
 
 func (m *Model) manageReminder(e *Entry, by *Account, c chat.ManageReminder) (r chat.Result) {
@@ -84,7 +84,7 @@ func (m *Model) manageReminder(e *Entry, by *Account, c chat.ManageReminder) (r 
 		return refusal(chat.BadSchedule)
 	}
 	if r.Code == chat.OK && it.Writer != by {
-		m.owe(responsibleFor(it.Writer), it, it.title(), did+by.Name)
+		m.expectNotice(responsibleFor(it.Writer), it, it.title(), did+by.Name)
 	}
 	return r
 }
@@ -122,11 +122,11 @@ func (m *Model) takeOver(e *Entry, by *Account, old *Item, c chat.ManageReminder
 }
 
 // notifyManagers tells a room's managers that a reminder has stopped without its author cancelling it.
-func (m *Model) tellRoom(it *Item) {
+func (m *Model) notifyManagers(it *Item) {
 	if it.BelongsToRoom(Now) {
-		m.metIf(m.at.Level >= chat.Safeguards, coverage.RoomReminderStopped)
+		m.markIf(m.at.Level >= chat.Safeguards, coverage.RoomReminderStopped)
 		others := filter(m.managers(it.Room), func(a *Account) bool { return a != it.Writer })
-		m.owe(others, it, it.title(), fmt.Sprintf("%s, set by %s, has stopped", it.Room.Name, it.Writer.Name))
+		m.expectNotice(others, it, it.title(), fmt.Sprintf("%s, set by %s, has stopped", it.Room.Name, it.Writer.Name))
 	}
 }
 

@@ -14,22 +14,22 @@ import (
 // One step may apply many entries, so output without its own log position must be correct at some position within the
 // step.
 type Server struct {
-	model           *Model
-	older           bool // the server runs the previous version
-	acks            Acknowledgements
-	name            string
-	before, applied uint64 // applied index before and after the current step
-	feeds           []*subscription
-	searches        []*search
-	fetches         []fetch // outstanding store reads
-	fetched         fetch   // the read that the current step completes, or zero
-	losses          []loss
+	model                  *Model
+	older                  bool // the server runs the previous version
+	acks                   Acknowledgements
+	name                   string
+	appliedBefore, applied uint64 // applied index before and after the current step
+	feeds                  []*watchedFeed
+	searches               []*search
+	fetches                []fetch // outstanding store reads
+	fetched                fetch   // the read that the current step completes, or zero
+	losses                 []lostRow
 
-	steps   uint64
-	out     *replica.Output // output of the current step
-	heard   *replica.Typist // received from a peer in the current step
-	typings []typing
-	typists []chat.UID // the sender of each Typing request that was due for forwarding
+	steps      uint64
+	out        *replica.Output // output of the current step
+	peerTypist *replica.Typist // received from a peer in the current step
+	typings    []typing
+	typists    []chat.UID // the sender of each Typing request that was due for forwarding
 }
 
 // fetch is a store read, with the applied indexes before and after the step that issued it.
@@ -39,36 +39,36 @@ type fetch struct{ id, before, applied uint64 }
 // store read (asked). A server reads edits only for conversations that have any at asked. It therefore misses a
 // conversation's first edit if that commits during the read, as if it had responded slightly earlier. The same applies
 // to the first activity.
-type moment struct{ pos, asked uint64 }
+type readMoment struct{ pos, asked uint64 }
 
-func (at moment) text(v *Conversation, said *Message) chat.Message {
-	if present := said.At(at.pos); v.edited <= at.asked || present.AuthorErased {
+func (at readMoment) text(v *Conversation, said *Message) chat.Message {
+	if present := said.At(at.pos); v.firstEdit <= at.asked || present.AuthorErased {
 		return present
 	}
 	return said.Message
 }
 
 // atSomeMoment is differenceInStep for output that contains message texts.
-func (s *Server) atSomeMoment(since uint64, at func(moment) *difference) *difference {
-	return s.leastDifference(since, func(pos uint64) *difference {
-		diff := at(moment{pos, pos})
+func (s *Server) atSomeMoment(since uint64, at func(readMoment) *difference) *difference {
+	return s.differenceInStep(since, func(pos uint64) *difference {
+		diff := at(readMoment{pos, pos})
 		for asked := max(since, s.fetched.before); diff != nil && asked <= s.fetched.applied; asked++ {
-			diff = when(at(moment{pos, asked}) != nil, diff)
+			diff = when(at(readMoment{pos, asked}) != nil, diff)
 		}
 		return diff
 	})
 }
 
 // watchedFeed is a feed that a client has requested.
-type subscription struct {
+type watchedFeed struct {
 	replica.Attach
-	device  *Device      // nil until the feed is granted
-	granted uint64       // log position at which the feed was granted
-	pushed  uint64       // number of the last event pushed
-	acked   acknowledged // acknowledgements that must reach the log
+	device  *Device  // nil until the feed is granted
+	granted uint64   // log position at which the feed was granted
+	pushed  uint64   // number of the last event pushed
+	acked   ackState // acknowledgements that must reach the log
 
-	grantedIn    uint64 // the step in which the feed was granted
-	toldActivity uint64 // log position of the last activity push
+	grantStep    uint64 // the step in which the feed was granted
+	lastActivity uint64 // log position of the last activity push
 }
 
 // Watch starts observing a new incarnation of the named server.
@@ -79,48 +79,48 @@ func (m *Model) Watch(name string, older bool, acks Acknowledgements) *Server {
 // Stepped checks a step after which the server has applied the log up to applied. Call Replied afterwards for each of
 // the step's replies.
 func (s *Server) Stepped(in replica.Input, out *replica.Output, applied uint64) {
-	s.before = min(s.applied, applied)
+	s.appliedBefore = min(s.applied, applied)
 	s.applied = applied
 	s.steps++
 	s.out = out
-	s.took(in)
+	s.recordInput(in)
 	for i := range out.Fetches {
-		s.fetches = append(s.fetches, fetch{out.Fetches[i].ID, s.before, applied})
+		s.fetches = append(s.fetches, fetch{out.Fetches[i].ID, s.appliedBefore, applied})
 	}
 	for _, match := range out.Matches {
 		s.searches = append(filter(s.searches, func(x *search) bool { return x.Words != match.Words }),
 			&search{Match: match})
 	}
 	for i := range out.Attached {
-		s.attached(&out.Attached[i])
+		s.checkAttached(&out.Attached[i])
 	}
 	for i := range out.Pushes {
-		s.pushed(&out.Pushes[i])
+		s.checkPush(&out.Pushes[i])
 	}
 	for i := range out.Closings {
-		s.closed(&out.Closings[i])
+		s.checkClosing(&out.Closings[i])
 	}
 	for i := range out.Sends {
 		if t := out.Sends[i].Typist; t != nil {
-			s.passesOn(t)
+			s.checkTypistSource(t)
 		}
 	}
-	if s.heard != nil {
-		s.toldTypist(s.heard, s.before)
+	if s.peerTypist != nil {
+		s.checkTypistSent(s.peerTypist, s.appliedBefore)
 	}
-	if applied > s.before {
+	if applied > s.appliedBefore {
 		for _, f := range s.feeds {
-			s.goesOn(f)
+			s.checkOpenFeed(f)
 		}
 	}
 }
 
-func (s *Server) took(in replica.Input) {
+func (s *Server) recordInput(in replica.Input) {
 	s.fetched = fetch{}
-	s.heard = nil
+	s.peerTypist = nil
 	switch in := in.(type) {
 	case replica.Peer:
-		s.heard = in.Message.Typist
+		s.peerTypist = in.Message.Typist
 	case replica.Calls:
 		for i := range in.List {
 			if q, ok := in.List[i].Query.(replica.Typing); ok {
@@ -133,13 +133,13 @@ func (s *Server) took(in replica.Input) {
 			s.fetches = slices.Delete(s.fetches, i, i+1)
 		}
 	case replica.Attach:
-		s.feeds = append(s.feeds, &subscription{Attach: in})
+		s.feeds = append(s.feeds, &watchedFeed{Attach: in})
 	case replica.Ack:
-		s.acknowledged(&in)
+		s.recordAck(&in)
 	case replica.Detach:
-		s.feeds = slices.DeleteFunc(s.feeds, func(f *subscription) bool { return f.Conn == in.Conn && f.Sub == in.Sub })
+		s.feeds = slices.DeleteFunc(s.feeds, func(f *watchedFeed) bool { return f.Conn == in.Conn && f.Sub == in.Sub })
 	case replica.Hangup:
-		s.feeds = slices.DeleteFunc(s.feeds, func(f *subscription) bool { return f.Conn == in.Conn })
+		s.feeds = slices.DeleteFunc(s.feeds, func(f *watchedFeed) bool { return f.Conn == in.Conn })
 	case replica.Matched:
 		if x := first(s.searches, func(x *search) bool { return x.Match.ID == in.ID }); x != nil {
 			x.Matched = in
@@ -148,8 +148,8 @@ func (s *Server) took(in replica.Input) {
 }
 
 // differenceInStep returns nil if there is no difference at some position of the step that is at least since.
-func (s *Server) leastDifference(since uint64, at func(pos uint64) *difference) (diff *difference) {
-	for pos := max(since, s.before); pos <= max(since, s.applied); pos++ {
+func (s *Server) differenceInStep(since uint64, at func(pos uint64) *difference) (diff *difference) {
+	for pos := max(since, s.appliedBefore); pos <= max(since, s.applied); pos++ {
 		if diff = at(pos); diff == nil {
 			break
 		}
@@ -157,24 +157,24 @@ func (s *Server) leastDifference(since uint64, at func(pos uint64) *difference) 
 	return diff
 }
 
-func (s *Server) sometime(since uint64, holds func(pos uint64) bool) bool {
-	return s.leastDifference(since, func(pos uint64) *difference { return when(!holds(pos), &difference{}) }) == nil
+func (s *Server) holdsInStep(since uint64, holds func(pos uint64) bool) bool {
+	return s.differenceInStep(since, func(pos uint64) *difference { return when(!holds(pos), &difference{}) }) == nil
 }
 
-func (s *Server) feed(conn replica.Conn, sub uint64, granted bool) *subscription {
-	return first(s.feeds, func(f *subscription) bool {
+func (s *Server) feed(conn replica.Conn, sub uint64, granted bool) *watchedFeed {
+	return first(s.feeds, func(f *watchedFeed) bool {
 		return f.Conn == conn && f.Sub == sub && (f.device != nil) == granted
 	})
 }
 
-func (s *Server) wrongFeed(f *subscription, rule string, pos uint64, got, want string) {
+func (s *Server) wrongFeed(f *watchedFeed, rule string, pos uint64, got, want string) {
 	m := s.model
-	m.broken(ofFeed, s.name+" "+rule, "entry", m.entryText(pos), "device", m.deviceText(chat.DeviceID(f.Device)), "got",
+	m.fail(ofFeed, s.name+" "+rule, "entry", m.entryText(pos), "device", m.deviceText(chat.DeviceID(f.Device)), "got",
 		got, "expected", want)
 }
 
 // checkAttached checks that a feed starts at the requested event, unless the servers have already dropped it.
-func (s *Server) attached(a *replica.Attached) {
+func (s *Server) checkAttached(a *replica.Attached) {
 	m := s.model
 	f := s.feed(a.Conn, a.Sub, false)
 	pos := uint64(a.Pos.Index)
@@ -201,18 +201,18 @@ func (s *Server) attached(a *replica.Attached) {
 	}
 	f.device = d
 	f.granted = pos
-	f.grantedIn = s.steps
+	f.grantStep = s.steps
 	f.pushed = a.After
 	// Starting a feed after an event implicitly acknowledges that event.
 	s.acks.of(d.ID).add(a.After, nil)
 }
 
 // supports reports whether the feed's client is new enough to receive the state of a conversation.
-func (f *subscription) knows(v *Conversation) bool { return f.Level >= chat.Teams || !v.IsGroup() }
+func (f *watchedFeed) supports(v *Conversation) bool { return f.Level >= chat.Teams || !v.IsGroup() }
 
 // ending returns the index of the first entry that ends a granted feed, and the reason. The index is 0 if there is
 // none.
-func (f *subscription) ending() (uint64, chat.Ending) {
+func (f *watchedFeed) ending() (uint64, chat.Ending) {
 	for _, end := range f.device.endings {
 		if end.since > f.granted {
 			return end.since, end.value
@@ -222,10 +222,10 @@ func (f *subscription) ending() (uint64, chat.Ending) {
 }
 
 // checkClosing checks that a feed is closed for the true reason. A server may always redirect the client elsewhere.
-func (s *Server) closed(c *replica.Closing) {
+func (s *Server) checkClosing(c *replica.Closing) {
 	f := cmp.Or(s.feed(c.Conn, c.Sub, true), s.feed(c.Conn, c.Sub, false))
 	pos := uint64(c.Pos.Index)
-	s.feeds = slices.DeleteFunc(s.feeds, func(other *subscription) bool { return other == f })
+	s.feeds = slices.DeleteFunc(s.feeds, func(other *watchedFeed) bool { return other == f })
 	switch {
 	case f == nil, c.Why == replica.Resume, c.Why == replica.OtherHistory, c.Why == replica.NoSession:
 	case f.device == nil:
@@ -245,24 +245,24 @@ func (s *Server) closed(c *replica.Closing) {
 
 // checkOpenFeed checks a feed that is still open after a step that applied entries. The feed must not have ended, and
 // must have received all new counts and activities.
-func (s *Server) goesOn(f *subscription) {
+func (s *Server) checkOpenFeed(f *watchedFeed) {
 	if f.device == nil {
 		return
 	}
 	if at, end := f.ending(); at != 0 && at <= s.applied {
 		s.wrongFeed(f, "keeps a feed open that has ended", at, endText(0, ""), endText(end.Reason, end.By))
 	}
-	s.toldActivities(f)
-	s.toldNotifyChanges(f)
-	s.toldItemChanges(f)
-	s.toldErasures(f)
-	s.toldUserGroups(f)
-	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Reads; pos++ {
-		for _, c := range cmp.Or(s.model.entry(pos), &entry{}).changed {
+	s.checkActivitiesSent(f)
+	s.checkNotifyPushes(f)
+	s.checkItemPushes(f)
+	s.checkErasurePushes(f)
+	s.checkGroupPushes(f)
+	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Reads; pos++ {
+		for _, c := range cmp.Or(s.model.entry(pos), &entry{}).changedCounts {
 			tells := func(p *replica.Push) bool {
 				return p.Read != nil && p.Read.ID == c.conversation && uint64(p.Pos.Index) == pos
 			}
-			if c.account == f.device.Account && f.knows(s.model.Conversation(c.conversation)) && !s.pushes(f, tells) {
+			if c.account == f.device.Account && f.supports(s.model.Conversation(c.conversation)) && !s.hasPush(f, tells) {
 				s.wrongFeed(f, "does not tell a device a new unread count",
 					pos, "nothing", "the count of "+s.model.conversationText(c.conversation))
 			}
@@ -270,7 +270,7 @@ func (s *Server) goesOn(f *subscription) {
 	}
 }
 
-func (s *Server) pushed(p *replica.Push) {
+func (s *Server) checkPush(p *replica.Push) {
 	m := s.model
 	f := s.feed(p.Conn, p.Sub, true)
 	pos := uint64(p.Pos.Index)
@@ -283,7 +283,7 @@ func (s *Server) pushed(p *replica.Push) {
 		s.wrongFeed(f, "pushes to a feed that has ended", at, fmt.Sprint("news of entry ", pos), "nothing")
 	}
 	if p.Activity != nil {
-		s.pushedActivity(f, p.Activity, pos)
+		s.checkActivityPush(f, p.Activity, pos)
 		return
 	}
 	if p.NotifyChanged {
@@ -293,7 +293,7 @@ func (s *Server) pushed(p *replica.Push) {
 		return
 	}
 	if p.UserGroupsChanged {
-		if !m.hearsOfUserGroups(f, pos) {
+		if !m.wantsGroupPush(f, pos) {
 			s.wrongFeed(f, "tells a device of user groups when that is not due", pos, "a push", "nothing")
 		}
 		return
@@ -305,7 +305,7 @@ func (s *Server) pushed(p *replica.Push) {
 		return
 	}
 	if p.Typist != nil {
-		s.pushedTypist(f, p.Typist, pos)
+		s.checkTypistPush(f, p.Typist, pos)
 		return
 	}
 	if p.Read != nil {
@@ -315,7 +315,7 @@ func (s *Server) pushed(p *replica.Push) {
 			want = m.summary(v, a, pos)
 		}
 		if !f.Reads || (want.Group && f.Level < chat.Teams) ||
-			!slices.Contains(cmp.Or(m.entry(pos), &entry{}).changed, counter{a, want.ID}) {
+			!slices.Contains(cmp.Or(m.entry(pos), &entry{}).changedCounts, unreadKey{a, want.ID}) {
 			s.wrongFeed(f, "tells a device of a conversation unasked", pos, m.summaryText(p.Read), "nothing")
 		} else if *p.Read != want {
 			s.wrongFeed(f, "tells a device a wrong state of a conversation",
@@ -329,23 +329,23 @@ func (s *Server) pushed(p *replica.Push) {
 		m.wrongEvent(s.name+" pushes an event that is not the next of its feed", &p.Event, e)
 		return
 	}
-	got := shownBy(p)
+	got := visibleOf(p)
 	// A substitute for an older client has no files.
-	s.showsFiles(&got.message, when(p.Event.Conversation != 0, m.MessageOf(got.message.Index)))
+	s.checkFiles(&got.message, when(p.Event.Conversation != 0, m.MessageOf(got.message.Index)))
 	got.message.Files = nil
-	s.tellsMention(ofFeed, a, &got.message)
+	s.checkMention(ofFeed, a, &got.message)
 	got.message = withoutMention(got.message)
-	if diff := s.atSomeMoment(e.Index, func(at moment) *difference {
-		return differ(got, s.shown(f, e, at), m.shownText)
+	if diff := s.atSomeMoment(e.Index, func(at readMoment) *difference {
+		return differ(got, s.expectedPush(f, e, at), m.shownText)
 	}); diff != nil {
-		m.broken(ofFeed, s.name+" shows an account another event or text than it may see", "entry",
+		m.fail(ofFeed, s.name+" shows an account another event or text than it may see", "entry",
 			m.entryText(e.Index),
 			"feed", m.feedText(a.UID), "since", m.sinceText(e, s.applied), "got", diff.got, "expected", diff.want)
 	}
 }
 
 // visiblePush is the part of a push that a client sees.
-type shown struct {
+type visiblePush struct {
 	event        chat.Event
 	message      chat.Message
 	members      [2]chat.UID
@@ -354,8 +354,8 @@ type shown struct {
 	recreated    int64
 }
 
-func shownBy(p *replica.Push) shown {
-	got := shown{event: p.Event, members: p.Members, names: p.Names, room: p.Room, author: p.Author,
+func visibleOf(p *replica.Push) visiblePush {
+	got := visiblePush{event: p.Event, members: p.Members, names: p.Names, room: p.Room, author: p.Author,
 		recreated: p.Recreated}
 	if p.Message != nil {
 		got.message = *p.Message
@@ -368,12 +368,12 @@ func shownBy(p *replica.Push) shown {
 }
 
 // expectedPush returns an event as a feed should receive it at a moment.
-func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
+func (s *Server) expectedPush(f *watchedFeed, e *chat.Event, at readMoment) visiblePush {
 	m := s.model
 	a := f.device.Account
 	v := s.model.Conversation(e.Conversation)
 	pos := at.pos
-	want := shown{event: *e, room: v.name.at(pos)}
+	want := visiblePush{event: *e, room: v.name.at(pos)}
 	if hasText := e.Kind == chat.MessageEvent || e.Kind == chat.EditEvent; hasText && e.From <= v.Erased(pos) {
 		m.observer.Met(coverage.ErasedEventShown)
 		e = &want.event
@@ -387,7 +387,7 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 		want.members = v.pair()
 		want.names = m.shownNames(v.pair(), pos)
 		if e.Kind == chat.MessageEvent && e.From == 1 {
-			want.recreated = cmp.Or(warning(v, a), when(s.older, a.recreated))
+			want.recreated = cmp.Or(namesakeDate(v, a), when(s.older, a.recreated))
 		}
 	}
 	if byNumber := e.Kind == chat.CatchUpEvent || e.Kind == chat.UndeliverableEvent; byNumber && v.IsDirect() &&
@@ -399,7 +399,7 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 		}
 		want.event.From = max(e.From, v.Erased(pos)+1)
 	}
-	if !f.knows(v) {
+	if !f.supports(v) {
 		m.observer.Met(coverage.GroupAsText)
 		return m.substitute(a, &want, "to see this", pos)
 	}
@@ -421,7 +421,7 @@ func (s *Server) shown(f *subscription, e *chat.Event, at moment) shown {
 // textInFeed implements "Which text is shown" in docs/reference/protocol.md. A feed normally has the current text. A
 // text that is newer than the event is withheld from a user who may no longer read the message, who blocks its author,
 // or who can no longer block the author because the account is deleted. A deletion is always shown.
-func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment) chat.Message {
+func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at readMoment) chat.Message {
 	said := v.Messages[e.From-1]
 	pos := at.pos
 	present := at.text(v, said)
@@ -452,7 +452,7 @@ func (m *Model) textInFeed(a *Account, v *Conversation, e *chat.Event, at moment
 }
 
 // substitute returns the direct message that an older client gets in place of an event.
-func (m *Model) substitute(a *Account, of *shown, why string, pos uint64) shown {
+func (m *Model) substitute(a *Account, of *visiblePush, why string, pos uint64) visiblePush {
 	e := &of.event
 	msg := &of.message
 	author := m.authorName(msg.Author, pos)
@@ -481,11 +481,11 @@ func (m *Model) substitute(a *Account, of *shown, why string, pos uint64) shown 
 }
 
 // asMessage returns a direct message with the given words, numbered as the event that it replaces.
-func (m *Model) asMessage(a *Account, of *shown, words string, pos uint64) shown {
+func (m *Model) asMessage(a *Account, of *visiblePush, words string, pos uint64) visiblePush {
 	e := &of.event
 	msg := &of.message
 	from := chat.UID(of.event.Conversation)
-	old := shown{
+	old := visiblePush{
 		event: chat.Event{Account: a.UID, N: e.N, Kind: chat.MessageEvent, Index: e.Index, From: e.N, To: e.N},
 		message: chat.Message{Index: e.Index, Seq: e.N, Author: cmp.Or(when(msg.Author == a.UID, a.UID), from),
 			Time: msg.Time, Date: when(msg.Time != 0, msg.Date), Body: words},

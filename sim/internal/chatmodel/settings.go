@@ -17,15 +17,15 @@ import (
 type settings struct {
 	passwords    bool
 	registration string
-	multi        past[bool]
-	pageAccounts past[int]
-	pageMessages past[int]
+	multi        versioned[bool]
+	pageAccounts versioned[int]
+	pageMessages versioned[int]
 
 	sendRate, maxBody, maxQueue, maxDevices int
 	lease, sessionIdle, sessionMax          int64
 
-	limits map[string]int          // the limits in docs/reference/limits.md
-	texts  map[string]past[string] // all settings, as administrators see them
+	limits map[string]int               // the limits in docs/reference/limits.md
+	texts  map[string]versioned[string] // all settings, as administrators see them
 }
 
 func newSettings(founded chat.Settings) settings {
@@ -41,16 +41,16 @@ func newSettings(founded chat.Settings) settings {
 			"max-scheduled": 1000, "cluster-scheduled": 200_000,
 		},
 	}
-	s.texts = map[string]past[string]{"contact": nil, "team-name": nil, "call-url": nil}
-	s.show(0, "push", "on")
-	s.show(0, "backup-recipient", "off")
-	s.show(0, "push-delay", "10s")
-	s.show(0, "push-hosts", "none")
+	s.texts = map[string]versioned[string]{"contact": nil, "team-name": nil, "call-url": nil}
+	s.setText(0, "push", "on")
+	s.setText(0, "backup-recipient", "off")
+	s.setText(0, "push-delay", "10s")
+	s.setText(0, "push-hosts", "none")
 	for _, f := range founded.Describe() {
-		s.show(0, f.Name, f.Value)
+		s.setText(0, f.Name, f.Value)
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.limits)) {
-		s.show(0, name, strconv.Itoa(s.limits[name]))
+		s.setText(0, name, strconv.Itoa(s.limits[name]))
 	}
 	s.multi.set(0, founded.MultiLogin)
 	s.pageAccounts.set(0, founded.PageAccounts)
@@ -102,9 +102,9 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 		}
 	case "second-factor", "unconfirmed-max", "add-emoji":
 	case "session-idle":
-		m.setSessionIdle(period(c.Value))
+		m.setSessionIdle(parsePeriod(c.Value))
 	case "session-max":
-		s.sessionMax = period(c.Value)
+		s.sessionMax = parsePeriod(c.Value)
 		m.beginAges()
 	case "login-policy":
 		m.setPolicy(c.Value == "multi")
@@ -139,7 +139,7 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 			return refusal(got.Code)
 		}
 	}
-	s.show(m.at.Index, c.Name, c.Value)
+	s.setText(m.at.Index, c.Name, c.Value)
 	return chat.Result{}
 }
 
@@ -147,7 +147,7 @@ func (m *Model) set(c chat.Set, got chat.Result) chat.Result {
 func (m *Model) Setting(name string) string { return m.settings.texts[name].now() }
 
 // setText records a setting's displayed value from a log position on.
-func (s *settings) show(pos uint64, name, value string) {
+func (s *settings) setText(pos uint64, name, value string) {
 	text := s.texts[name]
 	text.set(pos, value)
 	s.texts[name] = text
@@ -174,25 +174,25 @@ func (s *settings) reached(limit string, have int) bool {
 }
 
 // limitError returns an error result that names a limit and its value.
-func (s *settings) refusalBy(limit string, code chat.Code) chat.Result {
+func (s *settings) limitError(limit string, code chat.Code) chat.Result {
 	return chat.Result{Code: code, Label: fmt.Sprintf("%s=%d", limit, s.limits[limit])}
 }
 
 // withDailyLimit runs a device's command, unless that would exceed the account's daily limit.
-func (m *Model) withinDay(d *Device, cmd chat.Command, run func() chat.Result) chat.Result {
+func (m *Model) withDailyLimit(d *Device, cmd chat.Command, run func() chat.Result) chat.Result {
 	if d == nil || m.at.Level < chat.Teams || m.settings.sendRate == 0 {
 		return run()
 	}
-	return m.spend(&d.Account.day, m.dailyCost(d.Account, cmd), cmd, run)
+	return m.spend(&d.Account.dailyUsage, m.dailyCost(d.Account, cmd), cmd, run)
 }
 
 // dailyBytes is the usage that counts against a daily limit. If bytes is 0, no day has started.
-type writingDay struct{ since, bytes int64 }
+type dailyBytes struct{ since, bytes int64 }
 
 // messageCost is the fixed cost of a text in addition to its length.
-const perMessage = 128
+const messageCost = 128
 
-func (m *Model) spend(spent *writingDay, cost int64, cmd chat.Command, run func() chat.Result) chat.Result {
+func (m *Model) spend(spent *dailyBytes, cost int64, cmd chat.Command, run func() chat.Result) chat.Result {
 	if cost == 0 || m.settings.sendRate == 0 {
 		return run()
 	}
@@ -204,11 +204,11 @@ func (m *Model) spend(spent *writingDay, cost int64, cmd chat.Command, run func(
 	}
 	if m.settings.reached("daily-bytes", int(bytes-1)) {
 		m.observer.Met(coverage.DailyLimitReached)
-		return m.settings.refusalBy("daily-bytes", chat.DailyLimit)
+		return m.settings.limitError("daily-bytes", chat.DailyLimit)
 	}
 	r := run()
 	if r.Code == chat.OK {
-		*spent = writingDay{since, bytes + 10*int64(len(m.want.events)+m.reachedMembers(cmd, r))}
+		*spent = dailyBytes{since, bytes + 10*int64(len(m.want.events)+m.reachedMembers(cmd, r))}
 	}
 	return r
 }
@@ -226,7 +226,7 @@ func (m *Model) reachedMembers(cmd chat.Command, r chat.Result) int {
 		text = c.Body
 	}
 	namesGroup := m.want.mentioned != nil && m.want.mentioned.groups != nil
-	ofMany := namesGroup || slices.ContainsFunc(mentioned(prose(text), m.Level()), reachesMany)
+	ofMany := namesGroup || slices.ContainsFunc(mentionedNames(prose(text), m.Level()), isBroadcast)
 	if v := m.Conversation(r.Conversation); ofMany && !v.IsDirect() {
 		return len(v.Members)
 	}
@@ -262,16 +262,16 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 		text = when(c.Op != chat.FreeRoomName, sharedNotice+c.Name)
 	case chat.ChangeRoom:
 		if c.Op == chat.SetTopic || c.Topic != "" {
-			return int64(len(c.Topic)) + perMessage
+			return int64(len(c.Topic)) + messageCost
 		}
 		if v := m.room(c.Room, Now); c.Op == chat.InviteMember && v != nil && v.Private && v.Member(by, Now) != nil {
-			return 2 * perMessage
+			return 2 * messageCost
 		}
 	}
 	if text == "" {
 		return 0
 	}
-	return int64(len(text)) + perMessage
+	return int64(len(text)) + messageCost
 }
 
 // roomLimit checks the limits on by adding user to v. v is nil for a new room.
@@ -289,7 +289,7 @@ func (m *Model) roomLimit(by, user *Account, v *Conversation) chat.Result {
 	for _, limit := range append(order, "cluster-memberships") {
 		if m.settings.reached(limit, m.Usage(limit, by, user, v)) {
 			m.observer.Met(coverage.RoomLimitReached)
-			return m.settings.refusalBy(limit, cmp.Or(when(limit == "max-members", chat.RoomFull), chat.TooManyRooms))
+			return m.settings.limitError(limit, cmp.Or(when(limit == "max-members", chat.RoomFull), chat.TooManyRooms))
 		}
 	}
 	return chat.Result{}
@@ -314,13 +314,13 @@ func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) 
 	case "cluster-rooms":
 		return count(m.rooms, func(v *Conversation) bool { return v.Active(Now) })
 	case "daily-bytes":
-		return int(by.day.bytes)
+		return int(by.dailyUsage.bytes)
 	case "max-blocked":
 		return count(m.accounts, func(a *Account) bool { return by.Blocks(a, Now) })
 	case "max-members":
 		return len(v.Members)
 	case "max-joined":
-		return count(user.rooms, (*Membership).chosen)
+		return count(user.rooms, (*Membership).isVoluntary)
 	case "max-added-person":
 		return count(user.rooms, invited)
 	case "max-added-room":
@@ -335,10 +335,10 @@ func (m *Model) Usage(limit string, by, user *Account, v *Conversation) (n int) 
 }
 
 // isVoluntary reports whether a membership counts against the member's own max-joined limit.
-func (member *Membership) chosen() bool {
+func (member *Membership) isVoluntary() bool {
 	v := member.In
 	if !v.Active(Now) {
 		return false
 	}
-	return member.maker == member.Account || (member.maker == nil && !v.ofCluster() && member.hasWritten())
+	return member.addedBy == member.Account || (member.addedBy == nil && !v.isSystemRoom() && member.hasWritten())
 }

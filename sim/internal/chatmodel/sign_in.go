@@ -66,7 +66,7 @@ func (e *Entry) proof() chat.Proof {
 }
 
 // hasWrongMethod reports whether the entry's proof uses an authentication method that its command doesn't accept.
-func (e *Entry) hasWrongWay() bool {
+func (e *Entry) hasWrongMethod() bool {
 	var takes []chat.Way
 	switch e.Command.(type) {
 	case chat.Signup, chat.AddFactor:
@@ -129,7 +129,7 @@ func (m *Model) tooWeak(a *Account, way chat.Way) chat.Code {
 }
 
 // refuseMethod is like tooWeak, but also rejects methods that the cluster's settings don't allow.
-func (m *Model) refuseWay(a *Account, way chat.Way) chat.Code {
+func (m *Model) refuseMethod(a *Account, way chat.Way) chat.Code {
 	required := cmp.Or(when(m.mustLink(a, Now), chat.LinkNeeded),
 		when(m.needsFactor(a, Now) && !isFactor(way), chat.FactorNeeded))
 	return cmp.Or(m.tooWeak(a, way), when(way != chat.ByRescue, required))
@@ -148,7 +148,7 @@ func (m *Model) refuseProof(a *Account, p chat.Proof) chat.Result {
 
 // effectiveProof returns the proof by which an entry is judged. A grant counts as the proof of the device that created
 // it.
-func (m *Model) behind(a *Account, p chat.Proof) proof {
+func (m *Model) effectiveProof(a *Account, p chat.Proof) proof {
 	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
 		return a.grants[p.Way].proof
 	}
@@ -156,22 +156,22 @@ func (m *Model) behind(a *Account, p chat.Proof) proof {
 		when(!p.Claims.OldSession, m.at.Time+freshFor)}
 }
 
-func (m *Model) refuseEntry(e *Entry, a *Account) chat.Result {
+func (m *Model) refuseSignIn(e *Entry, a *Account) chat.Result {
 	r := m.refuseProof(a, e.proof())
 	if r.Code == chat.OK {
-		r.Code = m.refuseWay(a, m.behind(a, e.proof()).way)
-		m.metIf(r.Code != chat.OK, coverage.WayTooWeak)
+		r.Code = m.refuseMethod(a, m.effectiveProof(a, e.proof()).way)
+		m.markIf(r.Code != chat.OK, coverage.WayTooWeak)
 	}
 	return r
 }
 
 // recordSignIn updates a device after a successful sign-in. A password alone never counts as a fresh proof, and an
 // approval counts only for a device that was already open.
-func (m *Model) entered(e *Entry, d *Device) {
+func (m *Model) recordSignIn(e *Entry, d *Device) {
 	p := e.proof()
 	if d.hasAge = d.hasAge || p.Way != chat.ByPassword || m.limitsAges(); d.hasAge {
 		d.signedIn = m.at.Time
-		d.proof = m.behind(d.Account, p)
+		d.proof = m.effectiveProof(d.Account, p)
 	}
 	if p.Way == chat.ByPassword || p.Way == chat.BySinglePassword ||
 		(p.Way == chat.ByApproval && d.since == m.at.Index) {
@@ -181,8 +181,8 @@ func (m *Model) entered(e *Entry, d *Device) {
 }
 
 func (m *Model) spendProof(a *Account, p chat.Proof) {
-	m.metIf(p.Way == chat.ByApproval, coverage.ApprovalUsed)
-	m.metIf(p.Way == chat.BySinglePassword, coverage.SinglePasswordUsed)
+	m.markIf(p.Way == chat.ByApproval, coverage.ApprovalUsed)
+	m.markIf(p.Way == chat.BySinglePassword, coverage.SinglePasswordUsed)
 	switch {
 	case isFactor(p.Way):
 		m.spendFactor(a, p)
@@ -222,7 +222,7 @@ func (m *Model) signIn(e *Entry, d *Device, c chat.SignIn) chat.Result {
 	case a.Suspended:
 		return refusal(chat.Suspended)
 	}
-	r := m.enterByProof(e, d, a, chat.Login(c))
+	r := m.signInWithProof(e, d, a, chat.Login(c))
 	if r.Code != chat.OK {
 		return r
 	}
@@ -256,8 +256,8 @@ func (m *Model) prove(e *Entry, d *Device) chat.Result {
 	); r.Code != chat.OK {
 		return r
 	}
-	d.proof = m.behind(a, p)
-	if !d.hasAge || m.refuseWay(a, p.Way) == chat.OK {
+	d.proof = m.effectiveProof(a, p)
+	if !d.hasAge || m.refuseMethod(a, p.Way) == chat.OK {
 		d.hasAge = true
 		d.signedIn = m.at.Time
 	}
@@ -271,7 +271,7 @@ func (m *Model) isFresh(d *Device) bool {
 }
 
 func (m *Model) refuseUnproved(d *Device) chat.Code {
-	code := m.refuseWay(d.Account, d.proof.way)
+	code := m.refuseMethod(d.Account, d.proof.way)
 	return cmp.Or(when(code == chat.LinkNeeded, code), when(code != chat.OK || !m.isFresh(d), chat.ProofNeeded))
 }
 
@@ -283,7 +283,7 @@ func (a *Account) endProofs(but *Device) {
 }
 
 // refuseReauth checks a command that requires the current password or a fresh proof.
-func (m *Model) refuseHolder(e *Entry, d *Device) chat.Code {
+func (m *Model) refuseReauth(e *Entry, d *Device) chat.Code {
 	if e.proof().Way == chat.ByFreshProof {
 		return m.refuseUnproved(d)
 	}
@@ -303,11 +303,11 @@ func (m *Model) makeGrant(d *Device, way chat.Way, hash chat.InviteHash) chat.Co
 // setCredential gives an account a password, or marks it as claimed without one. It revokes the SSO link, grants and
 // emailed links that could substitute for the old password.
 func (m *Model) setCredential(a *Account, password bool) {
-	a.password = m.at.Index
-	a.address = ""
+	a.passwordSetAt = m.at.Index
+	a.claimAddress = ""
 	a.unclaimed.set(m.at.Index, false)
 	a.noPassword.set(m.at.Index, !password)
-	a.link.set(m.at.Index, link{})
+	a.link.set(m.at.Index, ssoLink{})
 	a.tokens = nil
 	m.cancelEmailedLinks(a)
 	clear(a.grants[:])

@@ -12,13 +12,13 @@ import (
 type readMark struct {
 	read     uint64
 	own      []uint64 // sequence numbers of the member's latest own messages
-	older    uint64   // own messages after the mark that are no longer in own
+	olderOwn uint64   // own messages after the mark that are no longer in own
 	mentions []uint64
-	counts   past[counts]
+	counts   versioned[unreadCounts]
 }
 
 // unreadCounts holds the read mark and the numbers of own messages and mentions after it.
-type counts struct {
+type unreadCounts struct {
 	read, own, mentions uint64
 	ownReplies          *[]uint64 // the retained own messages that are thread-only, or nil
 }
@@ -26,7 +26,7 @@ type counts struct {
 func (member *Membership) hasWritten() bool { return len(member.own) > 0 }
 
 // CountsOlder reports whether own messages follow the read mark whose sequence numbers are no longer retained.
-func (member *Membership) CountsOlder() bool { return member.older > 0 }
+func (member *Membership) CountsOlder() bool { return member.olderOwn > 0 }
 
 // KeepsOwn reports whether the read mark retains the sequence number of an own message.
 func (member *Membership) KeepsOwn(seq uint64) bool { return slices.Contains(member.own, seq) }
@@ -44,17 +44,17 @@ func (m *Model) unreadReplies(member *Membership, pos uint64) uint64 {
 	c := member.counts.at(pos)
 	last := v.lastAt(pos)
 	from := v.beforeLastRuns(c.read, last, m.sizes.KeptRuns)
-	n := v.hiddenUpTo(last) - v.hiddenUpTo(from)
+	n := v.threadOnlyUpTo(last) - v.threadOnlyUpTo(from)
 	if c.ownReplies != nil {
 		n -= uint64(count(*c.ownReplies, func(seq uint64) bool { return seq > from }))
 	}
 	return min(n, member.unread(pos))
 }
 
-// beforeLastRuns looks at the runs of consecutive thread replies in (after, last]. It returns the sequence number just
-// before the last runs of them, or after if there are fewer.
+// beforeLastRuns finds the given number of most recent runs of consecutive thread replies in (after, last]. It returns
+// the sequence number that precedes the earliest of them, or after if there are fewer runs.
 func (v *Conversation) beforeLastRuns(after, last uint64, runs int) uint64 {
-	if v.hiddenUpTo(last)-v.hiddenUpTo(after) <= uint64(runs) {
+	if v.threadOnlyUpTo(last)-v.threadOnlyUpTo(after) <= uint64(runs) {
 		return after
 	}
 	for seq := last - 1; seq > after; seq-- {
@@ -84,22 +84,22 @@ func (m *Model) recount(member *Membership) {
 	if kept == nil || !slices.Equal(*kept, replies) {
 		kept = when(replies != nil, &replies)
 	}
-	member.counts.set(m.at.Index, counts{member.read, behind(member.own) + member.older, behind(member.mentions), kept})
+	member.counts.set(m.at.Index, unreadCounts{member.read, behind(member.own) + member.olderOwn, behind(member.mentions), kept})
 }
 
 // countChanged records that the account's subscribed devices must be sent a new unread count.
 func (m *Model) countChanged(a *Account, id chat.ConversationID) {
-	if c := (counter{a, id}); m.Level() >= chat.Rooms && !slices.Contains(m.want.changed, c) {
-		m.want.changed = append(m.want.changed, c)
+	if c := (unreadKey{a, id}); m.Level() >= chat.Rooms && !slices.Contains(m.want.changedCounts, c) {
+		m.want.changedCounts = append(m.want.changedCounts, c)
 	}
 }
 
 // recordOwnMessage records that the member wrote the conversation's last message.
-func (m *Model) wrote(member *Membership) {
+func (m *Model) recordOwnMessage(member *Membership) {
 	if member.own = append(member.own, member.In.Last()); len(member.own) > m.sizes.KeptNumbers {
 		switch dropped := member.own[0]; {
-		case member.older > 0:
-			member.older++
+		case member.olderOwn > 0:
+			member.olderOwn++
 		case dropped > member.read:
 			m.observer.Met(coverage.MarkPushedOn)
 			member.read = dropped
@@ -110,14 +110,14 @@ func (m *Model) wrote(member *Membership) {
 }
 
 // advanceMark moves a read mark forward to seq, and past any own messages that are no longer retained.
-func (m *Model) passMark(member *Membership, seq uint64) {
+func (m *Model) advanceMark(member *Membership, seq uint64) {
 	if member.read >= seq {
 		return
 	}
 	member.read = seq
-	if member.older > 0 {
+	if member.olderOwn > 0 {
 		member.read = max(seq, append(slices.Clip(member.own), member.In.Last()+1)[0]-1)
-		member.older = 0
+		member.olderOwn = 0
 	}
 	m.recount(member)
 }
@@ -132,9 +132,9 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 	v := member.In
 	seq := min(max(c.Seq, v.firstUnshared(by, Now)-1), v.Last())
 	if seq != member.read && c.Back == (seq < member.read) {
-		if m.at.Level >= chat.Teams && (c.Back || member.older > 0) {
-			if gaveUp && !m.suffices(member, evidence, seq) {
-				m.want.knowable = max(v.Messages[v.Last()-1].Index, member.since, member.counts.changed(), v.configured,
+		if m.at.Level >= chat.Teams && (c.Back || member.olderOwn > 0) {
+			if gaveUp && !m.isCountUsable(member, evidence, seq) {
+				m.want.knowableAt = max(v.Messages[v.Last()-1].Index, member.since, member.counts.changed(), v.configuredAt,
 					v.erased.changed(), m.level.changed())
 				return refusal(chat.Retry)
 			}
@@ -146,10 +146,10 @@ func (m *Model) markRead(by *Account, c chat.MarkRead, evidence chat.OwnCount, g
 				m.countChanged(by, v.ID)
 				return chat.Result{Conversation: v.ID, Seq: member.read}
 			}
-			member.older = uint64(count(v.Messages[seq:], func(msg *Message) bool {
+			member.olderOwn = uint64(count(v.Messages[seq:], func(msg *Message) bool {
 				return msg.Author == by.UID && !member.KeepsOwn(msg.Seq)
 			}))
-			if member.older > 0 {
+			if member.olderOwn > 0 {
 				m.observer.Met(coverage.OlderOwnCounted)
 			}
 		}
@@ -174,7 +174,7 @@ func (m *Model) keepsAllOwn(member *Membership, seq uint64) bool {
 
 // isCountUsable reports whether the leader counted from seq on, and the read mark retains all own messages written
 // since.
-func (m *Model) suffices(member *Membership, counted chat.OwnCount, seq uint64) bool {
+func (m *Model) isCountUsable(member *Membership, counted chat.OwnCount, seq uint64) bool {
 	overtaken := len(member.own) == m.sizes.KeptNumbers && member.own[0] > counted.To
 	return counted.Conversation == member.In.ID && counted.After == m.countedFrom(counted, seq) &&
 		counted.To >= member.Joined && !overtaken
@@ -187,10 +187,10 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	seq := msg.Seq
 	body := msg.At(Now).Body
 	kept := m.sizes.KeptMentions
-	names := mentioned(prose(body), m.at.Level)
+	names := mentionedNames(prose(body), m.at.Level)
 	if m.at.Level < chat.Teams {
 		kept = m.sizes.KeptNumbers
-		names = mentioned(body, m.at.Level)
+		names = mentionedNames(body, m.at.Level)
 	}
 	says := func(word string) bool { return m.at.Level >= chat.Teams && slices.Contains(names, word) }
 	everybody := says("channel") || says("everyone")
@@ -230,12 +230,12 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 	if len(gained)+len(lost) > 0 {
 		m.relist(v, msg, gained, stayed, lost)
 	}
-	m.tellMentioned(v, msg, slices.Concat(gained, stayed, quotedOnly), groups)
+	m.recordMentions(v, msg, slices.Concat(gained, stayed, quotedOnly), groups)
 }
 
 // mentionedNames returns the names that follow an '@' that is not inside a word. Trailing punctuation may belong to the
 // name or the sentence, so it returns both forms. From level Continuity on, a name can't end inside a Latin word.
-func mentioned(body string, level uint8) (names []string) {
+func mentionedNames(body string, level uint8) (names []string) {
 	for {
 		before, after, found := strings.Cut(body, "@")
 		if !found {

@@ -20,7 +20,7 @@ type UserGroup struct {
 
 	span
 	created int64
-	state   past[*groupState]
+	state   versioned[*groupState]
 }
 
 // groupState is one version of a user group.
@@ -49,7 +49,7 @@ func (m *Model) userGroup(name string) *UserGroup {
 
 // isTaken reports whether an account or user group already has a name.
 func (m *Model) isTaken(name string) bool {
-	m.metIf(m.userGroup(name) != nil, coverage.GroupNameSpared)
+	m.markIf(m.userGroup(name) != nil, coverage.GroupNameSpared)
 	return m.Named(name, Now) != nil || m.userGroup(name) != nil
 }
 
@@ -92,16 +92,16 @@ func (m *Model) changeUserGroup(by *Account, c chat.ChangeUserGroup) chat.Result
 	}
 	old := g.state.now()
 	if c.Op == chat.DeleteUserGroup || c.Op == chat.RenameUserGroup {
-		m.followGroup(g, when(c.Op == chat.RenameUserGroup, next.name))
+		m.updateGroupMentions(g, when(c.Op == chat.RenameUserGroup, next.name))
 	}
 	if c.Op == chat.DeleteUserGroup {
 		g.until = m.at.Index
-		m.want.regroups = true
+		m.want.changesGroup = true
 	} else {
-		m.keepGroup(g, next)
+		m.saveGroup(g, next)
 	}
-	m.metIf(m.want.regroups && by != nil && !by.Admin(), coverage.GroupManaged)
-	m.want.action = when(m.want.regroups, actionOnGroup(c.Op, old.name, next.name))
+	m.markIf(m.want.changesGroup && by != nil && !by.Admin(), coverage.GroupManaged)
+	m.want.action = when(m.want.changesGroup, actionOnGroup(c.Op, old.name, next.name))
 	return chat.Result{Seq: uint64(g.ID), Label: next.name}
 }
 
@@ -151,14 +151,14 @@ func (m *Model) changedGroup(g *UserGroup, c chat.ChangeUserGroup) (groupState, 
 		guest = chat.Result{Code: chat.NotAllowed, Label: a.Name}
 	}
 	full := chat.Result{Code: chat.UserGroupFull, Label: fmt.Sprint("user-group-members=", m.sizes.UserGroupMembers)}
-	return s, cmp.Or(refusal(when(!isName(s.name) || reachesMany(lower(strings.TrimRight(s.name, punctuation))),
+	return s, cmp.Or(refusal(when(!isName(s.name) || isBroadcast(lower(strings.TrimRight(s.name, punctuation))),
 		chat.BadName)),
 		refusal(when(isTaken, chat.NameTaken)), refuseLine("description", s.description, 140),
 		when(takesPeople, unknown), guest,
 		when(len(s.members) > m.sizes.UserGroupMembers, full))
 }
 
-func reachesMany(name string) bool { return name == "here" || name == "channel" || name == "everyone" }
+func isBroadcast(name string) bool { return name == "here" || name == "channel" || name == "everyone" }
 
 // accountsNamed resolves comma-separated user names to accounts, sorted by UID. It also returns an error if a name is
 // unknown.
@@ -173,14 +173,14 @@ func (m *Model) accountsNamed(list string) (people []*Account, unknown chat.Resu
 }
 
 // saveGroup stores a group's next state if it differs from the current one.
-func (m *Model) keepGroup(g *UserGroup, next groupState) {
+func (m *Model) saveGroup(g *UserGroup, next groupState) {
 	s := g.state.now()
 	samePeople := slices.Equal(s.members, next.members) && slices.Equal(s.managers, next.managers) &&
 		s.membersManage == next.membersManage
 	if !samePeople || s.name != next.name || s.description != next.description {
 		next.updated = m.at.Date
 		g.state.set(m.at.Index, &next)
-		m.want.regroups = true
+		m.want.changesGroup = true
 	}
 }
 
@@ -191,16 +191,16 @@ func (m *Model) leaveUserGroups(a *Account) {
 		next := *g.state.now()
 		next.members = filter(next.members, stays)
 		next.managers = filter(next.managers, stays)
-		m.keepGroup(g, next)
+		m.saveGroup(g, next)
 	}
-	m.metIf(m.want.regroups, coverage.GroupLeft)
+	m.markIf(m.want.changesGroup, coverage.GroupLeft)
 }
 
 // shownGroup returns a group as an account sees it at a position, or nil.
 func (m *Model) shownGroup(a *Account, g *UserGroup, pos uint64) *chat.UserGroup {
 	s := g.state.at(pos)
 	people := func(list []*Account) (seen []chat.UserGroupMember) {
-		for _, name := range m.names(func(o *Account) bool { return slices.Contains(list, o) && m.sees(a, o, pos) }) {
+		for _, name := range m.sortedNames(func(o *Account) bool { return slices.Contains(list, o) && m.canSee(a, o, pos) }) {
 			o := m.Named(name, pos)
 			seen = append(seen, chat.UserGroupMember{UID: o.UID, Name: o.Name, Suspended: o.suspended.at(pos)})
 		}
@@ -210,7 +210,7 @@ func (m *Model) shownGroup(a *Account, g *UserGroup, pos uint64) *chat.UserGroup
 		Managers:      people(s.managers),
 		MembersManage: s.membersManage, MayChange: g.MayChange(a, pos), Created: g.created}
 	if a.guest.at(pos) {
-		m.metIf(len(shown.Members) < len(s.members), coverage.GroupMemberHidden)
+		m.markIf(len(shown.Members) < len(s.members), coverage.GroupMemberHidden)
 		return when(len(shown.Members) > 0, shown)
 	}
 	shown.Changed = g.state[slices.IndexFunc(g.state, func(v version[*groupState]) bool { return v.value == s })].since
@@ -247,15 +247,15 @@ func userGroupsDifference(got, want *replica.UserGroupList) *difference {
 }
 
 // wantsGroupPush reports whether a feed must be notified that the entry at pos changed a user group.
-func (m *Model) hearsOfUserGroups(f *subscription, pos uint64) bool {
-	return f.Live && f.Level >= chat.Everyday && cmp.Or(m.entry(pos), &entry{}).regroups
+func (m *Model) wantsGroupPush(f *watchedFeed, pos uint64) bool {
+	return f.Live && f.Level >= chat.Everyday && cmp.Or(m.entry(pos), &entry{}).changesGroup
 }
 
 // checkGroupPushes checks that a feed is notified of all user group changes in the current step.
-func (s *Server) toldUserGroups(f *subscription) {
-	for pos := max(s.before, f.granted) + 1; pos <= s.applied; pos++ {
+func (s *Server) checkGroupPushes(f *watchedFeed) {
+	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied; pos++ {
 		tells := func(p *replica.Push) bool { return p.UserGroupsChanged && uint64(p.Pos.Index) == pos }
-		if s.model.hearsOfUserGroups(f, pos) && !s.pushes(f, tells) {
+		if s.model.wantsGroupPush(f, pos) && !s.hasPush(f, tells) {
 			s.wrongFeed(f, "does not tell a device that a user group has changed", pos, "nothing", "a push")
 		}
 	}

@@ -12,22 +12,22 @@ import (
 
 const warningRoom = "#parley"
 
-func (a *Account) isWarned() bool { return a.Lives() && a.Admin() && !a.Suspended }
+func (a *Account) getsWarnings() bool { return a.Lives() && a.Admin() && !a.Suspended }
 
 // warn notifies administrators once when a warning is raised, and once when it is resolved.
 func (m *Model) warn(c chat.Warn) chat.Result {
 	m.at.Date = c.Date
 	i := slices.IndexFunc(m.warnings, func(w chat.Warn) bool { return w.Topic == c.Topic })
 	known := i >= 0
-	switch somebody := slices.ContainsFunc(m.accounts, (*Account).isWarned); {
+	switch somebody := slices.ContainsFunc(m.accounts, (*Account).getsWarnings); {
 	case c.Text == "" && known:
 		text := m.warnings[i].Text
 		if c.Topic == chat.RuleWarningTopic {
-			text += m.nameThoseNotBack()
+			text += m.absenteeList()
 		}
 		m.warnings = slices.Concat(m.warnings[:i], m.warnings[i+1:])
 		if somebody {
-			return m.tellAdministrators("Resolved: " + text)
+			return m.postWarning("Resolved: " + text)
 		}
 	case c.Text == "" || known:
 	case len(m.warnings) >= m.sizes.Warnings:
@@ -36,7 +36,7 @@ func (m *Model) warn(c chat.Warn) chat.Result {
 		return refusal(chat.NoSuchUser)
 	default:
 		m.warnings = append(m.warnings, c)
-		return m.tellAdministrators("Warning: " + c.Text)
+		return m.postWarning("Warning: " + c.Text)
 	}
 	return chat.Result{}
 }
@@ -45,7 +45,7 @@ func (m *Model) warn(c chat.Warn) chat.Result {
 // warnings. Both arguments are from before the entry.
 func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 	if len(open) == 0 || m.at.Level < chat.Upkeep || first(m.accounts, func(a *Account) bool {
-		return a.isWarned() && !slices.Contains(warned, a)
+		return a.getsWarnings() && !slices.Contains(warned, a)
 	}) == nil {
 		return
 	}
@@ -57,7 +57,7 @@ func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 		text += "\nWarning: " + left[0].Text
 		left = left[1:]
 	}
-	m.tellAdministrators(text + more())
+	m.postWarning(text + more())
 	// The account is new, so its whole feed is queued.
 	if _, signsIn := m.want.command.(chat.SignIn); signsIn {
 		m.want.result.Queued = m.Account(m.want.result.UID).Length(Now)
@@ -66,7 +66,7 @@ func (m *Model) repeatWarnings(open []chat.Warn, warned []*Account) {
 
 // postWarning makes the active administrators the only members of the warning room, and then posts a system message
 // there.
-func (m *Model) tellAdministrators(text string) chat.Result {
+func (m *Model) postWarning(text string) chat.Result {
 	m.observer.Met(coverage.AdministratorsWarned)
 	v := m.room(chat.Where{Name: warningRoom}, Now)
 	if v == nil {
@@ -74,13 +74,13 @@ func (m *Model) tellAdministrators(text string) chat.Result {
 		v.topic.set(m.at.Index, "Warnings of the servers, for administrators")
 	}
 	for _, a := range m.accounts {
-		if a.isWarned() && v.Member(a, Now) == nil {
+		if a.getsWarnings() && v.Member(a, Now) == nil {
 			m.addMember(v, a, nil)
 		}
 	}
 	for _, member := range v.Members {
-		if !member.Account.isWarned() {
-			m.dismiss(member, true)
+		if !member.Account.getsWarnings() {
+			m.removeMember(member, true)
 		}
 	}
 	return m.post(v, &Account{}, chat.Message{Body: text})

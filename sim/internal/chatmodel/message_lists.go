@@ -15,8 +15,8 @@ import (
 // core/chat/rules/conversations.md and docs/using/messages.md.
 
 // listItem is a message in a list. Lists are in descending order of sortKey.
-type listed struct {
-	place uint64
+type listItem struct {
+	sortKey uint64
 	*Message
 }
 
@@ -61,17 +61,17 @@ func (m *Model) relist(v *Conversation, msg *Message, gained, kept, lost []*Acco
 
 type mention struct {
 	span
-	of         *Message
+	message    *Message
 	onlyShared bool
 }
 
 func (a *Account) mentionIn(msg *Message) *mention {
-	return first(a.mentions, func(x *mention) bool { return x.of == msg && x.until == 0 })
+	return first(a.mentions, func(x *mention) bool { return x.message == msg && x.until == 0 })
 }
 
 // list returns the items of a list at a log position, whether or not the account may read them. shrunk reports whether
 // the store may hold rows that are not among these items.
-func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []listed, shrunk bool) {
+func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []listItem, shrunk bool) {
 	// Shared rows also contain other users' mentions.
 	if shrunk = q.Kind == replica.Mentions && a.sharesMentions; shrunk {
 		m.observer.Met(coverage.ManyMentioned)
@@ -79,7 +79,7 @@ func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []lis
 	for _, x := range when(q.Kind == replica.Mentions, a.mentions) {
 		shrunk = shrunk || x.until != 0
 		if x.has(pos) {
-			list = append(list, listed{x.of.Index, x.of})
+			list = append(list, listItem{x.message.Index, x.message})
 		}
 	}
 	v, _ := m.Find(a, q.In, pos)
@@ -89,37 +89,39 @@ func (m *Model) list(a *Account, q replica.ListMessages, pos uint64) (list []lis
 		if standsForMessage && msg.Index <= pos && msg.Seq >= v.FirstFor(a, pos) {
 			shrunk = shrunk || f.until != 0
 			if f.has(pos) {
-				list = append(list, listed{msg.Seq, msg})
+				list = append(list, listItem{msg.Seq, msg})
 			}
 		}
 	}
-	for _, msg := range when(q.Kind == replica.FollowedThreads || q.Kind == replica.Pins, m.active) {
+	for _, msg := range when(q.Kind == replica.FollowedThreads || q.Kind == replica.Pins, m.withActivities) {
 		shrunk = shrunk || len(msg.activity) > 1
 		switch t := msg.activityAt(pos); {
 		case asksForUnread(q) && !m.hasUnread(a, t):
-		case q.Kind == replica.FollowedThreads && t.mark(a) != 0:
-			list = append(list, listed{max(msg.Index, t.lastReply().Index), msg})
+		case q.Kind == replica.FollowedThreads && t.readMark(a) != 0:
+			list = append(list, listItem{max(msg.Index, t.lastReply().Index), msg})
 		case q.Kind != replica.Pins || t.pinnedBy == nil || v == nil || msg.Conversation != v.ID:
 		case msg.Seq < v.FirstFor(a, pos):
 			m.observer.Met(coverage.PinHidden)
 		default:
-			list = append(list, listed{msg.Seq, msg})
+			list = append(list, listItem{msg.Seq, msg})
 		}
 	}
 	all := len(list) // rows of erased messages remain until the sweep
-	list = slices.DeleteFunc(list, func(x listed) bool { return x.Seq <= m.Conversation(x.Conversation).Erased(pos) })
+	list = slices.DeleteFunc(list, func(x listItem) bool { return x.Seq <= m.Conversation(x.Conversation).Erased(pos) })
 	shrunk = shrunk || len(list) < all
-	list = slices.DeleteFunc(list, func(x listed) bool { return q.Before != 0 && x.place >= q.Before })
-	slices.SortFunc(list, func(x, y listed) int { return cmp.Compare(y.place, x.place) })
+	list = slices.DeleteFunc(list, func(x listItem) bool { return q.Before != 0 && x.sortKey >= q.Before })
+	slices.SortFunc(list, func(x, y listItem) int { return cmp.Compare(y.sortKey, x.sortKey) })
 	return list, shrunk
 }
 
-func ofConversation(kind replica.ListKind) bool { return kind == replica.Pins || kind == replica.Files }
+func isPerConversation(kind replica.ListKind) bool {
+	return kind == replica.Pins || kind == replica.Files
+}
 
 func (m *Model) listMessagesRefusal(a *Account, q replica.ListMessages, pos uint64) chat.Code {
 	_, code := m.Find(a, q.In, pos)
 	// A direct conversation with no messages yet has an empty list.
-	return when(ofConversation(q.Kind) && code != chat.NoSuchMessage, code)
+	return when(isPerConversation(q.Kind) && code != chat.NoSuchMessage, code)
 }
 
 // listDifference checks a page's items against the response's log position, and their content against the moment at
@@ -140,8 +142,8 @@ func asksForUnread(q replica.ListMessages) bool { return q.Kind == replica.Follo
 // hasUnread reports whether an account follows a thread and has unread replies in it.
 func (m *Model) hasUnread(a *Account, t *activity) bool {
 	counted := t.replies[max(0, len(t.replies)-m.sizes.KeptNumbers):]
-	return t.mark(a) != 0 && slices.ContainsFunc(counted, func(r *Message) bool {
-		return r.Seq > t.mark(a) && r.Author != a.UID
+	return t.readMark(a) != 0 && slices.ContainsFunc(counted, func(r *Message) bool {
+		return r.Seq > t.readMark(a) && r.Author != a.UID
 	})
 }
 
@@ -157,24 +159,24 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 	}
 	all, shrunk := m.list(d.Account, q, pos)
 	owner := uint64(d.Account.UID)
-	if v, _ := m.Find(d.Account, q.In, pos); ofConversation(q.Kind) && v != nil {
+	if v, _ := m.Find(d.Account, q.In, pos); isPerConversation(q.Kind) && v != nil {
 		owner = uint64(v.ID)
 	}
 	lost := s.lostDuring(c, table, owner)
 	for _, v := range when(q.Kind == replica.Mentions, m.Conversations()) {
 		lost = append(lost, s.lostDuring(c, "shared_mention", uint64(v.ID))...)
 	}
-	return despiteLosses(lost, func(lost []uint64) *difference {
-		list := slices.DeleteFunc(slices.Clone(all), func(x listed) bool { return slices.Contains(lost, x.Index) })
+	return allowingLosses(lost, func(lost []uint64) *difference {
+		list := slices.DeleteFunc(slices.Clone(all), func(x listItem) bool { return slices.Contains(lost, x.Index) })
 		page, more := pageOf(list, q.Limit, 20, 100)
 		next := uint64(0)
 		if more {
 			m.observer.Met(coverage.ListContinues)
-			next = page[len(page)-1].place
+			next = page[len(page)-1].sortKey
 		}
 		// The store may still have had rows for removed items. The page then ends early, at the sort key of one of
 		// them.
-		if n := count(list, func(x listed) bool { return x.place >= got.Next }); shrunk && got.Next != 0 &&
+		if n := count(list, func(x listItem) bool { return x.sortKey >= got.Next }); shrunk && got.Next != 0 &&
 			got.Next < cmp.Or(q.Before, Now) && n <= len(page) {
 			page = page[:n]
 			next = got.Next
@@ -182,7 +184,7 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 		return cmp.Or(differ(got.Next, next, func(n *uint64) string {
 			return fmt.Sprint("the next page begins before ", *n)
 		}),
-			s.atSomeMoment(pos, func(at moment) *difference {
+			s.atSomeMoment(pos, func(at readMoment) *difference {
 				if !d.MayRead(at.pos) {
 					return &difference{"a list", "a refusal: the device was closed or fenced meanwhile"}
 				}
@@ -196,7 +198,7 @@ func (s *Server) pageDifference(d *Device, c Call, r *replica.Reply, q replica.L
 }
 
 // listedHits returns the messages of a page that an account may see at a moment.
-func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listed, at moment) (hits []replica.Hit) {
+func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listItem, at readMoment) (hits []replica.Hit) {
 	for _, x := range page {
 		v := m.Conversation(x.Conversation)
 		switch msg := at.text(v, x.Message); {
@@ -215,7 +217,7 @@ func (m *Model) listedHits(a *Account, kind replica.ListKind, page []listed, at 
 }
 
 // A lostRow is a row that a fault has removed from a server's disk.
-type loss struct {
+type lostRow struct {
 	table string
 	owner uint64 // the conversation or account that the list belongs to
 	entry uint64 // log index of the listed message
@@ -230,8 +232,8 @@ func (s *Server) Lost(table string, owner, entry uint64) {
 	} else if msg != nil && table == "mentioned_key" {
 		msg.groupsLackKeyCopy = true
 	}
-	s.losses = slices.DeleteFunc(s.losses, func(l loss) bool { return l == loss{table, owner, entry, l.until} })
-	s.losses = append(s.losses, loss{table, owner, entry, s.applied})
+	s.losses = slices.DeleteFunc(s.losses, func(l lostRow) bool { return l == lostRow{table, owner, entry, l.until} })
+	s.losses = append(s.losses, lostRow{table, owner, entry, s.applied})
 }
 
 // lostDuring returns the entries whose rows have been missing from a list at some time since a call arrived.
@@ -245,7 +247,7 @@ func (s *Server) lostDuring(c Call, table string, owner uint64) (entries []uint6
 }
 
 // allowingLosses returns nil if omitting some subset of the lost entries removes the difference.
-func despiteLosses(lost []uint64, without func(lost []uint64) *difference) *difference {
+func allowingLosses(lost []uint64, without func(lost []uint64) *difference) *difference {
 	diff := without(nil)
 	sets := [][]uint64{nil}
 	for _, entry := range when(diff != nil, lost) {

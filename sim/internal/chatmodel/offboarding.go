@@ -18,17 +18,17 @@ func (m *Model) owners(v *Conversation, pos uint64) []*Account {
 }
 
 // tokensHeldBy returns the webhooks and other bots whose tokens an account is responsible for at a log position.
-func (m *Model) heldBy(a *Account, pos uint64) []*Program {
+func (m *Model) tokensHeldBy(a *Account, pos uint64) []*Program {
 	return filter(m.programs, func(p *Program) bool {
 		return p.hasToken(pos) && p.maker.at(pos) == a && p.Account != a
 	})
 }
 
 // setTokenHolder records who holds a bot's new token. If an operator requested the token, the bot itself is the holder.
-func (m *Model) noteHolder(bot *Program) {
+func (m *Model) setTokenHolder(bot *Program) {
 	switch by := m.want.caller; {
 	case m.at.Level < chat.Upkeep:
-		m.olderTokens = m.olderTokens || by != nil
+		m.hasLegacyTokens = m.hasLegacyTokens || by != nil
 	case by != nil && by.IsProgram():
 		bot.maker.set(m.at.Index, cmp.Or(by.program.maker.now(), by))
 	default:
@@ -37,7 +37,7 @@ func (m *Model) noteHolder(bot *Program) {
 }
 
 // KnowsHolders reports whether servers know the holder of every token issued to an administrator, now and in future.
-func (m *Model) KnowsHolders() bool { return m.commandLevel >= chat.Upkeep && !m.olderTokens }
+func (m *Model) KnowsHolders() bool { return m.commandLevel >= chat.Upkeep && !m.hasLegacyTokens }
 
 // Maker returns the account that is responsible for the token, or nil.
 func (p *Program) Maker() *Account { return p.maker.now() }
@@ -54,13 +54,13 @@ func (a *Account) tokenHolder(pos uint64) string {
 }
 
 func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
-	a := first(m.bearers(c.Name), func(a *Account) bool { return a.UID == c.UID })
+	a := first(m.everNamed(c.Name), func(a *Account) bool { return a.UID == c.UID })
 	to := m.Named(c.To, Now)
 	mayOwn := to != nil && !to.Guest() && !to.IsProgram() && !to.Suspended
 	switch {
 	case a == nil:
 		return refusal(chat.NoSuchUser)
-	case a == by, first(m.heldBy(a, Now), func(p *Program) bool { return p.Account == by }) != nil:
+	case a == by, first(m.tokensHeldBy(a, Now), func(p *Program) bool { return p.Account == by }) != nil:
 		return refusal(chat.Yourself)
 	case c.To != "" && (to == a || !mayOwn):
 		return refusal(chat.BadHandover)
@@ -76,11 +76,11 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 		case to != nil && v.Member(to, Now) != nil:
 			m.observer.Met(coverage.RoomHandedOver)
 			m.setOwner(v.Member(to, Now), true)
-		case c.ArchiveRooms && !v.ofCluster():
+		case c.ArchiveRooms && !v.isSystemRoom():
 			m.archive(v)
 		}
 	}
-	for _, p := range m.heldBy(a, Now) {
+	for _, p := range m.tokensHeldBy(a, Now) {
 		switch bot := p.Room == nil; {
 		case bot && c.KeepTokens:
 		case bot:
@@ -95,7 +95,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 		}
 	}
 	if c.Refuse != "" {
-		a.refused = strings.Split(lower(c.Refuse), ",")
+		a.bannedEmails = strings.Split(lower(c.Refuse), ",")
 	}
 	m.dismissFromWarningRooms()
 	m.leaveUserGroups(a)
@@ -111,7 +111,7 @@ func (m *Model) offboard(by *Account, c chat.Offboard) chat.Result {
 			if to == nil {
 				heirs = m.administrators(Now)
 			}
-			m.oweHold(when(held > 0, heirs), p.Account, coverage.LeaversHoldAnnounced)
+			m.expectHoldNotice(when(held > 0, heirs), p.Account, coverage.LeaversHoldAnnounced)
 		}
 	}
 	return r
@@ -127,7 +127,7 @@ func (m *Model) takeHook(by *Account, c chat.TakeHook) chat.Result {
 		return refusal(chat.NotAllowed)
 	case cmp.Or(m.Holder(c.Hash, Now), p) != p:
 		return refusal(chat.BadToken)
-	case p.Maker() != by && m.hasAllHooks(by):
+	case p.Maker() != by && m.atHookLimit(by):
 		return tooManyHooks("own-hooks=", m.sizes.OwnHooks)
 	case renews:
 		m.setToken(p, c.Hash)
@@ -142,18 +142,18 @@ func (m *Model) suspendedIn(v *Conversation) string {
 	if m.at.Level < chat.Upkeep || (!v.IsDirect() && !v.IsGroup()) {
 		return ""
 	}
-	return strings.Join(m.names(func(a *Account) bool { return a.Suspended && v.Member(a, Now) != nil }), ",")
+	return strings.Join(m.sortedNames(func(a *Account) bool { return a.Suspended && v.Member(a, Now) != nil }), ",")
 }
 
 // belongings returns the expected response to ListBelongings. It omits everything that depends on the time of the
 // response: invites, reset links, and all device fields except the ID.
-func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) answer {
-	bearers := filter(m.bearers(q.Name), func(a *Account) bool { return a.since <= pos })
+func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) response {
+	bearers := filter(m.everNamed(q.Name), func(a *Account) bool { return a.since <= pos })
 	admin := by.admin.at(pos)
 	if code := cmp.Or(
 		when(!admin && m.Named(q.Name, pos) != by, chat.NotAdmin), when(len(bearers) == 0, chat.NoSuchUser),
 	); code != chat.OK {
-		return answer{code: code}
+		return response{code: code}
 	}
 	a := bearers[len(bearers)-1]
 	admins := filter(m.accounts, func(o *Account) bool {
@@ -179,21 +179,21 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 			}
 		}
 	}
-	for _, p := range m.heldBy(a, pos) {
+	for _, p := range m.tokensHeldBy(a, pos) {
 		if p.Room == nil {
 			b.Bots = append(b.Bots, p.Account.Name)
 		} else if admin || p.Room.ownedBy(a, pos) {
 			b.Hooks = append(b.Hooks, p.hook(pos))
 		}
 	}
-	for _, p := range when(admin, m.heldBy(nil, pos)) {
+	for _, p := range when(admin, m.tokensHeldBy(nil, pos)) {
 		b.OtherBots = append(b.OtherBots, p.Account.Name)
 	}
 	for _, d := range m.loggedIn(a, pos) {
 		b.Devices = append(b.Devices, chat.Device{ID: d.ID})
 	}
 	b.Reports = count(m.reports, func(r *report) bool {
-		return admin && r.has(pos) && (r.by == a || r.of.Author == a.UID)
+		return admin && r.has(pos) && (r.by == a || r.message.Author == a.UID)
 	})
 	b.UserGroups = m.userGroupsOf(a, by, pos)
 	for _, g := range when(admin, m.UserGroups(pos)) {
@@ -210,7 +210,7 @@ func (m *Model) belongings(by *Account, q replica.ListBelongings, pos uint64) an
 			b.BotItems = append(b.BotItems, chat.BotItems{Bot: p.Account.Name, Items: uint64(n)})
 		}
 	}
-	return answer{belongings: b}
+	return response{belongings: b}
 }
 
 func belongingsDifference(got, want *chat.Belongings) *difference {

@@ -65,7 +65,7 @@ func sameItem(a, b chat.Scheduled) bool {
 }
 
 func (m *Model) scheduledDifference(got, want *replica.ScheduledList) *difference {
-	m.metIf(len(want.List) > 0, coverage.ItemListed)
+	m.markIf(len(want.List) > 0, coverage.ItemListed)
 	return cmp.Or(listsDifferBy(sameItem, got.List, want.List, fields), differ(got.More, want.More, moreText))
 }
 
@@ -75,7 +75,7 @@ func (m *Model) CompareItems(s *chat.State) bool {
 	for _, a := range m.want.itemsChanged {
 		m.compareItemsOf(a, s)
 	}
-	m.compareUntold(s)
+	m.compareNotices(s)
 	return len(m.want.itemsChanged) > 0
 }
 
@@ -84,7 +84,7 @@ func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 	got, _ := s.ScheduledOf(a.UID, 0, page)
 	want := m.listScheduled(a, replica.ListScheduled{Limit: page}, Now).List
 	if diff := listsDifferBy(sameItem, got, want, fields); diff != nil {
-		m.broken(ofLater, "an entry leaves other scheduled items than it should", "entry", m.entryText(m.at.Index),
+		m.fail(ofLater, "an entry leaves other scheduled items than it should", "entry", m.entryText(m.at.Index),
 			"account", m.accountText(a.UID), "got", diff.got, "expected", diff.want)
 	}
 	// Check the purge request directly. A later erasure would purge this text too, so searching the disks would rarely
@@ -92,16 +92,16 @@ func (m *Model) compareItemsOf(a *Account, s *chat.State) {
 	if s.LastErasure() != m.at.Index && slices.ContainsFunc(m.erasedItemTexts(), func(t ErasedText) bool {
 		return t.Gone == m.at.Index
 	}) {
-		m.broken(ofErasure, "an entry drops a scheduled text, and asks for no purge", "entry", m.entryText(m.at.Index))
+		m.fail(ofErasure, "an entry drops a scheduled text, and asks for no purge", "entry", m.entryText(m.at.Index))
 	}
 }
 
 // checkItemPushes checks that a feed is notified of each entry in the current step that changes its account's items.
-func (s *Server) toldItemChanges(f *subscription) {
-	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
+func (s *Server) checkItemPushes(f *watchedFeed) {
+	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
 		if e := s.model.entry(pos); e != nil && slices.Contains(e.itemsChanged, f.device.Account) &&
-			!s.pushes(f, tells) {
+			!s.hasPush(f, tells) {
 			s.wrongFeed(f, "does not tell a device that its account's scheduled items have changed",
 				pos, "nothing", "a push")
 		}
@@ -111,7 +111,7 @@ func (s *Server) toldItemChanges(f *subscription) {
 // erasedItemTexts returns the item texts that were never sent, and were replaced, cancelled or deleted with their
 // account.
 func (m *Model) erasedItemTexts() (list []ErasedText) {
-	for _, it := range filter(m.later.items, func(it *Item) bool { return it.Kind != chat.StatusEnd }) {
+	for _, it := range filter(m.scheduler.items, func(it *Item) bool { return it.Kind != chat.StatusEnd }) {
 		for i, t := range it.terms {
 			gone := it.until
 			if i+1 < len(it.terms) {
@@ -133,5 +133,5 @@ func (m *Model) ItemText(it *Item) string {
 	return join(fmt.Sprintf("%d, a %s of %s", it.ID, fields(&it.Kind), m.accountText(it.Writer.UID)),
 		unlessZero("to %q", it.to),
 		fields(&t.State), unlessZero("due at %d", t.Due),
-		unlessZero("with its writer yet to be told that it %s", it.untold))
+		unlessZero("with its writer yet to be told that it %s", it.pendingNotice))
 }

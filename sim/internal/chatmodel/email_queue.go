@@ -20,7 +20,7 @@ type Letter struct {
 
 	cancelled bool // its confirmation or reset link was cancelled
 	finished  bool
-	wanted    past[bool]
+	wanted    versioned[bool]
 }
 
 func (m *Model) queueLetter(kind chat.MailKind, a *Account, to string, link chat.MailLink, life int64) *Letter {
@@ -83,7 +83,7 @@ func (m *Model) MissedAt(a *Account, pos uint64) []*Alert {
 // MissedOwed lists the messages that an email must report, unless they are too old at a cluster time.
 func (a *Account) MissedOwed(now int64) []*Alert {
 	return filter(a.mail.missed, func(alert *Alert) bool {
-		return alert.until == 0 && !alert.interrupted && now-alert.Time < 7*day
+		return alert.until == 0 && !alert.maybeSkipped && now-alert.Time < 7*day
 	})
 }
 
@@ -100,7 +100,7 @@ func (m *Model) getsEmails(a *Account) bool {
 }
 
 // updateEmails runs after each command.
-func (m *Model) followEmails(cmd chat.Command) {
+func (m *Model) updateEmails(cmd chat.Command) {
 	if len(m.mail.relay) == 0 {
 		return
 	}
@@ -110,21 +110,21 @@ func (m *Model) followEmails(cmd chat.Command) {
 		}
 		l.wanted.set(m.at.Index, !l.finished && m.linkWorks(l))
 	}
-	if msg := m.want.message; msg != nil && !msg.Notice && !m.want.unheard {
+	if msg := m.want.message; msg != nil && !msg.Notice && !m.want.silent {
 		for _, member := range m.Conversation(msg.Conversation).Members {
-			m.miss(member, msg)
+			m.addMissed(member, msg)
 		}
 	}
 	for _, a := range m.accounts {
 		for _, alert := range a.mail.missed {
 			if alert.until == 0 {
-				m.followMissed(alert, cmd)
+				m.updateMissed(alert, cmd)
 			}
 		}
 	}
 }
 
-func (m *Model) followMissed(alert *Alert, cmd chat.Command) {
+func (m *Model) updateMissed(alert *Alert, cmd chat.Command) {
 	member := alert.Member
 	text := alert.At(Now)
 	if text.Edited == m.at.Index {
@@ -134,7 +134,7 @@ func (m *Model) followMissed(alert *Alert, cmd chat.Command) {
 	if isGone || alert.isRead() || m.readsThreadOf(alert, cmd) || !m.getsEmails(member.Account) {
 		alert.until = m.at.Index
 	} else if !m.isMissed(alert, Now) {
-		alert.interrupted = true
+		alert.maybeSkipped = true
 	}
 }
 
@@ -145,14 +145,14 @@ func (m *Model) readsThreadOf(alert *Alert, cmd chat.Command) bool {
 	}
 	switch c := cmd.(type) {
 	case chat.MarkThread:
-		return !c.Back && c.Root == alert.root() && alert.Seq <= c.Seq
+		return !c.Back && c.Root == alert.threadRoot() && alert.Seq <= c.Seq
 	case chat.Follow:
-		return c.Stop && c.Seq == alert.root()
+		return c.Stop && c.Seq == alert.threadRoot()
 	}
 	return false
 }
 
-func (m *Model) miss(member *Membership, msg *Message) {
+func (m *Model) addMissed(member *Membership, msg *Message) {
 	a := member.Account
 	if a.UID == msg.Author || !m.getsEmails(a) {
 		return
@@ -163,7 +163,7 @@ func (m *Model) miss(member *Membership, msg *Message) {
 	}
 	// The model does not know which unwanted messages core still holds, so it counts all that may take up space.
 	held := filter(a.mail.missed, func(old *Alert) bool { return old.Index > a.mail.batch.now() })
-	near := filter(held, func(old *Alert) bool { return old.Member == member && old.root() == alert.root() })
+	near := filter(held, func(old *Alert) bool { return old.Member == member && old.threadRoot() == alert.threadRoot() })
 	if len(held) >= m.sizes.Alerts {
 		excuseNewest(held)
 	}
@@ -176,8 +176,8 @@ func (m *Model) miss(member *Membership, msg *Message) {
 // excuseNewest allows core to evict the newest missed message that must still be reported.
 func excuseNewest(list []*Alert) {
 	for _, alert := range slices.Backward(list) {
-		if alert.until == 0 && !alert.interrupted {
-			alert.interrupted = true
+		if alert.until == 0 && !alert.maybeSkipped {
+			alert.maybeSkipped = true
 			return
 		}
 	}
@@ -195,7 +195,7 @@ func (a *Account) LastBatch(pos uint64) (opened, closed uint64) {
 }
 
 // applyMailed trusts the leader's report, because the "email" checker has already verified it.
-func (m *Model) mailed(item chat.MailedItem) {
+func (m *Model) applyMailed(item chat.MailedItem) {
 	entry := item.Letter.Entry
 	if l := m.Letter(entry); l != nil {
 		l.finish(item.Bounced)

@@ -51,7 +51,7 @@ func (m *Model) archive(v *Conversation) {
 
 // isValidRoomName reports whether a room may have a name. Servers normalise names before proposing them, so the log
 // contains only normalised names.
-func (m *Model) mayBeRoom(name string) bool {
+func (m *Model) isValidRoomName(name string) bool {
 	name, found := strings.CutPrefix(name, "#")
 	if !found || m.at.Level < chat.Teams {
 		return found && isName(name)
@@ -75,16 +75,16 @@ func (m *Model) configureRoom(by *Account, c chat.ConfigureRoom) chat.Result {
 	case chat.UnarchiveRoom:
 		notice, r = m.unarchive(v)
 	case chat.ShareHistory:
-		notice = when(!v.shared.now(), sharedNotice)
-		v.shared.set(m.at.Index, true)
+		notice = when(!v.sharedHistory.now(), sharedNotice)
+		v.sharedHistory.set(m.at.Index, true)
 	case chat.HideHistory:
-		notice = when(v.shared.now(), "let members read the room only from their joining on")
-		v.shared.set(m.at.Index, false)
+		notice = when(v.sharedHistory.now(), "let members read the room only from their joining on")
+		v.sharedHistory.set(m.at.Index, false)
 	}
 	if notice == "" {
 		return cmp.Or(r, chat.Result{Conversation: v.ID, Seq: v.Last()})
 	}
-	v.configured = m.at.Index
+	v.configuredAt = m.at.Index
 	return m.notice(v, by, notice)
 }
 
@@ -112,7 +112,7 @@ func (m *Model) rename(v *Conversation, name string) (notice string, refused cha
 	switch {
 	case name == v.Name:
 		return "", refused
-	case !m.mayBeRoom(name):
+	case !m.isValidRoomName(name):
 		return "", refusal(chat.BadName)
 	case v.IsGeneral(), lower(name) == general:
 		return "", refusal(chat.NotAllowed)
@@ -145,7 +145,7 @@ func (m *Model) unarchive(v *Conversation) (notice string, refused chat.Result) 
 	}
 	for _, limit := range slices.Concat(when(v.Creator != nil, []string{"max-rooms"}), []string{"cluster-rooms"}) {
 		if m.settings.reached(limit, m.Usage(limit, v.Creator, nil, v)) {
-			return "", m.settings.refusalBy(limit, chat.TooManyRooms)
+			return "", m.settings.limitError(limit, chat.TooManyRooms)
 		}
 	}
 	m.observer.Met(coverage.RoomReopened)

@@ -44,7 +44,7 @@ func (m *Model) Difference(ws *Workspace, ch *Channel, v *Conversation) string {
 		return m.importedAs(ws.People[place-1].Source)
 	}
 	for i, msg := range v.Messages {
-		if got, want := m.essenceOf(msg), m.essenceOfExported(ch, i, person, msg.files != nil); got != want {
+		if got, want := m.importedFieldsOf(msg), m.exportedFields(ch, i, person, msg.files != nil); got != want {
 			return fmt.Sprintf("message %d differs\n%s", i+1, describe.Mismatch(got, want))
 		}
 	}
@@ -52,7 +52,7 @@ func (m *Model) Difference(ws *Workspace, ch *Channel, v *Conversation) string {
 }
 
 // importedFields holds the fields of a message that an import must preserve.
-type essence struct {
+type importedFields struct {
 	Author, PinnedBy chat.UID
 	Date             int64
 	Body, Reactions  string
@@ -62,10 +62,10 @@ type essence struct {
 	Replies          int
 }
 
-func (m *Model) essenceOf(msg *Message) essence {
+func (m *Model) importedFieldsOf(msg *Message) importedFields {
 	shown := msg.At(Now)
 	t := msg.activityAt(Now)
-	e := essence{Author: msg.Author, PinnedBy: t.pinnedBy.uid(), Date: msg.Date, Body: shown.Body, Notice: msg.Notice,
+	e := importedFields{Author: msg.Author, PinnedBy: t.pinnedBy.uid(), Date: msg.Date, Body: shown.Body, Notice: msg.Notice,
 		Edited: shown.Body != "" && shown.Edited != 0, ReplyTo: msg.ReplyTo, Placement: msg.Placement,
 		Replies: len(t.replies)}
 	for _, r := range t.reactions {
@@ -75,9 +75,9 @@ func (m *Model) essenceOf(msg *Message) essence {
 }
 
 // exportedFields returns the expected fields of a channel's message i, without the content of erased accounts.
-func (m *Model) essenceOfExported(ch *Channel, i int, person func(chat.UID) *Account, withFile bool) essence {
+func (m *Model) exportedFields(ch *Channel, i int, person func(chat.UID) *Account, withFile bool) importedFields {
 	x := &ch.Messages[i]
-	e := essence{Author: person(x.Author).uid(), Date: x.Date, Notice: x.Notice, ReplyTo: max(x.Root, x.Quote),
+	e := importedFields{Author: person(x.Author).uid(), Date: x.Date, Notice: x.Notice, ReplyTo: max(x.Root, x.Quote),
 		Placement: x.Placement,
 		Replies:   count(ch.Messages, func(other Exported) bool { return other.Root == x.Seq })}
 	if x.Body == "" || person(x.Author).Erased(Now) {

@@ -25,7 +25,7 @@ func isAddressList(text string) bool {
 // refuseAddress rejects an identity whose address was barred when a user was offboarded.
 func (m *Model) refuseAddress(c chat.Claims) chat.Result {
 	for _, a := range m.accounts {
-		refuses := func(claim string) bool { return slices.Contains(a.refused, lower(claim)) }
+		refuses := func(claim string) bool { return slices.Contains(a.bannedEmails, lower(claim)) }
 		if a.Lives() && (refuses(c.Address) || refuses(c.Username) || slices.ContainsFunc(c.Aliases, refuses)) {
 			m.observer.Met(coverage.AddressRefused)
 			return chat.Result{Code: chat.NotAdmitted, Label: "refused-address"}
@@ -42,7 +42,7 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 	}
 	isNew := a.since == m.at.Index
 	m.want.action = cmp.Or(m.want.action, "joined with company sign-in")
-	leavers := m.names(func(o *Account) bool {
+	leavers := m.sortedNames(func(o *Account) bool {
 		return o.Lives() && o.Suspended && !o.IsProgram() && !m.isLinked(o, Now)
 	})
 	if n := len(leavers); n > 10 {
@@ -50,14 +50,14 @@ func (m *Model) announceAdmission(a *Account, c chat.Claims, invited bool) {
 	}
 	hasLeaversName := first(m.accounts, func(o *Account) bool { return m.mayBeLeaver(o, c) }) != nil
 	why := cmp.Or(
-		when(!m.passes(c) && !a.Guest(), "An invite has admitted an identity outside the allowed domains and groups."),
+		when(!m.passesRules(c) && !a.Guest(), "An invite has admitted an identity outside the allowed domains and groups."),
 		when(isNew && (hasLeaversName || (!invited && len(leavers) > 0)),
 			"It may be somebody who is suspended and not linked: "+strings.Join(leavers, ", ")+"."),
-		when(isNew && !invited && len(m.bearers(a.Name)) > 1, "A deleted account had that name."))
+		when(isNew && !invited && len(m.everNamed(a.Name)) > 1, "A deleted account had that name."))
 	repeatsWarnings := isNew && a.Admin() && len(m.warnings) > 0
-	if why != "" && !repeatsWarnings && first(m.accounts, (*Account).isWarned) != nil {
+	if why != "" && !repeatsWarnings && first(m.accounts, (*Account).getsWarnings) != nil {
 		m.observer.Met(coverage.AdmissionAnnounced)
-		m.tellAdministrators(fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
+		m.postWarning(fmt.Sprintf("%[1]s has joined with company sign-in. %[2]s "+
 			"If %[1]s should not be here: `parley user offboard %[1]s`.", a.Name, why))
 	}
 }
@@ -69,7 +69,7 @@ func (m *Model) dismissFromWarningRooms() {
 		for _, member := range when(v.key.now() == warningRoom, v.Members) {
 			if !member.Account.Admin() {
 				m.observer.Met(coverage.DemotedDismissed)
-				m.dismiss(member, true)
+				m.removeMember(member, true)
 			}
 		}
 	}
@@ -84,7 +84,7 @@ func (m *Model) moveProvider(c chat.MoveProvider) (r chat.Result) {
 		return r
 	}
 	if staysRequired {
-		m.settings.show(m.at.Index, "company-sign-in", "required")
+		m.settings.setText(m.at.Index, "company-sign-in", "required")
 	}
 	for _, a := range filter(m.accounts, func(a *Account) bool { return a.Lives() && a.link.now().issuer == c.From }) {
 		l := a.link.now()

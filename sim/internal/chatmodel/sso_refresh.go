@@ -16,15 +16,15 @@ import (
 // refreshToken is the refresh token of one session at the provider. Unset times are 0.
 type refreshToken struct {
 	version          uint64 // index of the entry that added it, or of its last refresh result
-	of               proof  // zero for a token stored at level Upkeep
+	signIn           proof  // zero for a token stored at level Upkeep
 	loggedOut        bool
 	checked, expires int64
 	// These are the times of the first failure and the first rejection since the last successful check.
-	doubt, refused int64
+	failingSince, refusedSince int64
 }
 
 func (t *refreshToken) covers(p proof) bool {
-	return p.way == chat.ByProvider && p.session == t.of.session && (p.session != "" || p.issuedAt == t.of.issuedAt)
+	return p.way == chat.ByProvider && p.session == t.signIn.session && (p.session != "" || p.issuedAt == t.signIn.issuedAt)
 }
 
 func (a *Account) newestToken() *refreshToken {
@@ -39,28 +39,28 @@ func (a *Account) newestToken() *refreshToken {
 func (a *Account) NewestToken() uint64 { return a.newestToken().version }
 
 // InDoubt reports whether the last refresh of the account's newest token failed.
-func (a *Account) InDoubt() bool { return a.HasRefreshToken() && a.newestToken().doubt != 0 }
+func (a *Account) InDoubt() bool { return a.HasRefreshToken() && a.newestToken().failingSince != 0 }
 
 // UnconfirmedMax returns the unconfirmed-max setting, in nanoseconds.
-func (m *Model) UnconfirmedMax() int64 { return period(m.Setting("unconfirmed-max")) }
+func (m *Model) UnconfirmedMax() int64 { return parsePeriod(m.Setting("unconfirmed-max")) }
 
 // tokensOf returns an account's refresh tokens. From level Continuity on, it first assigns a session to a token that
 // was stored at level Upkeep.
 func (m *Model) tokensOf(a *Account) []*refreshToken {
-	if t := a.newestToken(); t.of.way != chat.ByProvider && m.Level() >= chat.Continuity {
-		t.of.way = chat.ByProvider
+	if t := a.newestToken(); t.signIn.way != chat.ByProvider && m.Level() >= chat.Continuity {
+		t.signIn.way = chat.ByProvider
 		for _, d := range a.Devices {
-			if d.proof.way == chat.ByProvider && d.signedIn <= t.checked && d.proof.issuedAt > t.of.issuedAt {
-				t.of = d.proof
+			if d.proof.way == chat.ByProvider && d.signedIn <= t.checked && d.proof.issuedAt > t.signIn.issuedAt {
+				t.signIn = d.proof
 			}
 		}
 	}
 	return when(a.Lives(), a.tokens)
 }
 
-func (m *Model) answeredToken(a *Account, version uint64) *refreshToken {
+func (m *Model) tokenByVersion(a *Account, version uint64) *refreshToken {
 	t := first(m.tokensOf(a), func(t *refreshToken) bool { return t.version == version })
-	m.metIf(t == nil, coverage.RefreshOvertaken)
+	m.markIf(t == nil, coverage.RefreshOvertaken)
 	return t
 }
 
@@ -78,27 +78,27 @@ func (m *Model) dropToken(a *Account, removed bool) {
 // confirmLink records that the provider has accepted the user, and issued or refreshed a token.
 func (m *Model) confirmLink(a *Account, c chat.Claims, t *refreshToken) {
 	l := a.link.now()
-	l.matched = l.matched || (c.Subject != "" && m.matches(c))
+	l.matched = l.matched || (c.Subject != "" && m.matchesRule(c))
 	l.removed = false
 	a.link.set(m.at.Index, l)
 	m.takeSSOAddress(a, c.Address)
 	announced := when(c.TokenLifeSec > 0, m.at.Time+int64(c.TokenLifeSec)*int64(time.Second))
 	kept := when(m.at.Time-t.expires <= int64(2*time.Second), t.expires)
-	*t = refreshToken{version: m.at.Index, of: t.of, checked: m.at.Time, expires: cmp.Or(announced, kept)}
+	*t = refreshToken{version: m.at.Index, signIn: t.signIn, checked: m.at.Time, expires: cmp.Or(announced, kept)}
 }
 
 func (m *Model) signedInAtProvider(a *Account, p chat.Proof) {
 	keepsSpares := m.Level() >= chat.Continuity
-	next := &refreshToken{of: when(keepsSpares, m.behind(a, p))}
+	next := &refreshToken{signIn: when(keepsSpares, m.effectiveProof(a, p))}
 	m.confirmLink(a, p.Claims, next)
-	m.notePassing(a, 0)
+	m.recordRulePassed(a, 0)
 	for _, t := range m.tokensOf(a) {
-		t.doubt = 0
-		t.refused = 0
+		t.failingSince = 0
+		t.refusedSince = 0
 	}
 	if p.Claims.RefreshToken != "" {
 		a.tokens = append(filter(when(keepsSpares, a.tokens), func(t *refreshToken) bool {
-			return !t.covers(next.of) && slices.ContainsFunc(a.Devices, func(d *Device) bool {
+			return !t.covers(next.signIn) && slices.ContainsFunc(a.Devices, func(d *Device) bool {
 				return t.covers(d.proof)
 			})
 		}), next)
@@ -113,13 +113,13 @@ func (m *Model) refreshed(c chat.Refreshed) chat.Result {
 	}
 	a := m.Account(c.Account)
 	c.Claims.Subject = when(c.Version == m.provider.Version, c.Claims.Subject)
-	switch t := m.answeredToken(a, c.TokenVersion); {
+	switch t := m.tokenByVersion(a, c.TokenVersion); {
 	case t == nil:
 	case c.Claims.Subject == "" || m.refuseIdentity(a, c.Claims) == chat.OK:
-		m.metIf(t.refused != 0, coverage.RefusalWithdrawn)
+		m.markIf(t.refusedSince != 0, coverage.RefusalWithdrawn)
 		m.confirmLink(a, c.Claims, t)
 		if c.Claims.Subject != "" && t == a.newestToken() {
-			m.notePassing(a, c.TokenVersion)
+			m.recordRulePassed(a, c.TokenVersion)
 		}
 	case t != a.newestToken():
 		a.forgetToken(t)
@@ -128,15 +128,15 @@ func (m *Model) refreshed(c chat.Refreshed) chat.Result {
 	default:
 		return m.removeByProvider(a, outsideRules, c.Date)
 	}
-	return m.judgeLosses(chat.Result{}, c.Date)
+	return m.classifyLosses(chat.Result{}, c.Date)
 }
 
 const outsideRules = "is no longer in an allowed domain or group"
 
 func (m *Model) refreshFailed(c chat.RefreshFailed) chat.Result {
 	a := m.Account(c.Account)
-	if t := m.answeredToken(a, c.TokenVersion); t != nil {
-		return m.judgeLosses(m.failToken(c, a, t), c.Date)
+	if t := m.tokenByVersion(a, c.TokenVersion); t != nil {
+		return m.classifyLosses(m.failToken(c, a, t), c.Date)
 	}
 	return chat.Result{}
 }
@@ -146,11 +146,11 @@ func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r 
 	reason := when(c.Reason != "", " (`"+c.Reason+"`)")
 	hasLeft := c.Failure == chat.TokenDisowned && m.Level() >= chat.Everyday
 	t.version = m.at.Index
-	t.doubt = cmp.Or(t.doubt, now)
-	t.refused = cmp.Or(t.refused, when(c.Failure != chat.TokenUnanswered, now))
-	expired := c.Failure == chat.TokenExpired || (t.expires != 0 && t.expires <= cmp.Or(when(c.Final, now), t.refused))
+	t.failingSince = cmp.Or(t.failingSince, now)
+	t.refusedSince = cmp.Or(t.refusedSince, when(c.Failure != chat.TokenUnanswered, now))
+	expired := c.Failure == chat.TokenExpired || (t.expires != 0 && t.expires <= cmp.Or(when(c.Final, now), t.refusedSince))
 	switch {
-	case !c.Final && now < t.doubt+m.UnconfirmedMax():
+	case !c.Final && now < t.failingSince+m.UnconfirmedMax():
 		if t == a.newestToken() {
 			a.endGrants()
 		}
@@ -172,18 +172,18 @@ func (m *Model) failToken(c chat.RefreshFailed, a *Account, t *refreshToken) (r 
 		m.observer.Met(coverage.RemovedAtProvider)
 		m.endAllDevices(a, byProvider)
 		m.markUnexplained(a)
-		return m.tellOfProvider(fmt.Sprintf("The identity provider has signed %[1]s out on all devices, "+
+		return m.postSSONotice(fmt.Sprintf("The identity provider has signed %[1]s out on all devices, "+
 			"and does not renew the sign-in%[2]s. "+
 			"That can follow a new password, a new policy or the end of a session, so %[1]s may only need to sign in again. "+
 			"Invites by %[1]s have ended. If %[1]s does not come back, look at the account at the provider.",
 			a.Name, reason), c.Date)
 	default:
-		m.metIf(!c.Final, coverage.DoubtTooLong)
+		m.markIf(!c.Final, coverage.DoubtTooLong)
 		m.dropToken(a, false)
 		r.Discarded = m.endSignIns(a, func(p proof) bool { return p.way != chat.ByRescue })
 		if hasLeft {
 			m.markRemoved(a)
-		} else if t.refused != 0 && !expired {
+		} else if t.refusedSince != 0 && !expired {
 			m.markUnexplained(a)
 		}
 	}
@@ -201,15 +201,15 @@ func (m *Model) removeByProvider(a *Account, why string, date int64) chat.Result
 	m.observer.Met(coverage.RemovedAtProvider)
 	m.endAllDevices(a, byProvider)
 	m.markRemoved(a)
-	return m.tellOfProvider(removalNotice(a, why), date)
+	return m.postSSONotice(removalNotice(a, why), date)
 }
 
-func (m *Model) tellOfProvider(text string, date int64) chat.Result {
-	if text == "" || first(m.accounts, (*Account).isWarned) == nil {
+func (m *Model) postSSONotice(text string, date int64) chat.Result {
+	if text == "" || first(m.accounts, (*Account).getsWarnings) == nil {
 		return chat.Result{}
 	}
 	m.at.Date = cmp.Or(date, m.at.Date)
-	return m.tellAdministrators(text)
+	return m.postWarning(text)
 }
 
 func removalNotice(a *Account, why string) string {
@@ -219,7 +219,7 @@ func removalNotice(a *Account, why string) string {
 }
 
 func (m *Model) logOutToken(a *Account, ends func(proof) bool) {
-	if t := first(m.tokensOf(a), func(t *refreshToken) bool { return ends(t.of) }); t != nil {
+	if t := first(m.tokensOf(a), func(t *refreshToken) bool { return ends(t.signIn) }); t != nil {
 		t.loggedOut = true
 		a.forgetToken(when(len(a.tokens) > 1, t))
 	}

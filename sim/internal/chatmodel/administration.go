@@ -34,7 +34,7 @@ func (m *Model) createReset(by *Account, c chat.CreateReset) chat.Result {
 
 // refuseLink validates the creation of a reset link or rescue link, and returns the command's result.
 func (m *Model) refuseLink(by *Account, c chat.CreateReset, longest int64) chat.Result {
-	r := m.manage(by, c.Name, func(*Account) {})
+	r := m.manageUser(by, c.Name, func(*Account) {})
 	switch a := m.Account(r.UID); {
 	case r.Code != chat.OK:
 	case !m.settings.passwords:
@@ -60,18 +60,18 @@ func (m *Model) useReset(e *Entry, d *Device, c chat.UseReset) chat.Result {
 	case d != nil:
 		return refusal(chat.DeviceInUse)
 	}
-	if r := m.refuseEntry(e, a); r.Code != chat.OK {
+	if r := m.refuseSignIn(e, a); r.Code != chat.OK {
 		return r
 	}
 	m.observer.Met(coverage.ResetLinkUsed)
-	m.metIf(m.Unclaimed(a, Now), coverage.AccountClaimed)
+	m.markIf(m.Unclaimed(a, Now), coverage.AccountClaimed)
 	if !m.hasEmailedReset(a, e.Evidence.Invite) {
-		m.tellOldAddress(a)
+		m.notifyOldAddress(a)
 		m.removeEmail(a)
 	}
 	m.newPassword(a)
 	m.endAllDevices(a, "a password reset")
-	return m.enter(e, nil, a, chat.Login{Label: c.Label})
+	return m.admitDevice(e, nil, a, chat.Login{Label: c.Label})
 }
 
 // endResets revokes the reset links that an account created. If own is set, it also revokes the link for that account.
@@ -85,7 +85,7 @@ func (m *Model) endResets(of *Account, own bool) {
 
 // targetAccount returns the named account if the caller may list or sign out its devices at a log position. by is nil
 // for an operator.
-func (m *Model) devicesOf(name string, by *Account, pos uint64) (*Account, chat.Code) {
+func (m *Model) targetAccount(name string, by *Account, pos uint64) (*Account, chat.Code) {
 	switch a := m.Named(name, pos); {
 	case by != nil && (name == "" || a == by):
 		return by, chat.OK
@@ -97,7 +97,7 @@ func (m *Model) devicesOf(name string, by *Account, pos uint64) (*Account, chat.
 }
 
 func (m *Model) endDevices(by *Account, from *Device, c chat.EndDevices) chat.Result {
-	a, code := m.devicesOf(c.Name, by, Now)
+	a, code := m.targetAccount(c.Name, by, Now)
 	ender := "an operator"
 	switch {
 	case code != chat.OK:
@@ -163,7 +163,7 @@ func (m *Model) manageRoom(c chat.ManageRoom) chat.Result {
 
 // loggedIn returns the account's devices that may read at a log position, most recent login first.
 func (m *Model) loggedIn(a *Account, pos uint64) []*Device {
-	list := filter(a.everOpen, func(d *Device) bool { return d.MayRead(pos) })
+	list := filter(a.allDevices, func(d *Device) bool { return d.MayRead(pos) })
 	slices.SortFunc(list, func(x, y *Device) int {
 		return cmp.Or(cmp.Compare(y.login.at(pos).date, x.login.at(pos).date), bytes.Compare(x.ID[:], y.ID[:]))
 	})
@@ -173,7 +173,7 @@ func (m *Model) loggedIn(a *Account, pos uint64) []*Device {
 // listRefusal returns the error for a device or administrator list query, or chat.OK.
 func (m *Model) listRefusal(d *Device, query replica.Query, pos uint64) chat.Code {
 	if q, ok := query.(replica.ListDevices); ok {
-		_, code := m.devicesOf(q.Name, d.Account, pos)
+		_, code := m.targetAccount(q.Name, d.Account, pos)
 		return code
 	}
 	return when(!d.Account.admin.at(pos), chat.NotAdmin)
@@ -185,7 +185,7 @@ func (m *Model) devicesDifference(
 	from *Device, q replica.ListDevices, got *replica.DeviceList, pos uint64,
 ) *difference {
 	m.observer.Met(coverage.DevicesListed)
-	a, _ := m.devicesOf(q.Name, from.Account, pos)
+	a, _ := m.targetAccount(q.Name, from.Account, pos)
 	var want []chat.Device
 	for i, d := range m.loggedIn(a, pos) {
 		want = append(want, chat.Device{ID: d.ID, Label: d.login.at(pos).label, Since: d.login.at(pos).date,
@@ -200,7 +200,7 @@ func (m *Model) devicesDifference(
 
 func (m *Model) accountsDifference(q replica.ListAccounts, got []chat.Account, pos uint64) *difference {
 	var want []chat.Account
-	for _, name := range m.names(func(a *Account) bool { return a.has(pos) && a.key >= lower(q.From) }) {
+	for _, name := range m.sortedNames(func(a *Account) bool { return a.has(pos) && a.key >= lower(q.From) }) {
 		a := m.Named(name, pos)
 		want = append(want, chat.Account{Name: name, UID: a.UID, Admin: a.admin.at(pos),
 			Devices: len(m.loggedIn(a, pos)), Recreated: a.recreated,

@@ -19,9 +19,9 @@ import (
 type webPush struct {
 	// used is set once a notification command has run. Until then there is nothing to check.
 	used          bool
-	key           past[chat.PushKey]
-	epoch         past[uint64]    // epoch of the cluster that may send notifications
-	subscriptions []*Subscription // current subscriptions, oldest first
+	key           versioned[chat.PushKey]
+	epoch         versioned[uint64] // epoch of the cluster that may send notifications
+	subscriptions []*Subscription   // current subscriptions, oldest first
 }
 
 // Subscription is a device's push subscription, created by one Subscribe command.
@@ -30,8 +30,8 @@ type Subscription struct {
 	ID     uint64
 	Device *Device
 
-	through past[uint64] // the last log index that leaders have committed as notified
-	fenced  uint64       // the last log index at which the device was fenced
+	through versioned[uint64] // the last log index that leaders have committed as notified
+	fenced  uint64            // the last log index at which the device was fenced
 }
 
 // Subscriptions returns the current subscriptions.
@@ -91,7 +91,7 @@ func (m *Model) notifyCommand(d *Device, cmd chat.Command) chat.Result {
 		m.endSubscriptions("", func(sub *Subscription) bool { return sub.Device == d })
 	case chat.Notified:
 		for _, item := range c.Items {
-			m.notified(item)
+			m.applyNotified(item)
 		}
 	}
 	return chat.Result{}
@@ -114,7 +114,7 @@ func (m *Model) setPush(c chat.Set) chat.Result {
 	case c.Name != "push-delay" && m.want.caller != nil:
 		return refusal(chat.NotAllowed)
 	}
-	m.settings.show(m.at.Index, c.Name, c.Value)
+	m.settings.setText(m.at.Index, c.Name, c.Value)
 	m.endSubscriptions(coverage.PushHostDropped, func(sub *Subscription) bool {
 		return m.Service(sub.Endpoint, Now).Name == ""
 	})
@@ -240,7 +240,7 @@ func (m *Model) subscribe(d *Device, c chat.Subscribe) chat.Result {
 	case old.Subscribe == c:
 		return chat.Result{}
 	default: // pending alerts go to the new endpoint
-		m.metIf(old.waits(), coverage.SubscriptionRenewed)
+		m.markIf(old.hasPending(), coverage.SubscriptionRenewed)
 		sub.through = slices.Clone(old.through)
 		sub.fenced = old.fenced
 	}
@@ -256,20 +256,20 @@ func (m *Model) endSubscriptions(mark plan.Mark, ends func(*Subscription) bool) 
 	m.push.subscriptions = filter(m.push.subscriptions, func(sub *Subscription) bool {
 		if ends(sub) {
 			sub.Device.subscription.set(m.at.Index, nil)
-			m.metIf(mark != "", mark)
+			m.markIf(mark != "", mark)
 		}
 		return sub.Device.Subscription(Now) == sub
 	})
 }
 
-func (m *Model) metIf(so bool, mark plan.Mark) {
+func (m *Model) markIf(so bool, mark plan.Mark) {
 	if so {
 		m.observer.Met(mark)
 	}
 }
 
 // applyNotified trusts the leader's report, because the "notifications" checker has already verified it.
-func (m *Model) notified(item chat.NotifiedItem) {
+func (m *Model) applyNotified(item chat.NotifiedItem) {
 	if sub := first(m.push.subscriptions, func(sub *Subscription) bool {
 		return sub.ID == item.Subscription
 	}); sub != nil {
@@ -307,20 +307,20 @@ func (m *Model) notifyDifference(d *Device, r *replica.Reply) *difference {
 
 // checkNotifyPushes checks that a feed is notified of each entry in the current step that changes its response to
 // ShowNotify or ListChoices.
-func (s *Server) toldNotifyChanges(f *subscription) {
+func (s *Server) checkNotifyPushes(f *watchedFeed) {
 	m := s.model
-	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live && m.push.used; pos++ {
+	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live && m.push.used; pos++ {
 		epoch := m.push.epoch.at(pos)
 		was, wasLevels := m.notifyState(f.device, pos-1, epoch)
 		is, levels := m.notifyState(f.device, pos, epoch)
 		tells := func(p *replica.Push) bool { return p.NotifyChanged && uint64(p.Pos.Index) == pos }
-		if a := f.device.Account; !slices.Equal(a.choicesAt(pos-1), a.choicesAt(pos)) && !s.pushes(f, tells) {
+		if a := f.device.Account; !slices.Equal(a.choicesAt(pos-1), a.choicesAt(pos)) && !s.hasPush(f, tells) {
 			s.wrongFeed(f, "does not tell a device that its account's choices have changed", pos, "nothing", "a push")
 		}
-		if a := f.device.Account; a.sidebar.at(pos-1) != a.sidebar.at(pos) && !s.pushes(f, tells) {
+		if a := f.device.Account; a.sidebar.at(pos-1) != a.sidebar.at(pos) && !s.hasPush(f, tells) {
 			s.wrongFeed(f, "does not tell a device that its account's sidebar has changed", pos, "nothing", "a push")
 		}
-		if (was != is || !slices.Equal(wasLevels, levels)) && !s.pushes(f, tells) {
+		if (was != is || !slices.Equal(wasLevels, levels)) && !s.hasPush(f, tells) {
 			s.wrongFeed(f, "does not tell a device that its settings for notifications have changed",
 				pos, "nothing", "a push")
 		}

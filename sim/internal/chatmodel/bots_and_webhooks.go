@@ -21,16 +21,16 @@ type Program struct {
 	Room    *Conversation // set for a webhook
 
 	// maker is the creator, or the user who took over the webhook or obtained the bot's token.
-	maker    past[*Account]
+	maker    versioned[*Account]
 	date     int64
-	token    past[chat.InviteHash] // zero if it has no token
-	lastDate past[int64]
-	options  past[chat.BotOptions]
-	refusal  past[chat.BotRefusal]
+	token    versioned[chat.InviteHash] // zero if it has no token
+	lastDate versioned[int64]
+	options  versioned[chat.BotOptions]
+	refusal  versioned[chat.BotRefusal]
 	delivery delivery
 	posts    []storedPost // all applied posts, even if their keys are forgotten
 
-	toldMiss toldMiss
+	lastMissNotice missNotice
 }
 
 type storedPost struct {
@@ -81,7 +81,7 @@ func (p *Program) Posted(key chat.PostKey) (entries []uint64) {
 }
 
 // lastForgottenPost returns the index of the last post whose key is no longer remembered, or 0.
-func (m *Model) forgotten(p *Program) uint64 {
+func (m *Model) lastForgottenPost(p *Program) uint64 {
 	if n := len(p.posts) - m.sizes.KeptPosts; n > 0 {
 		return p.posts[n-1].index
 	}
@@ -91,7 +91,7 @@ func (m *Model) forgotten(p *Program) uint64 {
 // IsProgram reports whether the account is a bot, or labels the messages of a webhook or integration.
 func (a *Account) IsProgram() bool { return a.program != nil }
 
-func (a *Account) neverLived() bool { return a.since == a.until }
+func (a *Account) isAuthorOnly() bool { return a.since == a.until }
 
 // addAuthor creates an author-only account, which labels messages but never exists as a user.
 func (m *Model) addAuthor(name string) *Account {
@@ -103,23 +103,23 @@ func (m *Model) addAuthor(name string) *Account {
 // authorsCalled returns the accounts with a name: webhook and integration labels, then other author-only accounts, then
 // real accounts.
 func (m *Model) authorsCalled(name string) []*Account {
-	authors := filter(m.accounts, func(a *Account) bool { return a.neverLived() && a.key == lower(name) })
+	authors := filter(m.accounts, func(a *Account) bool { return a.isAuthorOnly() && a.key == lower(name) })
 	return slices.Concat(filter(authors, (*Account).IsProgram),
-		filter(authors, func(a *Account) bool { return !a.IsProgram() }), m.bearers(name))
+		filter(authors, func(a *Account) bool { return !a.IsProgram() }), m.everNamed(name))
 }
 
 // resolveAuthors returns the authors that a name in a search refers to at a log position. That is the last account with
 // the name and, unless it is an existing human user, all author-only accounts with the name. A guest can see the
 // webhooks of their own rooms.
-func (m *Model) authorsMeant(reader *Account, name string, pos uint64) (uids []chat.UID) {
+func (m *Model) resolveAuthors(reader *Account, name string, pos uint64) (uids []chat.UID) {
 	all := filter(m.authorsCalled(name), func(a *Account) bool { return a.since <= pos })
 	if len(all) == 0 {
 		return nil
 	}
 	last := all[len(all)-1]
-	others := filter(all[:len(all)-1], (*Account).neverLived)
+	others := filter(all[:len(all)-1], (*Account).isAuthorOnly)
 	for _, a := range slices.Concat([]*Account{last}, when(!last.has(pos) || last.IsProgram(), others)) {
-		if m.sees(reader, a, pos) ||
+		if m.canSee(reader, a, pos) ||
 			(a.IsProgram() && a.program.Room != nil && a.program.Room.Member(reader, pos) != nil) {
 			uids = append(uids, a.UID)
 		}
@@ -155,7 +155,7 @@ func (v *Conversation) ownedBy(a *Account, pos uint64) bool {
 }
 
 // atHookLimit reports whether an account has reached its webhook limit, which includes revoked webhooks.
-func (m *Model) hasAllHooks(a *Account) bool {
+func (m *Model) atHookLimit(a *Account) bool {
 	return count(m.programs, func(p *Program) bool { return p.Room != nil && p.Maker() == a }) >= m.sizes.OwnHooks
 }
 
@@ -178,7 +178,7 @@ func (m *Model) createHook(by *Account, c chat.CreateHook) chat.Result {
 		return refusal(chat.BadToken)
 	case count(m.Hooks(Now), func(p *Program) bool { return p.Room == v }) >= m.sizes.RoomHooks:
 		return tooManyHooks("room-hooks=", m.sizes.RoomHooks)
-	case m.hasAllHooks(by):
+	case m.atHookLimit(by):
 		return tooManyHooks("own-hooks=", m.sizes.OwnHooks)
 	}
 	m.observer.Met(coverage.HookCreated)
@@ -203,17 +203,17 @@ func (m *Model) revokeHook(by *Account, c chat.RevokeHook) chat.Result {
 	return chat.Result{UID: c.ID, Conversation: p.Room.ID}
 }
 
-func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) answer {
+func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) response {
 	v := m.room(q.Room, pos)
 	admin := a.admin.at(pos)
 	switch all := q.Room == (chat.Where{}); {
 	case all && !admin:
-		return answer{code: chat.NotAdmin}
+		return response{code: chat.NotAdmin}
 	case all:
 	case !v.isRoom(pos) || (!admin && !v.readableBy(a, pos)):
-		return answer{code: chat.NoSuchRoom}
+		return response{code: chat.NoSuchRoom}
 	case !admin && !v.ownedBy(a, pos):
-		return answer{code: chat.NotAllowed}
+		return response{code: chat.NotAllowed}
 	}
 	list := &replica.HookList{}
 	for _, p := range filter(m.Hooks(pos), func(p *Program) bool { return v == nil || p.Room == v }) {
@@ -222,7 +222,7 @@ func (m *Model) listHooks(a *Account, q replica.ListHooks, pos uint64) answer {
 		hook.LegacyMentions = m.botOptions(p, pos).LegacyMentions
 		list.Hooks = append(list.Hooks, hook)
 	}
-	return answer{hooks: list}
+	return response{hooks: list}
 }
 
 func (p *Program) hook(pos uint64) chat.Hook {
@@ -245,13 +245,13 @@ func (m *Model) createBot(c chat.CreateBot) chat.Result {
 		return refusal(chat.BadToken)
 	}
 	a := m.addAccount(c.Name)
-	m.noteHolder(m.markProgram(a, c.Hash))
+	m.setTokenHolder(m.markProgram(a, c.Hash))
 	m.want.action = "made the bot " + a.Name
 	return chat.Result{UID: a.UID, Recreated: a.recreated}
 }
 
 func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
-	r := m.manage(by, c.Name, func(*Account) {})
+	r := m.manageUser(by, c.Name, func(*Account) {})
 	switch a := m.Account(r.UID); {
 	case r.Code != chat.OK:
 	case !a.IsProgram():
@@ -263,8 +263,8 @@ func (m *Model) setBotToken(by *Account, c chat.SetBotToken) chat.Result {
 		m.observer.Met(coverage.BotTokenReplaced)
 		m.setToken(a.program, c.Hash)
 		if a.HasToken(Now) {
-			m.noteHolder(a.program)
-			m.oweHold(responsibleFor(a), a, coverage.BotHoldAnnounced)
+			m.setTokenHolder(a.program)
+			m.expectHoldNotice(responsibleFor(a), a, coverage.BotHoldAnnounced)
 		}
 		m.resetPassword(a)
 		m.want.action = cmp.Or(when(a.program.hasToken(Now), "gave"), "revoked the token of") + " the bot " + a.Name
@@ -279,7 +279,7 @@ func (m *Model) setPassword(by *Account, name string) chat.Result {
 	} else if a != by && m.Subject(a) != "" {
 		return refusal(chat.CompanySignIn)
 	}
-	return m.manage(by, name, m.resetPassword)
+	return m.manageUser(by, name, m.resetPassword)
 }
 
 // storePost applies a post, once per idempotency key. A webhook's posts depend on its maker, who must not be suspended
@@ -292,25 +292,25 @@ func (m *Model) storePost(e *Entry, c chat.Post, outcome *chat.Outcome) chat.Res
 		m.observer.Met(coverage.PostRefusedInLog)
 		return refusal(chat.NoSuchHook)
 	}
-	switch last := m.repeated(p, c.Key); {
+	switch last := m.originalPost(p, c.Key); {
 	case last != 0:
 		return m.RepeatedResult(p, last)
-	case c.Since < m.forgotten(p):
+	case c.Since < m.lastForgottenPost(p):
 		return refusal(chat.Retry)
 	case c.Command != "":
-		return m.runCarried(e, p, c, outcome)
+		return m.runBotCommand(e, p, c, outcome)
 	}
 	answerable := p.Account
-	spent := &p.Account.day
+	spent := &p.Account.dailyUsage
 	if p.Room != nil {
 		answerable = p.Maker()
-		spent = &p.Maker().dayOfHooks
+		spent = &p.Maker().hookUsage
 	}
 	r := refusal(chat.Suspended)
 	if !answerable.Suspended {
-		r = m.spend(spent, int64(len(c.Body))+perMessage, c, func() chat.Result { return m.sendPost(e, p, c) })
+		r = m.spend(spent, int64(len(c.Body))+messageCost, c, func() chat.Result { return m.sendPost(e, p, c) })
 	}
-	m.metIf(r.Code != chat.OK, coverage.PostRefusedInLog)
+	m.markIf(r.Code != chat.OK, coverage.PostRefusedInLog)
 	if r.Code != chat.OK {
 		// An error need not identify the program.
 		r.UID = when(outcome.Result.UID != 0, p.Account.UID)

@@ -10,13 +10,13 @@ import (
 // This file models the expiry of imported messages by their original dates, as specified in core/chat/rules/erasure.md.
 
 // dateAnchor pairs the date that an operator supplied with the cluster time of that entry.
-type calendar struct{ dateMs, time int64 }
+type dateAnchor struct{ dateMs, time int64 }
 
 func (m *Model) ageImports(c chat.AgeImports) chat.Result {
 	if c.DateMs < 0 || c.DateMs > 1e15 {
 		return refusal(chat.BadRetention)
 	}
-	m.calendar.set(m.at.Index, calendar{c.DateMs, m.at.Time})
+	m.calendar.set(m.at.Index, dateAnchor{c.DateMs, m.at.Time})
 	return chat.Result{}
 }
 

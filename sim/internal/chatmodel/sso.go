@@ -16,10 +16,10 @@ import (
 const byProvider = "your company's sign-in"
 
 // ssoLink links an account to an identity at the provider. The zero value means no link.
-type link struct {
+type ssoLink struct {
 	issuer, subject  string
 	matched, removed bool
-	standing         standing
+	ruleStatus       ruleStatus
 }
 
 // Provider returns the identity provider, or zero if none is set.
@@ -57,14 +57,14 @@ func (m *Model) providerCommand(e *Entry, d *Device, cmd chat.Command) (r chat.R
 	case chat.LinkProvider:
 		return m.linkProvider(e, d)
 	case chat.Unlink:
-		if m.manage(m.want.caller, c.Name, func(*Account) {}).Code == chat.OK && d != nil &&
+		if m.manageUser(m.want.caller, c.Name, func(*Account) {}).Code == chat.OK && d != nil &&
 			m.refuseUnproved(d) != chat.OK {
 			return refusal(chat.ProofNeeded)
 		}
-		return m.manage(m.want.caller, c.Name, m.unlink)
+		return m.manageUser(m.want.caller, c.Name, m.unlink)
 	case chat.SetClaimAddress:
 		if a := m.Account(c.Account); a != nil && m.Unclaimed(a, Now) {
-			a.address = c.Address
+			a.claimAddress = c.Address
 		}
 	case chat.EndProviderSession:
 		return m.logOutAtProvider(c)
@@ -90,7 +90,7 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 		m.dropToken(a, false)
 	}
 	if p.Issuer != was.Issuer {
-		m.settings.show(m.at.Index, "company-sign-in", "optional")
+		m.settings.setText(m.at.Index, "company-sign-in", "optional")
 	}
 	p.Version = m.at.Index
 	m.want.action = cmp.Or(when(p.Issuer == "", "turned"), "set") + " company sign-in"
@@ -106,14 +106,14 @@ func (m *Model) setProvider(p chat.Provider) chat.Code {
 // must be linked first.
 func (m *Model) refuseRequirement() chat.Code {
 	tried := first(m.accounts, func(a *Account) bool {
-		return a.isWarned() && m.isLinked(a, Now) && !a.link.now().removed
+		return a.getsWarnings() && m.isLinked(a, Now) && !a.link.now().removed
 	})
 	return when(m.Setting("company-sign-in") != "required",
 		cmp.Or(when(m.provider.Issuer == "", chat.NoProvider), when(tried == nil, chat.LinkNeeded)))
 }
 
 // matchesRule reports whether one of the provider's admission rules matches the claims.
-func (m *Model) matches(c chat.Claims) bool {
+func (m *Model) matchesRule(c chat.Claims) bool {
 	p := &m.provider
 	return p.Everybody || slices.Contains(p.Domains, c.Domain) || count(p.Groups, func(g string) bool {
 		return slices.Contains(c.Groups, g)
@@ -121,8 +121,8 @@ func (m *Model) matches(c chat.Claims) bool {
 }
 
 // passesRules reports whether the claims match an admission rule, or the provider has no rules.
-func (m *Model) passes(c chat.Claims) bool {
-	return m.matches(c) || len(m.provider.Domains)+len(m.provider.Groups) == 0
+func (m *Model) passesRules(c chat.Claims) bool {
+	return m.matchesRule(c) || len(m.provider.Domains)+len(m.provider.Groups) == 0
 }
 
 func (m *Model) notAdmitted(c chat.Claims) chat.Result {
@@ -137,7 +137,7 @@ func (m *Model) refuseClaims(p chat.Proof) chat.Code {
 
 func (m *Model) refuseIdentity(a *Account, c chat.Claims) chat.Code {
 	return cmp.Or(when(m.Subject(a) != c.Subject, chat.OtherIdentity),
-		when(a.link.now().matched && !m.passes(c), chat.NotAdmitted))
+		when(a.link.now().matched && !m.passesRules(c), chat.NotAdmitted))
 }
 
 // admission returns the account to link a new identity to, or nil if an account must be created. It also returns the
@@ -149,21 +149,21 @@ func (m *Model) admission(c chat.Claims, code chat.InviteHash) (*Account, *invit
 	if a := first(m.accounts, func(a *Account) bool {
 		return a.Lives() && a.HadReset(code, Now) && m.at.Time < a.reset.now().expires
 	}); a != nil {
-		if m.Level() >= chat.Continuity && !m.passes(c) {
+		if m.Level() >= chat.Continuity && !m.passesRules(c) {
 			return nil, nil, m.notAdmitted(c)
 		}
 		return a, nil, refusal(m.tooWeak(a, chat.ByPassword))
 	}
 	v := m.openInvite(code)
 	waiting := filter(m.accounts, func(a *Account) bool {
-		return a.Lives() && a.address != "" && a.address == c.Address
+		return a.Lives() && a.claimAddress != "" && a.claimAddress == c.Address
 	})
 	switch {
 	case code != chat.InviteHash{} && v == nil:
 		return nil, nil, refusal(chat.NoSuchInvite)
-	case len(waiting) == 1 && (v != nil || m.passes(c)):
-		return waiting[0], when(!m.passes(c), v), chat.Result{}
-	case v == nil && !m.matches(c):
+	case len(waiting) == 1 && (v != nil || m.passesRules(c)):
+		return waiting[0], when(!m.passesRules(c), v), chat.Result{}
+	case v == nil && !m.matchesRule(c):
 		return nil, nil, m.notAdmitted(c)
 	case m.settings.registration == "closed":
 		return nil, nil, refusal(chat.RegistrationClosed)
@@ -204,9 +204,9 @@ func (m *Model) admitIdentity(e *Entry, d *Device, c chat.SignIn) chat.Result {
 		m.endAllDevices(a, byProvider)
 		m.want.action = "claimed the account"
 	}
-	m.link(a, claims.Subject)
+	m.linkAccount(a, claims.Subject)
 	m.announceAdmission(a, claims, v != nil)
-	r = m.enter(e, nil, a, chat.Login(c))
+	r = m.admitDevice(e, nil, a, chat.Login(c))
 	r.Label = a.Name
 	r.Sent = a.since == m.at.Index
 	return r
@@ -224,11 +224,11 @@ func (m *Model) addNewcomer(wish string, v *invite) *Account {
 	return a
 }
 
-func (m *Model) link(a *Account, subject string) {
+func (m *Model) linkAccount(a *Account, subject string) {
 	m.setCredential(a, false)
 	a.factors.set(m.at.Index, nil)
 	a.reset.set(m.at.Index, resetLink{})
-	a.link.set(m.at.Index, link{issuer: m.provider.Issuer, subject: subject})
+	a.link.set(m.at.Index, ssoLink{issuer: m.provider.Issuer, subject: subject})
 	for _, d := range a.Devices {
 		d.signedIn = m.at.Time
 	}
@@ -246,11 +246,11 @@ func (m *Model) linkProvider(e *Entry, d *Device) chat.Result {
 		return refusal(chat.OtherIdentity)
 	case m.refuseAddress(p.Claims).Code != chat.OK:
 		return m.refuseAddress(p.Claims)
-	case !m.passes(p.Claims):
+	case !m.passesRules(p.Claims):
 		return m.notAdmitted(p.Claims)
 	}
-	m.link(a, p.Claims.Subject)
-	m.entered(e, d)
+	m.linkAccount(a, p.Claims.Subject)
+	m.recordSignIn(e, d)
 	m.want.action = "linked the account"
 	return chat.Result{}
 }
@@ -282,7 +282,7 @@ func (m *Model) logOutAtProvider(c chat.EndProviderSession) (r chat.Result) {
 			m.logOutToken(a, ends)
 		}
 		r.Discarded += m.endSignIns(a, ends)
-		m.metIf(r.Discarded > 0, coverage.ProviderLogout)
+		m.markIf(r.Discarded > 0, coverage.ProviderLogout)
 	}
 	return r
 }

@@ -28,7 +28,7 @@ func (m *Model) erasedDifference(a *Account, q replica.ListErased, got *replica.
 	}) {
 		want.Accounts = append(want.Accounts, other.UID)
 	}
-	m.metIf(len(want.Rooms)+len(want.Conversations)+len(want.Accounts) > 0, coverage.ErasuresListed)
+	m.markIf(len(want.Rooms)+len(want.Conversations)+len(want.Accounts) > 0, coverage.ErasuresListed)
 	return contentsDiffer(got, &want)
 }
 
@@ -38,10 +38,10 @@ func (m *Model) unsendAlways(pos uint64) bool {
 
 // checkErasurePushes checks that a feed is notified of each entry in the current step that erases messages or changes a
 // retention period.
-func (s *Server) toldErasures(f *subscription) {
-	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
+func (s *Server) checkErasurePushes(f *watchedFeed) {
+	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		tells := func(p *replica.Push) bool { return p.Erased && uint64(p.Pos.Index) == pos }
-		if cmp.Or(s.model.entry(pos), &entry{}).erases && !s.pushes(f, tells) {
+		if cmp.Or(s.model.entry(pos), &entry{}).erases && !s.hasPush(f, tells) {
 			s.wrongFeed(f, "does not tell a device that something was erased", pos, "nothing", "a push")
 		}
 	}
@@ -130,7 +130,7 @@ func (m *Model) previewAccount(by *Account, q replica.PreviewErasure, pos uint64
 
 // checkPreview checks a preview. Cluster time advances between entries, so the counts must lie between those for the
 // earliest and the latest possible time.
-func (s *Server) previewed(by *Account, q replica.PreviewErasure, c Call, r *replica.Reply) {
+func (s *Server) checkPreview(by *Account, q replica.PreviewErasure, c Call, r *replica.Reply) {
 	m := s.model
 	pos := uint64(r.Pos.Index)
 	got := *cmp.Or(r.Preview, &chat.Preview{})
@@ -140,22 +140,22 @@ func (s *Server) previewed(by *Account, q replica.PreviewErasure, c Call, r *rep
 		least, code = m.preview(by, q, began, c.TimeAt(began), pos)
 		most, _ = m.preview(by, q, began, c.TimeAt(began)+int64(c.Elapsed), pos)
 		// Pins are read a few conversations at a time, and those of an erased author count until the sweep.
-		unsure := uint64(count(when(q.Pins, m.active), func(msg *Message) bool {
+		unsure := uint64(count(when(q.Pins, m.withActivities), func(msg *Message) bool {
 			return msg.activity.changed() > began || msg.At(pos).AuthorErased
 		}))
 		least.Pins -= min(least.Pins, unsure)
 		most.Pins += unsure
-		if r.Code == string(code) && (code != chat.OK || between(least, got, most)) {
-			m.metIf(q.Kind == replica.PreviewRetention && got.Messages > 0, coverage.PreviewCountsMessages)
+		if r.Code == string(code) && (code != chat.OK || isBetween(least, got, most)) {
+			m.markIf(q.Kind == replica.PreviewRetention && got.Messages > 0, coverage.PreviewCountsMessages)
 			return
 		}
 	}
-	m.broken(ofErasure, s.name+" previews something else than would be erased", "query", m.queryText(nil, q, pos),
+	m.fail(ofErasure, s.name+" previews something else than would be erased", "query", m.queryText(nil, q, pos),
 		"got", cmp.Or(r.Code, fields(&got)),
 		"expected", cmp.Or(string(code), describe.Value(least)+" to "+describe.Value(most)))
 }
 
-func between(least, p, most chat.Preview) bool {
+func isBetween(least, p, most chat.Preview) bool {
 	within := p
 	within.Messages = min(max(p.Messages, least.Messages), most.Messages)
 	within.Conversations = min(max(p.Conversations, least.Conversations), most.Conversations)
@@ -174,7 +174,7 @@ func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportLis
 	open := s.model.openReports(pos)
 	page, more := pageOf(filter(open, func(r *report) bool { return r.since > q.After }), 0, 50, 50)
 	next := uint64(0)
-	m.metIf(len(page) > 0, coverage.ReportListed)
+	m.markIf(len(page) > 0, coverage.ReportListed)
 	if more {
 		next = page[len(page)-1].since
 	}
@@ -184,14 +184,14 @@ func (s *Server) reportsDifference(q replica.ListReports, got *replica.ReportLis
 		return a == b
 	}
 	for i := range got.Reports {
-		s.showsFiles(&got.Reports[i].Message, m.MessageOf(got.Reports[i].Message.Index))
+		s.checkFiles(&got.Reports[i].Message, m.MessageOf(got.Reports[i].Message.Index))
 	}
-	texts := s.atSomeMoment(0, func(at moment) *difference {
+	texts := s.atSomeMoment(0, func(at readMoment) *difference {
 		var want []replica.Report
 		for _, r := range page {
-			v := m.Conversation(r.of.Conversation)
-			hit := replica.Hit{Message: moment{pos, at.asked}.text(v, r.of), In: v.nameForAll(pos),
-				Author: m.authorName(r.of.Author, pos)}
+			v := m.Conversation(r.message.Conversation)
+			hit := replica.Hit{Message: readMoment{pos, at.asked}.text(v, r.message), In: v.nameForAll(pos),
+				Author: m.authorName(r.message.Author, pos)}
 			want = append(want,
 				replica.Report{Hit: hit, ID: r.since, By: r.by.shownName(pos), Date: r.date, Reason: r.reason})
 		}
@@ -207,7 +207,7 @@ func (m *Model) actionsDifference(q replica.ListActions, got *replica.ActionList
 	slices.Reverse(list)
 	page, more := pageOf(list, q.Limit, 100, 500)
 	next := uint64(0)
-	m.metIf(len(page) > 0, coverage.ActionListed)
+	m.markIf(len(page) > 0, coverage.ActionListed)
 	if more {
 		next = page[len(page)-1].Index
 	}

@@ -22,7 +22,7 @@ func (m *Model) History(checker, text string) (list []uint64) {
 	mentions := map[thing]int{}
 	for _, s := range about {
 		for _, one := range s {
-			mentions[one.thing] += when(one.weight > aside, 1)
+			mentions[one.thing] += when(one.weight > incidental, 1)
 		}
 	}
 	scores := make([]int, len(about))
@@ -50,7 +50,7 @@ func (m *Model) History(checker, text string) (list []uint64) {
 }
 
 // unwrapped returns the command without its operator or bot wrapper.
-func (e *entry) given() chat.Command {
+func (e *entry) unwrapped() chat.Command {
 	switch c := e.command.(type) {
 	case chat.ByOperator:
 		return c.Command
@@ -64,8 +64,8 @@ func (e *entry) given() chat.Command {
 
 // kind returns a key that is equal for entries that perform the same operation on different objects.
 func (e *entry) kind() string {
-	set, _ := e.given().(chat.Set)
-	return describe.Kind(e.given(), nil) + describe.Call(e.given()).Kind + set.Name
+	set, _ := e.unwrapped().(chat.Set)
+	return describe.Kind(e.unwrapped(), nil) + describe.Call(e.unwrapped()).Kind + set.Name
 }
 
 // CommandText describes an entry's command, its sender and its result. It returns "" if the entry ran no command.
@@ -88,7 +88,7 @@ func (m *Model) CommandText(index uint64) string {
 		text += ", in " + m.conversationText(v.ID)
 	}
 	var ended []string
-	for _, d := range m.everOpen() {
+	for _, d := range m.allDevices() {
 		ended = append(ended, when(d.until == index, m.DeviceName(d.ID)))
 	}
 	return text + unlessZero("; it closes %s", join(ended...))
@@ -103,20 +103,20 @@ func (m *Model) DeviceName(id chat.DeviceID) string {
 	return describe.Device(session.DeviceID(id))
 }
 
-func (m *Model) everOpen() (list []*Device) {
+func (m *Model) allDevices() (list []*Device) {
 	for _, a := range m.accounts {
-		list = append(list, a.everOpen...)
+		list = append(list, a.allDevices...)
 	}
 	return list
 }
 
 // entries returns the indexes of the entries that changed the file's row.
 func (f *File) entries() []uint64 {
-	return slices.Concat(f.state.entries(), f.bucket.entries(), []uint64{f.named, f.until})
+	return slices.Concat(f.state.entries(), f.bucket.entries(), []uint64{f.attachedAt, f.until})
 }
 
 // entries returns the indexes of the entries that changed the value.
-func (p past[T]) entries() (list []uint64) {
+func (p versioned[T]) entries() (list []uint64) {
 	for _, v := range p {
 		list = append(list, v.since)
 	}

@@ -12,7 +12,7 @@ import (
 // This file models session time limits, as specified in core/chat/rules/sign-in.md.
 
 // parsePeriod parses a duration setting in the forms that workloads use: "off", minutes or days.
-func period(text string) int64 {
+func parsePeriod(text string) int64 {
 	n, _ := strconv.ParseInt(text[:len(text)-1], 10, 64)
 	return n * cmp.Or(when(text[len(text)-1] == 'd', day), int64(time.Minute))
 }
@@ -20,7 +20,7 @@ func period(text string) int64 {
 func (m *Model) limitsAges() bool { return m.settings.sessionMax != 0 || m.Provider().Issuer != "" }
 
 // lastUsedInterval returns how often a device's last use is recorded.
-func (m *Model) seenEvery() int64 { return min(hour, cmp.Or(m.settings.sessionIdle/4, hour)) }
+func (m *Model) lastUsedInterval() int64 { return min(hour, cmp.Or(m.settings.sessionIdle/4, hour)) }
 
 func (m *Model) openDevices(yield func(*Device) bool) {
 	for _, a := range m.accounts {
@@ -56,10 +56,10 @@ func (m *Model) restartAges(of func(*Account) bool) {
 // setSessionIdle sets the idle limit. It adjusts last-use times that were recorded at a coarser interval, so that no
 // device expires early.
 func (m *Model) setSessionIdle(idle int64) {
-	was := m.seenEvery()
+	was := m.lastUsedInterval()
 	m.settings.sessionIdle = idle
 	for d := range m.openDevices {
-		d.seen = min(m.at.Time, d.seen+when(m.seenEvery() < was, was))
+		d.lastUsed = min(m.at.Time, d.lastUsed+when(m.lastUsedInterval() < was, was))
 	}
 }
 
@@ -71,7 +71,7 @@ func (m *Model) isTooOld(d *Device, now int64) bool {
 		most = min(most, day)
 	}
 	signedInTooLong := most != 0 && now >= d.signedIn+most
-	idleTooLong := idle != 0 && now >= d.seen+idle+m.seenEvery()
+	idleTooLong := idle != 0 && now >= d.lastUsed+idle+m.lastUsedInterval()
 	return !a.IsProgram() && (signedInTooLong || idleTooLong)
 }
 

@@ -15,7 +15,7 @@ import (
 // This file formats the model's values for failure reports.
 
 // fail reports a rule violation. details are pairs of a label and a text, each printed on its own line.
-func (m *Model) broken(checker string, rule string, details ...string) {
+func (m *Model) fail(checker string, rule string, details ...string) {
 	for pair := range slices.Chunk(details, 2) {
 		rule += when(pair[1] != "", fmt.Sprintf("\n  %-9s %s", pair[0]+":", pair[1]))
 	}
@@ -205,7 +205,7 @@ func activityText(a *chat.Activity) string {
 		when(a.Following, "followed"), unlessZero("read up to %d", a.Read), unlessZero("%d unread", a.Unread))...)
 }
 
-func (m *Model) shownText(s *shown) string {
+func (m *Model) shownText(s *visiblePush) string {
 	return join(m.eventText(&s.event), when(s.message.Index != 0, "with "+m.messageText(&s.message)),
 		unlessZero("in room %q", s.room),
 		unlessZero("author %q", s.author), unlessZero("between %d", s.members), unlessZero("called %q", s.names),

@@ -13,7 +13,7 @@ func (m *Model) CompareState(s *chat.State) {
 		if diff := cmp.Or(
 			m.summariesDifference(s, a), m.alertsDifference(s, a), deliveryDifference(s, a),
 		); diff != nil {
-			m.broken(ofAnswers, "the state has something else for an account than it should",
+			m.fail(ofAnswers, "the state has something else for an account than it should",
 				"after", m.entryText(m.at.Index),
 				"account", m.accountText(a.UID), "got", diff.got, "expected", diff.want)
 			return

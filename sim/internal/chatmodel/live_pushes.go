@@ -25,11 +25,11 @@ type typing struct {
 // activityPush returns the activity change to push to an account for the entry at pos, or nil.
 func (m *Model) activityPush(a *Account, pos uint64) *replica.ActivityChange {
 	e := m.entry(pos)
-	if e == nil || e.subject == nil {
+	if e == nil || e.activityOf == nil {
 		return nil
 	}
-	msg := e.subject
-	v := m.Conversation(e.subject.Conversation)
+	msg := e.activityOf
+	v := m.Conversation(e.activityOf.Conversation)
 	if e.private && a != e.caller {
 		return nil
 	}
@@ -40,24 +40,24 @@ func (m *Model) activityPush(a *Account, pos uint64) *replica.ActivityChange {
 	return &replica.ActivityChange{Conversation: v.ID, Seq: msg.Seq, Activity: *m.shownActivity(a, msg, pos)}
 }
 
-func (s *Server) pushedActivity(f *subscription, got *replica.ActivityChange, pos uint64) {
+func (s *Server) checkActivityPush(f *watchedFeed, got *replica.ActivityChange, pos uint64) {
 	m := s.model
 	switch want := m.activityPush(f.device.Account, pos); {
-	case want == nil || !f.Live || pos <= f.toldActivity:
+	case want == nil || !f.Live || pos <= f.lastActivity:
 		s.wrongFeed(f, "tells a device of an activity that is not due", pos, m.changeText(got), "nothing")
 	case got.Conversation != want.Conversation || got.Seq != want.Seq || !sameActivity(&got.Activity, &want.Activity):
 		s.wrongFeed(f, "tells a device a wrong activity", pos, m.changeText(got), m.changeText(want))
 	case want.Activity.Unread > 0:
 		m.observer.Met(coverage.FollowerTold)
 	}
-	f.toldActivity = pos
+	f.lastActivity = pos
 }
 
 // checkActivitiesSent checks that a feed received all activity changes of the current step.
-func (s *Server) toldActivities(f *subscription) {
-	for pos := max(s.before, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
+func (s *Server) checkActivitiesSent(f *watchedFeed) {
+	for pos := max(s.appliedBefore, f.granted) + 1; pos <= s.applied && f.Live; pos++ {
 		want := s.model.activityPush(f.device.Account, pos)
-		if want != nil && !s.pushes(f, func(p *replica.Push) bool {
+		if want != nil && !s.hasPush(f, func(p *replica.Push) bool {
 			return p.Activity != nil && uint64(p.Pos.Index) == pos
 		}) {
 			s.wrongFeed(f, "does not tell a device a new activity", pos, "nothing", s.model.changeText(want))
@@ -66,7 +66,7 @@ func (s *Server) toldActivities(f *subscription) {
 }
 
 // hasPush reports whether the current step sends a matching push to a feed.
-func (s *Server) pushes(f *subscription, fits func(*replica.Push) bool) bool {
+func (s *Server) hasPush(f *watchedFeed, fits func(*replica.Push) bool) bool {
 	for i := range s.out.Pushes {
 		if p := &s.out.Pushes[i]; p.Conn == f.Conn && p.Sub == f.Sub && fits(p) {
 			return true
@@ -91,7 +91,7 @@ func (m *Model) typist(t typing, pos uint64) *replica.Typist {
 }
 
 // seesTyping reports whether a feed should receive a typing indicator at a log position.
-func (m *Model) hearsTyping(f *subscription, t *replica.Typist, pos uint64) bool {
+func (m *Model) seesTyping(f *watchedFeed, t *replica.Typist, pos uint64) bool {
 	a := f.device.Account
 	v := m.Conversation(t.Conversation)
 	if !f.Live || a.UID == t.UID {
@@ -102,35 +102,35 @@ func (m *Model) hearsTyping(f *subscription, t *replica.Typist, pos uint64) bool
 
 // checkTypistSource checks that a typing indicator in the current step came from another server, or from a device that
 // may write in the conversation.
-func (s *Server) passesOn(t *replica.Typist) {
-	if s.heard != nil && *s.heard == *t {
+func (s *Server) checkTypistSource(t *replica.Typist) {
+	if s.peerTypist != nil && *s.peerTypist == *t {
 		return
 	}
 	for _, asked := range slices.Backward(s.typings) {
-		if s.sometime(0, func(pos uint64) bool {
+		if s.holdsInStep(0, func(pos uint64) bool {
 			return *cmp.Or(s.model.typist(asked, pos), &replica.Typist{}) == *t
 		}) {
 			return
 		}
 	}
-	s.model.broken(ofFeed, s.name+" says that somebody is typing who is not, or may not", "got", s.model.typistText(t))
+	s.model.fail(ofFeed, s.name+" says that somebody is typing who is not, or may not", "got", s.model.typistText(t))
 }
 
-func (s *Server) pushedTypist(f *subscription, t *replica.Typist, pos uint64) {
-	s.passesOn(t)
-	if !s.model.hearsTyping(f, t, pos) {
+func (s *Server) checkTypistPush(f *watchedFeed, t *replica.Typist, pos uint64) {
+	s.checkTypistSource(t)
+	if !s.model.seesTyping(f, t, pos) {
 		s.wrongFeed(f, "tells a device who is typing, and it is not to know", pos, s.model.typistText(t), "nothing")
 	}
-	if s.heard != nil {
+	if s.peerTypist != nil {
 		s.model.observer.Met(coverage.TypingRelayed)
 	}
 }
 
 // checkTypistSent checks that the current step sends a typing indicator to every feed that should receive it at pos.
-func (s *Server) toldTypist(t *replica.Typist, pos uint64) {
+func (s *Server) checkTypistSent(t *replica.Typist, pos uint64) {
 	for _, f := range s.feeds {
-		if f.device != nil && f.grantedIn < s.steps && s.model.hearsTyping(f, t, pos) &&
-			!s.pushes(f, func(p *replica.Push) bool { return p.Typist != nil && *p.Typist == *t }) {
+		if f.device != nil && f.grantStep < s.steps && s.model.seesTyping(f, t, pos) &&
+			!s.hasPush(f, func(p *replica.Push) bool { return p.Typist != nil && *p.Typist == *t }) {
 			s.wrongFeed(f, "does not tell a device who is typing", pos, "nothing", s.model.typistText(t))
 		}
 	}
@@ -138,12 +138,12 @@ func (s *Server) toldTypist(t *replica.Typist, pos uint64) {
 
 // checkTyping runs when a server responds to a Typing request. The model has no clock, so it requires only the
 // indicators that the rate limit can't drop.
-func (s *Server) typed(asked typing, pos uint64) {
+func (s *Server) checkTyping(asked typing, pos uint64) {
 	if t := s.model.typist(asked, pos); t != nil {
 		if s.typists = append(s.typists, t.UID); count(
 			s.typists, func(uid chat.UID) bool { return uid == t.UID },
 		) <= typingBurst {
-			s.toldTypist(t, pos)
+			s.checkTypistSent(t, pos)
 		}
 	}
 }

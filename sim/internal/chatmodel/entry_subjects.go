@@ -21,20 +21,20 @@ type topic string
 
 // Weights for how closely an entry or a failure relates to a thing.
 const (
-	aside   = 1 // only involved, like the author of a send
-	named   = 3
-	changed = 5 // for a failure, the thing that is wrong
+	incidental = 1 // only involved, like the author of a send
+	named      = 3
+	changed    = 5 // for a failure, the thing that is wrong
 )
 
-type weighted struct {
+type weightedThing struct {
 	thing  thing
 	weight int
 }
 
-type subjects []weighted
+type subjects []weightedThing
 
 func (s subjects) weightOf(x thing) int {
-	if i := slices.IndexFunc(s, func(w weighted) bool { return w.thing == x }); i >= 0 {
+	if i := slices.IndexFunc(s, func(w weightedThing) bool { return w.thing == x }); i >= 0 {
 		return s[i].weight
 	}
 	return 0
@@ -47,10 +47,10 @@ func (s *subjects) add(weight int, list ...thing) {
 		case (*Account)(nil), (*Device)(nil), (*Conversation)(nil), (*Message)(nil), (*File)(nil), chat.InviteHash{}:
 			continue
 		}
-		if i := slices.IndexFunc(*s, func(w weighted) bool { return w.thing == x }); i >= 0 {
+		if i := slices.IndexFunc(*s, func(w weightedThing) bool { return w.thing == x }); i >= 0 {
 			(*s)[i].weight = max((*s)[i].weight, weight)
 		} else {
-			*s = append(*s, weighted{x, weight})
+			*s = append(*s, weightedThing{x, weight})
 		}
 	}
 }
@@ -84,12 +84,12 @@ func (m *Model) subjectsOfEntries() []subjects {
 
 // subjectsOfCommand finds subjects by the types of the command's fields, so a new command needs no case here.
 func (m *Model) subjectsOfCommand(e *entry, index uint64) (s subjects) {
-	cmd := e.given()
+	cmd := e.unwrapped()
 	_, sends := cmd.(chat.Send)
 	describe.Walk([]any{e.command, cmd, e.result.UID, e.result.Conversation}, func(field any) {
 		switch x := field.(type) {
 		case chat.UID:
-			s.add(cmp.Or(when(sends, aside), named), m.Account(x))
+			s.add(cmp.Or(when(sends, incidental), named), m.Account(x))
 		case chat.ConversationID:
 			s.add(named, m.Conversation(x))
 		case chat.FileID:
@@ -99,31 +99,31 @@ func (m *Model) subjectsOfCommand(e *entry, index uint64) (s subjects) {
 		case chat.DeviceID:
 			if d := m.devices[x]; d != nil {
 				s.add(named, d)
-				s.add(aside, d.Account)
+				s.add(incidental, d.Account)
 			}
 		case string:
-			s.add(cmp.Or(when(sends, aside), named), m.Named(x, index-1))
+			s.add(cmp.Or(when(sends, incidental), named), m.Named(x, index-1))
 			s.add(named, m.conversationsCalled(x, e.caller, index-1)...)
 		}
 	})
 	call := describe.Call(cmd)
 	for _, one := range s {
 		if v, ok := one.thing.(*Conversation); ok {
-			s.add(named, v.numbered(call.Seq), v.numbered(call.Root))
+			s.add(named, v.messageAt(call.Seq), v.messageAt(call.Root))
 		}
 	}
-	s.addTopics(named, governed(e))
+	s.addTopics(named, clusterTopics(e))
 	_, void := cmd.(chat.Void)
 	aboutCaller := e.result.Code == chat.OK && len(s) == 0 && !void && !sends
-	s.add(cmp.Or(when(aboutCaller, named), aside), e.caller, m.devices[e.device])
-	s.add(changed, e.message, e.subject, e.invite)
+	s.add(cmp.Or(when(aboutCaller, named), incidental), e.caller, m.devices[e.device])
+	s.add(changed, e.message, e.activityOf, e.invite)
 	s.add(named, m.sharingIdentifiers(cmd)...)
 	return s
 }
 
 // clusterTopics returns the topics of a command that changes cluster-wide state.
-func governed(e *entry) string {
-	switch c := e.given().(type) {
+func clusterTopics(e *entry) string {
+	switch c := e.unwrapped().(type) {
 	case chat.Set:
 		return c.Name + when(strings.HasPrefix(c.Name, "push"), " notification") +
 			when(c.Name == "login-policy", " device")
@@ -148,7 +148,7 @@ func (m *Model) sharingIdentifiers(cmd chat.Command) (list []thing) {
 		}
 	case chat.Notified:
 		for _, item := range c.Items {
-			list = append(list, first(m.everOpen(), func(d *Device) bool {
+			list = append(list, first(m.allDevices(), func(d *Device) bool {
 				return slices.Contains(d.subscription.entries(), item.Subscription)
 			}))
 		}
@@ -170,40 +170,40 @@ func (m *Model) conversationsCalled(name string, by *Account, pos uint64) (list 
 	return list
 }
 
-func (v *Conversation) numbered(seq uint64) *Message {
+func (v *Conversation) messageAt(seq uint64) *Message {
 	if seq == 0 || seq > uint64(len(v.Messages)) {
 		return nil
 	}
 	return v.Messages[seq-1]
 }
 
-func (s span) ends() []uint64 { return []uint64{s.since, s.until} }
+func (s span) bounds() []uint64 { return []uint64{s.since, s.until} }
 
 // eachChange calls tell for each thing, with the indexes of the entries that changed it.
 func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) {
 	for _, a := range m.accounts {
-		tell(a, changed, a.span.ends(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
+		tell(a, changed, a.span.bounds(), a.admin.entries(), a.guest.entries(), a.suspended.entries(),
 			a.profile.entries(), a.notify.entries(), a.sidebar.entries(),
 			a.choices.entries(), a.reset.entries(), a.link.entries(), a.factors.entries(), a.inDoubt.entries(),
-			[]uint64{a.password, a.erased})
+			[]uint64{a.passwordSetAt, a.erasedAt})
 		for _, b := range a.blocks {
 			tell(a, changed, []uint64{b.since, b.until})
 		}
-		for _, d := range a.everOpen {
-			tell(d, changed, d.span.ends(), d.login.entries(), d.fenced.entries(), d.subscription.entries())
-			tell(a, named, d.span.ends())
+		for _, d := range a.allDevices {
+			tell(d, changed, d.span.bounds(), d.login.entries(), d.fenced.entries(), d.subscription.entries())
+			tell(a, named, d.span.bounds())
 		}
 	}
 	for _, v := range m.conversations {
-		tell(v, changed, v.name.entries(), v.archived.entries(), v.shared.entries(), v.retention.entries(),
+		tell(v, changed, v.name.entries(), v.archived.entries(), v.sharedHistory.entries(), v.retention.entries(),
 			v.erased.entries(),
-			v.topic.entries(), v.ownersOnly.entries(), v.autoJoin.entries(), []uint64{uint64(v.ID), v.deleted})
+			v.topic.entries(), v.ownersOnly.entries(), v.autoJoin.entries(), []uint64{uint64(v.ID), v.deletedAt})
 		for _, member := range v.memberships {
-			tell(v, named, member.span.ends(), member.owner.entries())
-			tell(member.Account, named, member.span.ends(), member.owner.entries(), member.level.entries())
+			tell(v, named, member.span.bounds(), member.owner.entries())
+			tell(member.Account, named, member.span.bounds(), member.owner.entries(), member.level.entries())
 		}
 		for _, msg := range v.Messages {
-			tell(msg, changed, msg.activity.entries(), []uint64{msg.swept})
+			tell(msg, changed, msg.activity.entries(), []uint64{msg.sweptAt})
 			for _, e := range msg.versions() {
 				tell(msg, changed, []uint64{e.Index})
 			}
@@ -223,7 +223,7 @@ func (m *Model) eachChange(tell func(x thing, weight int, entries ...[]uint64)) 
 // returns the last entry that can have caused the failure.
 func (m *Model) subjectsOfFailure(checker, text string, about []subjects) (s subjects, last uint64) {
 	last = uint64(len(m.entries))
-	s.addTopics(aside+1, checker+" "+text)
+	s.addTopics(incidental+1, checker+" "+text)
 	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:(){}[]\n\"", r) })
 	var seqs []uint64
 	for i := 1; i < len(words); i++ {
@@ -264,10 +264,10 @@ func (m *Model) addNamed(s *subjects, words []string, about []subjects) {
 	for _, word := range words {
 		s.add(named, m.conversationsCalled(word, nil, Now)...)
 		for _, a := range filter(m.accounts, func(a *Account) bool { return lower(a.Name) == lower(word) }) {
-			s.add(cmp.Or(when(a.Lives(), named), aside), a)
+			s.add(cmp.Or(when(a.Lives(), named), incidental), a)
 		}
 	}
-	for _, d := range m.everOpen() {
+	for _, d := range m.allDevices() {
 		names := []string{d.Label(), describe.Device(session.DeviceID(d.ID)), describe.Value(d.ID)}
 		if slices.ContainsFunc(names, func(name string) bool { return slices.Contains(words, name) }) {
 			s.add(named, d)
@@ -317,10 +317,10 @@ func (m *Model) addRelated(s *subjects, seqs []uint64) {
 			s.add(named, m.Conversation(x.Conversation), m.Account(x.Author))
 		case *Conversation:
 			for _, seq := range seqs {
-				s.add(named, x.numbered(seq))
+				s.add(named, x.messageAt(seq))
 			}
 		case chat.InviteHash:
-			if at := slices.IndexFunc(m.entries, func(e *entry) bool { return e != nil && e.makes(x) }); at >= 0 {
+			if at := slices.IndexFunc(m.entries, func(e *entry) bool { return e != nil && e.introduces(x) }); at >= 0 {
 				s.add(named, m.entries[at].caller, m.Account(m.entries[at].result.UID))
 			}
 		}
@@ -329,7 +329,7 @@ func (m *Model) addRelated(s *subjects, seqs []uint64) {
 
 // introduces reports whether a successful command added a hash to the log. The entry matters because its invite, link
 // or token may be revoked when its creator loses rights.
-func (e *entry) makes(hash chat.InviteHash) (so bool) {
+func (e *entry) introduces(hash chat.InviteHash) (so bool) {
 	describe.Walk(e.command, func(field any) { so = so || field == hash })
 	return so && e.result.Code == chat.OK
 }

@@ -139,7 +139,7 @@ func (m *Model) spendFactor(a *Account, p chat.Proof) {
 	f := a.Factors()
 	added := Factor{ID: m.at.Index, Seed: p.Factor.Seed, Passkey: p.Factor.Passkey,
 		Counter: p.Counter, added: m.at.Date}
-	m.metIf(p.Way != chat.ByNewFactor, coverage.FactorUsed)
+	m.markIf(p.Way != chat.ByNewFactor, coverage.FactorUsed)
 	f.failures = 0
 	f.lockedUntil = 0
 	switch {
@@ -198,7 +198,7 @@ func (m *Model) removeFactor(d *Device, c chat.RemoveFactor) chat.Code {
 }
 
 func (m *Model) resetFactors(d *Device, c chat.ResetFactors) chat.Result {
-	r := m.manage(m.want.caller, c.Name, func(*Account) {})
+	r := m.manageUser(m.want.caller, c.Name, func(*Account) {})
 	switch a := m.Account(r.UID); {
 	case r.Code != chat.OK:
 	case d != nil && m.refuseUnproved(d) != chat.OK:
@@ -230,7 +230,7 @@ func (m *Model) showSignIn(shown *chat.Account, a *Account, pos uint64) {
 	f := a.factorsAt(pos)
 	shown.OutsideRules = m.isLinked(a, pos) && !a.link.at(pos).matched && m.hasRules.at(pos)
 	shown.Linked = m.isLinked(a, pos)
-	shown.Removed = m.isLinked(a, pos) && a.link.at(pos).removed && a.link.at(pos).standing.state == ""
+	shown.Removed = m.isLinked(a, pos) && a.link.at(pos).removed && a.link.at(pos).ruleStatus.state == ""
 	shown.InDoubt = a.inDoubt.at(pos)
 	shown.App = f.App.ID != 0
 	shown.Passkeys = len(f.Passkeys)

@@ -82,5 +82,5 @@ func (m *Model) UsualWay(a *Account, cmd chat.Command, recovers bool) chat.Way {
 // singlePasswordWorks reports whether the account has a usable single-use password. One that was created before the
 // account got a second factor or an SSO link is not usable.
 func (m *Model) singlePasswordWorks(a *Account) bool {
-	return m.hasGrant(a, chat.BySinglePassword) && m.refuseWay(a, a.grants[chat.BySinglePassword].proof.way) == chat.OK
+	return m.hasGrant(a, chat.BySinglePassword) && m.refuseMethod(a, a.grants[chat.BySinglePassword].proof.way) == chat.OK
 }

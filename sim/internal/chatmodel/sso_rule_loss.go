@@ -15,7 +15,7 @@ import (
 // subjects.
 
 // ruleStatus records which admission rule admits a linked user, and whether the user has stopped matching it.
-type standing struct {
+type ruleStatus struct {
 	rule string // the rule that last admitted the user; empty below level Everyday
 	// after is the index of the entry that recorded the loss, or of the entry after which the last refresh was
 	// requested.
@@ -44,25 +44,25 @@ func (m *Model) presentRule(a *Account) string {
 }
 
 func (m *Model) ruleOf(a *Account) string {
-	return cmp.Or(a.link.now().standing.rule, m.presentRule(a))
+	return cmp.Or(a.link.now().ruleStatus.rule, m.presentRule(a))
 }
 
-func (m *Model) setStanding(a *Account, st standing) {
+func (m *Model) setRuleStatus(a *Account, st ruleStatus) {
 	l := a.link.now()
-	l.standing = st
+	l.ruleStatus = st
 	a.link.set(m.at.Index, l)
 }
 
 func (m *Model) setState(a *Account, state string) {
-	st := a.link.now().standing
+	st := a.link.now().ruleStatus
 	st.rule = m.ruleOf(a)
 	st.state = state
-	m.setStanding(a, st)
+	m.setRuleStatus(a, st)
 }
 
 func (m *Model) inState(state string) []*Account {
 	return filter(m.accounts, func(a *Account) bool {
-		return m.isLinked(a, Now) && a.link.now().standing.state == state
+		return m.isLinked(a, Now) && a.link.now().ruleStatus.state == state
 	})
 }
 
@@ -70,16 +70,16 @@ func (m *Model) withRule(rule string, list []*Account) []*Account {
 	return filter(list, func(a *Account) bool { return m.ruleOf(a) == rule })
 }
 
-func (m *Model) notePassing(a *Account, askedAfter uint64) {
+func (m *Model) recordRulePassed(a *Account, askedAfter uint64) {
 	if m.Level() < chat.Everyday {
 		return
 	}
-	if a.link.now().standing.state == lostWithOthers {
+	if a.link.now().ruleStatus.state == lostWithOthers {
 		for _, other := range m.withRule(m.ruleOf(a), m.inState(lostWithOthers)) {
 			m.setState(other, notBack)
 		}
 	}
-	m.setStanding(a, standing{rule: m.presentRule(a), after: askedAfter})
+	m.setRuleStatus(a, ruleStatus{rule: m.presentRule(a), after: askedAfter})
 }
 
 func (m *Model) markUnexplained(a *Account) {
@@ -90,7 +90,7 @@ func (m *Model) markUnexplained(a *Account) {
 }
 
 func (m *Model) loseRule(a *Account, c chat.Claims) {
-	st := standing{rule: m.ruleOf(a), after: m.at.Index, state: awaitsWitnesses}
+	st := ruleStatus{rule: m.ruleOf(a), after: m.at.Index, state: awaitsWitnesses}
 	switch kind, name, _ := strings.Cut(st.rule, " "); {
 	case st.rule != m.onlyRule():
 		st.cause = "the rule that admitted them was taken away with `parleyd sso set`"
@@ -103,7 +103,7 @@ func (m *Model) loseRule(a *Account, c chat.Claims) {
 		st.cause = "their addresses have moved from the domain `" + name + "` to `" + c.Domain + "`"
 	}
 	m.observer.Met(coverage.RemovedAtProvider)
-	m.setStanding(a, st)
+	m.setRuleStatus(a, st)
 	m.endAllDevices(a, byProvider)
 	m.dropToken(a, true)
 	a.endGrants()
@@ -114,18 +114,18 @@ func (m *Model) loseRule(a *Account, c chat.Claims) {
 // those whose refresh is failing, and those not yet checked.
 func (m *Model) witnesses(rule string, lastLoss uint64) (passed, inDoubt, open int) {
 	all := m.withRule(rule, filter(m.accounts, (*Account).HasRefreshToken))
-	others := filter(all, func(a *Account) bool { return a.link.now().standing.after < lastLoss })
+	others := filter(all, func(a *Account) bool { return a.link.now().ruleStatus.after < lastLoss })
 	inDoubt = count(others, (*Account).InDoubt)
 	return len(all) - len(others), inDoubt, len(others) - inDoubt
 }
 
 // classifyLosses runs after a response from the provider. It decides whether the users who lost a rule have left, or
 // the rule itself has broken. r is the entry's result so far.
-func (m *Model) judgeLosses(r chat.Result, date int64) chat.Result {
+func (m *Model) classifyLosses(r chat.Result, date int64) chat.Result {
 	var lastLoss uint64
 	var rules []string
 	for _, a := range m.inState(awaitsWitnesses) {
-		lastLoss = max(lastLoss, a.link.now().standing.after)
+		lastLoss = max(lastLoss, a.link.now().ruleStatus.after)
 		if !slices.Contains(rules, m.ruleOf(a)) {
 			rules = append(rules, m.ruleOf(a))
 		}
@@ -157,7 +157,7 @@ func (m *Model) judgeLosses(r chat.Result, date int64) chat.Result {
 	for _, a := range slices.Concat(together, late) {
 		m.setState(a, lostWithOthers)
 	}
-	return cmp.Or(m.tellOfProvider(m.reportLosses(leavers, together), date), r)
+	return cmp.Or(m.postSSONotice(m.reportLosses(leavers, together), date), r)
 }
 
 const mostNamed = 10
@@ -173,7 +173,7 @@ func listNames(accounts []*Account) string {
 
 // absenteeList returns the text that lists the users who have not signed in again, for when the warning about the rules
 // is resolved.
-func (m *Model) nameThoseNotBack() string {
+func (m *Model) absenteeList() string {
 	all := m.inState(notBack)
 	for _, a := range all {
 		m.setState(a, unexplained)
@@ -188,7 +188,7 @@ func (m *Model) reportLosses(leavers, together []*Account) string {
 	var reports []string
 	for i, a := range leavers {
 		m.observer.Met(coverage.LeftGroup)
-		m.setStanding(a, standing{})
+		m.setRuleStatus(a, ruleStatus{})
 		m.markRemoved(a)
 		reports = append(reports, when(i < mostNamed, []string{removalNotice(a, outsideRules)})...)
 	}
@@ -203,11 +203,11 @@ func (m *Model) reportLosses(leavers, together []*Account) string {
 	w := chat.Warn{Topic: "cluster provider rules",
 		Text: "company sign-in has stopped admitting several people at once, " +
 			"and has signed them out: " + listNames(together) +
-			". Probably " + together[0].link.now().standing.cause +
+			". Probably " + together[0].link.now().ruleStatus.cause +
 			". `parleyd sso test` shows what the provider sends, " +
 			"and `parleyd sso set` changes the rules. Then they can sign in again. If they are to stay out, suspend them"}
 	isOpen := slices.ContainsFunc(m.warnings, func(open chat.Warn) bool { return open.Topic == w.Topic })
-	if !isOpen && len(m.warnings) < m.sizes.Warnings && first(m.accounts, (*Account).isWarned) != nil {
+	if !isOpen && len(m.warnings) < m.sizes.Warnings && first(m.accounts, (*Account).getsWarnings) != nil {
 		m.warnings = append(m.warnings, w)
 	}
 	return strings.Join(append(reports, "Warning: "+w.Text), "\n\n")
