@@ -14,10 +14,10 @@ import (
 // Marks returns this package's marks. Features and checkers list their own additional marks.
 func Marks() []plan.Mark {
 	return slices.Concat(accountMarks, clientMarks, conversationMarks, diskMarks, electionMarks, erasureMarks,
-		feedMarks, fileMarks, liveMarks, logMarks,
-		memberMarks, momentMarks, networkMarks, notificationMarks, programMarks, readMarks, roomMarks, sessionMarks,
+		feedMarks, fileMarks, crashAndClockMarks, logMarks,
+		memberMarks, faultPointMarks, networkMarks, notificationMarks, integrationMarks, readMarks, roomMarks, sessionMarks,
 		snapshotMarks, SignInMarks(),
-		UserGroupMarks(), laterMarks)
+		UserGroupMarks(), scheduledMarks)
 }
 
 // IsRare reports whether a sweep of ten thousand seeds may miss a mark.
@@ -38,9 +38,9 @@ type Watcher struct {
 	mark func(plan.Mark, plan.Target)
 	now  time.Duration
 	// lastSent is the last entry sent, indexed by sender and receiver.
-	sent [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
+	lastSent [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
 	// lastSnapshot is the last snapshot sent, indexed by sender and receiver.
-	offered [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
+	lastSnapshot [plan.MaxMachines + 1][plan.MaxMachines + 1]raft.Mark
 }
 
 // NewWatcher returns a watcher that calls mark with each mark and the server that it concerns.
@@ -60,8 +60,8 @@ func (w *Watcher) Stepped(step view.Step) {
 	w.watchCalls(s, in)
 	w.watchFeeds(s, in)
 	w.watchSpace(s)
-	w.served(s)
-	w.lookedAt(s, in)
+	w.watchPushes(s)
+	w.watchFaultPoints(s, in)
 }
 
 func (w *Watcher) markIf(so bool, m plan.Mark, on plan.Target) {

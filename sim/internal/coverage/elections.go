@@ -73,7 +73,7 @@ func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Stat
 	}
 	for i := range s.Out.Sends {
 		if m := s.Out.Sends[i].Raft; m != nil {
-			w.watchBallot(s, m)
+			w.watchVotesSent(s, m)
 		}
 	}
 	_, resign := in.(replica.Resign)
@@ -98,7 +98,7 @@ func (w *Watcher) watchElection(s *view.Server, in replica.Input, was *raft.Stat
 	case m.Kind == raft.Successors:
 		w.mark(SuccessionHeard, s.Name)
 	}
-	w.watchRefusal(s, m, was)
+	w.watchVoteReply(s, m, was)
 }
 
 // raftIn returns the Raft message in an input, or nil.
@@ -136,7 +136,7 @@ func (w *Watcher) watchRole(s *view.Server, was *raft.Status) {
 	}
 }
 
-func (w *Watcher) watchBallot(s *view.Server, m *raft.Message) {
+func (w *Watcher) watchVotesSent(s *view.Server, m *raft.Message) {
 	switch {
 	case m.Kind == raft.PreVote:
 		w.mark(PreVoteAsked, s.Name)
@@ -153,7 +153,7 @@ func (w *Watcher) watchBallot(s *view.Server, m *raft.Message) {
 }
 
 // watchVoteReply marks why a vote was rejected, or that it was granted again.
-func (w *Watcher) watchRefusal(s *view.Server, asked *raft.Message, was *raft.Status) {
+func (w *Watcher) watchVoteReply(s *view.Server, asked *raft.Message, was *raft.Status) {
 	if asked.Kind != raft.Vote || len(s.Out.Sends) == 0 {
 		return
 	}

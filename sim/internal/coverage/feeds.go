@@ -77,7 +77,7 @@ func (w *Watcher) watchFeeds(s *view.Server, in replica.Input) {
 }
 
 // watchPushes marks pushes that report an undeliverable message.
-func (w *Watcher) served(s *view.Server) {
+func (w *Watcher) watchPushes(s *view.Server) {
 	for i := range s.Out.Pushes {
 		w.markIf(s.Out.Pushes[i].Event.Kind == chat.UndeliverableEvent, Undeliverable, s.Name)
 	}

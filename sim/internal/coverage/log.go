@@ -65,7 +65,7 @@ func (w *Watcher) watchLog(s *view.Server, in replica.Input, was *raft.Status) {
 		}
 	}
 	if m := raftIn(in); m != nil {
-		w.watchHeard(s, m, was)
+		w.watchReceived(s, m, was)
 	}
 }
 
@@ -113,7 +113,7 @@ func (w *Watcher) watchSent(s *view.Server, m *raft.Message, in replica.Input) {
 		if len(m.Entries) >= 16 {
 			w.mark(AppendLong, s.Name)
 		}
-		last := &w.sent[s.ID][m.To]
+		last := &w.lastSent[s.ID][m.To]
 		if m.Term == last.Term && m.Index < last.Index {
 			w.mark(EntriesResent, s.Name)
 		}
@@ -121,7 +121,7 @@ func (w *Watcher) watchSent(s *view.Server, m *raft.Message, in replica.Input) {
 	}
 }
 
-func (w *Watcher) watchHeard(s *view.Server, m *raft.Message, was *raft.Status) {
+func (w *Watcher) watchReceived(s *view.Server, m *raft.Message, was *raft.Status) {
 	now := &s.Status.Raft
 	switch {
 	case m.Kind == raft.Append && m.Term == now.Role.Term && m.Index > was.Last.Index:

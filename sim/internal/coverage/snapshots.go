@@ -38,7 +38,7 @@ func (w *Watcher) watchSnapshots(s *view.Server, in replica.Input, was *raft.Sta
 	}
 	for i := range s.Out.Sends {
 		if c := s.Out.Sends[i].Chunk; c != nil {
-			last := &w.offered[s.ID][s.Out.Sends[i].To]
+			last := &w.lastSnapshot[s.ID][s.Out.Sends[i].To]
 			switch {
 			case last.Index == c.Mark.Index && c.Offset == 0:
 				w.mark(SnapshotResumed, s.Name)

@@ -24,7 +24,7 @@ const (
 // LevelRaised marks the moment at which a replica switches to a newer feature level.
 const LevelRaised plan.Mark = "a newer feature level is in force"
 
-var liveMarks = []plan.Mark{
+var crashAndClockMarks = []plan.Mark{
 	DiedSaving, DiedUntold, AllDown, WinnerKilled, ResignedLeader, WokeDeposed,
 	WokeBusy, CameBackBehind, ShortLife, ClientDiedSaving, ClientDiedOwing, ClockJumpedBack,
 	ClockJumpedAhead, ClockFroze, ClockDrifted, LevelRaised,

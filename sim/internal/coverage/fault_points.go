@@ -26,7 +26,7 @@ const (
 	DamagedRowRead     plan.Mark = "row read just after it was damaged"
 )
 
-var momentMarks = []plan.Mark{
+var faultPointMarks = []plan.Mark{
 	CampaignBegun, VoteUnsaved, VoteTold, SaveUntold, TransferBegun, ReadWaiting,
 	SnapshotSending, SnapshotHalf, SnapshotInstalling, DiedMidway, CommandProposed, SnapshotWritten,
 	SnapshotStaged, CallersAtInstall, DamagedRowRead,
@@ -34,7 +34,7 @@ var momentMarks = []plan.Mark{
 
 // watchFaultPoints marks the moments in a step at which a fault can be triggered. The step's output, s.Out, is about to
 // be executed.
-func (w *Watcher) lookedAt(s *view.Server, in replica.Input) {
+func (w *Watcher) watchFaultPoints(s *view.Server, in replica.Input) {
 	out := &s.Out
 	now := &s.Status.Raft
 	if save := out.Save; save != nil {

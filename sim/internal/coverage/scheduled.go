@@ -52,7 +52,7 @@ func AudienceMarks() []plan.Mark {
 		RoomReminderListed, RoomReminderTaken, RoomReminderStopped, ReminderSkipped}
 }
 
-var laterMarks = append([]plan.Mark{
+var scheduledMarks = append([]plan.Mark{
 	ItemScheduled, ItemScheduledByBot, ItemChanged, ItemCancelled, ItemGone, ItemOvertaken, ItemSent,
 	ItemSentNow, ItemSentToThread,
 	ItemSentWithFiles, ItemSentLate, ItemFailed, ItemOfLeaver, ItemHeld, InheritedItemSent, ItemErased,

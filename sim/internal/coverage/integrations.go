@@ -38,7 +38,7 @@ const (
 	LeaversTokenRevoked plan.Mark = "token of a bot revoked at a departure"
 )
 
-var programMarks = []plan.Mark{
+var integrationMarks = []plan.Mark{
 	AccountImported, AccountTied, AccountClaimed, MessageImported, ImportRepeated, ImportedOfErased, FileImported,
 	RoomImported, GroupImported,
 	DirectImported, GeneralReplaced, ImportNameTaken, ImportHidden, ImportAbandoned, ImportedChanged, HookCreated,
