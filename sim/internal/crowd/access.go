@@ -8,7 +8,7 @@ import (
 )
 
 // signInOften signs in until it reaches the device limit, and then tries an unknown name with hide-names on.
-func (c *crowd) signInOften(name string) {
+func (c *fuzzer) signInOften(name string) {
 	c.set("max-devices", "2")
 	for range 3 {
 		c.login(name, !c.oneIn(3))
@@ -27,7 +27,7 @@ func (c *crowd) signInOften(name string) {
 
 // addGuest has an ordinary member add a guest to a room. Then the named user tries to remove the guest, and so does
 // that member.
-func (c *crowd) addGuest(name string) {
+func (c *fuzzer) addGuest(name string) {
 	inviter := c.names[1]
 	guest := c.names[2]
 	c.operate(chat.SetRole{Name: guest, Guest: !c.oneIn(4)})

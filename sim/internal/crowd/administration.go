@@ -15,7 +15,7 @@ import (
 // administrators' list queries.
 
 // administer sends a command as an operator, as an administrator, or as the named user, who may be neither.
-func (c *crowd) administer(name string, cmd chat.Command) {
+func (c *fuzzer) administer(name string, cmd chat.Command) {
 	if c.oneIn(3) {
 		c.operate(cmd)
 	} else {
@@ -24,8 +24,8 @@ func (c *crowd) administer(name string, cmd chat.Command) {
 }
 
 // endDevices tries to sign out a random device of the named user or of another user.
-func (c *crowd) endDevices(name string) {
-	whose := pick(c, name, c.whom(), c.whom())
+func (c *fuzzer) endDevices(name string) {
+	whose := pick(c, name, c.anyName(), c.anyName())
 	c.login(whose, true)
 	c.commit()
 	cmd := chat.EndDevices{Name: pick(c, whose, whose, ""), All: c.oneIn(3)}
@@ -38,35 +38,35 @@ func (c *crowd) endDevices(name string) {
 }
 
 // resetPassword creates a reset link and tries it twice. Another command may revoke it first.
-func (c *crowd) resetPassword(name string) {
+func (c *fuzzer) resetPassword(name string) {
 	const week = 7 * 24 * time.Hour
-	whose := pick(c, c.whom(), c.whom(), c.anyAccount().Name)
+	whose := pick(c, c.anyName(), c.anyName(), c.anyAccount().Name)
 	code := chatmodel.HashOf(c.next())
 	c.administer(name,
 		chat.CreateReset{Name: whose, Hash: code, LifeNs: int64(pick(c, time.Hour, time.Hour, week, week+1, 1, 0))})
 	for range 2 {
 		c.commit()
 		if c.oneIn(3) {
-			c.manage(pick(c, whose, c.names[0]))
+			c.accountMove(pick(c, whose, c.names[0]))
 		}
-		id := c.stranger()
+		id := c.newDeviceID()
 		c.order(Order{Device: id,
 			Command: chat.UseReset{Name: whose, Token: TokenOf(id), Label: pick(c, "", c.label())}, Invite: code})
 	}
 }
 
 // manageRoom has an operator manage a room whose owner may have just left.
-func (c *crowd) manageRoom(name string) {
+func (c *fuzzer) manageRoom(name string) {
 	if v := c.conversation(name, c.oneIn(12)); v != nil {
 		c.do(name, chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{ID: v.ID}})
-		c.operate(chat.ManageRoom{Room: v.ID, Owner: pick(c, "", c.memberOf(v), c.memberOf(v), c.whom())})
+		c.operate(chat.ManageRoom{Room: v.ID, Owner: pick(c, "", c.memberOf(v), c.memberOf(v), c.anyName())})
 	}
 }
 
 // manageAccount changes an account's role, password or suspension, or an invite, and reads the lists that show the
 // change.
-func (c *crowd) manageAccount(name string) {
-	whose := pick(c, c.whom(), c.anyAccount().Name)
+func (c *fuzzer) manageAccount(name string) {
+	whose := pick(c, c.anyName(), c.anyAccount().Name)
 	if c.oneIn(4) {
 		c.operate(chat.SetPassword{Name: whose, Hash: fmt.Sprint("0$", c.next())})
 	} else if c.oneIn(2) {
@@ -80,30 +80,30 @@ func (c *crowd) manageAccount(name string) {
 }
 
 // eraseUser sends EraseUser commands, most of which must be rejected.
-func (c *crowd) eraseUser(name string) {
-	if admin, a := c.account(c.administrator()), c.anyAccount(); c.erases() && admin != nil {
+func (c *fuzzer) eraseUser(name string) {
+	if admin, a := c.account(c.administrator()), c.anyAccount(); c.fuzzesErasure() && admin != nil {
 		c.do(admin.Name, chat.EraseUser{Name: admin.Name, UID: admin.UID})
-		c.administer(name, chat.EraseUser{Name: pick(c, a.Name, c.whom(), "nobody"), UID: a.UID})
+		c.administer(name, chat.EraseUser{Name: pick(c, a.Name, c.anyName(), "nobody"), UID: a.UID})
 	}
 }
 
 // moderate has a user react to a removed message, and to a message whose author they block.
-func (c *crowd) moderate(string) {
-	author, reader := c.two()
+func (c *fuzzer) moderate(string) {
+	author, reader := c.twoUsers()
 	in := chat.Where{Name: chat.General}
-	seq := c.say(author, in.Name, 1)
+	seq := c.sendTexts(author, in.Name, 1)
 	c.do(reader, chat.ReportMessage{In: in, Seq: seq, Reason: pick(c, "rude", "a\nb", strings.Repeat("r", 501))})
 	remove := chat.RemoveMessage{In: in, Seq: seq}
 	c.do(c.administrator(), pick[chat.Command](c, remove, chat.DismissReport{In: in, Seq: seq}), remove)
 	c.do(reader, chat.React{In: in, Seq: seq, Emoji: c.emoji()}, chat.ReportMessage{In: in, Seq: seq})
 	in = chat.Where{Name: pick(c, author, author, "nobody")}
-	seq = c.say(author, reader, 1)
+	seq = c.sendTexts(author, reader, 1)
 	c.do(reader, chat.Block{Name: author}, chat.React{In: in, Seq: seq, Emoji: c.emoji()}, chat.Unblock{Name: author})
 }
 
 // reachLimits sets several room limits in turn to a user's current usage, or one more. That user then invites a member
 // and creates a room.
-func (c *crowd) reachLimits(string) {
+func (c *fuzzer) reachLimits(string) {
 	order := slices.Concat(c.names, c.names)[c.upTo(len(c.names)):]
 	name := order[0]
 	owner := order[1]
@@ -135,7 +135,7 @@ func (c *crowd) reachLimits(string) {
 
 // anyAccount usually returns the account of one of the fuzzer's users. Otherwise it may return a deleted, imported, bot
 // or webhook account.
-func (c *crowd) anyAccount() *chatmodel.Account {
+func (c *fuzzer) anyAccount() *chatmodel.Account {
 	if a := c.account(c.somebody()); a != nil && !c.oneIn(3) {
 		return a
 	}

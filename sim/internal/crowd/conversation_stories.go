@@ -11,20 +11,20 @@ import (
 )
 
 // runConversationStory is runStory for the rules of core/chat/rules/conversations.md.
-func (c *crowd) tellConversationStory() {
-	c.tellOneOf(&c.untoldConversation, c.busyMessage, c.followers, c.newcomer, c.gaps, c.mentions, c.largeRoom,
-		c.guest, c.group, c.renamed)
+func (c *fuzzer) runConversationStory() {
+	c.runOneOf(&c.unrunConversation, c.busyMessage, c.followers, c.newcomer, c.interleavedReplies, c.mentions, c.largeRoom,
+		c.guest, c.group, c.renamedRoom)
 }
 
 // readThread has a user read a message, its thread and the lists that may contain it.
-func (c *crowd) lookAtThread(name string, v *chatmodel.Conversation, root uint64) {
+func (c *fuzzer) readThread(name string, v *chatmodel.Conversation, root uint64) {
 	c.ask(name, replica.History{Conversation: v.ID, Root: root, Limit: pick(c, 0, 2)},
 		replica.ListMessages{Kind: replica.Pins, In: chat.Where{ID: v.ID}},
-		c.list(replica.FollowedThreads, chat.Where{}, v), c.threadQuery(name, v, root), c.search(""))
+		c.listQuery(replica.FollowedThreads, chat.Where{}, v), c.threadQuery(name, v, root), c.search(""))
 }
 
 // attachAll opens a feed for each user who has no working feed, and reopens some of the others.
-func (c *crowd) listen() {
+func (c *fuzzer) attachAll() {
 	for _, name := range c.names {
 		if f := c.feeds[name]; f == nil || !f.device.MayRead(chatmodel.Now) || c.oneIn(3) {
 			c.attach(name)
@@ -33,18 +33,18 @@ func (c *crowd) listen() {
 }
 
 // busyMessage has all users change and read one message concurrently, while servers restart.
-func (c *crowd) busyMessage() {
+func (c *fuzzer) busyMessage() {
 	v := c.newRoom(c.names[0], c.oneIn(2), c.names[1:]...)
 	if v == nil {
 		return
 	}
 	in := chat.Where{ID: v.ID}
-	root := c.say(c.names[0], v.Name, 2)
+	root := c.sendTexts(c.names[0], v.Name, 2)
 	c.set("max-reactions", pick(c, "1", "2", "50"))
 	for round := range 4 {
-		c.listen()
+		c.attachAll()
 		for _, name := range c.names {
-			c.do(name, chat.React{In: in, Seq: root, Emoji: c.emoji(), Remove: c.oneIn(4)}, c.attachment(name, v, root))
+			c.do(name, chat.React{In: in, Seq: root, Emoji: c.emoji(), Remove: c.oneIn(4)}, c.activityCommand(name, v, root))
 			c.ask(name, c.threadQuery(name, v, root))
 		}
 		if round != 1 {
@@ -56,13 +56,13 @@ func (c *crowd) busyMessage() {
 			c.cluster.Restart(c.upTo(12))
 		}
 	}
-	c.lookAtThread(c.somebody(), v, root)
+	c.readThread(c.somebody(), v, root)
 }
 
 // followers has users unfollow a thread before its first reply, be mentioned, block, leave and mark it read. Some
 // threads have more replies than an activity retains.
-func (c *crowd) followers() {
-	author, other := c.two()
+func (c *fuzzer) followers() {
+	author, other := c.twoUsers()
 	v := c.newRoom(author, c.oneIn(2), c.names...)
 	if v == nil {
 		return
@@ -74,55 +74,55 @@ func (c *crowd) followers() {
 	c.do(pick(c, author, other), chat.Follow{In: in, Seq: root, Stop: !c.oneIn(4)})
 	c.do(c.somebody(), pick[chat.Command](c, chat.Block{Name: author}, chat.Void{}))
 	c.do(author, pick[chat.Command](c, c.edit(in, root), chat.Unsend{In: in, Seq: root}, chat.Void{}))
-	c.listen()
+	c.attachAll()
 	c.commit()
 	for _, replies := range []int{1, 2, pick(c, 2, 2, 34)} {
 		for range replies {
 			c.do(c.somebody(), c.reply(v.Name, root))
 		}
 		name := c.somebody()
-		c.do(name, pick[chat.Command](c, c.markThread(in, root, c.number(name, v)),
+		c.do(name, pick[chat.Command](c, c.markThread(in, root, c.anySeq(name, v)),
 			chat.Follow{In: in, Seq: root, Stop: c.oneIn(2)},
 			chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
-			chat.MarkRead{In: in, Seq: c.number(name, v), Back: c.oneIn(2)}))
-		c.ask(c.somebody(), c.list(replica.FollowedThreads, in, v), replica.ListConversations{Only: in})
+			chat.MarkRead{In: in, Seq: c.anySeq(name, v), Back: c.oneIn(2)}))
+		c.ask(c.somebody(), c.listQuery(replica.FollowedThreads, in, v), replica.ListConversations{Only: in})
 		c.commit()
 		c.do(name, chat.ChangeRoom{Op: chat.JoinRoom, Room: in}, c.reply(v.Name, v.Last()), chat.Unblock{Name: author})
 	}
-	c.lookAtThread(author, v, root)
-	c.lookAtThread(other, v, root)
+	c.readThread(author, v, root)
+	c.readThread(other, v, root)
 }
 
 // newcomer has a user join a private room after a thread was pinned, and try to access the thread while the history is
 // hidden, shared and hidden again.
-func (c *crowd) newcomer() {
-	owner, late := c.two()
+func (c *fuzzer) newcomer() {
+	owner, late := c.twoUsers()
 	v := c.newRoom(owner, true)
 	if v == nil {
 		return
 	}
 	in := chat.Where{ID: v.ID}
-	root := c.say(owner, v.Name, 2)
+	root := c.sendTexts(owner, v.Name, 2)
 	c.do(owner, c.reply(v.Name, root), chat.Pin{In: in, Seq: root},
 		chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: late})
-	c.listen()
+	c.attachAll()
 	for _, op := range []chat.ConfigureOp{chat.ShareHistory, chat.HideHistory, chat.HideHistory} {
 		c.do(owner, chat.Send{To: v.Name, Body: c.text() + " @" + late, ReplyTo: root, Placement: chat.InThread},
 			c.edit(in, root))
 		c.commit()
-		c.do(late, c.attachment(late, v, root),
+		c.do(late, c.activityCommand(late, v, root),
 			pick[chat.Command](c, chat.Follow{In: in, Seq: root}, chat.MarkRead{In: in, Back: true}))
-		c.lookAtThread(late, v, root)
+		c.readThread(late, v, root)
 		c.commit()
-		c.lookAtThread(late, v, root)
+		c.readThread(late, v, root)
 		c.do(owner, chat.ConfigureRoom{Op: op, Room: in}, chat.React{In: in, Seq: root, Emoji: c.emoji()})
 	}
-	c.look(late, in)
+	c.readAll(late, in)
 }
 
 // interleavedReplies mixes runs of thread replies with other messages, and pages through them in both directions.
-func (c *crowd) gaps() {
-	writer, reader := c.two()
+func (c *fuzzer) interleavedReplies() {
+	writer, reader := c.twoUsers()
 	c.drain(writer, reader)
 	to := reader
 	if !c.oneIn(3) {
@@ -132,7 +132,7 @@ func (c *crowd) gaps() {
 		}
 		to = room.Name
 	}
-	root := c.say(writer, to, 2)
+	root := c.sendTexts(writer, to, 2)
 	v, _ := c.model.Find(c.account(writer), chat.Where{Name: to}, chatmodel.Now)
 	for range 2 {
 		for range 4 {
@@ -140,7 +140,7 @@ func (c *crowd) gaps() {
 				c.do(writer, c.reply(to, root-uint64(c.upTo(2))))
 			}
 			c.do(writer, pick[chat.Command](c, chat.Send{To: to, Body: c.text()},
-				chat.Pin{In: chat.Where{Name: to}, Seq: c.number(writer, v)}))
+				chat.Pin{In: chat.Where{Name: to}, Seq: c.anySeq(writer, v)}))
 		}
 		c.ask(reader, c.threadQuery(reader, v, root), c.threadQuery(reader, v, root))
 		c.commit()
@@ -153,14 +153,14 @@ func (c *crowd) gaps() {
 }
 
 // mentions sends texts that mention many users, some of them offline. Edits then add and remove mentions.
-func (c *crowd) mentions() {
-	writer, reader := c.two()
+func (c *fuzzer) mentions() {
+	writer, reader := c.twoUsers()
 	v := c.newRoom(writer, c.oneIn(2), c.names...)
 	if v == nil {
 		return
 	}
 	in := chat.Where{ID: v.ID}
-	quoted := c.say(reader, v.Name, 1)
+	quoted := c.sendTexts(reader, v.Name, 1)
 	if c.oneIn(2) {
 		c.cluster.Leap(time.Minute)
 	}
@@ -172,7 +172,7 @@ func (c *crowd) mentions() {
 	c.do(writer, chat.Send{To: v.Name, Body: reaching()}, chat.Send{To: v.Name, Body: c.text() + " @here"},
 		chat.Send{To: v.Name, Body: c.text(), ReplyTo: quoted})
 	c.commit()
-	c.enterAll()
+	c.signInAll()
 	if c.oneIn(2) {
 		c.do(reader, chat.Block{Name: writer})
 	}
@@ -180,7 +180,7 @@ func (c *crowd) mentions() {
 		seq := v.Last() - uint64(c.upTo(3))
 		c.do(writer, pick[chat.Command](c, chat.Edit{In: in, Seq: seq, Body: reaching()}, c.edit(in, seq),
 			chat.Unsend{In: in, Seq: seq}))
-		c.ask(c.somebody(), c.list(replica.Mentions, in, v), replica.ListConversations{Only: in})
+		c.ask(c.somebody(), c.listQuery(replica.Mentions, in, v), replica.ListConversations{Only: in})
 		c.commit()
 	}
 	c.do(reader, chat.Unblock{Name: writer})
@@ -188,12 +188,12 @@ func (c *crowd) mentions() {
 
 // largeRoom mentions enough members that one shared row lists the message for all of them. The room is just large
 // enough for that, and members join and leave.
-func (c *crowd) largeRoom() {
+func (c *fuzzer) largeRoom() {
 	if c.model.Level() < chat.Upkeep || c.account("m0") != nil {
 		return
 	}
-	writer, reader := c.two()
-	left := c.left
+	writer, reader := c.twoUsers()
+	left := c.budget
 	members := slices.Clone(c.names)
 	for i := range 66 - len(members) {
 		members = append(members, fmt.Sprint("m", i))
@@ -204,7 +204,7 @@ func (c *crowd) largeRoom() {
 	in := chat.Where{Name: fmt.Sprint("#r", c.next())}
 	c.operate(chat.BeginImport{Source: in.Name, Name: in.Name})
 	v := c.model.Imported(in.Name)
-	c.left = left
+	c.budget = left
 	if v == nil {
 		return
 	}
@@ -227,13 +227,13 @@ func (c *crowd) largeRoom() {
 		if c.oneIn(3) {
 			c.do(pick(c, reader, c.somebody()), chat.ChangeRoom{Op: pick(c, chat.LeaveRoom, chat.JoinRoom), Room: in})
 		}
-		c.ask(pick(c, writer, reader, c.somebody()), c.list(replica.Mentions, in, v))
+		c.ask(pick(c, writer, reader, c.somebody()), c.listQuery(replica.Mentions, in, v))
 	}
 }
 
 // guest makes a user a guest, by invite or role change. The guest then tries all kinds of queries, inside and outside a
 // room.
-func (c *crowd) guest() {
+func (c *fuzzer) guest() {
 	admin := c.administrator()
 	name := c.names[1]
 	if c.oneIn(2) {
@@ -261,15 +261,15 @@ func (c *crowd) guest() {
 		c.commit()
 		v := pick(c, open, own)
 		c.ask(name, c.query(name), c.queryOf(name, v), c.threadQuery(name, v, 1), replica.ListPeople{},
-			replica.History{With: c.whom()},
-			pick[replica.Query](c, replica.List{}, replica.ListRooms{}), c.filtered(c.search(pick(c, "", v.Name))))
+			replica.History{With: c.anyName()},
+			pick[replica.Query](c, replica.List{}, replica.ListRooms{}), c.withFilters(c.search(pick(c, "", v.Name))))
 		c.changeRoom(name, v)
-		c.do(name, pick[chat.Command](c, c.configuration(name, v), c.attachment(name, v, 1), chat.Block{Name: c.whom()},
-			chat.Unblock{Name: c.whom()}),
-			pick[chat.Command](c, chat.Send{To: c.whom(), Body: c.text()},
+		c.do(name, pick[chat.Command](c, c.configuration(name, v), c.activityCommand(name, v, 1), chat.Block{Name: c.anyName()},
+			chat.Unblock{Name: c.anyName()}),
+			pick[chat.Command](c, chat.Send{To: c.anyName(), Body: c.text()},
 				chat.Send{To: c.groupName(admin, c.names[2]), Body: c.text()},
-				chat.LeaveRooms{InvitedBy: c.whom()},
-				chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: own.ID}, User: c.whom()}))
+				chat.LeaveRooms{InvitedBy: c.anyName()},
+				chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: own.ID}, User: c.anyName()}))
 		c.attach(name)
 		c.commit()
 	}
@@ -278,14 +278,14 @@ func (c *crowd) guest() {
 
 // group has three users start the same group DM concurrently, possibly with a block in place or at a limit. Then an
 // account is deleted, or its rooms are cleaned up.
-func (c *crowd) group() {
+func (c *fuzzer) group() {
 	people := c.names[c.upTo(len(c.names)-2):][:3]
 	first := c.account(people[0])
 	limit := pick(c, "max-rooms", "max-added", "max-added-person", "max-joined", "cluster-memberships")
 	if first == nil {
 		return
 	}
-	c.listen()
+	c.attachAll()
 	if c.oneIn(2) {
 		c.set(limit, fmt.Sprint(max(1, c.model.Usage(limit, first, first, nil)+c.upTo(4))))
 	} else {
@@ -305,7 +305,7 @@ func (c *crowd) group() {
 	}
 	for _, name := range []string{c.administrator(), people[2]} {
 		c.changeRoom(name, v)
-		c.do(name, c.configuration(name, v), c.attachment(name, v, v.Last()))
+		c.do(name, c.configuration(name, v), c.activityCommand(name, v, v.Last()))
 	}
 	c.commit()
 	if c.oneIn(3) && v.Creator != nil { // an imported group DM has no creator
@@ -314,22 +314,22 @@ func (c *crowd) group() {
 		c.do(people[2], chat.DeleteAccount{})
 	}
 	c.commit()
-	c.enterAll()
-	c.say(people[1], c.groupName(people...), 1)
+	c.signInAll()
+	c.sendTexts(people[1], c.groupName(people...), 1)
 	c.ask(people[1], replica.ListConversations{Groups: true}, replica.ListRooms{})
-	c.look(pick(c, people...), chat.Where{ID: v.ID})
+	c.readAll(pick(c, people...), chat.Where{ID: v.ID})
 }
 
 // renamedRoom renames a room while it is being read, and has another user try to use its names. The room is then
 // archived, and possibly reopened.
-func (c *crowd) renamed() {
-	owner, other := c.two()
+func (c *fuzzer) renamedRoom() {
+	owner, other := c.twoUsers()
 	v := c.newRoom(owner, c.oneIn(2), other)
 	if v == nil {
 		return
 	}
 	in := chat.Where{ID: v.ID}
-	last := c.say(owner, v.Name, 1)
+	last := c.sendTexts(owner, v.Name, 1)
 	c.do(owner, c.edit(in, last))
 	c.commit()
 	for _, renames := range []int{1, pick(c, 1, 2, 20)} {
@@ -345,7 +345,7 @@ func (c *crowd) renamed() {
 	}
 	c.commit()
 	if c.oneIn(3) {
-		c.restartAndLook()
+		c.restartAndRead()
 	}
 	name := c.address(other, v)
 	limit := pick(c, "max-rooms", "cluster-rooms")
@@ -359,5 +359,5 @@ func (c *crowd) renamed() {
 	c.do(owner, chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: in}, chat.Send{To: name, Body: c.text()})
 	c.commit()
 	c.set(limit, "1000")
-	c.look(other, in)
+	c.readAll(other, in)
 }

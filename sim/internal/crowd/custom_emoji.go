@@ -10,7 +10,7 @@ import (
 
 // tryCustomEmoji triggers the custom emoji errors that need no upload. Other workloads and the file jobs cover the
 // rest.
-func (c *crowd) askForEmoji(name string) {
+func (c *fuzzer) tryCustomEmoji(name string) {
 	if c.model.Level() < chat.Everyday {
 		return
 	}
@@ -21,8 +21,9 @@ func (c *crowd) askForEmoji(name string) {
 	c.commit()
 }
 
-// useFile returns the command that uses a pending file: AddEmoji if it was uploaded as an emoji, or else otherwise.
-func nameFile(file chat.File, otherwise chat.Command) chat.Command {
+// useFile returns the command that uses a pending file: AddEmoji if it was uploaded as an emoji, and the given command
+// if not.
+func useFile(file chat.File, otherwise chat.Command) chat.Command {
 	if strings.HasSuffix(file.Type, chatmodel.ForEmoji) {
 		return chat.AddEmoji{Name: file.Name, File: file.ID}
 	}

@@ -24,28 +24,28 @@ func MailLink(n uint64) chat.MailLink {
 	return chat.MailLink{Seed: chatmodel.HashOf(n), Hash: hash}
 }
 
-func (c *crowd) setMailRelay() {
+func (c *fuzzer) setMailRelay() {
 	relay := MailRelay()
 	relay.NoResets = c.oneIn(8)
 	c.operate(chat.SetMailRelay{Relay: pick(c, relay, relay, relay, relay, chat.MailRelay{}), Epoch: 1})
 }
 
-func (c *crowd) someAddress() string {
+func (c *fuzzer) someAddress() string {
 	return pick(c, "home", "home", "work", "work", "unknown", "two words") + "@example.org"
 }
 
 // runEmailStory alternates email commands with other moves, so that those moves run while addresses and valid links
 // exist.
-func (c *crowd) tellEmailStory() {
+func (c *fuzzer) runEmailStory() {
 	for i := 0; i < 6 && c.model.Level() >= chat.Safeguards && !c.cluster.Over(); i++ {
-		c.enterAll()
+		c.signInAll()
 		c.useEmail(c.somebody())
-		pick(c, c.furtherMoves()...)(c.somebody())
-		c.mingle(4)
+		pick(c, c.allRulesMoves()...)(c.somebody())
+		c.randomRound(4)
 	}
 }
 
-func (c *crowd) useEmail(name string) {
+func (c *fuzzer) useEmail(name string) {
 	a := c.account(name)
 	if a == nil {
 		return
@@ -58,11 +58,11 @@ func (c *crowd) useEmail(name string) {
 	link := MailLink(c.next())
 	c.do(name, chat.SetEmail{Address: c.someAddress(), Link: link})
 	c.do(pick(c, name, name, c.somebody()), chat.ConfirmEmail{Hash: link.Hash})
-	c.say(c.somebody(), name, 1)
+	c.sendTexts(c.somebody(), name, 1)
 	code := c.requestReset(a)
 	switch c.upTo(6) {
 	case 0:
-		c.do(pick(c, c.somebody(), c.administrator()), chat.RemoveEmail{Name: pick(c, "", name, c.whom())})
+		c.do(pick(c, c.somebody(), c.administrator()), chat.RemoveEmail{Name: pick(c, "", name, c.anyName())})
 	case 1:
 		c.do(name, chat.SetEmailNotify{On: c.oneIn(2)}, chat.Passwd{})
 	case 2:
@@ -73,23 +73,23 @@ func (c *crowd) useEmail(name string) {
 	c.ask(name, replica.ShowEmail{})
 	c.commit()
 	for range c.upTo(3) {
-		id := c.stranger()
+		id := c.newDeviceID()
 		c.order(Order{Device: id, Command: chat.UseReset{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: code})
 	}
 }
 
-func (c *crowd) requestReset(a *chatmodel.Account) chat.InviteHash {
+func (c *fuzzer) requestReset(a *chatmodel.Account) chat.InviteHash {
 	link := MailLink(c.next())
 	c.operate(chat.RequestReset{Account: a.UID, Address: a.Email(chatmodel.Now).Address, Link: link})
 	return link.Hash
 }
 
 // resetByEmail tries an emailed link against 2FA and SSO.
-func (c *signInCrowd) resetByEmail(name string) {
+func (c *signInFuzzer) resetByEmail(name string) {
 	a := c.account(name)
 	c.setMailRelay()
 	link := MailLink(c.next())
-	c.proved(name, chat.SetEmail{Address: c.someAddress(), Link: link}, chat.ByPassword)
+	c.sendWithProof(name, chat.SetEmail{Address: c.someAddress(), Link: link}, chat.ByPassword)
 	c.do(name, chat.ConfirmEmail{Hash: link.Hash})
 	c.ask(name, replica.ShowEmail{})
 	c.commit()

@@ -9,7 +9,7 @@ import (
 
 // restoreRoom deletes a room and restores it through an import. Users then use the restored room, and a newer export
 // updates it.
-func (c *crowd) restoreRoom(name string) {
+func (c *fuzzer) restoreRoom(name string) {
 	former := c.newRoom(name, c.oneIn(2))
 	if former == nil || c.model.Level() < chat.Continuity {
 		return
@@ -35,16 +35,16 @@ func (c *crowd) restoreRoom(name string) {
 	}
 	c.operate(cmd)
 	in := chat.Where{ID: v.ID}
-	c.look(c.memberOf(v), in)
+	c.readAll(c.memberOf(v), in)
 	leaver := c.memberOf(v)
 	c.do(leaver, pick[chat.Command](c, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
 		chat.MarkRead{In: in, Back: true}))
 	c.do(c.memberOf(v), chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: leaver})
 	c.continueImport(name, v)
-	c.look(leaver, in)
+	c.readAll(leaver, in)
 }
 
-func (c *crowd) restoreOf(v, former *chatmodel.Conversation) chat.FinishRestore {
+func (c *fuzzer) restoreOf(v, former *chatmodel.Conversation) chat.FinishRestore {
 	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: v.ID, Name: v.Name}, Former: former.ID, Backup: 1}
 	limited := v.Private != c.oneIn(6)
 	for _, name := range c.names {

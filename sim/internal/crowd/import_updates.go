@@ -10,7 +10,7 @@ import (
 
 // continueImport updates an imported conversation from a newer export. Users change each message after the importer has
 // read it.
-func (c *crowd) continueImport(name string, v *chatmodel.Conversation) {
+func (c *fuzzer) continueImport(name string, v *chatmodel.Conversation) {
 	if c.model.Level() < chat.Upkeep {
 		return
 	}
@@ -20,7 +20,7 @@ func (c *crowd) continueImport(name string, v *chatmodel.Conversation) {
 			c.operate(chat.UpdateImport{})
 		}
 		if len(v.ImportedMessages()) > 0 && !v.Importing(chatmodel.Now) {
-			c.takeStep(v)
+			c.sendUpdateStep(v)
 		}
 	}
 	since, _ := c.model.Update()
@@ -34,7 +34,7 @@ func (c *crowd) continueImport(name string, v *chatmodel.Conversation) {
 		replica.ListRooms{Archived: true, After: pick(c, "", fmt.Sprint("#a:", v.ID-1)), Limit: c.upTo(3)})
 }
 
-func (c *crowd) takeStep(v *chatmodel.Conversation) {
+func (c *fuzzer) sendUpdateStep(v *chatmodel.Conversation) {
 	there := v.ImportedMessages()
 	ordinal := 1 + c.upTo(len(there))
 	old := there[ordinal-1]

@@ -12,14 +12,14 @@ import (
 // This file exercises the commands of core/chat/rules/imports.md, including ones that no real importer would send.
 
 // source returns an ID for an object in an export. The ID is usually new.
-func (c *crowd) source() string {
+func (c *fuzzer) source() string {
 	if c.oneIn(5) {
 		return pick(c, "", "again", "again")
 	}
 	return fmt.Sprint("S", c.next())
 }
 
-func (c *crowd) importAccounts(name string) {
+func (c *fuzzer) importAccounts(name string) {
 	c.operate(pick[chat.Command](c, chat.RecordImport{Accounts: 2}, chat.RecordExport{Private: c.oneIn(2)}))
 	for range 2 {
 		cmd := chat.ImportAccount{Source: c.source(), Name: pick(c, "ivy", "jon", name, c.oddName("")),
@@ -38,9 +38,9 @@ func (c *crowd) importAccounts(name string) {
 
 // importConversation imports a room, group DM or direct conversation while users keep working. The import may stay
 // unfinished.
-func (c *crowd) importConversation(name string) {
+func (c *fuzzer) importConversation(name string) {
 	begin := chat.BeginImport{Source: c.source(),
-		Name: pick(c, c.roomName(), c.roomName(), c.roomName(), c.foreignName()), Private: !c.oneIn(3)}
+		Name: pick(c, c.roomName(), c.roomName(), c.roomName(), c.unicodeName()), Private: !c.oneIn(3)}
 	if c.oneIn(3) {
 		begin.Pair = [2]chat.UID{c.anyAccount().UID, c.anyAccount().UID}
 	}
@@ -52,7 +52,7 @@ func (c *crowd) importConversation(name string) {
 	for range pick(c, 0, 3, 6, 9) {
 		c.importMessage(v, begin.Pair)
 		if c.oneIn(6) {
-			c.mingle(2)
+			c.randomRound(2)
 		}
 	}
 	c.ask(name, c.queryOf(name, v))
@@ -61,11 +61,11 @@ func (c *crowd) importConversation(name string) {
 	c.finishImport(v, true)
 	c.continueImport(name, v)
 	reader := c.memberOf(v)
-	c.do(reader, chat.React{In: chat.Where{ID: v.ID}, Seq: c.root(reader, v), Emoji: chatmodel.CustomEmoji})
-	c.look(reader, chat.Where{ID: v.ID})
+	c.do(reader, chat.React{In: chat.Where{ID: v.ID}, Seq: c.pickRoot(reader, v), Emoji: chatmodel.CustomEmoji})
+	c.readAll(reader, chat.Where{ID: v.ID})
 }
 
-func (c *crowd) importMessage(v *chatmodel.Conversation, pair [2]chat.UID) {
+func (c *fuzzer) importMessage(v *chatmodel.Conversation, pair [2]chat.UID) {
 	msg := chat.ImportMessage{Conversation: v.ID, Seq: v.Last() + 1, Mark: fmt.Sprint(c.next()),
 		Author: c.anyAccount().UID,
 		Date:   int64(c.next()), Body: c.anyText(600), Edited: c.oneIn(4), OpensThread: !c.oneIn(3)}
@@ -98,7 +98,7 @@ func (c *crowd) importMessage(v *chatmodel.Conversation, pair [2]chat.UID) {
 	c.commit()
 }
 
-func (c *crowd) finishImport(v *chatmodel.Conversation, asRoom bool) {
+func (c *fuzzer) finishImport(v *chatmodel.Conversation, asRoom bool) {
 	cmd := chat.FinishImport{Conversation: v.ID, Topic: "old", Archived: c.oneIn(5)}
 	for range 2 + c.upTo(4) {
 		if uid := c.anyAccount().UID; !slices.Contains(cmd.Members, uid) || c.oneIn(8) {

@@ -85,15 +85,15 @@ type target struct {
 }
 
 // move adds commands about a target to the round.
-type move func(*team, target)
+type move func(*jobFuzzer, target)
 
 // jobFuzzer is a fuzzer that interferes with background jobs.
-type team struct {
-	*crowd
-	cluster JobCluster
-	rooms   [2]*chatmodel.Conversation // the current job's rooms
-	nth     int                        // 0-based index of the current job
-	filled  int                        // jobIndex+1 when fillRooms last made a room long
+type jobFuzzer struct {
+	*fuzzer
+	cluster       JobCluster
+	rooms         [2]*chatmodel.Conversation // the current job's rooms
+	jobIndex      int                        // 0-based index of the current job
+	lastFilledJob int                        // jobIndex+1 when fillRooms last made a room long
 }
 
 // Jobs returns how many kinds of jobs there are.
@@ -101,10 +101,10 @@ func Jobs() int { return len(jobs()) }
 
 // RunJobs runs jobs of the given kinds on a new cluster, one after another.
 func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
-	c := &team{cluster: cluster, crowd: &crowd{cluster: cluster, model: model, names: []string{"u0", "u1", "u2", "u3"},
-		conversational: true, erasing: true, feeds: map[string]*feed{}}}
-	for ; c.nth < len(kinds) && !cluster.Over(); c.nth++ {
-		j := jobs()[kinds[c.nth]]
+	c := &jobFuzzer{cluster: cluster, fuzzer: &fuzzer{cluster: cluster, model: model,
+		names: []string{"u0", "u1", "u2", "u3"}, conversational: true, erasing: true, feeds: map[string]*feed{}}}
+	for ; c.jobIndex < len(kinds) && !cluster.Over(); c.jobIndex++ {
+		j := jobs()[kinds[c.jobIndex]]
 		level := chat.NewestLevel
 		if j.name == upgradeJob {
 			level = chat.Teams - 1
@@ -112,7 +112,7 @@ func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 		c.upTo = cluster.Begin(j.name)
 		c.turn(j.name, 0)
 		if model.Level() < level {
-			c.require(level)
+			c.requireLevel(level)
 			cluster.Wait(func() bool { return model.Level() == level })
 		}
 		c.run(&j)
@@ -122,7 +122,7 @@ func RunJobs(cluster JobCluster, model *chatmodel.Model, kinds []int) {
 // interferences is the number of times that the fuzzer tries to interfere with each job.
 const interferences = 16
 
-func (c *team) run(j *job) {
+func (c *jobFuzzer) run(j *job) {
 	c.resetSettings()
 	c.rooms = [2]*chatmodel.Conversation{}
 	t, ok := c.start(j)
@@ -134,7 +134,7 @@ func (c *team) run(j *job) {
 			continue
 		}
 		// The job may be waiting for a timer.
-		if c.cluster.Held(cmp.Or(j.pause, 100*time.Millisecond)/time.Duration(pick(c.crowd, 1, 1, 4))) || c.oneIn(3) {
+		if c.cluster.Held(cmp.Or(j.pause, 100*time.Millisecond)/time.Duration(pick(c.fuzzer, 1, 1, 4))) || c.oneIn(3) {
 			c.interfere(j, t)
 		} else {
 			t, ok = c.start(j)
@@ -152,12 +152,12 @@ func (c *team) run(j *job) {
 }
 
 // start starts a job for a new target. It returns false if the settings don't allow creating the rooms.
-func (c *team) start(j *job) (t target, ok bool) {
+func (c *jobFuzzer) start(j *job) (t target, ok bool) {
 	c.cluster.Watch(0)
 	if c.oneIn(2) {
 		c.resetSettings()
 	}
-	c.enterAll()
+	c.signInAll()
 	for i, v := range c.rooms {
 		if v == nil || !v.Active(chatmodel.Now) {
 			c.rooms[i] = cmp.Or(c.newRoom(c.names[0], c.oneIn(3), c.names[1:]...), v)
@@ -177,11 +177,11 @@ func (c *team) start(j *job) (t target, ok bool) {
 	return t, true
 }
 
-func (c *team) someTarget() target {
-	return target{pick(c.crowd, c.names[1:]...), pick(c.crowd, c.rooms[:]...)}
+func (c *jobFuzzer) someTarget() target {
+	return target{pick(c.fuzzer, c.names[1:]...), pick(c.fuzzer, c.rooms[:]...)}
 }
 
-func (c *team) propose() {
+func (c *jobFuzzer) propose() {
 	c.cluster.Propose(c.orders, c.upTo(12), c.queries)
 	c.orders = nil
 	c.queries = nil
@@ -189,14 +189,14 @@ func (c *team) propose() {
 
 // interfere makes a few moves, and then resumes the paused stage. The last move is either applied first, or its entry
 // lands just before or just after the job's next proposal.
-func (c *team) interfere(j *job, t target) {
+func (c *jobFuzzer) interfere(j *job, t target) {
 	if c.oneIn(4) {
 		c.cluster.Disrupt(func() {
 			c.someMove(j, t)
 			c.fillLog(t)
 		})
 	}
-	for range pick(c.crowd, 0, 0, 1, 2) {
+	for range pick(c.fuzzer, 0, 0, 1, 2) {
 		c.someMove(j, t)
 		c.commit()
 	}
@@ -204,7 +204,7 @@ func (c *team) interfere(j *job, t target) {
 	switch c.upTo(6) {
 	case 0:
 	case 1, 2:
-		pick(c.crowd, j.others...)(c, t)
+		pick(c.fuzzer, j.others...)(c, t)
 		c.propose()
 		if !c.oneIn(4) {
 			c.cluster.DelayCommits(cmp.Or(j.pause, 20*time.Millisecond))
@@ -222,9 +222,9 @@ func (c *team) interfere(j *job, t target) {
 
 // race keeps the rival move's commands uncommitted during the first steps of a job. The leader therefore decides each
 // step without seeing them, but the step's entry is applied after them.
-func (c *team) race(j *job, t target) {
+func (c *jobFuzzer) race(j *job, t target) {
 	pause := cmp.Or(j.pause, 20*time.Millisecond)
-	for range pick(c.crowd, 0, 4, 8) {
+	for range pick(c.fuzzer, 0, 4, 8) {
 		if !c.cluster.Held(pause) {
 			j.start(c, c.someTarget())
 			c.commit()
@@ -239,9 +239,9 @@ func (c *team) race(j *job, t target) {
 
 // someMove usually makes one of the job's own moves. Occasionally it makes any move, in case the job's lists omit one
 // that matters.
-func (c *team) someMove(j *job, t target) {
+func (c *jobFuzzer) someMove(j *job, t target) {
 	if c.oneIn(12) {
-		j = new(pick(c.crowd, jobs()...))
+		j = new(pick(c.fuzzer, jobs()...))
 	}
 	switch n := c.upTo(20); {
 	case n < 3:
@@ -249,18 +249,18 @@ func (c *team) someMove(j *job, t target) {
 	case n < 6:
 		j.start(c, c.someTarget())
 	case n < 12:
-		pick(c.crowd, j.settings...)(c, t)
+		pick(c.fuzzer, j.settings...)(c, t)
 	case n < 13:
 		c.resetSettings()
 	case n < 19:
-		pick(c.crowd, j.others...)(c, t)
+		pick(c.fuzzer, j.others...)(c, t)
 	default:
-		pick(c.crowd, c.move, c.converse, c.erase)(t.person)
+		pick(c.fuzzer, c.randomMove, c.threadMove, c.erasureMove)(t.person)
 	}
 }
 
 // fillLog commits more entries than a leader with the shortest log retention keeps for a follower.
-func (c *team) fillLog(target) {
+func (c *jobFuzzer) fillLog(target) {
 	for range 2 {
 		for _, name := range c.names {
 			c.do(name, chat.Void{})
@@ -270,7 +270,7 @@ func (c *team) fillLog(target) {
 }
 
 // load commits one round of commands that give a job more work.
-func (c *team) load(j *job, t target) {
+func (c *jobFuzzer) load(j *job, t target) {
 	c.write(t)
 	c.revise(t)
 	if j.work&Copies != 0 && c.oneIn(2) {

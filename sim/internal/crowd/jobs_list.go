@@ -14,13 +14,13 @@ const upgradeJob = "an upgrade"
 
 // jobs returns all kinds of jobs. Plans refer to them by index, so add new ones at the end.
 func jobs() []job {
-	type c = *team
+	type c = *jobFuzzer
 	var (
 		erasing = []move{c.eraseAccount, c.deleteRoom, c.deleteRoom, c.revise, c.revise, c.react, c.reactToAll,
-			c.reactToAll, c.write, c.read, c.reshapeRoom}
+			c.reactToAll, c.write, c.read, c.alterRoom}
 		keeping = []move{c.setRetention, c.setRetention, c.setRetention, set("take-back")}
 		sharing = []move{c.upload, c.share, c.share, c.unshare, c.unshare, c.download, c.download, c.eraseAccount,
-			c.deleteRoom, c.lockOut, c.reshapeRoom}
+			c.deleteRoom, c.lockOut, c.alterRoom}
 		storing   = []move{c.setBucket, c.setBucket, c.setBucket, set("max-file", "file-quota", "file-quota-cluster")}
 		notifying = []move{set("push"), set("push-delay"), set("push-hosts"), c.setNotify, c.setNotify, c.setRetention}
 		writing   = []move{set("max-body", "send-rate", "daily-bytes", "max-queue"), c.setRetention}
@@ -47,25 +47,25 @@ func jobs() []job {
 			settings: storing, others: sharing},
 		{name: "a notification", work: Pushes | Reads, prepare: c.subscribeAll, start: c.alert, settings: notifying,
 			pause: 1500 * time.Millisecond,
-			rival: c.renew, others: []move{c.subscribe, c.subscribe, c.subscribe, c.dismiss, c.dismiss, c.dismiss,
-				c.deleteRoom, c.lockOut, c.reshapeRoom}},
+			rival: c.renewEndpoints, others: []move{c.subscribe, c.subscribe, c.subscribe, c.changeAlert,
+				c.changeAlert, c.changeAlert, c.deleteRoom, c.lockOut, c.alterRoom}},
 		{name: "an import", work: Forwards | Copies, start: c.importWorkspace,
-			others:   []move{c.meetImport, c.eraseAccount, c.eraseImported, c.eraseImported, c.lockOut},
+			others:   []move{c.disturbImport, c.eraseAccount, c.eraseImported, c.eraseImported, c.lockOut},
 			settings: []move{set("max-body", "max-members", "cluster-rooms", "max-file"), c.setRetention, c.setBucket}},
 		{name: "a post", work: Forwards, prepare: c.addPrograms, start: c.post, settings: writing,
-			others: []move{c.changeToken, c.changeToken, c.addPrograms, c.reshapeRoom, c.deleteRoom, c.lockOut}},
+			others: []move{c.changeToken, c.changeToken, c.addPrograms, c.alterRoom, c.deleteRoom, c.lockOut}},
 		{name: "a login", work: Passwords, start: c.signIn, others: []move{c.lockOut, c.lockOut, c.issueCode},
 			prepare: c.issueCode, settings: []move{set("registration", "login-policy", "max-devices", "lease")}},
 		{name: "a read", work: Reads, prepare: c.writeAll, start: c.read,
-			others:   append([]move{c.lockOut, c.reshapeRoom}, erasing...),
+			others:   append([]move{c.lockOut, c.alterRoom}, erasing...),
 			settings: []move{set("page-messages", "max-body", "max-reactions", "take-back"), c.setRetention}},
 		{name: "a catch-up", work: Snapshots, prepare: c.leaveBehind, start: c.fillLog, settings: anything,
 			others: slices.Concat(erasing, sharing),
 			pause:  time.Second},
 		{name: "the replacement of a server", work: Snapshots | Copies, prepare: c.storeFiles, start: c.replaceServer,
 			settings: storing, others: sharing},
-		{name: "an order of a certificate", work: Forwards, start: c.certify, settings: []move{c.setDomain},
-			others: []move{c.certify}},
+		{name: "an order of a certificate", work: Forwards, start: c.orderCertificate, settings: []move{c.setDomain},
+			others: []move{c.orderCertificate}},
 	}
 }
 
@@ -84,17 +84,17 @@ var settingValues = [][]string{
 
 // set returns a move that changes one of the named settings to a different value.
 func set(names ...string) move {
-	return func(c *team, _ target) {
-		name := pick(c.crowd, names...)
+	return func(c *jobFuzzer, _ target) {
+		name := pick(c.fuzzer, names...)
 		row := settingValues[slices.IndexFunc(settingValues, func(row []string) bool { return row[0] == name })]
 		others := slices.DeleteFunc(slices.Clone(row[1:]), func(value string) bool {
 			return value == c.model.Setting(name)
 		})
-		c.asOperator(chat.Set{Name: name, Value: pick(c.crowd, others...)})
+		c.asOperator(chat.Set{Name: name, Value: pick(c.fuzzer, others...)})
 	}
 }
 
-func (c *team) resetSettings() {
+func (c *jobFuzzer) resetSettings() {
 	for _, row := range settingValues {
 		if c.model.Setting(row[0]) != row[1] {
 			c.operate(chat.Set{Name: row[0], Value: row[1]})
@@ -102,16 +102,18 @@ func (c *team) resetSettings() {
 	}
 }
 
-func (c *team) asOperator(cmd chat.Command) { c.order(Order{Query: replica.Operate{Command: cmd}}) }
+func (c *jobFuzzer) asOperator(cmd chat.Command) {
+	c.order(Order{Query: replica.Operate{Command: cmd}})
+}
 
 func (t target) in() chat.Where { return chat.Where{ID: t.room.ID} }
 
 // hash returns the hash of a token, invite or reset link. All three kinds share one pool.
-func (c *team) hash() chat.InviteHash { return chatmodel.HashOf(c.cluster.Identifier()) }
+func (c *jobFuzzer) hash() chat.InviteHash { return chatmodel.HashOf(c.cluster.Identifier()) }
 
 // ---- Messages and erasure.
 
-func (c *team) write(t target) {
+func (c *jobFuzzer) write(t target) {
 	if a := c.account(t.person); a != nil && t.room.Member(a, chatmodel.Now) == nil {
 		c.do(c.names[0], chat.ChangeRoom{Op: chat.InviteMember, Room: t.in(), User: t.person})
 	}
@@ -119,10 +121,10 @@ func (c *team) write(t target) {
 }
 
 // longText returns a text that is long enough for the "erasure" checker to search for, and that no later text contains.
-func (c *team) longText() string { return "text " + c.text() + ";" }
+func (c *jobFuzzer) longText() string { return "text " + c.text() + ";" }
 
 // writeAll has every user write in both rooms and send a direct message, and then change a message.
-func (c *team) writeAll(t target) {
+func (c *jobFuzzer) writeAll(t target) {
 	for _, name := range c.names {
 		c.write(target{name, c.rooms[0]})
 		c.write(target{name, c.rooms[1]})
@@ -131,18 +133,18 @@ func (c *team) writeAll(t target) {
 	c.commit()
 	for _, name := range c.names {
 		c.do(name, chat.React{In: t.in(), Seq: t.room.Last(), Emoji: c.emoji()})
-		pick(c.crowd, c.react, c.revise)(target{name, pick(c.crowd, c.rooms[:]...)})
+		pick(c.fuzzer, c.react, c.revise)(target{name, pick(c.fuzzer, c.rooms[:]...)})
 	}
 }
 
 // fillRooms makes a room longer than one sweep step, on its first call in a job. It then replaces the leader, because a
 // new leader starts with short steps.
-func (c *team) fillRooms(t target) {
+func (c *jobFuzzer) fillRooms(t target) {
 	const firstStep = 64
-	if c.filled != c.nth+1 {
-		c.filled = c.nth + 1
+	if c.lastFilledJob != c.jobIndex+1 {
+		c.lastFilledJob = c.jobIndex + 1
 		c.writeAll(t)
-		for i := range firstStep * pick(c.crowd, 1, 1, 1, 3) {
+		for i := range firstStep * pick(c.fuzzer, 1, 1, 1, 3) {
 			c.write(target{c.somebody(), t.room})
 			if i%firstStep == 0 {
 				c.commit()
@@ -155,7 +157,7 @@ func (c *team) fillRooms(t target) {
 }
 
 // ageRooms creates messages that are too old for a short retention period, followed by one that is not.
-func (c *team) ageRooms(t target) {
+func (c *jobFuzzer) ageRooms(t target) {
 	c.endRetentions()
 	c.fillRooms(t)
 	c.commit()
@@ -163,15 +165,15 @@ func (c *team) ageRooms(t target) {
 	c.write(t)
 }
 
-func (c *team) react(t target) {
-	seq := c.root(t.person, t.room)
-	c.do(t.person, pick[chat.Command](c.crowd, chat.React{In: t.in(), Seq: seq, Emoji: c.emoji()},
-		c.attachment(t.person, t.room, seq)))
-	c.do(c.somebody(), c.attachment(t.person, t.room, seq))
+func (c *jobFuzzer) react(t target) {
+	seq := c.pickRoot(t.person, t.room)
+	c.do(t.person, pick[chat.Command](c.fuzzer, chat.React{In: t.in(), Seq: seq, Emoji: c.emoji()},
+		c.activityCommand(t.person, t.room, seq)))
+	c.do(c.somebody(), c.activityCommand(t.person, t.room, seq))
 }
 
 // reactToAll changes the last few activities in each room, so that the job is likely to be working on one of them.
-func (c *team) reactToAll(target) {
+func (c *jobFuzzer) reactToAll(target) {
 	for _, v := range c.rooms {
 		active := slices.DeleteFunc(slices.Clone(v.Messages), func(msg *chatmodel.Message) bool {
 			return !msg.HasActivity()
@@ -182,38 +184,38 @@ func (c *team) reactToAll(target) {
 	}
 }
 
-func (c *team) revise(t target) {
-	seq := c.ownNumber(t.person, t.room)
+func (c *jobFuzzer) revise(t target) {
+	seq := c.ownSeq(t.person, t.room)
 	edit := chat.Edit{In: t.in(), Seq: seq, Body: c.longText()}
-	c.do(t.person, pick[chat.Command](c.crowd, edit, edit, edit, chat.Unsend{In: t.in(), Seq: seq}))
+	c.do(t.person, pick[chat.Command](c.fuzzer, edit, edit, edit, chat.Unsend{In: t.in(), Seq: seq}))
 }
 
 // read makes a request for which a server reads its store: a history page, a search, a preview, a feed, or a command on
 // an old message.
-func (c *team) read(t target) {
+func (c *jobFuzzer) read(t target) {
 	switch c.upTo(6) {
 	case 0:
 		c.attach(t.person)
 	case 1:
-		pick(c.crowd, c.react, c.revise)(t)
+		pick(c.fuzzer, c.react, c.revise)(t)
 	case 2:
 		c.ask(c.administrator(), c.erasureQuery(t.room),
 			replica.PreviewErasure{Kind: replica.PreviewRetention, Seconds: 1, Pins: true})
 	default:
-		c.ask(t.person, pick[replica.Query](c.crowd, replica.History{Conversation: t.room.ID}, c.search(""),
-			c.threadQuery(t.person, t.room, c.root(t.person, t.room))))
+		c.ask(t.person, pick[replica.Query](c.fuzzer, replica.History{Conversation: t.room.ID}, c.search(""),
+			c.threadQuery(t.person, t.room, c.pickRoot(t.person, t.room))))
 	}
 }
 
-func (c *team) reshapeRoom(t target) {
-	c.do(c.names[0], pick[chat.Command](c.crowd, c.configuration(c.names[0], t.room),
+func (c *jobFuzzer) alterRoom(t target) {
+	c.do(c.names[0], pick[chat.Command](c.fuzzer, c.configuration(c.names[0], t.room),
 		chat.ChangeRoom{Op: chat.ArchiveRoom, Room: t.in()},
 		chat.ChangeRoom{Op: chat.RemoveMember, Room: t.in(), User: t.person},
-		chat.RemoveMessage{In: t.in(), Seq: c.number(t.person, t.room)}))
+		chat.RemoveMessage{In: t.in(), Seq: c.anySeq(t.person, t.room)}))
 }
 
 // eraseAccount erases the most recent account with the target's name, which may already be erased.
-func (c *team) eraseAccount(t target) {
+func (c *jobFuzzer) eraseAccount(t target) {
 	if c.device(t.person) != nil && c.oneIn(4) {
 		c.do(t.person, chat.DeleteAccount{Erase: true})
 		return
@@ -227,7 +229,7 @@ func (c *team) eraseAccount(t target) {
 }
 
 // deleteRoom deletes the target room. If it is already deleted, a new room may take its name.
-func (c *team) deleteRoom(t target) {
+func (c *jobFuzzer) deleteRoom(t target) {
 	c.asOperator(chat.DeleteRoom{Room: t.room.ID, Name: t.room.Name})
 	if t.room.Deleted(chatmodel.Now) && c.oneIn(2) {
 		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}},
@@ -235,13 +237,13 @@ func (c *team) deleteRoom(t target) {
 	}
 }
 
-func (c *team) shortenRetention(t target) { c.retain(t, pick[int64](c.crowd, 1, 2)) }
+func (c *jobFuzzer) shortenRetention(t target) { c.retain(t, pick[int64](c.fuzzer, 1, 2)) }
 
-func (c *team) setRetention(t target) {
-	c.retain(t, pick(c.crowd, 0, 0, 1, 3, 3600, 3600, chat.KeepForever))
+func (c *jobFuzzer) setRetention(t target) {
+	c.retain(t, pick(c.fuzzer, 0, 0, 1, 3, 3600, 3600, chat.KeepForever))
 }
 
-func (c *team) retain(t target, seconds int64) {
+func (c *jobFuzzer) retain(t target, seconds int64) {
 	if c.oneIn(3) {
 		c.asOperator(chat.SetRetention{Cluster: true, Seconds: max(seconds, 0)})
 	} else {
@@ -249,7 +251,7 @@ func (c *team) retain(t target, seconds int64) {
 	}
 }
 
-func (c *team) endRetentions() {
+func (c *jobFuzzer) endRetentions() {
 	c.operate(chat.SetRetention{Cluster: true})
 	for _, v := range c.model.Conversations() {
 		if c.model.Retention(v, chatmodel.Now) != 0 && !v.Deleted(chatmodel.Now) {
@@ -260,28 +262,28 @@ func (c *team) endRetentions() {
 
 // ---- Files.
 
-func (c *team) upload(t target) {
+func (c *jobFuzzer) upload(t target) {
 	if d := c.device(t.person); d != nil {
 		c.cluster.Upload(d.ID)
 	}
 }
 
-func (c *team) files(fits func(*chatmodel.File) bool) []*chatmodel.File {
+func (c *jobFuzzer) files(fits func(*chatmodel.File) bool) []*chatmodel.File {
 	return slices.DeleteFunc(slices.Clone(c.model.Files()), func(f *chatmodel.File) bool {
 		return f.State(chatmodel.Now) == 0 || f.Owner == nil || !fits(f)
 	})
 }
 
 // someFile returns a random file, often the newest, or nil if there is none.
-func (c *team) someFile() *chatmodel.File {
+func (c *jobFuzzer) someFile() *chatmodel.File {
 	if list := c.files(func(*chatmodel.File) bool { return true }); len(list) > 0 {
-		return pick(c.crowd, list[len(list)-1], pick(c.crowd, list...))
+		return pick(c.fuzzer, list[len(list)-1], pick(c.fuzzer, list...))
 	}
 	return nil
 }
 
 // storeFiles ensures that there are more stored files than a server copies at once.
-func (c *team) storeFiles(t target) {
+func (c *jobFuzzer) storeFiles(t target) {
 	const enough = 6
 	stored := func() int {
 		return len(c.files(func(f *chatmodel.File) bool { return f.State(chatmodel.Now) == chat.FileStored }))
@@ -294,22 +296,22 @@ func (c *team) storeFiles(t target) {
 }
 
 // share uses most pending files as attachments, photos or emoji.
-func (c *team) share(t target) {
+func (c *jobFuzzer) share(t target) {
 	for _, f := range c.files(func(f *chatmodel.File) bool { return f.Waits(chatmodel.Now) && !c.oneIn(4) }) {
 		file := f.At(chatmodel.Now)
 		send := chat.Send{To: t.room.Name, Body: chat.WithFiles(c.longText(), file.Name),
 			Files: chat.FileIDsOf(file.ID)}
-		c.do(f.Owner.Name, nameFile(file, pick[chat.Command](c.crowd, send, send, send, chat.SetPhoto{File: file.ID})))
+		c.do(f.Owner.Name, useFile(file, pick[chat.Command](c.fuzzer, send, send, send, chat.SetPhoto{File: file.ID})))
 	}
 }
 
-func (c *team) unshare(target) {
+func (c *jobFuzzer) unshare(target) {
 	switch f := c.someFile(); {
 	case f == nil:
 	case c.oneIn(6):
 		c.asOperator(chat.LoseFiles{Files: chat.FileIDsOf(f.Key().ID)})
 	case f.IsEmoji(chatmodel.Now):
-		c.do(pick(c.crowd, f.Owner.Name, c.somebody()), chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name})
+		c.do(pick(c.fuzzer, f.Owner.Name, c.somebody()), chat.RemoveEmoji{Name: f.At(chatmodel.Now).Name})
 	case f.Message != nil:
 		c.do(f.Owner.Name, chat.Unsend{In: chat.Where{ID: f.Message.Conversation}, Seq: f.Message.Seq})
 	default:
@@ -317,23 +319,23 @@ func (c *team) unshare(target) {
 	}
 }
 
-func (c *team) download(t target) {
+func (c *jobFuzzer) download(t target) {
 	if d, f := c.device(t.person), c.someFile(); d != nil && f != nil {
 		c.cluster.Download(d.ID, f.Key().ID)
 	}
 }
 
-func (c *team) setBucket(target) {
+func (c *jobFuzzer) setBucket(target) {
 	others := slices.DeleteFunc([]string{"", "s3://a", "s3://b"}, func(url string) bool {
 		return url == c.model.Bucket(chatmodel.Now).URL
 	})
-	c.asOperator(chat.SetBucket{URL: pick(c.crowd, others...),
+	c.asOperator(chat.SetBucket{URL: pick(c.fuzzer, others...),
 		Folder: fmt.Sprint("f", c.cluster.Identifier()), Epoch: 1})
 }
 
 // ---- Notifications.
 
-func (c *team) subscribeAll(t target) {
+func (c *jobFuzzer) subscribeAll(t target) {
 	c.do(t.person, chat.AskPushKey{}, chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyText})
 	c.commit()
 	for _, name := range append(slices.Clone(c.names[1:]), t.person) {
@@ -341,17 +343,17 @@ func (c *team) subscribeAll(t target) {
 	}
 }
 
-func (c *team) subscribe(t target) {
+func (c *jobFuzzer) subscribe(t target) {
 	if c.oneIn(4) {
 		c.do(t.person, chat.Unsubscribe{})
 	}
-	for _, name := range pick(c.crowd, []string{t.person}, c.names) {
+	for _, name := range pick(c.fuzzer, []string{t.person}, c.names) {
 		c.do(name, c.cluster.Subscription())
 	}
 }
 
 // renewEndpoints gives every user a new, unique push endpoint, and sends a message that notifies them.
-func (c *team) renew(t target) {
+func (c *jobFuzzer) renewEndpoints(t target) {
 	for _, name := range c.names {
 		sub := c.cluster.Subscription()
 		sub.Endpoint += fmt.Sprint("?", c.next())
@@ -360,7 +362,7 @@ func (c *team) renew(t target) {
 	c.alert(t)
 }
 
-func (c *team) alert(t target) {
+func (c *jobFuzzer) alert(t target) {
 	c.do(c.names[0], chat.Send{To: t.room.Name, Body: c.longText() + " @channel"})
 	c.do(c.somebody(), chat.Send{To: t.person, Body: c.longText()})
 	if c.oneIn(4) {
@@ -369,19 +371,19 @@ func (c *team) alert(t target) {
 }
 
 // changeAlert reads, edits, deletes or erases a message that has a pending notification for the target user.
-func (c *team) dismiss(t target) {
+func (c *jobFuzzer) changeAlert(t target) {
 	a := c.account(t.person)
 	if a == nil || len(a.WaitingAlerts()) == 0 {
 		return
 	}
-	alert := pick(c.crowd, a.WaitingAlerts()...)
+	alert := pick(c.fuzzer, a.WaitingAlerts()...)
 	in := chat.Where{ID: alert.Conversation}
 	author := c.model.Account(alert.Author)
 	switch n := c.upTo(6); {
 	case n == 0 || author == nil:
 		c.do(t.person, chat.MarkRead{In: in, Seq: alert.Seq})
 	case n == 1:
-		pick(c.crowd, c.eraseAccount, c.deleteRoom)(target{author.Name, t.room})
+		pick(c.fuzzer, c.eraseAccount, c.deleteRoom)(target{author.Name, t.room})
 	case n == 2:
 		c.do(author.Name, chat.Unsend{In: in, Seq: alert.Seq})
 	default:
@@ -394,37 +396,37 @@ func quietMorning(zone string) chat.NotifySettings {
 	return chat.NotifySettings{Zone: zone, QuietFrom: 5 * 60, QuietTo: 8 * 60}
 }
 
-func (c *team) setNotify(t target) {
-	n := quietMorning(pick(c.crowd, "Asia/Kathmandu", "America/New_York"))
+func (c *jobFuzzer) setNotify(t target) {
+	n := quietMorning(pick(c.fuzzer, "Asia/Kathmandu", "America/New_York"))
 	n.HideText = c.oneIn(2)
-	n.PausedUntil = pick[int64](c.crowd, 0, 0, 1, chat.PausedForEver)
-	c.do(t.person, pick[chat.Command](c.crowd, chat.SetNotifyLevel{In: t.in(), Level: chat.NotifyLevel(c.upTo(4))},
+	n.PausedUntil = pick[int64](c.fuzzer, 0, 0, 1, chat.PausedForEver)
+	c.do(t.person, pick[chat.Command](c.fuzzer, chat.SetNotifyLevel{In: t.in(), Level: chat.NotifyLevel(c.upTo(4))},
 		chat.SetNotify{Parts: chat.NotifyText, Settings: n},
 		chat.SetNotify{Parts: chat.NotifyPause | chat.NotifyQuiet, Settings: n}))
 }
 
 // ---- Imports, bots and webhooks.
 
-func (c *team) importWorkspace(target) { c.cluster.Import(c.oneIn(2)) }
+func (c *jobFuzzer) importWorkspace(target) { c.cluster.Import(c.oneIn(2)) }
 
 // disturbImport deletes an unfinished import's conversation, sets its retention, reads it, or takes its name.
-func (c *team) meetImport(t target) {
+func (c *jobFuzzer) disturbImport(t target) {
 	list := slices.DeleteFunc(slices.Clone(c.model.Conversations()), func(v *chatmodel.Conversation) bool {
 		return !v.Importing(chatmodel.Now)
 	})
 	if len(list) == 0 {
 		return
 	}
-	t.room = pick(c.crowd, list...)
+	t.room = pick(c.fuzzer, list...)
 	if c.oneIn(4) {
 		c.do(t.person, chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: t.room.Name}})
 	} else {
-		pick(c.crowd, c.deleteRoom, c.shortenRetention, c.read)(t)
+		pick(c.fuzzer, c.deleteRoom, c.shortenRetention, c.read)(t)
 	}
 }
 
 // eraseImported erases the last author of each unfinished conversation.
-func (c *team) eraseImported(target) {
+func (c *jobFuzzer) eraseImported(target) {
 	for _, v := range c.model.Conversations() {
 		if !v.Importing(chatmodel.Now) || len(v.Messages) == 0 {
 			continue
@@ -435,36 +437,36 @@ func (c *team) eraseImported(target) {
 	}
 }
 
-func (c *team) bot() string { return pick(c.crowd, "bot", "robot") }
+func (c *jobFuzzer) bot() string { return pick(c.fuzzer, "bot", "robot") }
 
-func (c *team) addPrograms(t target) {
+func (c *jobFuzzer) addPrograms(t target) {
 	c.do(c.administrator(), chat.CreateHook{Room: t.in(), Name: c.bot(), Hash: c.hash()},
 		chat.CreateBot{Name: c.bot(), Hash: c.hash()},
 		chat.SetBotToken{Name: c.bot(), Hash: c.hash()})
 }
 
-func (c *team) changeToken(target) {
+func (c *jobFuzzer) changeToken(target) {
 	if hooks := c.model.Hooks(chatmodel.Now); len(hooks) > 0 && c.oneIn(2) {
-		c.do(c.administrator(), chat.RevokeHook{ID: pick(c.crowd, hooks...).Account.UID})
+		c.do(c.administrator(), chat.RevokeHook{ID: pick(c.fuzzer, hooks...).Account.UID})
 	} else {
-		c.asOperator(chat.SetBotToken{Name: c.bot(), Hash: pick(c.crowd, c.hash(), c.hash(), chat.InviteHash{})})
+		c.asOperator(chat.SetBotToken{Name: c.bot(), Hash: pick(c.fuzzer, c.hash(), c.hash(), chat.InviteHash{})})
 	}
 }
 
 // post sends two posts, so that their keys can collide in flight. A stored key gets an immediate response, so the key
 // pool advances as messages are sent.
-func (c *team) post(t target) {
+func (c *jobFuzzer) post(t target) {
 	tokens := c.model.Tokens()
 	for range min(2, len(tokens)) {
-		c.cluster.Post(replica.Post{Hash: pick(c.crowd, tokens[max(0, len(tokens)-4):]...),
+		c.cluster.Post(replica.Post{Hash: pick(c.fuzzer, tokens[max(0, len(tokens)-4):]...),
 			Key: chat.PostKey{byte(c.cluster.Identifier()), byte(c.serial / 8)},
-			To:  t.person, Body: pick(c.crowd, c.longText(), c.longText(), c.longText(), "")})
+			To:  t.person, Body: pick(c.fuzzer, c.longText(), c.longText(), c.longText(), "")})
 	}
 }
 
 // ---- Accounts and servers.
 
-func (c *team) issueCode(t target) {
+func (c *jobFuzzer) issueCode(t target) {
 	invite := c.newInvite()
 	invite.Hash = c.hash()
 	c.do(c.administrator(), invite, chat.CreateReset{Name: t.person, Hash: c.hash(), LifeNs: int64(time.Minute)},
@@ -472,49 +474,49 @@ func (c *team) issueCode(t target) {
 }
 
 // signIn sends a random command that needs a password. A new device's ID and token come from the shared pool.
-func (c *team) signIn(t target) {
-	id := chat.DeviceID{1, byte(c.cluster.Identifier()), byte(c.serial / 4), byte(c.nth)}
+func (c *jobFuzzer) signIn(t target) {
+	id := chat.DeviceID{1, byte(c.cluster.Identifier()), byte(c.serial / 4), byte(c.jobIndex)}
 	token := chat.Token(c.hash())
 	if c.oneIn(4) {
-		c.do(t.person, pick[chat.Command](c.crowd, chat.Passwd{}, chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}))
+		c.do(t.person, pick[chat.Command](c.fuzzer, chat.Passwd{}, chat.Passwd{CloseOthers: true}, chat.DeleteAccount{}))
 		return
 	}
 	label := c.label()
-	c.order(Order{Device: id, Token: token, Invite: pick(c.crowd, c.hash(), c.someInvite()),
-		Command: pick[chat.Command](c.crowd,
+	c.order(Order{Device: id, Token: token, Invite: pick(c.fuzzer, c.hash(), c.someInvite()),
+		Command: pick[chat.Command](c.fuzzer,
 			chat.Login{Name: t.person, Token: token, Label: label, Takeover: true},
 			chat.UseReset{Name: t.person, Token: token, Label: label},
-			chat.Signup{Name: pick(c.crowd, t.person, fmt.Sprint("new", c.serial/8)), Token: token, Label: label})})
+			chat.Signup{Name: pick(c.fuzzer, t.person, fmt.Sprint("new", c.serial/8)), Token: token, Label: label})})
 }
 
 // lockOut signs out, suspends, demotes or deletes the target user, or resets their password. A new account may then
 // take the name.
-func (c *team) lockOut(t target) {
+func (c *jobFuzzer) lockOut(t target) {
 	a := c.account(t.person)
 	if a == nil || c.device(t.person) == nil {
-		c.enterAll()
+		c.signInAll()
 		return
 	}
-	c.asOperator(pick[chat.Command](c.crowd, chat.Suspend{Name: a.Name},
+	c.asOperator(pick[chat.Command](c.fuzzer, chat.Suspend{Name: a.Name},
 		chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(c.next())},
 		chat.EndDevices{Name: a.Name, All: true}, chat.SetPassword{Name: a.Name, Hash: fmt.Sprint("0$", c.next())},
 		chat.SetRole{Name: a.Name, Guest: true}))
 }
 
-func (c *team) upgrade(target) { c.order(Order{Query: replica.Require{Level: chat.NewestLevel}}) }
+func (c *jobFuzzer) upgrade(target) { c.order(Order{Query: replica.Require{Level: chat.NewestLevel}}) }
 
-func (c *team) leaveBehind(t target) {
+func (c *jobFuzzer) leaveBehind(t target) {
 	c.cluster.LeaveBehind(func() {
 		c.writeAll(t)
 		c.fillLog(t)
 	})
 }
 
-func (c *team) replaceServer(target) { c.cluster.ReplaceServer() }
+func (c *jobFuzzer) replaceServer(target) { c.cluster.ReplaceServer() }
 
-func (c *team) certify(target) { c.cluster.OrderCertificate() }
+func (c *jobFuzzer) orderCertificate(target) { c.cluster.OrderCertificate() }
 
-func (c *team) setDomain(target) {
-	c.asOperator(chat.SetDomain{Name: pick(c.crowd, "a.test", "a.test", "b.test"),
-		Directory: pick(c.crowd, "", "one", "two"), AccountKey: "key"})
+func (c *jobFuzzer) setDomain(target) {
+	c.asOperator(chat.SetDomain{Name: pick(c.fuzzer, "a.test", "a.test", "b.test"),
+		Directory: pick(c.fuzzer, "", "one", "two"), AccountKey: "key"})
 }

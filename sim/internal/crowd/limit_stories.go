@@ -12,8 +12,8 @@ import (
 
 // fullQueue has one sender fill a user's queue up to its reserve, and other senders fill the reserve. The events for
 // the user's own messages are then deferred, and added as space becomes available.
-func (c *crowd) fullQueue() {
-	writer, reader := c.two()
+func (c *fuzzer) fullQueue() {
+	writer, reader := c.twoUsers()
 	c.drain(reader)
 	a := c.account(reader)
 	if a == nil || a.Waiting() > 30 {
@@ -21,7 +21,7 @@ func (c *crowd) fullQueue() {
 	}
 	places := max(10, int(a.Waiting())+3)
 	c.set("max-queue", fmt.Sprint(places))
-	c.say(writer, reader, places-int(a.Waiting()))
+	c.sendTexts(writer, reader, places-int(a.Waiting()))
 	for _, name := range c.names {
 		c.do(name, chat.Send{To: reader, Body: c.text()})
 	}
@@ -38,8 +38,8 @@ func (c *crowd) fullQueue() {
 
 // lowLimits sets several limits in turn to a user's current usage, or one more. That user then tries everything that
 // may count against a limit.
-func (c *crowd) lowLimits() {
-	name, other := c.two()
+func (c *fuzzer) lowLimits() {
+	name, other := c.twoUsers()
 	foreign := c.newRoom(other, c.oneIn(2), name)
 	open := c.newRoom(other, false)
 	own := c.newRoom(name, c.oneIn(2))
@@ -68,7 +68,7 @@ func (c *crowd) lowLimits() {
 				change(chat.InviteMember, in, c.somebody()),
 				change(pick(c, chat.LeaveRoom, chat.ArchiveRoom), pick(c, own, open), "")))
 			if limit == "max-blocked" {
-				c.do(name, chat.Block{Name: c.whom()})
+				c.do(name, chat.Block{Name: c.anyName()})
 			}
 		}
 		c.commit()
@@ -78,8 +78,8 @@ func (c *crowd) lowLimits() {
 
 // dailyLimit has a user send commands that do and don't count against the daily limit. It then sets the limit to
 // exactly what one more text needs, or one byte less.
-func (c *crowd) dailyLimit() {
-	name, other := c.two()
+func (c *fuzzer) dailyLimit() {
+	name, other := c.twoUsers()
 	c.set("send-rate", pick(c, "0", "1000", "1000", "1000"))
 	v := c.newRoom(name, !c.oneIn(3))
 	foreign := c.newRoom(other, true)
@@ -88,15 +88,15 @@ func (c *crowd) dailyLimit() {
 		return
 	}
 	in := chat.Where{ID: v.ID}
-	last := c.say(name, v.Name, 1)
+	last := c.sendTexts(name, v.Name, 1)
 	something := func() chat.Command {
-		if c.converses() && c.oneIn(2) {
-			return pick(c, c.attachment(name, v, last), chat.Command(c.configuration(name, v)),
+		if c.fuzzesThreads() && c.oneIn(2) {
+			return pick(c, c.activityCommand(name, v, last), chat.Command(c.configuration(name, v)),
 				chat.Command(chat.Send{To: v.Name, Body: c.text() + " @channel"}),
 				chat.Command(chat.Edit{In: in, Seq: last, Body: c.text() + " @here"}))
 		}
 		return pick[chat.Command](c, c.edit(in, last), chat.Unsend{In: in, Seq: last},
-			chat.Send{To: c.whom(), Body: c.anyText(600)}, chat.MarkRead{In: in},
+			chat.Send{To: c.anyName(), Body: c.anyText(600)}, chat.MarkRead{In: in},
 			chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: pick(c, "", c.text())},
 			chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: other},
 			chat.ChangeRoom{Op: chat.InviteMember, Room: chat.Where{ID: foreign.ID}, User: name},
@@ -121,7 +121,7 @@ func (c *crowd) dailyLimit() {
 }
 
 // unusedDevices signs in at the device limit, when the other devices have been idle for about a month.
-func (c *crowd) unusedDevices() {
+func (c *fuzzer) unusedDevices() {
 	name := c.somebody()
 	c.set("login-policy", "multi", "max-devices", "3")
 	for _, by := range []time.Duration{
@@ -137,10 +137,10 @@ func (c *crowd) unusedDevices() {
 }
 
 // editWindow edits a message just before and just after its 24-hour edit window ends.
-func (c *crowd) editWindow() {
-	writer, reader := c.two()
+func (c *fuzzer) editWindow() {
+	writer, reader := c.twoUsers()
 	in := chat.Where{Name: reader}
-	last := c.say(writer, reader, 2)
+	last := c.sendTexts(writer, reader, 2)
 	c.do(writer, chat.Unsend{In: in, Seq: last - 1})
 	c.commit()
 	for _, by := range []time.Duration{24*time.Hour - time.Minute, 2 * time.Minute} {

@@ -14,14 +14,14 @@ import (
 // This file generates individual commands and queries. Arguments are usually valid, and occasionally must be rejected.
 
 // randomRound commits a round of random commands. Users read the affected conversations during and after the round.
-func (c *crowd) mingle(commands int) {
+func (c *fuzzer) randomRound(commands int) {
 	for range commands {
-		if c.erases() && c.oneIn(3) {
-			c.erase(c.somebody())
-		} else if c.converses() && !c.oneIn(3) {
-			c.converse(c.somebody())
+		if c.fuzzesErasure() && c.oneIn(3) {
+			c.erasureMove(c.somebody())
+		} else if c.fuzzesThreads() && !c.oneIn(3) {
+			c.threadMove(c.somebody())
 		} else {
-			c.move(c.somebody())
+			c.randomMove(c.somebody())
 		}
 	}
 	for range 3 {
@@ -36,16 +36,16 @@ func (c *crowd) mingle(commands int) {
 	}
 }
 
-func (c *crowd) somebody() string { return pick(c, c.names...) }
+func (c *fuzzer) somebody() string { return pick(c, c.names...) }
 
 // twoUsers returns the names of two different users.
-func (c *crowd) two() (a, b string) {
+func (c *fuzzer) twoUsers() (a, b string) {
 	i := c.upTo(len(c.names))
 	return c.names[i], c.names[(i+1+c.upTo(len(c.names)-1))%len(c.names)]
 }
 
 // varyCase occasionally changes the case of one letter of a name.
-func (c *crowd) spell(name string) string {
+func (c *fuzzer) varyCase(name string) string {
 	b := []byte(name)
 	if i := c.upTo(4 * len(b)); i < len(b) && 'a' <= b[i]|0x20 && b[i]|0x20 <= 'z' {
 		b[i] ^= 0x20
@@ -54,15 +54,15 @@ func (c *crowd) spell(name string) string {
 }
 
 // anyName returns a user's name, or occasionally a name that doesn't exist.
-func (c *crowd) whom() string {
+func (c *fuzzer) anyName() string {
 	if c.oneIn(20) {
 		return "nobody"
 	}
-	return c.spell(c.somebody())
+	return c.varyCase(c.somebody())
 }
 
 // text returns a unique text. Half of the texts contain a mention or something that resembles one.
-func (c *crowd) text() string {
+func (c *fuzzer) text() string {
 	text := fmt.Sprint("c", c.next())
 	for c.oneIn(2) && len(text) < 40 {
 		form := pick(c, " @%s", " @%s", " @%s.", " (@%s)", " @%s, ", " x@%s", " @%sx", " %s")
@@ -74,14 +74,14 @@ func (c *crowd) text() string {
 			// Only a Latin letter continues a name.
 			form = [...]string{form, " @%sã", " @%sж"}[int(text[len(text)-1])%3]
 		}
-		text += fmt.Sprintf(form, c.whom())
+		text += fmt.Sprintf(form, c.anyName())
 	}
 	return text
 }
 
 // filler returns at least size bytes of text that mention nobody. From level Teams on, it starts with names inside
 // links and a code block.
-func (c *crowd) filler(size int) string {
+func (c *fuzzer) filler(size int) string {
 	if c.model.Level() < chat.Teams {
 		return strings.Repeat("x", size)
 	}
@@ -90,7 +90,7 @@ func (c *crowd) filler(size int) string {
 }
 
 // anyText returns a text that is occasionally empty, invalid, or at or just over the size limit.
-func (c *crowd) anyText(limit int) string {
+func (c *fuzzer) anyText(limit int) string {
 	if text := c.text(); !c.oneIn(12) {
 		return text
 	}
@@ -100,7 +100,7 @@ func (c *crowd) anyText(limit int) string {
 
 // conversation usually returns one of the user's recent conversations, and otherwise any recent one. It returns nil if
 // there is none.
-func (c *crowd) conversation(name string, direct bool) *chatmodel.Conversation {
+func (c *fuzzer) conversation(name string, direct bool) *chatmodel.Conversation {
 	a := c.account(name)
 	anyOne := c.oneIn(5)
 	var list []*chatmodel.Conversation
@@ -121,12 +121,12 @@ func (c *crowd) conversation(name string, direct bool) *chatmodel.Conversation {
 	return pick(c, list...)
 }
 
-func (c *crowd) roomName() string {
-	return c.spell(pick(c, "#a", "#b", "#c", "#d", "#e", "#f", chat.General))
+func (c *fuzzer) roomName() string {
+	return c.varyCase(pick(c, "#a", "#b", "#c", "#d", "#e", "#f", chat.General))
 }
 
 // where identifies a conversation by ID or by name. v may be nil.
-func (c *crowd) where(name string, v *chatmodel.Conversation) chat.Where {
+func (c *fuzzer) where(name string, v *chatmodel.Conversation) chat.Where {
 	isArchived := v != nil && !v.IsDirect() && !v.Active(chatmodel.Now)
 	if v != nil && (c.oneIn(3) || (isArchived && !c.oneIn(4))) {
 		return chat.Where{ID: v.ID}
@@ -135,7 +135,7 @@ func (c *crowd) where(name string, v *chatmodel.Conversation) chat.Where {
 }
 
 // anySeq returns a sequence number near the end of a conversation, near where the user joined, or anywhere in it.
-func (c *crowd) number(name string, v *chatmodel.Conversation) uint64 {
+func (c *fuzzer) anySeq(name string, v *chatmodel.Conversation) uint64 {
 	if v == nil {
 		return uint64(c.upTo(3))
 	}
@@ -149,7 +149,7 @@ func (c *crowd) number(name string, v *chatmodel.Conversation) uint64 {
 }
 
 // ownSeq usually returns the sequence number of one of the user's latest messages.
-func (c *crowd) ownNumber(name string, v *chatmodel.Conversation) uint64 {
+func (c *fuzzer) ownSeq(name string, v *chatmodel.Conversation) uint64 {
 	if a := c.account(name); v != nil && a != nil && !c.oneIn(6) {
 		for _, msg := range slices.Backward(v.Messages) {
 			if msg.Author == a.UID && (!msg.Notice || c.oneIn(4)) && !c.oneIn(3) {
@@ -157,31 +157,31 @@ func (c *crowd) ownNumber(name string, v *chatmodel.Conversation) uint64 {
 			}
 		}
 	}
-	return c.number(name, v)
+	return c.anySeq(name, v)
 }
 
 // randomMove adds a random command from a user to the round, and sometimes a query from an affected user.
-func (c *crowd) move(name string) {
+func (c *fuzzer) randomMove(name string) {
 	v := c.conversation(name, c.oneIn(3))
 	switch n := c.upTo(40); {
 	case n < 12:
 		c.do(name, c.send(name, v))
 	case n < 17:
-		c.do(name, chat.Edit{In: c.where(name, v), Seq: c.ownNumber(name, v), Body: c.anyText(600)})
+		c.do(name, chat.Edit{In: c.where(name, v), Seq: c.ownSeq(name, v), Body: c.anyText(600)})
 	case n < 19:
-		c.do(name, chat.Unsend{In: c.where(name, v), Seq: c.ownNumber(name, v)})
+		c.do(name, chat.Unsend{In: c.where(name, v), Seq: c.ownSeq(name, v)})
 	case n < 23:
-		c.do(name, chat.MarkRead{In: c.where(name, v), Seq: c.number(name, v), Back: c.oneIn(3)})
+		c.do(name, chat.MarkRead{In: c.where(name, v), Seq: c.anySeq(name, v), Back: c.oneIn(3)})
 	case n < 35:
 		v = c.conversation(name, c.oneIn(30))
 		c.changeRoom(name, v)
 	case n < 37:
-		c.do(name, pick[chat.Command](c, chat.Block{Name: c.whom()}, chat.Unblock{Name: c.whom()},
-			chat.Unblock{Name: c.whom()}))
+		c.do(name, pick[chat.Command](c, chat.Block{Name: c.anyName()}, chat.Unblock{Name: c.anyName()},
+			chat.Unblock{Name: c.anyName()}))
 	case n < 38:
 		c.clean(name)
 	default:
-		c.manage(name)
+		c.accountMove(name)
 	}
 	if c.oneIn(2) {
 		c.ask(c.memberOf(v), c.queryOf(name, v))
@@ -189,22 +189,22 @@ func (c *crowd) move(name string) {
 }
 
 // memberOf returns a user's name, usually that of a member of v, which may be nil.
-func (c *crowd) memberOf(v *chatmodel.Conversation) string {
+func (c *fuzzer) memberOf(v *chatmodel.Conversation) string {
 	if v == nil || len(v.Members) == 0 || c.oneIn(5) {
 		return c.somebody()
 	}
 	return v.Members[len(v.Members)-1-c.upTo(min(len(v.Members), len(c.names)))].Account.Name
 }
 
-func (c *crowd) send(name string, v *chatmodel.Conversation) chat.Send {
+func (c *fuzzer) send(name string, v *chatmodel.Conversation) chat.Send {
 	cmd := chat.Send{To: c.where(name, v).Name, Body: c.anyText(600)}
 	if v != nil && !v.IsDirect() {
 		cmd.To = c.address(name, v)
 	} else if cmd.To == "" || c.oneIn(2) {
-		cmd.To = c.whom()
+		cmd.To = c.anyName()
 	}
 	if c.oneIn(4) {
-		cmd.ReplyTo = c.number(name, v)
+		cmd.ReplyTo = c.anySeq(name, v)
 	}
 	// The name may now belong to a different account or room.
 	if v != nil && c.oneIn(4) {
@@ -216,7 +216,7 @@ func (c *crowd) send(name string, v *chatmodel.Conversation) chat.Send {
 	return cmd
 }
 
-func (c *crowd) changeRoom(name string, v *chatmodel.Conversation) {
+func (c *fuzzer) changeRoom(name string, v *chatmodel.Conversation) {
 	cmd := chat.ChangeRoom{Room: c.where(name, v),
 		Op: pick(c, chat.CreateRoom, chat.CreateRoom, chat.JoinRoom, chat.JoinRoom, chat.LeaveRoom,
 			chat.LeaveRoom, chat.InviteMember, chat.InviteMember, chat.InviteMember, chat.InviteMember,
@@ -237,22 +237,22 @@ func (c *crowd) changeRoom(name string, v *chatmodel.Conversation) {
 	case chat.SetTopic:
 		cmd.Topic = c.anyText(512)
 	case chat.InviteMember:
-		cmd.User = c.whom()
+		cmd.User = c.anyName()
 	case chat.RemoveMember, chat.SetMemberRole:
-		cmd.User = c.spell(c.memberOf(v))
+		cmd.User = c.varyCase(c.memberOf(v))
 		cmd.Owner = cmd.Op == chat.SetMemberRole && c.oneIn(2)
 	}
 	c.do(name, cmd)
 }
 
 // oddName returns a name at the boundary of what is valid.
-func (c *crowd) oddName(prefix string) string {
+func (c *fuzzer) oddName(prefix string) string {
 	long := fmt.Sprintf("n%032d", c.next())
 	return prefix + pick(c, "", "-x", "x y", "x:", "x@", "x[", "x{", "é", "System", "Parley", "parley", long, long[1:])
 }
 
-func (c *crowd) clean(name string) {
-	whose := pick(c, c.whom(), c.whom(), "")
+func (c *fuzzer) clean(name string) {
+	whose := pick(c, c.anyName(), c.anyName(), "")
 	if c.oneIn(2) {
 		c.do(name, chat.LeaveRooms{InvitedBy: whose})
 	} else {
@@ -261,7 +261,7 @@ func (c *crowd) clean(name string) {
 }
 
 // accountMove adds a random command about accounts, devices or invites to the round.
-func (c *crowd) manage(name string) {
+func (c *fuzzer) accountMove(name string) {
 	admin := pick(c, name, c.names[0], c.names[0])
 	switch c.upTo(12) {
 	case 0, 1, 2:
@@ -273,17 +273,17 @@ func (c *crowd) manage(name string) {
 		if a := c.account(name); a != nil && len(a.Devices) > 0 {
 			c.order(Order{Device: pick(c, a.Devices...).ID,
 				Command: pick[chat.Command](c, c.send(name, nil), chat.Logout{},
-					chat.Login{Name: c.whom(), Label: c.label()}, chat.Signup{Name: c.whom(), Label: c.label()})})
+					chat.Login{Name: c.anyName(), Label: c.label()}, chat.Signup{Name: c.anyName(), Label: c.label()})})
 		}
 	case 5, 6:
-		c.do(admin, chat.SetRole{Name: c.whom(), Admin: c.oneIn(2)})
+		c.do(admin, chat.SetRole{Name: c.anyName(), Admin: c.oneIn(2)})
 	case 7:
-		c.do(admin, pick[chat.Command](c, chat.Suspend{Name: c.whom()}, chat.Resume{Name: c.whom()},
-			chat.ResetPassword{Name: c.whom()}))
+		c.do(admin, pick[chat.Command](c, chat.Suspend{Name: c.anyName()}, chat.Resume{Name: c.anyName()},
+			chat.ResetPassword{Name: c.anyName()}))
 	case 8:
 		c.do(admin, c.newInvite())
 	case 9:
-		c.signup(pick(c, c.oddName(""), c.whom()), c.someInvite())
+		c.signup(pick(c, c.oddName(""), c.anyName()), c.someInvite())
 	case 10:
 		c.do(admin, chat.Set{Name: "login-policy", Value: pick(c, "multi", "exclusive")})
 	default:
@@ -291,9 +291,9 @@ func (c *crowd) manage(name string) {
 	}
 }
 
-func (c *crowd) newInvite() chat.CreateInvite {
+func (c *fuzzer) newInvite() chat.CreateInvite {
 	const year = 365 * 24 * time.Hour
-	cmd := chat.CreateInvite{Hash: chat.InviteHash(TokenOf(c.stranger())), Uses: uint64(1 + c.upTo(2)),
+	cmd := chat.CreateInvite{Hash: chat.InviteHash(TokenOf(c.newDeviceID())), Uses: uint64(1 + c.upTo(2)),
 		LifeNs: int64(pick(c, time.Hour, year)), Admin: c.oneIn(2)}
 	switch c.upTo(12) {
 	case 0, 1:
@@ -307,7 +307,7 @@ func (c *crowd) newInvite() chat.CreateInvite {
 }
 
 // someInvite returns the hash of one of the two newest invites, or zero.
-func (c *crowd) someInvite() (hash chat.InviteHash) {
+func (c *fuzzer) someInvite() (hash chat.InviteHash) {
 	if !c.oneIn(5) {
 		hash, _ = c.model.RecentInvite(c.upTo)
 	}
@@ -315,11 +315,11 @@ func (c *crowd) someInvite() (hash chat.InviteHash) {
 }
 
 // query returns a random query for a user.
-func (c *crowd) query(name string) replica.Query {
+func (c *fuzzer) query(name string) replica.Query {
 	v := c.conversation(name, c.oneIn(3))
 	if c.conversational && c.oneIn(2) { // these queries work at any feature level
-		return pick(c, c.threadQuery(name, v, c.root(name, v)), c.threadQuery(name, v, c.root(name, v)),
-			replica.Query(c.filtered(c.search(""))))
+		return pick(c, c.threadQuery(name, v, c.pickRoot(name, v)), c.threadQuery(name, v, c.pickRoot(name, v)),
+			replica.Query(c.withFilters(c.search(""))))
 	}
 	switch c.upTo(10) {
 	case 0:
@@ -331,7 +331,7 @@ func (c *crowd) query(name string) replica.Query {
 		}
 		return q
 	case 2:
-		return replica.List{Prefix: pick(c, "", "", "B", "bob."), After: pick(c, "", c.whom()), Limit: pick(c, 0, 1, 2)}
+		return replica.List{Prefix: pick(c, "", "", "B", "bob."), After: pick(c, "", c.anyName()), Limit: pick(c, 0, 1, 2)}
 	case 3:
 		return pick[replica.Query](c, replica.Whoami{}, replica.ListBlocked{}, replica.ListInvites{})
 	case 4:
@@ -345,16 +345,16 @@ func (c *crowd) query(name string) replica.Query {
 }
 
 // queryOf returns a random query about a conversation, named as the given user would name it. v may be nil.
-func (c *crowd) queryOf(name string, v *chatmodel.Conversation) replica.Query {
+func (c *fuzzer) queryOf(name string, v *chatmodel.Conversation) replica.Query {
 	in := c.where(name, v)
 	page := replica.History{With: in.Name, Conversation: in.ID, Limit: pick(c, 0, 1, 3, 3, 6, 6)}
 	switch c.upTo(8) {
 	case 0, 1:
 		page.Latest = true
 	case 2:
-		page.After = c.number(name, v) / uint64(1+c.upTo(2))
+		page.After = c.anySeq(name, v) / uint64(1+c.upTo(2))
 	case 3:
-		page.Before = c.number(name, v)
+		page.Before = c.anySeq(name, v)
 	case 4, 5:
 		return replica.ListConversations{Only: in}
 	case 6:
@@ -368,7 +368,7 @@ func (c *crowd) queryOf(name string, v *chatmodel.Conversation) replica.Query {
 	return page
 }
 
-func (c *crowd) search(in string) replica.Search {
+func (c *fuzzer) search(in string) replica.Search {
 	n := c.next()
 	q := replica.Search{Words: fmt.Sprint("w", n), In: in, Limit: pick(c, 2, 8, 8, 0)}
 	if n%3 == 0 && c.model.Level() >= chat.Continuity {

@@ -11,7 +11,7 @@ import (
 // and end alerts.
 
 // changeSubscription subscribes all users. It uses few endpoints, so that devices take them from each other.
-func (c *crowd) changeSubscription(name string) {
+func (c *fuzzer) changeSubscription(name string) {
 	c.do(name, chat.AskPushKey{})
 	c.commit()
 	for _, name := range c.names {
@@ -22,7 +22,7 @@ func (c *crowd) changeSubscription(name string) {
 	c.do(name, pick[chat.Command](c, bad, chat.Unsubscribe{}))
 }
 
-func (c *crowd) chooseNotifications(name string) {
+func (c *fuzzer) chooseNotifications(name string) {
 	n := quietMorning(pick(c, "UTC", "Asia/Kathmandu", "no zone"))
 	n.HideText = c.oneIn(2)
 	n.PausedUntil = pick[int64](c, 0, 0, -1, chat.PausedForEver)
@@ -32,12 +32,12 @@ func (c *crowd) chooseNotifications(name string) {
 	v := c.conversation(name, c.oneIn(3))
 	c.do(name, chat.SetNotify{Parts: chat.NotifyParts(c.upTo(9)), Settings: n},
 		chat.SetNotifyLevel{In: c.where(name, v), Level: chat.NotifyLevel(c.upTo(5))})
-	c.say(c.memberOf(v), c.address(name, v), 2)
+	c.sendTexts(c.memberOf(v), c.address(name, v), 2)
 	c.ask(name, replica.ShowNotify{})
 }
 
 // actOnAlert reads, edits, deletes or unfollows a message that has a pending notification for the user.
-func (c *crowd) answerAlert(name string) {
+func (c *fuzzer) actOnAlert(name string) {
 	a := c.account(name)
 	if a == nil || len(a.WaitingAlerts()) == 0 {
 		return

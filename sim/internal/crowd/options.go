@@ -10,16 +10,16 @@ import (
 
 // This file exercises room options, account preferences, and the edit and team-name settings.
 
-func (c *crowd) useOptions(name string) {
+func (c *fuzzer) useOptions(name string) {
 	if c.model.Level() >= chat.Upkeep {
-		pick(c, c.restrictWriting, c.restrictWriting, c.greetNewcomer, c.choose, c.editLate)(name)
+		pick(c, c.restrictWriting, c.restrictWriting, c.useAutoJoin, c.setPreferences, c.editLate)(name)
 	}
 }
 
-func (c *crowd) restrictWriting(name string) {
+func (c *fuzzer) restrictWriting(name string) {
 	v := c.conversation(name, false)
 	c.do(name, chat.SetRoomOption{Room: c.where(name, v), Option: chat.RoomOption(c.upTo(4)), On: c.oneIn(3)})
-	owner, member := c.two()
+	owner, member := c.twoUsers()
 	if v = c.newRoom(owner, c.oneIn(3), member); v == nil {
 		return
 	}
@@ -27,15 +27,15 @@ func (c *crowd) restrictWriting(name string) {
 	for _, on := range []bool{true, c.oneIn(3)} {
 		c.do(c.somebody(), chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: on})
 		c.do(owner, chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: on})
-		root := c.say(owner, v.Name, 1)
+		root := c.sendTexts(owner, v.Name, 1)
 		for _, place := range []chat.Placement{chat.InConversation, chat.InThread, chat.InBoth} {
 			c.do(member, chat.Send{To: v.Name, Body: c.text(), ReplyTo: root, Placement: place})
 		}
-		c.look(member, in)
+		c.readAll(member, in)
 	}
 }
 
-func (c *crowd) greetNewcomer(name string) {
+func (c *fuzzer) useAutoJoin(name string) {
 	v := c.newRoom(name, c.oneIn(5))
 	if v == nil {
 		return
@@ -56,7 +56,7 @@ func (c *crowd) greetNewcomer(name string) {
 	c.do(newcomer, chat.SetChoice{Key: "star", Value: "1"}, chat.DeleteAccount{})
 }
 
-func (c *crowd) choose(name string) {
+func (c *fuzzer) setPreferences(name string) {
 	c.attach(name)
 	for range 4 {
 		c.do(name, chat.SetChoice{Key: pick(c, "a", "a", "b", "c d", "", "ä", strings.Repeat("k", 48+c.upTo(2))),
@@ -66,7 +66,7 @@ func (c *crowd) choose(name string) {
 	}
 }
 
-func (c *crowd) editLate(name string) {
+func (c *fuzzer) editLate(name string) {
 	c.operate(chat.Set{Name: "edit", Value: pick(c, "always", "day")})
 	// An administrator may set team-name, but not edit.
 	c.set("edit", "always", "team-name", pick(c, "", name))

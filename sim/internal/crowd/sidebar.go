@@ -7,7 +7,7 @@ import (
 )
 
 // arrangeSidebar changes a user's sidebar sections, and sometimes refers to another user's sections.
-func (c *crowd) arrangeSidebar(name string) {
+func (c *fuzzer) arrangeSidebar(name string) {
 	if c.model.Level() < chat.Safeguards {
 		return
 	}
@@ -19,7 +19,7 @@ func (c *crowd) arrangeSidebar(name string) {
 	}
 	c.attach(name)
 	for range 8 {
-		c.do(name, chat.ChangeSidebar{Op: chat.SidebarOp(max(1, c.upTo(8))), Section: section(), Name: c.line(80),
+		c.do(name, chat.ChangeSidebar{Op: chat.SidebarOp(max(1, c.upTo(8))), Section: section(), Name: c.profileLine(80),
 			Before: pick(c, 0, section(), section()), Conversation: chat.ConversationID(c.upTo(4))})
 		c.ask(pick(c, name, name, c.somebody()), replica.ListChoices{})
 		c.commit()

@@ -12,16 +12,16 @@ import (
 // rejected, in which case the story simply exercises other rules.
 
 // runStory runs a random story. No story repeats until all have run.
-func (c *crowd) tellStory() {
-	c.tellOneOf(&c.untold, c.formerMember, c.formerMember, c.blockedPartner, c.overtakenRead, c.overtakenDirect,
-		c.namesake, c.longFeed,
-		c.fullQueue, c.manyOwn, c.flood, c.ownerless, c.newGeneral, c.lowLimits, c.lowLimits, c.dailyLimit,
+func (c *fuzzer) runStory() {
+	c.runOneOf(&c.unrunStories, c.formerMember, c.formerMember, c.blockedPartner, c.racingRead, c.racingDirectRead,
+		c.reusedName, c.longFeed,
+		c.fullQueue, c.manyOwnMessages, c.flood, c.ownerlessRoom, c.newGeneral, c.lowLimits, c.lowLimits, c.dailyLimit,
 		c.cleanUp, c.editWindow,
-		c.unusedDevices, c.severalDevices, c.changedPassword, c.invited, c.restartAndLook)
+		c.unusedDevices, c.severalDevices, c.changedPassword, c.revokedInviter, c.restartAndRead)
 }
 
 // readAll has a user read a conversation in every way, and reopen their feed.
-func (c *crowd) look(name string, in chat.Where) {
+func (c *fuzzer) readAll(name string, in chat.Where) {
 	scope := in.Name
 	if in.ID != 0 {
 		scope = fmt.Sprint("#any:", in.ID)
@@ -36,7 +36,7 @@ func (c *crowd) look(name string, in chat.Where) {
 }
 
 // newRoom has a user create a room and invite others. It returns nil if the room was rejected.
-func (c *crowd) newRoom(owner string, private bool, others ...string) *chatmodel.Conversation {
+func (c *fuzzer) newRoom(owner string, private bool, others ...string) *chatmodel.Conversation {
 	in := chat.Where{Name: fmt.Sprint("#r", c.next())}
 	c.do(owner, chat.ChangeRoom{Op: chat.CreateRoom, Room: in, Private: private, Topic: c.text()})
 	for _, name := range others {
@@ -50,7 +50,7 @@ func (c *crowd) newRoom(owner string, private bool, others ...string) *chatmodel
 }
 
 // sendTexts sends the given number of messages to a room or user, and returns the conversation's last sequence number.
-func (c *crowd) say(name, to string, messages int) uint64 {
+func (c *fuzzer) sendTexts(name, to string, messages int) uint64 {
 	for range messages {
 		c.do(name, chat.Send{To: to, Body: c.text()})
 	}
@@ -61,20 +61,20 @@ func (c *crowd) say(name, to string, messages int) uint64 {
 	return 0
 }
 
-func (c *crowd) edit(in chat.Where, seq uint64) chat.Edit {
+func (c *fuzzer) edit(in chat.Where, seq uint64) chat.Edit {
 	return chat.Edit{In: in, Seq: seq, Body: c.text()}
 }
 
 // formerMember edits messages while one of their readers is out of the room. The reader may then rejoin.
-func (c *crowd) formerMember() {
-	writer, reader := c.two()
+func (c *fuzzer) formerMember() {
+	writer, reader := c.twoUsers()
 	c.drain(reader)
 	v := c.newRoom(writer, !c.oneIn(5), reader, c.somebody())
 	if v == nil {
 		return
 	}
 	in := chat.Where{ID: v.ID}
-	last := c.say(writer, v.Name, 3)
+	last := c.sendTexts(writer, v.Name, 3)
 	c.do(writer, c.edit(in, last))
 	c.do(reader, chat.Send{To: v.Name, Body: c.text()})
 	c.ask(reader, c.search(""))
@@ -99,16 +99,16 @@ func (c *crowd) formerMember() {
 		chat.MarkRead{In: in, Back: true},
 		chat.Send{To: v.Name, Body: c.text(), ReplyTo: last}, chat.ChangeRoom{Op: chat.JoinRoom, Room: in}))
 	c.commit()
-	c.look(reader, in)
+	c.readAll(reader, in)
 }
 
 // blockedPartner has a blocked user send, edit, invite and mention. The block may then end.
-func (c *crowd) blockedPartner() {
-	writer, reader := c.two()
+func (c *fuzzer) blockedPartner() {
+	writer, reader := c.twoUsers()
 	c.drain(writer, reader)
 	c.do(reader, chat.Unblock{Name: writer})
-	own := c.say(reader, writer, 1)
-	last := c.say(writer, reader, 2)
+	own := c.sendTexts(reader, writer, 1)
+	last := c.sendTexts(writer, reader, 2)
 	in := chat.Where{Name: reader}
 	back := chat.Where{Name: writer}
 	c.do(writer, c.edit(in, last))
@@ -126,7 +126,7 @@ func (c *crowd) blockedPartner() {
 		c.do(writer, chat.Edit{In: room, Seq: v.Last(), Body: c.text() + " @" + reader})
 	}
 	c.commit()
-	c.look(reader, back)
+	c.readAll(reader, back)
 	c.cluster.Wait(func() bool { return false })
 	if v, _ := c.model.Find(c.account(reader), back, chatmodel.Now); v != nil {
 		back = chat.Where{ID: v.ID}
@@ -137,18 +137,18 @@ func (c *crowd) blockedPartner() {
 		c.do(writer, chat.DeleteAccount{})
 	}
 	c.commit()
-	c.look(reader, back)
+	c.readAll(reader, back)
 }
 
 // racingRead races a history page and a search against changes to their texts and to the reader's permissions.
-func (c *crowd) overtakenRead() {
-	writer, reader := c.two()
+func (c *fuzzer) racingRead() {
+	writer, reader := c.twoUsers()
 	v := c.newRoom(writer, true, reader)
 	if v == nil {
 		return
 	}
 	in := chat.Where{ID: v.ID}
-	last := c.say(writer, v.Name, 2)
+	last := c.sendTexts(writer, v.Name, 2)
 	remove := chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: reader}
 	invite := chat.ChangeRoom{Op: chat.InviteMember, Room: in, User: reader}
 	c.do(writer, c.edit(in, last))
@@ -175,17 +175,17 @@ func (c *crowd) overtakenRead() {
 }
 
 // racingDirectRead is racingRead for a direct conversation, in which the other account may be deleted.
-func (c *crowd) overtakenDirect() {
-	writer, reader := c.two()
+func (c *fuzzer) racingDirectRead() {
+	writer, reader := c.twoUsers()
 	in := chat.Where{Name: reader}
-	last := c.say(writer, reader, 2)
+	last := c.sendTexts(writer, reader, 2)
 	c.do(writer, c.edit(in, last))
 	c.commit()
 	if a := c.account(writer); a != nil {
 		c.ask(reader, replica.History{With: writer, Latest: true, Limit: 2}, c.search(""))
 		c.do(writer, c.edit(in, last))
 		if c.oneIn(2) {
-			c.do(reader, chat.Block{Name: writer}, chat.Unblock{Name: c.whom()})
+			c.do(reader, chat.Block{Name: writer}, chat.Unblock{Name: c.anyName()})
 		} else {
 			c.operate(chat.DeleteUser{Name: writer, UID: a.UID, Date: int64(c.next())})
 		}
@@ -193,37 +193,37 @@ func (c *crowd) overtakenDirect() {
 }
 
 // reusedName deletes an account and reuses its name, while the old account's messages, room and a block of it remain.
-func (c *crowd) namesake() {
-	name, other := c.two()
+func (c *fuzzer) reusedName() {
+	name, other := c.twoUsers()
 	old := c.account(name)
 	if old == nil {
 		return
 	}
 	c.newRoom(name, c.oneIn(2), other)
 	c.do(other, chat.Send{To: name, Body: c.text()}, pick[chat.Command](c, chat.Block{Name: name}, chat.Void{}))
-	c.say(name, other, 1)
+	c.sendTexts(name, other, 1)
 	if c.oneIn(2) {
 		c.do(name, chat.DeleteAccount{})
 		c.commit()
 	} else {
 		c.operate(chat.DeleteUser{Name: name, UID: old.UID, Date: int64(c.next())})
 	}
-	c.enterAll()
+	c.signInAll()
 	c.operate(chat.DeleteUser{Name: pick(c, name, name, "nobody"), UID: old.UID})
 	c.do(other, chat.Send{To: name, ToUID: old.UID, Body: c.text()})
 	for range 2 {
 		pair := pick(c, [2]string{name, other}, [2]string{other, name})
 		c.ask(other, replica.History{With: name})
-		c.say(pair[0], pair[1], 1)
+		c.sendTexts(pair[0], pair[1], 1)
 	}
-	c.look(other, chat.Where{Name: name})
-	c.look(name, chat.Where{Name: other})
+	c.readAll(other, chat.Where{Name: name})
+	c.readAll(name, chat.Where{Name: other})
 }
 
 // longFeed makes a feed's backlog long enough that join, message, edit and role events are held back. It then frees
 // space.
-func (c *crowd) longFeed() {
-	writer, reader := c.two()
+func (c *fuzzer) longFeed() {
+	writer, reader := c.twoUsers()
 	a := c.account(reader)
 	if a == nil {
 		return
@@ -233,12 +233,12 @@ func (c *crowd) longFeed() {
 	for _, v := range []*chatmodel.Conversation{early, c.newRoom(writer, c.oneIn(2), reader)} {
 		if v != nil {
 			in := chat.Where{ID: v.ID}
-			last := c.say(writer, v.Name, 2)
+			last := c.sendTexts(writer, v.Name, 2)
 			c.do(writer, c.edit(in, last), chat.ChangeRoom{Op: pick(c, chat.SetMemberRole, chat.RemoveMember), Room: in,
 				User: reader, Owner: true})
 		}
 	}
-	c.do(writer, c.edit(chat.Where{Name: reader}, c.say(writer, reader, 3)))
+	c.do(writer, c.edit(chat.Where{Name: reader}, c.sendTexts(writer, reader, 3)))
 	c.commit()
 	if c.oneIn(2) {
 		c.drain(reader)
@@ -247,8 +247,8 @@ func (c *crowd) longFeed() {
 }
 
 // manyOwnMessages writes more messages than a read mark retains, and moves the mark to before them.
-func (c *crowd) manyOwn() {
-	writer, other := c.two()
+func (c *fuzzer) manyOwnMessages() {
+	writer, other := c.twoUsers()
 	c.set("max-queue", "10000")
 	in := chat.Where{Name: other}
 	if c.oneIn(2) {
@@ -260,7 +260,7 @@ func (c *crowd) manyOwn() {
 	}
 	for _, messages := range []int{pick(c, 3, 31, 31, 60), 3} {
 		c.do(other, chat.Send{To: pick(c, in.Name, writer), Body: c.text() + " @" + writer})
-		c.say(writer, in.Name, messages)
+		c.sendTexts(writer, in.Name, messages)
 		c.ask(writer, replica.ListConversations{Only: in})
 		if messages == 3 {
 			c.do(writer, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in}, chat.ChangeRoom{Op: chat.JoinRoom, Room: in})
@@ -268,17 +268,17 @@ func (c *crowd) manyOwn() {
 	}
 	v, _ := c.model.Find(c.account(writer), in, chatmodel.Now)
 	for i := range 3 {
-		c.do(writer, chat.MarkRead{In: in, Seq: pick(c, uint64(c.upTo(4)), c.number(writer, v)),
+		c.do(writer, chat.MarkRead{In: in, Seq: pick(c, uint64(c.upTo(4)), c.anySeq(writer, v)),
 			Back: i == 0 || c.oneIn(3)})
-		c.say(pick(c, writer, writer, other), in.Name, c.upTo(3))
+		c.sendTexts(pick(c, writer, writer, other), in.Name, c.upTo(3))
 		c.ask(writer, replica.ListConversations{Only: in})
 	}
 }
 
 // flood fills a feed's backlog to the event limit, with more mentions than a read mark retains. It is expensive, so it
 // usually does nothing.
-func (c *crowd) flood() {
-	writer, reader := c.two()
+func (c *fuzzer) flood() {
+	writer, reader := c.twoUsers()
 	if !c.oneIn(3) {
 		return
 	}
@@ -296,18 +296,18 @@ func (c *crowd) flood() {
 		c.commit()
 	}
 	c.do(writer, chat.Unsend{In: chat.Where{ID: v.ID}, Seq: v.Last()})
-	c.look(reader, chat.Where{ID: v.ID})
+	c.readAll(reader, chat.Where{ID: v.ID})
 	c.drain(reader)
 	c.cluster.Settle()
 	// The servers may have dropped these events by now.
 	c.attachBack(reader, 1000)
 	c.do(reader, chat.Passwd{CloseOthers: true})
-	c.look(reader, chat.Where{ID: v.ID})
+	c.readAll(reader, chat.Where{ID: v.ID})
 	c.attachBack(reader, 1000)
 }
 
 // ownerlessRoom has an administrator who is not a member manage a room, before and after it loses its owner.
-func (c *crowd) ownerless() {
+func (c *fuzzer) ownerlessRoom() {
 	admin := c.administrator()
 	owner := c.names[1]
 	member := c.names[2]
@@ -324,7 +324,7 @@ func (c *crowd) ownerless() {
 			chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: member},
 			chat.ChangeRoom{Op: chat.RemoveMember, Room: in, User: member}))
 		c.ask(admin, replica.ListMembers{Room: in})
-		c.look(admin, in)
+		c.readAll(admin, in)
 		c.do(owner, pick(c, chat.ChangeRoom{Op: chat.LeaveRoom, Room: in},
 			chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: owner}))
 		c.commit()
@@ -332,7 +332,7 @@ func (c *crowd) ownerless() {
 }
 
 // newGeneral has an administrator replace #general, so that a new user finds it private, full or missing.
-func (c *crowd) newGeneral() {
+func (c *fuzzer) newGeneral() {
 	admin := c.administrator()
 	in := chat.Where{Name: chat.General}
 	c.do(admin, chat.ChangeRoom{Op: chat.ArchiveRoom, Room: in})
@@ -351,8 +351,8 @@ func (c *crowd) newGeneral() {
 
 // cleanUp has a user create rooms and invite others, one of whom writes, and then cleans those rooms up. A cluster
 // below the newest feature level is upgraded in between, so servers don't know who created every room and membership.
-func (c *crowd) cleanUp() {
-	maker, guest := c.two()
+func (c *fuzzer) cleanUp() {
+	maker, guest := c.twoUsers()
 	for range 2 {
 		if v := c.newRoom(maker, c.oneIn(3), guest, c.somebody()); v != nil {
 			in := chat.Where{ID: v.ID}
@@ -372,7 +372,7 @@ func (c *crowd) cleanUp() {
 		c.set("max-rooms", pick(c, "1", "2", "1000")) // deleting the account archives rooms over the limit
 		c.do(maker, chat.DeleteAccount{})
 		c.commit()
-		c.enterAll()
+		c.signInAll()
 		c.set("max-rooms", "1000")
 	}
 	for range 3 {
@@ -387,12 +387,12 @@ func (c *crowd) cleanUp() {
 }
 
 // severalDevices signs out devices in every way, while one of them has a feed and another lags behind.
-func (c *crowd) severalDevices() {
-	name, other := c.two()
+func (c *fuzzer) severalDevices() {
+	name, other := c.twoUsers()
 	c.set("login-policy", pick(c, "multi", "exclusive"))
 	for range 2 {
 		c.login(name, !c.oneIn(3))
-		c.say(other, name, 1)
+		c.sendTexts(other, name, 1)
 		c.drain(name)
 		c.ask(name, replica.Whoami{}, replica.Whoami{})
 	}
@@ -403,12 +403,12 @@ func (c *crowd) severalDevices() {
 		c.do(c.administrator(), pick[chat.Command](c, chat.Suspend{Name: name}, chat.ResetPassword{Name: name},
 			chat.Set{Name: "login-policy", Value: "multi"}, chat.Set{Name: "login-policy", Value: "exclusive"}))
 	}
-	c.say(other, name, 1)
+	c.sendTexts(other, name, 1)
 	c.login(name, false)
 }
 
 // changedPassword races a password change against commands whose password has just been checked.
-func (c *crowd) changedPassword() {
+func (c *fuzzer) changedPassword() {
 	name := c.somebody()
 	c.set("login-policy", "multi")
 	c.login(name, false)
@@ -422,7 +422,7 @@ func (c *crowd) changedPassword() {
 
 // revokedInviter has an administrator create invites and then lose that right. New users try the invites before and
 // after.
-func (c *crowd) invited() {
+func (c *fuzzer) revokedInviter() {
 	admin := c.administrator()
 	second := c.names[1]
 	c.do(admin, chat.SetRole{Name: second, Admin: true}, chat.Set{Name: "max-invites", Value: pick(c, "1", "200")},
@@ -449,7 +449,7 @@ func (c *crowd) invited() {
 }
 
 // restartAndRead has every user query a server that has just loaded its state from disk or from a snapshot.
-func (c *crowd) restartAndLook() {
+func (c *fuzzer) restartAndRead() {
 	c.commit()
 	server := c.upTo(12)
 	c.cluster.Restart(server)

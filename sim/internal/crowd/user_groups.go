@@ -10,33 +10,35 @@ import (
 
 // This file exercises the rules of core/chat/rules/user-groups.md.
 
-func (c *crowd) useUserGroups(name string) {
+func (c *fuzzer) useUserGroups(name string) {
 	if c.model.Level() >= chat.Everyday {
 		pick(c, c.manageUserGroup, c.rotateDuty, c.rotateDuty, c.competeForName, c.leaveUserGroup)(name)
 	}
 }
 
-func (c *crowd) userGroupName() string { return c.spell(pick(c, "oncall", "oncall", "dev", "dev.")) }
+func (c *fuzzer) userGroupName() string {
+	return c.varyCase(pick(c, "oncall", "oncall", "dev", "dev."))
+}
 
 // nameList returns a comma-separated list of random names, possibly with duplicates.
-func (c *crowd) people() string {
+func (c *fuzzer) nameList() string {
 	var names []string
 	for range c.upTo(5) {
-		names = append(names, c.whom())
+		names = append(names, c.anyName())
 	}
 	return strings.Join(names, ",")
 }
 
 // setUserGroup has an operator set a group's members, creating the group if necessary.
-func (c *crowd) setUserGroup(group, people string) {
+func (c *fuzzer) setUserGroup(group, people string) {
 	c.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: group})
 	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupMembers, Name: group, People: people})
 }
 
 // groupChange returns a random user group command. It sets every field, because servers must ignore the fields of other
 // operations.
-func (c *crowd) groupChange() chat.ChangeUserGroup {
-	cmd := chat.ChangeUserGroup{Op: chat.UserGroupOp(1 + c.upTo(8)), Name: c.userGroupName(), People: c.people(),
+func (c *fuzzer) groupChange() chat.ChangeUserGroup {
+	cmd := chat.ChangeUserGroup{Op: chat.UserGroupOp(1 + c.upTo(8)), Name: c.userGroupName(), People: c.nameList(),
 		MembersManage: c.oneIn(2),
 		NewName:       pick(c, c.userGroupName(), c.userGroupName(), "Here", "channel.", "system", "-x", ""),
 		Description:   pick(c, "", "", "", "wakes up", "wakes up", "a\nb", strings.Repeat("é", 140+c.upTo(2)))}
@@ -48,7 +50,7 @@ func (c *crowd) groupChange() chat.ChangeUserGroup {
 
 // manageUserGroup has administrators, managers, guests, a bot and ordinary users change groups while a live feed is
 // open.
-func (c *crowd) manageUserGroup(name string) {
+func (c *fuzzer) manageUserGroup(name string) {
 	if d := c.device(name); d != nil {
 		in := replica.Attach{Sub: c.next(), Device: [16]byte(d.ID), FromCursor: true,
 			Level: chat.NewestLevel, Live: true}
@@ -57,7 +59,7 @@ func (c *crowd) manageUserGroup(name string) {
 	}
 	c.operate(chat.CreateBot{Name: "robo", Hash: c.newToken()})
 	token := c.model.TokenOf(c.account("robo"))
-	c.setUserGroup("oncall", c.people())
+	c.setUserGroup("oncall", c.nameList())
 	c.operate(chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: "oncall", People: "robo," + name,
 		MembersManage: c.oneIn(2)})
 	c.operate(chat.SetRole{Name: c.names[2], Guest: c.oneIn(2)})
@@ -78,10 +80,10 @@ func (c *crowd) manageUserGroup(name string) {
 
 // rotateDuty mentions user groups in every kind of conversation. Their members then change, and the messages are
 // edited, replied to and read.
-func (c *crowd) rotateDuty(third string) {
-	writer, reader := c.two()
+func (c *fuzzer) rotateDuty(third string) {
+	writer, reader := c.twoUsers()
 	c.setUserGroup("oncall", reader+","+c.somebody()+","+c.somebody())
-	c.setUserGroup("dev", c.people())
+	c.setUserGroup("dev", c.nameList())
 	c.newRoom(writer, c.oneIn(2), reader, third)
 	to := pick(c, reader, reader+","+third, c.address(writer, c.conversation(writer, false)),
 		c.address(writer, c.conversation(writer, false)))
@@ -99,39 +101,39 @@ func (c *crowd) rotateDuty(third string) {
 	seq := v.Last() - 1
 	c.operate(pick[chat.Command](c, c.groupChange(), chat.Suspend{Name: third},
 		chat.SetRole{Name: writer, Guest: true}))
-	c.setUserGroup("oncall", c.people())
+	c.setUserGroup("oncall", c.nameList())
 	c.do(reader, pick[chat.Command](c, chat.Void{}, chat.Void{}, chat.Block{Name: writer}))
 	for range 4 {
 		at := seq + uint64(c.upTo(2))
 		c.do(writer, pick[chat.Command](c, chat.Edit{In: in, Seq: at, Body: calling()},
 			chat.Edit{In: in, Seq: at, Body: calling()},
 			chat.Send{To: to, Body: calling(), ReplyTo: at, Placement: chat.Placement(c.upTo(3))}))
-		c.ask(reader, c.list(replica.Mentions, in, v), replica.History{Conversation: v.ID, Latest: true, Limit: 8})
+		c.ask(reader, c.listQuery(replica.Mentions, in, v), replica.History{Conversation: v.ID, Latest: true, Limit: 8})
 		if c.oneIn(2) {
 			c.commit()
 		}
 	}
-	c.look(reader, in)
+	c.readAll(reader, in)
 	c.do(reader, chat.Unblock{Name: writer})
 }
 
 // competeForName has user groups and all kinds of new accounts request the same name.
-func (c *crowd) competeForName(person string) {
+func (c *fuzzer) competeForName(person string) {
 	const name = "gia"
 	for range 5 {
 		switch c.upTo(7) {
 		case 0:
-			c.signup(c.spell(name), c.someInvite())
+			c.signup(c.varyCase(name), c.someInvite())
 			c.commit()
 		case 1:
-			c.operate(chat.CreateBot{Name: c.spell(name), Hash: c.newToken()})
+			c.operate(chat.CreateBot{Name: c.varyCase(name), Hash: c.newToken()})
 		case 2:
-			c.operate(chat.ImportAccount{Source: c.source(), Name: c.spell(name),
+			c.operate(chat.ImportAccount{Source: c.source(), Name: c.varyCase(name),
 				Role: pick(c, chat.AsMember, chat.AsBot, chat.AsLabel)})
 		case 3:
-			c.operate(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: c.userGroupName(), NewName: c.spell(name)})
+			c.operate(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: c.userGroupName(), NewName: c.varyCase(name)})
 		default:
-			c.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: c.spell(name), People: person})
+			c.operate(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: c.varyCase(name), People: person})
 		}
 	}
 	c.operate(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: name})
@@ -142,7 +144,7 @@ func (c *crowd) competeForName(person string) {
 
 // leaveUserGroup removes a user who is both a member and a manager of a group, after a guest who shares no room with
 // that user has listed the group.
-func (c *crowd) leaveUserGroup(string) {
+func (c *fuzzer) leaveUserGroup(string) {
 	const leaver = "lea"
 	guest := c.names[2]
 	c.operate(chat.ImportAccount{Source: c.source(), Name: leaver, Role: chat.AsGuest})

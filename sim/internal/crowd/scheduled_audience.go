@@ -10,10 +10,10 @@ import (
 
 // changeAudience schedules items that mention users and user groups. While the items are pending, groups are renamed,
 // emptied or deleted, and users are removed or offboarded. A webhook and a bot then mention the same groups.
-func (c *crowd) changeAudience(third string) {
-	writer, reader := c.two()
+func (c *fuzzer) changeAudience(third string) {
+	writer, reader := c.twoUsers()
 	c.setUserGroup("oncall", reader+pick(c, "", ","+third, ","+writer))
-	c.setUserGroup("dev", c.people())
+	c.setUserGroup("dev", c.nameList())
 	v := c.newRoom(writer, c.oneIn(2), reader, third)
 	if v == nil {
 		return
@@ -45,11 +45,11 @@ func (c *crowd) changeAudience(third string) {
 	}
 	c.awaitItems()
 	c.operate(chat.ChangeUserGroup{Op: chat.DeleteUserGroup, Name: "pager"})
-	c.enterAll()
+	c.signInAll()
 }
 
 // loseReader may remove a user from the audience of a room's items.
-func (c *crowd) loseReader(owner, reader string, v *chatmodel.Conversation) {
+func (c *fuzzer) loseReader(owner, reader string, v *chatmodel.Conversation) {
 	a := c.account(reader)
 	switch kind := c.upTo(7); {
 	case a == nil:
@@ -68,8 +68,8 @@ func (c *crowd) loseReader(owner, reader string, v *chatmodel.Conversation) {
 
 // shareReminder has all users try to list and manage a room's reminder: before it has posted, after its author has
 // changed it, and after its author may have left.
-func (c *crowd) shareReminder(third string) {
-	writer, owner := c.two()
+func (c *fuzzer) shareReminder(third string) {
+	writer, owner := c.twoUsers()
 	v := c.newRoom(owner, c.oneIn(2), writer)
 	if v == nil || c.model.Level() < chat.Safeguards {
 		return
@@ -106,7 +106,7 @@ func (c *crowd) shareReminder(third string) {
 		manage(name, pick(c, chat.TakeOverReminder, chat.TakeOverReminder, chat.CancelReminder, chat.SkipReminder))
 	}
 	c.awaitItems()
-	c.enterAll()
+	c.signInAll()
 	for _, name := range c.names {
 		c.cancelItems(name)
 	}

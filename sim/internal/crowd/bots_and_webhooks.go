@@ -9,14 +9,14 @@ import (
 // This file exercises the commands of webhooks and bots.
 
 // newToken usually returns a new token. Otherwise it returns zero, or a current or former token of a bot or webhook.
-func (c *crowd) newToken() chat.InviteHash {
+func (c *fuzzer) newToken() chat.InviteHash {
 	if c.oneIn(4) {
 		return pick(c, c.recentToken(), c.recentToken(), chat.InviteHash{})
 	}
 	return chatmodel.HashOf(c.next())
 }
 
-func (c *crowd) recentToken() chat.InviteHash {
+func (c *fuzzer) recentToken() chat.InviteHash {
 	if tokens := c.model.Tokens(); len(tokens) > 0 {
 		return pick(c, tokens[max(0, len(tokens)-3):]...)
 	}
@@ -24,17 +24,17 @@ func (c *crowd) recentToken() chat.InviteHash {
 }
 
 // postTwice commits the round with two posts. They use few idempotency keys, so some count as retries.
-func (c *crowd) postTwice(token chat.InviteHash) {
+func (c *fuzzer) postTwice(token chat.InviteHash) {
 	for range 2 {
 		c.order(Order{Query: replica.Post{Hash: token, Key: chat.PostKey{byte(c.upTo(8))},
-			To:   pick(c, c.whom(), chat.General, c.roomName()),
+			To:   pick(c, c.anyName(), chat.General, c.roomName()),
 			Body: pick(c, c.text(), c.text(), c.text(), ""), AttachmentsLine: 2}})
 	}
 	c.commit()
 }
 
 // useHook creates a webhook, which posts before and after a change to it, its room or its creator.
-func (c *crowd) useHook(name string) {
+func (c *fuzzer) useHook(name string) {
 	v := c.conversation(name, c.oneIn(12))
 	token := c.newToken()
 	if c.oneIn(2) {
@@ -66,7 +66,7 @@ func (c *crowd) useHook(name string) {
 	c.postTwice(token)
 }
 
-func (c *crowd) configureHook(maker string, token chat.InviteHash) {
+func (c *fuzzer) configureHook(maker string, token chat.InviteHash) {
 	hook := c.model.Holder(token, chatmodel.Now)
 	if hook == nil || c.model.Level() < chat.Safeguards {
 		return
@@ -79,7 +79,7 @@ func (c *crowd) configureHook(maker string, token chat.InviteHash) {
 }
 
 // useBot creates a bot, which posts and sends the same commands as users. Then its token changes.
-func (c *crowd) useBot(name string) {
+func (c *fuzzer) useBot(name string) {
 	bot := pick(c, "robo", "robo", "tin")
 	c.administer(name, chat.CreateBot{Name: pick(c, bot, bot, bot, c.oddName("")), Hash: c.newToken()})
 	c.commit()
@@ -87,7 +87,7 @@ func (c *crowd) useBot(name string) {
 	c.commit()
 	if c.device(bot) != nil {
 		c.do(bot, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{Name: chat.General}})
-		c.move(bot)
+		c.randomMove(bot)
 		c.commit()
 		c.commandByToken(bot)
 	}
@@ -108,7 +108,7 @@ func (c *crowd) useBot(name string) {
 
 // configureBot changes a bot's settings, and has it post with derived keys. Some posts fall within its deduplication
 // window.
-func (c *crowd) configureBot(name, bot string) {
+func (c *fuzzer) configureBot(name, bot string) {
 	if c.model.Level() < chat.Continuity {
 		return
 	}
@@ -131,7 +131,7 @@ func (c *crowd) configureBot(name, bot string) {
 }
 
 // noteDeliveries records a bot's open envelopes, as several independent socket connections would.
-func (c *crowd) noteDeliveries(name, bot string) {
+func (c *fuzzer) noteDeliveries(name, bot string) {
 	for i := 0; i < 4 && c.model.Level() >= chat.Everyday; i++ {
 		c.do(name, chat.Send{To: bot, Body: c.text()})
 		c.commit()
@@ -143,15 +143,15 @@ func (c *crowd) noteDeliveries(name, bot string) {
 
 // upgradeWithBots upgrades to the newest feature level. It often stops at an older level and creates a bot there,
 // because the upgrade path decides which legacy settings a bot or webhook keeps.
-func (c *crowd) upgradeWithBots() {
+func (c *fuzzer) upgradeWithBots() {
 	if len(c.model.Tokens()) == 0 && c.oneIn(2) {
-		c.require(chat.NewestLevel)
+		c.requireLevel(chat.NewestLevel)
 		return
 	}
 	for _, level := range []uint8{
 		pick(c, chat.Upkeep, chat.Continuity, chat.Continuity, chat.Everyday), chat.NewestLevel,
 	} {
-		c.require(level)
+		c.requireLevel(level)
 		c.operate(chat.CreateBot{Name: "elder", Hash: chatmodel.HashOf(c.next())})
 		c.ask(c.administrator(), replica.ListAccounts{}, replica.ListHooks{})
 		c.commit()
@@ -159,7 +159,7 @@ func (c *crowd) upgradeWithBots() {
 }
 
 // readByToken sends a user's queries with a bot or webhook token, which often lacks permission for them.
-func (c *crowd) readByToken(person string, token chat.InviteHash) {
+func (c *fuzzer) readByToken(person string, token chat.InviteHash) {
 	if token == (chat.InviteHash{}) {
 		return
 	}
@@ -173,13 +173,13 @@ func (c *crowd) readByToken(person string, token chat.InviteHash) {
 
 // commandByToken has a bot send commands with its token instead of its device. They use few idempotency keys, so some
 // count as retries.
-func (c *crowd) commandByToken(bot string) {
+func (c *fuzzer) commandByToken(bot string) {
 	for i := 0; i < 6 && c.device(bot) != nil; i++ {
 		v := c.conversation(bot, c.oneIn(8))
 		in := c.where(bot, v)
-		own := c.ownNumber(bot, v)
+		own := c.ownSeq(bot, v)
 		cmd := pick[chat.Command](c, c.send(bot, v), c.send(bot, v), c.edit(in, own), chat.Unsend{In: in, Seq: own},
-			c.attachment(bot, v, c.number(bot, v)), chat.Pin{In: in, Seq: own}, c.roomChangeOfBot(in),
+			c.activityCommand(bot, v, c.anySeq(bot, v)), chat.Pin{In: in, Seq: own}, c.roomChangeOfBot(in),
 			c.roomChangeOfBot(in))
 		c.order(Order{Query: replica.Post{Hash: c.model.TokenOf(c.account(bot)),
 			Key: chat.PostKey{byte(c.upTo(16)), 0, 1}, Command: cmd,
@@ -190,7 +190,7 @@ func (c *crowd) commandByToken(bot string) {
 }
 
 // roomChangeOfBot returns a random room change, including the two that a post must not carry.
-func (c *crowd) roomChangeOfBot(in chat.Where) chat.ChangeRoom {
+func (c *fuzzer) roomChangeOfBot(in chat.Where) chat.ChangeRoom {
 	op := pick(c, chat.CreateRoom, chat.SetTopic, chat.ArchiveRoom, chat.JoinRoom, chat.LeaveRoom, chat.InviteMember,
 		chat.RemoveMember, chat.SetMemberRole)
 	switch op {
@@ -206,7 +206,7 @@ func (c *crowd) roomChangeOfBot(in chat.Where) chat.ChangeRoom {
 
 // findAttachments queries the attachments of message seq and of the last message, for both their current and original
 // texts.
-func (c *crowd) findAttachments(bot string, v *chatmodel.Conversation, seq uint64) {
+func (c *fuzzer) findAttachments(bot string, v *chatmodel.Conversation, seq uint64) {
 	token := c.model.TokenOf(c.account(bot))
 	if v == nil || token == (chat.InviteHash{}) {
 		return

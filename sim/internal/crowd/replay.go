@@ -14,13 +14,13 @@ import (
 // callHistory holds the fuzzer's past calls. The fuzzer replays them, both immediately and much later: unchanged, as
 // another user, or with a value from another call.
 
-type memory struct {
+type callHistory struct {
 	values  recall.Memory
 	orders  []Order
 	queries []Order
 }
 
-func (c *crowd) remember(orders, queries []Order) {
+func (c *fuzzer) remember(orders, queries []Order) {
 	if !c.cluster.Recalls() {
 		return
 	}
@@ -32,16 +32,16 @@ func (c *crowd) remember(orders, queries []Order) {
 		operated, _ := o.Query.(replica.Operate)
 		_, post := o.Query.(replica.Post)
 		if post || recall.Repeatable(o.Command) || recall.Repeatable(operated.Command) {
-			c.memory.values.Keep(o)
-			c.memory.orders = append(c.memory.orders, o)
+			c.history.values.Keep(o)
+			c.history.orders = append(c.history.orders, o)
 		}
 	}
-	c.memory.queries = append(c.memory.queries, queries...)
+	c.history.queries = append(c.history.queries, queries...)
 }
 
 // replayOldCall commits the current round, and then a round with an old command and an old query.
-func (c *crowd) showOldValues() {
-	m := &c.memory
+func (c *fuzzer) replayOldCall() {
+	m := &c.history
 	if len(m.orders) == 0 {
 		return
 	}
@@ -50,7 +50,7 @@ func (c *crowd) showOldValues() {
 	if _, common := o.Command.(chat.Send); common {
 		o = recall.Pick(m.orders, c.upTo)
 	}
-	c.order(c.again(o))
+	c.order(c.varyOrder(o))
 	if len(m.queries) > 0 {
 		c.queries = append(c.queries, recall.WithText(recall.Pick(m.queries, c.upTo), fmt.Sprint("w", c.next())))
 	}
@@ -59,14 +59,14 @@ func (c *crowd) showOldValues() {
 
 // varyOrder returns a variation of an old order. A first contact is replayed on a new device, with its old token, code
 // and proof.
-func (c *crowd) again(o Order) Order {
+func (c *fuzzer) varyOrder(o Order) Order {
 	o = recall.WithText(o, c.text())
 	if c.oneIn(3) {
-		o = recall.WithOldValue(&c.memory.values, o, c.upTo)
+		o = recall.WithOldValue(&c.history.values, o, c.upTo)
 	}
 	switch info, d := chat.InfoOf(o.Command), c.device(c.somebody()); {
 	case info.FirstContact:
-		o.Device = c.stranger()
+		o.Device = c.newDeviceID()
 		o.Token = info.Token
 	case o.Command != nil && d != nil && c.oneIn(4):
 		o.Device = d.ID
@@ -75,21 +75,21 @@ func (c *crowd) again(o Order) Order {
 }
 
 // replayProof replays one of the user's earlier proofs, in any command that accepts it.
-func (c *signInCrowd) showOldProof(name string) {
-	if len(c.shown[name]) == 0 {
+func (c *signInFuzzer) replayProof(name string) {
+	if len(c.sentProofs[name]) == 0 {
 		return
 	}
-	p := c.reused(recall.Pick(c.shown[name], c.upTo))
-	id := c.stranger()
+	p := c.proofFromEnrolment(recall.Pick(c.sentProofs[name], c.upTo))
+	id := c.newDeviceID()
 	if c.oneIn(8) {
 		name = c.somebody()
 	}
 	takers := slices.DeleteFunc(chat.Commands(), func(cmd chat.Command) bool {
 		return !chat.InfoOf(cmd).Ways.Has(p.Way)
 	})
-	switch cmd := pick(c.crowd, append(takers, chat.Login{})...).(type) {
+	switch cmd := pick(c.fuzzer, append(takers, chat.Login{})...).(type) {
 	case chat.Login, chat.SignIn:
-		c.enter(name, p)
+		c.signInWith(name, p)
 	case chat.Signup:
 		c.run(Order{Device: id, Command: chat.Signup{Name: c.label(), Token: TokenOf(id)}, Proof: p})
 	case chat.UseReset:
@@ -105,7 +105,7 @@ func (c *signInCrowd) showOldProof(name string) {
 
 // proofFromEnrolment turns a 2FA enrolment into a proof that reuses one of its secrets: its code, its signature, a
 // recovery code or its passkey. It returns other proofs unchanged.
-func (c *signInCrowd) reused(old *proofs.Proof) *proofs.Proof {
+func (c *signInFuzzer) proofFromEnrolment(old *proofs.Proof) *proofs.Proof {
 	if old.Way != chat.ByNewFactor {
 		return old
 	}
@@ -126,11 +126,11 @@ func (c *signInCrowd) reused(old *proofs.Proof) *proofs.Proof {
 }
 
 // keepProofs records the proofs of sent orders, by account name.
-func (c *signInCrowd) keepProofs(orders []Order) {
+func (c *signInFuzzer) keepProofs(orders []Order) {
 	for _, o := range orders {
 		d := c.model.Device(o.Device)
-		if c.world.Recalls() && d != nil && o.Proof != nil && o.Proof.Way != chat.ByPassword {
-			c.shown[d.Account.Name] = append(c.shown[d.Account.Name], o.Proof)
+		if c.sim.Recalls() && d != nil && o.Proof != nil && o.Proof.Way != chat.ByPassword {
+			c.sentProofs[d.Account.Name] = append(c.sentProofs[d.Account.Name], o.Proof)
 		}
 	}
 }

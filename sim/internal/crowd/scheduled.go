@@ -15,17 +15,17 @@ const soonMs = 40
 
 const dayMs = 24 * 3600 * 1000
 
-func (c *crowd) useLater(name string) {
+func (c *fuzzer) useScheduling(name string) {
 	if c.model.Level() >= chat.Everyday {
-		pick(c, c.scheduleAnything, c.scheduleAnything, c.loseRights, c.loseRights, c.keepReminder, c.fillSchedule,
+		pick(c, c.scheduleAnything, c.scheduleAnything, c.loseRights, c.loseRights, c.repeatReminder, c.fillSchedule,
 			c.scheduleAsBot, c.scheduleAsBot, c.changeAudience, c.changeAudience, c.shareReminder, c.shareReminder)(name)
 	}
 }
 
-func (c *crowd) soon() int64 { return c.cluster.Date() + soonMs }
+func (c *fuzzer) soon() int64 { return c.cluster.Date() + soonMs }
 
 // anyDue returns a due time, which is occasionally at the boundary of what is allowed.
-func (c *crowd) anyDue() int64 {
+func (c *fuzzer) anyDue() int64 {
 	if c.oneIn(8) {
 		return c.cluster.Date() + pick[int64](c, -1, 0, 1, 366*dayMs, 366*dayMs+1)
 	}
@@ -33,7 +33,7 @@ func (c *crowd) anyDue() int64 {
 }
 
 // anyRepeat usually returns no recurrence, and occasionally an invalid one.
-func (c *crowd) anyRepeat() chat.Repeat {
+func (c *fuzzer) anyRepeat() chat.Repeat {
 	r := c.model.DrawRepeat(c.upTo)
 	switch c.upTo(24) {
 	case 0:
@@ -55,7 +55,7 @@ func (c *crowd) anyRepeat() chat.Repeat {
 }
 
 // anySchedule returns a Schedule command of a random kind. Occasionally it has the fields of another kind.
-func (c *crowd) anySchedule(name string) chat.Schedule {
+func (c *fuzzer) anySchedule(name string) chat.Schedule {
 	v := c.conversation(name, c.oneIn(3))
 	s := c.send(name, v)
 	// The linearizability checker doesn't track messages in the warning room.
@@ -71,14 +71,14 @@ func (c *crowd) anySchedule(name string) chat.Schedule {
 		cmd.To = s.To
 	case 2, 3:
 		cmd.About = c.where(name, v)
-		cmd.AboutSeq = c.number(name, v)
+		cmd.AboutSeq = c.anySeq(name, v)
 	default:
 		cmd = chat.Schedule{Kind: chat.ScheduledMessage, Due: cmd.Due, To: s.To, ToUID: s.ToUID,
 			Body: s.Body, ReplyTo: s.ReplyTo}
 		if s.ReplyTo != 0 {
 			cmd.Placement = pick(c, chat.InConversation, chat.InThread, chat.InBoth)
 		} else if c.oneIn(4) {
-			cmd.To = c.whom() + "," + c.whom()
+			cmd.To = c.anyName() + "," + c.anyName()
 		}
 	}
 	if c.oneIn(12) {
@@ -88,7 +88,7 @@ func (c *crowd) anySchedule(name string) chat.Schedule {
 }
 
 // someItem usually returns the ID of one of the user's recent items, which may have ended.
-func (c *crowd) someItem(name string) chat.ScheduledID {
+func (c *fuzzer) someItem(name string) chat.ScheduledID {
 	all := c.model.EverItems()
 	for i := len(all) - 1; i >= 0; i-- {
 		if (all[i].Writer == c.account(name) && c.oneIn(2)) || c.oneIn(24) {
@@ -99,7 +99,7 @@ func (c *crowd) someItem(name string) chat.ScheduledID {
 }
 
 // anyRevision returns a random command that changes or manages an item.
-func (c *crowd) anyRevision(id chat.ScheduledID) chat.Command {
+func (c *fuzzer) anyRevision(id chat.ScheduledID) chat.Command {
 	if c.oneIn(2) {
 		return chat.ManageScheduled{ID: id, Op: chat.ScheduledOp(1 + c.upTo(5)), Due: c.anyDue()}
 	}
@@ -108,7 +108,7 @@ func (c *crowd) anyRevision(id chat.ScheduledID) chat.Command {
 }
 
 // reviseItems has a user change some items, while they or other users list their own.
-func (c *crowd) revisit(name string) {
+func (c *fuzzer) reviseItems(name string) {
 	for range 3 {
 		c.do(name, c.anyRevision(c.someItem(name)))
 	}
@@ -118,18 +118,18 @@ func (c *crowd) revisit(name string) {
 }
 
 // awaitItems commits the round, and waits until all items that are due soon have been sent.
-func (c *crowd) awaitItems() {
+func (c *fuzzer) awaitItems() {
 	c.commit()
 	c.cluster.AwaitDate(c.soon())
 }
 
-func (c *crowd) scheduleAnything(name string) {
+func (c *fuzzer) scheduleAnything(name string) {
 	c.attach(name)
 	for range 5 {
 		c.do(name, c.anySchedule(name))
 	}
 	c.commit()
-	c.revisit(name)
+	c.reviseItems(name)
 	if c.oneIn(4) {
 		c.do(name, chat.SetProfile{Parts: pick(c, chat.ProfileStatus, chat.ProfileTitle), Status: "back"})
 	}
@@ -138,21 +138,21 @@ func (c *crowd) scheduleAnything(name string) {
 		c.administer(name, chat.HoldScheduled{Name: pick(c, name, name, "nobody")})
 	}
 	c.awaitItems()
-	c.revisit(name)
+	c.reviseItems(name)
 	c.ask(name, replica.ListPeople{})
-	c.look(name, chat.Where{Name: name})
+	c.readAll(name, chat.Where{Name: name})
 }
 
 // loseRights schedules one item of each sort, and then removes something that they depend on. Afterwards the author
 // retries the failed items.
-func (c *crowd) loseRights(string) {
-	writer, other := c.two()
+func (c *fuzzer) loseRights(string) {
+	writer, other := c.twoUsers()
 	v := c.newRoom(other, !c.oneIn(3), writer)
 	if v == nil {
 		return
 	}
 	in := chat.Where{ID: v.ID}
-	root := c.say(other, v.Name, 1)
+	root := c.sendTexts(other, v.Name, 1)
 	for _, cmd := range []chat.Schedule{
 		{Kind: chat.ScheduledMessage, To: v.Name, ReplyTo: root, Placement: chat.InThread},
 		{Kind: chat.ScheduledMessage, To: other},
@@ -166,16 +166,16 @@ func (c *crowd) loseRights(string) {
 		c.do(writer, cmd)
 	}
 	c.commit()
-	c.takeRight(writer, other, v)
+	c.revokeAccess(writer, other, v)
 	c.awaitItems()
-	c.enterAll()
+	c.signInAll()
 	c.do(writer, chat.ManageScheduled{ID: c.someItem(writer), Op: chat.SendScheduledNow}, chat.Unblock{Name: other})
-	c.revisit(writer)
+	c.reviseItems(writer)
 }
 
 // revokeAccess does something that can make the author's items fail. It may give the name of the room or recipient to
 // another.
-func (c *crowd) takeRight(writer, owner string, v *chatmodel.Conversation) {
+func (c *fuzzer) revokeAccess(writer, owner string, v *chatmodel.Conversation) {
 	in := chat.Where{ID: v.ID}
 	switch c.upTo(9) {
 	case 0:
@@ -193,7 +193,7 @@ func (c *crowd) takeRight(writer, owner string, v *chatmodel.Conversation) {
 	case 5:
 		c.do(pick(c, writer, owner, owner), chat.DeleteAccount{Erase: c.oneIn(2)})
 		c.commit()
-		c.enterAll()
+		c.signInAll()
 	case 6:
 		c.operate(chat.SetRole{Name: writer, Guest: true})
 	default:
@@ -206,7 +206,7 @@ func (c *crowd) takeRight(writer, owner string, v *chatmodel.Conversation) {
 
 // repeatReminder lets a repeating reminder fire several times, on time or late. In between, its author snoozes it,
 // marks it done or sends it.
-func (c *crowd) keepReminder(name string) {
+func (c *fuzzer) repeatReminder(name string) {
 	before := len(c.model.EverItems())
 	c.do(name, chat.Schedule{Kind: chat.Reminder, Due: c.soon(), Repeat: c.model.DrawRepeat(c.upTo), Body: c.text(),
 		To: pick(c, "", "", chat.General)})
@@ -222,7 +222,7 @@ func (c *crowd) keepReminder(name string) {
 }
 
 // cancelItems cancels a user's items, to keep the lists short.
-func (c *crowd) cancelItems(name string) {
+func (c *fuzzer) cancelItems(name string) {
 	for _, it := range c.model.Items() {
 		if it.Writer == c.account(name) && it.IsOwnReminder() {
 			c.do(name, chat.ManageScheduled{ID: it.ID, Op: chat.ReminderDone})
@@ -235,7 +235,7 @@ func (c *crowd) cancelItems(name string) {
 }
 
 // fillSchedule reaches the limits on the number of pending items and on the length of a reminder.
-func (c *crowd) fillSchedule(name string) {
+func (c *fuzzer) fillSchedule(name string) {
 	limit := pick(c, "max-scheduled", "cluster-scheduled")
 	c.cancelItems(name)
 	c.set(limit, pick(c, "1", "2"), "max-body", "5000")
@@ -255,7 +255,7 @@ func (c *crowd) fillSchedule(name string) {
 
 // scheduleAsBot has a bot schedule messages with its token. The token may be revoked before they are due, directly or
 // by offboarding its holder.
-func (c *crowd) scheduleAsBot(name string) {
+func (c *fuzzer) scheduleAsBot(name string) {
 	const bot = "tick"
 	c.operate(chat.CreateBot{Name: bot, Hash: chatmodel.HashOf(c.next())})
 	renew := chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())}
@@ -290,7 +290,7 @@ func (c *crowd) scheduleAsBot(name string) {
 		c.operate(chat.Offboard{Name: name, UID: holder.UID, To: pick(c, "", c.somebody()), KeepTokens: c.oneIn(4)})
 		c.operate(chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())})
 		c.operate(chat.Resume{Name: name})
-		c.enterAll()
+		c.signInAll()
 		c.do(c.administrator(), chat.SetBotToken{Name: bot, Hash: chatmodel.HashOf(c.next())})
 		c.commit()
 	}

@@ -10,7 +10,7 @@ import (
 
 // ageImports imports a room in which some messages are dated over an hour ago, and sets a retention of one hour. A
 // settings change may race with the expiry.
-func (c *crowd) ageImports(name string) {
+func (c *fuzzer) ageImports(name string) {
 	const hourMs = 3_600_000
 	if c.model.Level() < chat.Upkeep {
 		return
@@ -30,7 +30,7 @@ func (c *crowd) ageImports(name string) {
 	}
 	c.operate(chat.FinishImport{Conversation: v.ID, Name: begin.Name})
 	c.do(name, chat.ChangeRoom{Op: chat.JoinRoom, Room: chat.Where{ID: v.ID}})
-	c.say(name, begin.Name, 1)
+	c.sendTexts(name, begin.Name, 1)
 	c.operate(chat.SetRetention{Room: v.ID, Seconds: hourMs / 1000})
 	today := pick[int64](c, -1, hourMs, 3*hourMs, 3*hourMs, 1e14)
 	preview := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: begin.Name, Seconds: 60,
@@ -45,7 +45,7 @@ func (c *crowd) ageImports(name string) {
 		c.operate(pick[chat.Command](c, chat.AgeImports{}, chat.SetRetention{Room: v.ID, Seconds: chat.KeepForever}))
 	}
 	c.ask(c.administrator(), preview)
-	c.say(name, begin.Name, 1)
-	c.look(name, chat.Where{ID: v.ID})
+	c.sendTexts(name, begin.Name, 1)
+	c.readAll(name, chat.Where{ID: v.ID})
 	c.operate(chat.AgeImports{})
 }

@@ -15,18 +15,18 @@ import (
 
 // person returns the identity that the named account is linked to, or else the identity with the same name at the
 // provider.
-func (c *signInCrowd) person(name string) *proofs.Person {
-	return c.world.Provider().Person(cmp.Or(c.model.Subject(c.account(name)), name))
+func (c *signInFuzzer) person(name string) *proofs.Person {
+	return c.sim.Provider().Person(cmp.Or(c.model.Subject(c.account(name)), name))
 }
 
 // someProvider returns a random provider configuration, usually with the same issuer and client ID.
-func (c *signInCrowd) someProvider() chat.SetProvider {
-	p := pick(c.crowd, chat.Provider{Domains: []string{proofs.Domain}}, chat.Provider{Domains: []string{proofs.Domain}},
+func (c *signInFuzzer) someProvider() chat.SetProvider {
+	p := pick(c.fuzzer, chat.Provider{Domains: []string{proofs.Domain}}, chat.Provider{Domains: []string{proofs.Domain}},
 		chat.Provider{Groups: []string{proofs.Group}}, chat.Provider{Everybody: true}, chat.Provider{})
 	p.Issuer = "https://id.example"
 	p.ClientID = "crowd"
 	p.RefreshSec = 1
-	p.Epoch, _ = c.world.Position()
+	p.Epoch, _ = c.sim.Position()
 	switch c.upTo(8) {
 	case 0:
 		p.Issuer = "https://other.example"
@@ -39,48 +39,48 @@ func (c *signInCrowd) someProvider() chat.SetProvider {
 }
 
 // setProvider changes the provider, and then has an unknown user try the new admission rules.
-func (c *signInCrowd) setProvider() {
+func (c *signInFuzzer) setProvider() {
 	c.operate(c.someProvider())
 	c.run(c.newcomer("stranger"))
 }
 
 // link links an account to SSO, and then tries its previous authentication method.
-func (c *signInCrowd) link(name string) {
+func (c *signInFuzzer) link(name string) {
 	old := c.rightProof(name)
 	c.person(name).NoRefreshToken = c.oneIn(3)
-	c.proved(name, chat.LinkProvider{}, chat.ByProvider)
-	c.enter(name, old)
+	c.sendWithProof(name, chat.LinkProvider{}, chat.ByProvider)
+	c.signInWith(name, old)
 	if c.model.Provider().Issuer == "" {
 		c.setProvider()
 	} else if c.person(name).NoRefreshToken {
-		c.world.Leap(25 * time.Hour)
-		c.world.SettleSignIns()
+		c.sim.Leap(25 * time.Hour)
+		c.sim.SettleSignIns()
 	}
 }
 
 // newcomer returns an SSO sign-in for an identity that the cluster doesn't know, and that may be outside the company.
-func (c *signInCrowd) newcomer(name string) Order {
-	who := c.world.Provider().Person(fmt.Sprint("n", c.next()))
+func (c *signInFuzzer) newcomer(name string) Order {
+	who := c.sim.Provider().Person(fmt.Sprint("n", c.next()))
 	who.Name = name
 	who.Outsider = c.oneIn(3)
 	who.Unverified = c.oneIn(4)
-	return c.entry(pick(c.crowd, name, ""), c.stranger(), c.world.Provider().Authorize(who, c.model.Provider().Issuer))
+	return c.signInOrder(pick(c.fuzzer, name, ""), c.newDeviceID(), c.sim.Provider().Authorize(who, c.model.Provider().Issuer))
 }
 
 // join requests a new account, with or without an invite. The name may be taken.
-func (c *signInCrowd) join(name string) {
+func (c *signInFuzzer) join(name string) {
 	o := c.newcomer(name)
 	if (c.account(name) == nil && !c.oneIn(4)) || c.oneIn(3) {
 		if c.account(name) != nil {
 			name = fmt.Sprint("n", c.next())
 		}
 		o.Command = chat.Signup{Name: name, Token: TokenOf(o.Device), Label: c.label()}
-		o.Proof = c.proof(name, pick(c.crowd, chat.ByPassword, chat.ByNewFactor))
+		o.Proof = c.proof(name, pick(c.fuzzer, chat.ByPassword, chat.ByNewFactor))
 	}
 	if c.oneIn(2) {
 		o.Invite = chatmodel.HashOf(c.next())
 		c.operate(chat.CreateInvite{Hash: o.Invite, Uses: 1,
-			LifeNs: pick(c.crowd, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4)})
+			LifeNs: pick(c.fuzzer, 1, int64(time.Hour), int64(time.Hour)), Guest: c.oneIn(4)})
 	}
 	c.run(o)
 	if c.model.Setting("registration") == "closed" {
@@ -91,14 +91,14 @@ func (c *signInCrowd) join(name string) {
 // replaceAdministrator suspends an administrator who is not linked to SSO, while warnings are open. A user with the
 // same name then signs in through the provider, first without an invite and then with an administrator invite. Finally
 // the old account is resumed.
-func (c *signInCrowd) replaceAdministrator() {
+func (c *signInFuzzer) replaceAdministrator() {
 	name := fmt.Sprint("L", c.next())
 	invite := chatmodel.HashOf(c.next())
 	p := chat.Provider{Issuer: "https://id.example", ClientID: "crowd", Everybody: true, RefreshSec: 1}
-	p.Epoch, _ = c.world.Position()
+	p.Epoch, _ = c.sim.Position()
 	for _, cmd := range []chat.Command{
 		chat.SetProvider{Provider: p}, chat.Set{Name: "registration", Value: "open"},
-		chat.Set{Name: "max-body", Value: pick(c.crowd, "80", "1000")},
+		chat.Set{Name: "max-body", Value: pick(c.fuzzer, "80", "1000")},
 		chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember}, chat.SetRole{Name: name, Admin: true},
 		chat.Warn{Topic: "disk", Text: "full"}, chat.Warn{Topic: "backup", Text: "failing"}, chat.Suspend{Name: name},
 		chat.CreateInvite{Hash: invite, Uses: 1, LifeNs: int64(time.Hour), Admin: true},
@@ -114,12 +114,12 @@ func (c *signInCrowd) replaceAdministrator() {
 
 // claim assigns an email address to one or two imported accounts, or to an account that is already claimed. A user then
 // signs in with that address.
-func (c *signInCrowd) claim(string) {
+func (c *signInFuzzer) claim(string) {
 	local := fmt.Sprint("i", c.next())
-	for range pick(c.crowd, 1, 1, 2) {
+	for range pick(c.fuzzer, 1, 1, 2) {
 		name := fmt.Sprint("i", c.next())
 		c.operate(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
-		if a := c.account(pick(c.crowd, name, name, name, c.somebody())); a != nil {
+		if a := c.account(pick(c.fuzzer, name, name, name, c.somebody())); a != nil {
 			c.operate(chat.SetClaimAddress{Account: a.UID, Address: local + "@" + proofs.Domain})
 		}
 		if c.oneIn(4) {
@@ -132,54 +132,54 @@ func (c *signInCrowd) claim(string) {
 
 // leaveCompany removes a user at the provider, or moves them out of the allowed domain and group. The provider may be
 // unreachable at first, and the user may sign in again while its rejection is in flight.
-func (c *signInCrowd) leaveCompany(name string) {
+func (c *signInFuzzer) leaveCompany(name string) {
 	who := c.person(name)
 	if c.model.Subject(c.account(name)) == "" {
 		return
 	}
-	who.Refusal = pick(c.crowd, chat.TokenInvalid, chat.TokenDisowned, chat.TokenRefused,
+	who.Refusal = pick(c.fuzzer, chat.TokenInvalid, chat.TokenDisowned, chat.TokenRefused,
 		chat.TokenRefused, chat.TokenExpired)
-	who.TokenLifeSec = pick[uint64](c.crowd, 0, 0, 2, 600)
+	who.TokenLifeSec = pick[uint64](c.fuzzer, 0, 0, 2, 600)
 	c.attach(name)
 	c.do(name, c.newInvite())
-	c.enter(name, c.rightProof(name))
+	c.signInWith(name, c.rightProof(name))
 	if who.Outsider = c.oneIn(3); !who.Outsider {
-		c.world.Provider().Remove(who)
+		c.sim.Provider().Remove(who)
 	}
 	switch c.upTo(5) {
 	case 0:
-		c.world.Interrupt(nil, nil)
+		c.sim.Interrupt(nil, nil)
 	case 1:
-		c.world.CutOffProvider(1500*time.Millisecond, false)
+		c.sim.CutOffProvider(1500*time.Millisecond, false)
 	case 2, 3:
-		c.world.Interrupt(nil, func() { c.enter(name, c.rightProof(name)) })
+		c.sim.Interrupt(nil, func() { c.signInWith(name, c.rightProof(name)) })
 	}
-	c.world.SettleSignIns()
+	c.sim.SettleSignIns()
 }
 
 // disruptRefresh makes a token refresh fail, lose its leader, or race with a change of provider. The user keeps
 // working.
-func (c *signInCrowd) sufferOutage(name string) {
+func (c *signInFuzzer) disruptRefresh(name string) {
 	switch c.upTo(4) {
 	case 0:
-		c.world.Interrupt(nil, nil)
+		c.sim.Interrupt(nil, nil)
 	case 1:
-		c.world.Interrupt(nil, func() { c.world.Give(Order{Query: replica.Operate{Command: c.someProvider()}}) })
+		c.sim.Interrupt(nil, func() { c.sim.Give(Order{Query: replica.Operate{Command: c.someProvider()}}) })
 	default:
-		c.world.CutOffProvider(time.Second, c.oneIn(4))
-		c.world.Interrupt(nil, func() { c.enter(name, c.rightProof(name)) })
+		c.sim.CutOffProvider(time.Second, c.oneIn(4))
+		c.sim.Interrupt(nil, func() { c.signInWith(name, c.rightProof(name)) })
 	}
 	c.do(name, chat.Void{})
 	c.commit()
 }
 
 // logOutAtProvider ends one of the user's sessions at the provider, or all sessions up to that one.
-func (c *signInCrowd) logOutAtProvider(name string) {
+func (c *signInFuzzer) logOutAtProvider(name string) {
 	cmd := chat.EndProviderSession{Version: c.model.Provider().Version - uint64(c.upTo(8)/7)}
-	for _, p := range c.used[name] {
+	for _, p := range c.createdProofs[name] {
 		if g := p.Grant; g != nil && !c.oneIn(3) {
-			cmd.Subject = pick(c.crowd, g.Person.Subject, g.Person.Subject, "")
-			cmd.Session = pick(c.crowd, g.Session, "")
+			cmd.Subject = pick(c.fuzzer, g.Person.Subject, g.Person.Subject, "")
+			cmd.Session = pick(c.fuzzer, g.Session, "")
 			cmd.IssuedAt = g.IssuedAt
 		}
 	}

@@ -16,15 +16,15 @@ type turns interface {
 
 // turn starts a part that shrinking may skip, and reports whether it should run. Its name and number must be unique
 // within a simulation run.
-func (c *crowd) turn(name string, number int) bool {
-	left, ok := c.cluster.Turn(fmt.Sprint(name, " ", number), c.left)
-	c.left = left
+func (c *fuzzer) turn(name string, number int) bool {
+	left, ok := c.cluster.Turn(fmt.Sprint(name, " ", number), c.budget)
+	c.budget = left
 	return ok
 }
 
 // runOneOf runs a random story, and repeats none until all have run. untold holds the indexes of the stories that have
 // not run yet.
-func (c *crowd) tellOneOf(untold *[]int, stories ...func()) {
+func (c *fuzzer) runOneOf(untold *[]int, stories ...func()) {
 	if len(*untold) == 0 {
 		for i := range stories {
 			*untold = append(*untold, i)

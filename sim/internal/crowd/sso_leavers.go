@@ -12,7 +12,7 @@ import (
 
 // returnAfterLeaving offboards an administrator who is not linked to SSO. Users then sign in through the provider: with
 // the barred address, with another name, and with a reset link.
-func (c *signInCrowd) returnAfterLeaving(stays string) {
+func (c *signInFuzzer) returnAfterLeaving(stays string) {
 	name := fmt.Sprint("L", c.next())
 	code := chatmodel.HashOf(c.next())
 	c.operate(chat.ImportAccount{Source: name, Name: name, Role: chat.AsMember})
@@ -24,7 +24,7 @@ func (c *signInCrowd) returnAfterLeaving(stays string) {
 	for _, cmd := range []chat.Command{
 		chat.SetRole{Name: stays, Admin: true}, chat.SetRole{Name: name, Admin: true},
 		chat.Warn{Topic: name, Text: "full"}, chat.Warn{Topic: name}, chat.SetRole{Name: name, Admin: c.oneIn(2)},
-		chat.Offboard{Name: name, UID: a.UID, Refuse: pick(c.crowd, address, address, "a@b,"+address, "berg")},
+		chat.Offboard{Name: name, UID: a.UID, Refuse: pick(c.fuzzer, address, address, "a@b,"+address, "berg")},
 	} {
 		c.operate(cmd)
 	}
@@ -39,7 +39,7 @@ func (c *signInCrowd) returnAfterLeaving(stays string) {
 
 // moveProvider switches the provider to its other issuer. The operator may run the move only after a user has already
 // signed in there.
-func (c *signInCrowd) moveProvider(name string) {
+func (c *signInFuzzer) moveProvider(name string) {
 	p := c.model.Provider()
 	who := c.person(name)
 	if p.Issuer == "" || c.model.Level() < chat.Continuity {
@@ -50,12 +50,12 @@ func (c *signInCrowd) moveProvider(name string) {
 	if from == p.Issuer {
 		p.Issuer = "https://id.example"
 	}
-	p.Epoch, _ = c.world.Position()
+	p.Epoch, _ = c.sim.Position()
 	if c.oneIn(3) {
 		c.operate(chat.SetProvider{Provider: p})
-		c.run(c.entry("", c.stranger(), c.world.Provider().Authorize(who, p.Issuer)))
+		c.run(c.signInOrder("", c.newDeviceID(), c.sim.Provider().Authorize(who, p.Issuer)))
 	}
-	c.operate(chat.MoveProvider{Provider: p, From: pick(c.crowd, from, from, from, from, p.Issuer)})
-	c.enter(name, c.rightProof(name))
+	c.operate(chat.MoveProvider{Provider: p, From: pick(c.fuzzer, from, from, from, from, p.Issuer)})
+	c.signInWith(name, c.rightProof(name))
 	c.ask(name, replica.Whoami{})
 }

@@ -30,14 +30,14 @@ func (e *episode) accountMoves() []func() {
 			e.oneOf(e.administrator(), chat.ResetPassword{Name: name}, chat.EndDevices{Name: name, All: true})
 		},
 		func() {
-			e.do(name, chat.SetProfile{Parts: chat.ProfileParts(e.upTo(8)), DisplayName: e.line(80),
-				Status: e.line(140)})
+			e.do(name, chat.SetProfile{Parts: chat.ProfileParts(e.upTo(8)), DisplayName: e.profileLine(80),
+				Status: e.profileLine(140)})
 		},
 		func() {
-			e.do(name, chat.SetChoice{Key: pick(e.crowd, "a", "b", "c"), Value: pick(e.crowd, "", "1", "2")})
+			e.do(name, chat.SetChoice{Key: pick(e.fuzzer, "a", "b", "c"), Value: pick(e.fuzzer, "", "1", "2")})
 		},
 		func() {
-			e.do(e.somebody(), chat.Send{To: pick(e.crowd, name, e.other, e.groupName(e.names...)), Body: e.text()})
+			e.do(e.somebody(), chat.Send{To: pick(e.fuzzer, name, e.other, e.groupName(e.names...)), Body: e.text()})
 		},
 		func() { e.acknowledge(name) },
 		e.block, e.endAccount, e.resetLink, e.invite, e.bot, e.hook, e.membership,
@@ -57,18 +57,18 @@ func (e *episode) roomMoves() []func() {
 		},
 		func() { e.oneOf(e.owner(), configure(chat.ShareHistory, ""), configure(chat.HideHistory, "")) },
 		func() {
-			e.do(e.owner(), configure(pick(e.crowd, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName),
-				pick(e.crowd, names...)))
+			e.do(e.owner(), configure(pick(e.fuzzer, chat.RenameRoom, chat.RenameRoom, chat.FreeRoomName),
+				pick(e.fuzzer, names...)))
 		},
 		func() {
-			e.do(e.either(), chat.ChangeRoom{Op: pick(e.crowd, chat.CreateRoom, chat.JoinRoom),
-				Room: chat.Where{Name: pick(e.crowd, names...)}})
+			e.do(e.either(), chat.ChangeRoom{Op: pick(e.fuzzer, chat.CreateRoom, chat.JoinRoom),
+				Room: chat.Where{Name: pick(e.fuzzer, names...)}})
 		},
 		func() {
 			e.do(e.owner(), chat.ChangeRoom{Op: chat.SetMemberRole, Room: in, User: e.either(), Owner: e.oneIn(2)})
 		},
 		func() {
-			e.do(e.either(), chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: pick(e.crowd, "", "a", "b")})
+			e.do(e.either(), chat.ChangeRoom{Op: chat.SetTopic, Room: in, Topic: pick(e.fuzzer, "", "a", "b")})
 		},
 		func() { e.do(e.owner(), chat.SetRoomOption{Room: in, Option: chat.OwnersOnly, On: e.oneIn(2)}) },
 		func() { e.do(e.either(), chat.SetNotifyLevel{In: in, Level: chat.NotifyLevel(e.upTo(4))}) },
@@ -81,21 +81,21 @@ func (e *episode) messageMoves() []func() {
 	seq := e.seq
 	return []func(){
 		func() {
-			e.do(e.somebody(), chat.React{In: in, Seq: seq, Emoji: pick(e.crowd, chatmodel.Emoji()[:4]...),
+			e.do(e.somebody(), chat.React{In: in, Seq: seq, Emoji: pick(e.fuzzer, chatmodel.Emoji()[:4]...),
 				Remove: e.oneIn(3)})
 		},
 		func() { e.do(e.either(), chat.Pin{In: in, Seq: seq, Remove: e.oneIn(3)}) },
 		func() { e.do(e.either(), chat.Follow{In: in, Seq: seq, Stop: e.oneIn(2)}) },
-		func() { e.do(e.either(), chat.MarkThread{In: in, Root: seq, Seq: e.number(e.other, e.place)}) },
+		func() { e.do(e.either(), chat.MarkThread{In: in, Root: seq, Seq: e.anySeq(e.other, e.place)}) },
 		func() { e.do(e.person, chat.Edit{In: in, Seq: seq, Body: e.mention()}) },
-		func() { e.cluster.Leap(pick(e.crowd, time.Minute, 13*time.Hour)) },
-		e.answer, e.answer, e.revise, e.report, e.write, e.markRead, e.membership, e.block,
+		func() { e.cluster.Leap(pick(e.fuzzer, time.Minute, 13*time.Hour)) },
+		e.replyInThread, e.replyInThread, e.revise, e.report, e.write, e.markRead, e.membership, e.block,
 	}
 }
 
 // populate gives the episode's object some state that commands can remove or replace. An episode has too few kinds of
 // moves to build that state itself.
-func (e *episode) furnish(focus Focus) {
+func (e *episode) populate(focus Focus) {
 	in := e.in()
 	room := chat.Where{ID: e.room.ID}
 	switch focus {
@@ -107,13 +107,13 @@ func (e *episode) furnish(focus Focus) {
 	case OneRoom:
 		e.do(e.person, chat.CreateHook{Room: room, Name: "alerts", Hash: e.secret()})
 		e.write()
-		e.answer()
+		e.replyInThread()
 	case OneMessage:
 		for _, emoji := range chatmodel.Emoji()[1:3] {
 			e.do(e.either(), chat.React{In: in, Seq: e.seq, Emoji: emoji})
 		}
 		e.do(e.either(), chat.Pin{In: in, Seq: e.seq}, chat.ReportMessage{In: in, Seq: e.seq})
-		e.answer()
+		e.replyInThread()
 	}
 	e.commit()
 }
@@ -137,15 +137,15 @@ func (e *episode) owner() string {
 }
 
 func (e *episode) mention() string {
-	return fmt.Sprint("c", e.next(), pick(e.crowd, "", "", " @"+e.other, " @"+e.either(), " @channel", " @here"))
+	return fmt.Sprint("c", e.next(), pick(e.fuzzer, "", "", " @"+e.other, " @"+e.either(), " @channel", " @here"))
 }
 
 func (e *episode) write() {
 	name := e.either()
-	e.do(name, chat.Send{To: e.address(name, e.place), Body: e.mention(), ReplyTo: pick(e.crowd, 0, 0, e.seq)})
+	e.do(name, chat.Send{To: e.address(name, e.place), Body: e.mention(), ReplyTo: pick(e.fuzzer, 0, 0, e.seq)})
 }
 
-func (e *episode) answer() {
+func (e *episode) replyInThread() {
 	name := e.either()
 	e.do(name, e.reply(e.address(name, e.place), e.seq))
 }
@@ -153,7 +153,7 @@ func (e *episode) answer() {
 // revise edits or deletes the episode's message, or a later one such as a reply.
 func (e *episode) revise() {
 	name := e.either()
-	seq := e.ownNumber(name, e.place)
+	seq := e.ownSeq(name, e.place)
 	e.oneOf(name, chat.Unsend{In: e.in(), Seq: seq}, chat.Edit{In: e.in(), Seq: seq, Body: e.mention()})
 }
 
@@ -168,7 +168,7 @@ func (e *episode) report() {
 
 func (e *episode) markRead() {
 	name := e.either()
-	e.do(name, chat.MarkRead{In: e.in(), Seq: e.number(name, e.place), Back: e.oneIn(2)})
+	e.do(name, chat.MarkRead{In: e.in(), Seq: e.anySeq(name, e.place), Back: e.oneIn(2)})
 }
 
 func (e *episode) block() {
@@ -182,7 +182,7 @@ func (e *episode) block() {
 
 // membership usually removes a member from the room or adds a non-member. Occasionally it tries the opposite.
 func (e *episode) membership() {
-	name := pick(e.crowd, e.other, e.other, e.person, e.somebody())
+	name := pick(e.fuzzer, e.other, e.other, e.person, e.somebody())
 	in := chat.Where{ID: e.room.ID}
 	own := chat.JoinRoom
 	owners := chat.InviteMember
@@ -199,8 +199,8 @@ func (e *episode) membership() {
 
 func (e *episode) tidyRoom() {
 	switch id := e.room.ID; {
-	case e.erases() && e.oneIn(2):
-		e.byAdmin(chat.SetRetention{Room: id, Seconds: e.seconds()}, chat.SetRetention{Room: id},
+	case e.fuzzesErasure() && e.oneIn(2):
+		e.byAdmin(chat.SetRetention{Room: id, Seconds: e.anyRetention()}, chat.SetRetention{Room: id},
 			chat.DeleteRoom{Room: id, Name: e.room.Name})
 	case e.oneIn(3):
 		e.clean(e.other)
@@ -212,19 +212,19 @@ func (e *episode) tidyRoom() {
 func (e *episode) endAccount() {
 	switch a := e.account(e.person); {
 	case a == nil:
-		e.signup(e.spell(e.person), chat.InviteHash{})
+		e.signup(e.varyCase(e.person), chat.InviteHash{})
 	case e.oneIn(2):
 		e.byAdmin(chat.Offboard{Name: a.Name, UID: a.UID, To: e.other, EndHooks: e.oneIn(3), KeepTokens: e.oneIn(3),
 			ArchiveRooms: e.oneIn(4)})
 	case e.oneIn(2):
 		e.operate(chat.DeleteUser{Name: a.Name, UID: a.UID, Date: int64(e.next())})
 	default:
-		e.do(a.Name, chat.DeleteAccount{Erase: e.erases() && e.oneIn(2)})
+		e.do(a.Name, chat.DeleteAccount{Erase: e.fuzzesErasure() && e.oneIn(2)})
 	}
 }
 
 func (e *episode) resetLink() {
-	if id := e.stranger(); e.oneIn(2) {
+	if id := e.newDeviceID(); e.oneIn(2) {
 		e.order(Order{Device: id, Command: chat.UseReset{Name: e.person, Token: TokenOf(id), Label: e.label()},
 			Invite: e.secret()})
 	} else {
@@ -257,7 +257,7 @@ func (e *episode) bot() {
 	case e.oneIn(2):
 		e.postTwice(e.secret())
 	default:
-		e.asAdmin(chat.SetBotToken{Name: name, Hash: pick(e.crowd, e.secret(), e.secret(), chat.InviteHash{})})
+		e.asAdmin(chat.SetBotToken{Name: name, Hash: pick(e.fuzzer, e.secret(), e.secret(), chat.InviteHash{})})
 	}
 }
 
@@ -269,7 +269,7 @@ func (e *episode) hook() {
 		e.postTwice(e.secret())
 	default:
 		id := p.Account.UID
-		e.oneOf(pick(e.crowd, e.owner(), e.administrator()), chat.RevokeHook{ID: id}, chat.TakeHook{ID: id},
+		e.oneOf(pick(e.fuzzer, e.owner(), e.administrator()), chat.RevokeHook{ID: id}, chat.TakeHook{ID: id},
 			chat.TakeHook{ID: id, Hash: e.secret()})
 	}
 }

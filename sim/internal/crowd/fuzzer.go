@@ -68,25 +68,25 @@ type Order struct {
 func TokenOf(id chat.DeviceID) chat.Token { return chat.Token(append(id[:], id[:]...)) }
 
 // fuzzer generates rounds of commands and queries for a few users.
-type crowd struct {
+type fuzzer struct {
 	cluster Cluster
 	model   *chatmodel.Model
 	upTo    func(n int) int // returns a random number in [0, n)
 
-	names   []string
-	feeds   map[string]*feed // by user name; never iterated, to keep runs deterministic
-	untold  []int            // indexes of the stories that have not run yet
-	orders  []Order          // commands for the next round
-	queries []Order
-	serial  uint64 // counter that makes texts, devices and feeds unique
-	left    int    // number of commands left to send
-	memory  memory
+	names        []string
+	feeds        map[string]*feed // by user name; never iterated, to keep runs deterministic
+	unrunStories []int            // indexes of the stories that have not run yet
+	orders       []Order          // commands for the next round
+	queries      []Order
+	serial       uint64 // counter that makes texts, devices and feeds unique
+	budget       int    // number of commands left to send
+	history      callHistory
 
-	conversational     bool // also fuzz threads, reactions, group DMs and guests
-	untoldConversation []int
-	erasing            bool // also fuzz erasure
-	untoldErasure      []int
-	all                bool // also use allRulesMoves
+	conversational    bool // also fuzz threads, reactions, group DMs and guests
+	unrunConversation []int
+	erasing           bool // also fuzz erasure
+	unrunErasure      []int
+	allRules          bool // also use allRulesMoves
 }
 
 // Interests selects the rules on which the fuzzer spends most of its commands.
@@ -99,44 +99,44 @@ type Interests struct {
 
 // Run runs the fuzzer for approximately the given number of commands.
 func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands int, in Interests) {
-	c := &crowd{cluster: cluster, model: model, upTo: upTo, left: commands, conversational: in.Conversation ||
+	c := &fuzzer{cluster: cluster, model: model, upTo: upTo, budget: commands, conversational: in.Conversation ||
 		in.Erasure || in.All, erasing: in.Erasure, feeds: map[string]*feed{}}
 	c.turn("chat", 0)
-	if c.all = in.All; c.all {
-		c.require(pick(c, chat.Rooms, chat.Teams, chat.Upkeep, chat.NewestLevel))
+	if c.allRules = in.All; c.allRules {
+		c.requireLevel(pick(c, chat.Rooms, chat.Teams, chat.Upkeep, chat.NewestLevel))
 	}
-	c.gather()
+	c.setUp()
 	upgradeAt := commands - c.upTo(400)
-	for n := 1; c.left > 0 && !cluster.Over(); n++ {
-		c.left--
+	for n := 1; c.budget > 0 && !cluster.Over(); n++ {
+		c.budget--
 		if c.turn("logins", n) {
-			c.enterAll()
+			c.signInAll()
 		}
 		switch {
 		case !c.turn("chat", n):
-		case c.left < upgradeAt && model.Level() < chat.NewestLevel:
+		case c.budget < upgradeAt && model.Level() < chat.NewestLevel:
 			c.cleanUp()
-		case c.all && model.Level() >= chat.Teams && !c.oneIn(4):
-			pick(c, c.furtherMoves()...)(c.somebody())
-			c.mingle(4)
+		case c.allRules && model.Level() >= chat.Teams && !c.oneIn(4):
+			pick(c, c.allRulesMoves()...)(c.somebody())
+			c.randomRound(4)
 		case in.Later && c.oneIn(4):
-			c.useLater(c.somebody())
-		case c.erases() && c.oneIn(3):
-			c.tellErasureStory()
-		case c.converses() && c.oneIn(2):
-			c.tellConversationStory()
+			c.useScheduling(c.somebody())
+		case c.fuzzesErasure() && c.oneIn(3):
+			c.runErasureStory()
+		case c.fuzzesThreads() && c.oneIn(2):
+			c.runConversationStory()
 		case c.oneIn(2):
-			c.tellStory()
+			c.runStory()
 		default:
-			c.mingle(5 + c.upTo(10))
+			c.randomRound(5 + c.upTo(10))
 		}
 		if cluster.Recalls() && c.turn("old values", n) {
-			c.showOldValues()
-			c.showOldValues()
+			c.replayOldCall()
+			c.replayOldCall()
 		}
 	}
-	if c.all && c.turn("email", 0) {
-		c.tellEmailStory()
+	if c.allRules && c.turn("email", 0) {
+		c.runEmailStory()
 	}
 	c.turn("end of chat", 0)
 	c.commit()
@@ -144,22 +144,22 @@ func Run(cluster Cluster, model *chatmodel.Model, upTo func(n int) int, commands
 		c.acknowledge(name)
 	}
 	cluster.Settle()
-	c.restartAndLook()
+	c.restartAndRead()
 }
 
 // allRulesMoves returns the moves that are used only with Interests.All. Each takes a user's name. Add the move for a
 // new command here, so that generated plans keep their traces.
-func (c *crowd) furtherMoves() []func(name string) {
+func (c *fuzzer) allRulesMoves() []func(name string) {
 	return []func(string){
 		c.endDevices, c.resetPassword, c.manageRoom, c.manageAccount, c.eraseUser, c.reachLimits, c.moderate,
 		c.signInOften, c.addGuest,
-		c.changeSubscription, c.chooseNotifications, c.answerAlert,
+		c.changeSubscription, c.chooseNotifications, c.actOnAlert,
 		c.useOptions, c.useOptions,
 		c.useUserGroups, c.useUserGroups,
-		c.askForEmoji,
+		c.tryCustomEmoji,
 		c.arrangeSidebar,
-		c.useLater, c.useLater, c.useLater,
-		c.useHook, c.useBot, c.depart, c.cleanUpReaders,
+		c.useScheduling, c.useScheduling, c.useScheduling,
+		c.useHook, c.useBot, c.offboardUser, c.cleanUpReaders,
 		c.importAccounts, c.importConversation, c.importConversation, c.ageImports, c.restoreRoom,
 	}
 }
@@ -167,26 +167,26 @@ func (c *crowd) furtherMoves() []func(name string) {
 // requireLevel requests a feature level. A leader raises the level at most once a second, and until then immediately
 // rejects commands that need it. With one server no time passes meanwhile, so without waiting the fuzzer could spend
 // all its commands on rejections.
-func (c *crowd) require(level uint8) {
+func (c *fuzzer) requireLevel(level uint8) {
 	c.order(Order{Query: replica.Require{Level: level}})
 	c.commit()
-	for waits := 0; c.all && c.model.Level() < level && waits < 100; waits++ {
+	for waits := 0; c.allRules && c.model.Level() < level && waits < 100; waits++ {
 		c.cluster.Wait(func() bool { return c.model.Level() >= level })
 	}
 }
 
 // operate adds an operator's command to the round, and commits the round.
-func (c *crowd) operate(cmd chat.Command) {
+func (c *fuzzer) operate(cmd chat.Command) {
 	c.order(Order{Query: replica.Operate{Command: cmd}})
 	c.commit()
 }
 
 // setUp signs up the users, some with easily confused names, and chooses random settings. One account may already exist
 // from earlier in the run.
-func (c *crowd) gather() {
+func (c *fuzzer) setUp() {
 	c.names = []string{"Ann", "bob", "bob.", "Z-z_", pick(c, "u0", "u1", "e")}[:3+c.upTo(3)]
 	c.operate(chat.Set{Name: "registration", Value: "open"})
-	c.enterAll()
+	c.signInAll()
 	c.set("max-body", "600", "send-burst", "1000", "send-rate", pick(c, "0", "1000"), "max-devices",
 		pick(c, "2", "3", "16"),
 		"max-queue", pick(c, "9", "20", "41", "10000", "10000"), "page-messages", pick(c, "4", "500"), "page-accounts",
@@ -198,16 +198,16 @@ func (c *crowd) gather() {
 	}
 }
 
-func (c *crowd) oneIn(n int) bool { return c.upTo(n) == 0 }
+func (c *fuzzer) oneIn(n int) bool { return c.upTo(n) == 0 }
 
-func pick[T any](c *crowd, list ...T) T { return list[c.upTo(len(list))] }
+func pick[T any](c *fuzzer, list ...T) T { return list[c.upTo(len(list))] }
 
-func (c *crowd) next() uint64 { c.serial++; return c.serial }
+func (c *fuzzer) next() uint64 { c.serial++; return c.serial }
 
-func (c *crowd) account(name string) *chatmodel.Account { return c.model.Named(name, chatmodel.Now) }
+func (c *fuzzer) account(name string) *chatmodel.Account { return c.model.Named(name, chatmodel.Now) }
 
 // device returns a random device with which the user may read, or nil.
-func (c *crowd) device(name string) *chatmodel.Device {
+func (c *fuzzer) device(name string) *chatmodel.Device {
 	a := c.account(name)
 	if a == nil || len(a.Devices) == 0 {
 		return nil
@@ -222,21 +222,21 @@ func (c *crowd) device(name string) *chatmodel.Device {
 }
 
 // newDeviceID returns a device ID that no server knows.
-func (c *crowd) stranger() (id chat.DeviceID) {
+func (c *fuzzer) newDeviceID() (id chat.DeviceID) {
 	binary.BigEndian.PutUint64(id[:], c.next())
 	id[0] = byte(c.upTo(256))
 	return id
 }
 
-func (c *crowd) label() string { return fmt.Sprint("crowd.", c.next()) }
+func (c *fuzzer) label() string { return fmt.Sprint("crowd.", c.next()) }
 
 // signInAll tries to give every user an account and a device. It sometimes resumes suspended users and promotes guests,
 // so that neither state lasts long.
-func (c *crowd) enterAll() {
+func (c *fuzzer) signInAll() {
 	for _, name := range c.names {
 		switch a := c.account(name); {
 		case a == nil:
-			c.signup(c.spell(name), chat.InviteHash{})
+			c.signup(c.varyCase(name), chat.InviteHash{})
 		case a.Suspended && c.oneIn(2):
 			c.operate(chat.Resume{Name: name})
 		case a.Guest() && c.oneIn(3):
@@ -248,29 +248,29 @@ func (c *crowd) enterAll() {
 	c.commit()
 }
 
-func (c *crowd) signup(name string, invite chat.InviteHash) {
-	id := c.stranger()
+func (c *fuzzer) signup(name string, invite chat.InviteHash) {
+	id := c.newDeviceID()
 	c.order(Order{Device: id, Command: chat.Signup{Name: name, Token: TokenOf(id), Label: c.label()}, Invite: invite})
 }
 
 // login adds a Login to the round, on a new device or on one that the account already has.
-func (c *crowd) login(name string, takeover bool) {
-	id := c.stranger()
+func (c *fuzzer) login(name string, takeover bool) {
+	id := c.newDeviceID()
 	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(3) {
 		id = pick(c, a.Devices...).ID
 	}
 	c.order(Order{
-		Device: id, Command: chat.Login{Name: c.spell(name), Token: TokenOf(id), Label: c.label(), Takeover: takeover},
+		Device: id, Command: chat.Login{Name: c.varyCase(name), Token: TokenOf(id), Label: c.label(), Takeover: takeover},
 	})
 }
 
-func (c *crowd) order(o Order) {
+func (c *fuzzer) order(o Order) {
 	c.orders = append(c.orders, o)
-	c.left--
+	c.budget--
 }
 
 // do adds a user's commands to the next round. It does nothing if the user has no usable device.
-func (c *crowd) do(name string, commands ...chat.Command) {
+func (c *fuzzer) do(name string, commands ...chat.Command) {
 	if d := c.device(name); d != nil {
 		for _, cmd := range commands {
 			c.order(Order{Device: d.ID, Command: cmd})
@@ -279,7 +279,7 @@ func (c *crowd) do(name string, commands ...chat.Command) {
 }
 
 // reader returns one of a user's devices, which is occasionally a fenced one, or nil.
-func (c *crowd) reader(name string) *chatmodel.Device {
+func (c *fuzzer) reader(name string) *chatmodel.Device {
 	if a := c.account(name); a != nil && len(a.Devices) > 0 && c.oneIn(16) {
 		return pick(c, a.Devices...)
 	}
@@ -287,7 +287,7 @@ func (c *crowd) reader(name string) *chatmodel.Device {
 }
 
 // ask adds a user's queries to the next round.
-func (c *crowd) ask(name string, queries ...replica.Query) {
+func (c *fuzzer) ask(name string, queries ...replica.Query) {
 	d := c.reader(name)
 	for _, q := range queries {
 		if d != nil {
@@ -297,7 +297,7 @@ func (c *crowd) ask(name string, queries ...replica.Query) {
 }
 
 // commit sends the round's commands and queries, and starts a new round.
-func (c *crowd) commit() {
+func (c *fuzzer) commit() {
 	if len(c.orders)+len(c.queries) > 0 && !c.cluster.Over() {
 		c.remember(c.orders, c.queries)
 		c.cluster.Commit(c.orders, c.upTo(12), c.queries)
@@ -307,7 +307,7 @@ func (c *crowd) commit() {
 }
 
 // administrator returns the first user's name, after making that user an administrator if necessary.
-func (c *crowd) administrator() string {
+func (c *fuzzer) administrator() string {
 	if a := c.account(c.names[0]); a != nil && !a.Admin() {
 		c.operate(chat.SetRole{Name: a.Name, Admin: true})
 	}
@@ -315,7 +315,7 @@ func (c *crowd) administrator() string {
 }
 
 // set changes settings as the administrator. Its arguments alternate between names and values.
-func (c *crowd) set(pairs ...string) {
+func (c *fuzzer) set(pairs ...string) {
 	for i := 0; i < len(pairs); i += 2 {
 		c.do(c.administrator(), chat.Set{Name: pairs[i], Value: pairs[i+1]})
 	}
@@ -330,9 +330,9 @@ type feed struct {
 }
 
 // attach reopens a user's feed a few events back. A quarter of the feeds act as old clients that don't support rooms.
-func (c *crowd) attach(name string) { c.attachBack(name, uint64(8+c.upTo(16))) }
+func (c *fuzzer) attach(name string) { c.attachBack(name, uint64(8+c.upTo(16))) }
 
-func (c *crowd) attachBack(name string, events uint64) {
+func (c *fuzzer) attachBack(name string, events uint64) {
 	d := c.reader(name)
 	if d == nil {
 		return
@@ -359,7 +359,7 @@ func (c *crowd) attachBack(name string, events uint64) {
 }
 
 // acknowledge acknowledges all or part of a user's feed, and some direct messages.
-func (c *crowd) acknowledge(name string) {
+func (c *fuzzer) acknowledge(name string) {
 	f := c.feeds[name]
 	if f == nil || !f.device.MayRead(chatmodel.Now) {
 		c.attach(name)
@@ -379,7 +379,7 @@ func (c *crowd) acknowledge(name string) {
 }
 
 // drain has users acknowledge their feeds, so that there is space for a story's events.
-func (c *crowd) drain(names ...string) {
+func (c *fuzzer) drain(names ...string) {
 	for _, name := range names {
 		if a := c.account(name); a != nil && a.Waiting() > 2 {
 			c.attach(name)

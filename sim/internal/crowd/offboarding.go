@@ -8,8 +8,8 @@ import (
 
 // offboardUser gives a user a room, a webhook and a bot. The user is then suspended or offboarded, and others take
 // over.
-func (c *crowd) depart(string) {
-	name, other := c.two()
+func (c *fuzzer) offboardUser(string) {
+	name, other := c.twoUsers()
 	a := c.account(name)
 	v := c.newRoom(name, !c.oneIn(3), pick(c, other, c.somebody()))
 	token := c.newToken()
@@ -28,15 +28,15 @@ func (c *crowd) depart(string) {
 		c.order(Order{Query: replica.Post{Hash: botToken, Key: chat.PostKey{byte(c.next()), 0, 3}, Command: parting}})
 		c.commit()
 	}
-	c.ask(c.somebody(), replica.ListBelongings{Name: name, To: other}, replica.ListBelongings{Name: c.whom()})
-	c.do(name, chat.Offboard{Name: pick(c, name, c.whom()), UID: a.UID})
+	c.ask(c.somebody(), replica.ListBelongings{Name: name, To: other}, replica.ListBelongings{Name: c.anyName()})
+	c.do(name, chat.Offboard{Name: pick(c, name, c.anyName()), UID: a.UID})
 	if c.oneIn(3) {
 		c.operate(pick[chat.Command](c, chat.Suspend{Name: name},
 			chat.DeleteUser{Name: name, UID: a.UID, Date: int64(c.next())}))
 	}
 	for range 2 {
 		c.administer(other,
-			chat.Offboard{Name: name, UID: a.UID, To: pick(c, other, other, other, c.whom(), "robo", ""),
+			chat.Offboard{Name: name, UID: a.UID, To: pick(c, other, other, other, c.anyName(), "robo", ""),
 				EndHooks: c.oneIn(6), KeepTokens: c.oneIn(3), ArchiveRooms: c.oneIn(4)})
 		c.postTwice(token)
 		c.ask(other, replica.ListBelongings{Name: name, To: other}, replica.ListMembers{Room: in}, replica.ListHooks{},
@@ -54,8 +54,8 @@ func (c *crowd) depart(string) {
 
 // cleanUpReaders cleans up the rooms of a user who has a private room and a group DM in which the other members only
 // read.
-func (c *crowd) cleanUpReaders(third string) {
-	name, reader := c.two()
+func (c *fuzzer) cleanUpReaders(third string) {
+	name, reader := c.twoUsers()
 	if v := c.newRoom(name, true, reader); v != nil {
 		c.do(name, chat.Send{To: v.Name, Body: c.text()}, chat.Send{To: reader + "," + third, Body: c.text()})
 	}
