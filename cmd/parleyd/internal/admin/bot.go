@@ -25,7 +25,7 @@ type botFlags struct {
 	json bool
 }
 
-// BotCommand returns parleyd bot.
+// BotCommand returns the parleyd bot command.
 func BotCommand(io cli.Stdio) *cobra.Command {
 	f := &botFlags{io: io}
 	bot := &cobra.Command{
@@ -98,7 +98,7 @@ func (f *botFlags) set(cmd *cobra.Command, args []string) error {
 	return err
 }
 
-// change has a command decided. It prints the bot's new token, or without one the line done.
+// submit sends cmd to the cluster. It then prints the bot's new token, or the message done if there is no token.
 func (f *botFlags) change(ctx context.Context, cmd chat.Command, name, token, done string) error {
 	did, err := cli.OperateFor(ctx, f.data, cmd)
 	switch {
@@ -155,7 +155,7 @@ func (f *botFlags) list(ctx context.Context, _ string) error {
 	return err
 }
 
-// botTable has one line for each bot, as scripts expect, unless it is to have details.
+// botTable formats bots as a table. Without details, it has exactly one line per bot, which scripts rely on.
 func botTable(bots []chat.Account, details bool) string {
 	var table strings.Builder
 	t := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
@@ -170,7 +170,7 @@ func botTable(bots []chat.Account, details bool) string {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n",
 			a.Name, overview.Role(a), overview.State(a), token, a.Devices, a.Queued, holder)
 	}
-	_ = t.Flush() // it writes to memory
+	_ = t.Flush() // writing to memory can't fail
 	lines := strings.Split(table.String(), "\n")
 	for i := 0; details && i < len(bots); i++ {
 		for _, detail := range overview.BotDetails(bots[i]) {

@@ -20,8 +20,9 @@ import (
 	"parley/realnet/wire"
 )
 
-// Each command that erases first asks the cluster what would go, and says so. The answer also has the id of the room or
-// the account, so the command spares one that takes the name while a person reads the question.
+// Each erasing command first asks the cluster for a preview of what would be erased, and shows it. The preview includes
+// the ID of the room or account, so the command can't erase a different one that takes over the name while the operator
+// reads the prompt.
 
 const confirmUsage = "confirm by repeating the `NAME` instead of being prompted"
 
@@ -73,7 +74,8 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 	} else if err != nil {
 		return err
 	}
-	p.Messages = max(p.Messages, did.Discarded) // people may have written since; a repeated command counts none
+	// Users may have posted since the preview, but a retried command reports zero messages, so take the larger count.
+	p.Messages = max(p.Messages, did.Discarded)
 	tellPurge(io, f.data)
 	if f.json {
 		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "room": p.Name, "id": p.Room,
@@ -83,7 +85,7 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 	return err
 }
 
-// erase is user delete --erase.
+// erase implements parleyd user delete --erase.
 func (f *userFlags) erase(ctx context.Context, name string) error {
 	p, err := preview(ctx, f.data,
 		replica.PreviewErasure{Kind: replica.PreviewAccount, Name: strings.ToValidUTF8(name, "?"), Deleted: f.deleted})
@@ -96,7 +98,8 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 		return err
 	}
 	if !p.Deleted {
-		if account, _ := f.find(ctx, p.Name); account.Recreated != 0 { // it is only a note
+		// The error is ignored, because the lookup only adds a note.
+		if account, _ := f.find(ctx, p.Name); account.Recreated != 0 {
 			f.tellNamesake(p.Name, account.Recreated)
 		}
 	}
@@ -104,7 +107,8 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 		f.tell(f.consequences(ctx, p.Name, departure.Erasure))
 	}
 	confirmation := p.Name
-	if f.deleted { // a script that runs twice would meet an earlier bearer of the name
+	// Require the ID too, because a script that ran twice would otherwise erase an earlier account with the same name.
+	if f.deleted {
 		confirmation = fmt.Sprintf("%s:%d", p.Name, p.UID)
 	}
 	isName := func(typed string) bool { return strings.EqualFold(typed, confirmation) }
@@ -118,8 +122,8 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	return f.report(nil, p.Name, "is deleted, and what it wrote is erased")
 }
 
-// confirmName says what will be erased, and fails unless it gets the name again: from a person, or as
-// given with --confirm.
+// confirmName prints warning and requires the operator to repeat the name, either at a prompt or with --confirm
+// (given). It returns an error if the name doesn't match.
 func confirmName(ctx context.Context, io cli.Stdio, warning, name, given string, isName func(string) bool) error {
 	fmt.Fprintln(io.Err, warning)
 	remedy := "--confirm " + shell.Word(name) + " does it without a question"
@@ -153,8 +157,8 @@ func preview(ctx context.Context, data string, q replica.PreviewErasure) (p chat
 
 const listRoomsRemedy = "parleyd room list shows all rooms"
 
-// previewRoom is preview for a room as a person has named it. The cluster goes by an id alone, so a
-// mistyped one is caught here.
+// previewRoom is previewErasure for a room name that the operator typed. If the argument includes an ID, the cluster
+// ignores the name, so this function checks that both match to catch a mistyped ID.
 func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (chat.Preview, error) {
 	q.Name = roomArgument(q.Name)
 	p, err := preview(ctx, data, q)
@@ -163,7 +167,7 @@ func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (ch
 		cli.RefusalOf(err) != chat.NoSuchRoom {
 		return p, err
 	}
-	rooms, _ := realnet.ReadRooms(ctx, data) // only for the remedy
+	rooms, _ := realnet.ReadRooms(ctx, data) // used only to improve the hint
 	if r, ok := overview.FindRoom(rooms, q.Name); ok && r.Archived {
 		return p, cli.Fail(cli.ExitNo,
 			fmt.Errorf("%s, so its name alone does not tell which room is meant", whyInactive(r)),
@@ -172,13 +176,13 @@ func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (ch
 	return p, cli.Fail(cli.ExitNo, fmt.Errorf("there is no room %.40q", q.Name), listRoomsRemedy)
 }
 
-// roomArgument gives a room's name as the cluster spells it. People may leave out the #, at which a shell
-// begins a comment.
+// normalizeRoomArg converts a room argument to the cluster's spelling. The # is optional, because it starts a comment
+// in a shell.
 func roomArgument(typed string) string {
 	return wire.NormalRoomName("#" + strings.TrimPrefix(strings.ToValidUTF8(typed, "?"), "#"))
 }
 
-// erase gives a command that was confirmed.
+// submitErasure records and submits an erasing command that the operator has confirmed.
 func erase(ctx context.Context, data, record string, cmd chat.Command) (chat.Result, error) {
 	if err := recordCall(ctx, record, data, transcribe.Command(cmd)); err != nil {
 		return chat.Result{}, err

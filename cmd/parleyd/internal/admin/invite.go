@@ -24,7 +24,7 @@ type inviteFlags struct {
 	admin, guest, noCode bool
 }
 
-// InviteCommand returns parleyd invite.
+// InviteCommand returns the parleyd invite command.
 func InviteCommand(io cli.Stdio) *cobra.Command {
 	f := inviteFlags{life: realnet.Lifetime(7 * 24 * time.Hour)}
 	cmd := &cobra.Command{
@@ -96,7 +96,7 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 	return err
 }
 
-// send emails an invite.
+// sendEmail sends a single-use invite to the address given with --email.
 func (f *inviteFlags) send(ctx context.Context, io cli.Stdio) error {
 	address, err := parseEmail("--email", f.email)
 	switch {
@@ -193,7 +193,8 @@ func revokeInvite(ctx context.Context, data, name string) ([]chat.OpenInvite, er
 	return meant, nil
 }
 
-// printInvites prints a line for each invite behind a prefix, or one JSON object that has them under a key.
+// printInvites prints one line per invite, starting with prefix. With asJSON, it prints one object that lists the
+// invites under key.
 func printInvites(io cli.Stdio, open []chat.OpenInvite, asJSON bool, key, prefix string) error {
 	list := []invites.Listed{}
 	lines := ""
@@ -208,8 +209,8 @@ func printInvites(io cli.Stdio, open []chat.OpenInvite, asJSON bool, key, prefix
 	return err
 }
 
-// inviteText is an invitation in the form to pass on: a link, if a server with a known key has a page for
-// other machines.
+// inviteText formats an invitation for sharing. The result is an HTTPS link if the invitation has a code and a server
+// with a known key serves the web app over HTTPS.
 func inviteText(ctx context.Context, keys realnet.ClusterKeys, in realnet.Invitation) string {
 	public := cli.Invitation(keys, in.Code)
 	if in.Code == nil {

@@ -25,7 +25,7 @@ type mailFlags struct {
 	json bool
 }
 
-// MailCommand returns parleyd mail.
+// MailCommand returns the parleyd mail command.
 func MailCommand(io cli.Stdio) *cobra.Command {
 	f := &mailFlags{io: io}
 	mail := &cobra.Command{
@@ -143,7 +143,8 @@ func (f *mailFlags) printTest(results []mailTestResult) error {
 func (f *mailFlags) off(ctx context.Context) error {
 	relay, _, err := cli.AskMail(ctx, f.data, &wire.MailRequest{})
 	if relay.IsOn() {
-		err = f.store(ctx, chat.MailRelay{NoResets: relay.NoResets}) // turning email on again must not enable resets
+		// Keep NoResets, so that turning email on again doesn't re-enable password resets.
+		err = f.store(ctx, chat.MailRelay{NoResets: relay.NoResets})
 	}
 	if err != nil {
 		return err

@@ -85,7 +85,7 @@ func (f *mailSetFlags) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Everything else can be changed while the relay is down.
+	// Contact the relay only if the connection settings change, so that other settings can be changed while it is down.
 	changesConnection := next.Server != old.Server || next.Options != old.Options || next.From != old.From
 	if changesConnection || password != "" {
 		if err := f.checkRelay(ctx, next, password); err != nil {
@@ -100,7 +100,8 @@ func (f *mailSetFlags) run(ctx context.Context) error {
 	if old.IsOn() && next.Server != old.Server && mailconfig.OptionsOf(next).User != "" {
 		fmt.Fprintf(f.io.Err, "Until you update them, other servers send their old password to %s.\n", next.Server)
 	}
-	if password != "" { // last, because a failed command must keep the old password
+	// Store the password last, because a failed command must keep the old one.
+	if password != "" {
 		if err := setup.ReplaceFile(filepath.Join(f.data, mailconfig.PasswordFile), []byte(password+"\n")); err != nil {
 			return fmt.Errorf("the relay is set, but this server has not stored the password: %w", err)
 		}
@@ -146,7 +147,7 @@ func (f *mailSetFlags) parseValues() (err error) {
 	return err
 }
 
-// change applies the flags that were passed to the old configuration.
+// applyFlags returns the old configuration updated with the flags that were passed.
 func (f *mailSetFlags) change(ctx context.Context, old chat.MailRelay) (chat.MailRelay, error) {
 	next := old
 	o := mailconfig.OptionsOf(old)
@@ -181,8 +182,8 @@ func (f *mailSetFlags) change(ctx context.Context, old chat.MailRelay) (chat.Mai
 	return next, nil
 }
 
-// readPassword returns "" if the stored password stays. A new relay or user needs the password again, so that a typo
-// doesn't send the stored password to the wrong host.
+// readPassword returns the new SMTP password, or "" to keep the stored one. A new relay or user requires the password
+// again, so that a typo doesn't send the stored password to the wrong host.
 func (f *mailSetFlags) readPassword(ctx context.Context, old, next chat.MailRelay, isExternal bool) (string, error) {
 	user := mailconfig.OptionsOf(next).User
 	isNewLogin := user != "" && (next.Server != old.Server || user != mailconfig.OptionsOf(old).User)

@@ -19,7 +19,7 @@ import (
 	"parley/realnet/web"
 )
 
-// MembersCommand returns parleyd members.
+// MembersCommand returns the parleyd members command.
 func MembersCommand(io cli.Stdio) *cobra.Command {
 	var data string
 	var asJSON bool
@@ -57,7 +57,7 @@ copy of every attachment.`,
 	return cmd
 }
 
-// LeadCommand returns parleyd lead.
+// LeadCommand returns the parleyd lead command.
 func LeadCommand(io cli.Stdio) *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
@@ -79,17 +79,20 @@ func LeadCommand(io cli.Stdio) *cobra.Command {
 	return cmd
 }
 
-// filesWithin is how long a removal waits for files while nothing changes.
+// fileCopyTimeout is how long a removal waits for attachments to be replicated without seeing any progress.
 const filesWithin = 30 * time.Second
 
-// waitsForFiles matches the leader's reasons for a change that is only early.
+// waitingForFilesPattern matches the leader's reasons for rejecting a membership change until attachments have been
+// replicated.
 var waitsForFiles = regexp.MustCompile(`must have all files first|folder of files`)
 
-// removeMembers repeats a removal that waits for files, as long as the servers get some.
+// removeMembers removes servers from the cluster. If the removal has to wait for attachments, it retries for as long as
+// replication makes progress.
 func removeMembers(ctx context.Context, io cli.Stdio, data string, names []string) (*raft.Members, error) {
 	var why string
 	for changed := time.Now(); ; {
-		left, err := changeMembers(ctx, data, replica.Remove, names) // a refusal takes two seconds
+		// A rejection takes two seconds, so this loop needs no delay of its own.
+		left, err := changeMembers(ctx, data, replica.Remove, names)
 		refused, is := errors.AsType[*realnet.ChangeRefused](err)
 		switch {
 		case !is || !waitsForFiles.MatchString(refused.Why):
@@ -126,7 +129,8 @@ func changeMembers(
 	return members, err
 }
 
-// askToChange is cli.AskServer for a change of members, which people try when servers are gone.
+// requestMemberChange is cli.AskServer with hints for a membership change, which operators often attempt while servers
+// are down.
 func askToChange(ctx context.Context, data string, call func(context.Context) error) error {
 	if data == "" {
 		return cli.ErrNoData
@@ -146,7 +150,7 @@ func askToChange(ctx context.Context, data string, call func(context.Context) er
 	}
 }
 
-// dnsAdvice has a line for each of the servers that DNS records lead browsers to.
+// dnsAdvice returns a line of advice for each of the given servers that has DNS records to delete.
 func dnsAdvice(data string, servers []string) (lines string) {
 	for _, server := range servers {
 		if advice := web.DNSAdvice(data, server); advice != "" {

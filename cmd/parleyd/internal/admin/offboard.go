@@ -62,7 +62,8 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	} else if err != nil {
 		return err
 	}
-	after, _ := f.belongings(ctx, cmd.Name) // it is done all the same
+	// The error is ignored, because the offboarding has already succeeded.
+	after, _ := f.belongings(ctx, cmd.Name)
 	err = f.printDeparture(listed, did.Discarded, cmd.Name+" is offboarded")
 	f.tell(append(departure.ToDo(before, after, cmd, f.command), notes...))
 	f.tell(f.warningRoomNotes(ctx, before))
@@ -75,7 +76,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	return err
 }
 
-// dryPlan gives the plan for standard output.
+// dryRunPlan returns the lines that --dry-run prints. Piped output keeps a stable format for scripts.
 func (f *userFlags) dryPlan(b *chat.Belongings, cmd chat.Offboard) []string {
 	if cli.OnScreen(f.io) {
 		return append(departure.Plan(b, cmd), departure.HoldNotes(b, cmd)...)
@@ -90,7 +91,7 @@ func (f *userFlags) waysBack(ctx context.Context, b *chat.Belongings) departure.
 	if err != nil {
 		return departure.WaysBack{Unknown: true}
 	}
-	settings, _ := cli.ReadSettings(ctx, f.data) // only for a note
+	settings, _ := cli.ReadSettings(ctx, f.data) // optional: used only for a note
 	return departure.FindWaysBack(b, open, settings)
 }
 
@@ -104,7 +105,8 @@ func (f *userFlags) endInvites(ctx context.Context, list []chat.OpenInvite) erro
 	return nil
 }
 
-// warningRoomNotes is for an account that loses its role. An operator can take nobody out of a room.
+// warningRoomNotes warns that a demoted administrator stays in the private room for warnings, as happens below feature
+// level Continuity. The operator can't remove anyone from a room.
 func (f *userFlags) warningRoomNotes(ctx context.Context, b *chat.Belongings) []string {
 	if !b.Admin || status.AskOwn(ctx, f.data).GetLevel() >= uint32(chat.Continuity) {
 		return nil
@@ -121,7 +123,7 @@ func (f *userFlags) printDeparture(listed departure.Listed, held uint64, text st
 	return err
 }
 
-// checkHandover looks at who is to take over, before anybody is asked.
+// checkHandover validates the account that is to take over, before the operator is asked to confirm.
 func (f *userFlags) checkHandover(ctx context.Context, cmd chat.Offboard) error {
 	if cmd.To == "" {
 		return nil
@@ -152,8 +154,8 @@ func (f *userFlags) belongings(ctx context.Context, name string) (*chat.Belongin
 	return b, cli.ExplainCallError(ctx, f.data, err)
 }
 
-// consequences is asked before a change. Without an answer, as from an older server, it says nothing: the change must
-// not depend on it.
+// consequenceNotes describes the side effects of a change, and must be called before the change is made. It returns nil
+// if the query fails, as it does on an older server, because the change must not depend on it.
 func (f *userFlags) consequences(ctx context.Context, name string, change departure.Change) []string {
 	b := f.tryBelongings(ctx, name)
 	if b == nil {
@@ -166,7 +168,7 @@ func (f *userFlags) consequences(ctx context.Context, name string, change depart
 	return append(notes, f.waysBack(ctx, b).Notes(b.Name, false, f.command)...)
 }
 
-// tryBelongings gives nil if no answer comes soon.
+// tryReadBelongings returns what an account owns, or nil if the query fails or times out.
 func (f *userFlags) tryBelongings(ctx context.Context, name string) *chat.Belongings {
 	ctx, stop := context.WithTimeout(ctx, departure.AskWithin)
 	defer stop()
@@ -174,7 +176,7 @@ func (f *userFlags) tryBelongings(ctx context.Context, name string) *chat.Belong
 	return b
 }
 
-// change gives a command, and says what is now true of the account and of its belongings.
+// applyChange submits cmd, then prints the account's new state and the effects on what it owns.
 func (f *userFlags) change(ctx context.Context, cmd chat.Command, change departure.Change, name, state string) error {
 	notes := f.consequences(ctx, name, change)
 	err := f.report(cli.Operate(ctx, f.data, cmd), name, state)
@@ -194,8 +196,8 @@ func (f *userFlags) tell(lines []string) {
 	}
 }
 
-// confirmYes asks before something that is hard to undo, unless yes is set. The error calls that inError, and the
-// question inPrompt.
+// confirmYes asks for confirmation of an action that is hard to undo, unless yes is set. inError and inPrompt name the
+// action in the error message and in the prompt.
 func confirmYes(ctx context.Context, io cli.Stdio, yes bool, inError, inPrompt string) error {
 	if yes {
 		return nil

@@ -17,13 +17,14 @@ import (
 
 const recordUsage = "record the change in a new `FILE` for parley check --join"
 
-// recordOperator is recordCall for a command that has only a name.
+// recordOperator calls recordCall for a command whose only argument is a name.
 func recordOperator(ctx context.Context, path, data, kind, name string) error {
 	return recordCall(ctx, path, data, lin.Event{Op: lin.OpAdmin, Kind: kind, Name: name})
 }
 
-// recordCall writes a history with one command of an operator, before that is given. The outcome stays open, as the
-// command may take effect after this process has ended: the judge finds its place.
+// recordCall implements --record. It writes a history file that contains one operator command, before the command is
+// submitted. The outcome is recorded as unknown, because the command may take effect after this process exits, so the
+// linearizability checker decides where it belongs.
 func recordCall(ctx context.Context, path, data string, call lin.Event) error {
 	if path == "" {
 		return nil
@@ -37,7 +38,7 @@ func recordCall(ctx context.Context, path, data string, call lin.Event) error {
 		return cli.ExplainDataError(data, err)
 	}
 	mode := os.O_WRONLY | os.O_CREATE | os.O_EXCL
-	if cli.IsPipe(path) { // such as /dev/stderr under kubectl exec
+	if cli.IsPipe(path) { // for example, /dev/stderr under kubectl exec
 		mode = os.O_WRONLY
 	}
 	f, err := os.OpenFile(path, mode, 0o600)

@@ -24,7 +24,7 @@ type retentionFlags struct {
 	yes, json              bool
 }
 
-// RetentionCommand returns parleyd retention.
+// RetentionCommand returns the parleyd retention command.
 func RetentionCommand(io cli.Stdio) *cobra.Command {
 	var f retentionFlags
 	cmd := &cobra.Command{
@@ -57,7 +57,9 @@ retry. It requires feature level 7.`,
 				return f.change(cmd.Context(), io, args[0], args[1])
 			case len(args) == 1 && meansRetention(args[0]):
 				return f.change(cmd.Context(), io, "", args[0])
-			case f.yes: // a script has lost its value, and would take the exit code for success
+			case f.yes:
+				// --yes without a value probably comes from a broken script, which would mistake exit code 0 for
+				// success.
 				return cli.Usage("--yes needs a retention to set: it is parleyd %s", cmd.Use)
 			case len(args) == 1:
 				return f.showRoom(cmd.Context(), io, args[0])
@@ -74,13 +76,15 @@ retry. It requires feature level 7.`,
 	return cmd
 }
 
-// meansRetention tells a single argument from a room. A room with such a name needs its #.
+// isRetentionValue reports whether a lone argument is a retention period rather than a room name. A room with such a
+// name must be written with its #.
 func meansRetention(arg string) bool {
 	return strings.ContainsAny(arg[:1], "0123456789+-") || strings.EqualFold(arg, setup.Off) ||
 		strings.EqualFold(arg, "cluster")
 }
 
-// clusterRetention asks for the preview of no retention, which reads no messages.
+// clusterRetention returns the cluster's retention period. It gets it by previewing "no retention", which is cheap
+// because it reads no messages.
 func (f *retentionFlags) clusterRetention(ctx context.Context) (seconds int64, err error) {
 	p, err := preview(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewRetention})
 	return p.Seconds, err
@@ -127,7 +131,8 @@ func (f *retentionFlags) showRoom(ctx context.Context, io cli.Stdio, room string
 	return f.print(io, p, p.Seconds, clusterSec)
 }
 
-// preview says what a retention would erase in a room, or with "" in the cluster.
+// preview reports what a retention period would erase in room, or in the whole cluster if room is "". It also returns
+// the cluster's current period.
 func (f *retentionFlags) preview(
 	ctx context.Context, room string, seconds int64,
 ) (p chat.Preview, clusterSec int64, err error) {
@@ -170,7 +175,7 @@ func (f *retentionFlags) change(ctx context.Context, io cli.Stdio, room, value s
 	return f.print(io, p, seconds, clusterSec)
 }
 
-// confirm asks unless there is nothing to warn of.
+// confirm prints warning and asks for confirmation. It does nothing if warning is empty.
 func (f *retentionFlags) confirm(ctx context.Context, io cli.Stdio, warning string) error {
 	if warning == "" {
 		return nil
@@ -191,7 +196,7 @@ func (f *retentionFlags) confirm(ctx context.Context, io cli.Stdio, warning stri
 	return err
 }
 
-// print gives the retention that the room or the cluster of a preview has now.
+// print shows the retention period of the room or cluster that p describes.
 func (f *retentionFlags) print(io cli.Stdio, p chat.Preview, seconds, clusterSec int64) error {
 	shown := map[string]any{"v": 1, "retention_sec": seconds, "erased": overview.PreviewOf(p)}
 	text := overview.RetentionIs(p.Name, seconds)

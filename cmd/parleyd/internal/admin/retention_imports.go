@@ -13,15 +13,16 @@ import (
 	"parley/realnet"
 )
 
-// importedAge is what the retentions in force mean for imported messages.
+// importedAge describes how the current retention periods apply to imported messages.
 type importedAge struct {
 	ByDate  bool   `json:"by_date"`
-	Staying uint64 `json:"staying"` // messages that are too old by their dates, and stay
+	Staying uint64 `json:"staying"` // imported messages that are kept although their original dates have expired
 }
 
 const agesByDate = "imported messages age by their own dates"
 
-// readImportedAge previews the cluster's retention, and that of each room with its own.
+// readImportedAge computes an importedAge by previewing the cluster's retention period and that of each room with its
+// own.
 func readImportedAge(ctx context.Context, data string, now time.Time) (age importedAge, err error) {
 	cluster, err := preview(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention})
 	if err != nil || cluster.ByDate {
@@ -40,7 +41,7 @@ func readImportedAge(ctx context.Context, data string, now time.Time) (age impor
 	for name, seconds := range retentions {
 		p, err := preview(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: name,
 			Seconds: seconds, DateMs: now.UnixMilli()})
-		if err != nil && cli.RefusalOf(err) != chat.NoSuchRoom { // a room may have been deleted meanwhile
+		if err != nil && cli.RefusalOf(err) != chat.NoSuchRoom { // the room may have just been deleted
 			return age, err
 		}
 		age.Staying += p.Imported
@@ -56,15 +57,14 @@ func (a importedAge) tell(io cli.Stdio) {
 	}
 }
 
-// TellImportedAge says what the retentions mean for imported messages. It is only a note, so it says nothing if it
-// cannot find out.
+// TellImportedAge prints a note on how retention applies to imported messages. It prints nothing if the query fails.
 func TellImportedAge(ctx context.Context, io cli.Stdio, data string) {
 	if age, err := readImportedAge(ctx, data, time.Now()); err == nil {
 		age.tell(io)
 	}
 }
 
-// ageImports is parleyd retention --imported.
+// setImportAging implements parleyd retention --imported.
 func (f *retentionFlags) ageImports(ctx context.Context, io cli.Stdio) error {
 	if f.imported != "by-date" && f.imported != "from-import" {
 		return cli.Usage("--imported is %.40q, want by-date or from-import", f.imported)
@@ -76,7 +76,8 @@ func (f *retentionFlags) ageImports(ctx context.Context, io cli.Stdio) error {
 		return err
 	}
 	var erased uint64
-	if byDate != before.ByDate { // a repeat would set the date anew, and could erase more without saying so
+	// Skip the command if nothing changes. Repeating it would reset the date and could erase more without a warning.
+	if byDate != before.ByDate {
 		cmd := chat.AgeImports{}
 		if byDate {
 			cmd.DateMs = now.UnixMilli()

@@ -18,7 +18,7 @@ type roomFlags struct {
 	deleted, abandoned, spam, yes, json bool
 }
 
-// RoomCommand returns parleyd room.
+// RoomCommand returns the parleyd room command.
 func RoomCommand(io cli.Stdio) *cobra.Command {
 	var f roomFlags
 	room := &cobra.Command{
@@ -59,7 +59,7 @@ You can run this command on any running server, and it is safe to retry. It requ
 	return room
 }
 
-// clean repeats the command until it has nothing left to do.
+// clean implements parleyd room clean. It repeats cmd until there is nothing left to archive.
 func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms) error {
 	if err := f.confirm(ctx, io); err != nil {
 		return err

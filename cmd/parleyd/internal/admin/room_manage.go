@@ -28,7 +28,7 @@ func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
 			}
 			var lines strings.Builder
 			for i, line := range overview.RoomLines(rooms) {
-				rooms[i].Owners = append([]string{}, rooms[i].Owners...) // JSON has no null for it
+				rooms[i].Owners = append([]string{}, rooms[i].Owners...) // encode as [] instead of null
 				fmt.Fprintln(&lines, line)
 			}
 			if f.json {
@@ -96,10 +96,11 @@ func whyInactive(r chat.RoomOverview) string {
 	return r.Name + cli.Either(r.Importing, " is still being imported", " is archived")
 }
 
-// manage gives a room an owner, or archives it if owner is empty.
+// manage makes owner the owner of a room, or archives the room if owner is empty.
 func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string) error {
 	room, err := f.find(ctx, name)
-	if room.Importing { // archiving it would succeed, and the end of the import would undo this
+	// Archiving a room during its import would succeed, but finishing the import would undo it.
+	if room.Importing {
 		return cli.Fail(cli.ExitNo, errors.New(whyInactive(room)),
 			"give this command again when the import has finished")
 	}

@@ -24,7 +24,7 @@ type setFlags struct {
 	json         bool
 }
 
-// SetCommand returns parleyd set.
+// SetCommand returns the parleyd set command.
 func SetCommand(io cli.Stdio) *cobra.Command {
 	var f setFlags
 	cmd := &cobra.Command{
@@ -132,7 +132,7 @@ func (f *setFlags) tellOfEncryption(io cli.Stdio, keys string) {
 		cli.DirOf(f.data).Command("parleyd status"))
 }
 
-// inForce is the value that was just set. The cluster rewrites a list of hosts, so it is asked for that.
+// effectiveValue returns the value that was just set. The cluster normalises push-hosts, so that setting is read back.
 func (f *setFlags) inForce(ctx context.Context, set chat.Set) string {
 	if set.Name == "push-hosts" {
 		list, _ := cli.ReadSettings(ctx, f.data)
@@ -143,8 +143,8 @@ func (f *setFlags) inForce(ctx context.Context, set chat.Set) string {
 	return set.Value
 }
 
-// tellIfOff says that a limit which was just set has no effect yet. The change is made, so a failure to
-// ask is no error.
+// warnIfLimitInactive warns if a limit that was just set has no effect because send-rate is 0. The change has already
+// been made, so a failed query is not an error.
 func (f *setFlags) tellIfOff(ctx context.Context, io cli.Stdio, set chat.Set) {
 	if !set.LimitsWriting() {
 		return
@@ -160,7 +160,7 @@ func (f *setFlags) misuse(err error) error {
 	return cli.Fail(cli.ExitUsage, err, "parleyd set shows all settings")
 }
 
-// show prints the setting that is named, or all.
+// show prints the named setting, or all settings if named is empty.
 func (f *setFlags) show(ctx context.Context, io cli.Stdio, named []string) error {
 	list, err := cli.ReadSettings(ctx, f.data)
 	if err != nil {

@@ -20,14 +20,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// ssoFlags holds the flags that the commands of parleyd sso share.
+// ssoFlags holds the flags that the parleyd sso commands share.
 type ssoFlags struct {
 	io                    cli.Stdio
 	data                  string
 	json, yes, resetLinks bool
 }
 
-// SSOCommand returns parleyd sso.
+// SSOCommand returns the parleyd sso command.
 func SSOCommand(io cli.Stdio) *cobra.Command {
 	f := &ssoFlags{io: io}
 	sso := &cobra.Command{
@@ -80,7 +80,7 @@ func askProvider(ctx context.Context, data string, request *wire.ProviderRequest
 	return reply, cli.ExplainCallError(ctx, data, err)
 }
 
-// readProvider returns the provider in force, and the people who have no way in without it.
+// readProvider returns the current identity provider, and the users who have no other authentication method.
 func readProvider(ctx context.Context, data string) (p chat.Provider, lockedOut []string, err error) {
 	reply, err := askProvider(ctx, data, &wire.ProviderRequest{})
 	if err != nil {
@@ -95,7 +95,7 @@ const ssoIsOff = "company sign-in is off"
 
 func refreshInterval(p chat.Provider) string { return shortDuration(time.Duration(p.RefreshNs())) }
 
-// shortDuration writes 1h for 1h0m0s.
+// shortDuration formats d without trailing zero units, such as 1h instead of 1h0m0s.
 func shortDuration(d time.Duration) string {
 	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
 }
@@ -160,7 +160,7 @@ func (f *ssoFlags) off(ctx context.Context) error {
 	}
 	fmt.Fprintln(f.io.Err, "parleyd:", ssoIsOff+cli.Either(p.Issuer == "" && len(lockedOut) == 0, "",
 		". People who are suspended, or whose sign-in the provider had ended, get no link"))
-	// somebody may have signed in during the question
+	// Read the list again, because users may have signed in while the prompt was waiting.
 	if _, lockedOut, err = readProvider(ctx, f.data); err != nil || len(lockedOut) == 0 {
 		return err
 	}
@@ -172,8 +172,8 @@ func (f *ssoFlags) off(ctx context.Context) error {
 	return f.printResetLinks(ctx, lockedOut, openid.OptionsOf(p).Page)
 }
 
-// nameRemoved tells of those whom the provider has signed out. They may have left, so they get no link. But a mistyped
-// rule does the same.
+// printRemovedUsers lists the users whom the identity provider has signed out. They get no reset link, because they may
+// have left the company. The operator needs the list because a mistyped access rule has the same effect.
 func (f *ssoFlags) nameRemoved(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
@@ -194,7 +194,8 @@ func (f *ssoFlags) nameRemoved(ctx context.Context) error {
 	return nil
 }
 
-// confirmLockOut names those who depend on a provider, and fails unless the operator wants to go on.
+// confirmLockOut lists the users who can sign in only through provider p, and returns an error unless the operator
+// confirms.
 func (f *ssoFlags) confirmLockOut(ctx context.Context, p chat.Provider, lockedOut []string, hint string) error {
 	if len(lockedOut) == 0 {
 		return nil
@@ -207,7 +208,7 @@ func (f *ssoFlags) confirmLockOut(ctx context.Context, p chat.Provider, lockedOu
 	return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"), hint)
 }
 
-// agrees asks a person at a terminal. A script agrees to nothing.
+// askYesNo asks a yes/no question at the terminal. It returns false if standard input is not a terminal.
 func (f *ssoFlags) agrees(ctx context.Context, question string) bool {
 	if _, typed := cli.TerminalOf(f.io); !typed {
 		return false

@@ -13,17 +13,17 @@ import (
 	"parley/realnet"
 )
 
-// What a change means for company sign-in. The change is made by then, so a server that does not answer
-// costs only the advice.
+// This file prints advice on how a change affects SSO. The change has already been made by then, so an unresponsive
+// server only means that the advice is skipped.
 
 const adviseWithin = 5 * time.Second
 
-// admitsWithoutInvite reports whether a sign-in at the provider can make an account by itself.
+// admitsWithoutInvite reports whether signing in at the provider can create an account without an invite.
 func admitsWithoutInvite(p chat.Provider) bool {
 	return p.Everybody || len(p.Domains)+len(p.Groups) > 0
 }
 
-// warnOfFlags names the given flags that may not do what the operator expects.
+// warnOfFlags warns about flag values that may not do what the operator expects.
 func (f *ssoSetFlags) warnOfFlags(next chat.Provider) {
 	for _, group := range f.provider.Groups {
 		if strings.Contains(group, ",") {
@@ -43,8 +43,8 @@ func (f *ssoSetFlags) warnOfFlags(next chat.Provider) {
 const everybodyWarning = "some providers check who may use Parley only at a sign-in. With --allow-everybody, " +
 	"somebody who loses that right there then stays signed in. Parley checks --allow-group at each renewal"
 
-// unlinkedPeople names the members and administrators without a company account. Those who have never
-// signed in are unclaimed.
+// unlinkedUsers returns the active members and administrators whose accounts are not linked to an SSO identity.
+// Imported users who have never signed in are returned as unclaimed.
 func unlinkedPeople(ctx context.Context, data string) (claimed, unclaimed []string) {
 	ctx, stop := context.WithTimeout(ctx, adviseWithin)
 	defer stop()
@@ -72,7 +72,7 @@ func someNames(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// warnOfSecondAccounts names those to whom the provider's button would give a new, empty account.
+// warnOfSecondAccounts lists the users who would get a second, empty account if they used the SSO sign-in button.
 func warnOfSecondAccounts(ctx context.Context, w io.Writer, data string) {
 	claimed, unclaimed := unlinkedPeople(ctx, data)
 	if len(claimed) > 0 {
@@ -87,7 +87,7 @@ func warnOfSecondAccounts(ctx context.Context, w io.Writer, data string) {
 	}
 }
 
-// warnOfUnlinked names those whose password no longer signs them in.
+// warnOfUnlinked lists the users who can no longer sign in now that SSO is required.
 func warnOfUnlinked(ctx context.Context, w io.Writer, data string) {
 	if claimed, _ := unlinkedPeople(ctx, data); len(claimed) > 0 {
 		fmt.Fprintf(w,
@@ -97,7 +97,8 @@ func warnOfUnlinked(ctx context.Context, w io.Writer, data string) {
 	}
 }
 
-// remindOfSecret is for a new server, which does not get the client secret from the others.
+// remindOfSecret reminds the operator to install the SSO client secret on a new server, because the secret isn't
+// replicated.
 func remindOfSecret(ctx context.Context, w io.Writer, data string) {
 	ctx, stop := context.WithTimeout(ctx, adviseWithin)
 	defer stop()

@@ -12,9 +12,9 @@ import (
 	"parley/core/chat"
 )
 
-// What another issuer, or none, means for the accounts that are linked.
+// This file handles the effect on linked accounts when the issuer is changed or removed.
 
-// apply sets the provider. It asks first if that locks people out.
+// apply submits the new provider configuration. It asks for confirmation first if the change would lock users out.
 func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, lockedOut []string) error {
 	replacesIssuer := old.Issuer != "" && next.Issuer != old.Issuer
 	switch from := strings.TrimSpace(f.movedFrom); {
@@ -24,7 +24,8 @@ func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, locked
 	case replacesIssuer && from != old.Issuer:
 		return cli.Usage("--moved-from is %q, but the issuer until now is %s", from, old.Issuer)
 	default:
-		old.Issuer = next.Issuer // only narrower rules can lock people out
+		// A move keeps accounts linked, so only stricter access rules can lock users out.
+		old.Issuer = next.Issuer
 		if err := f.confirmChange(ctx, old, next, lockedOut); err != nil {
 			return err
 		}
@@ -65,7 +66,8 @@ func (f *ssoSetFlags) move(ctx context.Context, cmd chat.MoveProvider) error {
 	return nil
 }
 
-// warnOfPasswords comes before a change that ends the requirement of company sign-in.
+// warnOfPasswords warns, if SSO is currently required, that the coming change makes it optional and so re-enables
+// passwords.
 func (f *ssoFlags) warnOfPasswords(ctx context.Context) error {
 	settings, err := cli.ReadSettings(ctx, f.data)
 	if slices.ContainsFunc(settings, func(s chat.Setting) bool {

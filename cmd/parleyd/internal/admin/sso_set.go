@@ -90,7 +90,8 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 		return err
 	}
 	set := chat.SetProvider{Provider: p}
-	if changesClient(old, p) { // all else can be changed while the provider is away
+	// Contact the provider only if the client changes, so that other settings can be changed while it is down.
+	if changesClient(old, p) {
 		if _, err := askProvider(
 			ctx, f.data, &wire.ProviderRequest{Check: chat.EncodeCommand(set), Secret: secret},
 		); err != nil {
@@ -100,7 +101,8 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 	if err := f.apply(ctx, old, p, lockedOut); err != nil {
 		return err
 	}
-	if secret != "" { // only now, because a refusal must leave the old one
+	// Store the secret last, because a failed command must keep the old one.
+	if secret != "" {
 		if err := setup.ReplaceFile(filepath.Join(f.data, openid.SecretFile), []byte(secret+"\n")); err != nil {
 			return fmt.Errorf("the provider is set, but this server has not stored the client secret: %w", err)
 		}
@@ -108,13 +110,13 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 	return f.showChange(ctx, old, p, secret != "")
 }
 
-// changesClient reports whether the servers will sign in at another provider, or with other credentials.
+// changesClient reports whether next uses a different issuer, client ID or client secret than old.
 func changesClient(old, next chat.Provider) bool {
 	return next.Issuer != old.Issuer || next.ClientID != old.ClientID ||
 		openid.OptionsOf(next).SecretMark != openid.OptionsOf(old).SecretMark
 }
 
-// confirmChange asks before another issuer or narrower rules lock people out.
+// confirmChange asks for confirmation if a new issuer or stricter access rules may lock users out.
 func (f *ssoSetFlags) confirmChange(ctx context.Context, old, next chat.Provider, lockedOut []string) error {
 	replacesIssuer := old.Issuer != "" && next.Issuer != old.Issuer
 	if replacesIssuer {
@@ -135,7 +137,7 @@ func (f *ssoSetFlags) confirmChange(ctx context.Context, old, next chat.Provider
 		"a list replaces the earlier one, which parleyd sso shows. Add --yes to go on")
 }
 
-// showChange prints the configuration that is in force now, and what is left to do.
+// showChange prints the new configuration and the operator's remaining steps.
 func (f *ssoSetFlags) showChange(ctx context.Context, old, next chat.Provider, storedSecret bool) error {
 	if err := f.show(ctx); err != nil {
 		return err
@@ -155,8 +157,8 @@ func (f *ssoSetFlags) showChange(ctx context.Context, old, next chat.Provider, s
 	return nil
 }
 
-// admitsFewer reports whether somebody who has an account may pass the old rules, but not the next. Without any rule,
-// all of them pass.
+// admitsFewer reports whether an existing user could pass the old access rules but fail the new ones. If there are no
+// rules, all existing users pass.
 func admitsFewer(old, next chat.Provider) bool {
 	drops := func(old, next []string) bool {
 		return slices.ContainsFunc(old, func(s string) bool { return !slices.Contains(next, s) })
@@ -171,7 +173,7 @@ func admitsFewer(old, next chat.Provider) bool {
 	return hasRules && (!hadRules || dropsRule || readsOtherClaims)
 }
 
-// normalize checks the flags that need no server.
+// normalize cleans up and validates the flags that can be checked without a server.
 func (f *ssoSetFlags) normalize() (err error) {
 	pasted := []*string{&f.provider.Issuer, &f.provider.ClientID, &f.provider.Name, &f.options.Page,
 		&f.options.GroupsClaim}
@@ -207,7 +209,7 @@ func (f *ssoSetFlags) normalize() (err error) {
 	return nil
 }
 
-// readSecret returns "" if no file was given.
+// readSecret reads the client secret from --client-secret-file. It returns "" if that flag was not passed.
 func (f *ssoSetFlags) readSecret(ctx context.Context) (secret string, err error) {
 	source := f.io.In
 	switch _, typed := cli.TerminalOf(f.io); {
@@ -228,7 +230,7 @@ func setIfGiven[T any](flags *pflag.FlagSet, name string, field *T, value T) {
 	}
 }
 
-// change returns the old configuration with the flags that were given.
+// applyFlags returns the old configuration updated with the flags that were passed.
 func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret string) (chat.Provider, error) {
 	p := old
 	o := openid.OptionsOf(old)
@@ -277,7 +279,8 @@ func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret stri
 	return p, nil
 }
 
-// findPage prefers a page that other machines can open, and then this server's own.
+// findWebURL asks the servers for the web app's URL. It prefers an HTTPS URL, which other machines can open, and falls
+// back to this server's own.
 func findPage(ctx context.Context, data string, home *realnet.Home) (string, error) {
 	keys, err := realnet.ReadKeys(data)
 	if err != nil {

@@ -18,18 +18,19 @@ import (
 	"parley/realnet/wire"
 )
 
-// trialPrefix begins the state of a trial. The page then shows its address, and does not use the code.
+// trialPrefix starts the OAuth state of a test sign-in. When the web app sees it, it shows its URL for the operator to
+// paste instead of redeeming the code.
 const trialPrefix = "test-"
 
-// trial is one run of parleyd sso test.
+// ssoTrial is one run of parleyd sso test.
 type trial struct {
 	*ssoFlags
 	provider chat.Provider
 	began    time.Time
-	asked    url.Values // of the provider, in the address for the browser
+	asked    url.Values // query parameters of the authorization URL
 }
 
-// test is parleyd sso test. This process keeps the verifier, as a page would.
+// test implements parleyd sso test. This process holds the PKCE verifier, as the web app would.
 func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 	p, _, err := readProvider(ctx, f.data)
 	if err != nil {
@@ -72,7 +73,7 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 	return nil
 }
 
-// remedyFor takes the error with which the provider has sent a browser back, if any.
+// hintFor returns the hint for the OAuth error code in the provider's redirect, which may be empty.
 func (t trial) remedyFor(refusal string) string {
 	if refusal == "invalid_scope" {
 		return fmt.Sprintf("Parley has asked for %q. Allow these scopes for its client at the provider, "+
@@ -81,14 +82,14 @@ func (t trial) remedyFor(refusal string) string {
 	return "to begin again: parleyd sso test"
 }
 
-// describeConfirming says whether the provider has obeyed prompt=login, in a trial that has taken so long.
-// It compares only times of the provider's own clock.
+// describeReauthentication describes whether the provider honoured prompt=login in a test that lasted for took. It
+// compares only timestamps from the provider's own clock, so clock skew doesn't matter.
 func describeConfirming(v *wire.TrialVerdict, asked url.Values, took time.Duration) string {
 	var at struct {
 		Issued   float64 `json:"iat"`
 		SignedIn float64 `json:"auth_time"`
 	}
-	_ = json.Unmarshal(v.GetClaims(), &at) // a claim of another type counts as missing
+	_ = json.Unmarshal(v.GetClaims(), &at) // a claim of the wrong type counts as missing
 	const roundingSec = 2
 	switch {
 	case at.SignedIn == 0 && v.GetOldSession():
@@ -108,11 +109,11 @@ func describeConfirming(v *wire.TrialVerdict, asked url.Values, took time.Durati
 func queryOf(address string) url.Values {
 	address, _, _ = strings.Cut(strings.Trim(address, " \t\r\"'<>"), "#")
 	_, text, _ := strings.Cut(address, "?")
-	query, _ := url.ParseQuery(text) // it has all that could be read
+	query, _ := url.ParseQuery(text) // on error, keep the parameters that did parse
 	return query
 }
 
-// codeIn reads the address to which the provider has sent a browser back.
+// parseAuthCode extracts the authorization code from the pasted redirect URL, and checks its state.
 func codeIn(pasted, state string) (string, error) {
 	switch query := queryOf(pasted); {
 	case query.Has("error"):
@@ -129,8 +130,8 @@ func codeIn(pasted, state string) (string, error) {
 
 func (f *ssoFlags) printVerdict(v *wire.TrialVerdict) {
 	var claims map[string]json.RawMessage
-	_ = json.Unmarshal(v.GetClaims(), &claims) // the server has written them
-	delete(claims, "_claim_sources")           // it may hold access tokens
+	_ = json.Unmarshal(v.GetClaims(), &claims) // our server encoded the claims, so they are valid
+	delete(claims, "_claim_sources")           // may contain access tokens
 	fmt.Fprintln(f.io.Out, "claims:")
 	for _, name := range slices.Sorted(maps.Keys(claims)) {
 		fmt.Fprintln(f.io.Out, cli.OneLine(fmt.Sprintf("  %s: %s", name, claims[name])))

@@ -16,11 +16,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// A token that works says nothing about a removal: some providers go on renewing for a disabled person. So sso test
-// names a time only after it has seen one. Only --removal waits for that, because scripts give one line,
-// even at a terminal.
+// This file tests whether Parley would notice that a user was removed at the identity provider.
+//
+// A working refresh token doesn't prove that, because some providers keep refreshing tokens for a disabled user.
+// parleyd sso test therefore reports a detection time only after it has observed a removal. It waits for one only with
+// --removal, because scripts supply just one line of input, even at a terminal.
 
-// checkRenewals goes on from the reply to the sign-in, which the server has renewed once.
+// checkRenewals runs the refresh token checks. first is the reply to the test sign-in, which the server has already
+// refreshed once.
 func (t trial) checkRenewals(ctx context.Context, first *wire.ProviderReply, removal bool) error {
 	renewed := first.GetRefresh()
 	switch {
@@ -39,7 +42,7 @@ func (t trial) checkRenewals(ctx context.Context, first *wire.ProviderReply, rem
 			refreshInterval(t.provider))
 	}
 	var dead *wire.ProviderReply
-	if first.GetToken() != "" { // an older server gives none
+	if first.GetToken() != "" { // older servers don't return the token
 		t.printLifetime(lifeOf(first))
 		dead = t.tryDeadToken(ctx)
 		fmt.Fprintln(t.io.Err, describeDeadToken(dead))
@@ -58,7 +61,7 @@ func (t trial) checkRenewals(ctx context.Context, first *wire.ProviderReply, rem
 	return t.tryRemoval(ctx, first, dead)
 }
 
-// scopeAdvice is empty if Parley has asked for a lasting token.
+// scopeAdvice suggests adding the offline_access scope. It returns "" if the test already requested a long-lived token.
 func (t trial) scopeAdvice() string {
 	scopes := strings.Fields(t.asked.Get("scope"))
 	if !openid.LacksOffline(t.provider.Issuer, scopes) {
@@ -68,7 +71,7 @@ func (t trial) scopeAdvice() string {
 		strings.Join(append(scopes, "offline_access"), ",")
 }
 
-// lifeOf is how long the token of a reply lasts, or 0 if the provider has not said.
+// tokenLifetime returns the lifetime of the refresh token in r, or 0 if the provider didn't report one.
 func lifeOf(r *wire.ProviderReply) time.Duration {
 	return time.Duration(cmp.Or(r.GetRefresh().GetTokenLifeSec(), r.GetSignIn().GetTokenLifeSec())) * time.Second
 }
@@ -90,8 +93,8 @@ func (t trial) printLifetime(life time.Duration) {
 	}
 }
 
-// tryDeadToken makes a token up. To revoke or replay the real one would end the person's other tokens at
-// some providers.
+// tryInvalidToken tries to refresh a random token, to see how the provider rejects it. The real token isn't revoked or
+// replayed for this, because some providers would then revoke the user's other tokens.
 func (t trial) tryDeadToken(ctx context.Context) *wire.ProviderReply {
 	reply, err := askProvider(ctx, t.data, &wire.ProviderRequest{Renew: rand.Text()})
 	if err != nil {
@@ -104,7 +107,7 @@ func failureOf(r *wire.ProviderReply) chat.TokenFailure { return chat.TokenFailu
 
 var httpStatus = regexp.MustCompile(`status \d{3}`)
 
-// answerIn leaves out Parley's own words before the provider's.
+// providerResponse returns the provider's part of the failure reason in r, without Parley's prefix.
 func answerIn(r *wire.ProviderReply) string {
 	reason := cli.OneLine(r.GetReason())
 	if at := httpStatus.FindStringIndex(reason); at != nil && !strings.Contains(reason, "UserInfo") {
@@ -126,7 +129,8 @@ func describeDeadToken(r *wire.ProviderReply) string {
 	return fmt.Sprintf("dead token: a made-up one gets %q, which is a clear refusal", answerIn(r))
 }
 
-// tryRemoval lets a person at a terminal try again, because a provider may need a moment, or another kind of removal.
+// tryRemoval waits for the operator to remove the test user, then checks that refreshing the token detects it. At a
+// terminal, the operator can retry, because the provider may need time or a different kind of removal.
 func (t trial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
 	fmt.Fprintln(t.io.Err,
 		"\nNow remove this person at the provider, exactly as you would somebody who leaves. Then press Enter.")
@@ -164,7 +168,8 @@ func (t trial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) 
 	}
 }
 
-// judgeRemoval says what the leader would make of the renewal in r.
+// evaluateRemoval describes how the leader would interpret the refresh result r. seen reports that it would detect a
+// removal.
 func (t trial) judgeRemoval(ctx context.Context, first, dead, r *wire.ProviderReply) (text string, seen bool) {
 	const effect = "Somebody who is removed in this way loses all devices within about "
 	const condition = ", if other accounts are renewed meanwhile"
@@ -184,8 +189,8 @@ func (t trial) judgeRemoval(ctx context.Context, first, dead, r *wire.ProviderRe
 	return fmt.Sprintf("seen: the provider answers %q. %s", answerIn(r), effect+shortDuration(every)+condition), true
 }
 
-// answersOtherwise reports whether a dead token now gets another status than before. The trial has no second account
-// with which to tell a refusal from an outage.
+// invalidTokenStatusChanged reports whether an invalid token now gets a different HTTP status than before. This is how
+// the test distinguishes an outage from a rejection, since it has no second account to compare with.
 func (t trial) answersOtherwise(ctx context.Context, before *wire.ProviderReply) bool {
 	return httpStatus.FindString(t.tryDeadToken(ctx).GetReason()) != httpStatus.FindString(before.GetReason())
 }

@@ -17,7 +17,7 @@ import (
 const upgradeErases = "From level 7 on, servers erase texts that were replaced by an edit or taken back, earlier ones too.\n" +
 	"The upgrade erases nothing that a person can still read."
 
-// UpgradeCommand returns parleyd upgrade.
+// UpgradeCommand returns the parleyd upgrade command.
 func UpgradeCommand(io cli.Stdio) *cobra.Command {
 	var data string
 	var ask bool
@@ -78,7 +78,8 @@ func upgrade(ctx context.Context, io cli.Stdio, data string, ask bool) error {
 	})
 }
 
-// confirmUpgradeWithout only warns by default, because scripts rely on that, also at a terminal.
+// confirmUpgradeWithout warns that the servers in missed didn't respond. It asks for confirmation only if ask is set,
+// because existing scripts expect no prompt, even at a terminal.
 func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, ask bool) error {
 	fmt.Fprintf(io.Err, "warning: no answer from %s. After the upgrade, a server that returns with an older version "+
 		"is locked out until it runs the new one\n", missed)
@@ -92,7 +93,7 @@ func confirmUpgradeWithout(ctx context.Context, io cli.Stdio, missed string, ask
 	return askForYes(ctx, io, "The upgrade cannot be undone.")
 }
 
-// reportUpgrade takes 0 for a level before that is not known.
+// reportUpgrade prints the result of an upgrade. before is the previous feature level, or 0 if it is unknown.
 func reportUpgrade(io cli.Stdio, before, level uint32) {
 	fmt.Fprintf(io.Out, "feature level %d is in force\n", level)
 	if before >= level {

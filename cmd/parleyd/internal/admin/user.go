@@ -33,17 +33,17 @@ type userFlags struct {
 	life         realnet.Lifetime
 	rescueLife   realnet.Lifetime
 
-	erases, deleted bool // of delete
+	erases, deleted bool // --erase and --deleted of parleyd user delete
 	confirmed       string
 
 	leaving departure.Options
 }
 
-// recordedAs has the commands that the judge of histories must know of.
+// historyKinds maps subcommands to the operation kinds that --record writes for the linearizability checker.
 var recordedAs = map[string]string{"passwd": lin.AdminReset, "suspend": lin.AdminSuspend, "resume": lin.AdminResume,
 	"delete": lin.AdminDelete}
 
-// UserCommand returns parleyd user.
+// UserCommand returns the parleyd user command.
 func UserCommand(io cli.Stdio) *cobra.Command {
 	f := &userFlags{io: io, life: overview.ResetLife, rescueLife: realnet.Lifetime(time.Hour)}
 	user := &cobra.Command{
@@ -65,7 +65,8 @@ require level 7 (see parleyd upgrade).`,
 				len(args) < most-strings.Count(use, "[") || f.data == "" {
 				return cli.Usage("it is parleyd user %s", cmd.Use)
 			}
-			if recordedAs[cmd.Name()] != "" && !f.erases { // an erasure is recorded once its account is known
+			// An erasure is recorded later, once the account's ID is known.
+			if recordedAs[cmd.Name()] != "" && !f.erases {
 				if err := recordOperator(cmd.Context(), f.record, f.data, recordedAs[cmd.Name()], args[0]); err != nil {
 					return err
 				}
@@ -141,7 +142,7 @@ with --confirm; --yes is not enough.`
 	return user
 }
 
-// example returns the help example that calls cmd, a subcommand of parent, with args. It is empty if args is.
+// example returns a help example that runs cmd, a subcommand of parent, with args. It returns "" if args is empty.
 func example(parent string, cmd *cobra.Command, args string) string {
 	if args == "" {
 		return ""
@@ -149,7 +150,7 @@ func example(parent string, cmd *cobra.Command, args string) string {
 	return fmt.Sprintf("  parleyd %s %s %s", parent, cmd.Name(), args)
 }
 
-// report says what is now true of an account, unless the change failed.
+// printState prints an account's new state if err is nil, and otherwise returns err.
 func (f *userFlags) report(err error, name, state string) error {
 	if err == nil {
 		_, err = fmt.Fprintln(f.io.Out, name, state)
@@ -182,27 +183,27 @@ func (f *userFlags) list(ctx context.Context, _ []string) error {
 	return t.Flush()
 }
 
-// find gives the account with a name. Its uid is 0 if there is none.
+// find looks up an account by name. The result has UID 0 if there is no such account.
 func (f *userFlags) find(ctx context.Context, name string) (chat.Account, error) {
 	for a, err := range realnet.ReadAccounts(ctx, f.data, strings.ToValidUTF8(name, "?")) {
 		if err != nil || !strings.EqualFold(a.Name, name) {
 			return chat.Account{}, cli.ExplainCallError(ctx, f.data, err)
 		}
-		return a, nil // only the first can have the name
+		return a, nil // the list starts at name, so only its first entry can match
 	}
 	return chat.Account{}, nil
 }
 
 func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	account, err := f.find(ctx, args[0])
-	if account.UID == 0 { // before anybody types
+	if account.UID == 0 { // fail before prompting for a password
 		return cmp.Or(err, cli.ExplainRefused(&realnet.RefusedError{Code: chat.NoSuchUser}))
 	}
 	password, err := cli.NewPassword(ctx, f.io, args[0])
 	if err != nil {
 		return err
 	}
-	before, _ := readInvites(ctx, f.data) // only for a note
+	before, _ := readInvites(ctx, f.data) // optional: used only for a note
 	err = cli.AskServer(ctx, f.data, func(ctx context.Context) error {
 		return realnet.ResetPassword(ctx, f.data, args[0], password)
 	})
@@ -215,11 +216,11 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	return f.report(err, args[0], "has the new password, and is logged out everywhere")
 }
 
-// warnOfInvites tells of invites that have ended with their creator's password, or have outlived it, as they do below
-// feature level 7.
+// warnOfInvites lists the invites that were revoked when their creator's password was reset. It also warns about any
+// that remain valid, as they do below feature level 7.
 func (f *userFlags) warnOfInvites(ctx context.Context, name string, before []chat.OpenInvite) {
 	open, err := readInvites(ctx, f.data)
-	if err != nil { // the password is set all the same
+	if err != nil { // the password has been set regardless
 		return
 	}
 	for _, text := range invites.EndedWithPassword(name, before, open) {
@@ -255,8 +256,8 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 	return err
 }
 
-// appoint makes an administrator. Below level Upkeep the cluster repeats no warning, so the operator must
-// pass the open ones on.
+// promoteToAdmin makes a user an administrator. Below feature level Upkeep, the cluster doesn't resend open warnings to
+// a new administrator, so the operator is asked to pass them on.
 func (f *userFlags) appoint(ctx context.Context, set chat.SetRole) error {
 	if err := f.report(cli.Operate(ctx, f.data, set), set.Name, "has the role admin"); err != nil {
 		return err
@@ -270,7 +271,8 @@ func (f *userFlags) appoint(ctx context.Context, set chat.SetRole) error {
 	return nil
 }
 
-// confirmNamesake warns if a name was another account's before, and asks a person at a terminal whether to go on.
+// confirmReusedName warns if name previously belonged to a deleted account. At a terminal, it also asks for
+// confirmation.
 func (f *userFlags) confirmNamesake(ctx context.Context, name string) error {
 	meant, err := f.find(ctx, name)
 	if err != nil || meant.Recreated == 0 || meant.Admin {

@@ -9,7 +9,8 @@ import (
 	"parley/linearizability/transcribe"
 )
 
-// resetFactors ends the devices last, so that none stays which the lost phone has opened meanwhile.
+// resetFactors resets a user's 2FA. It signs out the devices last, so that a session opened with a lost phone in the
+// meantime doesn't survive.
 func (f *userFlags) resetFactors(ctx context.Context, args []string) error {
 	if err := cli.Operate(ctx, f.data, chat.ResetFactors{Name: args[0]}); err != nil {
 		return err

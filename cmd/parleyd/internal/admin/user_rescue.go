@@ -42,7 +42,8 @@ func (f *userFlags) rescue(ctx context.Context, args []string) error {
 			name, shortDuration(life)))
 }
 
-// createLink gives the command that makes code a reset link or a rescue link, and returns it as linkWriter does.
+// createLink submits create, which registers code as a reset or rescue link, and returns the link as formatted by
+// linkFormatter.
 func (f *userFlags) createLink(
 	ctx context.Context, name string, code []byte, page string, create chat.Command,
 ) (string, error) {
@@ -72,8 +73,9 @@ func (f *userFlags) printLink(name, link string, life realnet.Lifetime, note str
 	return err
 }
 
-// linkWriter returns a function that writes reset links. They lead to a page that other machines can open, or else to
-// fallback, which may be on loopback. Without either, they have the form that needs no page.
+// linkFormatter returns a function that formats reset links. The links point to the web app's HTTPS URL if there is
+// one, and otherwise to fallback, which may be on loopback. If there is neither, they use the form that works without
+// the web app.
 func linkWriter(ctx context.Context, data, fallback string) (func(name string, code []byte) string, error) {
 	keys, err := realnet.ReadKeys(data)
 	if err != nil {
