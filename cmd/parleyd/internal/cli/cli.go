@@ -13,13 +13,13 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// Stdio is where a command reads and writes.
+// Stdio holds a command's standard input, output and error streams.
 type Stdio struct {
 	In       io.Reader
 	Out, Err io.Writer
 }
 
-// NoArgs refuses all arguments.
+// NoArgs is a cobra argument validator that rejects all positional arguments.
 func NoArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
 		return Usage("%s takes no argument %q", cmd.CommandPath(), args[0])
@@ -27,11 +27,11 @@ func NoArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// OutliveBrokenPipes keeps the process running when the reader of its output has gone: the write fails instead.
-// signal.Ignore would do that too, but a SIGPIPE from any socket ends the process if it arrives during that call.
+// OutliveBrokenPipes makes a write to a closed pipe return an error instead of killing the process. It doesn't use
+// signal.Ignore, because a SIGPIPE from any socket that arrives during that call would kill the process.
 func OutliveBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
 
-// OneFile wants one argument, a file.
+// OneFile is a cobra argument validator that requires exactly one file name.
 func OneFile(cmd *cobra.Command, args []string) error {
 	if len(args) != 1 || args[0] == "" {
 		example, _, _ := strings.Cut(strings.TrimSpace(cmd.Example), "\n")

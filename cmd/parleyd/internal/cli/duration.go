@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// DurationFlag is pflag's DurationVar, but also takes days, as the cluster's settings do.
+// DurationFlag is like pflag's DurationVar, but also accepts days (such as 1d), as the cluster's settings do.
 func DurationFlag(flags *pflag.FlagSet, p *time.Duration, name string, value time.Duration, usage string) {
 	*p = value
 	flags.Var((*duration)(p), name, usage)
@@ -21,7 +21,7 @@ func (*duration) Type() string { return "duration" }
 
 func (d *duration) String() string {
 	if *d == 0 {
-		return "0" // for which the help shows no default
+		return "0" // pflag omits a default of "0" from the help
 	}
 	return time.Duration(*d).String()
 }

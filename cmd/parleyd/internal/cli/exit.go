@@ -9,7 +9,7 @@ import (
 	"parley/cmd/internal/exitcode"
 )
 
-// The exit codes. parleyd help exit-codes explains them.
+// These are parleyd's exit codes, which parleyd help exit-codes documents.
 const (
 	ExitOK       = exitcode.OK
 	ExitNo       = exitcode.No
@@ -21,7 +21,7 @@ const (
 	ExitConfig   = exitcode.Config
 )
 
-// Error is an error with its exit code and, when there is one, a remedy.
+// Error is an error with an exit code and an optional hint on how to fix it.
 type Error struct {
 	Code int
 	Err  error
@@ -42,10 +42,10 @@ func Usage(format string, args ...any) error {
 	return &Error{Code: ExitUsage, Err: fmt.Errorf(format, args...)}
 }
 
-// Misconfigured returns an error with ExitConfig.
+// Misconfigured returns an error with the exit code ExitConfig.
 func Misconfigured(err error, hint string) error { return &Error{ExitConfig, err, hint} }
 
-// Report prints an error and picks the exit code.
+// Report prints err and its hint to w, and returns the exit code.
 func Report(err error, w io.Writer) int {
 	if err == nil {
 		return ExitOK

@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	// ServiceData is the directory of a server that runs as a service.
+	// ServiceData is the data directory of a server that runs as a system service.
 	ServiceData = "/var/lib/parley"
 	// ServiceBackups is the service's default folder for backups.
 	ServiceBackups = "/var/backups/parley"
-	// DataVariable is the environment variable that stands in for --data.
+	// DataVariable is the environment variable that provides the default for --data.
 	DataVariable = "PARLEYD_DATA"
 )
 
-// FindCluster gives the directory of any server of the one cluster here, if possible of one that runs. It is empty if
-// there is none.
+// FindCluster returns the data directory of any local server, preferring one that is running, or "" if there is none.
+// It returns an error if the candidates belong to different clusters.
 func FindCluster() (string, error) {
 	dirs, err := ServerDirs()
 	if running := slices.DeleteFunc(slices.Clone(dirs), stopped); len(running) > 0 {
@@ -40,7 +40,8 @@ func FindCluster() (string, error) {
 	return dirs[0], nil
 }
 
-// FindServer gives the directory of the only server here. It is empty if there is none.
+// FindServer returns the data directory of the only local server, or "" if there is none. It returns an error if there
+// are several.
 func FindServer() (string, error) {
 	switch dirs, err := ServerDirs(); len(dirs) {
 	case 0:
@@ -53,8 +54,8 @@ func FindServer() (string, error) {
 	}
 }
 
-// FindBackupSource gives a directory to back up. All servers that run give the same backup, but stopped
-// ones may differ.
+// FindBackupSource returns the data directory to back up. Any running server will do, since they all produce the same
+// backup. Stopped servers may differ, so a stopped one is chosen only if it is the only local server.
 func FindBackupSource() (string, error) {
 	if dir, err := FindCluster(); err != nil || (dir != "" && !stopped(dir)) {
 		return dir, err
@@ -62,12 +63,13 @@ func FindBackupSource() (string, error) {
 	return FindServer()
 }
 
-// ServerDirs lists the directories of servers in the usual places. The error says that the service's cannot be read.
+// ServerDirs returns the server data directories in the default locations. It returns an error if the user may not read
+// the service's directory.
 func ServerDirs() (dirs []string, err error) {
 	if dir := os.Getenv(DataVariable); dir != "" {
 		return []string{dir}, nil
 	}
-	places, _ := filepath.Glob(filepath.Join("parley-data", "*")) // a good pattern
+	places, _ := filepath.Glob(filepath.Join("parley-data", "*")) // the pattern is valid, so Glob can't fail
 	for _, dir := range append(places, ServiceData) {
 		switch _, why := realnet.LoadHome(dir); {
 		case why == nil:
@@ -88,10 +90,10 @@ func clusterOf(dir string) (id [16]byte) {
 	return id
 }
 
-// ErrNoData says that no directory was given or found.
+// ErrNoData means that no data directory was specified or found.
 var ErrNoData = Usage("name the directory of a server with --data DIR")
 
-// Exists reports whether dir has an entry of that name, even a broken link.
+// Exists reports whether dir contains an entry called name, even if it is a broken symlink.
 func Exists(dir, name string) bool {
 	_, err := os.Lstat(filepath.Join(dir, name))
 	return err == nil

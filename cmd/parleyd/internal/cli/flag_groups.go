@@ -10,7 +10,7 @@ import (
 // FlagGroup is a section of a command's help.
 type FlagGroup struct {
 	Topic string
-	Names string // of its flags, separated by spaces, in display order
+	Names string // flag names, separated by spaces, in display order
 }
 
 // GroupFlags makes the help of cmd list its flags by topic. Flags that are in no group come first.

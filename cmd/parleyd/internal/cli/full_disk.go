@@ -16,8 +16,8 @@ import (
 const freeSpaceRemedy = "delete other files on that disk, such as logs or old backups, or enlarge it. " +
 	"Delete nothing in the folders store and files. The server goes on by itself"
 
-// FullDiskRemedy names the ways out for a server that refuses messages. canErase: the cluster still takes
-// commands that erase.
+// FullDiskRemedy returns the hint for a server that rejects messages because its disk is full. canErase says whether
+// the cluster still accepts commands that erase data.
 func FullDiskRemedy(canErase bool) string {
 	if canErase {
 		return freeSpaceRemedy + ".\nOr erase, which frees space within ten minutes:" +
@@ -27,13 +27,13 @@ func FullDiskRemedy(canErase bool) string {
 		".\nTo get room for erasing, restart each full server with --ballast 0: docs/operating/troubleshooting.md"
 }
 
-// NoRoomForSnapshot reports whether a running server could not give its rows, because it writes them to its own disk
-// first. Only the text of that error crosses the socket.
+// NoRoomForSnapshot reports whether err means that a running server couldn't provide a snapshot, which it first writes
+// to its own disk. It matches the message, because only the error's text crosses the admin socket.
 func NoRoomForSnapshot(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "no room for a snapshot")
 }
 
-// noSpaceError is for a command that the server in data has refused for lack of space.
+// noSpaceError explains that the server in data rejected a command for lack of disk space.
 func noSpaceError(data string, refused *realnet.RefusedError) error {
 	text := "a server's disk is too full for this command"
 	if home, err := realnet.LoadHome(data); err == nil && home.Alone() {
@@ -43,17 +43,18 @@ func noSpaceError(data string, refused *realnet.RefusedError) error {
 	return &Error{ExitNo, explainedRefusal{refused, text}, freeSpaceRemedy + "; parleyd status says how much it needs"}
 }
 
-// FullDisksError is a call that got no answer while servers had full disks. It wraps the call's error, on which exit
-// codes depend.
+// FullDisksError reports a call that timed out while some servers had full disks. It wraps the call's error, which
+// determines the exit code.
 type FullDisksError struct {
 	Servers []string
 	Err     error
 }
 
-// noMajorityGuess is in the error of each call that got no answer in time.
+// noMajorityText appears in the error message of every call that timed out.
 const noMajorityGuess = "is there a majority?"
 
-// Error names the servers in place of the guess at a missing majority.
+// Error returns the call's error message, with the suggestion of a lost majority replaced by the names of the full
+// servers.
 func (e *FullDisksError) Error() string {
 	cause := "the disk is full on " + strings.Join(e.Servers, ", ") + "."
 	return strings.TrimSuffix(strings.Replace(e.Err.Error(), noMajorityGuess, cause, 1), ".")
@@ -84,7 +85,8 @@ func askMembers(ctx context.Context, data string) ([]*wire.StatusReply, []error)
 	return replies, errs
 }
 
-// blameFullDisks explains a call that got no answer, if full disks are the cause. Otherwise it returns nil.
+// explainFullDisks returns a better error for a call that timed out, if full disks are the cause. Otherwise it returns
+// nil.
 func blameFullDisks(ctx context.Context, data string, unanswered error) error {
 	servers, _ := askMembers(ctx, data)
 	var full []string

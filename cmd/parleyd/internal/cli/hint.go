@@ -13,25 +13,25 @@ import (
 	"parley/realnet"
 )
 
-// A command in a hint must work as it is printed: it names the server's directory, and suits a server that runs as a
-// service or in a pod.
+// A command in a hint must work exactly as printed. This file adds the data directory to such commands, and adapts them
+// for a server that runs as a system service or in a Kubernetes pod.
 
 const (
 	serviceUser = "parley"
-	// AsService goes before a command that the service's user must run.
+	// AsService is the prefix for a command that must run as the service's user.
 	AsService    = "sudo -u " + serviceUser + " "
 	sudoRemedy   = "run the command with sudo -u " + serviceUser
 	serviceFlags = "The service takes its flags from PARLEYD_FLAGS in /etc/default/parleyd, after sudo systemctl restart parleyd"
 )
 
-// ServerDir is a server's directory, as hints name it.
+// ServerDir is a server's data directory, together with how the server is run. It is used to build hints.
 type ServerDir struct {
 	path    string
-	Service bool // systemd runs the server, as serviceUser
-	pod     Pod  // zero: this is no pod
+	Service bool // systemd runs the server as serviceUser
+	pod     Pod  // zero outside a Kubernetes pod
 }
 
-// DirOf returns the ServerDir at path, and finds out whether it is the service's.
+// DirOf returns the ServerDir for path, detecting whether it belongs to a pod or to the system service.
 func DirOf(path string) ServerDir {
 	if pod, in := ThisPod(); in {
 		return ServerDir{path: Either(path == "DIR", pod.data, path), pod: pod}
@@ -47,7 +47,7 @@ func DirOf(path string) ServerDir {
 
 func (d ServerDir) inPod() bool { return d.pod.name != "" }
 
-// Command completes a command for this directory.
+// Command returns a parleyd command line with --data and any sudo or kubectl prefix added.
 func (d ServerDir) Command(line string) string {
 	if d.inPod() {
 		line = d.pod.expand("{exec} ") + line
@@ -55,7 +55,7 @@ func (d ServerDir) Command(line string) string {
 	return Either(d.Service, AsService, "") + line + " --data " + shell.Path(d.path)
 }
 
-// StartCommand is what starts the server.
+// StartCommand returns the shell command that starts the server.
 func (d ServerDir) StartCommand() string {
 	if d.inPod() {
 		return d.pod.ReleaseCommand() + "  (only if the pod is held: otherwise its server starts by itself)"
@@ -66,7 +66,7 @@ func (d ServerDir) StartCommand() string {
 	return "parleyd serve --data " + shell.Path(d.path)
 }
 
-// frozenRemedy is for a server whose process is there and answers nothing.
+// frozenRemedy returns the hint for a server whose process exists but doesn't respond.
 func (d ServerDir) frozenRemedy() string {
 	if d.inPod() {
 		return d.pod.expand("check the pod's volume and node. Then  {kubectl} delete pod {pod}  restarts it, and keeps the volume. " +
@@ -79,16 +79,16 @@ func (d ServerDir) frozenRemedy() string {
 		". Other servers of the cluster take this command too"
 }
 
-// dataCommand matches a command that works on an existing directory with its flags and placeholders, and then the words
-// that show it to be meant for another server.
+// dataCommand matches a command that operates on an existing data directory, including its flags and placeholders. The
+// second group captures a following "on" or "there", which shows that the command is meant for another server.
 var dataCommand = regexp.MustCompile(`(?:` + AsService +
 	`)?(parleyd (?:status|members(?: remove)?|set|upgrade|retention(?: general)?|domain(?: set| off| renew)?|user [a-z][a-z-]*|sso (?:set|test|off)|bot (?:list|token [\w.-]+)|room list|files(?: lost| import| bucket)?|invite(?: server| list| revoke)?|` +
 	`verify|condemn|confirm-restore|backup create (?:\\'|'[^']*'|,\S|[^\s,])+)(?: (?:--[a-z-]+|[A-Z_]+\b|n\d+\b))*)( on | there\b)?`)
 
-// otherTarget matches the flags with which a command needs no directory from us.
+// otherTarget matches the flags that make it unnecessary to add --data to a command.
 var otherTarget = regexp.MustCompile(` --(data|server|help)\b`)
 
-// Complete gives this directory to each command in a text that has --data DIR, or no --data.
+// Complete fills in this directory for every command in text that has the placeholder "--data DIR" or no --data at all.
 func (d ServerDir) Complete(text string) string {
 	if d.inPod() {
 		text = d.pod.rewrite(text)
@@ -107,7 +107,7 @@ func (d ServerDir) Complete(text string) string {
 	return text
 }
 
-// CompleteHints completes the commands that an error of cmd names, if cmd has worked on a server's directory.
+// CompleteHints applies ServerDir.Complete to the hint in err, if the --data flag of cmd names a server's directory.
 func CompleteHints(cmd *cobra.Command, err error) error {
 	data := cmd.Flag("data")
 	if err == nil || data == nil || data.Value.String() == "" {
@@ -126,5 +126,5 @@ func CompleteHints(cmd *cobra.Command, err error) error {
 	return err
 }
 
-// MovedRemedy says what to do if servers have new addresses.
+// MovedRemedy is the hint for servers whose addresses may have changed.
 const MovedRemedy = "If addresses have changed, start each server once with --advertise HOST:PORT, and with --peer HOST:PORT of another"

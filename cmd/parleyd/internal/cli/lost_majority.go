@@ -8,9 +8,10 @@ import (
 	"parley/realnet/wire"
 )
 
-// parleyd recover splits a cluster that still works, so a hint names it only after seeing that a majority has stopped.
+// Running parleyd recover on a working cluster would split it, so hints suggest it only after confirming that a
+// majority has stopped.
 
-// MajorityRemedy says how to continue without a majority.
+// MajorityRemedy is the hint for continuing after a majority has been permanently lost.
 const MajorityRemedy = "If the majority is gone for good, stop the rest: parleyd recover --data BEST_DIR goes on with the directory that has most"
 
 // UnknownMajorityRemedy replaces MajorityRemedy where a majority may still have a leader.
@@ -29,8 +30,9 @@ func undecidedRemedy(replies []*wire.StatusReply, errs []error) string {
 		"Otherwise parleyd members shows who is missing. " + LeaderlessRemedy(errs)
 }
 
-// LeaderlessRemedy is for a cluster in which no leader was found. errs has the result of contacting each server. A
-// server that is merely silent may be working behind a broken link.
+// LeaderlessRemedy returns the hint for a cluster in which no leader was found. errs holds the result of contacting
+// each server. Only a refused connection counts as stopped, because a silent server may be running behind a broken
+// link.
 func LeaderlessRemedy(errs []error) string {
 	stopped := 0
 	for _, err := range errs {

@@ -13,13 +13,13 @@ import (
 	"parley/realnet"
 )
 
-// Operate gives an operator's command to the server that runs in data.
+// Operate submits an operator command to the server that is running in the directory data.
 func Operate(ctx context.Context, data string, cmd chat.Command) error {
 	_, err := OperateFor(ctx, data, cmd)
 	return err
 }
 
-// OperateFor also gives the result, even that of a refusal.
+// OperateFor is like Operate, but also returns the command's result, even if the command was rejected.
 func OperateFor(ctx context.Context, data string, cmd chat.Command) (did chat.Result, err error) {
 	err = AskServer(ctx, data, func(ctx context.Context) error {
 		did, err = realnet.Operate(ctx, data, cmd)
@@ -28,7 +28,7 @@ func OperateFor(ctx context.Context, data string, cmd chat.Command) (did chat.Re
 	return did, err
 }
 
-// AskServer gives a call to the server that runs in data its time, and its error a remedy.
+// AskServer runs a call to the server in data with the standard timeout, and adds an exit code and a hint to any error.
 func AskServer(ctx context.Context, data string, call func(context.Context) error) error {
 	limited, stop := withCommandTimeout(ctx, func() time.Duration { return slowestSync(ctx, data) })
 	defer stop()
@@ -69,7 +69,8 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 	return nil
 }
 
-// explainedRefusal has words for a refusal, and keeps its code for callers that have better ones.
+// explainedRejection gives a rejected command a readable message. It wraps the original error, so that callers can
+// check its code and provide a more specific message.
 type explainedRefusal struct {
 	refused *realnet.RefusedError
 	text    string
@@ -79,7 +80,7 @@ func (e explainedRefusal) Error() string { return e.text }
 
 func (e explainedRefusal) Unwrap() error { return e.refused }
 
-// ExplainRefused puts the cluster's refusal of a command into words.
+// ExplainRefused converts the cluster's rejection of a command into a readable error, with a hint where there is one.
 func ExplainRefused(err *realnet.RefusedError) error {
 	switch err.Code {
 	case chat.NoSuchUser:
@@ -120,13 +121,13 @@ func ExplainRefused(err *realnet.RefusedError) error {
 	return err
 }
 
-// RefusalOf gives the code with which the cluster has refused something, or chat.OK.
+// RefusalOf returns the code with which the cluster rejected a request, or chat.OK if err is not a rejection.
 func RefusalOf(err error) chat.Code {
 	refused, _ := errors.AsType[*realnet.RefusedError](err)
 	return cmp.Or(refused, &realnet.RefusedError{}).Code
 }
 
-// ReadSettings asks the server in data for the cluster's settings. That needs a majority.
+// ReadSettings reads the cluster's settings through the server in data. It requires a majority.
 func ReadSettings(ctx context.Context, data string) (list []chat.Setting, err error) {
 	err = AskServer(ctx, data, func(ctx context.Context) (err error) {
 		list, err = realnet.ReadSettings(ctx, data)

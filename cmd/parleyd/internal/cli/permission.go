@@ -14,11 +14,10 @@ import (
 
 var namesRemedy = regexp.MustCompile(`chown|sudo|--scratch`)
 
-// explainPermission gives a hint to an error about a path that this user may not use. With sudo -u, that is most often
-// the working directory, which is somebody else's home. For other paths, a hint that already names a remedy for this
-// stays.
+// explainPermission adds a hint to a permission error. Under sudo -u, the usual cause is that the working directory is
+// another user's home. For other paths, an existing hint that already addresses permissions is kept.
 func explainPermission(err error) error {
-	// some errors have only the text of their cause
+	// Match the message, because some errors include their cause only as text.
 	if err == nil || !strings.Contains(err.Error(), syscall.EACCES.Error()) {
 		return err
 	}

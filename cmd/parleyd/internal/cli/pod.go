@@ -11,16 +11,17 @@ import (
 
 // The Helm chart sets these environment variables.
 const (
-	podVariable     = "PARLEYD_POD" // NAMESPACE/NAME
+	podVariable     = "PARLEYD_POD" // formatted as NAMESPACE/NAME
 	releaseVariable = "PARLEYD_RELEASE"
 )
 
-// Pod is the pod of the Helm chart in which parleyd runs. Its operator has kubectl and helm, but no shell there.
+// Pod identifies the Kubernetes pod, created by the Helm chart, in which parleyd runs. Its operator has kubectl and
+// helm, but no shell in the pod.
 type Pod struct {
 	namespace, name, release, data string
 }
 
-// ThisPod returns the pod that the environment names, if any.
+// ThisPod returns the current pod according to the environment, and reports whether parleyd is running in one.
 func ThisPod() (pod Pod, in bool) {
 	namespace, name, _ := strings.Cut(os.Getenv(podVariable), "/")
 	if namespace == "" || name == "" {
@@ -30,8 +31,8 @@ func ThisPod() (pod Pod, in bool) {
 		true
 }
 
-// expand fills in the names in braces. No value has a quote, a backslash or a line break, because it may
-// go into a line of JSON.
+// expand replaces the {placeholders} in text. The replacements contain no quotes, backslashes or line breaks, because
+// text may be a line of JSON.
 func (p Pod) expand(text string) string {
 	kubectl := "kubectl -n " + p.namespace
 	return strings.NewReplacer(
@@ -49,16 +50,16 @@ func (p Pod) expand(text string) string {
 	).Replace(text)
 }
 
-// ReleaseCommand ends a hold.
+// ReleaseCommand returns the command that ends the pod's maintenance hold, so that its server starts again.
 func (p Pod) ReleaseCommand() string { return p.expand("{unhold}") }
 
-// EndedRemedy follows the error that ends the pod's container.
+// EndedRemedy returns the hint to print after an error that terminates the pod's container.
 func (p Pod) EndedRemedy() string {
 	return p.expand("Kubernetes will start this container again, and it takes no commands meanwhile. To give one here, " +
 		"first hold the pod:\n  {hold}\nFrom its next start, within 5 minutes, it runs without a server. To end that:\n  {unhold}")
 }
 
-// ForPod rewrites the remedies in a text if parleyd runs in a pod. Elsewhere it changes nothing.
+// ForPod rewrites the hints in text for Kubernetes if parleyd is running in a pod. Otherwise it returns text unchanged.
 func ForPod(text string) string {
 	if pod, in := ThisPod(); in {
 		return pod.rewrite(text)
@@ -66,8 +67,8 @@ func ForPod(text string) string {
 	return text
 }
 
-// WriterForPod returns a writer that applies ForPod to each write. It is for messages, and never for data. Outside a
-// pod it returns w.
+// WriterForPod returns a writer that applies ForPod to each write. Use it only for messages, never for data. Outside a
+// pod, it returns w.
 func WriterForPod(w io.Writer) io.Writer {
 	if pod, in := ThisPod(); in {
 		return podWriter{w, pod}

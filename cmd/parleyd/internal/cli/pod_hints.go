@@ -8,13 +8,13 @@ import (
 	"parley/cmd/internal/shell"
 )
 
-// Hints are written for a machine with a shell. This table has what a pod prints instead, for all packages.
-// TestHintsFitAPod fails for a hint that needs a row.
+// Hints throughout the code assume a machine with a shell. This file rewrites them for a Kubernetes pod.
+// TestHintsFitAPod fails if a hint needs a rewrite rule and has none.
 
-// podHints are applied in order, and their results match no row again. Pod.expand fills in the braces. A text that
-// parleyd status may show for another server must not name this pod.
+// podHints lists the rewrite rules, which are applied in order. No rule's output may match a rule again. Pod.expand
+// fills in the {placeholders}. A hint that parleyd status may show for another server must not name this pod.
 var podHints = []struct{ pattern, instead string }{
-	// Addresses. A pod keeps its name, and the chart gives the flags.
+	// Hints about addresses. A pod keeps its DNS name, and the chart sets the flags.
 	{`Open or forward port (\S+) \(firewall, NAT\), or start it once with the right --advertise HOST:PORT`,
 		"If its pod has just started, their DNS caches still have its old address, and this passes by itself. " +
 			"If it lasts for minutes, check that the network policies allow port $1 between the pods"},
@@ -41,7 +41,7 @@ var podHints = []struct{ pattern, instead string }{
 		"this pod has the volume of another. Give each pod its own claim"},
 	{`start all with the same list`, "wait until the rollout has reached all pods"},
 
-	// Repairs. A pod has one directory, and takes commands only while its container runs.
+	// Hints about repairs. A pod has one data directory, and can run commands only while its container is running.
 	{regexp.QuoteMeta(retrieveRemedy), "Keep this pod's volume. Hold the pod, and save its data with  " +
 		"{exec} parleyd backup create - --data {data} > FILE"},
 	{`(they are permanently lost), restart this server`, "$1, delete this pod"},
@@ -94,7 +94,7 @@ var podHints = []struct{ pattern, instead string }{
 		"hold the other's pods, and let them join with empty volumes"},
 	{`parleyd dev starts three on this machine`, "{kubectl} get pods  shows which pods run"},
 
-	// Starting and stopping.
+	// Hints about starting and stopping.
 	{`is in use: stop (its|the) server`, "is in use: first hold the pod with  {hold}"},
 	{`is parleyd running already\?`,
 		"the pod's server runs, or another command is at work. This needs a held pod:  {hold}"},
@@ -117,10 +117,11 @@ var podHints = []struct{ pattern, instead string }{
 	{`start (the servers|those) that are down`, "bring back the pods that are down or held"},
 	{`Start (the servers|those) that are down`, "Bring back the pods that are down or held"},
 	{`restart the servers one at a time`, "delete the pods one at a time"},
-	{`\b(start) the servers\b`, "bring back the pods"}, // without the group, tests mistake this for a line-mode command
+	// Without the capture group, tests would mistake this pattern for a line-mode command.
+	{`\b(start) the servers\b`, "bring back the pods"},
 	{`: start it( first|, or choose another address)`, ": bring its pod back$1"},
 
-	// The machine and its disk.
+	// Hints about the machine and its disk.
 	{`\((the system's log has more, )?see dmesg\)`, "(see the pod's events, and the kernel log of its node)"},
 	{`mount the file system for writing\. If it became read-only by itself its disk has failed: see dmesg`,
 		"a pod can write only to its volume and to /tmp. If the volume has become read-only, see the kernel log of its node"},
@@ -149,7 +150,7 @@ var podHints = []struct{ pattern, instead string }{
 	{`With ssh, leave out -t`, "With kubectl exec, leave out -t"},
 	{`change to a folder that this user may use, such as with cd /tmp, or give`, "use the folder /tmp: give"},
 
-	// Single files.
+	// Hints about individual files.
 	{`(before-recover-EPOCH\. )Delete that folder`, "${1}parleyd recover clean --data {data} in its pod deletes that"},
 	{`(from the old files here): delete them (once the new cluster has all that you need)`,
 		"$1: $2, delete their volumes, and run  {exec} parleyd recover clean --data {data}"},
@@ -176,8 +177,8 @@ func (p Pod) rewrite(text string) string {
 	return text
 }
 
-// needsShell matches a rare hint about a single file, up to the end of its clause. It stays, and gains
-// the way to a shell.
+// needsShell matches, up to the end of the clause, the rare hints that involve an individual file. Those hints are
+// kept, with instructions for getting a shell appended.
 var needsShell = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`(Delete that folder|[Rr]emove the (file|link)|is damaged: delete it|is damaged, remove it|` +
 		`Delete it, if no other server|uses that folder, delete|delete it yourself|delete its line|[Dd]elete (the )?damaged copies)` +

@@ -13,7 +13,7 @@ import (
 	"parley/cmd/internal/textio"
 )
 
-// TerminalOf gives the descriptor of standard input, if that is a terminal.
+// TerminalOf returns the file descriptor of standard input, and reports whether it is a terminal.
 func TerminalOf(io Stdio) (fd int, ok bool) {
 	f, ok := io.In.(*os.File)
 	if !ok {
@@ -33,8 +33,9 @@ func isTerminal(w goio.Writer) bool {
 	return isFile && term.IsTerminal(int(f.Fd()))
 }
 
-// Remarks returns standard error if that is a terminal, and otherwise a writer that discards. It is for what a success
-// has to say beside its result, other than warnings: cron mails all that a command writes there.
+// Remarks returns standard error if it is a terminal, and io.Discard otherwise. Use it for informational notes from a
+// successful command, but not for warnings. The notes are suppressed because cron emails everything that a command
+// writes to standard error.
 func Remarks(io Stdio) goio.Writer {
 	if isTerminal(io.Err) {
 		return io.Err
@@ -42,7 +43,8 @@ func Remarks(io Stdio) goio.Writer {
 	return goio.Discard
 }
 
-// PromptLine reads a line of standard input. At a terminal it shows the prompt, and hides a secret.
+// PromptLine reads a line from standard input. At a terminal, it first shows prompt, and disables echo if secret is
+// set.
 func PromptLine(ctx context.Context, io Stdio, prompt string, secret bool) (string, error) {
 	in := textio.NewReader(io.In)
 	read := in.Line
@@ -57,7 +59,7 @@ func PromptLine(ctx context.Context, io Stdio, prompt string, secret bool) (stri
 				return "", err
 			}
 			defer fmt.Fprintln(io.Err)
-			defer term.Restore(fd, state) // after Ctrl+C, too
+			defer term.Restore(fd, state) // restores echo even after Ctrl+C
 			read = func() (string, error) {
 				line, err := term.ReadPassword(fd)
 				return string(line), err
@@ -66,7 +68,8 @@ func PromptLine(ctx context.Context, io Stdio, prompt string, secret bool) (stri
 	}
 	var line string
 	done := make(chan error, 1)
-	go func() { // ends with the process at the latest
+	// The read can't be cancelled, so this goroutine may live until the process exits.
+	go func() {
 		var err error
 		line, err = read()
 		done <- err
@@ -82,8 +85,8 @@ func PromptLine(ctx context.Context, io Stdio, prompt string, secret bool) (stri
 	}
 }
 
-// NewPassword asks twice at a terminal, and else takes the first line of standard input that is not
-// empty, as parley does.
+// NewPassword reads a new password. At a terminal, it prompts twice. Otherwise it reads the first non-empty line of
+// standard input, as the parley client does.
 func NewPassword(ctx context.Context, io Stdio, name string) (string, error) {
 	password, err := PromptLine(ctx, io, "New password for "+name+": ", true)
 	if err != nil {
@@ -105,7 +108,7 @@ func NewPassword(ctx context.Context, io Stdio, name string) (string, error) {
 	return password, err
 }
 
-// ReadToken gives a token as it is, or reads it from standard input if it is "-".
+// ReadToken returns token unchanged, or reads the token from standard input if it is "-".
 func ReadToken(token string, io Stdio) (string, error) {
 	if token != "-" {
 		return token, nil

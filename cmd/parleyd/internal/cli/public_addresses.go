@@ -8,10 +8,11 @@ import (
 	"parley/realnet"
 )
 
-// publicVariable is no flag, because the server and the commands that print invites must agree on it.
+// publicVariable lists the servers' public addresses. It is an environment variable rather than a flag, because the
+// server and the commands that print invites must agree on it.
 const publicVariable = "PARLEYD_PUBLIC_ADDRESSES"
 
-// PublicAddresses returns the addresses at which clients reach servers, by the addresses that those advertise.
+// PublicAddresses returns a map from each server's advertised address to the address at which clients reach it.
 func PublicAddresses() (map[string]string, error) {
 	public := map[string]string{}
 	for pair := range strings.FieldsSeq(strings.ReplaceAll(os.Getenv(publicVariable), ",", " ")) {
@@ -24,9 +25,9 @@ func PublicAddresses() (map[string]string, error) {
 	return public, nil
 }
 
-// Invitation is keys.Invitation with the addresses that clients use.
+// Invitation is like keys.Invitation, but uses the servers' public addresses.
 func Invitation(keys realnet.ClusterKeys, code []byte) realnet.Invitation {
-	public, _ := PublicAddresses() // a server refuses to start with bad ones
+	public, _ := PublicAddresses() // a server refuses to start if they are invalid
 	in := keys.Invitation(code)
 	for i, address := range in.Servers {
 		in.Servers[i] = cmp.Or(public[address], address)

@@ -10,10 +10,10 @@ import (
 	"slices"
 )
 
-// Somebody who has only kubectl exec cannot put a file where a command runs. So whatever a command reads may come from
-// standard input.
+// An operator who has only kubectl exec can't copy files into the pod, so every input of a command can also be read
+// from standard input.
 
-// IsStandardInput reports whether a file's name stands for standard input, and cannot be opened as an ordinary file.
+// IsStandardInput reports whether name refers to standard input and can't be opened as a regular file.
 func IsStandardInput(name string) bool {
 	if !slices.Contains([]string{"/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"}, name) {
 		return name == "-"
@@ -31,8 +31,8 @@ func IsPipe(name string) bool {
 // maxLeadingText limits the text that SplitInput keeps in memory.
 const maxLeadingText = 16 << 20
 
-// SplitInput reads two inputs from one stream, as cat joins them: a text, and then a file that begins with one of
-// marks. rest is nil if the stream has only the text.
+// SplitInput separates two inputs that were concatenated into one stream: some text, followed by a file that starts
+// with one of marks. rest is nil if the stream contains only the text.
 func SplitInput(ctx context.Context, in io.Reader, marks ...string) (text []byte, rest io.Reader, err error) {
 	type parts struct {
 		text []byte
@@ -40,7 +40,8 @@ func SplitInput(ctx context.Context, in io.Reader, marks ...string) (text []byte
 		err  error
 	}
 	done := make(chan parts, 1)
-	go func() { // ends with the process at the latest
+	// The read can't be cancelled, so this goroutine may live until the process exits.
+	go func() {
 		text, rest, err := split(in, marks)
 		done <- parts{text, rest, err}
 	}()

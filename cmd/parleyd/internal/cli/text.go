@@ -6,7 +6,7 @@ import (
 	"unicode"
 )
 
-// Either returns a if yes is true, and else b.
+// Either returns a if yes is true, and b otherwise.
 func Either(yes bool, a, b string) string {
 	if yes {
 		return a
@@ -14,7 +14,8 @@ func Either(yes bool, a, b string) string {
 	return b
 }
 
-// OneLine makes a text with paths in it fit for the wire and for a terminal.
+// OneLine replaces control characters and invalid UTF-8, so that text containing file paths is safe for protobuf
+// strings and terminals.
 func OneLine(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {

@@ -7,7 +7,8 @@ import (
 
 const (
 	commandTimeout = 10 * time.Second
-	// syncsPerCommand allows for the leader's sync, a follower's, the member list's two, and earlier writes.
+	// syncsPerCommand is the number of disk syncs that a command may have to wait for: the leader's, a follower's, two
+	// for the member list, and those of earlier writes.
 	syncsPerCommand = 8
 )
 
@@ -30,7 +31,8 @@ func withCommandTimeout(parent context.Context, slowestSync func() time.Duration
 	}
 }
 
-// lateDeadline reports the end of timer as an exceeded deadline, so that callers can distinguish it from Ctrl+C.
+// extensibleDeadline is a context that reports the cancellation of timer as an exceeded deadline, so that callers can
+// distinguish it from Ctrl+C.
 type lateDeadline struct {
 	context.Context
 	timer context.Context
