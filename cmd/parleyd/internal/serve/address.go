@@ -11,21 +11,21 @@ import (
 	"parley/realnet"
 )
 
-// What parleyd does about an address that is not there, or that other machines cannot reach.
+// This file makes a starting server wait for a listening address that the machine doesn't have yet.
 
 const (
 	tryAddressEvery = time.Second
 	sayAddressEvery = time.Minute
-	// newAddressWithin is how long an address is waited for that a person has just typed. It is more
-	// likely wrong than late.
+	// newAddressTimeout limits the wait for an address that the operator has just entered, which is more likely to be
+	// wrong than late.
 	newAddressWithin = 10 * time.Second
 )
 
-// addressWait waits for the address at which a server is to listen. At a boot it may come late, and nobody is there to
-// start the server again.
+// addressWait waits for a server's listening address to become available. At boot, the network may come up late, and
+// nobody is there to restart the server.
 type addressWait struct {
 	advertised string
-	limit      time.Duration // 0: none
+	limit      time.Duration // 0 means wait forever
 	try        func(ctx context.Context, address string) (loopback bool, err error)
 	notify     func(state string) error
 	log        *slog.Logger
@@ -35,7 +35,7 @@ func (f *serveFlags) addressWait(log *slog.Logger) addressWait {
 	w := addressWait{advertised: f.advertise, try: realnet.TryListen, notify: notifySystemd, log: log}
 	home, err := realnet.LoadHome(f.data)
 	switch {
-	case err != nil: // the next start reports it
+	case err != nil: // the next start attempt reports the error
 	case f.advertise == "":
 		w.advertised = home.Address(home.ID)
 	case f.advertise != home.Address(home.ID) && !underSystemd():
@@ -44,7 +44,8 @@ func (f *serveFlags) addressWait(log *slog.Logger) addressWait {
 	return w
 }
 
-// await returns nil when it is worth starting the server again, or ctx has ended.
+// await polls the missing address. It returns nil when the server should try to start again or ctx has ended, and an
+// error if the time limit expires.
 func (w addressWait) await(ctx context.Context, missing *realnet.MissingAddressError) error {
 	defer w.notify("STATUS=")
 	var said time.Time
@@ -59,7 +60,7 @@ func (w addressWait) await(ctx context.Context, missing *realnet.MissingAddressE
 				setup.MissingAddressRemedy(w.advertised), "why", missing.Error())
 			said = time.Now()
 		}
-		_ = w.notify(waitingState(missing, waited)) // announce reports a socket that does not work
+		_ = w.notify(waitingState(missing, waited)) // announce reports a broken notification socket
 		select {
 		case <-time.After(tryAddressEvery):
 		case <-ctx.Done():

@@ -21,7 +21,7 @@ import (
 	"parley/realnet/web"
 )
 
-// devAddresses holds the flags --web and --metrics of dev.
+// devAddresses holds the --web and --metrics flags of parleyd dev.
 type devAddresses struct{ web, metrics string }
 
 func (a *devAddresses) add(fl *pflag.FlagSet) {
@@ -62,7 +62,7 @@ func (a *devAddresses) check(servers int) error {
 	return nil
 }
 
-// flagsOf returns the flags of serve for the server at a place, from 0.
+// flagsOf returns the parleyd serve flags for the server with the given zero-based index.
 func (a *devAddresses) flagsOf(place int) (flags []string) {
 	if a.web == "off" {
 		flags = append(flags, "--web", "off")
@@ -76,24 +76,24 @@ func (a *devAddresses) flagsOf(place int) (flags []string) {
 	return flags
 }
 
-// devPage puts the pages of dev's servers behind one address, as a proxy does for a real cluster. So any
-// server may be killed.
+// devWebProxy is a reverse proxy that serves the web app of all development servers at one address, as a load balancer
+// would. The web app therefore keeps working when any server is killed.
 type devPage struct {
 	proxy  *http.Server
 	url    string
-	absent error // why there is no page
+	absent error // why the proxy isn't running, or nil
 }
 
 func (p devPage) close() { _ = p.proxy.Close() }
 
-// servePage fails only for an address that was asked for.
+// startWebProxy starts the proxy. A failure to listen is returned as an error only if --web specified the address.
 func (a *devAddresses) servePage(members []realnet.Member) (devPage, error) {
 	servers := addressesOf(members)
 	page := devPage{proxy: newDevProxy(servers)}
 	l, err := a.listen(servers)
 	switch {
 	case err == nil:
-		go page.proxy.Serve(l) // ends with close
+		go page.proxy.Serve(l) // runs until close is called
 		page.url = "http://" + l.Addr().String()
 	case namesAddress(a.web):
 		return page, cli.Misconfigured(fmt.Errorf("serve the page: %w", err), "choose another --web, or leave it out")
@@ -126,7 +126,7 @@ func newDevProxy(servers []string) *http.Server {
 			r.Out.URL.Host = "localhost"
 		},
 		Transport: &http.Transport{
-			DisableKeepAlives: true, // a kept connection may lead to a frozen server
+			DisableKeepAlives: true, // a reused connection may lead to a frozen server
 			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 				return dialAnyPage(ctx, servers)
 			},

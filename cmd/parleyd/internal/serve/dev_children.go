@@ -17,27 +17,27 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 )
 
-// dev runs children and prints what they say.
+// dev supervises the server processes of parleyd dev and prints their logs.
 type dev struct {
 	children []*child
 	adopted  bool        // some servers were already running, and dev cannot stop them
-	log      io.Writer   // takes whole lines from several goroutines
-	summary  *devSummary // nil: the children's logs are printed whole
+	log      io.Writer   // receives whole lines from several goroutines
+	summary  *devSummary // nil if the servers' logs are printed in full
 	ended    chan *child
 	running  sync.WaitGroup
 }
 
-// child is one server process. It ends when its standard input does, so it never outlives dev.
+// child is one server process. It exits when its standard input is closed, so it never outlives dev.
 type child struct {
 	name, dir string
 	cmd       *exec.Cmd
 	stdin     io.Closer
-	listening chan struct{} // closed when it said so
-	done      chan struct{} // closed when it has ended, and err says how
+	listening chan struct{} // closed when the server reports that it is listening
+	done      chan struct{} // closed when the process has exited and err is set
 	err       error
 }
 
-// failedToStart is for a child that has exited.
+// failedToStart reports whether a child that has exited never started listening.
 func (c *child) failedToStart() bool {
 	select {
 	case <-c.listening:
@@ -58,7 +58,8 @@ func (d *dev) startChild(dir, name string, flags []string) error {
 		args = append(args, "--log", "json")
 	}
 	c.cmd = exec.Command(self, args...)
-	c.cmd.SysProcAttr = ownGroup() // Ctrl+C is for us; we stop them in order
+	// A separate process group keeps Ctrl+C from reaching the children, so that dev can stop them in order.
+	c.cmd.SysProcAttr = ownGroup()
 	if c.stdin, err = c.cmd.StdinPipe(); err != nil {
 		return err
 	}
@@ -83,7 +84,7 @@ func (d *dev) logged(name string, line []byte) {
 	fmt.Fprintf(d.log, "%s  %s\n", name, line)
 }
 
-// follow reads a child's output and waits for its end.
+// superviseChild reads a child's standard output and waits for it to exit.
 func (d *dev) follow(c *child, stdout io.Reader) {
 	first := true
 	for lines := bufio.NewScanner(stdout); lines.Scan(); {
@@ -100,7 +101,7 @@ func (d *dev) follow(c *child, stdout io.Reader) {
 	d.ended <- c
 }
 
-// awaitListening returns true when all children listen, and false if one ends before.
+// awaitListening returns true once all children are listening, or false if one exits first.
 func (d *dev) awaitListening() bool {
 	for _, c := range d.children {
 		select {
@@ -114,7 +115,8 @@ func (d *dev) awaitListening() bool {
 
 // watch runs until ctx ends or no server is left. Adopted servers are assumed to keep running.
 func (d *dev) watch(ctx context.Context, ready string) error {
-	go func() { // ends with the children at the latest
+	// This goroutine exits no later than the children do.
+	go func() {
 		if d.awaitListening() {
 			fmt.Fprintln(d.log, ready)
 			d.summary.enter(devRunning)
@@ -137,7 +139,7 @@ func (d *dev) watch(ctx context.Context, ready string) error {
 		return cli.Fail(cli.ExitNo, errors.New("a server failed to start"),
 			"fix the error above and run parleyd dev again. The servers that were already running were not stopped")
 	}
-	<-ctx.Done() // the adopted servers still need the web app's shared address
+	<-ctx.Done() // keep the web proxy running for the adopted servers
 	return nil
 }
 
@@ -156,13 +158,15 @@ func how(err error) string {
 	return err.Error()
 }
 
-// stopWithin is how long a child may take. It moves its clients away and hands over within 8 s.
+// stopTimeout is how long a child may take to exit before it is killed. A server needs up to 8 s to move its clients
+// and transfer leadership.
 const stopWithin = 10 * time.Second
 
-// stop ends the children, one after the other, so that each hands over to those that remain.
+// stop stops the children one at a time, so that each can hand over to the remaining servers.
 func (d *dev) stop() {
 	d.summary.enter(devStopping)
-	go func() { // nobody reads ended any more; ends with running
+	// Drain the channel, which watch no longer reads, until it is closed below.
+	go func() {
 		for range d.ended {
 		}
 	}()
@@ -181,7 +185,8 @@ func (d *dev) stop() {
 	close(d.ended)
 }
 
-// lineSplitter hands on each whole line, so that those of several children stay apart.
+// lineSplitter is a writer that calls onLine for each complete line, so that the output of several children doesn't
+// interleave.
 type lineSplitter struct {
 	take func(line []byte)
 	part []byte

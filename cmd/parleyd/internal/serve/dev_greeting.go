@@ -12,13 +12,13 @@ import (
 	"parley/realnet"
 )
 
-// devGreeting is what dev says once its servers listen.
+// devGreeting is the message that parleyd dev prints once its servers are listening.
 type devGreeting struct {
 	peers   string
 	members []realnet.Member
 	page    devPage
-	invite  []byte // the code that a signup needs; nil: none
-	signIn  string // to the sample; empty: there is none
+	invite  []byte // invite code required to sign up; nil if none is needed
+	signIn  string // sign-in instructions for the sample data; empty without a sample
 }
 
 func (g devGreeting) link() string {
@@ -35,7 +35,7 @@ func (g devGreeting) serverFlag() string {
 	return " --server " + shell.Word(strings.Join(addressesOf(g.members), ","))
 }
 
-// forLog is read by scripts, so its words stay.
+// forLog formats the greeting for non-terminal output. Scripts parse it, so its wording must not change.
 func (g devGreeting) forLog() string {
 	client := "parley" + g.serverFlag() + "   (try 1|ada)"
 	switch {
@@ -77,7 +77,8 @@ func (g devGreeting) forTerminal(children []*child) string {
 	return b.String() + "\n"
 }
 
-// launcherOf returns what goes before a program's name, for somebody who has only cloned the source.
+// launcherOf returns the prefix needed to run program: "go run ./cmd/" in a source checkout if it isn't installed, and
+// otherwise "".
 func launcherOf(program string) string {
 	if _, err := exec.LookPath(program); err != nil && cli.Exists("cmd", program) {
 		return "go run ./cmd/"

@@ -13,11 +13,12 @@ import (
 	"parley/realnet"
 )
 
-// sampleFile in the directory of dev says that the sample is complete. It has the line that tells how to sign in.
+// sampleFile is written to the directory of parleyd dev once the sample data is complete. It contains the sign-in
+// instructions.
 const sampleFile = "sample.txt"
 
-// checkSample keeps the sample away from real data and from other machines: its administrator has a password that
-// everybody knows.
+// checkSample allows sample data only in a new cluster on loopback, because the sample's administrator has a well-known
+// password.
 func (f *devFlags) checkSample(members []realnet.Member) error {
 	for _, m := range members {
 		if host, _, _ := net.SplitHostPort(m.Address); !isLoopbackHost(host) {
@@ -31,7 +32,7 @@ func (f *devFlags) checkSample(members []realnet.Member) error {
 	return nil
 }
 
-// fillSample makes the sample, unless an earlier run has. It says how to sign in.
+// fillSample creates the sample data, unless an earlier run already has. It returns the sign-in instructions.
 func (f *devFlags) fillSample(ctx context.Context, members []realnet.Member) (string, error) {
 	path := filepath.Join(f.data, sampleFile)
 	dir := f.dir(members[0])
@@ -39,7 +40,8 @@ func (f *devFlags) fillSample(ctx context.Context, members []realnet.Member) (st
 		return string(line), nil
 	}
 	signIn, err := sample.Fill(ctx, dir)
-	if err == nil && !f.policy.flags.Changed("login-policy") { // for the page beside a terminal
+	// Allow multiple devices, so that the web app and a terminal can be signed in at the same time.
+	if err == nil && !f.policy.flags.Changed("login-policy") {
 		err = cli.Operate(ctx, dir, chat.Set{Name: "login-policy", Value: "multi"})
 	}
 	if err != nil {

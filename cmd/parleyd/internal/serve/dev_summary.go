@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// devSummary reads the JSON logs of dev's servers, and shows what matters at a terminal. All servers log the same
-// elections and sign-ins, so it shows each of them once.
+// devSummary condenses the JSON logs of the development servers for display at a terminal. All servers log the same
+// elections and sign-ins, so it shows each event once.
 type devSummary struct {
 	out     io.Writer
 	servers int
@@ -18,9 +18,9 @@ type devSummary struct {
 	mu     sync.Mutex
 	phase  devPhase
 	leader string
-	term   uint64          // of leader
-	index  uint64          // of the last entry about a person
-	linked map[string]bool // whether the others reach a server; no entry: they have not met it yet
+	term   uint64          // the leader's term
+	index  uint64          // log index of the last account event shown
+	linked map[string]bool // whether each server is reachable by its peers; absent until first contact
 }
 
 type devPhase int
@@ -28,7 +28,7 @@ type devPhase int
 const (
 	devStarting devPhase = iota // only warnings and errors are shown
 	devRunning
-	devStopping // only errors
+	devStopping // only errors are shown
 )
 
 // logRecord has the fields of a log line that the summary reads.
@@ -47,7 +47,7 @@ func newDevSummary(out io.Writer, servers int) *devSummary {
 	return &devSummary{out: out, servers: servers, linked: map[string]bool{}}
 }
 
-// enter does nothing on a nil summary.
+// setPhase advances the summary to the next phase. It does nothing if s is nil.
 func (s *devSummary) enter(next devPhase) {
 	if s == nil {
 		return
@@ -58,7 +58,8 @@ func (s *devSummary) enter(next devPhase) {
 	s.tellLeader()
 }
 
-// take reads one line of a server. What is not JSON, such as a panic or the reason for an exit, is always shown.
+// handleLine processes one log line from a server. Lines that aren't JSON, such as a panic or an exit message, are
+// always shown.
 func (s *devSummary) take(server string, line []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,7 +69,8 @@ func (s *devSummary) take(server string, line []byte) {
 		return
 	}
 	var r logRecord
-	_ = json.Unmarshal(line, &r) // skips a field of another type, such as the feature level in a second "level"
+	// Unmarshal skips fields of the wrong type, such as a second "level" field that holds the feature level.
+	_ = json.Unmarshal(line, &r)
 	switch {
 	case r.Msg == "leader elected" && r.Term > s.term:
 		s.leader = r.Leader
@@ -125,7 +127,8 @@ func (s *devSummary) lost(server string) {
 	s.tell("%s  is down. With %d of %d servers, %s", server, left, s.servers, outlook)
 }
 
-// details lists a record's own fields. Values stay JSON, which has control characters escaped.
+// formatFields formats a log record's fields, except the standard ones. Values stay in JSON, so that control characters
+// remain escaped.
 func details(fields map[string]json.RawMessage) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		if !slices.Contains([]string{"time", "level", "msg", "node"}, name) {

@@ -26,7 +26,7 @@ type foundFlags struct {
 	serve               *serveFlags
 }
 
-// FoundCommand returns parleyd found.
+// FoundCommand returns the parleyd found command, which bootstraps a cluster from a shared secret.
 func FoundCommand(io cli.Stdio) *cobra.Command {
 	serveCmd, serve := serveCommand(io)
 	f := foundFlags{serve: serve}
@@ -77,7 +77,8 @@ commands that require a stopped server, such as parleyd recover.`,
 	return cmd
 }
 
-// lendFlags gives another command the flags of serve that it lacks. Its help shows only the named ones.
+// shareFlags adds the flags of parleyd serve to another command's flag set, unless it already has them. Only those in
+// shown appear in the help.
 func (f *serveFlags) lendFlags(to *pflag.FlagSet, shown ...string) {
 	f.flags.VisitAll(func(flag *pflag.Flag) {
 		if to.Lookup(flag.Name) == nil {
@@ -87,7 +88,7 @@ func (f *serveFlags) lendFlags(to *pflag.FlagSet, shown ...string) {
 	})
 }
 
-// prepare returns when the directory holds a server that can start, or ctx has ended.
+// prepare blocks until the data directory contains a server that can start, or ctx has ended.
 func (f *foundFlags) prepare(ctx context.Context, io cli.Stdio) error {
 	dir := f.serve.data
 	if !cli.Exists(dir, "node.json") {
@@ -117,7 +118,8 @@ func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
 	if err != nil {
 		return err
 	}
-	stop, err := s.monitoring.start(ctx, log) // a founder that waits is healthy
+	// Serve health checks already, because a server that is waiting for the other founders counts as healthy.
+	stop, err := s.monitoring.start(ctx, log)
 	if err != nil {
 		return err
 	}

@@ -19,8 +19,9 @@ import (
 	"parley/internal/textfile"
 )
 
-// Commands such as recover need a stopped server, but a pod takes commands only while its container runs. So found can
-// be held: its process stays, and runs no server.
+// This file implements the maintenance hold of parleyd found. Commands such as parleyd recover need a stopped server,
+// but a pod can run commands only while its container is running. During a hold, the process therefore stays alive
+// without running a server.
 
 const (
 	readHoldEvery = time.Second
@@ -31,10 +32,11 @@ const (
 // holdFile is the path of --hold-file.
 type holdFile string
 
-// holds reports whether the file is there, and has anything but white space or "false".
+// isHeld reports whether the file exists and contains anything other than whitespace or "false".
 func (h holdFile) holds() (bool, error) {
 	text, err := h.read()
-	if errors.Is(err, fs.ErrNotExist) { // Kubernetes may have replaced it just now
+	// Retry once, because Kubernetes may be replacing the file.
+	if errors.Is(err, fs.ErrNotExist) {
 		text, err = h.read()
 	}
 	if errors.Is(err, fs.ErrNotExist) {
@@ -56,8 +58,8 @@ func (h holdFile) read() (string, error) {
 	return textfile.Decode(text), err
 }
 
-// await returns true as soon as the file says held, and false if ctx ends first. A file that cannot be
-// read changes nothing.
+// await polls the file until its hold state equals held. It returns false if ctx ends first. Read errors are logged and
+// don't change the state.
 func (h holdFile) await(ctx context.Context, held bool, log *slog.Logger) bool {
 	for failed := false; ; {
 		select {
@@ -83,7 +85,7 @@ func (h holdFile) releaseRemedy() string {
 	return "empty or delete " + string(h)
 }
 
-// runUnlessHeld waits while the hold lasts, and then calls run, whose context ends with the next hold.
+// runUnlessHeld waits for any current hold to end, then calls run with a context that the next hold cancels.
 func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(context.Context) error) error {
 	file := holdFile(f.holdFile)
 	held, err := file.holds()
@@ -126,8 +128,8 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 	return err
 }
 
-// waitWhileHeld touches no data. It only makes it private, because commands refuse a directory that Kubernetes has
-// opened to a group.
+// waitWhileHeld serves health checks until the hold ends. It modifies no data, but makes the directory private, because
+// commands reject a directory that Kubernetes has made group-accessible.
 func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error {
 	file := holdFile(f.holdFile)
 	if founder.HoldsServer(f.serve.data) {
@@ -135,7 +137,7 @@ func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error 
 			log.Error("cannot make the directory private", "err", err)
 		}
 	}
-	remembered, _ := setup.Recall(f.serve.data) // the server reports a damaged file
+	remembered, _ := setup.Recall(f.serve.data) // the server reports a corrupt file when it starts
 	address := cmp.Or(f.serve.monitoring.address, remembered["metrics"])
 	health := monitoring{address: cli.Either(address == setup.Default, "", address)}
 	stop, err := health.start(ctx, log)
@@ -157,9 +159,9 @@ func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error 
 	return nil
 }
 
-// execAgain starts the program anew in this process. A server that is stopped while it opens its store, or while its
-// disk hangs, keeps its lock until its process ends. And what the server remembers must be read again, because a repair
-// may change it.
+// reexec replaces this process with a new instance of the program. That is necessary because a server that is stopped
+// while opening its store, or while its disk hangs, keeps its lock until the process ends. The remembered flags must
+// also be read again, because a repair may change them.
 func execAgain() error {
 	program, err := os.Executable()
 	if err == nil {

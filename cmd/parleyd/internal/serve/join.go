@@ -20,7 +20,8 @@ import (
 	"parley/realnet"
 )
 
-// JoinCommand is serve, with all its flags, after the directory is made.
+// JoinCommand returns the parleyd join command, which creates the data directory and then behaves like parleyd serve,
+// with the same flags.
 func JoinCommand(io cli.Stdio) *cobra.Command {
 	cmd, f := serveCommand(io)
 	cmd.Use = "join [TOKEN] --data DIR"
@@ -48,8 +49,9 @@ By default, the server advertises the address that it uses to reach the cluster,
 		if len(args) > 1 || (len(args) == 1 && *tokenFile != "") || f.data == "" {
 			return cli.Usage("join takes one token at most, and needs --data DIR: a new directory for this server")
 		}
-		listen := f.listen                             // check may fill in a remembered one
-		if err := f.check(); err != nil && !*noServe { // before the token is used
+		// Save --listen first, because check may replace it with a remembered value.
+		listen := f.listen
+		if err := f.check(); err != nil && !*noServe { // validate the flags before consuming the token
 			return err
 		}
 		if *tokenFile != "" && cli.Exists(f.data, "node.json") {
@@ -67,7 +69,7 @@ By default, the server advertises the address that it uses to reach the cluster,
 	return cmd
 }
 
-// joinToken reads the token from its file, if there is one, and else from the argument.
+// joinToken reads the join token from file if that is set, and otherwise from argument.
 func joinToken(ctx context.Context, io cli.Stdio, argument, file string) (token realnet.JoinToken, err error) {
 	var text string
 	if file != "" {
@@ -85,8 +87,8 @@ func joinToken(ctx context.Context, io cli.Stdio, argument, file string) (token 
 }
 
 const (
-	joinWithin       = 10 * time.Second // join tries so long to get an answer …
-	joinSlowlyWithin = 30 * time.Second // … and then so long, if there was no time to connect
+	joinWithin       = 10 * time.Second // timeout of the first attempt to join
+	joinSlowlyWithin = 30 * time.Second // timeout of the second attempt, if the first timed out
 )
 
 func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, listen, advertise string) error {
@@ -94,7 +96,7 @@ func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, list
 		fmt.Fprintf(io.Err, "%s has joined already\n", data)
 		return nil
 	}
-	address, err := joinAddress(ctx, token, listen, advertise) // before the token is used
+	address, err := joinAddress(ctx, token, listen, advertise) // validate the address before consuming the token
 	if err != nil {
 		return err
 	}
@@ -108,7 +110,7 @@ func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, list
 	return nil
 }
 
-// joinAt makes the directory of a new member whose addresses are settled.
+// joinAt joins the cluster with the given addresses and creates the new member's data directory.
 func joinAt(
 	ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, listen, address string,
 ) (*realnet.Home, error) {
@@ -135,10 +137,12 @@ func joinAt(
 	return home, nil
 }
 
-// otherTokenRemedy is needed because a token names only the servers of its time: that of init names one.
+// otherTokenRemedy suggests getting a new token. A token lists only the servers that existed when it was created, which
+// for parleyd init is just one.
 const otherTokenRemedy = "If those servers stay down or frozen, parleyd invite server on another one prints a token that names all"
 
-// noMemberRemedy tells a cluster that cannot be reached from one that cannot decide.
+// noMemberRemedy returns the hint for a failed join. It distinguishes a cluster that is unreachable from one that has
+// no majority.
 func noMemberRemedy(token realnet.JoinToken, err error) string {
 	switch {
 	case !errors.As(err, new(net.Error)):
@@ -151,7 +155,8 @@ func noMemberRemedy(token realnet.JoinToken, err error) string {
 		"firewall between here and there. Then give the same command again"
 }
 
-// joinAddress is what the others are told. It refuses an address at which they could not reach this server.
+// joinAddress returns the address that the new server advertises. It rejects an address at which the other servers
+// couldn't reach it.
 func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise string) (string, error) {
 	local, unknown := host.RouteToFirst(ctx, token.Servers)
 	address := cmp.Or(advertise, listen)
@@ -186,8 +191,8 @@ func joinAddress(ctx context.Context, token realnet.JoinToken, listen, advertise
 	return address, nil
 }
 
-// defaultPort is 2056. On loopback, where all servers share a machine, it is the first free one of 2056,
-// 3056, and so on.
+// defaultPort returns 2056. On loopback, where all servers share one machine, it returns the first free port of 2056,
+// 3056 and so on.
 func defaultPort(ctx context.Context, host string, taken []string) string {
 	for port := 2056; net.ParseIP(host).IsLoopback() && port < 20000; port += 1000 {
 		address := net.JoinHostPort(host, strconv.Itoa(port))

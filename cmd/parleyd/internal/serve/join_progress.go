@@ -11,7 +11,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// showJoin follows a new member until it has the cluster's data. It also tells status, for a server without a terminal.
+// showJoin displays a new member's progress until it has the cluster's data. It also reports the progress through
+// status, for a server that has no terminal.
 func showJoin(
 	ctx context.Context, line *progress.Line, ask func(context.Context) realnet.JoinProgress,
 	tasks func() []*wire.Task, status func(string),
@@ -52,7 +53,8 @@ func showJoin(
 	}
 }
 
-// showFetchedFiles follows a new member until it has the cluster's files, which a change of voters may wait for.
+// showFetchedFiles displays a new member's progress until it has the cluster's attachments, which a change of voters
+// may be waiting for.
 func showFetchedFiles(
 	ctx context.Context, line *progress.Line, ask func(context.Context) (*wire.StatusReply, error), status func(string),
 ) {

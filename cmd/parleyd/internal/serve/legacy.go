@@ -2,7 +2,7 @@ package serve
 
 import "parley/core/chat"
 
-// legacyFlag is the value of --no-legacy. Repeated flags add up.
+// legacyFlag is the value of --no-legacy. If the flag is repeated, its values accumulate.
 type legacyFlag struct{ chat.LegacySet }
 
 func (*legacyFlag) Type() string { return "list" }

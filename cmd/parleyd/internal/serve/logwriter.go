@@ -10,37 +10,38 @@ import (
 	"parley/cmd/parleyd/internal/cli"
 )
 
-// logWriter writes lines, and never waits for who reads them: a server goes on if its log is read slowly, or by nobody.
-// Lines for which there is no room are left out, and the next one says how many.
+// logWriter is a non-blocking line writer, so that a server keeps running if its log is read slowly or not at all. When
+// its queue is full it drops lines, and later reports how many.
 type logWriter struct {
 	w       io.Writer
-	missing func(lines int) []byte // a line that says so
+	missing func(lines int) []byte // formats the line that reports dropped lines
 	queue   chan logLine
-	done    chan struct{} // closed when all is written, after close
+	done    chan struct{} // closed once the queue is drained after close
 
-	mu     sync.Mutex // for those who write
-	lost   int        // lines since the last that found room
+	mu     sync.Mutex // guards dropped and closed
+	lost   int        // lines dropped since the last one was queued
 	closed bool
 }
 
 type logLine struct {
 	text []byte
-	lost int // so many before it
+	lost int // lines dropped immediately before this one
 }
 
 const (
-	logLines  = 1024        // wait for a slow reader
-	lastWords = time.Second // is how long the end of a program waits for one
+	logLines  = 1024        // lines buffered for a slow reader
+	lastWords = time.Second // how long close waits for a slow reader
 )
 
 func newLogWriter(w io.Writer, missing func(lines int) []byte) *logWriter {
 	cli.OutliveBrokenPipes()
 	l := &logWriter{w: w, missing: missing, queue: make(chan logLine, logLines), done: make(chan struct{})}
-	go l.run() // ends after close, or with the process if nobody reads
+	// The goroutine exits after close, or with the process if the reader is stuck.
+	go l.run()
 	return l
 }
 
-// Write takes a whole line.
+// Write queues b, which must be a whole line. It never blocks or fails.
 func (l *logWriter) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -58,7 +59,7 @@ func (l *logWriter) Write(b []byte) (int, error) {
 
 func (l *logWriter) run() {
 	defer close(l.done)
-	failed := 0 // lines in a row that could not be written
+	failed := 0 // consecutive lines that could not be written
 	write := func(line logLine) {
 		gone := failed + line.lost
 		text := line.text
@@ -75,10 +76,10 @@ func (l *logWriter) run() {
 	for line := range l.queue {
 		write(line)
 	}
-	write(logLine{lost: l.lost}) // nobody changes it any more
+	write(logLine{lost: l.lost}) // the writer is closed, so no lock is needed
 }
 
-// close waits a moment until all is written.
+// close waits up to logFlushTimeout for the queued lines to be written.
 func (l *logWriter) close() {
 	l.mu.Lock()
 	l.closed = true
@@ -90,7 +91,8 @@ func (l *logWriter) close() {
 	}
 }
 
-// unhurried runs a command that serves others, so that nobody who only reads what it says can stop it.
+// withNonBlockingOutput runs a server command with its output passed through logWriters, so that a stalled reader can't
+// block it.
 func unhurried(io cli.Stdio, missing func(lines int) []byte, run func(cli.Stdio) error) error {
 	out := newLogWriter(io.Out, missing)
 	log := newLogWriter(io.Err, missing)
@@ -100,5 +102,5 @@ func unhurried(io cli.Stdio, missing func(lines int) []byte, run func(cli.Stdio)
 	if code == cli.ExitOK {
 		return nil
 	}
-	return &cli.Error{Code: code, Err: errors.New("")} // it is said already
+	return &cli.Error{Code: code, Err: errors.New("")} // the error has already been printed
 }

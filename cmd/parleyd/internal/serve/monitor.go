@@ -21,12 +21,13 @@ import (
 
 const defaultMetrics = "127.0.0.1:2057"
 
-// monitoring serves metrics and health checks for as long as the process runs, also between two lives of the server.
+// monitoring serves metrics and health checks for the lifetime of the process, including while the server restarts
+// within it.
 type monitoring struct {
 	address  string
 	profiles bool
-	server   atomic.Pointer[realnet.Server] // nil: none is open
-	verdict  atomic.Pointer[health.Verdict] // the latest from status.Watch; nil: there is none
+	server   atomic.Pointer[realnet.Server] // nil while no server is open
+	verdict  atomic.Pointer[health.Verdict] // the latest result from status.Watch, or nil
 
 	latencies latency.Set // kept across restarts within this process
 }
@@ -38,8 +39,8 @@ func (m *monitoring) add(cmd *cobra.Command) {
 		"serve /debug/pprof/ on the --metrics address, even if it is not a loopback address")
 }
 
-// start begins to serve. An address that is taken, or not there yet, never stops the server: it is tried
-// again and again.
+// start serves in the background until stop is called. An address that is in use or not yet available is retried
+// indefinitely, and never stops the server.
 func (m *monitoring) start(ctx context.Context, log *slog.Logger) (stop func(), err error) {
 	if m.address == "off" {
 		return func() {}, nil
@@ -60,7 +61,7 @@ func (m *monitoring) start(ctx context.Context, log *slog.Logger) (stop func(), 
 	}), nil
 }
 
-// listen gives nil if ctx ends first.
+// listen retries until it can listen on the metrics address. It returns nil if ctx ends first.
 func (m *monitoring) listen(ctx context.Context, log *slog.Logger) net.Listener {
 	for first := true; ; first = false {
 		l, err := host.Listen(ctx, cmp.Or(m.address, defaultMetrics))
@@ -104,12 +105,13 @@ func (m *monitoring) clusterVerdict() *monitor.Verdict {
 	return metrics
 }
 
-// background runs work until stop, which waits for its end, but not for a disk that hangs. The end of ctx
-// does not end it.
+// runInBackground runs work in a goroutine until stop is called, even if ctx is cancelled. stop waits for work to
+// return, but only for a limited time, in case a disk hangs.
 func background(ctx context.Context, work func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan struct{})
-	go func() { // ends with the process at the latest
+	// If work hangs, this goroutine lives until the process exits.
+	go func() {
 		defer close(ended)
 		work(ctx)
 	}()

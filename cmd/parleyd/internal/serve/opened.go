@@ -8,8 +8,9 @@ import (
 
 type openedKey struct{}
 
-// OnOpened is for a program that runs serve in its own process. In the returned context, serve calls opened with each
-// server before that starts serving. A process opens another server when it restarts after a disk error.
+// OnOpened is a hook for programs that run parleyd serve in-process. With the returned context, serve calls opened for
+// each server before it starts serving. That can happen more than once, because the server is reopened after a disk
+// error.
 func OnOpened(ctx context.Context, opened func(*realnet.Server)) context.Context {
 	return context.WithValue(ctx, openedKey{}, opened)
 }

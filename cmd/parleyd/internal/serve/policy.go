@@ -17,7 +17,7 @@ import (
 	"parley/realnet"
 )
 
-// policyFlags are the replicated settings that can be chosen when a cluster is born.
+// policyFlags holds the flags for the replicated settings that can be chosen when a cluster is created.
 type policyFlags struct {
 	auth, login, registration string
 	rate, queue               int
@@ -28,7 +28,7 @@ type policyFlags struct {
 var policyNames = []string{"auth", "login-policy", "registration", "send-rate", "max-queue", "team", "min-password",
 	"backup-every", "backup-keep", "hide-names", "guest-daily-files"}
 
-// teamSettings is what --team stands for.
+// teamSettings lists the defaults that --team applies.
 var teamSettings = []chat.Set{
 	{Name: "registration", Value: "invite"},
 	{Name: "login-policy", Value: "multi"},
@@ -94,9 +94,10 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 	return s, err
 }
 
-// named lists what --team sets where no other flag does, and the flags that have a value as parleyd set takes it.
+// namedSettings returns the settings that are applied by name, as with parleyd set: the --team defaults that no other
+// flag overrides, and the flags that take their values in that form.
 func (p *policyFlags) named() (list []chat.Set) {
-	backups, _ := p.flags.GetString("backups") // only init has it
+	backups, _ := p.flags.GetString("backups") // only parleyd init has this flag
 	noBackups := backups == setup.Off
 	for _, set := range teamSettings {
 		if p.team && !p.flags.Changed(set.Name) && !(set.Name == "backup-every" && noBackups) {
@@ -111,7 +112,7 @@ func (p *policyFlags) named() (list []chat.Set) {
 	return list
 }
 
-// birth is that of a new cluster.
+// birth returns the initial configuration of a new cluster.
 func (p *policyFlags) birth(name string, members []realnet.Member) (realnet.Birth, error) {
 	settings, err := p.settings()
 	if err != nil {
@@ -124,7 +125,7 @@ func (p *policyFlags) birth(name string, members []realnet.Member) (realnet.Birt
 	return b, nil
 }
 
-// tellTeam says what --team has come to, for the cluster of the server in dir.
+// printTeamSettings prints the settings that resulted from --team, for the cluster of the server in dir.
 func (p *policyFlags) tellTeam(w io.Writer, dir string) {
 	home, err := realnet.LoadHome(dir)
 	if err != nil || !p.team {

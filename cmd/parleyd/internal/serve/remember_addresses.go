@@ -20,27 +20,29 @@ import (
 	"parley/realnet"
 )
 
-// A server remembers the flags that say where it is reached, once they have worked. It never remembers a flag that
-// lowers its guard or records data, such as --insecure, --diary, --profiles, --peer and --web-proxy: people turn those
-// off by leaving them out. The advertised address is kept with the members, and the domain in the cluster's rows.
+// This file persists a server's address flags across restarts, once they have been shown to work.
+//
+// Flags that weaken security or record data, such as --insecure, --diary, --profiles, --peer and --web-proxy, are never
+// remembered, because operators expect to turn them off by omitting them. The advertised address is stored in the
+// member list, and the domain in the replicated state.
 
-// listenFor is remembered beside --listen: the advertised address of that time. A server that moves
-// forgets where it listened.
+// listenFor is the key under which the advertised address is stored alongside --listen. If the advertised address
+// changes, the remembered --listen is dropped.
 const listenFor = "listen-for"
 
-// addressMemory joins a command line with what the server remembers.
+// addressMemory merges the command line with the address flags that the server remembers from earlier starts.
 type addressMemory struct {
 	flags *pflag.FlagSet
 	data  string
 
-	given   setup.Remembered // on the command line; an empty value turns the flag off
-	old     setup.Remembered // from earlier starts
-	changes setup.Remembered // to be remembered
-	failed  map[string]error // by flag: why nobody can listen there
-	unread  error            // why old is not known
+	given   setup.Remembered // flags on the command line; an empty value clears the flag
+	old     setup.Remembered // flags remembered from earlier starts
+	changes setup.Remembered // updates to store
+	failed  map[string]error // why listening failed, by flag name
+	unread  error            // why the stored flags couldn't be read
 
-	withoutProxy []string // flags of the page that this start leaves out, because they need --web-proxy
-	pageError    error    // why this start leaves out all remembered flags of the page
+	withoutProxy []string // web flags skipped in this run because they need --web-proxy
+	pageError    error    // why all remembered web flags are ignored in this run
 }
 
 func (m *addressMemory) value(name string) string {
@@ -50,16 +52,16 @@ func (m *addressMemory) value(name string) string {
 	return ""
 }
 
-// use gives flags their values for this start.
+// setFlags sets the named flags to the given values for this run.
 func (m *addressMemory) use(values setup.Remembered, names ...string) {
 	for _, name := range names {
 		if flag := m.flags.Lookup(name); flag != nil {
-			_ = flag.Value.Set(values[name]) // any text will do
+			_ = flag.Value.Set(values[name]) // these flags accept any string
 		}
 	}
 }
 
-// readCommandLine fills given, the first time that it is called.
+// readCommandLine fills in m.given. Calls after the first do nothing.
 func (m *addressMemory) readCommandLine() error {
 	if m.given != nil {
 		return nil
@@ -85,8 +87,7 @@ func (m *addressMemory) readCommandLine() error {
 	return nil
 }
 
-// apply gives the flags that were left out their remembered values, for the server in data. checkPage
-// checks the flags of the page.
+// apply sets omitted flags to the values remembered for the server in data. checkPage validates the web flags.
 func (m *addressMemory) apply(data string, checkPage func() error) error {
 	if err := m.readCommandLine(); err != nil {
 		return err
@@ -110,7 +111,7 @@ func (m *addressMemory) advertised(home *realnet.Home) string {
 func (m *addressMemory) chooseListen() {
 	home, err := realnet.LoadHome(m.data)
 	if err != nil {
-		return // the start reports it
+		return // starting the server reports the error
 	}
 	advertised := m.advertised(home)
 	listen := m.given["listen"]
@@ -128,8 +129,8 @@ func (m *addressMemory) chooseListen() {
 	}
 }
 
-// choosePage settles the flags of the page, which depend on each other. A command line that works by itself never fails
-// for what is remembered.
+// chooseWebFlags decides the values of the web flags, which depend on each other. A command line that is valid on its
+// own never fails because of remembered values.
 func (m *addressMemory) choosePage(check func() error) error {
 	try := func(values setup.Remembered) error {
 		m.use(values, setup.PageFlags...)
@@ -141,22 +142,23 @@ func (m *addressMemory) choosePage(check func() error) error {
 	alone := try(m.given)
 	switch web := m.old.With(m.given)["web"]; {
 	case web == setup.Off && (m.given["web"] == setup.Off || !m.givesPage()):
-		// the other flags are not checked, so they only can be forgotten
+		// With the web app off, the other web flags aren't validated, so they can be cleared but not stored.
 		for _, name := range setup.PageFlags[1:] {
 			if m.changes[name] != "" {
 				delete(m.changes, name)
 			}
 		}
 		return try(setup.Remembered{"web": setup.Off})
-	case m.given["web"] != "" && alone == nil: // it describes the whole page, as it does for version 0.2
+	case m.given["web"] != "" && alone == nil:
+		// A valid command line with --web replaces the whole web configuration, as it did in version 0.2.
 		m.forget(setup.PageFlags...)
 		return nil
-	case web == setup.Off: // other flags ask for the page again
+	case web == setup.Off: // other web flags turn the web app back on
 		m.forget("web")
 	}
 	err := try(m.applicable())
 	if _, keyGiven := m.given["web-key"]; err != nil && m.given["web-cert"] != "" && !keyGiven && alone == nil {
-		m.forget("web-key") // the new file has its own
+		m.forget("web-key") // the new certificate file includes its key
 		err = try(m.applicable())
 	}
 	switch {
@@ -175,14 +177,14 @@ func (m *addressMemory) givesPage() bool {
 	return slices.ContainsFunc(setup.PageFlags, func(name string) bool { return m.given[name] != "" })
 }
 
-// forget drops the remembered values of flags that the command line does not have.
+// forget drops the remembered values of the named flags, keeping only what the command line specifies.
 func (m *addressMemory) forget(names ...string) {
 	for _, name := range names {
 		m.changes[name] = m.given[name]
 	}
 }
 
-// forgetDependents drops what makes no sense without a flag that is turned off.
+// forgetDependents drops remembered flags that depend on a flag that is being turned off.
 func (m *addressMemory) forgetDependents() {
 	turnedOff := func(name string) bool {
 		value, named := m.given[name]
@@ -199,14 +201,15 @@ func (m *addressMemory) forgetDependents() {
 	}
 }
 
-// needingTLS lists the remembered flags that are refused without a certificate or a proxy.
+// needingTLS returns the remembered flags that are invalid without a certificate or a proxy.
 func (m *addressMemory) needingTLS() []string {
 	return slices.DeleteFunc([]string{"web", "web-url"}, func(name string) bool {
 		return !m.recalls(name) || (name == "web" && (m.old[name] == setup.Off || realnet.MeansLoopback(m.old[name])))
 	})
 }
 
-// applicable gives the values that go with this start's --web-proxy, or with its absence. The others stay remembered.
+// applicable returns the flag values that are compatible with the presence or absence of --web-proxy in this run. The
+// other values stay remembered.
 func (m *addressMemory) applicable() setup.Remembered {
 	values := m.old.With(m.changes)
 	switch {
@@ -221,13 +224,13 @@ func (m *addressMemory) applicable() setup.Remembered {
 	return values
 }
 
-// recalls says that a flag's value comes from an earlier start.
+// isRemembered reports whether a flag's value comes from an earlier start.
 func (m *addressMemory) recalls(name string) bool {
 	_, changed := m.changes[name]
 	return !changed && m.old[name] != ""
 }
 
-// line writes remembered flags as a command line has them.
+// formatFlags formats those of the named flags that are remembered as command-line arguments.
 func (m *addressMemory) line(names ...string) (line string) {
 	for _, name := range names {
 		if m.recalls(name) {
@@ -242,7 +245,7 @@ func (m *addressMemory) pageRemedy() string {
 		m.line(setup.PageFlags...))
 }
 
-// howToEnd says how to be rid of a remembered flag.
+// howToClear returns the command-line arguments that clear a remembered flag.
 func howToEnd(name, value string) string {
 	switch {
 	case name == "listen" || name == "domain-listen" || value == setup.Off:
@@ -255,7 +258,7 @@ func howToEnd(name, value string) string {
 	return "--" + name + " off"
 }
 
-// probe finds out whether the server could listen where these flags say.
+// probe tries to listen on the addresses of the named flags, and records the results in listenErrors.
 func (m *addressMemory) probe(ctx context.Context, names ...string) {
 	ctx, stop := context.WithTimeout(ctx, setup.LookupWithin)
 	defer stop()
@@ -270,7 +273,7 @@ func (m *addressMemory) probe(ctx context.Context, names ...string) {
 	}
 }
 
-// save remembers the changes that work, and tells complain of the others.
+// save stores the changed flags that work, and calls complain for each flag that doesn't.
 func (m *addressMemory) save(complain func(text string, err error)) (saved setup.Remembered) {
 	saved = m.changes.With(nil)
 	for _, name := range setup.AddressFlags {
@@ -293,7 +296,8 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 			return flag == name || dependsOnIt
 		})
 	}
-	err := m.unread // writing would replace the file, and with it the schedule of backups
+	// Don't overwrite a file that couldn't be read, because it also holds the backup schedule.
+	err := m.unread
 	if err == nil {
 		err = setup.Remember(m.data, saved)
 	}
@@ -305,8 +309,8 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 	return saved
 }
 
-// keep is for a server that has opened its directory and its port. It remembers what works, and logs all
-// that is remembered.
+// keep stores the flags that work and logs all remembered flags. Call it once the server has opened its directory and
+// its port.
 func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *slog.Logger) {
 	m.probe(ctx, "web", "domain-listen")
 	saved := m.save(func(text string, err error) { log.Error(text, "err", err) })
@@ -332,7 +336,8 @@ func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *s
 	}
 }
 
-// warning wraps what serves the page, so that the server's status tells if its remembered flags fail.
+// warning wraps the function that serves the web app, so that the server's status shows a warning if the remembered web
+// flags can't be used.
 func (m *addressMemory) warning(serve func(context.Context, *realnet.Gateway)) func(context.Context, *realnet.Gateway) {
 	var text string
 	switch {
@@ -351,8 +356,8 @@ func (m *addressMemory) warning(serve func(context.Context, *realnet.Gateway)) f
 	}
 }
 
-// leave remembers the flags for the first start of a server that was just made. A service may bind ports
-// that this user may not.
+// leave stores the flags for the first start of a newly created server. It ignores permission errors from listening,
+// because a system service may bind ports that this user can't.
 func (m *addressMemory) leave(ctx context.Context, complain func(text string, err error)) {
 	m.probe(ctx, setup.PortFlags...)
 	if m.changes["listen"] != "" {
@@ -366,7 +371,8 @@ func (m *addressMemory) leave(ctx context.Context, complain func(text string, er
 	m.save(complain)
 }
 
-// listenRemedy is empty unless the server was to listen at a remembered address that is not the advertised one.
+// listenRemedy returns a hint if the server uses a remembered --listen address that differs from its advertised one.
+// Otherwise it returns "".
 func (m *addressMemory) listenRemedy() string {
 	home, err := realnet.LoadHome(m.data)
 	if err != nil || m.given["listen"] != "" {
@@ -382,7 +388,7 @@ func (m *addressMemory) listenRemedy() string {
 	return ""
 }
 
-// explain adds to the error that has ended a server that its port was a remembered one.
+// explain adds a hint to a fatal listen error if the address came from a remembered --listen.
 func (m *addressMemory) explain(err error) error {
 	exit, _ := errors.AsType[*cli.Error](err)
 	op, ok := errors.AsType[*net.OpError](err)

@@ -13,15 +13,15 @@ import (
 	"parley/realnet/wire"
 )
 
-// announce tells systemd and the terminal how an open server is, until end is called.
+// announce reports an open server's state to systemd and the terminal until end is called.
 //
-// Ready means that the store is checked and the ports are open. It does not wait for a majority:
-// the first server to start would then fail for lack of the others.
+// The server is reported as ready once its store is checked and its ports are open. It doesn't wait for a majority,
+// because the first server to start would then time out waiting for the others.
 func announce(ctx context.Context, server *realnet.Server, line *progress.Line, log *slog.Logger) (end func()) {
 	if err := notifySystemd("READY=1"); err != nil {
 		log.Warn("cannot tell systemd that the server is ready", "err", err)
 	}
-	status := func(text string) { _ = notifySystemd("STATUS=" + text) } // only for people
+	status := func(text string) { _ = notifySystemd("STATUS=" + text) } // informational, so errors are ignored
 	return background(ctx, func(open context.Context) {
 		serving, cancel := context.WithCancel(ctx)
 		context.AfterFunc(open, cancel)
@@ -37,22 +37,22 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 		status(realnet.NodeName(server.ID()) + " listens on " + server.Addr())
 		<-serving.Done()
 		if ctx.Err() != nil {
-			_ = notifySystemd("STOPPING=1") // it sees the process end anyway
+			_ = notifySystemd("STOPPING=1") // systemd notices the exit anyway
 		}
 		status("")
 	})
 }
 
 const (
-	// holdBootFor is how long a server that waits for its address keeps systemd waiting, too.
+	// maxBootDelay is how long a server that is waiting for its address delays reporting readiness to systemd.
 	holdBootFor = time.Minute
-	// startWithin is the TimeoutStartSec of the unit.
+	// unitStartTimeout is the TimeoutStartSec of the systemd unit.
 	startWithin = 30 * time.Minute
 )
 
-// waitingState is what systemd is told while the server waits for its address. At first the wait only does not count
-// against the time to start. Then the server says that it is ready: the boot waits for that, and what brings the
-// address may wait for the boot.
+// waitingState returns the systemd notification to send while the server waits for its address. At first, it only
+// extends the start timeout. After maxBootDelay it reports readiness to avoid a deadlock: the boot waits for this unit,
+// and the service that configures the address may wait for the boot.
 func waitingState(why error, waited time.Duration) string {
 	state := fmt.Sprint("EXTEND_TIMEOUT_USEC=", startWithin.Microseconds())
 	if waited >= holdBootFor {
@@ -63,7 +63,7 @@ func waitingState(why error, waited time.Duration) string {
 
 func underSystemd() bool { return os.Getenv("NOTIFY_SOCKET") != "" }
 
-// notifySystemd is sd_notify(3). It does nothing unless systemd has started this process.
+// notifySystemd implements sd_notify(3). It does nothing unless systemd started this process.
 func notifySystemd(state string) error {
 	if !underSystemd() {
 		return nil

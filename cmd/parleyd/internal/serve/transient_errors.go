@@ -13,19 +13,19 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// Transient errors, which can pass by themselves. They get an exit code after which a supervisor starts parleyd again.
+// This file identifies transient errors, and gives them an exit code that makes a supervisor restart parleyd.
 
-// mayPass says whether the trouble that has ended a server can be over by the next start, although nobody has done
-// anything. The path to a disk comes back. A process that has waited for that disk ends, or an operator's command does,
-// and lets go of the store and the port. Shared storage may be read-only while it fails over.
+// isTransient reports whether the error that stopped a server may clear without intervention. For example, a disk may
+// become reachable again, another process or an operator's command may release the store and the port, and shared
+// storage may be read-only while it fails over.
 func mayPass(err error) bool {
 	refused, isRefused := errors.AsType[*sqlite.Refused](err)
 	inUse := (isRefused && refused.Reason == sqlite.InUse) || errors.Is(err, syscall.EADDRINUSE)
 	return inUse || errors.Is(err, syscall.EROFS) || replica.EndingOf(err) == replica.TryAgain
 }
 
-// exitFor explains what has ended the server. With --supervised, a trouble that may pass gets the code after which it
-// is started again.
+// exitFor adds an exit code and a hint to the error that stopped the server. With --supervised, a transient error gets
+// the exit code that causes a restart.
 func (f *serveFlags) exitFor(err error) error {
 	explained := f.memory.explain(cli.ExplainDataError(f.data, err))
 	if exit, ok := errors.AsType[*cli.Error](explained); ok && f.supervised && mayPass(err) {
@@ -35,8 +35,8 @@ func (f *serveFlags) exitFor(err error) error {
 	return explained
 }
 
-// reportDiskFailure lets parleyd status learn that the server is waiting for its disk, until stop is called. That
-// includes the next attempt to open the store, which can take long on a failing disk.
+// reportDiskFailure tells parleyd status that the server is waiting for its disk, until stop is called. That period
+// includes the next attempt to open the store, which can take a long time on a failing disk.
 func (f *serveFlags) reportDiskFailure(ctx context.Context, err error) (stop func()) {
 	home, unreadable := realnet.LoadHome(f.data)
 	if unreadable != nil {
@@ -46,11 +46,11 @@ func (f *serveFlags) reportDiskFailure(ctx context.Context, err error) (stop fun
 	return background(ctx, func(ctx context.Context) { realnet.ReportDiskFailure(ctx, listen, err) })
 }
 
-// errNoRoute says that no server of a token can be routed to, or that their names do not resolve.
+// errNoRoute means that none of a join token's servers has a route or a name that resolves.
 var errNoRoute = errors.New("find this machine's address")
 
-// restartable is for what keeps found, join or init from making a server. If that can pass by itself, it gets an exit
-// code after which systemd tries again. Docker and Kubernetes do so after any code.
+// restartable handles an error that prevented parleyd found, join or init from creating a server. Under systemd, a
+// transient error gets the exit code that causes a restart. Docker and Kubernetes restart after any exit code.
 func restartable(err error) error {
 	exit, ok := errors.AsType[*cli.Error](err)
 	if !ok || !underSystemd() || !mayComeLate(exit.Err) {
@@ -59,8 +59,8 @@ func restartable(err error) error {
 	return cli.Fail(cli.ExitTryAgain, exit.Err, exit.Hint)
 }
 
-// mayComeLate reports whether err is about a name, an address or a route that may come late, or a disk
-// that is slow or full.
+// isTransientSetupError reports whether err is caused by a DNS name, address or route that may not be available yet, or
+// by a slow or full disk.
 func mayComeLate(err error) bool {
 	_, noName := errors.AsType[*net.DNSError](err)
 	_, noAddress := errors.AsType[*realnet.MissingAddressError](err)

@@ -12,10 +12,10 @@ import (
 	"parley/realnet/web"
 )
 
-// webFlags are the flags of serve for the page.
+// webFlags holds the flags of parleyd serve that configure the web app.
 type webFlags struct {
 	cfg   web.Config
-	serve func(context.Context, *realnet.Gateway) // set by check; nil: no page
+	serve func(context.Context, *realnet.Gateway) // set by check; nil if the web app is off
 
 	domain setup.DomainFlags
 }
