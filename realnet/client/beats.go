@@ -10,12 +10,13 @@ import (
 	"parley/realnet/wire"
 )
 
-// A trunk with feeds asks its server for beats. They replace most probes, and name the servers that the cluster has
-// lost. So feeds and commands leave a frozen server before their own timeouts end. A server of version 0.4 sends none.
+// A trunk (a stream to one server, shared by several clients) that carries feeds asks its server for heartbeats.
+// Heartbeats replace most probes and list the servers that the cluster has lost contact with, so feeds and commands can
+// leave a frozen server before their own timeouts expire. Servers of version 0.4 send no heartbeats.
 
 var errLost = errors.New("the other servers go on without it")
 
-// wantBeats tells the server if that has changed.
+// requestBeats asks the server to start or stop sending heartbeats. It does nothing if the setting is unchanged.
 func (t *trunk) wantBeats(want bool) {
 	if want == t.probing.beatsWanted {
 		return
@@ -34,7 +35,8 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 	if len(b.GetLost()) > len(p.lost) {
 		p.rushUntil = now + rushFor
 	}
-	if b.GetCurrent() && len(b.GetLost()) == 0 { // all servers are back, so the next failure is noticed in time
+	// All servers are back, so restore the normal timeouts to detect the next failure promptly.
+	if b.GetCurrent() && len(b.GetLost()) == 0 {
 		p.rushUntil = 0
 	}
 	p.beat(now, b.GetCurrent())
@@ -51,13 +53,13 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 	}
 }
 
-// namesLost says whether a recent beat on t has named the server of a link.
+// reportsLost reports whether a recent heartbeat on t listed the server of l as lost.
 func (c *Client) namesLost(t *trunk, l *clientLink, now time.Duration) bool {
 	return c.names(t.probing.lost, l.trunk.key.Address) && t.probing.beating(now) &&
 		!c.watcher.Outdated(t.hello.GetEpoch())
 }
 
-// names says whether one of ids is the server at an address.
+// includesServer reports whether one of ids identifies the server at address.
 func (c *Client) names(ids []uint64, address string) bool {
 	return slices.ContainsFunc(ids, func(id uint64) bool {
 		if place, ok := c.nodes[raft.ID(id)]; ok {
@@ -67,7 +69,8 @@ func (c *Client) names(ids []uint64, address string) bool {
 	})
 }
 
-// expectRush is for a client whose server has died or sent it away: all its other clients are on their way too.
+// expectRush extends the probe timeouts of all connected servers. It is called when a server has died or disconnected
+// this client, because that server's other clients are about to reconnect to the remaining servers too.
 func (c *Client) expectRush(now time.Duration) {
 	for _, s := range c.servers {
 		if s.link != nil {
@@ -76,8 +79,9 @@ func (c *Client) expectRush(now time.Duration) {
 	}
 }
 
-// avoidLostServer has requests go elsewhere if the cluster has lost their server. It is called only when there is a
-// request, so that idle clients do not all connect at once. A link with feeds stays until its own beat is late.
+// avoidLostServer drops the link that requests use if the cluster has lost its server. It is called only when there is
+// a request, so that idle clients don't all reconnect at once. A link with feeds is kept until its own heartbeat is
+// late.
 func (c *Client) avoidLostServer() {
 	l := c.servers[c.machine.Server()].link
 	if l == nil || len(c.feeds) == 0 || c.hasFeedOn(l) {
@@ -91,8 +95,9 @@ func (c *Client) avoidLostServer() {
 	}
 }
 
-// inquire asks one other server about that of l, whose beat is late. It gives that server's address once it says that
-// the cluster has lost l's. Asking all would cost each of them a handshake, just when they have the least time.
+// askWhetherLost asks one other server about the server of l, whose heartbeat is late. It returns that other server's
+// address once it reports l's server as lost, and "" until then. Asking all servers would cost each of them a handshake
+// just when they are busiest.
 func (c *Client) inquire(l *clientLink, now time.Duration) string {
 	others := slices.DeleteFunc(c.othersThan(l, now), func(s place) bool {
 		return c.names(l.trunk.probing.lost, s.address)

@@ -13,13 +13,13 @@ import (
 	"parley/core/watch"
 )
 
-// With Config.FollowRestore a client goes on with a restored cluster. core/session/epoch.go decides how. This file has
-// what follows for those who wait, and for keys.
+// With Config.FollowRestore, a client continues with a cluster that was restored from a backup. core/session/epoch.go
+// makes the decisions. This file applies them to waiting requests and idempotency keys.
 
-// ErrOlderEpoch is why a server is passed over: this client knows a cluster that has taken its place.
+// ErrOlderEpoch means that a server was skipped because this client has seen a restored cluster that replaces it.
 var ErrOlderEpoch = errors.New("it belongs to the cluster as it was before a restore")
 
-// Kept tells up to which entry the cluster has the history of an earlier epoch; 0: that is not known.
+// Kept returns the last log index that the cluster's history shares with an earlier epoch, or 0 if that is unknown.
 func (c *Client) Kept(epoch uint64) uint64 {
 	return inspect(c, func(c *Client) uint64 {
 		for _, a := range c.hello.GetAncestors() {
@@ -31,8 +31,9 @@ func (c *Client) Kept(epoch uint64) uint64 {
 	})
 }
 
-// boundToHistory tells whether a command names its target by a number that another history gives to something else, and
-// does what cannot be undone: it destroys, or lets others read.
+// boundToHistory reports whether a command is unsafe to send after a restore. Such a command identifies its target by
+// an ID that the new history may assign to something else, and its effect is irreversible: it destroys data or grants
+// access.
 func boundToHistory(cmd chat.Command) bool {
 	switch c := cmd.(type) {
 	case chat.SetRoomOption:
@@ -55,8 +56,8 @@ func replicaPos(p session.Pos) replica.Pos {
 	return replica.Pos{Epoch: p.Epoch, Index: raft.Index(p.Index)}
 }
 
-// followOutbox is called when the outbox stands at pos, through this process or another. It says whether that is
-// another history.
+// followOutbox is called when this process or another has advanced the outbox to pos. It reports whether pos belongs to
+// a new history, in which case it renumbers the waiting requests and sends a Restored note.
 func (c *Client) followOutbox(pos session.Pos) (crossed bool) {
 	if !c.stepFeeds(watch.Saved{Pos: pos, Crossings: c.machine.History().Crossings}).Crossed {
 		return false
@@ -74,14 +75,15 @@ func (c *Client) followOutbox(pos session.Pos) (crossed bool) {
 	return true
 }
 
-// passOver leaves a server of an older epoch.
+// passOver drops the link to a server of an older epoch.
 func (c *Client) passOver(l *clientLink) {
 	if l != nil && !l.closed {
 		c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, ErrOlderEpoch))
 	}
 }
 
-// carryKeys gives the keys of lines that a Save numbers anew to their new lines. The order of lines stays.
+// carryKeys moves idempotency keys to the new sequence numbers of commands that a Save renumbers. It relies on
+// renumbering preserving the order of commands.
 func (s *OutboxFile) carryKeys(save *session.Save, answers map[uint64][]byte) {
 	rest := save.Add
 	for _, n := range save.Settle {

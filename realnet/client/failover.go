@@ -11,27 +11,33 @@ import (
 	"parley/realnet/wire"
 )
 
-// A server that is frozen, cut off or far behind sends no events, and neither does one that has none. So each trunk
-// that carries feeds is probed, once for all of them. probe.go decides when. While a server is suspect the others are
-// probed too, and the feeds go to the first that answers. Beats shorten that: see beats.go.
+// This file moves feeds away from unhealthy servers.
+//
+// A server that is frozen, partitioned or far behind sends no events, which looks the same as a quiet server. Each
+// trunk that carries feeds is therefore probed, once on behalf of all its feeds, and probe.go decides when. While a
+// server is suspect, the others are probed too, and the feeds move to the first one that responds. Heartbeats speed up
+// detection (see heartbeats.go).
 
-// probing is a trunk's part in that.
+// probing is the failure detection state of one trunk.
 type probing struct {
 	prober
-	timer       *time.Timer   // rings at wakeAt; nil: never set
-	due         bool          // a probe waits for the next frame
-	wantedUntil time.Duration // feeds of a suspect server may come here until then
-	waiting     []*trunk      // those feeds' trunks, which are ticked at this server's next answer
+	timer *time.Timer // fires at wakeAt; nil until first needed
+	due   bool        // a probe must be sent in the next frame
+	// wantedUntil keeps the trunk probed until this time, because feeds of a suspect server may move here.
+	wantedUntil time.Duration
+	// waiting lists the trunks of suspect servers, which are ticked when this server next responds.
+	waiting     []*trunk
 	beatsWanted bool
-	lost        []uint64 // the servers that the last beat named
+	lost        []uint64 // IDs of the servers that the last heartbeat reported as lost
 }
 
-// probeID names the probe on the wire. No link gives this name, because links count their calls from 1.
+// probeID is the call ID of a probe. It can't collide with the ID of a link's call, because links count their calls
+// from 1.
 const probeID = 1
 
 var errSilent = errors.New("it is silent or behind, and another server answers")
 
-// trunkTick happens to a trunk when its prober's time has come.
+// trunkTick is the event that a trunk's probe timer posts.
 type trunkTick struct{ trunk *trunk }
 
 func (e trunkTick) happen(*Client) {
@@ -40,7 +46,7 @@ func (e trunkTick) happen(*Client) {
 	}
 }
 
-// tick asks the prober, and does what it says.
+// tick advances the prober and acts on its result: it queues a probe, resets the timer or starts a failover.
 func (t *trunk) tick() {
 	now := t.owner.clock()
 	p := &t.probing
@@ -54,7 +60,8 @@ func (t *trunk) tick() {
 	if p.wakeAt != 0 {
 		t.tickIn(p.wakeAt - now)
 	}
-	if d == noDemand && len(t.links) == 0 { // it was opened for feeds that did not come
+	// The trunk was opened as a failover target, but no feed moved to it.
+	if d == noDemand && len(t.links) == 0 {
 		t.close()
 	}
 	if leave || p.late {
@@ -72,7 +79,7 @@ func (t *trunk) tickIn(d time.Duration) {
 	}
 }
 
-// watch has a trunk ticked that has a new demand, unless it is ticked anyway.
+// watch schedules an immediate tick after the trunk's demand has changed, unless a tick is already scheduled.
 func (t *trunk) watch() {
 	if p := &t.probing; p.wakeAt == 0 {
 		p.wakeAt = t.owner.clock()
@@ -108,7 +115,7 @@ func (c *Client) hasFeedOn(l *clientLink) bool {
 	return slices.ContainsFunc(c.feeds, func(f *Feed) bool { return f.uses(l) })
 }
 
-// probeAnswered takes the reply to a probe. A server that is current says that it does not know the device.
+// probeAnswered handles the response to a probe. An up-to-date server responds that it doesn't know the probe's device.
 func (t *trunk) probeAnswered(r *wire.Reply) {
 	code := replica.Code(r.GetCode())
 	t.probing.answered(t.owner.clock(),
@@ -124,7 +131,7 @@ func (t *trunk) wakeWaiting() {
 	t.probing.waiting = nil
 }
 
-// failOver moves the feeds on the link of a late or suspect server, if a better one is known yet.
+// failOver moves the feeds off l, whose server is late or suspect, if a healthy server has been found.
 func (c *Client) failOver(l *clientLink, now time.Duration, suspect bool) {
 	if !c.hasFeedOn(l) {
 		return
@@ -136,33 +143,39 @@ func (c *Client) failOver(l *clientLink, now time.Duration, suspect bool) {
 	if address == "" {
 		return
 	}
-	if slices.Contains(c.spare, address) { // the first spare server gets the link's place
+	// Put the target first among the spare servers, so that it takes over the link's slot.
+	if slices.Contains(c.spare, address) {
 		c.spare = slices.Insert(without(c.spare, address), 0, address)
 	}
 	lost := c.machine.Server() == l.server
-	c.closeLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errSilent)) // so commands leave, too
+	// Closing the link moves commands to another server too.
+	c.closeLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errSilent))
 	c.stepFeeds(watch.Move{From: l.server, To: max(c.placeOf(address), 0)})
-	if lost { // people are told of the loss, and only an answer tells them that it is over
+	// The user is notified of the lost connection, and only a response clears that status, so send a query.
+	if lost {
 		c.Start(Request{Query: replica.Whoami{}, Timeout: c.cfg.Timeout})
 	}
 }
 
-// trySpare gives the place of a server that has declined a feed to a spare one. A server with a full disk declines for
-// as long as that lasts, and answers too soon to become suspect. A client that began with its address alone would
-// otherwise get no events.
+// trySpare replaces a server that has declined a feed with a spare server. A server with a full disk keeps declining
+// feeds, but responds too quickly to become suspect. Without this, a client that was configured with only that server's
+// address would receive no events.
 func (c *Client) trySpare(l *clientLink) {
-	if len(c.spare) == 0 || l.closed || len(l.sent) > 0 { // an attempt without an answer would stay in doubt
+	// Keep a link with calls in flight, because dropping it would leave their outcome unknown.
+	if len(c.spare) == 0 || l.closed || len(l.sent) > 0 {
 		return
 	}
 	lost := c.machine.Server() == l.server
 	c.dropLink(l, errRedirected)
 	c.servers[l.server].failing = false
-	if lost && c.machine.Idle() { // as in failOver
+	// As in failOver, send a query so that its response clears the disconnected status.
+	if lost && c.machine.Idle() {
 		c.Start(Request{Query: replica.Whoami{}, Timeout: c.cfg.Timeout})
 	}
 }
 
-// currentServer has the servers other than that of l probed, and gives one that has answered since l's became suspect.
+// findUpToDateServer starts probing all servers except that of l. It returns the address of one that has responded
+// since l's server became suspect, or "" if none has yet.
 func (c *Client) currentServer(l *clientLink, now time.Duration) string {
 	var current []string
 	for _, s := range c.othersThan(l, now) {
@@ -178,11 +191,12 @@ func (c *Client) currentServer(l *clientLink, now time.Duration) string {
 	if len(current) == 0 {
 		return ""
 	}
-	return current[int(c.cfg.Device[1])%len(current)] // the feeds of many clients spread
+	// Choose by device ID, to spread the feeds of many clients across the servers.
+	return current[int(c.cfg.Device[1])%len(current)]
 }
 
-// othersThan gives the servers other than that of l, with the spare ones. It leaves out those whose connection has
-// just ended, because thousands of clients would otherwise dial a dead server at each tick.
+// otherServers returns all servers, including spares, except that of l. It omits servers whose connection has just
+// failed, because thousands of clients would otherwise dial a dead server on every tick.
 func (c *Client) othersThan(l *clientLink, now time.Duration) []place {
 	others := slices.Delete(slices.Clone(c.servers), l.server, l.server+1)
 	for _, address := range c.spare {
@@ -193,7 +207,7 @@ func (c *Client) othersThan(l *clientLink, now time.Duration) []place {
 	})
 }
 
-// wantTrunk gives a trunk to a server, and notes that the feeds of l may come to it.
+// wantTrunk returns a trunk to server s and registers it as a possible failover target for the feeds of l.
 func (c *Client) wantTrunk(s place, l *clientLink, now time.Duration) (t *trunk) {
 	if s.link != nil {
 		t = s.link.trunk
@@ -207,8 +221,8 @@ func (c *Client) wantTrunk(s place, l *clientLink, now time.Duration) (t *trunk)
 	return t
 }
 
-// feedServer is where a new feed asks first. The feeds of many clients spread over the servers, but avoid one that the
-// client's requests have just left without an answer.
+// feedServer returns the index of the server that a new feed tries first. It spreads clients across the servers by
+// device ID, but avoids a server that is failing or has not responded to this client's requests.
 func (c *Client) feedServer() int {
 	i := int(c.cfg.Device[0]) % len(c.servers)
 	if s := c.servers[i]; s.failing || (s.link != nil && len(s.link.sent) > 0) {

@@ -22,39 +22,41 @@ import (
 	"parley/realnet/wire"
 )
 
-// Upload is a file that is to be stored.
+// Upload describes a file to upload.
 type Upload struct {
-	Name    string // the servers apply chat.FileName
+	Name    string // servers normalise it with chat.FileName
 	Size    int64
-	Content io.ReaderAt // it is read again for each server that is tried
+	Content io.ReaderAt // read again for each server that is tried
 
-	// Key names the upload; 0: one is drawn. Uploads with the same key, name and bytes give the same file, until a
-	// message names it.
+	// Key is an idempotency key. If it is 0, a random key is generated. Uploads with the same key, name and content
+	// return the same file until that file is attached to a message.
 	Key uint64
 
-	// Progress, if set, is told how many bytes have left, on the caller's goroutine. It begins at 0 again
-	// with another server.
+	// Progress, if set, is called on the caller's goroutine with the number of bytes sent. The count restarts at 0 when
+	// the upload moves to another server.
 	Progress func(sent int64)
 
-	// ForEmoji says that the file is for a chat.AddEmoji, and Name is the emoji's. The server then refuses a name that
-	// is not valid or belongs to a standard emoji, and anything but a whole PNG, GIF, JPEG or WebP within
-	// chat.MaxEmojiBytes and chat.MaxEmojiSide.
+	// ForEmoji marks the file as an image for chat.AddEmoji, in which case Name is the emoji's name. The server rejects
+	// a name that is invalid or belongs to a standard emoji. The content must be a complete PNG, GIF, JPEG or WebP
+	// image within chat.MaxEmojiBytes and chat.MaxEmojiSide.
 	ForEmoji bool
 }
 
-// Download is a file that is to be read.
+// Download describes a file to download.
 type Download struct {
 	File chat.FileKey
-	To   io.Writer // gets each byte once, in order
-	Size int64     // optional: a server gets more time to fetch a large file that it lacks
+	To   io.Writer // receives each byte once, in order
+	// Size is optional. It extends the timeout, because a server may first have to fetch a large file from a peer.
+	Size int64
 
-	// Progress, if set, is told how many bytes were written, on the caller's goroutine.
+	// Progress, if set, is called on the caller's goroutine with the number of bytes written.
 	Progress func(written int64)
 }
 
-// FileError is the refusal of an upload or a download.
+// FileError reports that a server rejected an upload or a download.
 type FileError struct {
-	// E_EMPTY, E_TOO_LARGE, E_QUOTA, E_NO_SPACE, E_BUCKET, E_NO_SUCH_FILE, E_FILE_LOST, E_OLDER_SERVER, E_NO_SESSION …
+	// Code is an error code such as E_EMPTY, E_TOO_LARGE, E_QUOTA, E_NO_SPACE, E_BUCKET, E_NO_SUCH_FILE, E_FILE_LOST,
+	// E_OLDER_SERVER or E_NO_SESSION.
 	Code  string
 	Label string // the limit that was reached, such as "max-file=100MiB"
 	Why   string // the server's reason, if it gave one
@@ -62,13 +64,13 @@ type FileError struct {
 	scope refusalScope
 }
 
-// refusalScope says for whom a refusal speaks.
+// refusalScope says whether a FileError applies to the whole cluster, to one server, or only temporarily.
 type refusalScope uint8
 
 const (
 	ofCluster refusalScope = iota
-	ofServer               // the others may take the file
-	ofMoment               // the same server may take it soon
+	ofServer               // another server may accept the transfer
+	ofMoment               // the same server may accept a retry
 )
 
 func (e *FileError) Error() string {
@@ -92,22 +94,23 @@ func refusalOf(r *wire.Reply) *FileError {
 }
 
 var (
-	// ErrFileChanged says that the content of an upload ended before its size, or had other bytes when it was read
-	// again. If the content has a Stat method, as an *os.File has, a new size or time of modification also counts.
+	// ErrFileChanged means that the content of an upload was shorter than its size, or differed when it was read again.
+	// If the content has a Stat method, as *os.File does, a change of size or modification time also causes this error.
 	ErrFileChanged = errors.New("the file changed while it was uploaded")
-	// ErrWrongBytes says that a download does not have the SHA-256 that was asked for. Discard what was written.
+	// ErrWrongBytes means that the downloaded data doesn't match the requested SHA-256. The caller must discard it.
 	ErrWrongBytes = errors.New("the downloaded bytes have another SHA-256 than the file")
 )
 
-// Upload stores a file, and returns when it is as safe as a message. Name it in a message with Attach, or in a
-// chat.SetPhoto, within a day. If the server fails, the upload starts again at another.
+// Upload stores a file and returns once it is as durable as a message. Use the file within a day, by passing it to
+// Attach or in a chat.SetPhoto. If the server fails, the upload restarts on another one.
 //
-// A refusal is a *FileError; size and quota are refused before a byte is read. A *NotAppliedError says that no server
-// has brought the upload further for Config.Timeout. Only ctx limits the whole time.
+// If the cluster rejects the upload, the error is a *FileError. Size and quota are checked before any content is read.
+// A *NotAppliedError means that the upload made no progress on any server for Config.Timeout. Only ctx limits the total
+// time.
 func (c *Client) Upload(ctx context.Context, u Upload) (chat.File, error) {
 	for u.Key == 0 {
 		var b [8]byte
-		_, _ = rand.Read(b[:]) // never fails
+		_, _ = rand.Read(b[:]) // rand.Read never fails
 		u.Key = binary.LittleEndian.Uint64(b[:])
 	}
 	up := &uploading{Upload: u, version: versionOf(u.Content)}
@@ -115,15 +118,15 @@ func (c *Client) Upload(ctx context.Context, u Upload) (chat.File, error) {
 	return up.stored, err
 }
 
-// uploading is an upload under way.
+// uploadState is the state of an upload in progress.
 type uploading struct {
 	Upload
-	sum     []byte // nil until an attempt has read all
+	sum     []byte // SHA-256 of the content; nil until an attempt has read all of it
 	stored  chat.File
-	version contentVersion // when the upload began
+	version contentVersion // version of the content when the upload began
 }
 
-// contentVersion changes when a file is written to. It is zero for content that cannot tell.
+// contentVersion detects that a file was modified. It is zero for content that has no Stat method.
 type contentVersion struct{ size, modifiedNs int64 }
 
 func versionOf(content io.ReaderAt) contentVersion {
@@ -147,7 +150,8 @@ func (u *uploading) try(ctx context.Context, a *attempt) error {
 	head := &wire.UploadHead{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: u.Key,
 		Name: chat.FileName(u.Name), Size: u.Size,
 		ForEmoji: u.ForEmoji}
-	if err := stream.Send(&wire.UploadPart{Head: head}); err != nil && err != io.EOF { // after EOF, Recv tells why
+	// After io.EOF from Send, the next Recv returns the real error.
+	if err := stream.Send(&wire.UploadPart{Head: head}); err != nil && err != io.EOF {
 		return err
 	}
 	if _, err := uploadReply(stream); err != nil {
@@ -179,7 +183,7 @@ func uploadReply(stream uploadStream) (*wire.File, error) {
 	return r.GetFile(), err
 }
 
-// send sends the bytes and their sum.
+// send streams the content, followed by its SHA-256.
 func (u *uploading) send(a *attempt, stream uploadStream) error {
 	h := sha256.New()
 	buffer := make([]byte, min(wire.PartSize, max(u.Size, 0)))
@@ -190,14 +194,15 @@ func (u *uploading) send(a *attempt, stream uploadStream) error {
 			return err
 		}
 		h.Write(part)
-		if err := stream.Send(&wire.UploadPart{Data: part}); err != nil { // it has been encoded when this returns
+		// Send encodes the part before it returns, so the buffer can be reused.
+		if err := stream.Send(&wire.UploadPart{Data: part}); err != nil {
 			return err
 		}
 		at += int64(len(part))
 	}
 	a.reached(u.Size)
 	sum := h.Sum(nil)
-	// without the sum, the server keeps nothing
+	// If the content has changed, withhold the checksum so that the server discards the upload.
 	if (u.sum != nil && !bytes.Equal(sum, u.sum)) || versionOf(u.Content) != u.version {
 		return finalError{ErrFileChanged}
 	}
@@ -219,8 +224,8 @@ func (u *uploading) read(part []byte, at int64) error {
 	}
 }
 
-// Attach makes a message name uploaded files, at most chat.MaxFiles. The body, which may be empty, gets a
-// line for each.
+// Attach returns message with the uploaded files attached, up to chat.MaxFiles. It appends one line per file to the
+// body, which may be empty.
 func Attach(message chat.Send, files ...chat.File) chat.Send {
 	ids := message.Files.List()
 	for _, f := range files {
@@ -231,9 +236,9 @@ func Attach(message chat.Send, files ...chat.File) chat.Send {
 	return message
 }
 
-// Download writes a file's bytes, and checks their SHA-256 at the end. If the server fails, it goes on at another from
-// where it was. Errors are those of Upload, and ErrWrongBytes. After any of them, a part of the file may have been
-// written.
+// Download writes a file's content to d.To and verifies its SHA-256 at the end. If the server fails, the download
+// resumes on another one at the same offset. It returns the same errors as Upload, or ErrWrongBytes. After any error,
+// part of the file may have been written.
 func (c *Client) Download(ctx context.Context, d Download) (chat.File, error) {
 	down := &downloading{Download: d, hash: sha256.New()}
 	if err := (&transfer{client: c, size: d.Size, progress: d.Progress}).run(ctx, down.try); err != nil {
@@ -245,11 +250,11 @@ func (c *Client) Download(ctx context.Context, d Download) (chat.File, error) {
 	return down.file, nil
 }
 
-// downloading is a download under way.
+// downloadState is the state of a download in progress.
 type downloading struct {
 	Download
 	file    chat.File
-	hash    hash.Hash // of what was written
+	hash    hash.Hash // running SHA-256 of the bytes written
 	written int64
 }
 
@@ -303,8 +308,8 @@ func (d *downloading) write(a *attempt, data []byte) error {
 	return err
 }
 
-// LargestFile is how many bytes a file may have, as a server has said last. If it takes no files, the
-// error is a *FileError.
+// LargestFile returns the maximum file size in bytes, as last announced by a server. If that server doesn't support
+// files, the error is a *FileError.
 func (c *Client) LargestFile(ctx context.Context) (int64, error) {
 	if err := c.awaitHello(ctx); err != nil {
 		return 0, err
@@ -316,7 +321,7 @@ func (c *Client) LargestFile(ctx context.Context) (int64, error) {
 	return h.GetMaxFile(), nil
 }
 
-// noFilesAt says why a server that has said this hello takes no files.
+// filesUnsupportedError explains why the server that sent h doesn't accept files.
 func noFilesAt(h *wire.ServerHello) *FileError {
 	why := "files need feature level 7, which waits for parleyd upgrade on one of the servers"
 	if h.GetLevel() < uint32(chat.Teams) {

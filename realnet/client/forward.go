@@ -15,8 +15,10 @@ import (
 // client asks followers to forward its commands (Call.forward_to), and tries the leader in the background. To
 // core/session, such a follower is the leader.
 type forwarding struct {
-	leader  raft.ID // named by the last redirect, or silent; 0: a server has decided a command itself since then
-	address string  // at which this client dials the leader
+	// leader is the server that the last redirect named, or one that is not responding. It is reset to 0 when a server
+	// applies a command that was not forwarded.
+	leader  raft.ID
+	address string // the address at which this client dials the leader
 
 	check     *trunk // the last background connection to the leader, or nil
 	nextCheck time.Duration

@@ -2,31 +2,31 @@ package client
 
 import "parley/realnet/internal/filelock"
 
-// FileLock is an advisory lock between processes, on a file that is never removed. The system frees it when its holder
-// dies. Only Unix has such locks: elsewhere none can be opened.
+// FileLock is an advisory inter-process lock on a file that is never removed. The operating system releases the lock
+// when its holder exits. It is supported only on Unix; on other systems, opening one fails.
 type FileLock filelock.Lock
 
-// OpenFileLock opens or makes the lock file. It does not lock.
+// OpenFileLock opens or creates the lock file without locking it.
 func OpenFileLock(path string) (*FileLock, error) {
 	l, err := filelock.Open(path)
 	return (*FileLock)(l), err
 }
 
-// OpenFileLocks is OpenFileLock for a lock that has other files too, where older programs look for it. Those that
-// cannot be opened are left out. All who use the lock name path first, so nobody waits in a circle.
+// OpenFileLocks is like OpenFileLock, but the lock also covers the additional files that older programs use. Additional
+// files that can't be opened are skipped. All users of the lock must pass the same path first, which prevents deadlock.
 func OpenFileLocks(path string, also ...string) (*FileLock, error) {
 	l, err := filelock.OpenAll(path, also...)
 	return (*FileLock)(l), err
 }
 
-// Lock waits until this process has the lock.
+// Lock blocks until this process holds the lock.
 func (l *FileLock) Lock() error { return (*filelock.Lock)(l).Lock() }
 
-// TryLock takes the lock if nobody has it, and says whether it did.
+// TryLock acquires the lock if it is free, and reports whether it succeeded.
 func (l *FileLock) TryLock() (bool, error) { return (*filelock.Lock)(l).TryLock() }
 
-// Unlock lets others have it.
+// Unlock releases the lock.
 func (l *FileLock) Unlock() error { return (*filelock.Lock)(l).Unlock() }
 
-// Close unlocks it, and closes its files.
+// Close releases the lock and closes its files.
 func (l *FileLock) Close() error { return (*filelock.Lock)(l).Close() }

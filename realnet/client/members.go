@@ -12,11 +12,13 @@ import (
 	"parley/realnet/wire"
 )
 
-// Servers come, go and move. Each says hello again when that happens, and a client keeps one connection to hear it. The
-// client has as many places as it was given addresses. Other members are spare, and take the place of a server that is
-// of no use.
+// This file tracks changes in the cluster's membership.
+//
+// Servers resend their hello whenever a member is added, removed or moved, and a client keeps one connection open to
+// receive it. The client has a fixed number of server slots (of type place), one for each configured address.
+// Additional members are spares, which take over the slot of a server that has become unusable.
 
-// learnMembers takes in the members that a server names, unless newer ones are known.
+// learnMembers adopts the member list in a server's hello, unless the client already has a newer one.
 func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
 	c.level = max(c.level, uint8(h.GetLevelInForce()), chat.FirstLevel)
 	before := c.hello
@@ -74,7 +76,7 @@ func addressIn(h *wire.ServerHello, node raft.ID) string {
 	return ""
 }
 
-// member learns of a server of the cluster. One that is in no place is kept for when a place is free.
+// learnMember records a member of the cluster. A member that has no slot becomes a spare.
 func (c *Client) member(node raft.ID, address string) {
 	if i := c.placeOf(address); i >= 0 {
 		c.nodes[node] = i
@@ -90,7 +92,7 @@ func (c *Client) keepSpare(address string) {
 	}
 }
 
-// replace gives a place without a link to the next spare server, if there is one.
+// replace assigns a slot, which must have no link, to the next spare server if there is one.
 func (c *Client) replace(place int) {
 	if len(c.spare) == 0 {
 		return
@@ -106,7 +108,8 @@ func (c *Client) replace(place int) {
 	}
 }
 
-// spareFailed tells of an outage once the spare servers have failed, too. The machine knows only of places.
+// spareFailed counts a failed spare server, and reports an outage once all spares have failed too. The session state
+// machine can't do this, because it knows only the servers that have slots.
 func (c *Client) spareFailed() {
 	if c.untried == 1 {
 		kept := slices.DeleteFunc(c.machine.Outbox(), func(line session.Line) bool { return line.Void })
@@ -115,7 +118,7 @@ func (c *Client) spareFailed() {
 	c.untried = max(c.untried-1, 0)
 }
 
-// redial connects a client that has lost its last connection and has nothing to ask.
+// redial reconnects an idle client that has lost its last connection.
 func (c *Client) redial(now time.Duration) {
 	if c.redialAt == 0 || now < c.redialAt {
 		return
@@ -131,7 +134,7 @@ func (c *Client) redial(now time.Duration) {
 	}
 }
 
-// redialLater has redial look after a pause, unless there is a connection or never was one.
+// redialLater schedules redial with backoff, unless the client has a connection or has never had one.
 func (c *Client) redialLater() {
 	if c.hello != nil && !slices.ContainsFunc(c.servers, func(s place) bool { return s.link != nil }) {
 		c.redialAt = c.owner.clock() + watch.BackOff(1+c.redials/len(c.servers))

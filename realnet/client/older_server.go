@@ -9,17 +9,18 @@ import (
 	"parley/realnet/wire"
 )
 
-// A server of version 0.1 or 0.2 ends the stream at a call that it does not know, again at every reconnect. So calls of
-// a later level than the first wait for the server's hello, and are answered here if it is too old.
+// A server of version 0.1 or 0.2 closes the stream when it receives an unknown call, and would do so again after every
+// reconnect. Calls that need more than the first feature level therefore wait for the server's hello, and are rejected
+// locally if the server is too old.
 
-// awaitsHello says whether a call must not leave yet.
+// awaitsHello reports whether a call must be held back until the server's hello arrives.
 func (t *trunk) awaitsHello(w *wire.Call) bool {
 	return t.hello == nil && wire.LevelOf(w) > chat.FirstLevel
 }
 
-// refuseUnknownCalls answers the waiting calls that the server would not understand.
+// refuseUnknownCalls rejects the queued calls that the server would not understand.
 func (t *trunk) refuseUnknownCalls() {
-	knows := max(t.hello.GetLevel(), uint32(chat.FirstLevel)) // version 0.1 says none
+	knows := max(t.hello.GetLevel(), uint32(chat.FirstLevel)) // version 0.1 reports no level
 	if t.hello == nil || knows >= uint32(chat.NewestLevel) {
 		return
 	}
@@ -30,7 +31,8 @@ func (t *trunk) refuseUnknownCalls() {
 		}
 		lacks := ""
 		then := ""
-		if wire.LevelOf(w) > chat.Rooms && w.GetSearch() == nil { // filters work whatever level is in force
+		// Search filters work regardless of the cluster's active feature level.
+		if wire.LevelOf(w) > chat.Rooms && w.GetSearch() == nil {
 			then = "; new features then wait for parleyd upgrade"
 		}
 		if wire.NeedsRooms(w) && knows < uint32(chat.Rooms) {
@@ -44,7 +46,7 @@ func (t *trunk) refuseUnknownCalls() {
 	})
 }
 
-// refusedHere is the answer to a call that never left.
+// localRejection is the event that delivers an error response for a call that was never sent.
 type refusedHere struct {
 	link  *clientLink
 	reply *wire.Reply

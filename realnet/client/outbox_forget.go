@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// The outbox only appends, so a command's text outlasts its answer there. The message may be taken back, removed or
-// erased later, and this device need not hear of that. So the file is written anew soon after any command is settled:
-// after forgetAfter, or at Close. A key keeps only a hash of its command.
+// The outbox is append-only, so a command's text stays in the file after its response arrives. The message may later be
+// deleted or erased without this device finding out. The file is therefore compacted soon after any command is settled:
+// after forgetAfter, or on Close. An idempotency key retains only a hash of its command.
 
-// forgetAfter bounds how often a busy client writes its file anew for this reason.
+// forgetAfter is the delay before settled commands are removed. It limits how often a busy client rewrites the file.
 const forgetAfter = time.Minute
 
-// forgetLater sets the timer, if the file has a settled command. The caller holds mu.
+// forgetLater schedules forgetSettled if the file contains a settled command. The caller holds mu.
 func (s *OutboxFile) forgetLater() {
 	if !s.box.spent || s.forgetting != nil || s.closed {
 		return
@@ -28,8 +28,8 @@ func (s *OutboxFile) forgetLater() {
 	})
 }
 
-// forgetSettled writes the file anew, unless another process needs it as it is. It never waits for one. A failure loses
-// nothing, and the next use of the outbox tries again. The caller holds mu.
+// forgetSettled compacts the file, unless another process holds the lock or still needs the file's contents. It never
+// waits for the lock. A failure loses no data, and the next use of the outbox retries. The caller holds mu.
 func (s *OutboxFile) forgetSettled() {
 	if !s.box.spent {
 		return
@@ -38,7 +38,8 @@ func (s *OutboxFile) forgetSettled() {
 		return
 	}
 	defer s.lock.Unlock()
-	if _, err := os.Stat(s.path); err != nil { // the device is gone, and refresh would make another file
+	// The device was deleted, and refresh would recreate its file.
+	if _, err := os.Stat(s.path); err != nil {
 		return
 	}
 	if s.refresh() == nil && s.box.spent && s.shared == 0 {
@@ -46,8 +47,8 @@ func (s *OutboxFile) forgetSettled() {
 	}
 }
 
-// RetireOutbox removes the outbox of a device that is closed. Of all that it held, only the keys are kept, in a file
-// for InheritKeys.
+// RetireOutbox removes the outbox of a device that has been signed out. It saves only the idempotency keys, in a file
+// at keysPath that InheritKeys can read.
 func RetireOutbox(path, keysPath string) error {
 	data, err := os.ReadFile(path)
 	if err != nil {

@@ -13,10 +13,10 @@ import (
 	"parley/internal/durable"
 )
 
-// OutboxDamage says that an outbox cannot be read as it is. RepairOutbox makes another of what is left.
+// OutboxDamage reports that an outbox file is corrupt. RepairOutbox rebuilds the file from its readable parts.
 type OutboxDamage struct {
 	Path string
-	At   int64 // the byte where it begins
+	At   int64 // byte offset of the corruption
 	Err  error
 }
 
@@ -24,20 +24,21 @@ func (d *OutboxDamage) Error() string {
 	return fmt.Sprintf("outbox %s, byte %d: %s", d.Path, d.At, d.Err)
 }
 
-// Unwrap gives what is wrong.
+// Unwrap returns the underlying error.
 func (d *OutboxDamage) Unwrap() error { return d.Err }
 
-// RepairOutbox makes a new outbox of all that can still be read of a damaged or missing one, for a device that was in
-// use. The damaged file is kept: aside is its new name. The new one may not know all numbers that were drawn. The
-// client finds out (core/session), so nothing is sent twice; a command that stands only in what cannot be read is not
-// sent.
+// RepairOutbox rebuilds a corrupt or missing outbox from whatever is still readable, for a device that has been in use.
+// It keeps the corrupt file and returns its new path as aside. The new outbox may lack some sequence numbers that were
+// already used, but core/session detects this, so no command is sent twice. Commands that were only in the unreadable
+// part are not sent.
 func RepairOutbox(lock *FileLock, path string, device session.DeviceID) (aside string, err error) {
 	s := &OutboxFile{path: path, device: device, lock: lock}
 	err = s.locked(func() error {
 		var damage *OutboxDamage
 		err := s.refresh()
 		if !errors.As(err, &damage) {
-			return err // another process has repaired it
+			// The file isn't corrupt, for example because another process has repaired it.
+			return err
 		}
 		s.forget()
 		data, err := os.ReadFile(path)
@@ -48,9 +49,10 @@ func RepairOutbox(lock *FileLock, path string, device session.DeviceID) (aside s
 		if len(data) > outboxHeader && session.DeviceID(data[len(outboxMagic):outboxHeader]) == device {
 			box.salvage(data[outboxHeader:])
 		}
-		box.next = max(box.next, 2) // the device has used number 1
+		box.next = max(box.next, 2) // the device has already used sequence number 1
 		aside = fmt.Sprintf("%s.damaged-%s", path, time.Now().UTC().Format("20060102T150405.000"))
-		if err := os.Link(path, aside); err != nil { // the place is never empty: another process would begin anew
+		// Link instead of renaming, because another process would create an empty outbox if the path were missing.
+		if err := os.Link(path, aside); err != nil {
 			if err := durable.Replace(aside, durable.Bytes(data)); err != nil {
 				return fmt.Errorf("keep the damaged outbox: %w", err)
 			}
@@ -61,7 +63,7 @@ func RepairOutbox(lock *FileLock, path string, device session.DeviceID) (aside s
 	return aside, err
 }
 
-// CreateOutbox makes the outbox of a device that was in use, if it is missing.
+// CreateOutbox recreates a missing outbox for a device that has already been used. It leaves an existing file alone.
 func CreateOutbox(lock *FileLock, path string, device session.DeviceID) error {
 	s := &OutboxFile{path: path, device: device, lock: lock}
 	return s.locked(func() error {
@@ -74,7 +76,7 @@ func CreateOutbox(lock *FileLock, path string, device session.DeviceID) error {
 	})
 }
 
-// salvage takes in every frame that is whole.
+// salvage loads every intact frame in data and skips corrupt bytes.
 func (b *outboxState) salvage(data []byte) {
 	for len(data) >= 8 {
 		n := int64(binary.BigEndian.Uint32(data))
@@ -87,7 +89,8 @@ func (b *outboxState) salvage(data []byte) {
 		data = data[8+n:]
 	}
 	for n := range b.lines {
-		if n >= b.next { // withdrawn: whoever gave it was told that it is not sent
+		// This command was withdrawn, and its caller was told that it won't be sent.
+		if n >= b.next {
 			delete(b.lines, n)
 		}
 	}

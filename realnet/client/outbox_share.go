@@ -8,18 +8,20 @@ import (
 	"parley/core/session"
 )
 
-// Processes that share an outbox send each other's lines. One of them may stand still for any time, while another
-// settles its lines and goes on. The cluster forgets those answers, and a compacted file has only the last few. Two
-// rules keep them:
+// Processes that share an outbox send each other's pending commands (lines). One process may be paused indefinitely
+// while another settles its commands and continues. The cluster eventually forgets the responses, and a compacted file
+// keeps only the last few. Two rules preserve them for the paused process:
 //
-//   - A process keeps the answers to the lines it knows as it reads them. It reads a replaced file to its end.
-//   - A file is not replaced while it has a line that another process may know.
+//   - A process retains the responses to the commands it knows about as it reads them, and reads a replaced file to the
+//     end.
+//   - A file is not replaced while it contains a pending command that another process may know about.
 
-// outboxLargest is the size at which a file is compacted even so. Two processes that never pause always share a line.
+// outboxLargest is the size at which a file is compacted even if it contains shared commands. Without this limit, two
+// continuously busy processes would prevent compaction forever.
 const outboxLargest = 64 * outboxCompact
 
-// awaited has an entry for each line that this process has loaded or added, and has not settled itself. The value is
-// the answer that another process saved, or nil.
+// awaited has an entry for each command that this process has loaded or added but not settled itself, keyed by sequence
+// number. The value is the response that another process saved, or nil.
 type awaited map[uint64][]byte
 
 func (a awaited) add(lines []session.Line) {
@@ -28,7 +30,7 @@ func (a awaited) add(lines []session.Line) {
 	}
 }
 
-// answer finds the answer to a settled number.
+// answer returns the stored response for a settled sequence number.
 func (b *outboxState) answer(dseq uint64) ([]byte, bool) {
 	if answer := b.awaited[dseq]; answer != nil {
 		return answer, true
@@ -37,8 +39,8 @@ func (b *outboxState) answer(dseq uint64) ([]byte, bool) {
 	return answer, ok
 }
 
-// await begins to wait for the lines of a Load. Answers to earlier lines stay until the next Load, for
-// the client to fetch.
+// await starts tracking the commands that a Load returned. Responses to earlier commands are kept until the next Load,
+// so that the client can fetch them.
 func (s *OutboxFile) await(lines []session.Line) {
 	for _, n := range s.fetched {
 		if _, open := s.box.lines[n]; !open {
@@ -63,7 +65,7 @@ func (s *OutboxFile) drain() {
 	}
 }
 
-// lastLine is the highest number up to limit that has a line, or 0.
+// lastLine returns the highest sequence number up to limit that has a pending command, or 0.
 func (b *outboxState) lastLine(limit uint64) (last uint64) {
 	for n := range b.lines {
 		if n <= limit {
@@ -73,7 +75,7 @@ func (b *outboxState) lastLine(limit uint64) (last uint64) {
 	return last
 }
 
-// answeredElsewhere tells whether another process has the answer to a line that a Save drops.
+// answeredElsewhere reports whether another process has saved a response to a command that save settles.
 func (s *OutboxFile) answeredElsewhere(save *session.Save) bool {
 	return slices.ContainsFunc(save.Settle, func(n uint64) bool { return s.box.awaited[n] != nil })
 }

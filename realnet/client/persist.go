@@ -14,10 +14,11 @@ import (
 	"parley/core/watch"
 )
 
-// The client's machine and its Store: the machine begins with what the store holds, and each of its steps is saved
-// there. It begins again when another process has used the store. All of this runs on the client's owner.
+// This file connects the client's session state machine to its Store. The state machine starts from the store's
+// contents and saves its changes there. It is recreated when another process has written to the store. All of this runs
+// on the client's owner goroutine.
 
-// load makes a machine: the first, or another because a second process has used the outbox.
+// load creates the state machine from the store, either at startup or after another process has used the outbox.
 func (c *Client) load(hold bool) error {
 	var rec session.ClientRecovered
 	if c.cfg.Store != nil {
@@ -40,23 +41,26 @@ func (c *Client) load(hold bool) error {
 		Void: chat.EncodeCommand(chat.Void{}), Hold: hold, FollowRestore: c.cfg.FollowRestore,
 		Date: time.Now().UnixMilli(),
 		BoundToHistory: func(command []byte) bool {
-			cmd, _ := chat.DecodeCommand(command) // one that cannot be read is never sent
+			// The error can be ignored, because an undecodable command is never sent.
+			cmd, _ := chat.DecodeCommand(command)
 			return boundToHistory(cmd)
 		},
 	}, rec, c.owner.clock())
 	return nil
 }
 
-// save makes the outbox durable. If another process was there first, its lines go first, and the
-// machine starts anew.
+// save makes the outbox durable. If another process has written to it first, that process's commands take precedence
+// and the state machine is reloaded.
 func (c *Client) save(save *session.Save) session.ClientInput {
 	for _, line := range save.Add {
 		if o := c.opOf(line); o != nil && o.request.Key != "" {
-			c.cfg.Store.(*OutboxFile).name(line.DSeq, o.request.Key) // startNamed has seen that it is one
+			// startNamed has already checked that the store is an OutboxFile.
+			c.cfg.Store.(*OutboxFile).name(line.DSeq, o.request.Key)
 		}
 	}
 	var err error
-	if c.cfg.Store != nil { // a new history is saved in any case
+	// A switch to a new history is always saved.
+	if c.cfg.Store != nil {
 		err = c.cfg.Store.Save(save, c.answers)
 	}
 	if errors.Is(err, ErrOutboxMoved) {
@@ -66,7 +70,8 @@ func (c *Client) save(save *session.Save) session.ClientInput {
 		}
 	}
 	if err != nil {
-		c.shut(err) // nobody can be told any more that a command is safe
+		// Shut down, because the client can no longer promise that commands are durable.
+		c.shut(err)
 		return nil
 	}
 	c.followOutbox(save.Pos)
@@ -81,7 +86,7 @@ func (c *Client) save(save *session.Save) session.ClientInput {
 	return session.StoredOutbox{Seq: save.Seq}
 }
 
-// opOf finds who waits for a command that was given in this life.
+// findOp returns the request that submitted a command through the current state machine, or nil.
 func (c *Client) opOf(line session.Line) *op {
 	for _, o := range c.ops {
 		if o.command != nil && &o.command[0] == &line.Command[0] {
@@ -91,9 +96,9 @@ func (c *Client) opOf(line session.Line) *op {
 	return nil
 }
 
-// reload makes a new machine and gives it what the old one had: what is in the outbox is taken up
-// again, what is not there yet asked for as if for the first time, and what another process has
-// settled meanwhile is answered from the outbox.
+// reload creates a new state machine and moves the old one's requests to it. Commands that are in the outbox are
+// retried, and those not yet saved are submitted as new. Commands that another process has settled in the meantime are
+// completed with the response from the outbox.
 func (c *Client) reload() error {
 	if err := c.load(false); err != nil {
 		return err
@@ -108,7 +113,8 @@ func (c *Client) reload() error {
 	}
 	old := c.ops
 	c.ops = map[uint64]*op{}
-	var fresh []*op // they come last, as each may cause another reload
+	// Unsaved requests are restarted last, because each may cause another reload.
+	var fresh []*op
 	for _, id := range slices.Sorted(maps.Keys(old)) {
 		o := old[id]
 		n := max(o.kept, o.request.Void, o.request.Retry)
@@ -116,7 +122,7 @@ func (c *Client) reload() error {
 		case n == 0:
 			fresh = append(fresh, o)
 			continue
-		case crossed: // another process has numbered the lines anew
+		case crossed: // another process has renumbered the commands
 			out := Outcome{DSeq: n, Err: &UnknownError{n, string(replica.WrongEpoch), nil}}
 			c.observeDone(o, &out)
 			o.request.done(out)
@@ -143,12 +149,13 @@ func (c *Client) reload() error {
 	return nil
 }
 
-// fromOutbox looks for an answer that another process was told.
+// fromOutbox fills in out with a stored response, such as one that another process received.
 func (c *Client) fromOutbox(out *Outcome) {
 	if c.cfg.Store == nil || out.DSeq == 0 {
 		return
 	}
-	answer, ok := c.answers[out.DSeq] // it may have come just now
+	// A response that has just arrived is not in the store yet.
+	answer, ok := c.answers[out.DSeq]
 	if !ok {
 		var err error
 		if answer, ok, err = c.cfg.Store.Answer(out.DSeq); err != nil || !ok {

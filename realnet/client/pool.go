@@ -13,21 +13,22 @@ import (
 	"parley/realnet/trust"
 )
 
-// Pool is what clients of one process share: streams, each on a TCP connection of its own and for so
-// many clients, and a few goroutines that own the clients. One client alone needs none; a thousand
-// would otherwise be three thousand connections and a thousand goroutines more.
+// Pool holds the resources that the clients of one process share: streams, each of which has its own TCP connection and
+// serves a limited number of clients, and a few goroutines that own the clients. A single client needs no pool. Without
+// one, a thousand clients would need three thousand connections and a thousand extra goroutines.
 type Pool struct {
 	perConn int
 	owners  []*owner
-	running sync.WaitGroup // the trunks' goroutines
+	running sync.WaitGroup // tracks the trunks' goroutines
 
-	mu       sync.Mutex // of what follows: connections are made and dropped rarely
+	// mu guards the fields below. Contention is low, because connections are rarely opened or closed.
+	mu       sync.Mutex
 	conns    map[transport.Target][]*sharedConn
 	next     int
-	keyrings map[string]*trust.Keyring // of clients that bring none
+	keyrings map[string]*trust.Keyring // default keyrings for clients configured without one
 }
 
-// target says how to speak to a server.
+// target returns the connection settings for the server at address.
 func (c *Client) target(address string) transport.Target {
 	if c.cfg.TLS != nil {
 		return transport.Target{Address: address, TLS: c.cfg.TLS, Network: c.cfg.Network}
@@ -36,7 +37,8 @@ func (c *Client) target(address string) transport.Target {
 		Network: c.cfg.Network}
 }
 
-// keyring is for clients that bring none. Those of the same servers have the same, so that they share connections.
+// keyring returns the default keyring for a client that has none. Clients with the same servers get the same keyring,
+// so that they can share connections.
 func (p *Pool) keyring(servers []string, insecure bool) *trust.Keyring {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -48,7 +50,8 @@ func (p *Pool) keyring(servers []string, insecure bool) *trust.Keyring {
 	return p.keyrings[name]
 }
 
-// askForKeys asks the other servers about a key that was refused: they may have learned it since their hello.
+// askForKeys asks the other servers about a server key that this client rejected, because they may have learned the key
+// since they sent their hello.
 func (p *Pool) askForKeys(refused transport.Target) {
 	for _, address := range refused.Keys.WhomToAsk() {
 		key := refused
@@ -58,7 +61,8 @@ func (p *Pool) askForKeys(refused transport.Target) {
 			ctx, cancel := context.WithTimeout(context.Background(), transport.ConnectWithin)
 			defer cancel()
 			if cc, err := p.conn(key); err == nil {
-				_, _ = key.AskStatus(ctx, cc) // the next refusal asks again
+				// Errors are ignored, because the next rejected key triggers another request.
+				_, _ = key.AskStatus(ctx, cc)
 			}
 		})
 	}
@@ -66,14 +70,15 @@ func (p *Pool) askForKeys(refused transport.Target) {
 
 type sharedConn struct {
 	cc    *grpc.ClientConn
-	trunk bool // one uses it, or a transfer
+	trunk bool // in use by a trunk or a file transfer
 }
 
-// mostPerConn keeps the feeds of a stream within what a server grants, though each client has a few.
+// maxPerConn limits the clients per stream, so that the stream stays within the server's feed limit even if each client
+// has several feeds.
 const mostPerConn = transport.MaxFeeds / 4
 
-// NewPool makes a pool with so many owner goroutines, and at most perConn clients on one stream
-// and its TCP connection (0: 64, and never more than 1,024). Close it after its clients.
+// NewPool creates a pool with the given number of owner goroutines and at most perConn clients per stream and TCP
+// connection. perConn defaults to 64 if it is 0, and is capped at 1,024. Close the pool after its clients.
 func NewPool(owners, perConn int) *Pool {
 	if perConn <= 0 {
 		perConn = 64
@@ -86,7 +91,7 @@ func NewPool(owners, perConn int) *Pool {
 	return p
 }
 
-// Connections counts the TCP connections in use, or waiting to be made.
+// Connections returns the number of TCP connections that are open or being established.
 func (p *Pool) Connections() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -97,24 +102,24 @@ func (p *Pool) Connections() int {
 	return n
 }
 
-// Close ends the owners and the connections.
+// Close stops the owner goroutines and closes the connections.
 func (p *Pool) Close() {
 	for _, o := range p.owners {
 		o.stop()
 	}
 	p.mu.Lock()
 	conns := p.conns
-	p.conns = nil // whoever comes late dials no more
+	p.conns = nil // prevents further dialling
 	p.mu.Unlock()
 	for _, list := range conns {
 		for _, c := range list {
-			_ = c.cc.Close() // takes seconds on a stalled connection
+			_ = c.cc.Close() // can take seconds on a stalled connection
 		}
 	}
 	p.running.Wait()
 }
 
-// owner gives the next client its goroutine, in turn.
+// owner assigns an owner goroutine to a new client, round-robin.
 func (p *Pool) owner() *owner {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -122,8 +127,9 @@ func (p *Pool) owner() *owner {
 	return p.owners[p.next%len(p.owners)]
 }
 
-// trunkConn finds a connection that no trunk or transfer uses, or dials one, which does not wait. free gives it back:
-// it is kept, as whoever lost a stream on it is about to open another.
+// trunkConn reserves a connection that no trunk or transfer is using, and dials a new one without blocking if there is
+// none. free releases the connection but leaves it open, because a caller that has lost a stream is about to open
+// another.
 func (p *Pool) trunkConn(key transport.Target) (cc *grpc.ClientConn, free func(), err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,7 +145,7 @@ func (p *Pool) trunkConn(key transport.Target) (cc *grpc.ClientConn, free func()
 	}, nil
 }
 
-// conn finds a connection for a single call, or dials one.
+// conn returns any connection to the target for a unary call, dialling one if necessary.
 func (p *Pool) conn(key transport.Target) (*grpc.ClientConn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -158,7 +164,8 @@ func (p *Pool) find(key transport.Target, fits func(*sharedConn) bool) (*sharedC
 		return nil, ErrClosed
 	}
 	var buffers []grpc.DialOption
-	if p.perConn == 1 { // clients that share a stream make long frames
+	// Small buffers suit only a single client, because clients that share a stream produce large frames.
+	if p.perConn == 1 {
 		buffers = transport.SmallBuffers()
 	}
 	cc, err := key.DialLasting(buffers...)

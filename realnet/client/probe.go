@@ -2,59 +2,66 @@ package client
 
 import "time"
 
-// prober decides when a connection is probed, and when its server is suspect. It has no clock and no socket:
-// failover.go tells it what happens, and sends what it asks for.
+// prober is the failure detector for one connection. It decides when to send a probe and when the server is suspect. It
+// has no clock or socket: failover.go supplies its inputs and sends the probes.
 //
-// A probe is a linearizable read. A server that answers it runs, reaches a majority and has applied all that was
-// acknowledged before. Suspicion alone moves no feed: another server must answer a probe that was sent later. So a line
-// that is slow or down for all servers moves none.
+// A probe is a linearizable read, so a server that responds is running, can reach a majority and has applied everything
+// that was acknowledged earlier. Suspicion alone never moves a feed, because another server must also respond to a
+// later probe. A network that is slow or down for all servers therefore causes no failover.
 type prober struct {
-	sentAt      time.Duration // of the probe that has no answer yet; 0: none
+	sentAt      time.Duration // when the outstanding probe was sent; 0 if there is none
 	nextAt      time.Duration // when the next probe is due
-	confirmedAt time.Duration // when the last probe was sent that found the server current
-	took        time.Duration // until that one was answered
-	roundTrip   time.Duration // of recent probes
+	confirmedAt time.Duration // when the last successful probe was sent
+	took        time.Duration // response time of the last successful probe
+	roundTrip   time.Duration // round-trip time estimated from recent probes
 
-	quietSince   time.Duration // an answer is expected, and no byte has come since; 0: none is expected
-	received     uint64        // bytes, at the last tick
-	suspectSince time.Duration // 0: the server is not suspect
-	refused      bool          // the last answer said that the server is not current
+	// quietSince is when the client began waiting for a response without receiving any bytes, or 0 if it isn't waiting.
+	quietSince   time.Duration
+	received     uint64        // total bytes received, as of the last tick
+	suspectSince time.Duration // when the server became suspect; 0 if it isn't
+	refused      bool          // the last probe found that the server was not up to date
 
-	rushUntil time.Duration // another server has failed, and its clients keep this one busy until then
-	beatAt    time.Duration // of the last beat; 0: none has come
-	late      bool          // the next one is overdue, so another server is asked about this one
+	// rushUntil is the end of a rush: a period in which this server is busy accepting the clients of a failed server.
+	rushUntil time.Duration
+	beatAt    time.Duration // when the last heartbeat arrived; 0 if none has
+	// late is set when a heartbeat is overdue, in which case the client asks another server about this one.
+	late bool
 
-	wakeAt time.Duration // when to tick next; 0: not before the demand changes
-	waited bool          // the last tick came late and gave no verdict
+	wakeAt time.Duration // time of the next tick; 0 if none is needed until the demand changes
+	waited bool          // the last tick ran late, so it made no failover decision
 }
 
-// demand is what the users of a connection want of its server.
+// demand describes how feeds are using a connection, which determines whether it is probed.
 type demand uint8
 
 const (
-	noDemand  demand = iota
-	attaching        // feeds wait to be granted. That answer does for a probe, which would count as a call before login
-	following        // feeds run, or may come here from a suspect server
+	noDemand demand = iota
+	// attaching means that feeds are waiting to be granted. The grant stands in for a probe, which would count against
+	// the server's limit on calls before sign-in.
+	attaching
+	// following means that feeds are running on this connection, or may move to it from a suspect server.
+	following
 )
 
 const (
-	probeEvery     = time.Second // from an answer to the next probe
-	answerWithin   = time.Second // plus two round trips
+	probeEvery     = time.Second // delay between a response and the next probe
+	answerWithin   = time.Second // two round trips are added to this timeout
 	mostRoundTrip  = 2 * time.Second
 	suspectRecheck = 100 * time.Millisecond
-	lateTick       = 250 * time.Millisecond // a tick so late shows that this process did not run
+	lateTick       = 250 * time.Millisecond // a tick delayed this long means that the process was paused
 
 	beatEvery  = 700 * time.Millisecond
-	beatWithin = beatEvery + 500*time.Millisecond // plus a round trip
+	beatWithin = beatEvery + 500*time.Millisecond // one round trip is added to this timeout
 
-	// In a rush, answers may take rushPatience longer. Clients that left a busy server would only add handshakes.
+	// After another server fails, timeouts are extended by rushExtraTimeout for a period of rushFor. Clients that left
+	// a server because it was busy would only add more handshakes.
 	rushFor        = 10 * time.Second
 	rushPatience   = 4 * time.Second
 	slowestRecheck = probeEvery / 2
 )
 
-// tick takes the demand and the count of bytes that the connection has received. send says that a probe is to leave
-// now. leave says that feeds are to go to any server that replaces this one.
+// tick advances the detector, given the current demand and the total bytes received on the connection. send reports
+// that a probe should be sent now. leave reports that feeds should move to any server for which canReplace is true.
 func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave bool) {
 	if d == noDemand {
 		p.quietSince = 0
@@ -65,8 +72,8 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 		p.late = false
 		return false, false
 	}
-	// After a pause of this process, what has arrived meanwhile is read first. Only once: a busy process
-	// is always late.
+	// If this process was paused, defer the decision so that data that arrived in the meantime is read first. Defer
+	// only once in a row, because a busy process is always late.
 	p.waited = !p.waited && p.wakeAt != 0 && now > p.wakeAt+lateTick
 	if send = d == following && p.sentAt == 0 && now >= p.nextAt; send {
 		p.sentAt = now
@@ -74,14 +81,16 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 	switch {
 	case d == following && p.sentAt == 0:
 		p.quietSince = 0
-	case send || p.quietSince == 0 || received != p.received: // the answer may stand behind a long backlog
+	case send || p.quietSince == 0 || received != p.received:
+		// Any received bytes restart the timeout, because the response may be queued behind a long backlog.
 		p.quietSince = now
 	}
 	p.received = received
 
 	lateAt, overdueAt := p.limits()
 	p.late = p.quietSince != 0 && now >= lateAt && !p.waited
-	refused := p.refused && now >= p.rushUntil // in a rush, a server that is cut off ends its feeds by itself
+	// During a rush, ignore a failed probe, because a partitioned server closes its feeds anyway.
+	refused := p.refused && now >= p.rushUntil
 	switch suspect := refused || (p.quietSince != 0 && now >= overdueAt); {
 	case suspect:
 		if p.suspectSince == 0 {
@@ -102,11 +111,12 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 	return send, false
 }
 
-// limits says when the present silence makes the server late, and when suspect.
+// deadlines returns the times at which the current silence makes the server late and suspect, respectively.
 func (p *prober) limits() (lateAt, overdueAt time.Duration) {
 	overdueAt = p.quietSince + answerWithin + 2*p.roundTrip
 	lateAt = overdueAt
-	if p.beatAt != 0 { // the probe leaves before the beat is late, and has the rest of that time
+	// A probe is sent before the heartbeat becomes late, and has the remaining time to get a response.
+	if p.beatAt != 0 {
 		lateAt = max(p.beatAt, p.quietSince-probeEvery) + beatWithin + p.roundTrip
 	}
 	if p.quietSince < p.rushUntil {
@@ -116,26 +126,29 @@ func (p *prober) limits() (lateAt, overdueAt time.Duration) {
 	return lateAt, overdueAt
 }
 
-// answered takes the answer to the probe. A tick must follow.
+// answered records the response to the outstanding probe. The caller must then call tick.
 func (p *prober) answered(now time.Duration, current bool) {
 	if p.sentAt == 0 {
 		return
 	}
 	p.nextAt = now + probeEvery
 	if current {
-		// The estimate falls at once and rises in steps, so one slow answer does not delay the next verdict much.
+		// The estimate falls immediately but rises gradually, so that one slow response doesn't delay failure detection
+		// much.
 		p.roundTrip = min(now-p.sentAt, 2*p.roundTrip+100*time.Millisecond, mostRoundTrip)
 		p.confirmedAt = p.sentAt
 		p.took = now - p.sentAt
-	} else if !p.refused { // the probe may have met an election: the server gets the same chance as the others
+	} else if !p.refused {
+		// The probe may have coincided with an election, so retry at once to give this server the same chance as the
+		// others.
 		p.nextAt = now
 	}
 	p.sentAt = 0
 	p.refused = !current
 }
 
-// beat takes a beat. One that is current does for a probe, once a probe has measured the round trip. A
-// tick must follow.
+// beat records a heartbeat. Once a probe has measured the round trip, a heartbeat from an up-to-date server replaces
+// the next probe. The caller must then call tick.
 func (p *prober) beat(now time.Duration, current bool) {
 	switch {
 	case p.confirmedAt == 0 || p.refused:
@@ -147,19 +160,20 @@ func (p *prober) beat(now time.Duration, current bool) {
 	p.beatAt = now
 }
 
-// beating says that the last beat is recent.
+// beating reports whether a heartbeat has arrived recently.
 func (p *prober) beating(now time.Duration) bool { return p.beatAt != 0 && now < p.beatAt+beatWithin }
 
-// granted notes that the server has granted a feed, which is as good as an answer until the next probe is due.
+// granted records that the server has granted a feed, which counts as a probe response until the next probe is due.
 func (p *prober) granted(now time.Duration) {
 	if p.nextAt == 0 {
 		p.nextAt = now + probeEvery
 	}
 }
 
-// replaces says whether feeds are to come here from a suspect server. This server must have answered a probe that was
-// sent since the suspicion began; if it has not, such a probe is due at once, and a tick must follow. A connection that
-// is still being made gets the three round trips that this takes.
+// canReplace reports whether feeds should move to this server from a suspect one. This server must have responded to a
+// probe that was sent after the suspicion began. If it hasn't, such a probe becomes due immediately, and the caller
+// must call tick. A suspect connection that is still being established is first allowed the three round trips that this
+// needs.
 func (p *prober) replaces(now time.Duration, suspect *prober) bool {
 	switch {
 	case p.refused:

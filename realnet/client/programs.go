@@ -8,12 +8,12 @@ import (
 	"parley/realnet/trust"
 )
 
-// These methods draw a token and give the command that has its hash. Reply and error are those of Do. The token is
-// returned in every case, because a command without an answer may still be applied, and nobody can show the token
-// again.
+// These methods generate a token and submit a command that contains its hash. They return the reply and error from Do.
+// The token is returned even on error, because a command with an unknown outcome may still be applied, and the token
+// can't be retrieved later.
 
-// CreateHook makes a webhook in a room that the account manages. Its id is Reply.Result.UID, and its URL is
-// /hooks/TOKEN at the page of any server. replica.ListHooks lists webhooks, and chat.RevokeHook ends one.
+// CreateHook creates a webhook in a room that the account manages. The webhook's ID is Reply.Result.UID, and its URL is
+// /hooks/TOKEN on any server's web address. replica.ListHooks lists webhooks, and chat.RevokeHook revokes one.
 func (c *Client) CreateHook(
 	ctx context.Context, room chat.Where, name string,
 ) (token string, r replica.Reply, err error) {
@@ -22,15 +22,15 @@ func (c *Client) CreateHook(
 	return token, r, err
 }
 
-// CreateBot makes a bot, which logs in with the token as its password. It is for administrators.
+// CreateBot creates a bot, which signs in with the token as its password. Only administrators may call it.
 func (c *Client) CreateBot(ctx context.Context, name string) (token string, r replica.Reply, err error) {
 	token, hash := trust.NewToken()
 	r, err = c.Do(ctx, chat.CreateBot{Name: name, Hash: hash})
 	return token, r, err
 }
 
-// ReplaceBotToken gives a bot a new token, and closes its devices. It is for administrators. chat.SetBotToken without a
-// hash only revokes the token.
+// ReplaceBotToken issues a new token for a bot and signs out its devices. Only administrators may call it. To revoke
+// the token without replacing it, send chat.SetBotToken without a hash.
 func (c *Client) ReplaceBotToken(ctx context.Context, name string) (token string, r replica.Reply, err error) {
 	token, hash := trust.NewToken()
 	r, err = c.Do(ctx, chat.SetBotToken{Name: name, Hash: hash})

@@ -14,14 +14,14 @@ import (
 	"parley/realnet/trust"
 )
 
-// Unreachable is a server that no connection can be made to, and why.
+// Unreachable identifies a server that the client can't connect to, and the reason.
 type Unreachable struct {
 	Server string
 	Err    error
 }
 
-// unreachable returns the servers in all places, if neither they nor the spare servers can be reached.
-// Errors are looked up by address, because a place passes to a spare server when its link fails.
+// unreachable returns the servers in all slots, if neither they nor the spare servers can be reached. Errors are looked
+// up by address, because a slot passes to a spare server when its link fails.
 func (c *Client) unreachable() (list []Unreachable) {
 	hasJustAnswered := errors.Is(c.trouble, errRedirected)
 	if hasJustAnswered || slices.ContainsFunc(c.spare, func(a string) bool { return c.reach.failed[a] == nil }) {
@@ -37,8 +37,8 @@ func (c *Client) unreachable() (list []Unreachable) {
 	return list
 }
 
-// LeaderError says that the cluster has a leader, and that this client cannot reach the address which the
-// others give for it.
+// LeaderError means that the cluster has a leader, but this client can't reach the address that the other servers
+// report for it.
 type LeaderError Unreachable
 
 func (e *LeaderError) Error() string {
@@ -46,10 +46,11 @@ func (e *LeaderError) Error() string {
 }
 func (e *LeaderError) Unwrap() error { return e.Err }
 
-// ErrCutOff says that a server has been without a majority for too long to answer stale reads.
+// ErrCutOff means that a server has been without a majority for too long to serve stale reads.
 var ErrCutOff = errors.New("the server's data may be too old")
 
-// answered notes a reply. Only the refusal of a stale read gives a reason for E_UNAVAILABLE.
+// answered records whether a reply rejected a stale read. That is the only E_UNAVAILABLE response that includes a
+// reason.
 func (r *reach) answered(reply *replica.Reply) {
 	r.cutOff = nil
 	if reply.Code == string(replica.Unavailable) && reply.Why != "" {
@@ -57,24 +58,25 @@ func (r *reach) answered(reply *replica.Reply) {
 	}
 }
 
-// reach tells an outage of the cluster from trouble that only this client has.
+// reach tracks connection failures, to distinguish a cluster outage from a problem that affects only this client.
 type reach struct {
-	failed map[string]error // why there is no connection, by address
-	leader string           // the address that the last answer named, if no connection has been lost since
-	cutOff error            // the last answer, if it has refused a stale read
+	failed map[string]error // connection errors by server address
+	leader string           // leader address from the last response; cleared when a connection is lost
+	cutOff error            // set if the last response rejected a stale read
 }
 
 func (r *reach) lost(address string, why error) {
 	if r.failed == nil {
 		r.failed = map[string]error{}
 	}
-	if r.failed[address] == nil { // it may be the leader, or who named it: then nobody will name it again
+	// The lost server may be the leader or the server that reported it, so the leader address may never be refreshed.
+	if r.failed[address] == nil {
 		r.leader = ""
 	}
 	r.failed[address] = why
 }
 
-// obstacle is what keeps this client from a cluster that may be well; nil: nothing is known to.
+// obstacle returns an error that keeps this client from using a cluster that may be healthy, or nil if none is known.
 func (r *reach) obstacle() error {
 	if err := r.failed[r.leader]; err != nil {
 		return &LeaderError{r.leader, err}
@@ -87,7 +89,7 @@ func (r *reach) obstacle() error {
 	return r.cutOff
 }
 
-// cause goes with the code of a request that got no decision.
+// cause returns the underlying error to report alongside code for a request that the cluster didn't decide.
 func (c *Client) cause(code string) error {
 	switch code {
 	case "", string(replica.Unavailable), string(replica.NotLeader), string(session.Timeout):
@@ -98,8 +100,9 @@ func (c *Client) cause(code string) error {
 	return c.trouble
 }
 
-// askAgain waits a moment and says yes if no server has answered, one of them was too slow, and the caller has given
-// more time. The next connection to that server has a longer deadline.
+// askAgain reports whether a status request should be retried, and waits briefly if so. It retries when no server
+// responded, at least one timed out, and ctx has enough time left. The next connection to that server has a longer
+// deadline.
 func askAgain(ctx context.Context, list ...ServerStatus) bool {
 	end, _ := ctx.Deadline()
 	if time.Until(end) < transport.MaxBackoff ||

@@ -15,35 +15,38 @@ import (
 	"parley/core/session"
 )
 
-// A key is a name that somebody gave to a command: Request.Key. Whoever gives the command again under the same key, in
-// whichever process and after whatever crash, gets the first one's answer.
+// This file implements idempotency keys (Request.Key). A caller that submits a command again with the same key gets the
+// original response, even from another process or after a crash.
 //
-// The outbox binds the key to the command's number in the same frame that holds the command, so there is never one
-// without the other. It stands there as the answer to a number that no command has. Released programs keep such answers
-// when they write the file anew, and never look at them.
+// The outbox binds the key to the command's sequence number in the same frame as the command, so one is never stored
+// without the other. The binding is stored as the response to a reserved sequence number that no command uses. Older
+// releases preserve such responses when they compact the file, and otherwise ignore them.
 
-// keyed is a key and what became of its command.
+// keyed records an idempotency key and the outcome of its command.
 type keyed struct {
 	key    string
-	place  uint64   // 0 … MaxKeys-1: which of those numbers it has
-	age    uint64   // higher than that of all keys before it
-	dseq   uint64   // the command's number
-	sum    [16]byte // … and what it says, so that another command is noticed
-	answer []byte   // nil: none yet
+	place  uint64   // selects the reserved sequence number; 0 to MaxKeys-1
+	age    uint64   // higher for more recently added keys
+	dseq   uint64   // the command's sequence number
+	sum    [16]byte // hash of the command, to detect reuse of the key
+	answer []byte   // encoded response; nil while the command is pending
 }
 
 const (
-	// MaxKeys is how many keys an outbox remembers. Then the oldest whose command is settled goes.
+	// MaxKeys is the number of idempotency keys that an outbox remembers. When it is full, the oldest key whose command
+	// is settled is evicted.
 	MaxKeys = 1000
 
 	keyNumbers = 1 << 63
-	keyStep    = 2 * outboxAnswers // an answer drops the one outboxAnswers before it: never one of these
+	// keyStep is the distance between reserved sequence numbers. Storing a response evicts the one that is
+	// outboxAnswers lower, which must never be another key.
+	keyStep = 2 * outboxAnswers
 )
 
-// ErrKeyUsed says that a key was given to another command before.
+// ErrKeyUsed means that an idempotency key was already used for a different command.
 var ErrKeyUsed = errors.New("the key was given to another command before")
 
-// keySum tells commands apart. The spelling of a recipient's name makes no difference.
+// keySum returns a hash that identifies a command. It ignores the case of a recipient's name.
 func keySum(command []byte) (sum [16]byte) {
 	if cmd, err := chat.DecodeCommand(command); err == nil {
 		if send, ok := cmd.(chat.Send); ok {
@@ -56,12 +59,12 @@ func keySum(command []byte) (sum [16]byte) {
 	return sum
 }
 
-// bind gives a key to the command of a line, and the bytes that say so.
+// bind associates key with a pending command and returns the encoded record to append to the file.
 func (b *outboxState) bind(key string, line session.Line) []byte {
 	return b.keep(keyed{key: key, place: b.freePlace(key), dseq: line.DSeq, sum: keySum(line.Command)})
 }
 
-// keep makes k the youngest key.
+// putKey stores k as the newest key, evicting any key in the same slot, and returns its encoded record.
 func (b *outboxState) keep(k keyed) []byte {
 	k.age = 0
 	for _, other := range b.keys {
@@ -74,7 +77,7 @@ func (b *outboxState) keep(k keyed) []byte {
 	return k.append(nil)
 }
 
-// freePlace is where a key may stand: where it stood before, where none does, or in place of the oldest.
+// freeSlot returns the slot for a key: its existing slot, an unused slot, or that of the oldest settled key.
 func (b *outboxState) freePlace(key string) uint64 {
 	if k, ok := b.keys[key]; ok {
 		return k.place
@@ -95,7 +98,8 @@ func (b *outboxState) freePlace(key string) uint64 {
 	return oldest.place
 }
 
-// answered keeps an answer for longer than answers are kept otherwise; nil: the command is not to be had any more.
+// answered stores a command's response with its key, where it outlives ordinary responses, and returns the records to
+// append. A nil answer means that the command was dropped, and releases the key.
 func (b *outboxState) answered(dseq uint64, answer []byte) (p []byte) {
 	for key, k := range b.keys {
 		if k.dseq != dseq || k.answer != nil {
@@ -113,7 +117,7 @@ func (b *outboxState) answered(dseq uint64, answer []byte) (p []byte) {
 	return p
 }
 
-// replaced lets go of a key whose number now belongs to another command.
+// replaced releases a key whose sequence number now belongs to a different command.
 func (b *outboxState) replaced(line session.Line) {
 	for key, k := range b.keys {
 		if k.dseq == line.DSeq && k.answer == nil && k.sum != keySum(line.Command) {
@@ -133,7 +137,7 @@ func (k *keyed) append(p []byte) []byte {
 	return appendAnswer(p, k.number(), b)
 }
 
-// readKey takes in what append wrote, under the number where it stands.
+// readKey decodes a record that keyed.append wrote under the given reserved sequence number.
 func (b *outboxState) readKey(number uint64, data []byte) {
 	place := (number - keyNumbers) / keyStep
 	for key, k := range b.keys {
@@ -157,7 +161,8 @@ func (b *outboxState) readKey(number uint64, data []byte) {
 	b.keys[k.key] = k
 }
 
-// named finds the command that has a key. open: it has no answer yet.
+// findKey refreshes the outbox and looks up key. open reports that its command is still pending. It returns ErrKeyUsed
+// if the key belongs to a different command.
 func (s *OutboxFile) named(key string, command []byte) (k keyed, open, ok bool, err error) {
 	err = s.locked(func() error {
 		if err := s.refresh(); err != nil {
@@ -171,7 +176,7 @@ func (s *OutboxFile) named(key string, command []byte) (k keyed, open, ok bool, 
 	return k, open, ok, err
 }
 
-// HasKey says whether a command was given under a key, and was not refused. A program asks before work that only a new
+// HasKey reports whether a command was submitted with key and was not rejected. Call it to skip work that only a new
 // command needs, such as an upload.
 func (s *OutboxFile) HasKey(key string) (ok bool, err error) {
 	err = s.locked(func() error {
@@ -182,23 +187,25 @@ func (s *OutboxFile) HasKey(key string) (ok bool, err error) {
 	return ok, err
 }
 
-// taken finds a key that is not free. open: its command has no answer yet.
+// lookUpKey returns the record for key. ok reports that the key is in use, and open that its command is still pending.
 func (b *outboxState) taken(key string) (k keyed, open, ok bool) {
 	if k, ok = b.keys[key]; !ok {
 		return k, false, false
 	}
 	_, open = b.lines[k.dseq]
-	open = open && k.answer == nil // after a restore the number may be another command's
+	// After a restore, the sequence number may belong to a different command.
+	open = open && k.answer == nil
 	if !open && k.answer == nil {
 		k.answer = b.answers[k.dseq]
 	}
 	r, err := decodeAnswer(k.answer)
-	return k, open, open || err != nil || r.Code == "" // of what was refused, nothing could be done twice
+	// The key of a rejected command can be reused, because that command had no effect.
+	return k, open, open || err != nil || r.Code == ""
 }
 
-// InheritKeys takes over the keys of another outbox: that of an earlier device of the same account, which is closed.
-// What that device left without an answer may have been done before it was closed. So its key is not free, and the
-// answer is doubt.
+// InheritKeys imports the idempotency keys from the outbox of an earlier, signed-out device of the same account. A
+// command that was still pending there may have been applied before the sign-out, so its key stays in use and its
+// outcome is reported as unknown.
 func (s *OutboxFile) InheritKeys(path string) error {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -214,7 +221,7 @@ func (s *OutboxFile) InheritKeys(path string) error {
 				continue
 			}
 			k.place = s.box.freePlace(k.key)
-			k.dseq = 0 // the number was the other device's
+			k.dseq = 0 // the sequence number belonged to the other device
 			p = append(p, s.box.keep(k)...)
 		}
 		if len(p) == 0 {
@@ -224,7 +231,8 @@ func (s *OutboxFile) InheritKeys(path string) error {
 	})
 }
 
-// keysToInherit gives the keys in the bytes of a closed device's outbox, the oldest first. Each has an answer.
+// keysToInherit returns the keys in the outbox data of a signed-out device, oldest first. Each has a response, which is
+// "unknown outcome" for a command that was still pending.
 func keysToInherit(data []byte) (list []keyed) {
 	old := newOutboxState()
 	old.salvage(data[min(len(data), outboxHeader):])
@@ -241,7 +249,7 @@ func keysToInherit(data []byte) (list []keyed) {
 	return list
 }
 
-// name says under which key a line of the next Save is.
+// name assigns an idempotency key to a command in the next Save.
 func (s *OutboxFile) name(dseq uint64, key string) {
 	if s.names == nil {
 		s.names = map[uint64]string{}
@@ -249,7 +257,8 @@ func (s *OutboxFile) name(dseq uint64, key string) {
 	s.names[dseq] = key
 }
 
-// startNamed starts a request that has a key: the command, if it is new, or the wait for the one before it.
+// startNamed prepares a request that has an idempotency key. If the key is already in use, the request gets the earlier
+// command's response or waits for it. done reports that the caller doesn't need to start the request.
 func (c *Client) startNamed(o *op) (done bool, err error) {
 	box, ok := c.cfg.Store.(*OutboxFile)
 	if !ok || o.request.Command == nil {
@@ -257,7 +266,8 @@ func (c *Client) startNamed(o *op) (done bool, err error) {
 	}
 	k, open, ok, err := box.named(o.request.Key, chat.EncodeCommand(o.request.Command))
 	if r, bad := decodeAnswer(c.answers[k.dseq]); open && bad == nil && r.Code != "" {
-		return false, nil // it was refused just now, and the store does not know yet
+		// The command was just rejected, which frees its key, but the store hasn't recorded that yet.
+		return false, nil
 	}
 	switch {
 	case err != nil || !ok:
@@ -272,7 +282,7 @@ func (c *Client) startNamed(o *op) (done bool, err error) {
 		return true, nil
 	}
 	for _, other := range c.ops {
-		// somebody here waits for it already
+		// If another request in this process is already waiting for the command, share its outcome.
 		if other.request.Void == 0 && max(other.kept, other.request.Retry) == k.dseq {
 			first := other.request
 			other.request.Done = func(out Outcome) {
@@ -282,7 +292,7 @@ func (c *Client) startNamed(o *op) (done bool, err error) {
 			return true, nil
 		}
 	}
-	if !c.hasLine(k.dseq) { // another process gave it
+	if !c.hasLine(k.dseq) { // another process submitted the command
 		if err := c.reload(); err != nil {
 			return false, err
 		}

@@ -7,31 +7,34 @@ import (
 	"parley/core/watch"
 )
 
-// A cluster whose servers were all put back to an older copy keeps its epoch, and refuses the anchors that it lacks
-// (core/replica/rollback.go). This file stores the anchors of commands and of feeds in the outbox.
+// If all servers are rolled back to an older copy of their data, the cluster keeps its epoch. Clients detect this with
+// anchors, which are log checksums that the cluster rejects if they are not in its history (core/replica/rollback.go).
+// This file stores the anchors of commands and feeds in the outbox.
 
-// Crossings counts how often this device has gone on with another history, after a restore or a rollback. With an
-// OutboxFile that is since the device was made.
+// Crossings returns how many times this device has switched to a new history after a restore or a rollback. With an
+// OutboxFile, the count covers the device's whole lifetime.
 func (c *Client) Crossings() uint64 {
 	return inspect(c, func(c *Client) uint64 { return c.watcher.Crossings() })
 }
 
-// Anchor names the history of all events that the feed has given. Store it with the cursor, and give both
-// to the next Watch.
+// Anchor returns a checksum that identifies the history of all events that the feed has delivered. Store it with the
+// cursor, and pass both to the next Watch.
 func (f *Feed) Anchor() session.Anchor {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.anchor
 }
 
-// The outbox file keeps what a device knows of its history as the answer to a number that no command has,
-// as it keeps keys.
+// historyNumber is the reserved sequence number under which the outbox stores a storedHistory. Like an idempotency key,
+// the record is encoded as a response.
 const historyNumber = keyNumbers - keyStep/2 - 1
 
-// storedHistory is that record.
+// storedHistory is the outbox record of what a device knows about the cluster's history.
 type storedHistory struct {
 	session.History
-	epoch   uint64         // of its anchors: a program of version 0.2 changes the epoch, and leaves the record
+	// epoch is the epoch that the anchors belong to. Version 0.2 changes the outbox's epoch without updating this
+	// record.
+	epoch   uint64
 	lastFed session.Anchor // see watch.Machine.LastFed
 }
 
@@ -53,7 +56,7 @@ func readStoredHistory(data []byte) storedHistory {
 	return stored
 }
 
-// currentHistory is the record without the anchors of another epoch.
+// currentHistory returns the stored history, with its anchors cleared if they belong to another epoch.
 func (b *outboxState) currentHistory() storedHistory {
 	h := b.history
 	if h.epoch != b.pos.Epoch {
@@ -64,7 +67,7 @@ func (b *outboxState) currentHistory() storedHistory {
 	return h
 }
 
-// setHistory changes the record, and appends the bytes that say so.
+// setHistory updates the stored history and, if it has changed, appends its encoding to p.
 func (b *outboxState) setHistory(p []byte, h storedHistory) []byte {
 	if h == b.history {
 		return p
@@ -73,13 +76,13 @@ func (b *outboxState) setHistory(p []byte, h storedHistory) []byte {
 	return h.append(p)
 }
 
-// stepHistory takes in the position and the history of a Save, unless another process has saved later ones.
+// stepHistory applies the position and history of a Save, unless another process has saved later ones.
 func (b *outboxState) stepHistory(p []byte, s *session.Save) []byte {
 	h := b.currentHistory()
 	switch {
 	case s.Pos.Epoch != b.pos.Epoch && (s.Pos.Epoch > b.pos.Epoch || s.History.Crossings > h.Crossings):
 		b.pos = s.Pos
-		b.through = 0 // numbers go back
+		b.through = 0 // numbering restarts lower in the new history
 		h = storedHistory{History: s.History, epoch: s.Pos.Epoch}
 	case s.History.Crossings > h.Crossings:
 		b.pos = s.Pos
@@ -95,20 +98,20 @@ func (b *outboxState) stepHistory(p []byte, s *session.Save) []byte {
 	return b.setHistory(p, h)
 }
 
-// crossedElsewhere tells whether another process has gone on with another history since this one loaded.
+// crossedElsewhere reports whether another process has switched to a new history since this one last loaded the outbox.
 func (s *OutboxFile) crossedElsewhere() bool {
 	return s.epoch != 0 && (s.box.pos.Epoch > s.epoch || s.box.history.Crossings > s.crossings)
 }
 
-// lastFed gives the anchor of the last feed, as of the last Load.
+// lastFed returns the anchor of the most recent feed, as of the last Load.
 func (s *OutboxFile) lastFed() session.Anchor {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.box.currentHistory().lastFed
 }
 
-// keepAnchors stores what a client has seen since its last Save. A zero anchor changes nothing. It does not sync: with
-// older anchors a device notices less, but does nothing wrong.
+// keepAnchors stores the anchors that a client has seen since its last Save. Zero anchors are ignored. It doesn't sync
+// the file, because with older anchors a device detects fewer rollbacks but still behaves correctly.
 func (s *OutboxFile) keepAnchors(pos session.Pos, own, fed session.Anchor) error {
 	return s.locked(func() error {
 		if err := s.refresh(); err != nil || s.crossedElsewhere() || pos.Epoch != s.box.pos.Epoch {
@@ -129,15 +132,16 @@ func (s *OutboxFile) keepAnchors(pos session.Pos, own, fed session.Anchor) error
 	})
 }
 
-// keepAnchors is for a client that closes: reads and feeds make no Save.
+// keepAnchors stores the client's anchors when it closes, because reads and feeds advance them without a Save.
 func (c *Client) keepAnchors() {
 	box, ok := c.cfg.Store.(*OutboxFile)
 	if !ok || c.machine.History().Crossings != c.watcher.Crossings() {
 		return
 	}
 	fed := c.watcher.LastFed()
-	if fed == c.storedFed { // another process may have a newer one
+	// Don't write back an unchanged anchor, because another process may have stored a newer one.
+	if fed == c.storedFed {
 		fed = session.Anchor{}
 	}
-	_ = box.keepAnchors(c.machine.Pos(), c.machine.History().Anchor, fed) // nothing depends on it
+	_ = box.keepAnchors(c.machine.Pos(), c.machine.History().Anchor, fed) // best effort
 }

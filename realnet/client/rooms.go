@@ -8,8 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// Quote reads the message that a reply answers, as it is now, and the name of its author. The message is nil if this
-// account may not read it.
+// Quote returns the current version of the message that a reply refers to, and its author's name. The message is nil if
+// this account may not read it.
 func (c *Client) Quote(ctx context.Context, in chat.ConversationID, seq uint64) (*chat.Message, string, error) {
 	reply, err := c.Ask(ctx, replica.History{Conversation: in, Before: seq + 1, Limit: 1}, false)
 	t := reply.Thread

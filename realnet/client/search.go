@@ -7,18 +7,18 @@ import (
 	"parley/realnet/internal/words"
 )
 
-// ParseSearch makes a query of what a person has typed, such as "deploy from:@ada in:#ops after:yesterday". me is the
-// name that from:me stands for, and days are those of now's time zone. An error says what is wrong with a filter, in
-// words for that person.
+// ParseSearch parses a search that a user typed, such as "deploy from:@ada in:#ops after:yesterday". me is the user
+// name that from:me refers to, and dates use the time zone of now. Errors describe the invalid filter and can be shown
+// to the user.
 //
-// A server of version 0.2 knows no filters: Ask then gives a NotAppliedError of E_OLDER_SERVER.
+// Servers of version 0.2 don't support filters, so Ask returns a NotAppliedError with the code E_OLDER_SERVER.
 func ParseSearch(text, me string, now time.Time) (replica.Search, error) {
 	return parseSearch(text, me, now, false)
 }
 
-// ParseForgivingSearch is ParseSearch as the page does it. It sets Search.Forgiving, also knows on:, during:, has:link,
-// has:file, is:thread, -from: and -in:, and refuses Slack's other filters. Servers up to version 0.4 give
-// E_OLDER_SERVER, and those of 0.5 do so for the last two.
+// ParseForgivingSearch is the variant of ParseSearch that the web app uses. It sets Search.Forgiving, also accepts on:,
+// during:, has:link, has:file, is:thread, -from: and -in:, and rejects Slack's other filters. Servers up to version 0.4
+// respond with E_OLDER_SERVER, as do servers of version 0.5 for -from: and -in:.
 func ParseForgivingSearch(text, me string, now time.Time) (replica.Search, error) {
 	return parseSearch(text, me, now, true)
 }

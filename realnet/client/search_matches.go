@@ -5,8 +5,8 @@ import (
 	"parley/realnet/internal/words"
 )
 
-// SearchMatches lists the parts of a text that the words of a search find, so that a program can highlight them. Each
-// part is text[part[0]:part[1]]. They are in order, and do not touch. A search whose words are not valid finds none.
+// SearchMatches returns the byte ranges of text that match the words of a search, for highlighting. Each match is
+// text[part[0]:part[1]]. The ranges are sorted, and neither overlap nor touch. An invalid search has no matches.
 func SearchMatches(q replica.Search, text string) (parts [][2]int) {
 	query, err := words.ParseQuery(q.Words, q.Forgiving)
 	if err != nil {

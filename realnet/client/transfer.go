@@ -21,49 +21,51 @@ import (
 	"parley/realnet/wire"
 )
 
-// A transfer is an upload or a download. It runs on its caller's goroutine, and on a connection that carries no session
-// meanwhile, so messages do not wait behind its bytes. This file decides at which server it is tried, and when it
-// leaves one or gives up.
+// This file chooses the server for a file transfer (an upload or a download), and decides when to fail over or give up.
+// A transfer runs on its caller's goroutine and on a connection that carries no session in the meantime, so that
+// messages don't queue behind file data.
 
 const (
-	stalledAfter = time.Second // without a byte; then the server is asked how it is
-	// doubles whenever a transfer leaves a server, so a bad line does not move it for ever
+	// stalledAfter is how long a transfer may make no progress before the server's health is checked.
+	stalledAfter = time.Second
+	// statusTimeout limits a health check. It doubles each time a transfer abandons a server, so that a poor connection
+	// doesn't cause endless failovers.
 	statusWithin = 2 * time.Second
 
-	// A server that seems well, and moves no byte, is left after stuckAfter. It gets more time for a large file, which
-	// it may have to fetch, hash or pass on to the others. That time doubles like statusWithin.
+	// A transfer abandons a server that seems healthy but makes no progress for stuckAfter. The timeout grows with the
+	// file size, because the server may have to fetch, hash or replicate the file. It doubles like statusTimeout.
 	stuckAfter          = time.Minute
 	stuckBytesPerSecond = 4 << 20
 )
 
-// transfer is what the attempts of an upload or a download share.
+// transfer holds the state that all attempts of an upload or a download share.
 type transfer struct {
 	client   *Client
 	size     int64
 	progress func(int64) // may be nil
-	furthest int64       // that any attempt has come
-	left     int         // servers, because they were silent
+	furthest int64       // highest byte offset that any attempt has reached
+	left     int         // number of servers abandoned as silent or stuck
 
 	// responsive is the server that responded first when the transfer last looked for another. It is tried next.
 	responsive atomic.Pointer[string]
 }
 
-// attempt is a transfer at one server.
+// attempt is one try of a transfer against a single server.
 type attempt struct {
 	*transfer
 	target  transport.Target
 	conn    *grpc.ClientConn
-	movedAt atomic.Int64 // the clock when bytes last went or came; at first, when the attempt began
+	movedAt atomic.Int64 // clock time of the last progress, or of the attempt's start
 	moved   bool
 
-	received atomic.Pointer[transport.Received] // by the connection, once the stream is open
+	received atomic.Pointer[transport.Received] // the connection's byte counter; set once the stream is open
 }
 
-// finalError ends a transfer: another server would not do better.
+// finalError wraps an error that ends the transfer, because trying another server would not help.
 type finalError struct{ error }
 
-// run calls try for one server after the other, until one succeeds. It gives up when all were tried, and the transfer
-// has got no further for Config.Timeout. The time in which bytes move does not count.
+// run calls try for each server in turn until one succeeds. It gives up once all servers have been tried and the
+// transfer has made no progress for Config.Timeout. Time spent transferring data doesn't count towards that timeout.
 func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) error) error {
 	if err := t.client.awaitHello(ctx); err != nil {
 		return err
@@ -107,7 +109,7 @@ func (t *transfer) chooseNext(untried []string) int {
 	return 0
 }
 
-// at makes one attempt. idle is the time that it has cost without moving bytes.
+// attemptAt tries the transfer on the server at address. idle is the time that the attempt spent without progress.
 func (t *transfer) at(
 	ctx context.Context, address string, try func(context.Context, *attempt) error,
 ) (idle time.Duration, err error) {
@@ -127,7 +129,8 @@ func (t *transfer) at(
 	watching.Wait()
 
 	idle = a.idle()
-	if a.moved { // so a file is not sent again and again
+	// Charge every attempt that transferred data a minimum time, so that a file is not resent indefinitely.
+	if a.moved {
 		idle = max(idle, stalledAfter)
 	}
 	switch why := context.Cause(watched); {
@@ -144,7 +147,7 @@ func (t *transfer) at(
 	return idle, a.explain(err)
 }
 
-// explain sorts out why an attempt failed.
+// classifyError converts the error of a failed attempt into a *FileError, a finalError or a connection error.
 func (a *attempt) explain(err error) error {
 	if refusal, ok := err.(*FileError); ok {
 		if refusal.scope != ofCluster {
@@ -166,8 +169,8 @@ func (a *attempt) explain(err error) error {
 	return linkError(a.target.Address, err)
 }
 
-// mayPass reports whether a server may take the transfer soon, although another has refused it. An unreachable server
-// gets a second attempt, because this machine's network may have come back during the first round.
+// worthRetrying reports whether a server may accept the transfer soon, although another has rejected it. An unreachable
+// server gets a second attempt, because this machine's network may have recovered during the first round.
 func mayPass(failures []error, round int) bool {
 	return slices.ContainsFunc(failures, func(err error) bool {
 		if refusal, refused := err.(*FileError); refused {
@@ -177,7 +180,8 @@ func mayPass(failures []error, round int) bool {
 	})
 }
 
-// worstOf picks the failure of a round that says most: a lasting refusal, then any refusal, then a wrong key.
+// mostInformative picks the error to report for a round. It prefers a permanent rejection, then a temporary one, then a
+// TLS error.
 func worstOf(failures []error) error {
 	rank := func(err error) int {
 		refusal, refused := err.(*FileError)
@@ -205,12 +209,12 @@ func gaveUp(last error) error {
 	return &NotAppliedError{Code: refusal.Code}
 }
 
-// opened notes the stream of the attempt.
+// opened starts counting the bytes received on the connection of the attempt's stream.
 func (a *attempt) opened(stream grpc.ClientStream) {
 	a.received.Store(transport.ReceivedOn(stream.Context()))
 }
 
-// reached notes that the attempt has come to a byte of the file.
+// recordProgress records that the attempt has reached offset in the file, and calls the progress callback.
 func (a *attempt) reached(offset int64) {
 	a.movedAt.Store(int64(a.client.owner.clock()))
 	a.moved = true
@@ -224,8 +228,8 @@ func (a *attempt) idle() time.Duration {
 	return max(a.client.owner.clock()-time.Duration(a.movedAt.Load()), 0)
 }
 
-// whileLocal runs a call that waits for this machine, such as a write to a full pipe. No server is to
-// blame for that time.
+// runLocalIO runs a call that blocks on this machine, such as a write to a full pipe. That time doesn't count against
+// the server, and an error ends the transfer.
 func (a *attempt) whileLocal(call func() error) error {
 	a.movedAt.Store(int64(session.Never))
 	defer func() { a.movedAt.Store(int64(a.client.owner.clock())) }()
@@ -237,8 +241,8 @@ func (a *attempt) whileLocal(call func() error) error {
 
 var errStuck = errors.New("it answers, but the file does not move")
 
-// watch returns why the attempt is to end, or nil when it has. As with feeds, suspicion alone moves no transfer: the
-// server must fail twice, and another one must be well after that.
+// watch monitors the attempt until ctx ends, and returns the reason to abort it. As with feeds, suspicion alone doesn't
+// cause failover: the server must fail two health checks, and another server must then pass one.
 func (a *attempt) watch(ctx context.Context) error {
 	stuck := (stuckAfter + time.Duration(a.size/stuckBytesPerSecond)*time.Second) << min(a.left, 4)
 	within := statusWithin << min(a.left, 4)
@@ -259,8 +263,8 @@ func (a *attempt) watch(ctx context.Context) error {
 	}
 }
 
-// isWell says whether the attempt's server runs and knows a leader. On a slow line, any byte from it does
-// for an answer.
+// isHealthy reports whether the attempt's server is running and knows a leader. On a slow connection, any byte received
+// from the server counts as a response.
 func (a *attempt) isWell(ctx context.Context, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -291,7 +295,7 @@ func (a *attempt) anotherIsWell(ctx context.Context, within time.Duration) bool 
 	return found.Load()
 }
 
-// fileServers lists all servers, beginning with the one that answers commands.
+// fileServers returns the addresses of all servers, starting with the one that currently handles commands.
 func (c *Client) fileServers() (list []string) {
 	for i := range c.servers {
 		list = append(list, c.servers[(c.machine.Server()+i)%len(c.servers)].address)
@@ -299,19 +303,20 @@ func (c *Client) fileServers() (list []string) {
 	return append(list, c.spare...)
 }
 
-// awaitHello returns when the client knows the cluster's servers and limits.
+// awaitHello blocks until the client has received a hello, which lists the cluster's servers and limits.
 func (c *Client) awaitHello(ctx context.Context) error {
 	if inspect(c, func(c *Client) bool { return c.hello != nil && !c.dead }) {
 		return nil
 	}
 	_, err := c.Ask(ctx, replica.Whoami{}, false)
-	if unknown, ok := errors.AsType[*UnknownError](err); ok { // a read leaves no trace
+	// A read has no side effects, so an unknown outcome is the same as not applied.
+	if unknown, ok := errors.AsType[*UnknownError](err); ok {
 		return &NotAppliedError{Code: string(session.Timeout), Cause: unknown.Cause}
 	}
 	return err
 }
 
-// pause waits, unless the context ends or the client is closed.
+// pause waits for d. It returns an error early if ctx ends or the client is closed.
 func (c *Client) pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
