@@ -1,8 +1,8 @@
 package web
 
-// The files that people send: uploads, downloads and previews. The server checks rights, sizes and rates. This file
-// turns its answers into HTTP, and keeps a browser from running what it gets. docs/reference/security.md says what
-// holds.
+// This file serves attachment uploads, downloads and previews. The server checks permissions, sizes and rate limits.
+// This file translates its responses to HTTP and prevents browsers from executing downloaded content.
+// docs/reference/security.md lists the guarantees.
 
 import (
 	"bytes"
@@ -30,12 +30,13 @@ const (
 	// Rejected: download the file instead.
 	codeNoPreview = "E_NO_PREVIEW"
 
-	// previewWithin is how long a request waits for its turn to decode.
+	// previewTimeout is how long a preview request waits for its turn to decode the image.
 	previewWithin = 20 * time.Second
 )
 
-// A file that is opened in a tab of its own runs no script, and loads nothing. Browsers wrap a picture in a document
-// with inline styles. Their player fetches the file again, and needs its origin to get the cookie.
+// These Content Security Policies stop a file that is opened in its own tab from running scripts or loading other
+// resources. Browsers wrap an image in a document with inline styles. Their media players fetch the file again, and
+// need the same origin to send the cookie.
 const (
 	filePolicy     = "default-src 'none'; frame-ancestors 'none'; "
 	downloadPolicy = filePolicy + "sandbox allow-downloads"
@@ -44,13 +45,15 @@ const (
 		"style-src 'unsafe-inline'; media-src 'self'; sandbox allow-same-origin allow-downloads"
 )
 
-// fileHandler answers a request of a device, or returns why it does not.
+// fileHandler handles a file request from a device. If it returns an error, it has not written a response.
 type fileHandler func(http.ResponseWriter, *http.Request, transfer.Caller) error
 
-// transferring runs a request without httpbase.AnswerWithin: a transfer has deadlines that move with its bytes.
+// withTransfer wraps a fileHandler: it identifies the device and writes any error as the response. It disables the
+// httpbase.AnswerWithin deadline, because a transfer extends its own deadlines as it makes progress.
 func (h *handler) transferring(next fileHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // if the connection is closed, a write says so
+		// If the connection is closed, the next write reports the error.
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 		var err error = &transfer.Refusal{Code: string(session.NoSession)}
 		if d := h.deviceOf(r); d != nil {
 			err = next(w, r, transfer.Caller{Device: session.DeviceID(d.id()),
@@ -67,7 +70,7 @@ func refuse(w http.ResponseWriter, r *http.Request, err error) {
 	if !ok {
 		refusal = &transfer.Refusal{Code: string(replica.Unavailable), Why: err.Error(), Again: true}
 	}
-	// strings cannot fail
+	// Marshalling strings cannot fail.
 	text, _ := json.Marshal(object{"code": refusal.Code, "label": refusal.Label, "why": refusal.Why})
 	httpbase.AnswerEarly(w, r, refusalStatus(refusal), "application/json", string(text)+"\n")
 }
@@ -107,8 +110,8 @@ func queryNumber(r *http.Request, name string, bits int) (uint64, error) {
 	return n, nil
 }
 
-// checkUpload tells a page whether to begin. Browsers send the whole body before they read an answer, and most know no
-// 100 Continue.
+// checkUpload tells the web app in advance whether an upload would be accepted. Browsers send the whole body before
+// they read the response, and most don't support 100 Continue.
 func (h *handler) checkUpload(w http.ResponseWriter, r *http.Request, who transfer.Caller) error {
 	key, err := queryNumber(r, "key", 64)
 	if err != nil {
@@ -146,8 +149,8 @@ func (h *handler) upload(w http.ResponseWriter, r *http.Request, who transfer.Ca
 	return nil
 }
 
-// openFile checks the rights to the file that a request names. A key with another hash is of a history that a restore
-// has replaced.
+// openFile checks access to the requested file and opens it. A key whose hash doesn't match refers to a file from
+// before a restore, and is treated as missing.
 func (h *handler) openFile(r *http.Request, who transfer.Caller) (*transfer.Download, error) {
 	none := &transfer.Refusal{Code: string(chat.NoSuchFile)}
 	key, ok := chat.ParseFileKey(r.PathValue("key"))
@@ -175,7 +178,7 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request, who transfer.
 	defer d.Close()
 	etag := fmt.Sprintf(`"%x"`, d.File.Sum)
 	if r.Header.Get("If-None-Match") != etag {
-		// finds a damaged copy while there is still a status to choose
+		// Read one byte to detect a corrupt copy before the status line is sent.
 		if _, err := d.ReadAt(make([]byte, 1), 0); err != nil {
 			return err
 		}
@@ -186,7 +189,7 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request, who transfer.
 	}
 	describeFile(w.Header(), d.File.Name, kind, etag, kind != media.Download && !r.URL.Query().Has("download"))
 	cacheIfEmoji(w.Header(), d.File)
-	// no browser asks for several, and each would cost the check of a block
+	// Ignore requests for multiple ranges. Browsers don't send them, and each range would require verifying a block.
 	if strings.Contains(r.Header.Get("Range"), ",") {
 		r.Header.Del("Range")
 	}
@@ -205,12 +208,14 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	if r.URL.Query().Has("square") {
 		shape = media.Square
 	}
-	etag := fmt.Sprintf(`W/"%x-%s"`, d.File.Sum, shape) // weak, because servers of other versions may make other bytes
+	// The ETag is weak, because other server versions may encode the preview differently.
+	etag := fmt.Sprintf(`W/"%x-%s"`, d.File.Sum, shape)
 	if r.Header.Get("If-None-Match") == etag {
 		_ = d.Close() // nothing was read
 		describeFile(w.Header(), "", "image/png", etag, true)
 		cacheIfEmoji(w.Header(), d.File)
-		w.Header().Del("Content-Disposition") // the browser keeps the one that it has, as it does the type
+		// The browser keeps its cached Content-Disposition, as it does the content type.
+		w.Header().Del("Content-Disposition")
 		httpbase.BeginAnswer(w)
 		w.WriteHeader(http.StatusNotModified)
 		return nil
@@ -218,7 +223,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	ctx, cancel := context.WithTimeout(r.Context(), previewWithin)
 	defer cancel()
 	preview, err := h.previewer.Preview(ctx, d, d.File.Size, shape)
-	_ = d.Close() // it was only read
+	_ = d.Close() // the file was only read
 	switch {
 	case errors.Is(err, media.ErrNoPreview):
 		return &transfer.Refusal{Code: codeNoPreview, Why: err.Error()}
@@ -227,7 +232,8 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	case err != nil:
 		return err
 	}
-	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)} // the download's slot is free again
+	// The download slot has been released, so charge the preview's memory to the connection instead.
+	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
 	defer held.Release()
 	held.Add(len(preview))
 	kind := http.DetectContentType(preview)
@@ -238,8 +244,8 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	return nil
 }
 
-// describeFile sets the headers of a file. A browser may keep it, but has to ask again each time, so it
-// loses it with its rights.
+// setFileHeaders sets the response headers for a file. A browser may cache the file but must revalidate it on every
+// use, so a user who loses access also loses the cached copy.
 func describeFile(header http.Header, name, kind, etag string, inline bool) {
 	disposition := "inline"
 	policy := playerPolicy
@@ -256,15 +262,16 @@ func describeFile(header http.Header, name, kind, etag string, inline bool) {
 	header.Set("ETag", etag)
 }
 
-// cacheIfEmoji lets a browser keep a custom emoji without asking again. Everybody may read it, and its
-// address names its content.
+// cacheIfEmoji lets browsers cache a custom emoji without revalidation. Every user may read it, and its URL includes
+// its content hash.
 func cacheIfEmoji(header http.Header, f chat.File) {
 	if _, forEmoji := f.EmojiMediaType(); forEmoji {
 		header.Set("Cache-Control", "private, max-age=31536000, immutable, no-transform")
 	}
 }
 
-// fileNameParameters writes a name as RFC 6266 advises: in plain ASCII for old clients, and then whole.
+// fileNameParameters formats the Content-Disposition file name as RFC 6266 advises: an ASCII fallback for old clients,
+// followed by the full UTF-8 name.
 func fileNameParameters(name string) string {
 	isPlain := func(r rune) bool {
 		isLetter := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z')

@@ -17,18 +17,19 @@ import (
 	"parley/realnet/wire"
 )
 
-// certificate is a key pair in two files that somebody else renews.
+// certificate is a TLS certificate and key in two files that an external tool renews.
 type certificate struct {
 	certFile, keyFile string
-	names             []string // that it must cover
+	names             []string // host names that the certificate must cover
 
 	mu                sync.Mutex
-	certData, keyData []byte           // as read last
-	bad               error            // why those cannot be used
-	good              *tls.Certificate // the last pair that could
+	certData, keyData []byte           // file contents when last read
+	bad               error            // why the current file contents are unusable, or nil
+	good              *tls.Certificate // the most recent usable pair
 }
 
-// load gives the newest good pair, and says why the files as they are now cannot be used.
+// load rereads the files and returns the most recent usable pair. The error is non-nil if the current files are
+// unusable.
 func (c *certificate) load() (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -48,7 +49,8 @@ func (c *certificate) load() (*tls.Certificate, error) {
 	return c.good, c.bad
 }
 
-// config offers HTTP/1.1 only: one request at a time on a connection, so the limits on connections bound requests, too.
+// config returns a TLS configuration that offers only HTTP/1.1. Each connection then carries one request at a time, so
+// the connection limits also bound concurrent requests.
 func (c *certificate) config() *tls.Config {
 	return &tls.Config{NextProtos: []string{"http/1.1"}, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		cert, _ := c.load() // watch reports the error
@@ -56,7 +58,7 @@ func (c *certificate) config() *tls.Config {
 	}}
 }
 
-// watch keeps the server's status up to date until ctx ends.
+// watch refreshes the certificate's warnings and status every second until ctx ends.
 func (c *certificate) watch(ctx context.Context, g *realnet.Gateway) {
 	for httpbase.Pause(ctx, time.Second) {
 		c.report(g)
@@ -70,8 +72,8 @@ func (c *certificate) report(g *realnet.Gateway) {
 		NotAfterMs: leaf.NotAfter.UnixMilli()})
 }
 
-// warn begins and ends the warnings about the certificate, and returns it. Each has a topic of its own, so each is
-// logged when it begins.
+// updateWarnings raises or clears the certificate warnings and returns the leaf certificate. Each warning has its own
+// topic, so that each is logged when it first appears.
 func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.Certificate {
 	var unusable, invalid, ending string
 	pair, err := c.load()
@@ -112,12 +114,12 @@ func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.C
 	return pair.Leaf
 }
 
-// endsSoon is how long before its end a certificate causes a warning. One that lasts only days does so in its last
-// quarter, because ACME clients renew when a third is left.
+// expiryWarningPeriod is how long before expiry a certificate causes a warning. A short-lived certificate causes one
+// only in the last quarter of its lifetime, because ACME clients renew when a third is left.
 const endsSoon = 14 * 24 * time.Hour
 
-// needed lists the certificates of a pair that a browser checks: the leaf and its issuers. Browsers have
-// their own roots.
+// chainToCheck returns the certificates of a pair that a browser verifies: the leaf and its intermediates. It omits the
+// root, because browsers use their own.
 func needed(pair *tls.Certificate) []*x509.Certificate {
 	path := []*x509.Certificate{pair.Leaf}
 	for _, der := range pair.Certificate[1:] {

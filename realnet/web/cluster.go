@@ -15,15 +15,15 @@ import (
 	"parley/realnet/wire"
 )
 
-// A page keeps its origin, and turns to other servers when its own fails. Each server has an address of
-// its own for that:
+// When its server fails, a browser tab keeps its origin and connects to another server. For that, each server needs its
+// own address:
 //
-//   - On loopback it is a port. Cookies reach all ports of a host.
-//   - Under a domain it is a name such as n1.chat.example.com. Each name has a cookie of its own: see tickets.go.
+//   - On loopback, the address is a port. Cookies are shared by all ports of a host.
+//   - Under a domain, it is a name such as n1.chat.example.com. Each name has its own cookie (see tickets.go).
 //
-// Behind a proxy there are no such addresses, because the proxy chooses.
+// Behind a proxy there are no per-server addresses, because the proxy chooses the server.
 
-// origin is the one that a request was sent to, as a browser writes it.
+// origin returns the origin that r was sent to, in the form that browsers use in the Origin header.
 func (s *Site) origin(r *http.Request) string {
 	if s.encrypted(r) {
 		return "https://" + strings.TrimSuffix(strings.ToLower(r.Host), ":443")
@@ -31,24 +31,24 @@ func (s *Site) origin(r *http.Request) string {
 	return "http://" + strings.TrimSuffix(strings.ToLower(r.Host), ":80")
 }
 
-// baseURL is where the program that has sent a request reaches the cluster.
+// baseURL returns the URL at which the bot that sent r can reach the cluster.
 func (s *Site) baseURL(r *http.Request) string {
-	if len(s.proxies) > 0 && s.cfg.URL != "" { // a proxy need not pass Host on
+	if len(s.proxies) > 0 && s.cfg.URL != "" { // a proxy may not forward the Host header
 		return s.cfg.URL
 	}
 	return s.origin(r)
 }
 
-// atOwnName says whether a request was sent to this server's name under the domain.
+// atOwnName reports whether r was sent to this server's own name under the domain.
 func (s *Site) atOwnName(r *http.Request) bool { return s.ownName != "" && s.origin(r) == s.ownName }
 
-// underDomain says whether a request was sent to the shared name, or to this server's name under it, and
-// not through a proxy.
+// underDomain reports whether r was sent directly, not through a proxy, to the cluster's shared name or to this
+// server's own name under it.
 func (s *Site) underDomain(r *http.Request) bool {
 	return (s.shared() != "" && s.origin(r) == s.shared()) || s.atOwnName(r)
 }
 
-// shared is the origin whose DNS records point at the servers themselves; empty: there is none.
+// sharedOrigin returns the origin whose DNS records point directly at the servers, or "" if there is none.
 func (s *Site) shared() string {
 	if len(s.proxies) > 0 || !isName(pages.Host(s.cfg.URL)) {
 		return ""
@@ -60,13 +60,13 @@ func isName(host string) bool {
 	return host != "" && host != "localhost" && !parseAddr(strings.Trim(host, "[]")).IsValid()
 }
 
-// atOwnPort says whether a request was sent to this server's address on loopback, and not through a tunnel or a proxy.
+// atOwnPort reports whether r was sent directly to this server's loopback address, not through a tunnel or a proxy.
 func (h *handler) atOwnPort(r *http.Request) bool {
 	return pages.IsLoopback(h.address) && h.spelledLike(r, h.address) == h.origin(r)
 }
 
-// spelledLike writes a loopback address with the request's name for this machine, because localhost and 127.0.0.1 have
-// different cookies. It is empty for an address that the request's cookies would not reach.
+// withRequestHost rewrites a loopback address to use the same host name as r, because localhost and 127.0.0.1 have
+// separate cookies. It returns "" if the browser wouldn't send the cookies of r to that address.
 func (h *handler) spelledLike(r *http.Request, address string) string {
 	origin := h.origin(r)
 	host := pages.Host(address)
@@ -78,14 +78,14 @@ func (h *handler) spelledLike(r *http.Request, address string) string {
 	return strings.Replace(address, host, asked, 1)
 }
 
-// isMembersPage says whether an origin is the page of a member on loopback, or of a former member.
+// isMemberOrigin reports whether origin is the loopback web address of a current or former cluster member.
 func (h *handler) isMembersPage(r *http.Request, origin string) bool {
 	return h.atOwnPort(r) && slices.ContainsFunc(h.gateway.Pages().View().LoopbackOrigins, func(known string) bool {
 		return h.spelledLike(r, known) == origin
 	})
 }
 
-// servers lists the addresses to which the page that has sent r may turn.
+// failoverAddresses returns the addresses that the browser tab that sent r can fail over to.
 func (h *handler) servers(r *http.Request, view *pages.View) []string {
 	list := []string{}
 	for _, id := range slices.Sorted(maps.Keys(view.Notes)) {
@@ -96,7 +96,8 @@ func (h *handler) servers(r *http.Request, view *pages.View) []string {
 	return list
 }
 
-// addressFor is where that page reaches the server of a note; empty: it does not.
+// addressFor returns the address at which the browser tab that sent r can reach the server described by note, or "" if
+// it can't.
 func (h *handler) addressFor(r *http.Request, note *wire.PageNote) string {
 	switch {
 	case h.atOwnPort(r):
@@ -107,19 +108,22 @@ func (h *handler) addressFor(r *http.Request, note *wire.PageNote) string {
 	return ""
 }
 
-// tellServers writes a frame whenever the list of servers changes, until ctx ends. Pages of version 0.2 skip it.
+// sendServerUpdates writes a frame whenever the list of failover addresses changes, until ctx ends. Version 0.2 of the
+// web app ignores these frames.
 func (h *handler) tellServers(ctx context.Context, r *http.Request, write func(object) error) {
 	var told []string
 	for view := range h.gateway.Pages().Watch(ctx) {
 		if list := h.servers(r, view); !slices.Equal(list, told) {
 			told = list
-			_ = write(object{"servers": list, "address": h.addressFor(r, view.Own())}) // the reader notices an end, too
+			// Write errors are ignored, because the socket's reader also detects a closed connection.
+			_ = write(object{"servers": list, "address": h.addressFor(r, view.Own())})
 		}
 	}
 }
 
-// otherServers is what the content policy allows besides the page's origin. The policy is fixed when the page loads, so
-// it also covers servers that join later. It has no way to name an IPv6 address.
+// cspOtherServers returns the Content Security Policy source that allows connections to the other servers. The policy
+// is fixed when the web app loads, so it uses a wildcard that also covers servers that join later. CSP has no syntax
+// for IPv6 addresses.
 func (h *handler) otherServers(r *http.Request) string {
 	scheme, _, _ := strings.Cut(h.origin(r), ":")
 	hosts := pages.Host(h.origin(r))
@@ -132,8 +136,8 @@ func (h *handler) otherServers(r *http.Request) string {
 	return fmt.Sprintf(" %s://%s:*", scheme, hosts)
 }
 
-// ready answers the health checks of proxies. Its parameters are for whoever stops another server once
-// this one is ready.
+// serveReadiness serves the health checks of proxies. The stricter "voter" and "reachable" parameters are for rolling
+// restarts, which stop the next server once this one is ready.
 func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	var err error
@@ -154,10 +158,10 @@ func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
 
 const notReady = "the server does not reach a majority, or is still catching up"
 
-// DNSAdvice says which DNS records to delete when a server is removed; empty: none. dir is the directory of any member.
-// That forgets the server's names with its removal, so ask before.
+// DNSAdvice returns text that lists the DNS records to delete when a server is removed, or "" if there are none. dir is
+// the data directory of any member. Call it before the removal, which makes members forget the server's names.
 func DNSAdvice(dir, server string) string {
 	id, _ := realnet.ParseNode(server)
-	known, _ := pages.Open(disk.System{}, dir, 0) // the server has logged the error
+	known, _ := pages.Open(disk.System{}, dir, 0) // the running server has already logged any error
 	return pages.DNSAdvice(server, known.View().Notes[uint64(id)])
 }

@@ -27,12 +27,12 @@ import (
 	"parley/realnet/wire"
 )
 
-// While the cluster has a domain, a server has a second site: on port 443, under the shared name and its own, with the
-// cluster's certificates. The site of its flags stays on loopback.
+// While the cluster has a domain, each server runs a second site on port 443. That site serves the shared name and the
+// server's own name with the cluster's certificates. The site configured by flags stays on loopback.
 
-// ParseDomain makes the command that gives a cluster a domain, or none if name is "off". directory is the URL of a CA,
-// and rootFile has what that CA's own TLS certificate is signed by. Both may be empty. Its errors name the flags of
-// parleyd.
+// ParseDomain builds the command that sets the cluster's domain, or removes it if name is "off". directory is the ACME
+// directory URL of a CA, and rootFile contains the root certificates that sign that CA's own TLS certificate. Both may
+// be empty. Errors refer to the flags of parleyd.
 func ParseDomain(name, directory, rootFile string) (chat.SetDomain, error) {
 	name = strings.TrimRight(strings.TrimPrefix(strings.ToLower(strings.TrimSpace(name)), "https://"), "./")
 	cmd := chat.SetDomain{Name: name, Directory: directory, AccountKey: certs.NewKey()}
@@ -55,10 +55,10 @@ func ParseDomain(name, directory, rootFile string) (chat.SetDomain, error) {
 	return cmd, cmd.Check()
 }
 
-// isPlainHTTPS says that u names a host for HTTPS, and no user.
+// isPlainHTTPS reports whether u is an HTTPS URL with a host and no user information.
 func isPlainHTTPS(u *url.URL) bool { return u.Scheme == "https" && u.Hostname() != "" && u.User == nil }
 
-// readRoots gives the certificates in a file as PEM, and nothing else that it may hold.
+// readRoots returns the certificates in a file as PEM, dropping anything else, such as private keys.
 func readRoots(path string) (roots string, err error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -74,10 +74,11 @@ func readRoots(path string) (roots string, err error) {
 	return roots, nil
 }
 
-// RequestDomain has the server in dir give the command to its cluster when it next begins to serve.
+// RequestDomain stores cmd in dir, so that the server submits it to the cluster the next time it starts serving.
 func RequestDomain(dir string, cmd chat.SetDomain) error { return certs.Request(dir, cmd) }
 
-// RequestedDomain is the name that RequestDomain was given, until the cluster has taken it. Otherwise it is empty.
+// RequestedDomain returns the name passed to RequestDomain, or "" if there is no request or the cluster has already
+// applied it.
 func RequestedDomain(dir string) string {
 	if cmd, err := certs.Requested(dir); cmd != nil && err == nil {
 		return cmd.Name
@@ -85,15 +86,15 @@ func RequestedDomain(dir string) string {
 	return ""
 }
 
-// DNSRecords lists the records that a server needs under a domain.
+// DNSRecords returns the DNS records that a server needs under a domain.
 func DNSRecords(domain string, server realnet.Member) []*wire.DNSRecord {
 	id := uint64(server.ID)
 	return []*wire.DNSRecord{certs.Record(domain, id, server.Address),
 		certs.Record((&chat.Domain{Name: domain}).ServerName(id), id, server.Address)}
 }
 
-// announcer tells the status and the other servers of one page: that of the domain if there is one, else
-// that of the flags.
+// siteAnnouncer publishes one of the server's sites in its status and to its peers: the domain's site if there is one,
+// and otherwise the site configured by flags.
 type announcer struct {
 	mu                sync.Mutex
 	ofFlags, ofDomain *handler
@@ -110,7 +111,7 @@ func (a *announcer) set(which **handler, h *handler) {
 	}
 }
 
-// followDomain serves whichever domain the cluster has, until ctx ends.
+// followDomain serves the cluster's current domain until ctx ends, and restarts the site whenever the domain changes.
 func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *announcer, previewer *media.Previewer) {
 	name := ""
 	stop := func() {}
@@ -178,7 +179,7 @@ func (s *Site) startDomain(
 	}
 }
 
-// noteName lets the status tell who still uses the name of an earlier domain.
+// recordNameUse records the TLS server name of r, so that the status can show who still uses a previous domain.
 func (h *handler) noteName(r *http.Request) {
 	if r.TLS != nil {
 		h.gateway.Certificates().NoteUse(r.TLS.ServerName, userOf(r))
@@ -196,7 +197,7 @@ func userOf(r *http.Request) certs.User {
 	return certs.Other
 }
 
-// listenForDomain tries until it has the port, or ctx ends.
+// listenForDomain retries until it can listen on address. It returns nil if ctx ends first.
 func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain string) net.Listener {
 	defer g.Warn("domain", "")
 	for {
@@ -218,8 +219,8 @@ func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain st
 	}
 }
 
-// redirect sends visitors of port 80 to the page. It asks for the port only once, so that it never takes it from a
-// program that restarts.
+// redirectPort80 redirects plain HTTP visitors to the web app. It tries to bind the port only once, so that it never
+// takes the port from another program that is restarting.
 func (s *Site) redirect(ctx context.Context, g *realnet.Gateway, address string) {
 	l, err := host.Listen(ctx, address)
 	if err != nil {

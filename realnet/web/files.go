@@ -1,11 +1,11 @@
 package web
 
-// The page's files, and how a page gets all of them from one version.
+// This file serves the web app's static files, and ensures that a browser never mixes files of different versions.
 //
-// A version is the hash of all files. index.html names scripts and styles as /v/VERSION/PATH, each with its own hash,
-// and a server of another version does not have these. page/start.js then tries again. page/chat/update.js decides when
-// a browser changes its version. The files below page/parts stand in a template, so a browser fetches them only when
-// page/chat/on_demand.js asks for them.
+// A version is the hash of all files. index.html refers to scripts and styles as /v/VERSION/PATH, each with an
+// integrity hash. A server with another version doesn't have those paths, in which case page/start.js retries.
+// page/chat/update.js decides when a browser switches versions. The files under page/parts are listed in an HTML
+// template, so a browser fetches them only when page/chat/on_demand.js requests them.
 
 import (
 	"bytes"
@@ -33,42 +33,43 @@ import (
 //go:embed page
 var embedded embed.FS
 
-// emojiKeywords are for page/parts/picker, which fetches them when it is first used. tools/emoji-keywords
-// writes the file.
+// emojiKeywords is the search index that page/parts/picker fetches on first use. tools/emoji-keywords generates the
+// file.
 //
 //go:embed emoji_keywords.txt
 var emojiKeywords string
 
-// file is one file of the page, ready to be sent.
+// staticFile is one file of the web app, ready to be served.
 type file struct {
 	kind, etag string
 	plain      []byte
-	gzipped    func() []byte // nil: the file is not compressed
+	gzipped    func() []byte // nil if the file is never compressed
 }
 
-// kinds does not depend on the system's table, as package mime does.
+// contentTypes maps file extensions to media types. Package mime isn't used, because it depends on the system's table.
 var kinds = map[string]string{
 	".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml",
 	".json": "application/json",
 	".png":  "image/png", ".txt": "text/plain",
 }
 
-// relations say how index.html links to a file.
+// linkRelations maps file extensions to the rel attribute with which index.html links to such a file.
 var relations = map[string]string{".css": "stylesheet", ".js": "modulepreload"}
 
-// versionsPath is where the files are that never change.
+// versionsPath is the URL prefix of the versioned, immutable files.
 const versionsPath = "/v/"
 
-// emojiPath is where page/chat/emoji.js fetches its table. Pages of all versions do, so its form may only gain fields.
+// emojiPath is the URL from which page/chat/emoji.js fetches the emoji table. All versions of the web app use it, so
+// the only permitted format change is adding fields.
 const emojiPath = "/emoji.json"
 
-// partsFolder has a folder for each part that the page starts without.
+// partsFolder contains one folder for each part of the web app that is loaded on demand.
 const partsFolder = "parts/"
 
-// pageVersion is the page as a server sends it.
+// pageVersion is one built version of the web app, as the server sends it.
 type pageVersion struct {
-	texts map[string]string // by URL path
-	// the directive of the content policy that allows index.html's two inline scripts, by their hashes
+	texts map[string]string // file contents by URL path
+	// scriptPolicy is the Content Security Policy directive that allows the two inline scripts of index.html by hash.
 	scriptPolicy string
 }
 
@@ -77,11 +78,11 @@ var indentation = regexp.MustCompile(`\n +`)
 // pageSources returns the embedded files by their path below page, such as lib/dom.js.
 func pageSources() map[string]string {
 	sources := map[string]string{}
-	// nothing here can fail: all is in memory
+	// The files are in memory, so nothing here can fail.
 	_ = fs.WalkDir(embedded, "page", func(name string, e fs.DirEntry, _ error) error {
 		if !e.IsDir() {
 			text, _ := embedded.ReadFile(name)
-			// as a browser does before it hashes an inline script
+			// Normalise line endings, as a browser does before it hashes an inline script.
 			sources[strings.TrimPrefix(name, "page/")] = strings.ReplaceAll(string(text), "\r\n", "\n")
 		}
 		return nil
@@ -102,9 +103,10 @@ func bundlePage(sourceMap api.SourceMap) map[string]string {
 	return bundled
 }
 
-// linkPage gives each file its path, and writes these into index.html. sources are by their path below page.
+// linkPage assigns each file its URL path and inserts those paths into index.html. sources is keyed by path relative to
+// page/.
 func linkPage(sources map[string]string) pageVersion {
-	all, _ := json.Marshal(sources) // sorted by name
+	all, _ := json.Marshal(sources) // map keys are sorted, so the hash is deterministic
 	version := fmt.Sprintf("%.8x", sha256.Sum256(all))
 	texts := map[string]string{}
 	index := sources["index.html"]
@@ -117,7 +119,7 @@ func linkPage(sources map[string]string) pageVersion {
 		if name == "index.html" || name == "start.js" {
 			continue
 		}
-		if name == "worker.js" || name == "icon.svg" { // these serve every version
+		if name == "worker.js" || name == "icon.svg" { // shared by all versions, so not versioned
 			texts[plain] = text
 			continue
 		}
@@ -136,7 +138,7 @@ func linkPage(sources map[string]string) pageVersion {
 			imports["/"+name] = versionsPath + version + "/" + sharedModule
 		}
 	}
-	// lets the browser's console and tests import a shared module by its source path
+	// The import map lets tests and the browser's console import a shared module by its source path.
 	importMap, _ := json.Marshal(map[string]any{"imports": imports})
 	texts["/index.html"] = strings.NewReplacer(
 		"{{version}}", version,
@@ -148,13 +150,13 @@ func linkPage(sources map[string]string) pageVersion {
 		hashOf(sources["start.js"]), hashOf(string(importMap)))}
 }
 
-// hashOf is for integrity attributes and the content policy.
+// integrityHash returns the SHA-256 of text in the form that integrity attributes and Content Security Policies use.
 func hashOf(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return "sha256-" + base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// files are by URL path. Each is compressed when it is first requested.
+// staticFiles returns all static files by URL path. Each file is compressed when it is first requested.
 var files = sync.OnceValue(func() map[string]*file {
 	byPath := map[string]*file{}
 	texts := releasedScripts()
@@ -186,7 +188,7 @@ func newFile(kind string, plain []byte) *file {
 
 func (f *file) isText() bool { return f.kind != "image/png" }
 
-// pagePaths are those at which index.html is served. page/worker.js has them too.
+// pagePaths lists the URL paths that serve index.html. page/worker.js has a copy of this list.
 var pagePaths = []string{"/", "/join", "/reset", "/rescue", "/signin", "/approve", "/email"}
 
 func serveFile(w http.ResponseWriter, r *http.Request) {
@@ -232,7 +234,8 @@ func (f *file) serve(w http.ResponseWriter, r *http.Request, caching string) {
 		kind += "; charset=utf-8"
 	}
 	h.Set("Content-Type", kind)
-	h.Set("Cache-Control", caching+", no-transform") // a changed byte would fail its hash
+	// Proxies must not transform the file, because any change would fail the integrity check.
+	h.Set("Cache-Control", caching+", no-transform")
 	h.Set("ETag", f.etag)
 	h.Add("Vary", "Accept-Encoding")
 	if r.Header.Get("If-None-Match") == f.etag {

@@ -118,7 +118,8 @@ func (b *bundler) buildShared() (exports []string) {
 	}
 	var fields []string
 	for item := range strings.SplitSeq(strings.TrimSuffix(code[last+len("export{"):], "};\n"), ",") {
-		words := strings.Fields(item) // only one if the names are the same
+		// An item is "local as exported", or a single word if both names are the same.
+		words := strings.Fields(item)
 		exports = append(exports, words[len(words)-1])
 		fields = append(fields, words[len(words)-1]+":"+words[0])
 	}
@@ -187,7 +188,7 @@ func (b *bundler) write(name, code, shared, banner string) {
 		Stdin:   &api.StdinOptions{Contents: fmt.Sprintf("export * from '/%s';", name)},
 		Plugins: []api.Plugin{b.inMemory(name, code, shared)},
 		Bundle:  true, Format: api.FormatESModule, Engines: oldestBrowsers, Charset: api.CharsetUTF8,
-		Outfile: path.Base(name), // never written
+		Outfile: path.Base(name), // required by esbuild, but never written to disk
 		Banner:  map[string]string{"js": banner}, Sourcemap: b.sourceMap,
 		Supported:        map[string]bool{"top-level-await": name != sharedScript},
 		MinifyWhitespace: true, MinifySyntax: true,
@@ -242,7 +243,8 @@ func (b *bundler) minify(name, text string, loader api.Loader) {
 	options := api.TransformOptions{Sourcefile: name, Loader: loader, Engines: oldestBrowsers, Charset: api.CharsetUTF8,
 		MinifyWhitespace: true, MinifySyntax: true}
 	if name == "start.js" {
-		options.Target = api.ES2017 // it tells older browsers that they are too old
+		// Old browsers must be able to run start.js, because it tells their users to upgrade.
+		options.Target = api.ES2017
 	}
 	result := api.Transform(text, options)
 	b.record(append(result.Errors, result.Warnings...)) // invalid CSS is only a warning

@@ -2,17 +2,17 @@ package web
 
 import "strings"
 
-// During a rolling upgrade, a proxy can give a browser the index.html of 0.2 and take its further requests to this
-// server. That page cannot try again by itself, and must not run today's scripts. So each of its scripts is answered
-// with one that stops and reloads it.
+// During a rolling upgrade, a proxy may serve a browser the index.html of version 0.2 and route its later requests to
+// this server. That version can't retry, and must not run the current scripts. Each of its script URLs therefore
+// returns a stub that stops and reloads the web app.
 
 const reloadScript = `document.body.textContent = 'The servers are being upgraded. Trying again…';
 window.reloading ??= setTimeout(() => location.reload(), 2000);
 throw new Error('this server has another version of the page');
 `
 
-// releasedModules are the modules of 0.2, and releasedImports what they import from each other. Without all of these,
-// none would run.
+// legacyModules lists the modules of version 0.2, and legacyImports the names that they import from each other. The
+// stub must export all of these names, or no module would run.
 const (
 	releasedModules = "account admin composer connection conversations dom main refusals rooms search sender signin state text timeline"
 	releasedImports = `$ NAME_RULE Refusal aboutMessage accountKey alertsOf allowSeveralDevices ask avatar base64 browseRooms button call cancel
@@ -24,7 +24,7 @@ const (
 		utf8`
 )
 
-// releasedScripts are by URL path.
+// legacyScripts returns the stub scripts by URL path.
 func releasedScripts() map[string]string {
 	module := reloadScript + "let _;\nexport { _ as " + strings.Join(strings.Fields(releasedImports),
 		", _ as ") + " };\n"

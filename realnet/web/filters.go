@@ -8,8 +8,9 @@ import (
 	"parley/realnet/internal/words"
 )
 
-// filters takes a search apart for the page, so the page needs no copy of the rules. Only the browser knows its time
-// zone. So it sends what its clock shows as if that were UTC, and reads the dates of the answer in the same way.
+// parseSearchFilters parses the filters of a search for the web app, so that the rules aren't duplicated in JavaScript.
+// Only the browser knows its time zone, so it sends its local time as if it were UTC and interprets the dates in the
+// response in the same way.
 func (h *handler) filters(w http.ResponseWriter, r *http.Request) {
 	_, who := h.identify(r)
 	if who.GetCode() != "" {
@@ -32,7 +33,8 @@ func (h *handler) filters(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	search := object{"words": f.Words, "from": f.From, "in": f.In, "since": f.Since, "until": f.Until}
-	if f.With|f.Without != 0 { // a page may pass the search on to an older server
+	// Omit unused fields, because the web app may send the search to an older server.
+	if f.With|f.Without != 0 {
 		search["with"] = f.With
 		search["without"] = f.Without
 	}

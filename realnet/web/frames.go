@@ -10,13 +10,16 @@ import (
 	"parley/realnet/wire"
 )
 
-// wire.d.ts describes the JSON of this file and of frames_json.go to the page's type checker.
+// wire.d.ts describes the JSON used by this file and frames_json.go for the web app's type checker.
 //go:generate go run -C ../../tools ./protogen -types ../realnet/web/wire.d.ts -dir ../realnet/wire parley.proto
 
 const (
-	maxFrame   = 256 << 10 // bytes from a page: wire.MaxBody fits, in base64
-	maxObjects = 128       // in such a frame; three bytes of JSON become hundreds in memory
-	maxHistory = 100       // messages in an answer; as JSON they can take six times their size
+	// maxFrame is the largest frame that a browser may send, in bytes. It has room for wire.MaxBody in base64.
+	maxFrame = 256 << 10
+	// maxObjects limits the JSON objects in a frame, because three bytes of JSON can take hundreds of bytes in memory.
+	maxObjects = 128
+	// maxHistory limits the messages in a history response, because JSON escaping can make them six times larger.
+	maxHistory = 100
 
 	// codeBadRequest means that an HTTP or WebSocket request is malformed or is not supported by this server's version.
 	// The `why` field contains the reason.
@@ -30,8 +33,9 @@ func badRequest(err error) object { return object{"code": codeBadRequest, "why":
 
 func replyJSON(r *wire.Reply) json.RawMessage { return appendReplyJSON(nil, r) }
 
-// decodeFrame reads a ClientFrame in protobuf's JSON form. All its parts become those of device d, whatever they say.
-// The page writes a brace within a string as \u007b, so that only objects count.
+// decodeFrame decodes a ClientFrame from protobuf JSON and sets the credentials of every call and attach to those of d.
+// Invalid calls are removed and returned as error replies. The web app escapes braces in strings as \u007b, so that
+// counting braces counts only objects.
 func decodeFrame(text []byte, d *device) (f *wire.ClientFrame, refused []*wire.Reply, err error) {
 	if n := bytes.Count(text, []byte("{")); n > maxObjects {
 		return nil, nil, fmt.Errorf("a frame of %d objects, at most %d", n, maxObjects)
@@ -55,13 +59,13 @@ func decodeFrame(text []byte, d *device) (f *wire.ClientFrame, refused []*wire.R
 	return f, refused, nil
 }
 
-// opensDevice says whether a call is the first command of a new device.
+// opensDevice reports whether c is the first command of a new device, such as a sign-up or sign-in.
 func opensDevice(c *wire.Call) bool {
 	return c.GetSignup() != nil || c.GetLogin() != nil || c.GetUseReset() != nil || c.GetSignIn() != nil
 }
 
 func prepareCall(c *wire.Call, d *device) error {
-	if opensDevice(c) { // the secret of a new device is drawn by the server
+	if opensDevice(c) { // the server must generate a new device's secret
 		return errors.New("signing in is a request to /api/session")
 	}
 	c.Device = d.id()

@@ -6,13 +6,13 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// A page gets messages as scripts want them. Unlike in protobuf's JSON form, all numbers are numbers, a body is text,
-// and zeros and empty lists are there. Nothing that the page uses exceeds 2^53. A server writes such JSON for each
-// delivery, so the code for it is generated: reflection takes several times as long. This file has what that code
-// calls.
+// Frames are sent to the web app in a JSON form that is convenient for scripts. Unlike in protobuf JSON, 64-bit
+// integers are JSON numbers, message bodies are text, and zero values and empty lists are included. No number that the
+// web app uses exceeds 2^53. Every delivery is encoded this way, so the encoder is generated: reflection takes several
+// times as long. This file contains the functions that the generated code calls.
 //go:generate go run -C ../../tools ./protogen -json ../realnet/web/frames_json.gen.go -import parley/realnet/wire -dir ../realnet/wire parley.proto
 
-// closeJSON ends a list or an object in which a comma follows each member.
+// closeJSON terminates an array or object with end, removing the comma after its last member.
 func closeJSON(b []byte, end byte) []byte {
 	if b[len(b)-1] == ',' {
 		b = b[:len(b)-1]
@@ -24,7 +24,8 @@ func appendText[T string | []byte](b []byte, text T) []byte {
 	if len(text) == 0 {
 		return append(b, `""`...)
 	}
-	b, _ = jsontext.AppendQuote(b, text) // it has replaced what is not UTF-8
+	// The only possible error is invalid UTF-8, which AppendQuote has already replaced.
+	b, _ = jsontext.AppendQuote(b, text)
 	return b
 }
 
@@ -35,7 +36,7 @@ func appendBase64(b, value []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(b, '"'), value), '"')
 }
 
-// appendEnum writes a value's name, or its number if it has none.
+// appendEnum appends an enum value's name, or its number if it has no name.
 func appendEnum[E interface{ String() string }](b []byte, value E) []byte {
 	name := value.String()
 	if name[0] < 'A' {

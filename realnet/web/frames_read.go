@@ -16,10 +16,10 @@ import (
 	"parley/realnet/wire"
 )
 
-// readFrame reads a ClientFrame in protobuf's JSON form. Package protojson takes as long for that as a server takes to
-// deliver a message. So plain JSON, which nearly every frame of the page is, becomes protobuf's bytes first, for
-// wire.Codec to read. Plain means no spaces, escapes, nulls, enums, signs or unknown fields. FuzzPlainFrame checks that
-// both ways give the same.
+// readFrame decodes a ClientFrame from protobuf JSON. Package protojson takes as long to do that as the server takes to
+// deliver a message, so there is a fast path for plain JSON, which covers nearly all frames from the web app. The fast
+// path transcodes the JSON to binary protobuf and decodes that with wire.Codec. Plain JSON has no whitespace, escapes,
+// nulls, enums, signs or unknown fields. FuzzPlainFrame checks that both paths give the same result.
 func readFrame(text []byte, f *wire.ClientFrame) error {
 	r := plainJSON{rest: text}
 	if b := r.message(make([]byte, 0, len(text)), clientFrameFields); !r.odd && len(r.rest) == 0 {
@@ -28,14 +28,16 @@ func readFrame(text []byte, f *wire.ClientFrame) error {
 	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, f)
 }
 
-// plainFields are those of a message, by their names in JSON.
+// plainFields maps the JSON field names of a protobuf message to their descriptions.
 type plainFields map[string]plainField
 
 type plainField struct {
 	number protowire.Number
 	kind   protoreflect.Kind
 	list   bool
-	place  int // below 64. The members of a oneof share one, so that only one of them is taken
+	// seenBit is the field's index (below 64) in the bitmask that detects duplicate fields. The members of a oneof
+	// share a bit, so that only one of them is accepted.
+	place  int
 	fields plainFields
 }
 
@@ -64,13 +66,13 @@ func fieldsOf(m protoreflect.MessageDescriptor) plainFields {
 	return all
 }
 
-// plainJSON reads until it meets something that is not plain.
+// plainJSON is the fast-path parser. It sets failed and stops at the first input that isn't plain JSON.
 type plainJSON struct {
 	rest []byte
 	odd  bool
 }
 
-// skip passes over a token, if that comes next.
+// skip consumes token if it comes next, and reports whether it did.
 func (r *plainJSON) skip(token string) (ok bool) {
 	r.rest, ok = bytes.CutPrefix(r.rest, []byte(token))
 	return ok
@@ -78,7 +80,8 @@ func (r *plainJSON) skip(token string) (ok bool) {
 
 func (r *plainJSON) want(ok bool) { r.odd = r.odd || !ok }
 
-// more begins the next member of an object or a list, or passes over its end.
+// nextMember reports whether an object or array has another member. It consumes the separating comma or the closing
+// bracket.
 func (r *plainJSON) more(first bool, end string) bool {
 	if r.odd || r.skip(end) {
 		return false
@@ -133,7 +136,8 @@ func (r *plainJSON) value(b []byte, f *plainField) []byte {
 	return slices.Insert(b, start, protowire.AppendVarint(length[:0], uint64(len(b)-start))...)
 }
 
-// number reads up to 18 digits, which fit all types but uint32.
+// number reads an integer of up to 18 digits, which can't overflow a 64-bit field. The caller checks the range of
+// uint32 fields.
 func (r *plainJSON) number() (n uint64) {
 	digits := 0
 	for ; digits < len(r.rest) && '0' <= r.rest[digits] && r.rest[digits] <= '9'; digits++ {

@@ -11,14 +11,15 @@ import (
 	"parley/realnet/web/internal/webapi"
 )
 
-// contentPolicy allows nothing from elsewhere but connections to the other servers and their files, and nothing inline
-// but what files.go names by its hash. A blob: is a file that the page is about to upload. With Trusted Types, no
-// string can become markup, and only the policy that registers the service worker can name a script.
+// contentPolicy returns the Content Security Policy for a response. The only external sources that it allows are
+// connections to the other servers and their attachments, and the only inline code is the scripts whose hashes
+// static_files.go lists. blob: URLs are files that the web app is about to upload. Trusted Types prevents strings from
+// becoming markup, and lets only the policy that registers the service worker create a script URL.
 func (h *handler) contentPolicy(r *http.Request) string {
-	if r.URL.Path == "/worker.js" { // it gives a notification its icons as data: URLs
+	if r.URL.Path == "/worker.js" { // the service worker uses data: URLs for notification icons
 		return "default-src 'none'; connect-src 'self'; img-src 'self' data:"
 	}
-	if webapi.CallsMethod(r) { // its JSON loads nothing
+	if webapi.CallsMethod(r) { // a JSON response needs no resources
 		return "default-src 'none'; frame-ancestors 'none'"
 	}
 	others := h.otherServers(r)
@@ -39,7 +40,7 @@ func (h *handler) setSecurityHeaders(header http.Header, r *http.Request) {
 		header.Set("Cross-Origin-Resource-Policy", "same-site")
 		return
 	}
-	header.Set("Cross-Origin-Resource-Policy", "same-origin") // other origins need CORS
+	header.Set("Cross-Origin-Resource-Policy", "same-origin") // other origins must use CORS
 	header.Set("Vary", "Origin")
 	if h.fromOwnPage(r) {
 		header.Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
@@ -49,12 +50,13 @@ func (h *handler) setSecurityHeaders(header http.Header, r *http.Request) {
 
 func preflight(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Access-Control-Allow-Methods", "GET, POST, DELETE")
-	w.Header().Set("Access-Control-Allow-Headers", "Content-Type, Range") // of an upload, and of a player that seeks
+	// Uploads send Content-Type, and media players send Range to seek.
+	w.Header().Set("Access-Control-Allow-Headers", "Content-Type, Range")
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// checkTransport allows plain HTTP only from this machine, and only under a name for it. Another site could point its
-// own name at 127.0.0.1, and would then pass for this page.
+// checkTransport allows plain HTTP only from this machine, and only with a loopback host name. The host check prevents
+// DNS rebinding, in which another site points its own name at 127.0.0.1 to pass as the web app.
 func (s *Site) checkTransport(r *http.Request) error {
 	if s.encrypted(r) || (s.clientAddr(r).IsLoopback() && isLoopback(r.Host)) {
 		return nil
@@ -64,8 +66,8 @@ func (s *Site) checkTransport(r *http.Request) error {
 	)
 }
 
-// ownPageOnly refuses what pages of other origins ask for. SameSite does not: to it, all ports and
-// subdomains are one site.
+// sameOriginOnly rejects requests that don't come from one of this cluster's web origins. SameSite cookies aren't
+// enough, because they treat all ports and subdomains as one site.
 func (h *handler) ownPageOnly(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !h.fromOwnPage(r) {
@@ -79,9 +81,9 @@ func (h *handler) ownPageOnly(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// notForOtherPages guards what the page embeds or links to. Such requests name an origin only if they use CORS, as the
-// page's do at another server. Without CORS, other origins may only navigate here. Cross-Origin-Resource-Policy says
-// the same to older browsers.
+// blockCrossSiteEmbeds protects resources that the web app embeds or links to. Such requests have an Origin header only
+// if they use CORS, as the web app does when it loads from another server. Without CORS, other origins may only
+// navigate to the resource. Cross-Origin-Resource-Policy enforces the same rule in older browsers.
 func (h *handler) notForOtherPages(next http.HandlerFunc) http.HandlerFunc {
 	checked := h.ownPageOnly(next)
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -95,21 +97,23 @@ func (h *handler) notForOtherPages(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// fromOwnPage says whether a request comes from a page of this cluster. Origins are compared whole.
+// hasTrustedOrigin reports whether the Origin header of r exactly matches one of this cluster's web origins.
 func (h *handler) fromOwnPage(r *http.Request) bool {
 	origin := strings.ToLower(r.Header.Get("Origin"))
 	return origin != "" && (origin == h.origin(r) || origin == h.cfg.URL || h.isMembersPage(r, origin))
 }
 
-// encrypted says whether the browser speaks TLS. For a WebSocket, Traefik says wss. Some proxies append to the header.
+// encrypted reports whether the browser is using TLS, either directly or up to a trusted proxy. Traefik reports
+// WebSockets as "wss", and some proxies append to X-Forwarded-Proto instead of replacing it.
 func (s *Site) encrypted(r *http.Request) bool {
 	schemes := strings.Split(strings.ToLower(r.Header.Get("X-Forwarded-Proto")), ",")
 	plain := func(scheme string) bool { return !slices.Contains([]string{"https", "wss"}, strings.TrimSpace(scheme)) }
 	return r.TLS != nil || (s.isProxy(parseAddr(r.RemoteAddr)) && !slices.ContainsFunc(schemes, plain))
 }
 
-// clientAddr is the address for which a request counts. Each proxy appends to X-Forwarded-For whom it has heard from.
-// What stands before the last stranger, that stranger may have made up.
+// clientAddr returns the client IP address that a request is attributed to. Each proxy appends its peer to
+// X-Forwarded-For, so the result is the last address that isn't a trusted proxy. Earlier entries could be forged by
+// that client.
 func (s *Site) clientAddr(r *http.Request) netip.Addr {
 	from := parseAddr(r.RemoteAddr)
 	for _, hop := range slices.Backward(strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")) {
@@ -126,7 +130,7 @@ func (s *Site) isProxy(ip netip.Addr) bool {
 	return slices.ContainsFunc(s.proxies, func(p netip.Prefix) bool { return p.Contains(ip.Unmap()) })
 }
 
-// parseAddr reads an IP address with or without a port. Anything else gives the zero Addr.
+// parseAddr parses an IP address with an optional port. It returns the zero Addr for any other input.
 func parseAddr(text string) netip.Addr {
 	if at, err := netip.ParseAddrPort(text); err == nil {
 		return at.Addr().Unmap()

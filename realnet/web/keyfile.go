@@ -16,14 +16,15 @@ import (
 	"time"
 )
 
-// keyFile is what a file given as --web-cert or --web-key holds. Either may hold certificates and keys, in any order.
+// keyFile is the parsed content of a --web-cert or --web-key file. Either file may contain certificates and keys, in
+// any order.
 type keyFile struct {
 	name  string
 	certs []*x509.Certificate
 	keys  []crypto.Signer
 
-	opaque [][]byte // certificates that Go cannot parse; browsers may, so they are served
-	unread error    // what else the file has, and what to do about it
+	opaque [][]byte // certificates that Go can't parse; still served, since browsers may accept them
+	unread error    // the first unusable content in the file, and how to fix it
 }
 
 // pemBlock is more lenient than encoding/pem, which skips a block that is indented, quoted, or not at the
@@ -32,7 +33,7 @@ var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END
 
 func parseKeyFile(name string, data []byte) *keyFile {
 	f := &keyFile{name: name}
-	// PEM is ASCII. Dropping all else reads UTF-16 and byte-order marks, also in files that were concatenated.
+	// PEM is ASCII, so dropping all other bytes handles UTF-16 and byte-order marks, even in concatenated files.
 	text := string(slices.DeleteFunc(slices.Clone(data), func(b byte) bool { return b == 0 || b >= 0x80 }))
 	blocks := pemBlock.FindAllStringSubmatch(text, -1)
 	for _, block := range blocks {
@@ -50,7 +51,8 @@ func parseKeyFile(name string, data []byte) *keyFile {
 	return f
 }
 
-// decodeBase64 skips spaces, quote marks, and line ends that are written as \n. It gives nil for damaged text.
+// decodeBase64 decodes base64, ignoring whitespace, email quote markers (>) and literal \n and \r sequences. It returns
+// nil if the text is invalid.
 func decodeBase64(text string) []byte {
 	text = strings.NewReplacer(`\n`, "", `\r`, "", ">", "").Replace(text)
 	der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), ""))
@@ -66,7 +68,8 @@ func (f *keyFile) addPEM(kind, body string) {
 		f.noteCommand(encryptedKey)
 	case kind == "PKCS7":
 		f.noteCommand(pkcs7)
-	case kind == "TRUSTED CERTIFICATE": // OpenSSL's settings follow the certificate
+	case kind == "TRUSTED CERTIFICATE":
+		// OpenSSL appends its trust settings after the certificate.
 		var cert asn1.RawValue
 		_, _ = asn1.Unmarshal(der, &cert)
 		f.addDER(cert.FullBytes)
@@ -84,7 +87,7 @@ func (f *keyFile) addPEM(kind, body string) {
 	}
 }
 
-// addDER reports whether der is certificates or a key.
+// addDER adds the certificates or private key in der, and reports whether it found any.
 func (f *keyFile) addDER(der []byte) bool {
 	if certs, err := x509.ParseCertificates(der); err == nil {
 		f.certs = append(f.certs, certs...)
@@ -104,20 +107,22 @@ func (f *keyFile) addDER(der []byte) bool {
 	return ok
 }
 
-// A server starts with nobody there to type a passphrase, so it reads no encrypted file.
+// These messages explain how to convert unsupported files. Encrypted files are unsupported because servers start
+// unattended, with nobody to enter a passphrase.
 const (
 	encryptedKey = "has an encrypted key. Decrypt it, and give the result as --web-key: openssl pkey"
 	pkcs12       = "is a PKCS#12 file. Convert it, and give the result as --web-cert and --web-key: openssl pkcs12 -nodes"
 	pkcs7        = "is a PKCS#7 file. Convert it, and give the result as --web-cert: openssl pkcs7 -print_certs"
 )
 
-// explainDER tells formats apart by their first bytes. The lengths there vary, and may be BER's indefinite ones.
+// explainDER records why a binary file is unusable, identifying its format from the first bytes. It searches for
+// markers instead of parsing, because the length fields vary in size and may use BER's indefinite form.
 func (f *keyFile) explainDER(data []byte) {
 	const pkcs = "\x2a\x86\x48\x86\xf7\x0d\x01" // the OID 1.2.840.113549.1
 	head := string(data[:min(len(data), 32)])
 	switch isDER := head[0] == 0x30; {
 	case isDER && strings.Contains(head, "\x02\x01\x03\x30") && strings.Contains(head, pkcs+"\x07"):
-		// version 3, then PKCS#7 data
+		// A PKCS#12 file starts with version 3, followed by PKCS#7 data.
 		f.noteCommand(pkcs12)
 	case isDER && strings.Contains(head, pkcs+"\x07\x02"):
 		f.noteCommand(pkcs7 + " -inform DER")
@@ -132,17 +137,18 @@ func (f *keyFile) note(format string, args ...any) {
 	f.unread = cmp.Or(f.unread, fmt.Errorf("%s %s", f.name, fmt.Sprintf(format, args...)))
 }
 
-// noteCommand completes a text that ends with an openssl command. Its output never replaces the file.
+// suggestConversion records a problem whose text ends with an openssl command, and appends the input and output file
+// names. The output never overwrites the original file.
 func (f *keyFile) noteCommand(text string) {
 	f.note("%s -in %q -out %q", text, f.name, strings.TrimSuffix(f.name, filepath.Ext(f.name))+"-converted.pem")
 }
 
-// pairUp finds a key and its certificate in two files, and puts the chain in order.
+// matchKeyPair finds a private key and its matching certificate in the two files, and orders the chain.
 func pairUp(cert, key *keyFile) (*tls.Certificate, error) {
 	certs := slices.Concat(cert.certs, key.certs)
 	keys := slices.Concat(key.keys, cert.keys)
-	// A file may keep an old certificate beside its renewal. Those that are valid come first, and else
-	// the file's order stays.
+	// A file may contain an old certificate as well as its renewal. Put currently valid certificates first, and
+	// otherwise keep the order of the file.
 	now := time.Now()
 	invalid := func(c *x509.Certificate) bool { return now.Before(c.NotBefore) || now.After(c.NotAfter) }
 	valid := slices.DeleteFunc(slices.Clone(certs), invalid)
@@ -173,8 +179,8 @@ func pairUp(cert, key *keyFile) (*tls.Certificate, error) {
 			"give the page's own certificate, and the key with which it was requested", names, subjects))
 }
 
-// chainOf lists the leaf, then each certificate's issuer, then the others: a browser may reach another
-// root through those.
+// chainOf returns the leaf, then each certificate's issuer in turn, then any remaining certificates, through which a
+// browser may reach a different root.
 func chainOf(leaf *x509.Certificate, others []*x509.Certificate) (chain [][]byte) {
 	for next := leaf; ; {
 		chain = append(chain, next.Raw)

@@ -15,14 +15,15 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-// The ports of ListenLoopback lie below those that systems hand out, and those that tests choose.
+// ListenLoopback uses a port range below both the system's ephemeral ports and the ports that tests choose.
 const (
 	firstPort = 12000
 	ports     = 8000
 )
 
-// ListenLoopback listens on a free port that is none of the servers'. The same seed leads to the same port whenever
-// that is free: browsers store unsent messages by port, and open pages wait for their server to come back.
+// ListenLoopback listens on a free loopback port that none of the given servers uses. The same seed gives the same port
+// whenever that port is free. That matters because browsers store unsent messages per port, and open tabs wait for
+// their server to return.
 func ListenLoopback(seed string, servers []string) (l net.Listener, err error) {
 	for _, address := range loopbackAddresses(seed, servers) {
 		if l, err = net.Listen("tcp", address); err == nil {
@@ -32,7 +33,7 @@ func ListenLoopback(seed string, servers []string) (l net.Listener, err error) {
 	return l, err
 }
 
-// loopbackAddresses lists what ListenLoopback tries, in order.
+// loopbackAddresses returns the addresses that ListenLoopback tries, in order.
 func loopbackAddresses(seed string, servers []string) (list []string) {
 	reserved := strings.Join(servers, ",") + ","
 	for i := range uint32(100) {
@@ -45,7 +46,8 @@ func loopbackAddresses(seed string, servers []string) (list []string) {
 	return list
 }
 
-// listenAtDefault says when it has to take another port than the usual one.
+// listenAtDefault listens on the server's default web port. If that port is in use, it takes another and logs a
+// warning.
 func listenAtDefault(g *realnet.Gateway) (net.Listener, error) {
 	servers := g.Keys().Invitation(nil).Servers
 	l, err := ListenLoopback(g.Addr(), servers)
@@ -59,7 +61,8 @@ func listenAtDefault(g *realnet.Gateway) (net.Listener, error) {
 	return l, err
 }
 
-// listen tries until it has the port, or ctx ends. The server works without its page meanwhile.
+// listen retries until it can listen on the site's address, and returns nil if ctx ends first. In the meantime, the
+// server runs without the web app.
 func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) {
 	defer g.Warn("page", "")
 	for {
@@ -79,8 +82,8 @@ func (s *Site) listen(ctx context.Context, g *realnet.Gateway) (l net.Listener) 
 	}
 }
 
-// url is where people find a page that listens at addr. If nothing tells, it is empty, and the operator
-// is asked for it.
+// url returns the URL at which users reach the web app that listens at addr. If the URL can't be determined, it returns
+// "" and raises a warning that asks the operator to set it.
 func (s *Site) url(addr net.Addr, g *realnet.Gateway) string {
 	if s.cfg.URL != "" {
 		return s.cfg.URL
@@ -88,7 +91,7 @@ func (s *Site) url(addr net.Addr, g *realnet.Gateway) string {
 	host, port, _ := net.SplitHostPort(addr.String())
 	if s.cert == nil {
 		if parseAddr(host).IsUnspecified() {
-			host = "127.0.0.1" // plain HTTP is served under no other name
+			host = "127.0.0.1" // plain HTTP is served only on loopback
 		}
 		return "http://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":80")
 	}
@@ -99,7 +102,7 @@ func (s *Site) url(addr net.Addr, g *realnet.Gateway) string {
 		}
 	}
 	cert, _ := s.cert.load()
-	// else the certificate fits no better under any other name
+	// Fall back to the listening host only if it is a specific address and the certificate has no DNS names.
 	if parseAddr(host).IsUnspecified() || len(cert.Leaf.DNSNames) > 0 {
 		host = ""
 	}
@@ -111,8 +114,8 @@ func (s *Site) url(addr net.Addr, g *realnet.Gateway) string {
 	return "https://" + strings.TrimSuffix(net.JoinHostPort(host, port), ":443")
 }
 
-// certifiedHost is the first host that a certificate names. A wildcard names none, but may cover one of
-// the given host:ports.
+// certifiedHost returns the first host that a certificate names explicitly. If it has only wildcards, the result is the
+// first host among the given host:port addresses that it covers, or "".
 func certifiedHost(leaf *x509.Certificate, given []string) string {
 	for _, name := range leaf.DNSNames {
 		if !strings.Contains(name, "*") {

@@ -1,7 +1,7 @@
 package web
 
-// What a browser needs to install the page: the manifest and its icons. They belong to no version, and the page starts
-// without them.
+// This file serves the web app manifest and icons, which browsers need to install the web app. They are not versioned,
+// and the web app starts without them.
 
 import (
 	"cmp"
@@ -15,16 +15,18 @@ var icons embed.FS
 
 const (
 	manifestPath = "/manifest.json"
-	iconsPath    = "/icons/" // installed pages and the workers of all versions know these files by name
+	// Installed apps and the service workers of all versions refer to the files under iconsPath by name.
+	iconsPath = "/icons/"
 )
 
-// unnamedCluster is the default of parleyd init --cluster-name. It would be a poor label for an icon.
+// unnamedCluster is the default value of parleyd init --cluster-name. It is left out of the app's name, where it would
+// be a poor label.
 const unnamedCluster = "home"
 
-// iconFiles are by URL path.
+// iconFiles returns the icons by URL path.
 func iconFiles() map[string]string {
 	byPath := map[string]string{}
-	entries, _ := icons.ReadDir("icons") // nothing here can fail: all is in memory
+	entries, _ := icons.ReadDir("icons") // embedded files can't fail to read
 	for _, e := range entries {
 		png, _ := icons.ReadFile("icons/" + e.Name())
 		byPath[iconsPath+e.Name()] = string(png)
@@ -32,7 +34,8 @@ func iconFiles() map[string]string {
 	return byPath
 }
 
-// manifest needs no sign-in. It tells the team's name, as the form for signing in does.
+// manifest serves the web app manifest without requiring sign-in. It reveals the team's name, which the sign-in form
+// also shows.
 func (h *handler) manifest(w http.ResponseWriter, r *http.Request) {
 	hello := h.gateway.Hello()
 	newFile("application/manifest+json",
@@ -51,7 +54,7 @@ func manifestOf(cluster string) []byte {
 	}
 	text, _ := json.Marshal(object{
 		"name": name, "short_name": short, "id": "/", "start_url": "/", "scope": "/", "display": "standalone",
-		"theme_color": "#ffffff", "background_color": "#ffffff", // index.html has the dark one
+		"theme_color": "#ffffff", "background_color": "#ffffff", // index.html sets the dark theme colour
 		"icons": []object{
 			icon("192.png", "192x192", "any"), icon("512.png", "512x512", "any"),
 			icon("maskable.png", "512x512", "maskable"), icon("badge.png", "96x96", "monochrome"),

@@ -11,11 +11,12 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-// maxMatching is the most bytes of a request for matches: a page of 20 hits of the longest kind.
+// maxMatchesRequest limits the size of a highlighting request in bytes. It allows for 20 search results of maximum
+// length.
 const maxMatching = 2 << 20
 
-// matches tells the page what to highlight in the texts that a search has found, so the page needs no copy of the
-// rules. For each text it gives pairs of offsets in UTF-16, as JavaScript counts.
+// serveMatches returns the ranges to highlight in search results, so that the matching rules aren't duplicated in
+// JavaScript. The ranges are pairs of UTF-16 offsets, which is how JavaScript indexes strings.
 func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
 	if _, who := h.identify(r); who.GetCode() != "" {
 		writeJSON(w, statusOf(who), replyJSON(who))
@@ -34,11 +35,12 @@ func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
 	}
 	held.Add(len(answer))
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(answer) // or the browser has gone
+	_, _ = w.Write(answer) // fails only if the browser has disconnected
 }
 
-// findMatches waits for its turn until ctx ends. It decodes and encodes within the turn, because that takes many times
-// the request's bytes.
+// findMatches computes the response to a highlighting request. Only one request runs at a time, and the others wait
+// until their ctx ends. JSON decoding and encoding are serialised too, because they use many times the request's size
+// in memory.
 func (h *handler) findMatches(ctx context.Context, request []byte) ([]byte, error) {
 	select {
 	case h.matching <- struct{}{}:

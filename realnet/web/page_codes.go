@@ -1,8 +1,7 @@
 package web
 
-// The scripts of the page make some codes of their own, which no server sends. They are explained here, and not in the
-// scripts, because browsers load those with their comments. docs/reference/errors.md is generated from these
-// paragraphs.
+// The web app generates some error codes that no server sends. They are documented here because
+// docs/reference/errors.md is generated from Go comments, including the paragraphs below.
 
 // E_OFFLINE means that the web app is not connected to a server, and the action cannot be queued.
 // Not applied: try again when you are back online.

@@ -9,28 +9,31 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-// An open feed renews its device's lease, so a socket must end when its browser is gone. TCP takes a quarter of an hour
-// to notice, and behind a proxy it never does. A browser answers the pings of RFC 6455 without the page's scripts, so
-// hidden and throttled tabs and pages of any version answer. A page that has just sent a frame needs no ping.
+// This file detects dead browsers with WebSocket pings (RFC 6455).
+//
+// An open feed renews its device's lease, so a socket must close when its browser disappears. TCP takes 15 minutes to
+// notice, and never does behind a proxy. Browsers respond to pings without running scripts, so this works for hidden
+// and throttled tabs and for every version of the web app. A tab that has just sent a frame isn't pinged.
 const (
-	// A ping costs two deliveries. With so many sockets a server waits longer, and most pages acknowledge
-	// something meanwhile.
+	// A ping costs as much as two message deliveries. A server with more than manySockets sockets therefore pings less
+	// often, and most tabs send an acknowledgement in the meantime.
 	crowd          = 500
 	crowdPingEvery = 15 * time.Second
 
-	// A ping stands behind the frames before it. They get the time that they need on a slow line.
-	slowestLine = 8 << 10 // bytes a second
+	// A ping is queued behind earlier frames, so its timeout is extended by the time that those frames need at
+	// minBytesPerSecond, up to maxBacklog.
+	slowestLine = 8 << 10
 	mostBacklog = 40 * time.Second
 
-	pongLateAfter = 2 * time.Second // in addition to the backlog
+	pongLateAfter = 2 * time.Second // added to the estimated backlog
 )
 
 var errNoPong = errors.New("the browser has not answered a ping in time")
 
-// traffic is what has passed through a socket.
+// traffic tracks a socket's recent activity and estimates its send backlog.
 type traffic struct {
-	heard, wrote moment // the last frame in each direction
-	arrived      moment // when all that was written has passed the slowest line
+	heard, wrote moment // time of the last frame in each direction
+	arrived      moment // when everything written would have arrived at minBytesPerSecond
 }
 
 func (t *traffic) writes(bytes int) {
@@ -38,10 +41,11 @@ func (t *traffic) writes(bytes int) {
 	t.arrived.postpone(time.Duration(bytes) * time.Second / slowestLine)
 }
 
-// lags says that a slow line may be far behind. Its feed is then closed through no fault of the server.
+// mayBeBacklogged reports whether a slow connection could be far behind. If its feed is then closed, the connection is
+// the likely cause, not the server.
 func (t *traffic) lags() bool { return time.Until(t.arrived.get()) > mostBacklog }
 
-// moment is when something has last happened. It is safe for concurrent use.
+// timestamp is a time that is safe for concurrent use.
 type moment struct {
 	mu sync.Mutex
 	at time.Time
@@ -53,7 +57,8 @@ func (m *moment) set() {
 	m.at = time.Now()
 }
 
-// postpone moves the moment by d into the future, but no further than a backlog counts for a ping.
+// postpone advances the timestamp by d, starting from now if it is in the past. The result is capped at the largest
+// backlog that can affect a ping.
 func (m *moment) postpone(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -67,7 +72,7 @@ func (m *moment) get() time.Time {
 	return m.at
 }
 
-// awaitQuiet waits until nothing has happened for so long; false: ctx has ended.
+// awaitQuiet blocks until the timestamp is older than quiet. It returns false if ctx has ended.
 func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 	for {
 		left := time.Until(m.get().Add(quiet))

@@ -9,10 +9,10 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-const maxLogout = 16 << 10 // bytes of a request
+const maxLogout = 16 << 10 // bytes
 
-// providerLogout is the endpoint of OpenID Connect Back-Channel Logout. The token's signature is the only credential,
-// so no cookie and no origin counts.
+// providerLogout is the OpenID Connect Back-Channel Logout endpoint. The token's signature is the only credential, so
+// cookies and the origin are ignored.
 func (h *handler) providerLogout(w http.ResponseWriter, r *http.Request) {
 	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
 	defer held.Release()

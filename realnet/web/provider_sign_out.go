@@ -1,9 +1,11 @@
 package web
 
-// Signing out at the company's provider (OpenID Connect RP-Initiated Logout). Many providers want an ID token of the
-// browser's session for that. Parley keeps none. The link asks the provider for a code without a prompt, and the
-// server that gets the code exchanges it and passes the token straight on. So the token is recent, it is that of the
-// session which is to end, and no log, store or script of the page has it.
+// This file signs a user out at the identity provider (OpenID Connect RP-Initiated Logout).
+//
+// Many providers require an ID token for the browser's session, but Parley stores none. The sign-out link therefore
+// requests an authorization code without prompting, and the server that receives the code exchanges it and passes the
+// token straight to the provider. As a result, the token is fresh, belongs to the session being ended, and never
+// appears in a log, in storage or in the web app's scripts.
 
 import (
 	"crypto/hmac"
@@ -19,13 +21,15 @@ import (
 	"parley/internal/openid"
 )
 
-// The first part of a state. The page knows by "out." that the provider's answer is for finishSignOut.
+// These are the prefixes of the OAuth state parameter. "out." tells the web app to pass the provider's response to
+// finishSignOut.
 const (
 	silentSignOut   = "out.silent."
 	promptedSignOut = "out.prompted."
 )
 
-// signOutKey is the value of a cookie. Verifiers derive from it, so only this browser can finish, at any server.
+// signOutKey is a random key stored in a cookie. PKCE verifiers are derived from it, so only this browser can finish
+// the sign-out, and it can do so on any server.
 type signOutKey string
 
 func (h *handler) signOutCookie(r *http.Request) string { return h.cookieName(r) + "-out" }
@@ -43,7 +47,7 @@ func (k signOutKey) derive(purpose, text string) string {
 	return base64.RawURLEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// sign makes a state that no other site can make up, to sign people out against their will.
+// sign appends a MAC to a state parameter, so that other sites can't forge one to sign users out.
 func (k signOutKey) sign(text string) string { return text + "." + k.derive("state", text) }
 
 func (k signOutKey) hasSigned(state string) bool {
@@ -60,10 +64,11 @@ func (h *handler) beginSignOut(r *http.Request, key signOutKey, kind string) str
 	return h.gateway.BeginSignOut(r.Context(), state, key.proof(state, "").Challenge(), kind == silentSignOut)
 }
 
-// signOutAddress gives a page the address of its link. It is empty if the link could not work: the provider has no
-// page for signing out, or would return to another origin.
+// signOutAddress serves the URL for the web app's sign-out link. The URL is empty if the link couldn't work, because
+// the provider has no sign-out endpoint or would redirect back to a different origin.
 func (h *handler) signOutAddress(w http.ResponseWriter, r *http.Request) {
-	key := h.signOutKeyOf(r) // another tab may show a link already
+	// Reuse an existing key, because another tab may already be showing a link.
+	key := h.signOutKeyOf(r)
 	if key == "" {
 		key = signOutKey(rand.Text())
 	}
@@ -78,7 +83,7 @@ func (h *handler) signOutAddress(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, object{"address": address})
 }
 
-// finishSignOut takes the provider's answer, with which the page has sent its tab here.
+// finishSignOut handles the provider's authorization response, which the web app forwards by navigating here.
 func (h *handler) finishSignOut(w http.ResponseWriter, r *http.Request) {
 	answer := r.URL.Query()
 	state := answer.Get("state")
@@ -100,7 +105,7 @@ func (h *handler) finishSignOut(w http.ResponseWriter, r *http.Request) {
 	case refusal == "login_required":
 		outcome = "nobody"
 	case refusal != "access_denied" && strings.HasPrefix(state, silentSignOut):
-		// it must ask something, or lacks prompt=none
+		// The provider needs user interaction or doesn't support prompt=none, so retry with a prompt.
 		if address := h.beginSignOut(r, key, promptedSignOut); address != "" {
 			http.Redirect(w, r, address, http.StatusSeeOther)
 			return
@@ -109,7 +114,7 @@ func (h *handler) finishSignOut(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, openid.ReturnPath+"?state=out.&outcome="+outcome, http.StatusSeeOther)
 }
 
-// maxAddress is about what web servers take in a request's first line. A longer token goes in a form.
+// maxURLLength is roughly the longest request line that web servers accept. A longer token is posted in a form instead.
 const maxAddress = 8000
 
 var signOutPage = template.Must(template.New("").Parse(`<!doctype html><html lang="en"><meta charset="utf-8">
@@ -120,7 +125,8 @@ var signOutPage = template.Must(template.New("").Parse(`<!doctype html><html lan
 {{else}}<meta http-equiv="refresh" content="0;url={{.Address}}"><p>Signing out at your company…{{end}}
 `))
 
-// sendToSignOut is no redirect, because proxies refuse a header with a token of several kilobytes.
+// sendToSignOut writes an HTML page that sends the browser to the provider's sign-out URL. It doesn't use an HTTP
+// redirect, because proxies reject a header that contains a token of several kilobytes.
 func sendToSignOut(w http.ResponseWriter, to *url.URL) {
 	var fields url.Values
 	if len(to.String()) > maxAddress {
@@ -129,7 +135,8 @@ func sendToSignOut(w http.ResponseWriter, to *url.URL) {
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; base-uri 'none'; frame-ancestors 'none'")
-	// The page has another policy, so a script that opens this document cannot read it.
+	// This opener policy differs from the web app's, so a script that opens this document can't read it.
 	w.Header().Set("Cross-Origin-Opener-Policy", "unsafe-none")
-	_ = signOutPage.Execute(w, object{"Address": to.String(), "Fields": fields}) // or the browser has gone
+	// This fails only if the browser has disconnected.
+	_ = signOutPage.Execute(w, object{"Address": to.String(), "Fields": fields})
 }

@@ -2,17 +2,17 @@ package web
 
 import "sync"
 
-// openRequests lets a server wait for its requests. http.Server does not wait for WebSockets.
+// openRequests lets the server wait for requests in progress, including WebSockets, which http.Server doesn't wait for.
 //
-// It is no sync.RWMutex, because a wait for that stops the clock of the storm in virtual time, which a
-// request may need to end.
+// It doesn't use a sync.RWMutex, because blocking on one stops the clock in virtual-time chaos tests, and a request may
+// need that clock to advance before it can finish.
 type openRequests struct {
 	mu     sync.Mutex
 	closed bool
 	open   sync.WaitGroup
 }
 
-// begin returns false after close. Otherwise the caller must call end.
+// begin registers a request, and returns false if close has been called. If it returns true, the caller must call end.
 func (r *openRequests) begin() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -24,7 +24,7 @@ func (r *openRequests) begin() bool {
 
 func (r *openRequests) end() { r.open.Done() }
 
-// close admits no more requests, and waits for the others.
+// close rejects new requests and waits for those in progress.
 func (r *openRequests) close() {
 	r.mu.Lock()
 	r.closed = true

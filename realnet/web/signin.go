@@ -21,19 +21,19 @@ import (
 	"parley/realnet/wire"
 )
 
-// device is what a cookie holds: a device's id, then its secret. Scripts learn only the id.
+// device is the credential stored in the session cookie: a device ID followed by its secret. Scripts see only the ID.
 type device [wire.IDLen + wire.SecretLen]byte
 
 func (d *device) id() []byte     { return d[:wire.IDLen] }
 func (d *device) secret() []byte { return d[wire.IDLen:] }
 
 const (
-	cookieLife = 90 * 24 * time.Hour // as long as an idle device lasts; each visit renews it
-	maxSignIn  = 32 << 10            // bytes of a request
+	cookieLife = 90 * 24 * time.Hour // matches the expiry of an idle device; renewed on each visit
+	maxSignIn  = 32 << 10            // bytes
 )
 
-// cookieName names the cluster, as all ports of a host share their cookies. A restored cluster keeps the name, and so
-// its browsers.
+// cookieName returns the name of the session cookie. It includes the cluster's original ID, because all ports of a host
+// share cookies. A restored cluster keeps that ID, so its browsers stay signed in.
 func (h *handler) cookieName(r *http.Request) string {
 	hello := h.gateway.Hello()
 	cluster := hello.GetOrigin()
@@ -41,12 +41,13 @@ func (h *handler) cookieName(r *http.Request) string {
 		cluster = hello.GetCluster()
 	}
 	if h.encrypted(r) {
-		return fmt.Sprintf("__Host-parley-%.8x", cluster) // browsers let no other subdomain set such a one
+		// The __Host- prefix stops other subdomains from setting this cookie.
+		return fmt.Sprintf("__Host-parley-%.8x", cluster)
 	}
 	return fmt.Sprintf("parley-%.8x", cluster)
 }
 
-// setCookie stores a device in the browser; nil removes it.
+// setCookie stores d in the session cookie, or deletes the cookie if d is nil.
 func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, d *device) {
 	var value []byte
 	life := -time.Second
@@ -64,7 +65,7 @@ func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, d *device) {
 		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: h.encrypted(r)})
 }
 
-// deviceOf reads the cookie of a request; nil: it has none.
+// deviceOf returns the device in the session cookie of r, or nil if there is no valid cookie.
 func (h *handler) deviceOf(r *http.Request) *device {
 	c, err := r.Cookie(h.cookieName(r))
 	if err != nil {
@@ -77,13 +78,14 @@ func (h *handler) deviceOf(r *http.Request) *device {
 	return unseal(h.cookieKey, b)
 }
 
-// meansDevice says whether the page names the device of its cookie. Another tab may have signed in as somebody else.
+// matchesDeviceParam reports whether the "device" parameter of r identifies d, the device in its cookie. They differ if
+// another tab has since signed in to a different account.
 func meansDevice(r *http.Request, d *device) bool {
 	return d != nil && r.URL.Query().Get("device") == hex.EncodeToString(d.id())
 }
 
-// identify asks who has sent a request. This server's own knowledge comes first, so that the page and the cluster view
-// open without a majority. It may not have heard of a new device yet, so a refusal needs the majority.
+// identify authenticates a request. It tries a stale local read first, so that the web app and the cluster view open
+// without a majority. This server may not know a new device yet, so a rejection is confirmed with a linearizable read.
 func (h *handler) identify(r *http.Request) (*device, *wire.Reply) {
 	d := h.deviceOf(r)
 	if d == nil {
@@ -100,7 +102,7 @@ func (h *handler) identify(r *http.Request) (*device, *wire.Reply) {
 	return d, h.decide(r, call)
 }
 
-// session tells a page about the cluster, who is signed in, and whether this server is of use.
+// session serves the cluster's details, the signed-in user's identity, and whether this server is ready.
 func (h *handler) session(w http.ResponseWriter, r *http.Request) {
 	d, who := h.identify(r)
 	ready := statusOf(who) != http.StatusServiceUnavailable && h.gateway.Ready(r.Context())
@@ -117,10 +119,11 @@ func (h *handler) session(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, answer)
 }
 
-// signIn takes a Signup, a Login, a UseReset or a SignIn, and makes it the first command of a new device.
+// signIn submits the request's Signup, Login, UseReset or SignIn as the first command of a new device, and sets the
+// cookie if it succeeds.
 func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	var d device
-	rand.Read(d[:]) // never fails
+	rand.Read(d[:]) // rand.Read never fails
 	call, err := readSignIn(http.MaxBytesReader(w, r.Body, maxSignIn), &d)
 	if err != nil {
 		writeJSON(w, http.StatusBadRequest, badRequest(err))
@@ -134,7 +137,7 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	}
 	reply := h.decide(r, call)
 	answer := object{}
-	_ = json.Unmarshal(replyJSON(reply), &answer) // it is an object
+	_ = json.Unmarshal(replyJSON(reply), &answer) // replyJSON always returns a valid object
 	if reply.GetClass() == wire.Class_CLASS_APPLIED {
 		answer["device"] = hex.EncodeToString(d.id())
 		h.setCookie(w, r, &d)
@@ -148,7 +151,7 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, statusOf(reply), answer)
 }
 
-// onlyPasskeysAt gives the hosts of an account's passkeys, or nil if it has an authenticator app.
+// passkeyOnlyHosts returns the hosts of an account's passkeys, or nil if the account also has an authenticator app.
 func (h *handler) onlyPasskeysAt(r *http.Request, name string) (hosts []string) {
 	ctx, cancel := context.WithTimeout(r.Context(), httpbase.RequestWithin)
 	defer cancel()
@@ -161,13 +164,15 @@ func (h *handler) onlyPasskeysAt(r *http.Request, name string) (hosts []string) 
 	return hosts
 }
 
-// logOut ends the device whose cookie a link or a return from the provider replaces. It may be another account's, whose
-// open tabs would stay signed in. If this fails, its owner can still end it from the list of devices.
+// logOut signs out the device whose cookie is being replaced by a reset link or an SSO sign-in. That device may belong
+// to another account, whose open tabs would otherwise stay signed in. If this fails, its owner can still sign it out
+// from the list of devices.
 func (h *handler) logOut(r *http.Request, d *device) {
 	if d == nil {
 		return
 	}
-	const beyondAll = 1 << 52 // a Void with this number is answered with the device's next one
+	// A Void with this sequence number is rejected with the device's next expected number.
+	const beyondAll = 1 << 52
 	next := h.decide(r,
 		&wire.Call{Device: d.id(), Secret: d.secret(), Dseq: beyondAll, What: &wire.Call_Void{Void: &wire.Void{}}})
 	if next.GetCode() == string(session.SeqGap) {
@@ -191,14 +196,14 @@ func readSignIn(body io.Reader, d *device) (*wire.Call, error) {
 	return call, err
 }
 
-// forgetDevice removes the cookie. The page closes the device before, with a Logout.
+// forgetDevice deletes the session cookie. The web app has already signed the device out with a Logout command.
 func (h *handler) forgetDevice(w http.ResponseWriter, r *http.Request) {
 	h.setCookie(w, r, nil)
 	writeJSON(w, http.StatusOK, object{})
 }
 
-// decide repeats a call while the cluster cannot answer it, for up to httpbase.DecideWithin. Then its
-// outcome is unknown.
+// callWithRetry sends a call and retries while the cluster is unavailable, for up to httpbase.DecideWithin. If that
+// time expires, the outcome is unknown.
 func (h *handler) decide(r *http.Request, call *wire.Call) *wire.Reply {
 	ctx, cancel := context.WithTimeout(r.Context(), httpbase.DecideWithin)
 	defer cancel()

@@ -5,21 +5,23 @@ import (
 	"time"
 )
 
-// A whole company may return from its provider at one moment. Passwords wait for the few workers that hash them, but
-// nothing else would spread these sign-ins out, and everybody's messages would wait behind them.
+// This file paces SSO sign-ins, because a whole company may return from its identity provider at once. Password
+// sign-ins are throttled by the few workers that hash passwords. SSO has no such bottleneck, so a burst would delay
+// everyone's messages.
 const (
 	signInGap = 15 * time.Millisecond
-	// so strangers can delay a sign-in, but not prevent it. The leader limits their attempts
+	// maxSignInDelay caps the wait, so that unauthenticated clients can delay a sign-in but not block it. The leader
+	// rate-limits their attempts.
 	longestSpread = 3 * time.Second
 )
 
-// signInSpacing keeps the company sign-ins of one server apart.
+// signInSpacing spaces a server's SSO sign-ins signInGap apart.
 type signInSpacing struct {
 	mu   sync.Mutex
 	next time.Time
 }
 
-// wait says how long a sign-in that comes now must wait.
+// reserve reserves the next slot, and returns how long a sign-in that arrives now must wait for it.
 func (s *signInSpacing) wait(now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,7 +1,8 @@
 package web
 
-// What a page asks for on its way to a proof: the provider's address, a challenge for a passkey, or the seed for an
-// authenticator app. Strangers may ask too, because these routes store nothing and tell nothing about an account.
+// These routes provide what the web app needs before it can authenticate: the identity provider's URL, a passkey
+// challenge, or the seed for an authenticator app. They need no sign-in, because they store nothing and reveal nothing
+// about any account.
 
 import (
 	"context"
@@ -25,11 +26,11 @@ var (
 	accountName     = regexp.MustCompile(`^[\w.-]{1,64}$`)
 )
 
-// providerAddress tells a page where to go for a company sign-in.
+// providerAddress serves the identity provider's authorization URL for an SSO sign-in.
 func (h *handler) providerAddress(w http.ResponseWriter, r *http.Request) {
 	var asked struct {
 		State, Challenge string
-		Fresh            bool // the provider is to ask for the person's credentials again
+		Fresh            bool // make the provider ask for the user's credentials again
 	}
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxStepRequest)).Decode(&asked)
 	if err != nil || !base64Of32Bytes.MatchString(asked.State) || !base64Of32Bytes.MatchString(asked.Challenge) {
@@ -42,16 +43,16 @@ func (h *handler) providerAddress(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	address, err := h.gateway.SignInAddress(r.Context(), asked.State, asked.Challenge, asked.Fresh)
-	if err != nil { // the cause is for the operator, and is in the log
-		// after a 503, a proxy might stop using this server
+	if err != nil { // the cause is logged for the operator
+		// Avoid status 503, which might make a proxy stop using this server.
 		writeJSON(w, http.StatusFailedDependency, object{"code": chat.ProviderAway})
 		return
 	}
 	writeJSON(w, http.StatusOK, object{"address": address})
 }
 
-// passkeyChallenge binds a challenge to the asking page. Its host is the relying party's ID. Under a domain that is the
-// shared name, because a server's own name serves no page.
+// passkeyChallenge serves a challenge that is bound to the request's origin, whose host is the relying party ID. Under
+// a domain, that host is the shared name, because a server's own name doesn't serve the web app.
 func (h *handler) passkeyChallenge(w http.ResponseWriter, r *http.Request) {
 	origin := strings.ToLower(r.Header.Get("Origin"))
 	host := pages.Host(origin)
@@ -70,8 +71,7 @@ func (h *handler) passkeyChallenge(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, object{"challenge": challenge})
 }
 
-// authenticatorSeed draws a seed, and encodes it for an app's camera. It belongs to no account until a
-// command enrols it.
+// authenticatorSeed generates a TOTP seed and its QR code. The seed belongs to no account until a command enrols it.
 func (h *handler) authenticatorSeed(w http.ResponseWriter, r *http.Request) {
 	var asked struct{ Name string }
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxStepRequest)).Decode(&asked)

@@ -22,31 +22,32 @@ import (
 	"parley/realnet/wire"
 )
 
-// beatEvery is how long a page waits for a frame at most: then it gets an empty one. That keeps proxies from closing
-// the connection, and a page of version 0.2 notices silence.
+// keepaliveEvery is the longest time that a tab goes without a frame, after which it is sent an empty one. That stops
+// proxies from closing the connection, and lets version 0.2 of the web app detect a silent server.
 const beatEvery = 20 * time.Second
 
-// frameBuffers hold a frame while it is read or written. A socket has none of its own, because most are idle.
+// frameBuffers pools the buffers for reading and writing frames. Sockets don't own buffers, because most are idle.
 var frameBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 func recycle(b *bytes.Buffer) {
 	b.Reset()
-	if b.Cap() <= 256<<10 { // room for one frame of a backlog
+	// Keep only buffers up to the size of one frame of backlogged events.
+	if b.Cap() <= 256<<10 {
 		frameBuffers.Put(b)
 	}
 }
 
-// relay joins the WebSocket of one page to its session.
+// relay connects one browser tab's WebSocket to its gateway session.
 type relay struct {
 	ws      *websocket.Conn
 	conn    *realnet.GatewayConn
-	stream  net.Conn // that ws writes to: conn, or TLS on it
+	stream  net.Conn // what ws writes to: conn, or a TLS connection over it
 	session *realnet.GatewaySession
 	device  *device
 	traffic traffic
 }
 
-// socket serves an open page.
+// serveSocket serves a browser tab's WebSocket until it closes.
 func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	d := h.deviceOf(r)
 	if !meansDevice(r, d) {
@@ -55,12 +56,13 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	}
 	conn := httpbase.ConnOf(r)
 	ws, err := websocket.Accept(w, r, &websocket.AcceptOptions{
-		// ownPageOnly has checked the origin
+		// sameOriginOnly has already checked the origin.
 		InsecureSkipVerify: true,
-		OnPingReceived:     func(context.Context, []byte) bool { return conn.Flush() == nil }, // pongs must not pile up
+		// Flush before each pong, so that pongs can't pile up in the send buffer.
+		OnPingReceived: func(context.Context, []byte) bool { return conn.Flush() == nil },
 	})
 	if err != nil {
-		return // Accept has answered
+		return // Accept has written the error response
 	}
 	h.sockets.Add(1)
 	defer h.sockets.Add(-1)
@@ -70,7 +72,8 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 		session: h.gateway.Open(ctx, conn, h.clientAddr(r)), device: d}
 	defer p.session.Close()
 	p.traffic.wrote.set()
-	// Reads and writes end with the connection: at once if the server stops, else after the frame that says why.
+	// Reads and writes end when the connection closes. That happens immediately if the server is stopping, and
+	// otherwise after a final frame that gives the reason.
 	context.AfterFunc(r.Context(), func() { _ = p.conn.Close() })
 	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(httpbase.RequestWithin)) })
 	var running sync.WaitGroup
@@ -78,7 +81,8 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.traffic, h.sockets.Load, p.session.Pause)) })
 	tellServers := sync.OnceFunc(func() { running.Go(func() { h.tellServers(ctx, r, p.write) }) })
 	running.Go(func() {
-		for p.traffic.wrote.awaitQuiet(ctx, beatEvery) && p.write(object{}) == nil { // the reader notices an end, too
+		// A write error only ends this loop, because the reader also detects a closed connection.
+		for p.traffic.wrote.awaitQuiet(ctx, beatEvery) && p.write(object{}) == nil {
 		}
 	})
 	end(p.session.Serve(func(f *wire.ServerFrame) error {
@@ -86,7 +90,8 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 			defer tellServers()
 		}
 		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) {
-			return p.sendAway(f, &wire.Beat{}) // its turn has come, so a hidden page need not wait
+			// It is this tab's turn to move, so even a hidden tab should reconnect without delay.
+			return p.sendAway(f, &wire.Beat{})
 		}
 		if slices.ContainsFunc(f.GetClosings(), isPlainResume) && h.sockets.Load() > searchingPages &&
 			!p.traffic.lags() {
@@ -104,16 +109,17 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	running.Wait()
 }
 
-// searchingPages is how many pages may search for a server at once. If a server with more pages loses its majority,
-// they go to their standbys, as after a crash.
+// maxSearchingTabs limits how many tabs may search for a new server at once. If a server with more tabs loses its
+// majority, they switch to their standby servers instead, as they do after a crash.
 const searchingPages = 32
 
 func isPlainResume(c *wire.Closing) bool { return c.GetWhy() == wire.Why_WHY_RESUME && c.GetBy() == "" }
 
 var errMoved = errors.New("the page is to go to another server")
 
-// sendAway writes a page's last frame. It gives no reason: a page of any version would then search, which costs more
-// than its standby.
+// writeLastFrame writes the final frame to a tab that should move to another server, and returns errMoved. The frame
+// gives no reason, because that would make any version of the web app search for a server, which costs more than
+// switching to its standby.
 func (p *relay) sendAway(f *wire.ServerFrame, beat *wire.Beat) error {
 	last := &wire.ServerFrame{Hello: f.Hello, Attached: f.Attached, Pushes: f.Pushes, Replies: f.Replies, Beat: beat}
 	return cmp.Or(p.writeFrame(last), errMoved)
@@ -133,9 +139,9 @@ func (p *relay) writeFrame(f *wire.ServerFrame) error {
 	return p.writeText(func(b []byte) []byte { return appendServerFrameJSON(b, f) })
 }
 
-// writeText writes a text frame (RFC 6455, section 5.2) past the library, whose locks and buffer add a sixth to the
-// cost of a delivery. That is safe, because each frame is one write to the connection: ours, and the library's pings
-// and pongs.
+// writeText writes a text frame (RFC 6455, section 5.2) directly to the connection. It bypasses the WebSocket library,
+// whose locks and buffer add a sixth to the cost of a delivery. This is safe because every frame, including the
+// library's pings and pongs, is a single write.
 func (p *relay) writeText(appendText func([]byte) []byte) error {
 	const (
 		finalText   = 0x81
@@ -160,8 +166,8 @@ func (p *relay) writeText(appendText func([]byte) []byte) error {
 	return err
 }
 
-// readAll waits after each frame while the page does not read. So refusals do not pile up, and a page that only writes
-// counts as silent.
+// readLoop reads frames until an error occurs. After each frame it waits for pending output to drain, so that error
+// replies can't pile up and a tab that writes without reading counts as silent.
 func (p *relay) readAll() (err error) {
 	for err == nil {
 		if err = p.read(); err == nil {
@@ -171,8 +177,8 @@ func (p *relay) readAll() (err error) {
 	return err
 }
 
-// read passes one frame on. A call that the server would end the session for is refused here: the page
-// would repeat it for ever.
+// read forwards one frame to the session. It rejects invalid calls itself, because the server would close the session
+// and the web app would retry them forever.
 func (p *relay) read() error {
 	_, r, err := p.ws.Reader(context.Background())
 	if err != nil {

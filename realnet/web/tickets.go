@@ -14,25 +14,28 @@ import (
 	"parley/realnet/wire"
 )
 
-// A cookie for a whole domain would go to every host under it, also to a removed server whose IP address has a new
-// owner. So each name has a __Host- cookie of its own, and tickets carry a device from one name to the next:
+// This file transfers a browser's session between the servers' host names.
 //
-//  1. A server that gets the device's cookie seals the device for each member, with that member's ticket key.
-//  2. The page passes each ticket to its server. Scripts cannot open it.
-//  3. That server opens it once, and sets a cookie. At its own name it seals the cookie with a key that
-//     no other server has.
+// A cookie for the whole domain would be sent to every host under it, including a removed server whose IP address has a
+// new owner. Each name therefore has its own __Host- cookie, and single-use tickets carry the device's credential from
+// one name to another:
 //
-// A server draws a new ticket key every minute, and keeps the one before. So tickets expire without a shared clock, and
-// none outlasts a restart.
+//  1. A server that receives the cookie encrypts the credential for each member, with that member's ticket key.
+//  2. The web app passes each ticket to its server. Scripts can't decrypt tickets.
+//  3. That server redeems the ticket once and sets a cookie. Under its own name, it encrypts the cookie with a
+//     key that no other server has.
+//
+// Each server generates a new ticket key every minute and keeps the previous one. Tickets therefore expire without a
+// shared clock, and none survives a restart.
 const (
 	ticketKeyLife = time.Minute
-	maxTickets    = 8 << 10 // bytes of a request
+	maxTickets    = 8 << 10 // bytes
 )
 
-// ticketKeys are the keys that open tickets for this server.
+// ticketKeys holds the current and previous keys that decrypt tickets for this server.
 type ticketKeys struct {
 	mu   sync.Mutex
-	keys [2]ticketKey // the newer one first
+	keys [2]ticketKey // newest first
 }
 
 type ticketKey struct {
@@ -40,17 +43,18 @@ type ticketKey struct {
 	used map[string]bool
 }
 
-// rotate draws a new key, and ends the tickets of the last but one.
+// rotate generates and returns a new key. It discards the older of the two existing keys, which expires its tickets.
 func (t *ticketKeys) rotate() []byte {
 	key := make([]byte, 32)
-	rand.Read(key) // never fails
+	rand.Read(key) // rand.Read never fails
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.keys = [2]ticketKey{{key, map[string]bool{}}, t.keys[0]}
 	return key
 }
 
-// redeem opens a ticket; nil: it is for another server, has expired, or was used.
+// redeem decrypts a ticket and marks it as used. It returns nil if the ticket is for another server, has expired or was
+// already used.
 func (t *ticketKeys) redeem(ticket []byte) *device {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -63,7 +67,7 @@ func (t *ticketKeys) redeem(ticket []byte) *device {
 	return nil
 }
 
-// seal encrypts a device; nil: there is no key.
+// seal encrypts a device's credential. It returns nil if there is no key.
 func seal(key []byte, d *device) []byte {
 	if aead := httpbase.Sealer(key); aead != nil {
 		return aead.Seal(nil, nil, d[:], nil)
@@ -71,7 +75,7 @@ func seal(key []byte, d *device) []byte {
 	return nil
 }
 
-// unseal gives nil unless sealed was made with the key.
+// unseal decrypts a credential. It returns nil unless sealed was encrypted with key.
 func unseal(key, sealed []byte) *device {
 	if aead := httpbase.Sealer(key); aead != nil {
 		if b, err := aead.Open(nil, nil, sealed, nil); err == nil && len(b) == len(device{}) {
@@ -81,7 +85,8 @@ func unseal(key, sealed []byte) *device {
 	return nil
 }
 
-// tellPeers tells the other servers this one's addresses, and a new ticket key if it has a name that needs tickets.
+// announceToPeers publishes this server's web addresses to the other servers. If the site has a shared name, it also
+// rotates and publishes the ticket key.
 func (h *handler) tellPeers() {
 	note := &wire.PageNote{Address: h.address, Shared: h.shared()}
 	if note.Shared != "" {
@@ -97,11 +102,12 @@ func (h *handler) rotateTicketKeys(ctx context.Context) {
 }
 
 type ticket struct {
-	Address string `json:"address"` // empty: the server is reached only under the shared name
+	Address string `json:"address"` // empty if the server is reachable only under the shared name
 	Ticket  []byte `json:"ticket"`
 }
 
-// issueTickets seals the request's device for each server. The page names the device that it means, as for a socket.
+// issueTickets serves one ticket per server for the request's device. As for a WebSocket, the request must name that
+// device in its query.
 func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
 	d, who := h.identify(r)
 	if who.GetCode() != "" {
@@ -121,8 +127,8 @@ func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, object{"tickets": tickets})
 }
 
-// redeemTicket sets the cookie. It takes a list, because the page cannot know which server it reaches
-// under the shared name.
+// redeemTicket sets the session cookie from the first valid ticket. It accepts a list, because the web app can't know
+// which server it reaches under the shared name.
 func (h *handler) redeemTicket(w http.ResponseWriter, r *http.Request) {
 	var asked struct{ Tickets []ticket }
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxTickets)).Decode(&asked); err != nil {

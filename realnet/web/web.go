@@ -35,35 +35,40 @@ import (
 	"parley/realnet/web/internal/webapi"
 )
 
-// Config says where and how the page is served. The zero value serves plain HTTP on a free port on loopback.
+// Config specifies where and how the web app is served. The zero value serves plain HTTP on a free loopback port.
 type Config struct {
-	Listen    string   // host:port
-	Cert, Key string   // PEM or DER files, read again when they change; Key may be empty if Cert has the key
-	Proxies   []string // addresses or networks whose X-Forwarded-For and X-Forwarded-Proto are believed
-	URL       string   // under which people open the page; empty: from the certificate, or the address
+	Listen string // host:port
+	// Cert and Key are PEM or DER files, which are reloaded when they change. Key may be empty if Cert contains the
+	// key.
+	Cert, Key string
+	// Proxies lists the addresses or networks whose X-Forwarded-For and X-Forwarded-Proto headers are trusted.
+	Proxies []string
+	// URL is the address at which users open the web app. If empty, it is derived from the certificate or from Listen.
+	URL string
 
-	// Cluster describes the given servers for administrators, as parleyd status --json does. nil: there
-	// is no such view.
+	// Cluster returns the status of the given servers for administrators, in the format of parleyd status --json. If it
+	// is nil, the web app has no cluster view.
 	Cluster func(context.Context, realnet.ClusterKeys) any
 
-	// Name is this server's own name under that of URL, such as n1.chat.example.com. It may have a port; the default is
-	// that of URL. Pages turn to these names when their server fails. Empty: they do not turn to this server.
+	// Name is this server's own host name under the host of URL, such as n1.chat.example.com. It may include a port,
+	// which defaults to that of URL. Browser tabs fail over to these names. If it is empty, they don't fail over to
+	// this server.
 	Name string
 
-	// DomainListen is the host:port at which the cluster's domain is served, while it has one. Empty:
-	// port 443 of all addresses.
+	// DomainListen is the host:port on which the cluster's domain is served, if it has one. The default is port 443 on
+	// all addresses.
 	DomainListen string
 }
 
-// Site is a checked Config.
+// Site is a validated Config that is ready to serve the web app.
 type Site struct {
 	cfg     Config
 	proxies []netip.Prefix
-	cert    *certificate // nil: plain HTTP
+	cert    *certificate // nil for plain HTTP
 	ownName string       // Config.Name as an origin
 }
 
-// New checks a configuration. Its errors name the flags of parleyd serve.
+// New validates cfg and returns a Site. Its errors refer to the flags of parleyd serve.
 func New(cfg Config) (*Site, error) {
 	s := &Site{cfg: cfg}
 	for _, text := range cfg.Proxies {
@@ -166,7 +171,8 @@ const (
 	maxHeaders = 32 << 10
 )
 
-// Serve is for realnet.ServerConfig.Web. It returns when ctx has ended and all its requests have.
+// Serve serves the web app, and is meant to be used as realnet.ServerConfig.Web. It returns once ctx has ended and all
+// requests have finished.
 func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -194,7 +200,7 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	h.serve(ctx, l)
 }
 
-// serve returns when ctx has ended and all requests have.
+// serve handles requests on l. It returns once ctx has ended and all requests have finished.
 func (h *handler) serve(ctx context.Context, l net.Listener) {
 	serveHTTP(ctx, h.gateway, l, h)
 	h.serving.close()
@@ -204,7 +210,8 @@ func serveHTTP(ctx context.Context, g *realnet.Gateway, l net.Listener, h http.H
 	server := &http.Server{
 		Handler: h, ReadTimeout: httpbase.RequestWithin, WriteTimeout: httpbase.AnswerWithin,
 		IdleTimeout: idleWithin, MaxHeaderBytes: maxHeaders,
-		ErrorLog:    slog.NewLogLogger(g.Logger().Handler(), slog.LevelDebug), // anybody can cause these
+		// Log at debug level, because any client can trigger these errors.
+		ErrorLog:    slog.NewLogLogger(g.Logger().Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return ctx }, ConnContext: httpbase.WithConn,
 	}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
@@ -214,24 +221,24 @@ func serveHTTP(ctx context.Context, g *realnet.Gateway, l net.Listener, h http.H
 	<-ctx.Done()
 }
 
-// handler answers requests during one life of a server.
+// handler serves the HTTP requests of one site during one run of a server.
 type handler struct {
 	*Site
 	gateway *realnet.Gateway
 	routes  http.ServeMux
 	serving openRequests
-	sockets atomic.Int64 // that are open
-	listens atomic.Bool  // its port is open
+	sockets atomic.Int64 // number of open WebSockets
+	listens atomic.Bool  // whether the site's port is open
 
-	page      string // the URL that people open
-	address   string // at which browsers reach this server alone; empty: there is none
-	cookieKey []byte // seals the cookie of Site.ownName
+	page      string // the URL that users open
+	address   string // the origin that reaches only this server; empty if there is none
+	cookieKey []byte // encrypts the cookie for Site.ownName
 	tickets   ticketKeys
 	bots      *webapi.API
 
-	// Each has room for one, so that this work takes one processor at most, and the memory of one request.
-	matching chan struct{} // for the matches of a search
-	drawing  chan struct{} // for QR codes
+	// These semaphores have a capacity of one, which limits each kind of work to one CPU and one request's memory.
+	matching chan struct{} // for highlighting search matches
+	drawing  chan struct{} // for rendering QR codes
 
 	previewer *media.Previewer // shared by all handlers of a server
 
@@ -301,10 +308,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.noteName(r)
 	h.setSecurityHeaders(w.Header(), r)
 	switch err := h.checkTransport(r); {
-	case r.URL.Path == readyPath: // it tells nothing secret, and health checks send no X-Forwarded-Proto
+	case r.URL.Path == readyPath:
+		// Allow the readiness check over plain HTTP. It reveals no secrets, and health checks send no
+		// X-Forwarded-Proto.
 		h.routes.ServeHTTP(w, r)
 	case err == nil && strings.HasPrefix(r.URL.Path, webapi.HooksPath):
-		// Under every name, because few senders follow a redirect.
+		// Serve webhooks under every name, because few senders follow redirects.
 		h.routes.ServeHTTP(w, r)
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusForbidden)
@@ -312,7 +321,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.bots.ServeMethod(w, r)
 	case webapi.UploadsWithTicket(r):
 		h.bots.ServeUpload(w, r)
-	case h.atOwnName(r) && !isAPI(r): // a page here would have an outbox of its own
+	case h.atOwnName(r) && !isAPI(r):
+		// Redirect to the shared name, because a tab on this origin would have a separate outbox.
 		http.Redirect(w, r, h.cfg.URL+r.URL.EscapedPath(), http.StatusTemporaryRedirect)
 	default:
 		h.routes.ServeHTTP(w, r)
@@ -323,7 +333,7 @@ const readyPath = "/readyz"
 
 func isAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/api/") }
 
-// cluster shows administrators how the servers are.
+// serveClusterStatus serves the status of all servers to administrators.
 func (h *handler) cluster(w http.ResponseWriter, r *http.Request) {
 	_, who := h.identify(r)
 	switch {
@@ -338,7 +348,7 @@ func (h *handler) cluster(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// writeLine names the type, because net/http would otherwise guess it from the text.
+// writeLine writes a line of plain text. It sets the content type, which net/http would otherwise guess from the text.
 func writeLine(w http.ResponseWriter, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	fmt.Fprintln(w, text)
@@ -347,5 +357,5 @@ func writeLine(w http.ResponseWriter, text string) {
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // or the browser has gone
+	_ = json.NewEncoder(w).Encode(v) // fails only if the browser has disconnected
 }
