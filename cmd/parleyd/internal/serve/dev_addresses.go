@@ -86,7 +86,7 @@ type devPage struct {
 
 func (p devPage) close() { _ = p.proxy.Close() }
 
-// startWebProxy starts the proxy. A failure to listen is returned as an error only if --web specified the address.
+// servePage starts the proxy. A failure to listen is returned as an error only if --web specified the address.
 func (a *devAddresses) servePage(members []realnet.Member) (devPage, error) {
 	servers := addressesOf(members)
 	page := devPage{proxy: newDevProxy(servers)}

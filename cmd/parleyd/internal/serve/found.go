@@ -77,7 +77,7 @@ commands that require a stopped server, such as parleyd recover.`,
 	return cmd
 }
 
-// shareFlags adds the flags of parleyd serve to another command's flag set, unless it already has them. Only those in
+// lendFlags adds the flags of parleyd serve to another command's flag set, unless it already has them. Only those in
 // shown appear in the help.
 func (f *serveFlags) lendFlags(to *pflag.FlagSet, shown ...string) {
 	f.flags.VisitAll(func(flag *pflag.Flag) {

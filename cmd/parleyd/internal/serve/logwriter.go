@@ -91,7 +91,7 @@ func (l *logWriter) close() {
 	}
 }
 
-// withNonBlockingOutput runs a server command with its output passed through logWriters, so that a stalled reader can't
+// unhurried runs a server command with its output passed through logWriters, so that a stalled reader can't
 // block it.
 func unhurried(io cli.Stdio, missing func(lines int) []byte, run func(cli.Stdio) error) error {
 	out := newLogWriter(io.Out, missing)

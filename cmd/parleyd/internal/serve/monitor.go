@@ -105,7 +105,7 @@ func (m *monitoring) clusterVerdict() *monitor.Verdict {
 	return metrics
 }
 
-// runInBackground runs work in a goroutine until stop is called, even if ctx is cancelled. stop waits for work to
+// background runs work in a goroutine until stop is called, even if ctx is cancelled. stop waits for work to
 // return, but only for a limited time, in case a disk hangs.
 func background(ctx context.Context, work func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))

@@ -125,7 +125,7 @@ func (p *policyFlags) birth(name string, members []realnet.Member) (realnet.Birt
 	return b, nil
 }
 
-// printTeamSettings prints the settings that resulted from --team, for the cluster of the server in dir.
+// tellTeam prints the settings that resulted from --team, for the cluster of the server in dir.
 func (p *policyFlags) tellTeam(w io.Writer, dir string) {
 	home, err := realnet.LoadHome(dir)
 	if err != nil || !p.team {
