@@ -31,8 +31,8 @@ type probing struct {
 	lost        []uint64 // IDs of the servers that the last heartbeat reported as lost
 }
 
-// probeID is the call ID of a probe. It can't collide with the ID of a link's call, because links count their calls
-// from 1.
+// probeID is the call ID of a probe. It can't collide with the ID of a link's call, which is a call number of at
+// least 1 shifted left by laneBits.
 const probeID = 1
 
 var errSilent = errors.New("it is silent or behind, and another server answers")
@@ -195,7 +195,7 @@ func (c *Client) currentServer(l *clientLink, now time.Duration) string {
 	return current[int(c.cfg.Device[1])%len(current)]
 }
 
-// otherServers returns all servers, including spares, except that of l. It omits servers whose connection has just
+// othersThan returns all servers, including spares, except that of l. It omits servers whose connection has just
 // failed, because thousands of clients would otherwise dial a dead server on every tick.
 func (c *Client) othersThan(l *clientLink, now time.Duration) []place {
 	others := slices.Delete(slices.Clone(c.servers), l.server, l.server+1)
