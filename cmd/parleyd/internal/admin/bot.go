@@ -68,16 +68,16 @@ require feature level 7 (see parleyd upgrade).`,
 
 func (f *botFlags) create(ctx context.Context, name string) error {
 	token, hash := trust.NewToken()
-	return f.change(ctx, chat.CreateBot{Name: name, Hash: hash}, name, token, "")
+	return f.submit(ctx, chat.CreateBot{Name: name, Hash: hash}, name, token, "")
 }
 
 func (f *botFlags) token(ctx context.Context, name string) error {
 	token, hash := trust.NewToken()
-	return f.change(ctx, chat.SetBotToken{Name: name, Hash: hash}, name, token, "")
+	return f.submit(ctx, chat.SetBotToken{Name: name, Hash: hash}, name, token, "")
 }
 
 func (f *botFlags) revoke(ctx context.Context, name string) error {
-	return f.change(ctx, chat.SetBotToken{Name: name}, name, "", name+" has no token, and is logged out everywhere")
+	return f.submit(ctx, chat.SetBotToken{Name: name}, name, "", name+" has no token, and is logged out everywhere")
 }
 
 func (f *botFlags) set(cmd *cobra.Command, args []string) error {
@@ -88,7 +88,7 @@ func (f *botFlags) set(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return cli.Usage("%w", err)
 	}
-	err = f.change(cmd.Context(), set, set.Name, "", overview.BotSettingIs(set))
+	err = f.submit(cmd.Context(), set, set.Name, "", overview.BotSettingIs(set))
 	if legacy, isLegacy := strings.CutPrefix(args[1], "legacy-"); err != nil && isLegacy && set.Value == 0 {
 		if level := status.AskOwn(cmd.Context(), f.data).GetLevel(); level != 0 && level < uint32(chat.Everyday) {
 			return cli.Fail(cli.ExitNo, err,
@@ -99,11 +99,11 @@ func (f *botFlags) set(cmd *cobra.Command, args []string) error {
 }
 
 // submit sends cmd to the cluster. It then prints the bot's new token, or the message done if there is no token.
-func (f *botFlags) change(ctx context.Context, cmd chat.Command, name, token, done string) error {
+func (f *botFlags) submit(ctx context.Context, cmd chat.Command, name, token, done string) error {
 	did, err := cli.OperateFor(ctx, f.data, cmd)
 	switch {
 	case err != nil:
-		return explainBotRefusal(err, did.Code, name)
+		return explainBotError(err, did.Code, name)
 	case f.json:
 		return json.NewEncoder(f.io.Out).Encode(struct {
 			V     int      `json:"v"`
@@ -120,7 +120,7 @@ func (f *botFlags) change(ctx context.Context, cmd chat.Command, name, token, do
 	return err
 }
 
-func explainBotRefusal(err error, code chat.Code, name string) error {
+func explainBotError(err error, code chat.Code, name string) error {
 	switch code {
 	case chat.BadName:
 		return cli.Usage(

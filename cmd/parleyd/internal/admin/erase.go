@@ -59,15 +59,15 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 		return err
 	}
 	isName := func(typed string) bool {
-		return strings.EqualFold(roomArgument(typed), p.Name) ||
-			strings.EqualFold(roomArgument(typed), fmt.Sprintf("%s:%d", p.Name, p.Room))
+		return strings.EqualFold(normalizeRoomArg(typed), p.Name) ||
+			strings.EqualFold(normalizeRoomArg(typed), fmt.Sprintf("%s:%d", p.Name, p.Room))
 	}
 	if err := confirmName(
 		ctx, io, overview.RoomWarning(p), strings.TrimPrefix(p.Name, "#"), f.confirmed, isName,
 	); err != nil {
 		return err
 	}
-	did, err := erase(ctx, f.data, f.record, chat.DeleteRoom{Room: p.Room, Name: p.Name})
+	did, err := submitErasure(ctx, f.data, f.record, chat.DeleteRoom{Room: p.Room, Name: p.Name})
 	if did.Code == chat.NotConfirmed {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s was renamed meanwhile: nothing was changed", p.Name),
 			listRoomsRemedy)
@@ -76,7 +76,7 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 	}
 	// Users may have posted since the preview, but a retried command reports zero messages, so take the larger count.
 	p.Messages = max(p.Messages, did.Discarded)
-	tellPurge(io, f.data)
+	printPurgeNote(io, f.data)
 	if f.json {
 		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "room": p.Name, "id": p.Room,
 			"erased": overview.PreviewOf(p)})
@@ -87,7 +87,7 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 
 // erase implements parleyd user delete --erase.
 func (f *userFlags) erase(ctx context.Context, name string) error {
-	p, err := preview(ctx, f.data,
+	p, err := previewErasure(ctx, f.data,
 		replica.PreviewErasure{Kind: replica.PreviewAccount, Name: strings.ToValidUTF8(name, "?"), Deleted: f.deleted})
 	if cli.RefusalOf(err) == chat.NoSuchUser {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("no %saccount has had the name %.40q, or it is erased already",
@@ -100,11 +100,11 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	if !p.Deleted {
 		// The error is ignored, because the lookup only adds a note.
 		if account, _ := f.find(ctx, p.Name); account.Recreated != 0 {
-			f.tellNamesake(p.Name, account.Recreated)
+			f.warnOfReusedName(p.Name, account.Recreated)
 		}
 	}
 	if !f.deleted {
-		f.tell(f.consequences(ctx, p.Name, departure.Erasure))
+		f.printNotes(f.consequenceNotes(ctx, p.Name, departure.Erasure))
 	}
 	confirmation := p.Name
 	// Require the ID too, because a script that ran twice would otherwise erase an earlier account with the same name.
@@ -115,11 +115,11 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 	if err := confirmName(ctx, f.io, overview.AccountWarning(p), confirmation, f.confirmed, isName); err != nil {
 		return err
 	}
-	if _, err := erase(ctx, f.data, f.record, chat.EraseUser{Name: p.Name, UID: p.UID}); err != nil {
+	if _, err := submitErasure(ctx, f.data, f.record, chat.EraseUser{Name: p.Name, UID: p.UID}); err != nil {
 		return err
 	}
-	tellPurge(f.io, f.data)
-	return f.report(nil, p.Name, "is deleted, and what it wrote is erased")
+	printPurgeNote(f.io, f.data)
+	return f.printState(nil, p.Name, "is deleted, and what it wrote is erased")
 }
 
 // confirmName prints warning and requires the operator to repeat the name, either at a prompt or with --confirm
@@ -144,7 +144,7 @@ func confirmName(ctx context.Context, io cli.Stdio, warning, name, given string,
 	return err
 }
 
-func preview(ctx context.Context, data string, q replica.PreviewErasure) (p chat.Preview, err error) {
+func previewErasure(ctx context.Context, data string, q replica.PreviewErasure) (p chat.Preview, err error) {
 	err = cli.AskServer(ctx, data, func(ctx context.Context) error {
 		answer, err := realnet.PreviewErasure(ctx, data, q)
 		if err == nil {
@@ -160,8 +160,8 @@ const listRoomsRemedy = "parleyd room list shows all rooms"
 // previewRoom is previewErasure for a room name that the operator typed. If the argument includes an ID, the cluster
 // ignores the name, so this function checks that both match to catch a mistyped ID.
 func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (chat.Preview, error) {
-	q.Name = roomArgument(q.Name)
-	p, err := preview(ctx, data, q)
+	q.Name = normalizeRoomArg(q.Name)
+	p, err := previewErasure(ctx, data, q)
 	named := chat.ParseWhere(q.Name)
 	if wrongID := err == nil && named.ID != 0 && !strings.EqualFold(named.Name, p.Name); !wrongID &&
 		cli.RefusalOf(err) != chat.NoSuchRoom {
@@ -178,12 +178,12 @@ func previewRoom(ctx context.Context, data string, q replica.PreviewErasure) (ch
 
 // normalizeRoomArg converts a room argument to the cluster's spelling. The # is optional, because it starts a comment
 // in a shell.
-func roomArgument(typed string) string {
+func normalizeRoomArg(typed string) string {
 	return wire.NormalRoomName("#" + strings.TrimPrefix(strings.ToValidUTF8(typed, "?"), "#"))
 }
 
 // submitErasure records and submits an erasing command that the operator has confirmed.
-func erase(ctx context.Context, data, record string, cmd chat.Command) (chat.Result, error) {
+func submitErasure(ctx context.Context, data, record string, cmd chat.Command) (chat.Result, error) {
 	if err := recordCall(ctx, record, data, transcribe.Command(cmd)); err != nil {
 		return chat.Result{}, err
 	}
@@ -194,7 +194,7 @@ func erase(ctx context.Context, data, record string, cmd chat.Command) (chat.Res
 	return did, err
 }
 
-func tellPurge(io cli.Stdio, data string) {
+func printPurgeNote(io cli.Stdio, data string) {
 	fmt.Fprintf(io.Err,
 		"the servers remove the bytes within ten minutes; backups keep them until they are pruned. To see how far that is: %s\n",
 		cli.DirOf(data).Command("parleyd status"))

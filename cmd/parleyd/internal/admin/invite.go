@@ -20,13 +20,13 @@ import (
 type inviteFlags struct {
 	data, record, email  string
 	uses                 int
-	life                 realnet.Lifetime
+	lifetime             realnet.Lifetime
 	admin, guest, noCode bool
 }
 
 // InviteCommand returns the parleyd invite command.
 func InviteCommand(io cli.Stdio) *cobra.Command {
-	f := inviteFlags{life: realnet.Lifetime(7 * 24 * time.Hour)}
+	f := inviteFlags{lifetime: realnet.Lifetime(7 * 24 * time.Hour)}
 	cmd := &cobra.Command{
 		Use:   "invite --data DIR",
 		Short: "Create an invite for a new user",
@@ -40,7 +40,7 @@ The server in DIR must be running. Administrators can do the same with parley in
 		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("email") && f.data != "" {
-				return f.send(cmd.Context(), io)
+				return f.sendEmail(cmd.Context(), io)
 			}
 			return f.run(cmd.Context(), io)
 		},
@@ -48,7 +48,7 @@ The server in DIR must be running. Administrators can do the same with parley in
 	fl := cmd.Flags()
 	cli.DataFlag(fl, &f.data, cli.AnyServer)
 	fl.IntVar(&f.uses, "uses", 1, "allow `N` people to sign up with this invite")
-	fl.Var(&f.life, "expires", "how long the invite is valid, such as 12h or 30d")
+	fl.Var(&f.lifetime, "expires", "how long the invite is valid, such as 12h or 30d")
 	fl.BoolVar(&f.admin, "admin", false, "make anyone who uses the invite an administrator")
 	fl.BoolVar(&f.guest, "guest", false, "invite a guest, who sees only the rooms that members add them to")
 	fl.BoolVar(&f.noCode, "no-code", false, "include only addresses and keys, for people who already have an account")
@@ -82,7 +82,7 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 			"parleyd: not all servers have a key yet. People who join with this cannot use those of an older version")
 	}
 	if !f.noCode {
-		code, create := realnet.NewInvite(f.uses, time.Duration(f.life), f.admin)
+		code, create := realnet.NewInvite(f.uses, time.Duration(f.lifetime), f.admin)
 		create.Guest = f.guest
 		if err := recordCall(ctx, f.record, f.data, transcribe.Command(create)); err != nil {
 			return err
@@ -97,7 +97,7 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 }
 
 // sendEmail sends a single-use invite to the address given with --email.
-func (f *inviteFlags) send(ctx context.Context, io cli.Stdio) error {
+func (f *inviteFlags) sendEmail(ctx context.Context, io cli.Stdio) error {
 	address, err := parseEmail("--email", f.email)
 	switch {
 	case err != nil:
@@ -110,7 +110,7 @@ func (f *inviteFlags) send(ctx context.Context, io cli.Stdio) error {
 	if err := cli.RequireMail(ctx, f.data); err != nil {
 		return err
 	}
-	invite := chat.MailInvite{Address: address, LifeNs: int64(f.life), Admin: f.admin, Guest: f.guest}
+	invite := chat.MailInvite{Address: address, LifeNs: int64(f.lifetime), Admin: f.admin, Guest: f.guest}
 	if err := cli.Operate(ctx, f.data, invite); err != nil {
 		return err
 	}

@@ -77,7 +77,7 @@ func (f *mailSetFlags) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	next, err := f.change(ctx, old)
+	next, err := f.applyFlags(ctx, old)
 	if err != nil {
 		return err
 	}
@@ -148,7 +148,7 @@ func (f *mailSetFlags) parseValues() (err error) {
 }
 
 // applyFlags returns the old configuration updated with the flags that were passed.
-func (f *mailSetFlags) change(ctx context.Context, old chat.MailRelay) (chat.MailRelay, error) {
+func (f *mailSetFlags) applyFlags(ctx context.Context, old chat.MailRelay) (chat.MailRelay, error) {
 	next := old
 	o := mailconfig.OptionsOf(old)
 	setIfGiven(f.flags, "relay", &next.Server, f.relay.Server)
@@ -171,7 +171,7 @@ func (f *mailSetFlags) change(ctx context.Context, old chat.MailRelay) (chat.Mai
 		if err != nil {
 			return next, cli.ExplainDataError(f.data, err)
 		}
-		if next.PublicURL, err = findPage(ctx, f.data, home); err != nil {
+		if next.PublicURL, err = findWebURL(ctx, f.data, home); err != nil {
 			return next, cli.Fail(cli.ExitConfig, errors.New("emails link to the web app, but no server reports its URL"),
 				"set up HTTPS with parleyd domain set NAME, or add --url https://NAME")
 		}

@@ -80,11 +80,11 @@ func LeadCommand(io cli.Stdio) *cobra.Command {
 }
 
 // fileCopyTimeout is how long a removal waits for attachments to be replicated without seeing any progress.
-const filesWithin = 30 * time.Second
+const fileCopyTimeout = 30 * time.Second
 
 // waitingForFilesPattern matches the leader's reasons for rejecting a membership change until attachments have been
 // replicated.
-var waitsForFiles = regexp.MustCompile(`must have all files first|folder of files`)
+var waitingForFilesPattern = regexp.MustCompile(`must have all files first|folder of files`)
 
 // removeMembers removes servers from the cluster. If the removal has to wait for attachments, it retries for as long as
 // replication makes progress.
@@ -95,13 +95,13 @@ func removeMembers(ctx context.Context, io cli.Stdio, data string, names []strin
 		left, err := changeMembers(ctx, data, replica.Remove, names)
 		refused, is := errors.AsType[*realnet.ChangeRefused](err)
 		switch {
-		case !is || !waitsForFiles.MatchString(refused.Why):
+		case !is || !waitingForFilesPattern.MatchString(refused.Why):
 			return left, err
 		case refused.Why != why:
 			why = refused.Why
 			changed = time.Now()
 			fmt.Fprintln(io.Err, "waiting:", cli.DirOf(data).Complete(why))
-		case time.Since(changed) > filesWithin:
+		case time.Since(changed) > fileCopyTimeout:
 			return nil, cli.Fail(cli.ExitNo, errors.New("nothing was changed: "+cli.DirOf(data).Complete(why)),
 				status.ChangeWaitsRemedy+". Then give this command again")
 		}
@@ -122,7 +122,7 @@ func changeMembers(
 	if len(names) == 0 {
 		return nil, cli.Usage("name a server, such as n2: parleyd members shows them")
 	}
-	err = askToChange(ctx, data, func(ctx context.Context) (err error) {
+	err = requestMemberChange(ctx, data, func(ctx context.Context) (err error) {
 		members, err = realnet.ChangeMembers(ctx, data, change)
 		return err
 	})
@@ -131,7 +131,7 @@ func changeMembers(
 
 // requestMemberChange is cli.AskServer with hints for a membership change, which operators often attempt while servers
 // are down.
-func askToChange(ctx context.Context, data string, call func(context.Context) error) error {
+func requestMemberChange(ctx context.Context, data string, call func(context.Context) error) error {
 	if data == "" {
 		return cli.ErrNoData
 	}
@@ -181,7 +181,7 @@ changes, it is locked out immediately, so upgrade it first.`,
 					return cli.Usage("--instead-of: %v", err)
 				}
 			}
-			return askToChange(cmd.Context(), data, func(ctx context.Context) error {
+			return requestMemberChange(cmd.Context(), data, func(ctx context.Context) error {
 				token, err := realnet.InviteServer(ctx, data, old)
 				if err == nil {
 					defer remindOfSecret(ctx, io.Err, data)

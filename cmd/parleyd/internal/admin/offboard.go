@@ -18,31 +18,31 @@ import (
 )
 
 func (f *userFlags) offboard(ctx context.Context, args []string) error {
-	before, err := f.belongings(ctx, args[0])
+	before, err := f.readBelongings(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	cmd, err := f.leaving.Command(before)
+	cmd, err := f.offboardOptions.Command(before)
 	if err != nil {
 		return cli.Usage("%v", err)
 	}
 	if err := f.checkHandover(ctx, cmd); err != nil {
 		return err
 	}
-	ofBots := departure.FindBotHooks(ctx, before, f.tryBelongings)
-	notes := ofBots.Notes(cmd.Name, f.command)
-	back := f.waysBack(ctx, before)
+	ofBots := departure.FindBotHooks(ctx, before, f.tryReadBelongings)
+	notes := ofBots.Notes(cmd.Name, f.commandHint)
+	back := f.remainingAccess(ctx, before)
 	listed := departure.Describe(before, cmd, ofBots, back)
-	backNotes := back.Notes(cmd.Name, f.leaving.EndInvites, f.command)
-	if f.leaving.DryRun {
-		defer f.tell(backNotes)
-		return f.printDeparture(listed, listed.Held, strings.Join(append(f.dryPlan(before, cmd), notes...), "\n"))
+	backNotes := back.Notes(cmd.Name, f.offboardOptions.EndInvites, f.commandHint)
+	if f.offboardOptions.DryRun {
+		defer f.printNotes(backNotes)
+		return f.printDeparture(listed, listed.Held, strings.Join(append(f.dryRunPlan(before, cmd), notes...), "\n"))
 	}
 	fmt.Fprintln(f.io.Err, strings.Join(slices.Concat(departure.Plan(before, cmd), notes, backNotes), "\n"))
 	for _, note := range departure.HoldNotes(before, cmd) {
 		fmt.Fprintln(cli.Remarks(f.io), note)
 	}
-	if f.leaving.EndInvites && back.Unknown {
+	if f.offboardOptions.EndInvites && back.Unknown {
 		return cli.Fail(cli.ExitNo, errors.New("the open invites could not be listed: nothing was changed"),
 			"try again")
 	}
@@ -50,7 +50,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 		return cli.Fail(cli.ExitUsage, fmt.Errorf("%s has webhooks: nothing was changed", cmd.Name),
 			"add --to NAME to hand them over, or --end-hooks")
 	}
-	if err := confirmYes(ctx, f.io, f.leaving.Yes, "offboarding", "Offboarding"); err != nil {
+	if err := confirmYes(ctx, f.io, f.offboardOptions.Yes, "offboarding", "Offboarding"); err != nil {
 		return err
 	}
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
@@ -63,28 +63,28 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 		return err
 	}
 	// The error is ignored, because the offboarding has already succeeded.
-	after, _ := f.belongings(ctx, cmd.Name)
+	after, _ := f.readBelongings(ctx, cmd.Name)
 	err = f.printDeparture(listed, did.Discarded, cmd.Name+" is offboarded")
-	f.tell(append(departure.ToDo(before, after, cmd, f.command), notes...))
-	f.tell(f.warningRoomNotes(ctx, before))
+	f.printNotes(append(departure.ToDo(before, after, cmd, f.commandHint), notes...))
+	f.printNotes(f.warningRoomNotes(ctx, before))
 	if did.Discarded > 0 {
 		fmt.Fprintln(cli.Remarks(f.io), "parleyd:", departure.HeldNote(did.Discarded))
 	}
-	if f.leaving.EndInvites {
-		return cmp.Or(f.endInvites(ctx, back.Invites), err)
+	if f.offboardOptions.EndInvites {
+		return cmp.Or(f.revokeInvites(ctx, back.Invites), err)
 	}
 	return err
 }
 
 // dryRunPlan returns the lines that --dry-run prints. Piped output keeps a stable format for scripts.
-func (f *userFlags) dryPlan(b *chat.Belongings, cmd chat.Offboard) []string {
+func (f *userFlags) dryRunPlan(b *chat.Belongings, cmd chat.Offboard) []string {
 	if cli.OnScreen(f.io) {
 		return append(departure.Plan(b, cmd), departure.HoldNotes(b, cmd)...)
 	}
 	return departure.PlanForPipe(b, cmd)
 }
 
-func (f *userFlags) waysBack(ctx context.Context, b *chat.Belongings) departure.WaysBack {
+func (f *userFlags) remainingAccess(ctx context.Context, b *chat.Belongings) departure.WaysBack {
 	ctx, stop := context.WithTimeout(ctx, departure.AskWithin)
 	defer stop()
 	open, err := readInvites(ctx, f.data)
@@ -95,10 +95,10 @@ func (f *userFlags) waysBack(ctx context.Context, b *chat.Belongings) departure.
 	return departure.FindWaysBack(b, open, settings)
 }
 
-func (f *userFlags) endInvites(ctx context.Context, list []chat.OpenInvite) error {
+func (f *userFlags) revokeInvites(ctx context.Context, list []chat.OpenInvite) error {
 	for _, v := range list {
 		if err := cli.Operate(ctx, f.data, chat.RevokeInvite{Hash: v.Hash}); err != nil {
-			f.tell([]string{"some invites may still be open: repeat the command"})
+			f.printNotes([]string{"some invites may still be open: repeat the command"})
 			return err
 		}
 	}
@@ -116,7 +116,7 @@ func (f *userFlags) warningRoomNotes(ctx context.Context, b *chat.Belongings) []
 
 func (f *userFlags) printDeparture(listed departure.Listed, held uint64, text string) error {
 	if f.json {
-		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.leaving.DryRun,
+		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "offboarded": !f.offboardOptions.DryRun,
 			"held": held, "belongings": listed})
 	}
 	_, err := fmt.Fprintln(f.io.Out, text)
@@ -137,7 +137,7 @@ func (f *userFlags) checkHandover(ctx context.Context, cmd chat.Offboard) error 
 	case !isActiveMember || to.UID == cmd.UID:
 		return badHandover(cmd.To)
 	case to.Recreated != 0:
-		f.tellNamesake(to.Name, to.Recreated)
+		f.warnOfReusedName(to.Name, to.Recreated)
 	}
 	return nil
 }
@@ -148,49 +148,49 @@ func badHandover(name string) error {
 		"parleyd user list shows the accounts")
 }
 
-func (f *userFlags) belongings(ctx context.Context, name string) (*chat.Belongings, error) {
+func (f *userFlags) readBelongings(ctx context.Context, name string) (*chat.Belongings, error) {
 	b, err := realnet.ReadHandover(ctx, f.data, strings.ToValidUTF8(name, "?"),
-		strings.ToValidUTF8(f.leaving.To(), "?"))
+		strings.ToValidUTF8(f.offboardOptions.To(), "?"))
 	return b, cli.ExplainCallError(ctx, f.data, err)
 }
 
 // consequenceNotes describes the side effects of a change, and must be called before the change is made. It returns nil
 // if the query fails, as it does on an older server, because the change must not depend on it.
-func (f *userFlags) consequences(ctx context.Context, name string, change departure.Change) []string {
-	b := f.tryBelongings(ctx, name)
+func (f *userFlags) consequenceNotes(ctx context.Context, name string, change departure.Change) []string {
+	b := f.tryReadBelongings(ctx, name)
 	if b == nil {
 		return nil
 	}
-	notes := departure.Consequences(b, change, f.command)
+	notes := departure.Consequences(b, change, f.commandHint)
 	if change == departure.Demotion {
 		return append(notes, f.warningRoomNotes(ctx, b)...)
 	}
-	return append(notes, f.waysBack(ctx, b).Notes(b.Name, false, f.command)...)
+	return append(notes, f.remainingAccess(ctx, b).Notes(b.Name, false, f.commandHint)...)
 }
 
 // tryReadBelongings returns what an account owns, or nil if the query fails or times out.
-func (f *userFlags) tryBelongings(ctx context.Context, name string) *chat.Belongings {
+func (f *userFlags) tryReadBelongings(ctx context.Context, name string) *chat.Belongings {
 	ctx, stop := context.WithTimeout(ctx, departure.AskWithin)
 	defer stop()
-	b, _ := f.belongings(ctx, name)
+	b, _ := f.readBelongings(ctx, name)
 	return b
 }
 
 // applyChange submits cmd, then prints the account's new state and the effects on what it owns.
-func (f *userFlags) change(ctx context.Context, cmd chat.Command, change departure.Change, name, state string) error {
-	notes := f.consequences(ctx, name, change)
-	err := f.report(cli.Operate(ctx, f.data, cmd), name, state)
+func (f *userFlags) applyChange(ctx context.Context, cmd chat.Command, change departure.Change, name, state string) error {
+	notes := f.consequenceNotes(ctx, name, change)
+	err := f.printState(cli.Operate(ctx, f.data, cmd), name, state)
 	if err == nil {
-		f.tell(notes)
+		f.printNotes(notes)
 	}
 	return err
 }
 
-func (f *userFlags) command(words string) string {
+func (f *userFlags) commandHint(words string) string {
 	return cli.DirOf(f.data).Command("parleyd " + words)
 }
 
-func (f *userFlags) tell(lines []string) {
+func (f *userFlags) printNotes(lines []string) {
 	for _, line := range lines {
 		fmt.Fprintln(f.io.Err, "parleyd:", line)
 	}

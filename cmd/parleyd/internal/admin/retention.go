@@ -52,10 +52,10 @@ retry. It requires feature level 7.`,
 			case cmd.Flags().Changed("imported") && len(args) > 0:
 				return cli.Usage("--imported holds for all retentions, so give it in a command of its own")
 			case cmd.Flags().Changed("imported"):
-				return f.ageImports(cmd.Context(), io)
+				return f.setImportAging(cmd.Context(), io)
 			case len(args) == 2:
 				return f.change(cmd.Context(), io, args[0], args[1])
-			case len(args) == 1 && meansRetention(args[0]):
+			case len(args) == 1 && isRetentionValue(args[0]):
 				return f.change(cmd.Context(), io, "", args[0])
 			case f.yes:
 				// --yes without a value probably comes from a broken script, which would mistake exit code 0 for
@@ -78,7 +78,7 @@ retry. It requires feature level 7.`,
 
 // isRetentionValue reports whether a lone argument is a retention period rather than a room name. A room with such a
 // name must be written with its #.
-func meansRetention(arg string) bool {
+func isRetentionValue(arg string) bool {
 	return strings.ContainsAny(arg[:1], "0123456789+-") || strings.EqualFold(arg, setup.Off) ||
 		strings.EqualFold(arg, "cluster")
 }
@@ -86,7 +86,7 @@ func meansRetention(arg string) bool {
 // clusterRetention returns the cluster's retention period. It gets it by previewing "no retention", which is cheap
 // because it reads no messages.
 func (f *retentionFlags) clusterRetention(ctx context.Context) (seconds int64, err error) {
-	p, err := preview(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewRetention})
+	p, err := previewErasure(ctx, f.data, replica.PreviewErasure{Kind: replica.PreviewRetention})
 	return p.Seconds, err
 }
 
@@ -118,7 +118,7 @@ func (f *retentionFlags) show(ctx context.Context, io cli.Stdio) error {
 		}
 		return json.NewEncoder(io.Out).Encode(object)
 	}
-	defer age.tell(io)
+	defer age.printNote(io)
 	_, err = fmt.Fprintln(io.Out, strings.Join(lines, "\n"))
 	return err
 }
@@ -139,7 +139,7 @@ func (f *retentionFlags) preview(
 	q := replica.PreviewErasure{Kind: replica.PreviewRetention, Name: room, Seconds: seconds,
 		DateMs: time.Now().UnixMilli(), Pins: true}
 	if room == "" {
-		p, err = preview(ctx, f.data, q)
+		p, err = previewErasure(ctx, f.data, q)
 		return p, p.Seconds, err
 	}
 	if p, err = previewRoom(ctx, f.data, q); err == nil {
@@ -159,18 +159,18 @@ func (f *retentionFlags) change(ctx context.Context, io cli.Stdio, room, value s
 	}
 	warning := overview.RetentionWarning(p, seconds, clusterSec)
 	if warning == "" {
-		defer importedAge{Staying: p.Imported}.tell(io)
+		defer importedAge{Staying: p.Imported}.printNote(io)
 	}
 	if err := f.confirm(ctx, io, warning); err != nil {
 		return err
 	}
-	if _, err := erase(
+	if _, err := submitErasure(
 		ctx, f.data, f.record, chat.SetRetention{Cluster: room == "", Room: p.Room, Seconds: seconds},
 	); err != nil {
 		return err
 	}
 	if p.Messages > 0 {
-		tellPurge(io, f.data)
+		printPurgeNote(io, f.data)
 	}
 	return f.print(io, p, seconds, clusterSec)
 }

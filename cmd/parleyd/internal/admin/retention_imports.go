@@ -24,7 +24,7 @@ const agesByDate = "imported messages age by their own dates"
 // readImportedAge computes an importedAge by previewing the cluster's retention period and that of each room with its
 // own.
 func readImportedAge(ctx context.Context, data string, now time.Time) (age importedAge, err error) {
-	cluster, err := preview(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention})
+	cluster, err := previewErasure(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention})
 	if err != nil || cluster.ByDate {
 		return importedAge{ByDate: cluster.ByDate}, err
 	}
@@ -39,7 +39,7 @@ func readImportedAge(ctx context.Context, data string, now time.Time) (age impor
 		}
 	}
 	for name, seconds := range retentions {
-		p, err := preview(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: name,
+		p, err := previewErasure(ctx, data, replica.PreviewErasure{Kind: replica.PreviewRetention, Name: name,
 			Seconds: seconds, DateMs: now.UnixMilli()})
 		if err != nil && cli.RefusalOf(err) != chat.NoSuchRoom { // the room may have just been deleted
 			return age, err
@@ -49,7 +49,7 @@ func readImportedAge(ctx context.Context, data string, now time.Time) (age impor
 	return age, nil
 }
 
-func (a importedAge) tell(io cli.Stdio) {
+func (a importedAge) printNote(io cli.Stdio) {
 	if a.ByDate {
 		fmt.Fprintln(io.Err, agesByDate+", so a retention erases the older ones at once")
 	} else if a.Staying > 0 {
@@ -60,12 +60,12 @@ func (a importedAge) tell(io cli.Stdio) {
 // TellImportedAge prints a note on how retention applies to imported messages. It prints nothing if the query fails.
 func TellImportedAge(ctx context.Context, io cli.Stdio, data string) {
 	if age, err := readImportedAge(ctx, data, time.Now()); err == nil {
-		age.tell(io)
+		age.printNote(io)
 	}
 }
 
 // setImportAging implements parleyd retention --imported.
-func (f *retentionFlags) ageImports(ctx context.Context, io cli.Stdio) error {
+func (f *retentionFlags) setImportAging(ctx context.Context, io cli.Stdio) error {
 	if f.imported != "by-date" && f.imported != "from-import" {
 		return cli.Usage("--imported is %.40q, want by-date or from-import", f.imported)
 	}
@@ -89,12 +89,12 @@ func (f *retentionFlags) ageImports(ctx context.Context, io cli.Stdio) error {
 				return err
 			}
 		}
-		if _, err := erase(ctx, f.data, f.record, cmd); err != nil {
+		if _, err := submitErasure(ctx, f.data, f.record, cmd); err != nil {
 			return err
 		}
 	}
 	if erased > 0 {
-		tellPurge(io, f.data)
+		printPurgeNote(io, f.data)
 	}
 	if f.json {
 		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "by_date": byDate, "erased_messages": erased})

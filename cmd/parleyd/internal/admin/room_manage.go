@@ -64,7 +64,7 @@ func (f *roomFlags) newManage(io cli.Stdio, use, exampleArgs, short string) *cob
 			if len(args) != strings.Count(use, " ") || slices.Contains(args, "") {
 				return cli.Usage("it is parleyd room %s", cmd.Use)
 			}
-			return f.manage(cmd.Context(), io, roomArgument(args[0]), strings.Join(args[1:], ""))
+			return f.manage(cmd.Context(), io, normalizeRoomArg(args[0]), strings.Join(args[1:], ""))
 		},
 	}
 	cmd.Example = example("room", cmd, exampleArgs)

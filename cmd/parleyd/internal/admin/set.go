@@ -86,7 +86,7 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 		set.Value = keys.String()
 	}
 	if err := set.Check(); err != nil {
-		return f.misuse(err)
+		return f.usageError(err)
 	}
 	if err := recordOperator(ctx, f.record, f.data, lin.AdminSet, set.Name+"="+set.Value); err != nil {
 		return err
@@ -95,7 +95,7 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 		return err
 	}
 	if set.Name == backupcrypt.Setting {
-		defer f.tellOfEncryption(io, set.Value)
+		defer f.printEncryptionNote(io, set.Value)
 	}
 	if set == (chat.Set{Name: "company-sign-in", Value: "required"}) {
 		defer warnOfUnlinked(ctx, io.Err, f.data)
@@ -103,7 +103,7 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	if f.json {
 		return f.show(ctx, io, []string{set.Name})
 	}
-	fmt.Fprintf(io.Out, "%s is %s\n", set.Name, f.inForce(ctx, set))
+	fmt.Fprintf(io.Out, "%s is %s\n", set.Name, f.effectiveValue(ctx, set))
 	if set == (chat.Set{Name: "push", Value: setup.Off}) {
 		fmt.Fprintln(io.Err, "only open pages notify now. Subscriptions are kept, and work again once push is on")
 	}
@@ -117,11 +117,11 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 		fmt.Fprintf(io.Err, "a server's own flags win; this shows its schedule and its folder: %s\n",
 			cli.DirOf(f.data).Command("parleyd backup schedule"))
 	}
-	f.tellIfOff(ctx, io, set)
+	f.warnIfLimitInactive(ctx, io, set)
 	return nil
 }
 
-func (f *setFlags) tellOfEncryption(io cli.Stdio, keys string) {
+func (f *setFlags) printEncryptionNote(io cli.Stdio, keys string) {
 	if keys == setup.Off {
 		fmt.Fprintln(io.Err, "new backups are not encrypted. Keep the secret key as long as an encrypted one is left")
 		return
@@ -133,7 +133,7 @@ func (f *setFlags) tellOfEncryption(io cli.Stdio, keys string) {
 }
 
 // effectiveValue returns the value that was just set. The cluster normalises push-hosts, so that setting is read back.
-func (f *setFlags) inForce(ctx context.Context, set chat.Set) string {
+func (f *setFlags) effectiveValue(ctx context.Context, set chat.Set) string {
 	if set.Name == "push-hosts" {
 		list, _ := cli.ReadSettings(ctx, f.data)
 		if i := slices.IndexFunc(list, func(s chat.Setting) bool { return s.Name == set.Name }); i >= 0 {
@@ -145,7 +145,7 @@ func (f *setFlags) inForce(ctx context.Context, set chat.Set) string {
 
 // warnIfLimitInactive warns if a limit that was just set has no effect because send-rate is 0. The change has already
 // been made, so a failed query is not an error.
-func (f *setFlags) tellIfOff(ctx context.Context, io cli.Stdio, set chat.Set) {
+func (f *setFlags) warnIfLimitInactive(ctx context.Context, io cli.Stdio, set chat.Set) {
 	if !set.LimitsWriting() {
 		return
 	}
@@ -156,7 +156,7 @@ func (f *setFlags) tellIfOff(ctx context.Context, io cli.Stdio, set chat.Set) {
 	}
 }
 
-func (f *setFlags) misuse(err error) error {
+func (f *setFlags) usageError(err error) error {
 	return cli.Fail(cli.ExitUsage, err, "parleyd set shows all settings")
 }
 
@@ -168,7 +168,7 @@ func (f *setFlags) show(ctx context.Context, io cli.Stdio, named []string) error
 	}
 	if len(named) > 0 {
 		if list = slices.DeleteFunc(list, func(s chat.Setting) bool { return s.Name != named[0] }); len(list) == 0 {
-			return f.misuse(fmt.Errorf("there is no setting %.40q", named[0]))
+			return f.usageError(fmt.Errorf("there is no setting %.40q", named[0]))
 		}
 	}
 	switch {

@@ -142,7 +142,7 @@ func (f *ssoFlags) off(ctx context.Context) error {
 		return err
 	}
 	if p.Issuer != "" {
-		if err := f.nameRemoved(ctx); err != nil {
+		if err := f.printRemovedUsers(ctx); err != nil {
 			return err
 		}
 		if err := f.warnOfPasswords(ctx); err != nil {
@@ -164,7 +164,7 @@ func (f *ssoFlags) off(ctx context.Context) error {
 	if _, lockedOut, err = readProvider(ctx, f.data); err != nil || len(lockedOut) == 0 {
 		return err
 	}
-	if !f.resetLinks && (f.yes || !f.agrees(ctx, "Print a reset link for each person who has no way in?")) {
+	if !f.resetLinks && (f.yes || !f.askYesNo(ctx, "Print a reset link for each person who has no way in?")) {
 		fmt.Fprintln(f.io.Err, "parleyd: for those who have no way in:",
 			cli.DirOf(f.data).Command("parleyd sso off --reset-links"))
 		return nil
@@ -174,7 +174,7 @@ func (f *ssoFlags) off(ctx context.Context) error {
 
 // printRemovedUsers lists the users whom the identity provider has signed out. They get no reset link, because they may
 // have left the company. The operator needs the list because a mistyped access rule has the same effect.
-func (f *ssoFlags) nameRemoved(ctx context.Context) error {
+func (f *ssoFlags) printRemovedUsers(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
 	var names []string
@@ -202,14 +202,14 @@ func (f *ssoFlags) confirmLockOut(ctx context.Context, p chat.Provider, lockedOu
 	}
 	fmt.Fprintf(f.io.Err, "Without %s, these people stay signed in, but cannot sign in again: %s\n",
 		p.Issuer, strings.Join(lockedOut, ", "))
-	if f.yes || f.agrees(ctx, "Go on?") {
+	if f.yes || f.askYesNo(ctx, "Go on?") {
 		return nil
 	}
 	return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"), hint)
 }
 
 // askYesNo asks a yes/no question at the terminal. It returns false if standard input is not a terminal.
-func (f *ssoFlags) agrees(ctx context.Context, question string) bool {
+func (f *ssoFlags) askYesNo(ctx context.Context, question string) bool {
 	if _, typed := cli.TerminalOf(f.io); !typed {
 		return false
 	}
@@ -219,7 +219,7 @@ func (f *ssoFlags) agrees(ctx context.Context, question string) bool {
 }
 
 func (f *ssoFlags) printResetLinks(ctx context.Context, names []string, page string) error {
-	link, err := linkWriter(ctx, f.data, page)
+	link, err := linkFormatter(ctx, f.data, page)
 	if err != nil {
 		return err
 	}

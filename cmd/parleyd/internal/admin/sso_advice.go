@@ -16,7 +16,7 @@ import (
 // This file prints advice on how a change affects SSO. The change has already been made by then, so an unresponsive
 // server only means that the advice is skipped.
 
-const adviseWithin = 5 * time.Second
+const adviceTimeout = 5 * time.Second
 
 // admitsWithoutInvite reports whether signing in at the provider can create an account without an invite.
 func admitsWithoutInvite(p chat.Provider) bool {
@@ -45,8 +45,8 @@ const everybodyWarning = "some providers check who may use Parley only at a sign
 
 // unlinkedUsers returns the active members and administrators whose accounts are not linked to an SSO identity.
 // Imported users who have never signed in are returned as unclaimed.
-func unlinkedPeople(ctx context.Context, data string) (claimed, unclaimed []string) {
-	ctx, stop := context.WithTimeout(ctx, adviseWithin)
+func unlinkedUsers(ctx context.Context, data string) (claimed, unclaimed []string) {
+	ctx, stop := context.WithTimeout(ctx, adviceTimeout)
 	defer stop()
 	for a, err := range realnet.ReadAccounts(ctx, data, "") {
 		if err != nil {
@@ -64,35 +64,35 @@ func unlinkedPeople(ctx context.Context, data string) (claimed, unclaimed []stri
 	return claimed, unclaimed
 }
 
-func someNames(names []string) string {
+func abbreviateNames(names []string) string {
 	const most = 20
 	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", someNames(names[:most]), len(names)-most)
+		return fmt.Sprintf("%s and %d more", abbreviateNames(names[:most]), len(names)-most)
 	}
 	return strings.Join(names, ", ")
 }
 
 // warnOfSecondAccounts lists the users who would get a second, empty account if they used the SSO sign-in button.
 func warnOfSecondAccounts(ctx context.Context, w io.Writer, data string) {
-	claimed, unclaimed := unlinkedPeople(ctx, data)
+	claimed, unclaimed := unlinkedUsers(ctx, data)
 	if len(claimed) > 0 {
 		fmt.Fprintf(w, "\nwarning: the new button gives these people a second, empty account: %s\n"+
-			"Ask them to link theirs first, in the page under Settings, Signing in\n", someNames(claimed))
+			"Ask them to link theirs first, in the page under Settings, Signing in\n", abbreviateNames(claimed))
 	}
 	if len(unclaimed) > 0 {
 		fmt.Fprintf(w,
 			"\nwarning: these imported people get a second account unless they open their personal invite: %s\n"+
 				"That does not happen after an import with --claim-by-email, which you can still add by repeating it\n",
-			someNames(unclaimed))
+			abbreviateNames(unclaimed))
 	}
 }
 
 // warnOfUnlinked lists the users who can no longer sign in now that SSO is required.
 func warnOfUnlinked(ctx context.Context, w io.Writer, data string) {
-	if claimed, _ := unlinkedPeople(ctx, data); len(claimed) > 0 {
+	if claimed, _ := unlinkedUsers(ctx, data); len(claimed) > 0 {
 		fmt.Fprintf(w,
 			"warning: these people stay signed in, but cannot sign in again until they link their account: %s\n"+
-				"Whoever is signed in to no page needs a reset link for that: %s\n", someNames(claimed),
+				"Whoever is signed in to no page needs a reset link for that: %s\n", abbreviateNames(claimed),
 			cli.DirOf(data).Command("parleyd user reset NAME"))
 	}
 }
@@ -100,7 +100,7 @@ func warnOfUnlinked(ctx context.Context, w io.Writer, data string) {
 // remindOfSecret reminds the operator to install the SSO client secret on a new server, because the secret isn't
 // replicated.
 func remindOfSecret(ctx context.Context, w io.Writer, data string) {
-	ctx, stop := context.WithTimeout(ctx, adviseWithin)
+	ctx, stop := context.WithTimeout(ctx, adviceTimeout)
 	defer stop()
 	if p, _, _ := readProvider(ctx, data); p.Issuer != "" {
 		fmt.Fprintln(w,

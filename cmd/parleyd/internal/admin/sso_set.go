@@ -85,7 +85,7 @@ func (f *ssoSetFlags) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p, err := f.change(ctx, old, secret)
+	p, err := f.applyFlags(ctx, old, secret)
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (f *ssoSetFlags) confirmChange(ctx context.Context, old, next chat.Provider
 	fmt.Fprintf(f.io.Err,
 		"The new rules may admit fewer people. Whoever no longer matches loses all devices and invites within %s.\n",
 		refreshInterval(next))
-	if f.yes || f.agrees(ctx, "Go on?") {
+	if f.yes || f.askYesNo(ctx, "Go on?") {
 		return nil
 	}
 	return cli.Fail(cli.ExitUsage, errors.New("nothing was changed"),
@@ -231,7 +231,7 @@ func setIfGiven[T any](flags *pflag.FlagSet, name string, field *T, value T) {
 }
 
 // applyFlags returns the old configuration updated with the flags that were passed.
-func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret string) (chat.Provider, error) {
+func (f *ssoSetFlags) applyFlags(ctx context.Context, old chat.Provider, secret string) (chat.Provider, error) {
 	p := old
 	o := openid.OptionsOf(old)
 	setIfGiven(f.flags, "issuer", &p.Issuer, f.provider.Issuer)
@@ -264,7 +264,7 @@ func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret stri
 		return p, cli.ExplainDataError(f.data, err)
 	}
 	if o.Page == "" {
-		if o.Page, err = findPage(ctx, f.data, home); err != nil {
+		if o.Page, err = findWebURL(ctx, f.data, home); err != nil {
 			return p, cli.Fail(cli.ExitConfig,
 				errors.New("the provider needs a page to return to, and no server names one"),
 				"parleyd domain set NAME makes one. Or add --url https://NAME")
@@ -281,7 +281,7 @@ func (f *ssoSetFlags) change(ctx context.Context, old chat.Provider, secret stri
 
 // findWebURL asks the servers for the web app's URL. It prefers an HTTPS URL, which other machines can open, and falls
 // back to this server's own.
-func findPage(ctx context.Context, data string, home *realnet.Home) (string, error) {
+func findWebURL(ctx context.Context, data string, home *realnet.Home) (string, error) {
 	keys, err := realnet.ReadKeys(data)
 	if err != nil {
 		return "", err

@@ -23,11 +23,11 @@ import (
 const trialPrefix = "test-"
 
 // ssoTrial is one run of parleyd sso test.
-type trial struct {
+type ssoTrial struct {
 	*ssoFlags
-	provider chat.Provider
-	began    time.Time
-	asked    url.Values // query parameters of the authorization URL
+	provider   chat.Provider
+	began      time.Time
+	authParams url.Values // query parameters of the authorization URL
 }
 
 // test implements parleyd sso test. This process holds the PKCE verifier, as the web app would.
@@ -45,7 +45,7 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 	if err != nil {
 		return err
 	}
-	t := trial{ssoFlags: f, provider: p, began: time.Now(), asked: queryOf(reply.GetAddress())}
+	t := ssoTrial{ssoFlags: f, provider: p, began: time.Now(), authParams: queryOf(reply.GetAddress())}
 	fmt.Fprintf(f.io.Err, "Open this address in a browser, and sign in%s:\n",
 		cli.Either(removal, " as a trial person, whom you will then remove", ""))
 	fmt.Fprintln(f.io.Out, cli.OneLine(reply.GetAddress()))
@@ -53,13 +53,13 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 	if err != nil {
 		return err
 	}
-	if proof.Code, err = codeIn(pasted, state); err != nil {
-		return cli.Fail(cli.ExitNo, err, t.remedyFor(queryOf(pasted).Get("error")))
+	if proof.Code, err = parseAuthCode(pasted, state); err != nil {
+		return cli.Fail(cli.ExitNo, err, t.hintFor(queryOf(pasted).Get("error")))
 	}
 	reply, err = askProvider(ctx, f.data, &wire.ProviderRequest{Proof: proof.JSON()})
 	if reply.GetSignIn() != nil {
 		f.printVerdict(reply.GetSignIn())
-		fmt.Fprintln(f.io.Err, describeConfirming(reply.GetSignIn(), t.asked, time.Since(t.began)))
+		fmt.Fprintln(f.io.Err, describeReauthentication(reply.GetSignIn(), t.authParams, time.Since(t.began)))
 	}
 	if err != nil {
 		return err
@@ -74,17 +74,17 @@ func (f *ssoFlags) test(ctx context.Context, removal bool) error {
 }
 
 // hintFor returns the hint for the OAuth error code in the provider's redirect, which may be empty.
-func (t trial) remedyFor(refusal string) string {
+func (t ssoTrial) hintFor(refusal string) string {
 	if refusal == "invalid_scope" {
 		return fmt.Sprintf("Parley has asked for %q. Allow these scopes for its client at the provider, "+
-			"or name fewer with parleyd sso set --scopes LIST, and keep offline_access", t.asked.Get("scope"))
+			"or name fewer with parleyd sso set --scopes LIST, and keep offline_access", t.authParams.Get("scope"))
 	}
 	return "to begin again: parleyd sso test"
 }
 
 // describeReauthentication describes whether the provider honoured prompt=login in a test that lasted for took. It
 // compares only timestamps from the provider's own clock, so clock skew doesn't matter.
-func describeConfirming(v *wire.TrialVerdict, asked url.Values, took time.Duration) string {
+func describeReauthentication(v *wire.TrialVerdict, asked url.Values, took time.Duration) string {
 	var at struct {
 		Issued   float64 `json:"iat"`
 		SignedIn float64 `json:"auth_time"`
@@ -114,7 +114,7 @@ func queryOf(address string) url.Values {
 }
 
 // parseAuthCode extracts the authorization code from the pasted redirect URL, and checks its state.
-func codeIn(pasted, state string) (string, error) {
+func parseAuthCode(pasted, state string) (string, error) {
 	switch query := queryOf(pasted); {
 	case query.Has("error"):
 		return "", fmt.Errorf("the provider has refused the sign-in: %.400s",

@@ -24,7 +24,7 @@ import (
 
 // checkRenewals runs the refresh token checks. first is the reply to the test sign-in, which the server has already
 // refreshed once.
-func (t trial) checkRenewals(ctx context.Context, first *wire.ProviderReply, removal bool) error {
+func (t ssoTrial) checkRenewals(ctx context.Context, first *wire.ProviderReply, removal bool) error {
 	renewed := first.GetRefresh()
 	switch {
 	case renewed == nil:
@@ -43,9 +43,9 @@ func (t trial) checkRenewals(ctx context.Context, first *wire.ProviderReply, rem
 	}
 	var dead *wire.ProviderReply
 	if first.GetToken() != "" { // older servers don't return the token
-		t.printLifetime(lifeOf(first))
-		dead = t.tryDeadToken(ctx)
-		fmt.Fprintln(t.io.Err, describeDeadToken(dead))
+		t.printLifetime(tokenLifetime(first))
+		dead = t.tryInvalidToken(ctx)
+		fmt.Fprintln(t.io.Err, describeInvalidToken(dead))
 	}
 	if t.provider.Everybody {
 		fmt.Fprintln(t.io.Err, "warning:", everybodyWarning)
@@ -62,8 +62,8 @@ func (t trial) checkRenewals(ctx context.Context, first *wire.ProviderReply, rem
 }
 
 // scopeAdvice suggests adding the offline_access scope. It returns "" if the test already requested a long-lived token.
-func (t trial) scopeAdvice() string {
-	scopes := strings.Fields(t.asked.Get("scope"))
+func (t ssoTrial) scopeAdvice() string {
+	scopes := strings.Fields(t.authParams.Get("scope"))
 	if !openid.LacksOffline(t.provider.Issuer, scopes) {
 		return ""
 	}
@@ -72,11 +72,11 @@ func (t trial) scopeAdvice() string {
 }
 
 // tokenLifetime returns the lifetime of the refresh token in r, or 0 if the provider didn't report one.
-func lifeOf(r *wire.ProviderReply) time.Duration {
+func tokenLifetime(r *wire.ProviderReply) time.Duration {
 	return time.Duration(cmp.Or(r.GetRefresh().GetTokenLifeSec(), r.GetSignIn().GetTokenLifeSec())) * time.Second
 }
 
-func (t trial) printLifetime(life time.Duration) {
+func (t ssoTrial) printLifetime(life time.Duration) {
 	switch every := refreshInterval(t.provider); {
 	case life == 0:
 		fmt.Fprintf(t.io.Err,
@@ -95,7 +95,7 @@ func (t trial) printLifetime(life time.Duration) {
 
 // tryInvalidToken tries to refresh a random token, to see how the provider rejects it. The real token isn't revoked or
 // replayed for this, because some providers would then revoke the user's other tokens.
-func (t trial) tryDeadToken(ctx context.Context) *wire.ProviderReply {
+func (t ssoTrial) tryInvalidToken(ctx context.Context) *wire.ProviderReply {
 	reply, err := askProvider(ctx, t.data, &wire.ProviderRequest{Renew: rand.Text()})
 	if err != nil {
 		return &wire.ProviderReply{Failure: uint32(chat.TokenUnanswered), Reason: err.Error()}
@@ -108,7 +108,7 @@ func failureOf(r *wire.ProviderReply) chat.TokenFailure { return chat.TokenFailu
 var httpStatus = regexp.MustCompile(`status \d{3}`)
 
 // providerResponse returns the provider's part of the failure reason in r, without Parley's prefix.
-func answerIn(r *wire.ProviderReply) string {
+func providerResponse(r *wire.ProviderReply) string {
 	reason := cli.OneLine(r.GetReason())
 	if at := httpStatus.FindStringIndex(reason); at != nil && !strings.Contains(reason, "UserInfo") {
 		return reason[at[0]:]
@@ -116,26 +116,26 @@ func answerIn(r *wire.ProviderReply) string {
 	return reason
 }
 
-func describeDeadToken(r *wire.ProviderReply) string {
+func describeInvalidToken(r *wire.ProviderReply) string {
 	switch failureOf(r) {
 	case 0:
 		return "warning: the provider has renewed a made-up token, so its renewals prove nothing"
 	case chat.TokenUnanswered:
-		return fmt.Sprintf("warning: a dead token gets no refusal (%s). Parley takes that for an outage", answerIn(r))
+		return fmt.Sprintf("warning: a dead token gets no refusal (%s). Parley takes that for an outage", providerResponse(r))
 	case chat.TokenRefused:
 		return fmt.Sprintf("dead token: a made-up one gets %q. Parley believes such a refusal if it lasts, "+
-			"and other accounts are renewed", answerIn(r))
+			"and other accounts are renewed", providerResponse(r))
 	}
-	return fmt.Sprintf("dead token: a made-up one gets %q, which is a clear refusal", answerIn(r))
+	return fmt.Sprintf("dead token: a made-up one gets %q, which is a clear refusal", providerResponse(r))
 }
 
 // tryRemoval waits for the operator to remove the test user, then checks that refreshing the token detects it. At a
 // terminal, the operator can retry, because the provider may need time or a different kind of removal.
-func (t trial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
+func (t ssoTrial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
 	fmt.Fprintln(t.io.Err,
 		"\nNow remove this person at the provider, exactly as you would somebody who leaves. Then press Enter.")
 	token := first.GetToken()
-	life := lifeOf(first)
+	life := tokenLifetime(first)
 	renewedAt := time.Now()
 	if _, err := cli.PromptLine(ctx, t.io, "", false); err != nil {
 		return err
@@ -147,13 +147,13 @@ func (t trial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) 
 		}
 		token = reply.GetToken()
 		if failureOf(reply) == 0 {
-			life = lifeOf(reply)
+			life = tokenLifetime(reply)
 			renewedAt = time.Now()
 		}
 		if failureOf(reply) == chat.TokenExpired || (life != 0 && time.Since(renewedAt) >= life) {
 			return errors.New("the token has expired meanwhile, so the trial shows nothing: begin again")
 		}
-		text, seen := t.judgeRemoval(ctx, first, dead, reply)
+		text, seen := t.evaluateRemoval(ctx, first, dead, reply)
 		fmt.Fprintln(t.io.Out, "removal:", text)
 		if failure := failureOf(reply); seen && failure.IsRefusal() && failure != chat.TokenDisowned {
 			fmt.Fprintln(t.io.Err, "note: this answer does not say that the person has left. "+
@@ -162,7 +162,7 @@ func (t trial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) 
 		if seen {
 			return nil
 		}
-		if !t.agrees(ctx, "Ask the provider again?") {
+		if !t.askYesNo(ctx, "Ask the provider again?") {
 			return errors.New("the trial has seen no removal")
 		}
 	}
@@ -170,7 +170,7 @@ func (t trial) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) 
 
 // evaluateRemoval describes how the leader would interpret the refresh result r. seen reports that it would detect a
 // removal.
-func (t trial) judgeRemoval(ctx context.Context, first, dead, r *wire.ProviderReply) (text string, seen bool) {
+func (t ssoTrial) evaluateRemoval(ctx context.Context, first, dead, r *wire.ProviderReply) (text string, seen bool) {
 	const effect = "Somebody who is removed in this way loses all devices within about "
 	const condition = ", if other accounts are renewed meanwhile"
 	every := time.Duration(t.provider.RefreshNs())
@@ -181,16 +181,16 @@ func (t trial) judgeRemoval(ctx context.Context, first, dead, r *wire.ProviderRe
 	case failure == 0:
 		return "not seen: the provider still renews the token, so somebody who is removed in this way stays signed in. " +
 			"Delete the person there, revoke their tokens, or take them out of a group that --allow-group names", false
-	case !failure.IsRefusal() || t.answersOtherwise(ctx, dead):
-		return fmt.Sprintf("not seen: this looks like an outage (%s)", answerIn(r)), false
+	case !failure.IsRefusal() || t.invalidTokenStatusChanged(ctx, dead):
+		return fmt.Sprintf("not seen: this looks like an outage (%s)", providerResponse(r)), false
 	case failure == chat.TokenRefused:
 		every *= 3
 	}
-	return fmt.Sprintf("seen: the provider answers %q. %s", answerIn(r), effect+shortDuration(every)+condition), true
+	return fmt.Sprintf("seen: the provider answers %q. %s", providerResponse(r), effect+shortDuration(every)+condition), true
 }
 
 // invalidTokenStatusChanged reports whether an invalid token now gets a different HTTP status than before. This is how
 // the test distinguishes an outage from a rejection, since it has no second account to compare with.
-func (t trial) answersOtherwise(ctx context.Context, before *wire.ProviderReply) bool {
-	return httpStatus.FindString(t.tryDeadToken(ctx).GetReason()) != httpStatus.FindString(before.GetReason())
+func (t ssoTrial) invalidTokenStatusChanged(ctx context.Context, before *wire.ProviderReply) bool {
+	return httpStatus.FindString(t.tryInvalidToken(ctx).GetReason()) != httpStatus.FindString(before.GetReason())
 }

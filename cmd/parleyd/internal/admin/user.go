@@ -27,25 +27,25 @@ import (
 )
 
 type userFlags struct {
-	io           cli.Stdio
-	data, record string
-	json, yes    bool
-	life         realnet.Lifetime
-	rescueLife   realnet.Lifetime
+	io             cli.Stdio
+	data, record   string
+	json, yes      bool
+	resetLifetime  realnet.Lifetime
+	rescueLifetime realnet.Lifetime
 
 	erases, deleted bool // --erase and --deleted of parleyd user delete
 	confirmed       string
 
-	leaving departure.Options
+	offboardOptions departure.Options
 }
 
 // historyKinds maps subcommands to the operation kinds that --record writes for the linearizability checker.
-var recordedAs = map[string]string{"passwd": lin.AdminReset, "suspend": lin.AdminSuspend, "resume": lin.AdminResume,
+var historyKinds = map[string]string{"passwd": lin.AdminReset, "suspend": lin.AdminSuspend, "resume": lin.AdminResume,
 	"delete": lin.AdminDelete}
 
 // UserCommand returns the parleyd user command.
 func UserCommand(io cli.Stdio) *cobra.Command {
-	f := &userFlags{io: io, life: overview.ResetLife, rescueLife: realnet.Lifetime(time.Hour)}
+	f := &userFlags{io: io, resetLifetime: overview.ResetLife, rescueLifetime: realnet.Lifetime(time.Hour)}
 	user := &cobra.Command{
 		Use: "user", Short: "List and manage accounts", Args: cli.NoArgs,
 		Long: `List and manage accounts through any running server. Each command waits until its change takes
@@ -66,15 +66,15 @@ require level 7 (see parleyd upgrade).`,
 				return cli.Usage("it is parleyd user %s", cmd.Use)
 			}
 			// An erasure is recorded later, once the account's ID is known.
-			if recordedAs[cmd.Name()] != "" && !f.erases {
-				if err := recordOperator(cmd.Context(), f.record, f.data, recordedAs[cmd.Name()], args[0]); err != nil {
+			if historyKinds[cmd.Name()] != "" && !f.erases {
+				if err := recordOperator(cmd.Context(), f.record, f.data, historyKinds[cmd.Name()], args[0]); err != nil {
 					return err
 				}
 			}
 			return run(cmd.Context(), args)
 		}
 		cmd.Example = example("user", cmd, exampleArgs)
-		if recordedAs[cmd.Name()] != "" {
+		if historyKinds[cmd.Name()] != "" {
 			cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
 		}
 		user.AddCommand(cmd)
@@ -91,15 +91,15 @@ require level 7 (see parleyd upgrade).`,
 		f.rescue)
 	rescue.Long = rescueHelp
 	cli.JSONFlag(rescue.Flags(), &f.json)
-	rescue.Flags().Var(&f.rescueLife, "expires", "how long the link is valid, up to 1d")
+	rescue.Flags().Var(&f.rescueLifetime, "expires", "how long the link is valid, up to 1d")
 	add("unlink NAME", "ada", "Unlink an account from its SSO identity and sign it out everywhere", f.unlink)
 	add("remove-email NAME", "ada", "Remove a user's email address and cancel the links sent to it",
 		func(ctx context.Context, args []string) error {
-			return f.report(cli.Operate(ctx, f.data, chat.RemoveEmail{Name: args[0]}), args[0], "has no email address")
+			return f.printState(cli.Operate(ctx, f.data, chat.RemoveEmail{Name: args[0]}), args[0], "has no email address")
 		})
 	reset := add("reset NAME", "ada --expires 2h", "Create a one-time password reset link", f.reset)
 	cli.JSONFlag(reset.Flags(), &f.json)
-	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.life}, "expires",
+	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.resetLifetime}, "expires",
 		"how long the link is valid, such as 2h; up to 7d, or 30d for an unclaimed imported account")
 	passwd := add("passwd NAME", "ada",
 		"Set a password from a prompt or standard input and sign the user out everywhere", f.passwd)
@@ -114,18 +114,18 @@ require level 7 (see parleyd upgrade).`,
 	role.Flags().StringVar(&f.record, "record", "", recordUsage)
 	add("suspend NAME", "eve", "Sign a user out everywhere and block new sign-ins",
 		func(ctx context.Context, args []string) error {
-			return f.change(ctx, chat.Suspend{Name: args[0]}, departure.Suspension, args[0],
+			return f.applyChange(ctx, chat.Suspend{Name: args[0]}, departure.Suspension, args[0],
 				"is suspended, and logged out everywhere")
 		})
 	add("resume NAME", "eve", "Allow a suspended user to sign in again", func(
 		ctx context.Context, args []string,
 	) error {
-		return f.report(cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}), args[0], "can log in")
+		return f.printState(cli.Operate(ctx, f.data, chat.Resume{Name: args[0]}), args[0], "can log in")
 	})
 	offboard := add("offboard NAME", "", "Suspend a departing user and transfer or revoke what they own", f.offboard)
 	offboard.Long = departure.Help
 	offboard.Example = "  parleyd user offboard lea --dry-run --data DIR\n  parleyd user offboard lea --to anna --data DIR"
-	f.leaving.AddFlags(offboard.Flags(), "transfer rooms and webhooks to `NAME`")
+	f.offboardOptions.AddFlags(offboard.Flags(), "transfer rooms and webhooks to `NAME`")
 	cli.JSONFlag(offboard.Flags(), &f.json)
 	offboard.Flags().StringVar(&f.record, "record", "", recordUsage)
 	del := add("delete NAME", "eve", "Delete an account and optionally erase its messages", f.delete)
@@ -151,7 +151,7 @@ func example(parent string, cmd *cobra.Command, args string) string {
 }
 
 // printState prints an account's new state if err is nil, and otherwise returns err.
-func (f *userFlags) report(err error, name, state string) error {
+func (f *userFlags) printState(err error, name, state string) error {
 	if err == nil {
 		_, err = fmt.Fprintln(f.io.Out, name, state)
 	}
@@ -213,7 +213,7 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	if err == nil && account.Email != "" {
 		fmt.Fprintf(f.io.Err, "parleyd: also removed the address %s, in case someone else added it\n", account.Email)
 	}
-	return f.report(err, args[0], "has the new password, and is logged out everywhere")
+	return f.printState(err, args[0], "has the new password, and is logged out everywhere")
 }
 
 // warnOfInvites lists the invites that were revoked when their creator's password was reset. It also warns about any
@@ -238,7 +238,7 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 		return cli.Usage("it is parleyd user role NAME admin|member|guest --data DIR")
 	}
 	if args[1] == "admin" {
-		if err := f.confirmNamesake(ctx, args[0]); err != nil {
+		if err := f.confirmReusedName(ctx, args[0]); err != nil {
 			return err
 		}
 	}
@@ -247,9 +247,9 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 		return err
 	}
 	if set.Admin {
-		return f.appoint(ctx, set)
+		return f.promoteToAdmin(ctx, set)
 	}
-	err := f.change(ctx, set, departure.Demotion, args[0], "has the role "+args[1])
+	err := f.applyChange(ctx, set, departure.Demotion, args[0], "has the role "+args[1])
 	if err == nil && set.Guest {
 		fmt.Fprintln(f.io.Err, "parleyd:", overview.GuestNote(args[0]))
 	}
@@ -258,27 +258,27 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 
 // promoteToAdmin makes a user an administrator. Below feature level Upkeep, the cluster doesn't resend open warnings to
 // a new administrator, so the operator is asked to pass them on.
-func (f *userFlags) appoint(ctx context.Context, set chat.SetRole) error {
-	if err := f.report(cli.Operate(ctx, f.data, set), set.Name, "has the role admin"); err != nil {
+func (f *userFlags) promoteToAdmin(ctx context.Context, set chat.SetRole) error {
+	if err := f.printState(cli.Operate(ctx, f.data, set), set.Name, "has the role admin"); err != nil {
 		return err
 	}
 	own := status.AskOwn(ctx, f.data)
 	if open := len(own.GetToldWarnings()); open > 0 && own.GetLevel() < uint32(chat.Upkeep) {
 		fmt.Fprintf(f.io.Err,
 			"parleyd: the cluster has %s, which it does not repeat for a new administrator. Tell %s what this shows: %s\n",
-			overview.Count(open, "open warning"), set.Name, f.command("status"))
+			overview.Count(open, "open warning"), set.Name, f.commandHint("status"))
 	}
 	return nil
 }
 
 // confirmReusedName warns if name previously belonged to a deleted account. At a terminal, it also asks for
 // confirmation.
-func (f *userFlags) confirmNamesake(ctx context.Context, name string) error {
+func (f *userFlags) confirmReusedName(ctx context.Context, name string) error {
 	meant, err := f.find(ctx, name)
 	if err != nil || meant.Recreated == 0 || meant.Admin {
 		return err
 	}
-	f.tellNamesake(meant.Name, meant.Recreated)
+	f.warnOfReusedName(meant.Name, meant.Recreated)
 	if _, typed := cli.TerminalOf(f.io); !typed || !cli.OnScreen(f.io) {
 		return nil
 	}
@@ -292,7 +292,7 @@ func (f *userFlags) confirmNamesake(ctx context.Context, name string) error {
 	return nil
 }
 
-func (f *userFlags) tellNamesake(name string, deletedMs int64) {
+func (f *userFlags) warnOfReusedName(name string, deletedMs int64) {
 	fmt.Fprintf(f.io.Err, "parleyd: %s is a new account: an earlier one of that name was deleted on %s\n",
 		name, time.UnixMilli(deletedMs).Format(time.DateOnly))
 }
@@ -306,7 +306,7 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 	}
 	account, err := f.find(ctx, args[0])
 	if account.UID != 0 {
-		f.tell(f.consequences(ctx, args[0], departure.Deletion))
+		f.printNotes(f.consequenceNotes(ctx, args[0], departure.Deletion))
 	}
 	if account.UID != 0 && !f.yes {
 		err = confirmDeletion(ctx, f.io, args[0])
@@ -314,7 +314,7 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return f.report(cli.Operate(ctx, f.data, chat.DeleteUser{Name: args[0], UID: account.UID}), args[0], "is deleted")
+	return f.printState(cli.Operate(ctx, f.data, chat.DeleteUser{Name: args[0], UID: account.UID}), args[0], "is deleted")
 }
 
 func confirmDeletion(ctx context.Context, io cli.Stdio, name string) error {

@@ -69,10 +69,10 @@ func (f *userFlags) logout(ctx context.Context, args []string) error {
 }
 
 func (f *userFlags) reset(ctx context.Context, args []string) error {
-	code, create := trust.NewReset(args[0], time.Duration(f.life))
+	code, create := trust.NewReset(args[0], time.Duration(f.resetLifetime))
 	link, err := f.createLink(ctx, args[0], code, "", create)
 	if err != nil {
 		return err
 	}
-	return f.printLink(args[0], link, f.life, overview.ResetNote(args[0], f.life))
+	return f.printLink(args[0], link, f.resetLifetime, overview.ResetNote(args[0], f.resetLifetime))
 }

@@ -19,5 +19,5 @@ func (f *userFlags) resetFactors(ctx context.Context, args []string) error {
 	if err := recordCall(ctx, f.record, f.data, transcribe.Command(end)); err != nil {
 		return err
 	}
-	return f.report(cli.Operate(ctx, f.data, end), args[0], overview.FactorsReset)
+	return f.printState(cli.Operate(ctx, f.data, end), args[0], overview.FactorsReset)
 }

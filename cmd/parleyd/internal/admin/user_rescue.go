@@ -23,9 +23,9 @@ The audit log records both the creation and the use of the link. This command re
 
 func (f *userFlags) rescue(ctx context.Context, args []string) error {
 	name := args[0]
-	life := time.Duration(f.rescueLife)
+	life := time.Duration(f.rescueLifetime)
 	if life > time.Duration(chat.MaxRescueLifeNs) {
-		return cli.Usage("--expires is %v, want at most %v", f.rescueLife, realnet.Lifetime(chat.MaxRescueLifeNs))
+		return cli.Usage("--expires is %v, want at most %v", f.rescueLifetime, realnet.Lifetime(chat.MaxRescueLifeNs))
 	}
 	p, _, err := readProvider(ctx, f.data)
 	if err != nil {
@@ -37,7 +37,7 @@ func (f *userFlags) rescue(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return f.printLink(name, strings.Replace(link, "/reset#", "/rescue#", 1), f.rescueLife,
+	return f.printLink(name, strings.Replace(link, "/reset#", "/rescue#", 1), f.rescueLifetime,
 		fmt.Sprintf("for %s, once, within %v. It bypasses provider and second factor, so pass it on in private. Its use is recorded",
 			name, shortDuration(life)))
 }
@@ -54,9 +54,9 @@ func (f *userFlags) createLink(
 		return "", err
 	}
 	if did.Recreated != 0 {
-		f.tellNamesake(name, did.Recreated)
+		f.warnOfReusedName(name, did.Recreated)
 	}
-	link, err := linkWriter(ctx, f.data, page)
+	link, err := linkFormatter(ctx, f.data, page)
 	if err != nil {
 		return "", err
 	}
@@ -76,7 +76,7 @@ func (f *userFlags) printLink(name, link string, life realnet.Lifetime, note str
 // linkFormatter returns a function that formats reset links. The links point to the web app's HTTPS URL if there is
 // one, and otherwise to fallback, which may be on loopback. If there is neither, they use the form that works without
 // the web app.
-func linkWriter(ctx context.Context, data, fallback string) (func(name string, code []byte) string, error) {
+func linkFormatter(ctx context.Context, data, fallback string) (func(name string, code []byte) string, error) {
 	keys, err := realnet.ReadKeys(data)
 	if err != nil {
 		return nil, cli.ExplainDataError(data, err)
@@ -93,7 +93,7 @@ func linkWriter(ctx context.Context, data, fallback string) (func(name string, c
 }
 
 func (f *userFlags) unlink(ctx context.Context, args []string) error {
-	return f.report(cli.Operate(ctx, f.data, chat.Unlink{Name: args[0]}), args[0],
+	return f.printState(cli.Operate(ctx, f.data, chat.Unlink{Name: args[0]}), args[0],
 		"is linked to no company account. To link one or choose a password: "+
 			cli.DirOf(f.data).Command("parleyd user reset "+args[0]))
 }
