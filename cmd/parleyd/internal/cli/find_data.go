@@ -25,7 +25,7 @@ const (
 // It returns an error if the candidates belong to different clusters.
 func FindCluster() (string, error) {
 	dirs, err := ServerDirs()
-	if running := slices.DeleteFunc(slices.Clone(dirs), stopped); len(running) > 0 {
+	if running := slices.DeleteFunc(slices.Clone(dirs), isStopped); len(running) > 0 {
 		dirs = running
 	}
 	if len(dirs) == 0 {
@@ -57,7 +57,7 @@ func FindServer() (string, error) {
 // FindBackupSource returns the data directory to back up. Any running server will do, since they all produce the same
 // backup. Stopped servers may differ, so a stopped one is chosen only if it is the only local server.
 func FindBackupSource() (string, error) {
-	if dir, err := FindCluster(); err != nil || (dir != "" && !stopped(dir)) {
+	if dir, err := FindCluster(); err != nil || (dir != "" && !isStopped(dir)) {
 		return dir, err
 	}
 	return FindServer()
@@ -81,7 +81,7 @@ func ServerDirs() (dirs []string, err error) {
 	return dirs, err
 }
 
-func stopped(dir string) bool { return !realnet.Runs(dir) }
+func isStopped(dir string) bool { return !realnet.Runs(dir) }
 
 func clusterOf(dir string) (id [16]byte) {
 	if home, err := realnet.LoadHome(dir); err == nil {

@@ -40,7 +40,7 @@ func noSpaceError(data string, refused *realnet.RefusedError) error {
 		free, _ := realnet.FreeSpace(data)
 		text = fmt.Sprintf("the disk of %s is too full for this command: %s are free", data, Size(free).Rounded())
 	}
-	return &Error{ExitNo, explainedRefusal{refused, text}, freeSpaceRemedy + "; parleyd status says how much it needs"}
+	return &Error{ExitNo, explainedRejection{refused, text}, freeSpaceRemedy + "; parleyd status says how much it needs"}
 }
 
 // FullDisksError reports a call that timed out while some servers had full disks. It wraps the call's error, which
@@ -51,13 +51,13 @@ type FullDisksError struct {
 }
 
 // noMajorityText appears in the error message of every call that timed out.
-const noMajorityGuess = "is there a majority?"
+const noMajorityText = "is there a majority?"
 
 // Error returns the call's error message, with the suggestion of a lost majority replaced by the names of the full
 // servers.
 func (e *FullDisksError) Error() string {
 	cause := "the disk is full on " + strings.Join(e.Servers, ", ") + "."
-	return strings.TrimSuffix(strings.Replace(e.Err.Error(), noMajorityGuess, cause, 1), ".")
+	return strings.TrimSuffix(strings.Replace(e.Err.Error(), noMajorityText, cause, 1), ".")
 }
 
 // Unwrap returns Err.
@@ -87,7 +87,7 @@ func askMembers(ctx context.Context, data string) ([]*wire.StatusReply, []error)
 
 // explainFullDisks returns a better error for a call that timed out, if full disks are the cause. Otherwise it returns
 // nil.
-func blameFullDisks(ctx context.Context, data string, unanswered error) error {
+func explainFullDisks(ctx context.Context, data string, unanswered error) error {
 	servers, _ := askMembers(ctx, data)
 	var full []string
 	for _, r := range servers {

@@ -37,8 +37,8 @@ func AskServer(ctx context.Context, data string, call func(context.Context) erro
 
 // ExplainCallError adds an exit code and a hint to the error of a call to the server in data. err may be nil.
 func ExplainCallError(ctx context.Context, data string, err error) error {
-	if err != nil && strings.Contains(err.Error(), noMajorityGuess) {
-		if full := blameFullDisks(ctx, data, err); full != nil {
+	if err != nil && strings.Contains(err.Error(), noMajorityText) {
+		if full := explainFullDisks(ctx, data, err); full != nil {
 			return full
 		}
 	}
@@ -71,20 +71,20 @@ func ExplainCallError(ctx context.Context, data string, err error) error {
 
 // explainedRejection gives a rejected command a readable message. It wraps the original error, so that callers can
 // check its code and provide a more specific message.
-type explainedRefusal struct {
+type explainedRejection struct {
 	refused *realnet.RefusedError
 	text    string
 }
 
-func (e explainedRefusal) Error() string { return e.text }
+func (e explainedRejection) Error() string { return e.text }
 
-func (e explainedRefusal) Unwrap() error { return e.refused }
+func (e explainedRejection) Unwrap() error { return e.refused }
 
 // ExplainRefused converts the cluster's rejection of a command into a readable error, with a hint where there is one.
 func ExplainRefused(err *realnet.RefusedError) error {
 	switch err.Code {
 	case chat.NoSuchUser:
-		return &Error{ExitNo, explainedRefusal{err, "no account has that name"},
+		return &Error{ExitNo, explainedRejection{err, "no account has that name"},
 			"the person signs up first; parleyd user list shows all names"}
 	case chat.RegistrationClosed:
 		return errors.New("registration is closed: this cluster takes no new accounts, not even by invite")
@@ -95,22 +95,22 @@ func ExplainRefused(err *realnet.RefusedError) error {
 		return Usage("a reset link lasts %v at most, or %v for an imported account that is unclaimed",
 			realnet.Lifetime(chat.MaxResetLifeNs), realnet.Lifetime(chat.MaxClaimLifeNs))
 	case chat.IsBot:
-		return &Error{ExitNo, explainedRefusal{err, "a bot has a token, and no password"},
+		return &Error{ExitNo, explainedRejection{err, "a bot has a token, and no password"},
 			"parleyd bot token NAME gives it a new one"}
 	case chat.CompanySignIn:
 		return &Error{ExitNo,
-			explainedRefusal{err, "this account signs in with the company's account, and gets no password"},
+			explainedRejection{err, "this account signs in with the company's account, and gets no password"},
 			"parleyd user rescue NAME lets the person in once, and parleyd user unlink NAME ends the link"}
 	case chat.NoProvider:
-		return &Error{ExitNo, explainedRefusal{err, "company sign-in is off"},
+		return &Error{ExitNo, explainedRejection{err, "company sign-in is off"},
 			"parleyd sso set --help says how to turn it on"}
 	case chat.MailOff:
-		return &Error{ExitNo, explainedRefusal{err, "email is off"}, "parleyd mail set --help explains how to turn it on"}
+		return &Error{ExitNo, explainedRejection{err, "email is off"}, "parleyd mail set --help explains how to turn it on"}
 	case chat.TooManyEmails:
-		return &Error{ExitNo, explainedRefusal{err, "too many emails are waiting to be sent"},
+		return &Error{ExitNo, explainedRejection{err, "too many emails are waiting to be sent"},
 			"check the queue with parleyd status, and try again later"}
 	case chat.LinkNeeded:
-		return explainedRefusal{err,
+		return explainedRejection{err,
 			"company sign-in can be required only after an administrator has used it. One links their account in the page, under Settings, Signing in"}
 	case chat.NoPasswords:
 		return errors.New("this cluster has no passwords: its auth is open")

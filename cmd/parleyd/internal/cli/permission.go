@@ -12,7 +12,7 @@ import (
 	"syscall"
 )
 
-var namesRemedy = regexp.MustCompile(`chown|sudo|--scratch`)
+var permissionHintPattern = regexp.MustCompile(`chown|sudo|--scratch`)
 
 // explainPermission adds a hint to a permission error. Under sudo -u, the usual cause is that the working directory is
 // another user's home. For other paths, an existing hint that already addresses permissions is kept.
@@ -35,7 +35,7 @@ func explainPermission(err error) error {
 	case relative && errors.Is(here, fs.ErrPermission):
 		return &Error{exit.Code, fmt.Errorf("%s may not enter the current directory: %w", who, err),
 			"change to a folder that this user may use, such as with cd /tmp, or give a whole path to one"}
-	case (named || (exit.Hint == "" && strings.Contains(err.Error(), " /"))) && !namesRemedy.MatchString(exit.Hint):
+	case (named || (exit.Hint == "" && strings.Contains(err.Error(), " /"))) && !permissionHintPattern.MatchString(exit.Hint):
 		return &Error{exit.Code, err, who + " may not use that path, or a folder above it. " +
 			"Choose a place that this user may use. If the command reads a file, copy the file there"}
 	}

@@ -25,7 +25,7 @@ func withCommandTimeout(parent context.Context, slowestSync func() time.Duration
 		case <-timer.Done():
 		}
 	})
-	return lateDeadline{parent, timer}, func() {
+	return extensibleDeadline{parent, timer}, func() {
 		check.Stop()
 		cancel()
 	}
@@ -33,14 +33,14 @@ func withCommandTimeout(parent context.Context, slowestSync func() time.Duration
 
 // extensibleDeadline is a context that reports the cancellation of timer as an exceeded deadline, so that callers can
 // distinguish it from Ctrl+C.
-type lateDeadline struct {
+type extensibleDeadline struct {
 	context.Context
 	timer context.Context
 }
 
-func (c lateDeadline) Done() <-chan struct{} { return c.timer.Done() }
+func (c extensibleDeadline) Done() <-chan struct{} { return c.timer.Done() }
 
-func (c lateDeadline) Err() error {
+func (c extensibleDeadline) Err() error {
 	if err := c.Context.Err(); err != nil || c.timer.Err() == nil {
 		return err
 	}
