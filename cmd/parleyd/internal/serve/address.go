@@ -15,10 +15,10 @@ import (
 
 const (
 	tryAddressEvery = time.Second
-	sayAddressEvery = time.Minute
+	logAddressEvery = time.Minute
 	// newAddressTimeout limits the wait for an address that the operator has just entered, which is more likely to be
 	// wrong than late.
-	newAddressWithin = 10 * time.Second
+	newAddressTimeout = 10 * time.Second
 )
 
 // addressWait waits for a server's listening address to become available. At boot, the network may come up late, and
@@ -26,20 +26,20 @@ const (
 type addressWait struct {
 	advertised string
 	limit      time.Duration // 0 means wait forever
-	try        func(ctx context.Context, address string) (loopback bool, err error)
+	tryListen  func(ctx context.Context, address string) (loopback bool, err error)
 	notify     func(state string) error
 	log        *slog.Logger
 }
 
 func (f *serveFlags) addressWait(log *slog.Logger) addressWait {
-	w := addressWait{advertised: f.advertise, try: realnet.TryListen, notify: notifySystemd, log: log}
+	w := addressWait{advertised: f.advertise, tryListen: realnet.TryListen, notify: notifySystemd, log: log}
 	home, err := realnet.LoadHome(f.data)
 	switch {
 	case err != nil: // the next start attempt reports the error
 	case f.advertise == "":
 		w.advertised = home.Address(home.ID)
 	case f.advertise != home.Address(home.ID) && !underSystemd():
-		w.limit = newAddressWithin
+		w.limit = newAddressTimeout
 	}
 	return w
 }
@@ -55,7 +55,7 @@ func (w addressWait) await(ctx context.Context, missing *realnet.MissingAddressE
 			return cli.Misconfigured(missing,
 				"the server keeps its old address. "+setup.MissingAddressRemedy(w.advertised))
 		}
-		if time.Since(said) >= sayAddressEvery {
+		if time.Since(said) >= logAddressEvery {
 			w.log.Error("the server waits for its address, and starts by itself when that is there. "+
 				setup.MissingAddressRemedy(w.advertised), "why", missing.Error())
 			said = time.Now()
@@ -66,7 +66,7 @@ func (w addressWait) await(ctx context.Context, missing *realnet.MissingAddressE
 		case <-ctx.Done():
 			return nil
 		}
-		if _, err := w.try(ctx, missing.Address); !errors.As(err, &missing) || ctx.Err() != nil {
+		if _, err := w.tryListen(ctx, missing.Address); !errors.As(err, &missing) || ctx.Err() != nil {
 			return nil
 		}
 	}

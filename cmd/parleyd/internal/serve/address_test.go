@@ -31,8 +31,8 @@ func TestWaitForAddress(t *testing.T) {
 		{30 * time.Second, 0, 1, cli.ExitOK,
 			"EXTEND_TIMEOUT_USEC=1800000000\nSTATUS=waiting: cannot listen at " + servertest.MissingAddress},
 		{2 * time.Hour, 0, 120, cli.ExitOK, "READY=1\nSTATUS=waiting: "},
-		{5 * time.Second, newAddressWithin, 1, cli.ExitOK, "EXTEND"},
-		{time.Minute, newAddressWithin, 1, cli.ExitConfig, "EXTEND"},
+		{5 * time.Second, newAddressTimeout, 1, cli.ExitOK, "EXTEND"},
+		{time.Minute, newAddressTimeout, 1, cli.ExitConfig, "EXTEND"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
@@ -42,7 +42,7 @@ func TestWaitForAddress(t *testing.T) {
 			begin := time.Now()
 			w := addressWait{advertised: missing.Address, limit: c.limit, log: slog.New(slog.NewTextHandler(&log, nil)),
 				notify: func(state string) error { states = append(states, state); return nil },
-				try: func(context.Context, string) (bool, error) {
+				tryListen: func(context.Context, string) (bool, error) {
 					if time.Since(begin) < c.comes {
 						return false, missing
 					}

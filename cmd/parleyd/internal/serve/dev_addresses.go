@@ -30,7 +30,9 @@ func (a *devAddresses) add(fl *pflag.FlagSet) {
 		"`host:port` for the first server's /metrics, /healthz and /readyz, or off; the other servers use the next ports")
 }
 
-func namesAddress(value string) bool { return value != "" && value != "off" && value != setup.Default }
+func isExplicitAddress(value string) bool {
+	return value != "" && value != "off" && value != setup.Default
+}
 
 func splitAddress(address string) (host string, port int, err error) {
 	host, service, err := net.SplitHostPort(address)
@@ -45,7 +47,7 @@ func isLoopbackHost(host string) bool { return host == "localhost" || net.ParseI
 
 func (a *devAddresses) check(servers int) error {
 	switch host, _, err := splitAddress(a.web); {
-	case !namesAddress(a.web):
+	case !isExplicitAddress(a.web):
 	case err != nil:
 		return cli.Usage("--web wants HOST:PORT or off: %v", err)
 	case !isLoopbackHost(host):
@@ -53,7 +55,7 @@ func (a *devAddresses) check(servers int) error {
 			a.web)
 	}
 	switch _, port, err := splitAddress(a.metrics); {
-	case !namesAddress(a.metrics):
+	case !isExplicitAddress(a.metrics):
 	case err != nil:
 		return cli.Usage("--metrics wants HOST:PORT or off: %v", err)
 	case port+servers-1 > math.MaxUint16:
@@ -78,27 +80,27 @@ func (a *devAddresses) flagsOf(place int) (flags []string) {
 
 // devWebProxy is a reverse proxy that serves the web app of all development servers at one address, as a load balancer
 // would. The web app therefore keeps working when any server is killed.
-type devPage struct {
-	proxy  *http.Server
-	url    string
-	absent error // why the proxy isn't running, or nil
+type devWebProxy struct {
+	proxy    *http.Server
+	url      string
+	startErr error // why the proxy isn't running, or nil
 }
 
-func (p devPage) close() { _ = p.proxy.Close() }
+func (p devWebProxy) close() { _ = p.proxy.Close() }
 
 // servePage starts the proxy. A failure to listen is returned as an error only if --web specified the address.
-func (a *devAddresses) servePage(members []realnet.Member) (devPage, error) {
+func (a *devAddresses) servePage(members []realnet.Member) (devWebProxy, error) {
 	servers := addressesOf(members)
-	page := devPage{proxy: newDevProxy(servers)}
+	page := devWebProxy{proxy: newDevProxy(servers)}
 	l, err := a.listen(servers)
 	switch {
 	case err == nil:
 		go page.proxy.Serve(l) // runs until close is called
 		page.url = "http://" + l.Addr().String()
-	case namesAddress(a.web):
+	case isExplicitAddress(a.web):
 		return page, cli.Misconfigured(fmt.Errorf("serve the page: %w", err), "choose another --web, or leave it out")
 	}
-	page.absent = err
+	page.startErr = err
 	return page, nil
 }
 
@@ -106,7 +108,7 @@ func (a *devAddresses) listen(servers []string) (net.Listener, error) {
 	switch {
 	case a.web == "off":
 		return nil, errors.New("--web is off")
-	case namesAddress(a.web):
+	case isExplicitAddress(a.web):
 		return net.Listen("tcp", a.web)
 	}
 	return web.ListenLoopback("dev "+servers[0], servers)
@@ -128,7 +130,7 @@ func newDevProxy(servers []string) *http.Server {
 		Transport: &http.Transport{
 			DisableKeepAlives: true, // a reused connection may lead to a frozen server
 			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-				return dialAnyPage(ctx, servers)
+				return dialAnyWebServer(ctx, servers)
 			},
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
@@ -137,7 +139,7 @@ func newDevProxy(servers []string) *http.Server {
 	}}
 }
 
-func dialAnyPage(ctx context.Context, servers []string) (net.Conn, error) {
+func dialAnyWebServer(ctx context.Context, servers []string) (net.Conn, error) {
 	address, ok := strings.CutPrefix(status.AnyPage(ctx, realnet.ClusterKeys{}, servers, "http://", time.Minute),
 		"http://")
 	if !ok {

@@ -67,29 +67,29 @@ func (d *dev) startChild(dir, name string, flags []string) error {
 	if err != nil {
 		return err
 	}
-	c.cmd.Stderr = &lineSplitter{take: func(line []byte) { d.logged(name, line) }}
+	c.cmd.Stderr = &lineSplitter{onLine: func(line []byte) { d.printLogLine(name, line) }}
 	if err := c.cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", name, err)
 	}
 	d.children = append(d.children, c)
-	d.running.Go(func() { d.follow(c, stdout) })
+	d.running.Go(func() { d.superviseChild(c, stdout) })
 	return nil
 }
 
-func (d *dev) logged(name string, line []byte) {
+func (d *dev) printLogLine(name string, line []byte) {
 	if d.summary != nil {
-		d.summary.take(name, line)
+		d.summary.handleLine(name, line)
 		return
 	}
 	fmt.Fprintf(d.log, "%s  %s\n", name, line)
 }
 
 // superviseChild reads a child's standard output and waits for it to exit.
-func (d *dev) follow(c *child, stdout io.Reader) {
+func (d *dev) superviseChild(c *child, stdout io.Reader) {
 	first := true
 	for lines := bufio.NewScanner(stdout); lines.Scan(); {
 		if d.summary == nil {
-			d.logged(c.name, lines.Bytes())
+			d.printLogLine(c.name, lines.Bytes())
 		}
 		if first {
 			first = false
@@ -119,7 +119,7 @@ func (d *dev) watch(ctx context.Context, ready string) error {
 	go func() {
 		if d.awaitListening() {
 			fmt.Fprintln(d.log, ready)
-			d.summary.enter(devRunning)
+			d.summary.setPhase(devRunning)
 		}
 	}()
 	for left := len(d.children); left > 0; left-- {
@@ -128,7 +128,7 @@ func (d *dev) watch(ctx context.Context, ready string) error {
 			d.stop()
 			return nil
 		case c := <-d.ended:
-			fmt.Fprintf(d.log, "%s  has ended (%v); start it again with:  %s\n", c.name, how(c.err), d.startCommand(c))
+			fmt.Fprintf(d.log, "%s  has ended (%v); start it again with:  %s\n", c.name, describeExit(c.err), d.startCommand(c))
 		}
 	}
 	d.stop()
@@ -151,7 +151,7 @@ func (d *dev) startCommand(c *child) string {
 	return launcherOf("parleyd") + command
 }
 
-func how(err error) string {
+func describeExit(err error) string {
 	if err == nil {
 		return "stopped"
 	}
@@ -160,11 +160,11 @@ func how(err error) string {
 
 // stopTimeout is how long a child may take to exit before it is killed. A server needs up to 8 s to move its clients
 // and transfer leadership.
-const stopWithin = 10 * time.Second
+const stopTimeout = 10 * time.Second
 
 // stop stops the children one at a time, so that each can hand over to the remaining servers.
 func (d *dev) stop() {
-	d.summary.enter(devStopping)
+	d.summary.setPhase(devStopping)
 	// Drain the channel, which watch no longer reads, until it is closed below.
 	go func() {
 		for range d.ended {
@@ -172,7 +172,7 @@ func (d *dev) stop() {
 	}()
 	for _, c := range d.children {
 		_ = c.stdin.Close()
-		timer := time.NewTimer(stopWithin)
+		timer := time.NewTimer(stopTimeout)
 		select {
 		case <-c.done:
 		case <-timer.C:
@@ -188,18 +188,18 @@ func (d *dev) stop() {
 // lineSplitter is a writer that calls onLine for each complete line, so that the output of several children doesn't
 // interleave.
 type lineSplitter struct {
-	take func(line []byte)
-	part []byte
+	onLine  func(line []byte)
+	partial []byte
 }
 
 func (s *lineSplitter) Write(b []byte) (int, error) {
-	s.part = append(s.part, b...)
+	s.partial = append(s.partial, b...)
 	for {
-		line, rest, whole := bytes.Cut(s.part, []byte("\n"))
+		line, rest, whole := bytes.Cut(s.partial, []byte("\n"))
 		if !whole {
 			return len(b), nil
 		}
-		s.take(line)
-		s.part = rest
+		s.onLine(line)
+		s.partial = rest
 	}
 }

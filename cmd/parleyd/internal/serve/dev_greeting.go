@@ -16,7 +16,7 @@ import (
 type devGreeting struct {
 	peers   string
 	members []realnet.Member
-	page    devPage
+	page    devWebProxy
 	invite  []byte // invite code required to sign up; nil if none is needed
 	signIn  string // sign-in instructions for the sample data; empty without a sample
 }
@@ -45,8 +45,8 @@ func (g devGreeting) forLog() string {
 		client = "parley" + g.serverFlag() + "   (try 2|ada)"
 	}
 	page := "or open    " + g.link() + "   in a browser"
-	if g.page.absent != nil {
-		page = fmt.Sprintf("no page for browsers: %v", g.page.absent)
+	if g.page.startErr != nil {
+		page = fmt.Sprintf("no page for browsers: %v", g.page.startErr)
 	}
 	return strings.TrimSpace("chat with  " + client + "\n" + page + "\n" + g.signIn)
 }
@@ -54,8 +54,8 @@ func (g devGreeting) forLog() string {
 func (g devGreeting) forTerminal(children []*child) string {
 	var b strings.Builder
 	row := func(what, how string) { fmt.Fprintf(&b, "\n  %-15s%s", what, how) }
-	if g.page.absent != nil {
-		row("no web app", g.page.absent.Error())
+	if g.page.startErr != nil {
+		row("no web app", g.page.startErr.Error())
 	} else {
 		row("in a browser", g.link())
 	}

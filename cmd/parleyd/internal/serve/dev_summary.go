@@ -38,7 +38,7 @@ type logRecord struct {
 	Term, Index        uint64
 }
 
-var personEvents = map[string]string{
+var accountEvents = map[string]string{
 	"account made": "has signed up", "account ended": "is deleted", "logged in": "has signed in",
 	"logged out": "has signed out",
 }
@@ -48,19 +48,19 @@ func newDevSummary(out io.Writer, servers int) *devSummary {
 }
 
 // setPhase advances the summary to the next phase. It does nothing if s is nil.
-func (s *devSummary) enter(next devPhase) {
+func (s *devSummary) setPhase(next devPhase) {
 	if s == nil {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.phase = max(s.phase, next)
-	s.tellLeader()
+	s.printLeader()
 }
 
 // handleLine processes one log line from a server. Lines that aren't JSON, such as a panic or an exit message, are
 // always shown.
-func (s *devSummary) take(server string, line []byte) {
+func (s *devSummary) handleLine(server string, line []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var fields map[string]json.RawMessage
@@ -75,41 +75,41 @@ func (s *devSummary) take(server string, line []byte) {
 	case r.Msg == "leader elected" && r.Term > s.term:
 		s.leader = r.Leader
 		s.term = r.Term
-		s.tellLeader()
-	case personEvents[r.Msg] != "" && r.Index > s.index:
+		s.printLeader()
+	case accountEvents[r.Msg] != "" && r.Index > s.index:
 		s.index = r.Index
-		s.tell("    %s %s", r.Name, personEvents[r.Msg])
+		s.printf("    %s %s", r.Name, accountEvents[r.Msg])
 	case r.Msg == "peer linked":
-		s.reached(r.Peer)
+		s.peerLinked(r.Peer)
 	case r.Msg == "no link to peer":
-		s.lost(r.Peer)
+		s.peerLost(r.Peer)
 	case r.Level == "ERROR":
-		fmt.Fprintf(s.out, "%s  error: %s%s\n", server, r.Msg, details(fields))
+		fmt.Fprintf(s.out, "%s  error: %s%s\n", server, r.Msg, formatFields(fields))
 	case r.Level == "WARN" && s.phase != devStopping:
-		fmt.Fprintf(s.out, "%s  warning: %s%s\n", server, r.Msg, details(fields))
+		fmt.Fprintf(s.out, "%s  warning: %s%s\n", server, r.Msg, formatFields(fields))
 	}
 }
 
-func (s *devSummary) tell(format string, args ...any) {
+func (s *devSummary) printf(format string, args ...any) {
 	if s.phase == devRunning {
 		fmt.Fprintf(s.out, format+"\n", args...)
 	}
 }
 
-func (s *devSummary) tellLeader() {
+func (s *devSummary) printLeader() {
 	if s.leader != "" {
-		s.tell("%s  leads", s.leader)
+		s.printf("%s  leads", s.leader)
 	}
 }
 
-func (s *devSummary) reached(server string) {
+func (s *devSummary) peerLinked(server string) {
 	if linked, met := s.linked[server]; met && !linked {
-		s.tell("%s  is back", server)
+		s.printf("%s  is back", server)
 	}
 	s.linked[server] = true
 }
 
-func (s *devSummary) lost(server string) {
+func (s *devSummary) peerLost(server string) {
 	if !s.linked[server] {
 		return
 	}
@@ -124,12 +124,12 @@ func (s *devSummary) lost(server string) {
 	if left <= s.servers/2 {
 		outlook = "messages wait until a majority is back"
 	}
-	s.tell("%s  is down. With %d of %d servers, %s", server, left, s.servers, outlook)
+	s.printf("%s  is down. With %d of %d servers, %s", server, left, s.servers, outlook)
 }
 
 // formatFields formats a log record's fields, except the standard ones. Values stay in JSON, so that control characters
 // remain escaped.
-func details(fields map[string]json.RawMessage) (text string) {
+func formatFields(fields map[string]json.RawMessage) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		if !slices.Contains([]string{"time", "level", "msg", "node"}, name) {
 			text += fmt.Sprintf(" %s=%s", name, fields[name])

@@ -38,9 +38,9 @@ func TestDevSummary(t *testing.T) {
 	} {
 		out.Reset()
 		if step.phase != s.phase {
-			s.enter(step.phase)
+			s.setPhase(step.phase)
 		}
-		s.take("n3", []byte(step.line))
+		s.handleLine("n3", []byte(step.line))
 		if got := strings.TrimSpace(out.String()); got != step.want {
 			t.Errorf("%s shows %q, want %q", step.line, got, step.want)
 		}

@@ -107,7 +107,7 @@ func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
 	if err := s.check(); err != nil {
 		return err
 	}
-	birth, err := f.birth()
+	birth, err := f.initialConfig()
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (f *foundFlags) wait(ctx context.Context, io cli.Stdio) error {
 	return nil
 }
 
-func (f *foundFlags) birth() (birth realnet.Birth, err error) {
+func (f *foundFlags) initialConfig() (birth realnet.Birth, err error) {
 	var members []realnet.Member
 	for i, address := range f.founders {
 		if err := realnet.CheckAdvertised(address); err != nil {

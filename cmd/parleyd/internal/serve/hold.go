@@ -25,7 +25,7 @@ import (
 
 const (
 	readHoldEvery = time.Second
-	sayHeldEvery  = 10 * time.Minute
+	logHeldEvery  = 10 * time.Minute
 	maxHoldFile   = 4096
 )
 
@@ -33,7 +33,7 @@ const (
 type holdFile string
 
 // isHeld reports whether the file exists and contains anything other than whitespace or "false".
-func (h holdFile) holds() (bool, error) {
+func (h holdFile) isHeld() (bool, error) {
 	text, err := h.read()
 	// Retry once, because Kubernetes may be replacing the file.
 	if errors.Is(err, fs.ErrNotExist) {
@@ -67,7 +67,7 @@ func (h holdFile) await(ctx context.Context, held bool, log *slog.Logger) bool {
 		case <-ctx.Done():
 			return false
 		}
-		now, err := h.holds()
+		now, err := h.isHeld()
 		if err == nil && now == held {
 			return true
 		}
@@ -88,7 +88,7 @@ func (h holdFile) releaseRemedy() string {
 // runUnlessHeld waits for any current hold to end, then calls run with a context that the next hold cancels.
 func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(context.Context) error) error {
 	file := holdFile(f.holdFile)
-	held, err := file.holds()
+	held, err := file.isHeld()
 	if err != nil {
 		return cli.Misconfigured(fmt.Errorf("read --hold-file: %w", err),
 			"name a file that this user may read, or one that is not there")
@@ -120,7 +120,7 @@ func (f *foundFlags) runUnlessHeld(ctx context.Context, io cli.Stdio, run func(c
 	}
 	if held {
 		cli.Report(err, io.Err)
-		return execAgain()
+		return reexec()
 	}
 	if pod, in := cli.ThisPod(); in && err != nil {
 		return &cli.Error{Code: cli.Report(err, io.Err), Err: errors.New(""), Hint: pod.EndedRemedy()}
@@ -148,7 +148,7 @@ func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error 
 	for ctx.Err() == nil {
 		log.Warn("this server is held: it does not run, and takes the commands for a stopped server. To end that: " +
 			file.releaseRemedy())
-		quiet, cancel := context.WithTimeout(ctx, sayHeldEvery)
+		quiet, cancel := context.WithTimeout(ctx, logHeldEvery)
 		ended := file.await(quiet, false, log)
 		cancel()
 		if ended {
@@ -162,7 +162,7 @@ func (f *foundFlags) waitWhileHeld(ctx context.Context, log *slog.Logger) error 
 // reexec replaces this process with a new instance of the program. That is necessary because a server that is stopped
 // while opening its store, or while its disk hangs, keeps its lock until the process ends. The remembered flags must
 // also be read again, because a repair may change them.
-func execAgain() error {
+func reexec() error {
 	program, err := os.Executable()
 	if err == nil {
 		err = syscall.Exec(program, os.Args, os.Environ())

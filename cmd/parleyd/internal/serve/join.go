@@ -87,8 +87,8 @@ func joinToken(ctx context.Context, io cli.Stdio, argument, file string) (token 
 }
 
 const (
-	joinWithin       = 10 * time.Second // timeout of the first attempt to join
-	joinSlowlyWithin = 30 * time.Second // timeout of the second attempt, if the first timed out
+	joinTimeout      = 10 * time.Second // timeout of the first attempt to join
+	joinRetryTimeout = 30 * time.Second // timeout of the second attempt, if the first timed out
 )
 
 func join(ctx context.Context, io cli.Stdio, token realnet.JoinToken, data, listen, advertise string) error {
@@ -119,11 +119,11 @@ func joinAt(
 		defer stop()
 		return realnet.JoinCluster(ctx, data, token, listen, address)
 	}
-	home, err := try(joinWithin)
+	home, err := try(joinTimeout)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		fmt.Fprintf(io.Err, "no answer from %s within %v: trying for %v more\n",
-			strings.Join(token.Servers, ", "), joinWithin, joinSlowlyWithin)
-		home, err = try(joinSlowlyWithin)
+			strings.Join(token.Servers, ", "), joinTimeout, joinRetryTimeout)
+		home, err = try(joinRetryTimeout)
 	}
 	switch {
 	case errors.As(err, new(*realnet.ChangeRefused)):

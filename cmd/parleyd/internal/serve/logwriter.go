@@ -13,29 +13,29 @@ import (
 // logWriter is a non-blocking line writer, so that a server keeps running if its log is read slowly or not at all. When
 // its queue is full it drops lines, and later reports how many.
 type logWriter struct {
-	w       io.Writer
-	missing func(lines int) []byte // formats the line that reports dropped lines
-	queue   chan logLine
-	done    chan struct{} // closed once the queue is drained after close
+	w             io.Writer
+	droppedNotice func(lines int) []byte // formats the line that reports dropped lines
+	queue         chan logLine
+	done          chan struct{} // closed once the queue is drained after close
 
-	mu     sync.Mutex // guards dropped and closed
-	lost   int        // lines dropped since the last one was queued
-	closed bool
+	mu      sync.Mutex // guards dropped and closed
+	dropped int        // lines dropped since the last one was queued
+	closed  bool
 }
 
 type logLine struct {
-	text []byte
-	lost int // lines dropped immediately before this one
+	text          []byte
+	droppedBefore int // lines dropped immediately before this one
 }
 
 const (
-	logLines  = 1024        // lines buffered for a slow reader
-	lastWords = time.Second // how long close waits for a slow reader
+	logQueueLines   = 1024        // lines buffered for a slow reader
+	logFlushTimeout = time.Second // how long close waits for a slow reader
 )
 
 func newLogWriter(w io.Writer, missing func(lines int) []byte) *logWriter {
 	cli.OutliveBrokenPipes()
-	l := &logWriter{w: w, missing: missing, queue: make(chan logLine, logLines), done: make(chan struct{})}
+	l := &logWriter{w: w, droppedNotice: missing, queue: make(chan logLine, logQueueLines), done: make(chan struct{})}
 	// The goroutine exits after close, or with the process if the reader is stuck.
 	go l.run()
 	return l
@@ -49,10 +49,10 @@ func (l *logWriter) Write(b []byte) (int, error) {
 		return len(b), nil
 	}
 	select {
-	case l.queue <- logLine{bytes.Clone(b), l.lost}:
-		l.lost = 0
+	case l.queue <- logLine{bytes.Clone(b), l.dropped}:
+		l.dropped = 0
 	default:
-		l.lost++
+		l.dropped++
 	}
 	return len(b), nil
 }
@@ -61,10 +61,10 @@ func (l *logWriter) run() {
 	defer close(l.done)
 	failed := 0 // consecutive lines that could not be written
 	write := func(line logLine) {
-		gone := failed + line.lost
+		gone := failed + line.droppedBefore
 		text := line.text
 		if gone > 0 {
-			text = append(l.missing(gone), text...)
+			text = append(l.droppedNotice(gone), text...)
 		}
 		failed = 0
 		if len(text) > 0 {
@@ -76,7 +76,7 @@ func (l *logWriter) run() {
 	for line := range l.queue {
 		write(line)
 	}
-	write(logLine{lost: l.lost}) // the writer is closed, so no lock is needed
+	write(logLine{droppedBefore: l.dropped}) // the writer is closed, so no lock is needed
 }
 
 // close waits up to logFlushTimeout for the queued lines to be written.
@@ -87,7 +87,7 @@ func (l *logWriter) close() {
 	l.mu.Unlock()
 	select {
 	case <-l.done:
-	case <-time.After(lastWords):
+	case <-time.After(logFlushTimeout):
 	}
 }
 

@@ -21,7 +21,7 @@ func TestSlowReaderOfTheLogLearnsWhatIsMissing(t *testing.T) {
 	log := newLogWriter(w, lost)
 	fmt.Fprintln(log, "first")
 	realnettest.Until(t, "the first line to wait for its reader", func() bool { return len(log.queue) == 0 })
-	for i := range logLines + 7 {
+	for i := range logQueueLines + 7 {
 		fmt.Fprintln(log, i)
 	}
 	read := make(chan string)
@@ -29,13 +29,13 @@ func TestSlowReaderOfTheLogLearnsWhatIsMissing(t *testing.T) {
 		text, _ := io.ReadAll(r)
 		read <- string(text)
 	}()
-	realnettest.Until(t, "room", func() bool { return len(log.queue) < logLines })
+	realnettest.Until(t, "room", func() bool { return len(log.queue) < logQueueLines })
 	fmt.Fprintln(log, "last")
 	log.close()
 	<-log.done
 	w.Close()
 	text := <-read
-	if want := fmt.Sprintf("\n%d\n7 missing\nlast\n", logLines-1); !strings.HasPrefix(text, "first\n0\n1\n") ||
+	if want := fmt.Sprintf("\n%d\n7 missing\nlast\n", logQueueLines-1); !strings.HasPrefix(text, "first\n0\n1\n") ||
 		!strings.HasSuffix(text, want) {
 		t.Errorf("read %.20q … %q, want the end %q", text, text[max(0, len(text)-40):], want)
 	}

@@ -80,7 +80,7 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 	}
 	s.SendPerSec = p.rate
 	s.MaxQueue = p.queue
-	for _, set := range p.named() {
+	for _, set := range p.namedSettings() {
 		var bad error
 		if s, bad = s.With(set.Name, set.Value); bad != nil {
 			err = errors.Join(err, cli.Usage("--%v", bad))
@@ -96,7 +96,7 @@ func (p *policyFlags) settings() (chat.Settings, error) {
 
 // namedSettings returns the settings that are applied by name, as with parleyd set: the --team defaults that no other
 // flag overrides, and the flags that take their values in that form.
-func (p *policyFlags) named() (list []chat.Set) {
+func (p *policyFlags) namedSettings() (list []chat.Set) {
 	backups, _ := p.flags.GetString("backups") // only parleyd init has this flag
 	noBackups := backups == setup.Off
 	for _, set := range teamSettings {

@@ -35,14 +35,14 @@ type addressMemory struct {
 	flags *pflag.FlagSet
 	data  string
 
-	given   setup.Remembered // flags on the command line; an empty value clears the flag
-	old     setup.Remembered // flags remembered from earlier starts
-	changes setup.Remembered // updates to store
-	failed  map[string]error // why listening failed, by flag name
-	unread  error            // why the stored flags couldn't be read
+	given        setup.Remembered // flags on the command line; an empty value clears the flag
+	stored       setup.Remembered // flags remembered from earlier starts
+	changes      setup.Remembered // updates to store
+	listenErrors map[string]error // why listening failed, by flag name
+	readErr      error            // why the stored flags couldn't be read
 
 	withoutProxy []string // web flags skipped in this run because they need --web-proxy
-	pageError    error    // why all remembered web flags are ignored in this run
+	webErr       error    // why all remembered web flags are ignored in this run
 }
 
 func (m *addressMemory) value(name string) string {
@@ -53,7 +53,7 @@ func (m *addressMemory) value(name string) string {
 }
 
 // setFlags sets the named flags to the given values for this run.
-func (m *addressMemory) use(values setup.Remembered, names ...string) {
+func (m *addressMemory) setFlags(values setup.Remembered, names ...string) {
 	for _, name := range names {
 		if flag := m.flags.Lookup(name); flag != nil {
 			_ = flag.Value.Set(values[name]) // these flags accept any string
@@ -94,14 +94,14 @@ func (m *addressMemory) apply(data string, checkPage func() error) error {
 	}
 	m.data = data
 	m.changes = m.given.With(nil)
-	m.failed = map[string]error{}
-	m.old, m.unread = setup.Recall(data)
+	m.listenErrors = map[string]error{}
+	m.stored, m.readErr = setup.Recall(data)
 	m.chooseListen()
-	m.use(m.old.With(m.changes), setup.AddressFlags...)
+	m.setFlags(m.stored.With(m.changes), setup.AddressFlags...)
 	if home, err := realnet.LoadHome(data); err == nil && m.given["listen"] == setup.Default {
-		m.use(setup.Remembered{"listen": m.advertised(home)}, "listen")
+		m.setFlags(setup.Remembered{"listen": m.advertised(home)}, "listen")
 	}
-	return m.choosePage(checkPage)
+	return m.chooseWebFlags(checkPage)
 }
 
 func (m *addressMemory) advertised(home *realnet.Home) string {
@@ -119,7 +119,7 @@ func (m *addressMemory) chooseListen() {
 		listen = advertised
 	}
 	switch {
-	case listen == "" && m.old[listenFor] == advertised:
+	case listen == "" && m.stored[listenFor] == advertised:
 	case listen == "" || listen == home.ListenFor(advertised):
 		m.changes["listen"] = ""
 		m.changes[listenFor] = ""
@@ -131,17 +131,17 @@ func (m *addressMemory) chooseListen() {
 
 // chooseWebFlags decides the values of the web flags, which depend on each other. A command line that is valid on its
 // own never fails because of remembered values.
-func (m *addressMemory) choosePage(check func() error) error {
+func (m *addressMemory) chooseWebFlags(check func() error) error {
 	try := func(values setup.Remembered) error {
-		m.use(values, setup.PageFlags...)
+		m.setFlags(values, setup.PageFlags...)
 		return check()
 	}
 	m.withoutProxy = nil
-	m.pageError = nil
+	m.webErr = nil
 	m.forgetDependents()
 	alone := try(m.given)
-	switch web := m.old.With(m.given)["web"]; {
-	case web == setup.Off && (m.given["web"] == setup.Off || !m.givesPage()):
+	switch web := m.stored.With(m.given)["web"]; {
+	case web == setup.Off && (m.given["web"] == setup.Off || !m.hasWebFlags()):
 		// With the web app off, the other web flags aren't validated, so they can be cleared but not stored.
 		for _, name := range setup.PageFlags[1:] {
 			if m.changes[name] != "" {
@@ -162,18 +162,18 @@ func (m *addressMemory) choosePage(check func() error) error {
 		err = try(m.applicable())
 	}
 	switch {
-	case err == nil || !slices.ContainsFunc(setup.PageFlags, m.recalls):
+	case err == nil || !slices.ContainsFunc(setup.PageFlags, m.isRemembered):
 		return err
 	case alone != nil:
-		return cli.Fail(cli.ExitUsage, err, m.pageRemedy())
+		return cli.Fail(cli.ExitUsage, err, m.webFlagsHint())
 	}
-	m.pageError = err
+	m.webErr = err
 	return try(m.given)
 }
 
 func (m *addressMemory) behindProxy() bool { return m.flags.Changed("web-proxy") }
 
-func (m *addressMemory) givesPage() bool {
+func (m *addressMemory) hasWebFlags() bool {
 	return slices.ContainsFunc(setup.PageFlags, func(name string) bool { return m.given[name] != "" })
 }
 
@@ -188,7 +188,7 @@ func (m *addressMemory) forget(names ...string) {
 func (m *addressMemory) forgetDependents() {
 	turnedOff := func(name string) bool {
 		value, named := m.given[name]
-		return named && value == "" && m.old[name] != ""
+		return named && value == "" && m.stored[name] != ""
 	}
 	if turnedOff("web-url") {
 		m.forget("web-name")
@@ -204,14 +204,14 @@ func (m *addressMemory) forgetDependents() {
 // needingTLS returns the remembered flags that are invalid without a certificate or a proxy.
 func (m *addressMemory) needingTLS() []string {
 	return slices.DeleteFunc([]string{"web", "web-url"}, func(name string) bool {
-		return !m.recalls(name) || (name == "web" && (m.old[name] == setup.Off || realnet.MeansLoopback(m.old[name])))
+		return !m.isRemembered(name) || (name == "web" && (m.stored[name] == setup.Off || realnet.MeansLoopback(m.stored[name])))
 	})
 }
 
 // applicable returns the flag values that are compatible with the presence or absence of --web-proxy in this run. The
 // other values stay remembered.
 func (m *addressMemory) applicable() setup.Remembered {
-	values := m.old.With(m.changes)
+	values := m.stored.With(m.changes)
 	switch {
 	case m.behindProxy():
 		values["web-name"] = m.given["web-name"]
@@ -225,28 +225,28 @@ func (m *addressMemory) applicable() setup.Remembered {
 }
 
 // isRemembered reports whether a flag's value comes from an earlier start.
-func (m *addressMemory) recalls(name string) bool {
+func (m *addressMemory) isRemembered(name string) bool {
 	_, changed := m.changes[name]
-	return !changed && m.old[name] != ""
+	return !changed && m.stored[name] != ""
 }
 
 // formatFlags formats those of the named flags that are remembered as command-line arguments.
-func (m *addressMemory) line(names ...string) (line string) {
+func (m *addressMemory) formatFlags(names ...string) (line string) {
 	for _, name := range names {
-		if m.recalls(name) {
-			line += cli.Either(line == "", "", " ") + "--" + name + " " + shell.Word(m.old[name])
+		if m.isRemembered(name) {
+			line += cli.Either(line == "", "", " ") + "--" + name + " " + shell.Word(m.stored[name])
 		}
 	}
 	return line
 }
 
-func (m *addressMemory) pageRemedy() string {
+func (m *addressMemory) webFlagsHint() string {
 	return fmt.Sprintf("%s is remembered from an earlier start. Start the server once with new values, or with --web-cert off --web-url off --web default",
-		m.line(setup.PageFlags...))
+		m.formatFlags(setup.PageFlags...))
 }
 
 // howToClear returns the command-line arguments that clear a remembered flag.
-func howToEnd(name, value string) string {
+func howToClear(name, value string) string {
 	switch {
 	case name == "listen" || name == "domain-listen" || value == setup.Off:
 		return "--" + name + " default"
@@ -265,7 +265,7 @@ func (m *addressMemory) probe(ctx context.Context, names ...string) {
 	for _, name := range names {
 		if address := m.value(name); address != "" && address != setup.Off {
 			l, err := host.Listen(ctx, address)
-			m.failed[name] = err
+			m.listenErrors[name] = err
 			if err == nil {
 				_ = l.Close()
 			}
@@ -277,15 +277,15 @@ func (m *addressMemory) probe(ctx context.Context, names ...string) {
 func (m *addressMemory) save(complain func(text string, err error)) (saved setup.Remembered) {
 	saved = m.changes.With(nil)
 	for _, name := range setup.AddressFlags {
-		switch err := m.failed[name]; {
-		case name == "web" && m.pageError != nil && m.givesPage():
+		switch err := m.listenErrors[name]; {
+		case name == "web" && m.webErr != nil && m.hasWebFlags():
 			complain("the page's new flags are not remembered, because they do not go with the remembered ones",
-				m.pageError)
+				m.webErr)
 		case err == nil:
 			continue
-		case m.recalls(name):
+		case m.isRemembered(name):
 			complain(fmt.Sprintf("%s is remembered from an earlier start, and fails. To be rid of it, start the server once with %s",
-				m.line(name), howToEnd(name, m.old[name])), err)
+				m.formatFlags(name), howToClear(name, m.stored[name])), err)
 			continue
 		default:
 			complain(fmt.Sprintf("--%s %s fails, so it is not remembered", name, shell.Word(m.value(name))), err)
@@ -297,7 +297,7 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 		})
 	}
 	// Don't overwrite a file that couldn't be read, because it also holds the backup schedule.
-	err := m.unread
+	err := m.readErr
 	if err == nil {
 		err = setup.Remember(m.data, saved)
 	}
@@ -321,18 +321,19 @@ func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *s
 	for _, name := range setup.AddressFlags {
 		value, changed := saved[name]
 		switch {
-		case m.recalls(name):
-			log.Info("remembered from an earlier start", "flag", m.line(name), "to end it", howToEnd(name, m.old[name]))
+		case m.isRemembered(name):
+			log.Info("remembered from an earlier start",
+				"flag", m.formatFlags(name), "to end it", howToClear(name, m.stored[name]))
 		case value != "":
 			log.Info("remembered for later starts",
-				"flag", "--"+name+" "+shell.Word(value), "to end it", howToEnd(name, value))
-		case changed && m.old[name] != "":
-			log.Info("forgotten", "flag", "--"+name+" "+shell.Word(m.old[name]))
+				"flag", "--"+name+" "+shell.Word(value), "to end it", howToClear(name, value))
+		case changed && m.stored[name] != "":
+			log.Info("forgotten", "flag", "--"+name+" "+shell.Word(m.stored[name]))
 		}
 	}
 	if len(m.withoutProxy) > 0 {
 		log.Warn("the page is for this machine only, because --web-proxy is never remembered. Give it at each start, "+
-			"or forget the flags that need it: --web default --web-url off", "not in use", m.line(m.withoutProxy...))
+			"or forget the flags that need it: --web default --web-url off", "not in use", m.formatFlags(m.withoutProxy...))
 	}
 }
 
@@ -341,11 +342,11 @@ func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *s
 func (m *addressMemory) warning(serve func(context.Context, *realnet.Gateway)) func(context.Context, *realnet.Gateway) {
 	var text string
 	switch {
-	case m.pageError != nil:
-		text = fmt.Sprintf("the page runs without its remembered flags: %v. %s", m.pageError, m.pageRemedy())
+	case m.webErr != nil:
+		text = fmt.Sprintf("the page runs without its remembered flags: %v. %s", m.webErr, m.webFlagsHint())
 	case len(m.withoutProxy) > 0 && serve != nil:
 		text = "its proxy cannot use the page, because this start lacks --web-proxy, which " +
-			m.line(m.withoutProxy...) + " needs. " +
+			m.formatFlags(m.withoutProxy...) + " needs. " +
 			"Give it at each start. If there is no proxy any more, start the server once with --web default --web-url off"
 	default:
 		return serve
@@ -363,9 +364,9 @@ func (m *addressMemory) leave(ctx context.Context, complain func(text string, er
 	if m.changes["listen"] != "" {
 		m.probe(ctx, "listen")
 	}
-	for name, err := range m.failed {
+	for name, err := range m.listenErrors {
 		if errors.Is(err, syscall.EACCES) {
-			delete(m.failed, name)
+			delete(m.listenErrors, name)
 		}
 	}
 	m.save(complain)

@@ -45,17 +45,17 @@ func announce(ctx context.Context, server *realnet.Server, line *progress.Line, 
 
 const (
 	// maxBootDelay is how long a server that is waiting for its address delays reporting readiness to systemd.
-	holdBootFor = time.Minute
+	maxBootDelay = time.Minute
 	// unitStartTimeout is the TimeoutStartSec of the systemd unit.
-	startWithin = 30 * time.Minute
+	unitStartTimeout = 30 * time.Minute
 )
 
 // waitingState returns the systemd notification to send while the server waits for its address. At first, it only
 // extends the start timeout. After maxBootDelay it reports readiness to avoid a deadlock: the boot waits for this unit,
 // and the service that configures the address may wait for the boot.
 func waitingState(why error, waited time.Duration) string {
-	state := fmt.Sprint("EXTEND_TIMEOUT_USEC=", startWithin.Microseconds())
-	if waited >= holdBootFor {
+	state := fmt.Sprint("EXTEND_TIMEOUT_USEC=", unitStartTimeout.Microseconds())
+	if waited >= maxBootDelay {
 		state = "READY=1"
 	}
 	return fmt.Sprintf("%s\nSTATUS=waiting: %v", state, why)

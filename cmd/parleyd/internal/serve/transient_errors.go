@@ -18,7 +18,7 @@ import (
 // isTransient reports whether the error that stopped a server may clear without intervention. For example, a disk may
 // become reachable again, another process or an operator's command may release the store and the port, and shared
 // storage may be read-only while it fails over.
-func mayPass(err error) bool {
+func isTransient(err error) bool {
 	refused, isRefused := errors.AsType[*sqlite.Refused](err)
 	inUse := (isRefused && refused.Reason == sqlite.InUse) || errors.Is(err, syscall.EADDRINUSE)
 	return inUse || errors.Is(err, syscall.EROFS) || replica.EndingOf(err) == replica.TryAgain
@@ -28,7 +28,7 @@ func mayPass(err error) bool {
 // the exit code that causes a restart.
 func (f *serveFlags) exitFor(err error) error {
 	explained := f.memory.explain(cli.ExplainDataError(f.data, err))
-	if exit, ok := errors.AsType[*cli.Error](explained); ok && f.supervised && mayPass(err) {
+	if exit, ok := errors.AsType[*cli.Error](explained); ok && f.supervised && isTransient(err) {
 		return cli.Fail(cli.ExitTryAgain, exit.Err,
 			"the server is started again, and goes on by itself if this passes. If not: "+exit.Hint)
 	}
@@ -53,7 +53,7 @@ var errNoRoute = errors.New("find this machine's address")
 // transient error gets the exit code that causes a restart. Docker and Kubernetes restart after any exit code.
 func restartable(err error) error {
 	exit, ok := errors.AsType[*cli.Error](err)
-	if !ok || !underSystemd() || !mayComeLate(exit.Err) {
+	if !ok || !underSystemd() || !isTransientSetupError(exit.Err) {
 		return err
 	}
 	return cli.Fail(cli.ExitTryAgain, exit.Err, exit.Hint)
@@ -61,7 +61,7 @@ func restartable(err error) error {
 
 // isTransientSetupError reports whether err is caused by a DNS name, address or route that may not be available yet, or
 // by a slow or full disk.
-func mayComeLate(err error) bool {
+func isTransientSetupError(err error) bool {
 	_, noName := errors.AsType[*net.DNSError](err)
 	_, noAddress := errors.AsType[*realnet.MissingAddressError](err)
 	noNetwork := noName || noAddress || errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, errNoRoute)

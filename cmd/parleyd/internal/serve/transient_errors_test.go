@@ -23,7 +23,7 @@ func TestMayPass(t *testing.T) {
 		realnet.ErrRemoved:                      false,
 		errors.New("unknown"):                   false,
 	} {
-		if got := mayPass(realnet.Judged(err)); got != want {
+		if got := isTransient(realnet.Judged(err)); got != want {
 			t.Errorf("%#v may pass: %t", err, got)
 		}
 	}
