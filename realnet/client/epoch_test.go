@@ -43,10 +43,10 @@ func TestOutboxChangesEpoch(t *testing.T) {
 	if err := b.Save(cross, nil); !errors.Is(err, ErrOutboxMoved) {
 		t.Errorf("the second to change the epoch: %v, want ErrOutboxMoved", err)
 	}
-	if k, open, _, err := b.named("pending", []byte("y")); k.dseq != 8 || !open {
+	if k, open, _, err := b.findKey("pending", []byte("y")); k.dseq != 8 || !open {
 		t.Errorf("the pending key has number %d, open %t, %v", k.dseq, open, err)
 	}
-	if _, open, ok, err := b.named("done", []byte("x")); open || !ok {
+	if _, open, ok, err := b.findKey("done", []byte("x")); open || !ok {
 		t.Errorf("the settled key: open %t, known %t, %v", open, ok, err)
 	}
 	if _, ok, _ := b.Answer(8); ok {

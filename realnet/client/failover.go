@@ -56,7 +56,7 @@ func (t *trunk) tick() {
 		p.due = true
 		t.touch()
 	}
-	t.wantBeats(d == following)
+	t.requestBeats(d == following)
 	if p.wakeAt != 0 {
 		t.tickIn(p.wakeAt - now)
 	}
@@ -121,10 +121,10 @@ func (t *trunk) probeAnswered(r *wire.Reply) {
 	t.probing.answered(t.owner.clock(),
 		code != replica.Unavailable && code != replica.NotLeader && code != replica.Busy)
 	t.tick()
-	t.wakeWaiting()
+	t.tickWaitingTrunks()
 }
 
-func (t *trunk) wakeWaiting() {
+func (t *trunk) tickWaitingTrunks() {
 	for _, other := range t.probing.waiting {
 		t.owner.post(nil, trunkTick{other})
 	}
@@ -136,9 +136,9 @@ func (c *Client) failOver(l *clientLink, now time.Duration, suspect bool) {
 	if !c.hasFeedOn(l) {
 		return
 	}
-	address := c.inquire(l, now)
+	address := c.askWhetherLost(l, now)
 	if address == "" && suspect {
-		address = c.currentServer(l, now)
+		address = c.findUpToDateServer(l, now)
 	}
 	if address == "" {
 		return
@@ -176,12 +176,12 @@ func (c *Client) trySpare(l *clientLink) {
 
 // findUpToDateServer starts probing all servers except that of l. It returns the address of one that has responded
 // since l's server became suspect, or "" if none has yet.
-func (c *Client) currentServer(l *clientLink, now time.Duration) string {
+func (c *Client) findUpToDateServer(l *clientLink, now time.Duration) string {
 	var current []string
 	for _, s := range c.othersThan(l, now) {
 		t := c.wantTrunk(s, l, now)
 		p := &t.probing
-		if p.replaces(now, &l.trunk.probing.prober) && !c.watcher.Outdated(t.hello.GetEpoch()) {
+		if p.canReplace(now, &l.trunk.probing.prober) && !c.watcher.Outdated(t.hello.GetEpoch()) {
 			current = append(current, t.key.Address)
 		}
 		if p.wakeAt == 0 || (p.sentAt == 0 && p.nextAt <= now) {

@@ -68,9 +68,9 @@ type FileError struct {
 type refusalScope uint8
 
 const (
-	ofCluster refusalScope = iota
-	ofServer               // another server may accept the transfer
-	ofMoment               // the same server may accept a retry
+	scopeCluster   refusalScope = iota
+	scopeServer                 // another server may accept the transfer
+	scopeTemporary              // the same server may accept a retry
 )
 
 func (e *FileError) Error() string {
@@ -80,15 +80,15 @@ func (e *FileError) Error() string {
 	return "file refused: " + e.Code
 }
 
-func refusalOf(r *wire.Reply) *FileError {
+func fileErrorOf(r *wire.Reply) *FileError {
 	e := &FileError{Code: r.GetCode(), Label: r.GetResult().GetLabel(), Why: r.GetWhy()}
 	switch {
 	case r.GetClass() == wire.Class_CLASS_REJECTED,
 		slices.Contains([]string{string(replica.OlderServer), string(session.NoSession), string(chat.Fenced)}, e.Code):
 	case e.Code == string(replica.NoSpace), e.Code == string(replica.BucketFailed):
-		e.scope = ofServer
+		e.scope = scopeServer
 	default:
-		e.scope = ofMoment
+		e.scope = scopeTemporary
 	}
 	return e
 }
@@ -113,13 +113,13 @@ func (c *Client) Upload(ctx context.Context, u Upload) (chat.File, error) {
 		_, _ = rand.Read(b[:]) // rand.Read never fails
 		u.Key = binary.LittleEndian.Uint64(b[:])
 	}
-	up := &uploading{Upload: u, version: versionOf(u.Content)}
+	up := &uploadState{Upload: u, version: versionOf(u.Content)}
 	err := (&transfer{client: c, size: u.Size, progress: u.Progress}).run(ctx, up.try)
 	return up.stored, err
 }
 
 // uploadState is the state of an upload in progress.
-type uploading struct {
+type uploadState struct {
 	Upload
 	sum     []byte // SHA-256 of the content; nil until an attempt has read all of it
 	stored  chat.File
@@ -140,7 +140,7 @@ func versionOf(content io.ReaderAt) contentVersion {
 
 type uploadStream = grpc.BidiStreamingClient[wire.UploadPart, wire.UploadReply]
 
-func (u *uploading) try(ctx context.Context, a *attempt) error {
+func (u *uploadState) try(ctx context.Context, a *attempt) error {
 	stream, err := wire.NewFilesClient(a.conn).Upload(ctx)
 	if err != nil {
 		return err
@@ -178,19 +178,19 @@ func (u *uploading) try(ctx context.Context, a *attempt) error {
 func uploadReply(stream uploadStream) (*wire.File, error) {
 	r, err := stream.Recv()
 	if r.GetRefusal() != nil {
-		return nil, refusalOf(r.GetRefusal())
+		return nil, fileErrorOf(r.GetRefusal())
 	}
 	return r.GetFile(), err
 }
 
 // send streams the content, followed by its SHA-256.
-func (u *uploading) send(a *attempt, stream uploadStream) error {
+func (u *uploadState) send(a *attempt, stream uploadStream) error {
 	h := sha256.New()
 	buffer := make([]byte, min(wire.PartSize, max(u.Size, 0)))
 	for at := int64(0); at < u.Size; {
-		a.reached(at)
+		a.recordProgress(at)
 		part := buffer[:min(wire.PartSize, u.Size-at)]
-		if err := a.whileLocal(func() error { return u.read(part, at) }); err != nil {
+		if err := a.runLocalIO(func() error { return u.read(part, at) }); err != nil {
 			return err
 		}
 		h.Write(part)
@@ -200,7 +200,7 @@ func (u *uploading) send(a *attempt, stream uploadStream) error {
 		}
 		at += int64(len(part))
 	}
-	a.reached(u.Size)
+	a.recordProgress(u.Size)
 	sum := h.Sum(nil)
 	// If the content has changed, withhold the checksum so that the server discards the upload.
 	if (u.sum != nil && !bytes.Equal(sum, u.sum)) || versionOf(u.Content) != u.version {
@@ -213,7 +213,7 @@ func (u *uploading) send(a *attempt, stream uploadStream) error {
 	return stream.CloseSend()
 }
 
-func (u *uploading) read(part []byte, at int64) error {
+func (u *uploadState) read(part []byte, at int64) error {
 	switch n, err := u.Content.ReadAt(part, at); {
 	case n == len(part):
 		return nil
@@ -240,7 +240,7 @@ func Attach(message chat.Send, files ...chat.File) chat.Send {
 // resumes on another one at the same offset. It returns the same errors as Upload, or ErrWrongBytes. After any error,
 // part of the file may have been written.
 func (c *Client) Download(ctx context.Context, d Download) (chat.File, error) {
-	down := &downloading{Download: d, hash: sha256.New()}
+	down := &downloadState{Download: d, hash: sha256.New()}
 	if err := (&transfer{client: c, size: d.Size, progress: d.Progress}).run(ctx, down.try); err != nil {
 		return chat.File{}, err
 	}
@@ -251,14 +251,14 @@ func (c *Client) Download(ctx context.Context, d Download) (chat.File, error) {
 }
 
 // downloadState is the state of a download in progress.
-type downloading struct {
+type downloadState struct {
 	Download
 	file    chat.File
 	hash    hash.Hash // running SHA-256 of the bytes written
 	written int64
 }
 
-func (d *downloading) try(ctx context.Context, a *attempt) error {
+func (d *downloadState) try(ctx context.Context, a *attempt) error {
 	cfg := &a.client.cfg
 	stream, err := wire.NewFilesClient(a.conn).Download(ctx,
 		&wire.DownloadRequest{Device: cfg.Device[:], Secret: cfg.Secret[:], Key: d.File.String(), Offset: d.written})
@@ -274,7 +274,7 @@ func (d *downloading) try(ctx context.Context, a *attempt) error {
 		case err != nil || in.Err != nil:
 			return cmp.Or(err, in.Err)
 		case part.GetRefusal() != nil:
-			return refusalOf(part.GetRefusal())
+			return fileErrorOf(part.GetRefusal())
 		case !described:
 			if d.file, err = wire.DecodeFile(part.GetFile()); err != nil {
 				return err
@@ -287,14 +287,14 @@ func (d *downloading) try(ctx context.Context, a *attempt) error {
 	return nil
 }
 
-func (d *downloading) write(a *attempt, data []byte) error {
+func (d *downloadState) write(a *attempt, data []byte) error {
 	switch {
 	case d.file.Key() != d.File || d.written+int64(len(data)) > d.file.Size:
 		return fmt.Errorf("it sends something other than file %v", d.File)
 	case len(data) == 0:
 		return nil
 	}
-	err := a.whileLocal(func() error {
+	err := a.runLocalIO(func() error {
 		if _, err := d.To.Write(data); err != nil {
 			return fmt.Errorf("write the download: %w", err)
 		}
@@ -303,7 +303,7 @@ func (d *downloading) write(a *attempt, data []byte) error {
 	if err == nil {
 		d.hash.Write(data)
 		d.written += int64(len(data))
-		a.reached(d.written)
+		a.recordProgress(d.written)
 	}
 	return err
 }
@@ -316,13 +316,13 @@ func (c *Client) LargestFile(ctx context.Context) (int64, error) {
 	}
 	h := inspect(c, func(c *Client) *wire.ServerHello { return c.hello })
 	if h.GetMaxFile() <= 0 {
-		return 0, noFilesAt(h)
+		return 0, filesUnsupportedError(h)
 	}
 	return h.GetMaxFile(), nil
 }
 
 // filesUnsupportedError explains why the server that sent h doesn't accept files.
-func noFilesAt(h *wire.ServerHello) *FileError {
+func filesUnsupportedError(h *wire.ServerHello) *FileError {
 	why := "files need feature level 7, which waits for parleyd upgrade on one of the servers"
 	if h.GetLevel() < uint32(chat.Teams) {
 		why = fmt.Sprintf(

@@ -40,7 +40,7 @@ func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
 	c.unlearn(l.server)
 	c.nodes[raft.ID(h.GetId())] = l.server
 	for _, m := range h.GetMembers() {
-		c.member(raft.ID(m.GetId()), m.GetAddress())
+		c.learnMember(raft.ID(m.GetId()), m.GetAddress())
 		if m.GetAddress() != "" {
 			c.members = append(c.members, m.GetAddress())
 		}
@@ -53,7 +53,7 @@ func (c *Client) learnMembers(l *clientLink, h *wire.ServerHello) {
 	}
 	// A server may announce a new address on a connection to its old one.
 	if own := addressIn(h, raft.ID(h.GetId())); !slices.Contains(was, own) {
-		c.keepSpare(own)
+		c.addSpare(own)
 	}
 	c.former = slices.DeleteFunc(append(c.former, was...), func(a string) bool { return slices.Contains(c.members, a) })
 	c.spare = slices.DeleteFunc(c.spare, func(a string) bool { return slices.Contains(c.former, a) })
@@ -77,16 +77,16 @@ func addressIn(h *wire.ServerHello, node raft.ID) string {
 }
 
 // learnMember records a member of the cluster. A member that has no slot becomes a spare.
-func (c *Client) member(node raft.ID, address string) {
+func (c *Client) learnMember(node raft.ID, address string) {
 	if i := c.placeOf(address); i >= 0 {
 		c.nodes[node] = i
 	}
 	if _, ok := c.nodes[node]; !ok {
-		c.keepSpare(address)
+		c.addSpare(address)
 	}
 }
 
-func (c *Client) keepSpare(address string) {
+func (c *Client) addSpare(address string) {
 	if address != "" && c.placeOf(address) < 0 && !slices.Contains(c.spare, address) {
 		c.spare = append(c.spare, address)
 	}
@@ -104,7 +104,7 @@ func (c *Client) replace(place int) {
 	if slices.Contains(c.former, old) {
 		delete(c.reach.failed, old)
 	} else {
-		c.keepSpare(old)
+		c.addSpare(old)
 	}
 }
 

@@ -38,7 +38,7 @@ func (t *trunk) refuseUnknownCalls() {
 		if wire.NeedsRooms(w) && knows < uint32(chat.Rooms) {
 			lacks = ", without rooms, edits, read marks, search and settings"
 		}
-		t.owner.post(l.client, refusedHere{l, &wire.Reply{
+		t.owner.post(l.client, localRejection{l, &wire.Reply{
 			Id: w.GetId(), Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.OlderServer),
 			Why: fmt.Sprintf("n%d runs an older version%s: upgrade it first%s", t.hello.GetId(), lacks, then),
 		}})
@@ -47,12 +47,12 @@ func (t *trunk) refuseUnknownCalls() {
 }
 
 // localRejection is the event that delivers an error response for a call that was never sent.
-type refusedHere struct {
+type localRejection struct {
 	link  *clientLink
 	reply *wire.Reply
 }
 
-func (e refusedHere) happen(c *Client) {
+func (e localRejection) happen(c *Client) {
 	if e.link.closed {
 		return
 	}

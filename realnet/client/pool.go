@@ -75,7 +75,7 @@ type sharedConn struct {
 
 // maxPerConn limits the clients per stream, so that the stream stays within the server's feed limit even if each client
 // has several feeds.
-const mostPerConn = transport.MaxFeeds / 4
+const maxPerConn = transport.MaxFeeds / 4
 
 // NewPool creates a pool with the given number of owner goroutines and at most perConn clients per stream and TCP
 // connection. perConn defaults to 64 if it is 0, and is capped at 1,024. Close the pool after its clients.
@@ -83,7 +83,7 @@ func NewPool(owners, perConn int) *Pool {
 	if perConn <= 0 {
 		perConn = 64
 	}
-	p := &Pool{perConn: min(perConn, mostPerConn), conns: map[transport.Target][]*sharedConn{},
+	p := &Pool{perConn: min(perConn, maxPerConn), conns: map[transport.Target][]*sharedConn{},
 		keyrings: map[string]*trust.Keyring{}}
 	for range max(owners, 1) {
 		p.owners = append(p.owners, newOwner())
@@ -156,8 +156,8 @@ func (p *Pool) conn(key transport.Target) (*grpc.ClientConn, error) {
 	return c.cc, nil
 }
 
-func (p *Pool) find(key transport.Target, fits func(*sharedConn) bool) (*sharedConn, error) {
-	if i := slices.IndexFunc(p.conns[key], fits); i >= 0 {
+func (p *Pool) find(key transport.Target, usable func(*sharedConn) bool) (*sharedConn, error) {
+	if i := slices.IndexFunc(p.conns[key], usable); i >= 0 {
 		return p.conns[key][i], nil
 	}
 	if p.conns == nil {

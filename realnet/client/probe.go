@@ -9,17 +9,17 @@ import "time"
 // that was acknowledged earlier. Suspicion alone never moves a feed, because another server must also respond to a
 // later probe. A network that is slow or down for all servers therefore causes no failover.
 type prober struct {
-	sentAt      time.Duration // when the outstanding probe was sent; 0 if there is none
-	nextAt      time.Duration // when the next probe is due
-	confirmedAt time.Duration // when the last successful probe was sent
-	took        time.Duration // response time of the last successful probe
-	roundTrip   time.Duration // round-trip time estimated from recent probes
+	sentAt       time.Duration // when the outstanding probe was sent; 0 if there is none
+	nextAt       time.Duration // when the next probe is due
+	confirmedAt  time.Duration // when the last successful probe was sent
+	probeLatency time.Duration // response time of the last successful probe
+	roundTrip    time.Duration // round-trip time estimated from recent probes
 
 	// quietSince is when the client began waiting for a response without receiving any bytes, or 0 if it isn't waiting.
 	quietSince   time.Duration
 	received     uint64        // total bytes received, as of the last tick
 	suspectSince time.Duration // when the server became suspect; 0 if it isn't
-	refused      bool          // the last probe found that the server was not up to date
+	notCurrent   bool          // the last probe found that the server was not up to date
 
 	// rushUntil is the end of a rush: a period in which this server is busy accepting the clients of a failed server.
 	rushUntil time.Duration
@@ -27,8 +27,8 @@ type prober struct {
 	// late is set when a heartbeat is overdue, in which case the client asks another server about this one.
 	late bool
 
-	wakeAt time.Duration // time of the next tick; 0 if none is needed until the demand changes
-	waited bool          // the last tick ran late, so it made no failover decision
+	wakeAt          time.Duration // time of the next tick; 0 if none is needed until the demand changes
+	verdictDeferred bool          // the last tick ran late, so it made no failover decision
 }
 
 // demand describes how feeds are using a connection, which determines whether it is probed.
@@ -45,19 +45,19 @@ const (
 
 const (
 	probeEvery     = time.Second // delay between a response and the next probe
-	answerWithin   = time.Second // two round trips are added to this timeout
-	mostRoundTrip  = 2 * time.Second
+	probeTimeout   = time.Second // two round trips are added to this timeout
+	maxRoundTrip   = 2 * time.Second
 	suspectRecheck = 100 * time.Millisecond
 	lateTick       = 250 * time.Millisecond // a tick delayed this long means that the process was paused
 
-	beatEvery  = 700 * time.Millisecond
-	beatWithin = beatEvery + 500*time.Millisecond // one round trip is added to this timeout
+	beatEvery   = 700 * time.Millisecond
+	beatTimeout = beatEvery + 500*time.Millisecond // one round trip is added to this timeout
 
 	// After another server fails, timeouts are extended by rushExtraTimeout for a period of rushFor. Clients that left
 	// a server because it was busy would only add more handshakes.
-	rushFor        = 10 * time.Second
-	rushPatience   = 4 * time.Second
-	slowestRecheck = probeEvery / 2
+	rushFor          = 10 * time.Second
+	rushExtraTimeout = 4 * time.Second
+	maxRecheck       = probeEvery / 2
 )
 
 // tick advances the detector, given the current demand and the total bytes received on the connection. send reports
@@ -66,7 +66,7 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 	if d == noDemand {
 		p.quietSince = 0
 		p.suspectSince = 0
-		p.refused = false
+		p.notCurrent = false
 		p.wakeAt = 0
 		p.beatAt = 0
 		p.late = false
@@ -74,7 +74,7 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 	}
 	// If this process was paused, defer the decision so that data that arrived in the meantime is read first. Defer
 	// only once in a row, because a busy process is always late.
-	p.waited = !p.waited && p.wakeAt != 0 && now > p.wakeAt+lateTick
+	p.verdictDeferred = !p.verdictDeferred && p.wakeAt != 0 && now > p.wakeAt+lateTick
 	if send = d == following && p.sentAt == 0 && now >= p.nextAt; send {
 		p.sentAt = now
 	}
@@ -87,20 +87,20 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 	}
 	p.received = received
 
-	lateAt, overdueAt := p.limits()
-	p.late = p.quietSince != 0 && now >= lateAt && !p.waited
+	lateAt, overdueAt := p.deadlines()
+	p.late = p.quietSince != 0 && now >= lateAt && !p.verdictDeferred
 	// During a rush, ignore a failed probe, because a partitioned server closes its feeds anyway.
-	refused := p.refused && now >= p.rushUntil
+	refused := p.notCurrent && now >= p.rushUntil
 	switch suspect := refused || (p.quietSince != 0 && now >= overdueAt); {
 	case suspect:
 		if p.suspectSince == 0 {
 			p.suspectSince = now
 		}
-		p.wakeAt = now + min(suspectRecheck+now-p.suspectSince, slowestRecheck)
-		return send, !p.waited
+		p.wakeAt = now + min(suspectRecheck+now-p.suspectSince, maxRecheck)
+		return send, !p.verdictDeferred
 	case p.late:
 		p.suspectSince = 0
-		p.wakeAt = min(overdueAt, now+slowestRecheck)
+		p.wakeAt = min(overdueAt, now+maxRecheck)
 	case p.quietSince != 0:
 		p.suspectSince = 0
 		p.wakeAt = min(overdueAt, max(lateAt, now+suspectRecheck))
@@ -112,16 +112,16 @@ func (p *prober) tick(now time.Duration, d demand, received uint64) (send, leave
 }
 
 // deadlines returns the times at which the current silence makes the server late and suspect, respectively.
-func (p *prober) limits() (lateAt, overdueAt time.Duration) {
-	overdueAt = p.quietSince + answerWithin + 2*p.roundTrip
+func (p *prober) deadlines() (lateAt, overdueAt time.Duration) {
+	overdueAt = p.quietSince + probeTimeout + 2*p.roundTrip
 	lateAt = overdueAt
 	// A probe is sent before the heartbeat becomes late, and has the remaining time to get a response.
 	if p.beatAt != 0 {
-		lateAt = max(p.beatAt, p.quietSince-probeEvery) + beatWithin + p.roundTrip
+		lateAt = max(p.beatAt, p.quietSince-probeEvery) + beatTimeout + p.roundTrip
 	}
 	if p.quietSince < p.rushUntil {
-		overdueAt += rushPatience
-		lateAt += rushPatience
+		overdueAt += rushExtraTimeout
+		lateAt += rushExtraTimeout
 	}
 	return lateAt, overdueAt
 }
@@ -135,23 +135,23 @@ func (p *prober) answered(now time.Duration, current bool) {
 	if current {
 		// The estimate falls immediately but rises gradually, so that one slow response doesn't delay failure detection
 		// much.
-		p.roundTrip = min(now-p.sentAt, 2*p.roundTrip+100*time.Millisecond, mostRoundTrip)
+		p.roundTrip = min(now-p.sentAt, 2*p.roundTrip+100*time.Millisecond, maxRoundTrip)
 		p.confirmedAt = p.sentAt
-		p.took = now - p.sentAt
-	} else if !p.refused {
+		p.probeLatency = now - p.sentAt
+	} else if !p.notCurrent {
 		// The probe may have coincided with an election, so retry at once to give this server the same chance as the
 		// others.
 		p.nextAt = now
 	}
 	p.sentAt = 0
-	p.refused = !current
+	p.notCurrent = !current
 }
 
 // beat records a heartbeat. Once a probe has measured the round trip, a heartbeat from an up-to-date server replaces
 // the next probe. The caller must then call tick.
 func (p *prober) beat(now time.Duration, current bool) {
 	switch {
-	case p.confirmedAt == 0 || p.refused:
+	case p.confirmedAt == 0 || p.notCurrent:
 	case current:
 		p.nextAt = now + probeEvery
 	default:
@@ -161,7 +161,7 @@ func (p *prober) beat(now time.Duration, current bool) {
 }
 
 // beating reports whether a heartbeat has arrived recently.
-func (p *prober) beating(now time.Duration) bool { return p.beatAt != 0 && now < p.beatAt+beatWithin }
+func (p *prober) beating(now time.Duration) bool { return p.beatAt != 0 && now < p.beatAt+beatTimeout }
 
 // granted records that the server has granted a feed, which counts as a probe response until the next probe is due.
 func (p *prober) granted(now time.Duration) {
@@ -174,13 +174,13 @@ func (p *prober) granted(now time.Duration) {
 // probe that was sent after the suspicion began. If it hasn't, such a probe becomes due immediately, and the caller
 // must call tick. A suspect connection that is still being established is first allowed the three round trips that this
 // needs.
-func (p *prober) replaces(now time.Duration, suspect *prober) bool {
+func (p *prober) canReplace(now time.Duration, suspect *prober) bool {
 	switch {
-	case p.refused:
+	case p.notCurrent:
 		return false
 	case p.confirmedAt < suspect.suspectSince:
 		p.nextAt = min(p.nextAt, now)
 		return false
 	}
-	return suspect.received > 0 || now >= suspect.suspectSince+3*p.took
+	return suspect.received > 0 || now >= suspect.suspectSince+3*p.probeLatency
 }

@@ -132,7 +132,7 @@ func TestNoProbeBeforeAFeedRuns(t *testing.T) {
 	if send, leave := p.tick(milli, attaching, 0); send || leave {
 		t.Errorf("attaching: send %v, leave %v", send, leave)
 	}
-	if send, leave := p.tick(p.wakeAt, attaching, 0); send || !leave || p.suspectSince != milli+answerWithin {
+	if send, leave := p.tick(p.wakeAt, attaching, 0); send || !leave || p.suspectSince != milli+probeTimeout {
 		t.Errorf("without a grant: send %v, leave %v, suspect since %v", send, leave, p.suspectSince)
 	}
 }
@@ -143,7 +143,7 @@ func TestOnlyALaterProbeConfirms(t *testing.T) {
 	suspect := &prober{suspectSince: 200 * milli, received: 1}
 	p.tick(100*milli, following, 0)
 	p.answered(300*milli, true)
-	if p.replaces(300*milli, suspect) {
+	if p.canReplace(300*milli, suspect) {
 		t.Error("an earlier probe confirms")
 	}
 	for _, current := range []bool{false, true} {
@@ -151,7 +151,7 @@ func TestOnlyALaterProbeConfirms(t *testing.T) {
 			t.Fatal("no probe is sent")
 		}
 		p.answered(300*milli, current)
-		if p.replaces(300*milli, suspect) != current {
+		if p.canReplace(300*milli, suspect) != current {
 			t.Errorf("current is %v, replaces is not", current)
 		}
 	}
@@ -163,7 +163,7 @@ func TestSlowConnectIsWaitedFor(t *testing.T) {
 	connecting := &prober{suspectSince: time.Second}
 	p.tick(time.Second, following, 0)
 	p.answered(1700*milli, true)
-	if early, late := p.replaces(3*700*milli, connecting), p.replaces(3100*milli, connecting); early || !late {
+	if early, late := p.canReplace(3*700*milli, connecting), p.canReplace(3100*milli, connecting); early || !late {
 		t.Errorf("replaced after three round trips: %v, and a second later: %v", early, late)
 	}
 }

@@ -30,7 +30,7 @@ const (
 	stalledAfter = time.Second
 	// statusTimeout limits a health check. It doubles each time a transfer abandons a server, so that a poor connection
 	// doesn't cause endless failovers.
-	statusWithin = 2 * time.Second
+	statusTimeout = 2 * time.Second
 
 	// A transfer abandons a server that seems healthy but makes no progress for stuckAfter. The timeout grows with the
 	// file size, because the server may have to fetch, hash or replicate the file. It doubles like statusTimeout.
@@ -40,11 +40,11 @@ const (
 
 // transfer holds the state that all attempts of an upload or a download share.
 type transfer struct {
-	client   *Client
-	size     int64
-	progress func(int64) // may be nil
-	furthest int64       // highest byte offset that any attempt has reached
-	left     int         // number of servers abandoned as silent or stuck
+	client           *Client
+	size             int64
+	progress         func(int64) // may be nil
+	furthest         int64       // highest byte offset that any attempt has reached
+	abandonedServers int         // number of servers abandoned as silent or stuck
 
 	// responsive is the server that responded first when the transfer last looked for another. It is tried next.
 	responsive atomic.Pointer[string]
@@ -53,10 +53,10 @@ type transfer struct {
 // attempt is one try of a transfer against a single server.
 type attempt struct {
 	*transfer
-	target  transport.Target
-	conn    *grpc.ClientConn
-	movedAt atomic.Int64 // clock time of the last progress, or of the attempt's start
-	moved   bool
+	target     transport.Target
+	conn       *grpc.ClientConn
+	progressAt atomic.Int64 // clock time of the last progress, or of the attempt's start
+	progressed bool
 
 	received atomic.Pointer[transport.Received] // the connection's byte counter; set once the stream is open
 }
@@ -78,7 +78,7 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 			address := untried[next]
 			untried = slices.Delete(untried, next, next+1)
 			before := t.furthest
-			idle, err := t.at(ctx, address, try)
+			idle, err := t.attemptAt(ctx, address, try)
 			if final, ok := errors.AsType[finalError](err); ok || err == nil {
 				return final.error
 			}
@@ -88,12 +88,12 @@ func (t *transfer) run(ctx context.Context, try func(context.Context, *attempt) 
 			waited += idle
 			failures = append(failures, err)
 		}
-		last := worstOf(failures)
-		if refusal, ok := last.(*FileError); ok && refusal.scope != ofMoment && !mayPass(failures, round) {
+		last := mostInformative(failures)
+		if refusal, ok := last.(*FileError); ok && refusal.scope != scopeTemporary && !worthRetrying(failures, round) {
 			return refusal
 		}
 		if waited += watch.BackOff(round); waited >= t.client.cfg.Timeout {
-			return gaveUp(last)
+			return timeoutError(last)
 		}
 		if err := t.client.pause(ctx, watch.BackOff(round)); err != nil {
 			return err
@@ -110,11 +110,11 @@ func (t *transfer) chooseNext(untried []string) int {
 }
 
 // attemptAt tries the transfer on the server at address. idle is the time that the attempt spent without progress.
-func (t *transfer) at(
+func (t *transfer) attemptAt(
 	ctx context.Context, address string, try func(context.Context, *attempt) error,
 ) (idle time.Duration, err error) {
 	a := &attempt{transfer: t, target: t.client.target(address)}
-	a.movedAt.Store(int64(t.client.owner.clock()))
+	a.progressAt.Store(int64(t.client.owner.clock()))
 	conn, free, err := t.client.pool.trunkConn(a.target)
 	if err != nil {
 		return 0, finalError{err}
@@ -130,7 +130,7 @@ func (t *transfer) at(
 
 	idle = a.idle()
 	// Charge every attempt that transferred data a minimum time, so that a file is not resent indefinitely.
-	if a.moved {
+	if a.progressed {
 		idle = max(idle, stalledAfter)
 	}
 	switch why := context.Cause(watched); {
@@ -141,25 +141,25 @@ func (t *transfer) at(
 	case errors.Is(why, ErrClosed):
 		return idle, finalError{why}
 	case errors.Is(why, errSilent), errors.Is(why, errStuck):
-		t.left++
+		t.abandonedServers++
 		return idle, fmt.Errorf("%s: %w", address, why)
 	}
-	return idle, a.explain(err)
+	return idle, a.classifyError(err)
 }
 
 // classifyError converts the error of a failed attempt into a *FileError, a finalError or a connection error.
-func (a *attempt) explain(err error) error {
+func (a *attempt) classifyError(err error) error {
 	if refusal, ok := err.(*FileError); ok {
-		if refusal.scope != ofCluster {
+		if refusal.scope != scopeCluster {
 			return refusal
 		}
 		return finalError{refusal}
 	}
 	if status.Code(err) == codes.Unimplemented {
 		if h := inspect(a.client, func(c *Client) *wire.ServerHello { return c.hello }); h.GetMaxFile() <= 0 {
-			return finalError{noFilesAt(h)}
+			return finalError{filesUnsupportedError(h)}
 		}
-		return &FileError{Code: string(replica.OlderServer), scope: ofServer,
+		return &FileError{Code: string(replica.OlderServer), scope: scopeServer,
 			Why: a.target.Address +
 				" takes no files: it runs an older version, or a proxy before it does not pass them on"}
 	}
@@ -171,10 +171,10 @@ func (a *attempt) explain(err error) error {
 
 // worthRetrying reports whether a server may accept the transfer soon, although another has rejected it. An unreachable
 // server gets a second attempt, because this machine's network may have recovered during the first round.
-func mayPass(failures []error, round int) bool {
+func worthRetrying(failures []error, round int) bool {
 	return slices.ContainsFunc(failures, func(err error) bool {
 		if refusal, refused := err.(*FileError); refused {
-			return refusal.scope == ofMoment
+			return refusal.scope == scopeTemporary
 		}
 		return round == 1 || errors.Is(err, errSilent)
 	})
@@ -182,11 +182,11 @@ func mayPass(failures []error, round int) bool {
 
 // mostInformative picks the error to report for a round. It prefers a permanent rejection, then a temporary one, then a
 // TLS error.
-func worstOf(failures []error) error {
+func mostInformative(failures []error) error {
 	rank := func(err error) int {
 		refusal, refused := err.(*FileError)
 		switch {
-		case refused && refusal.scope != ofMoment:
+		case refused && refusal.scope != scopeTemporary:
 			return 3
 		case refused:
 			return 2
@@ -198,7 +198,7 @@ func worstOf(failures []error) error {
 	return slices.MaxFunc(failures, func(a, b error) int { return rank(a) - rank(b) })
 }
 
-func gaveUp(last error) error {
+func timeoutError(last error) error {
 	refusal, ok := last.(*FileError)
 	switch {
 	case !ok:
@@ -215,9 +215,9 @@ func (a *attempt) opened(stream grpc.ClientStream) {
 }
 
 // recordProgress records that the attempt has reached offset in the file, and calls the progress callback.
-func (a *attempt) reached(offset int64) {
-	a.movedAt.Store(int64(a.client.owner.clock()))
-	a.moved = true
+func (a *attempt) recordProgress(offset int64) {
+	a.progressAt.Store(int64(a.client.owner.clock()))
+	a.progressed = true
 	a.furthest = max(a.furthest, offset)
 	if a.progress != nil {
 		a.progress(offset)
@@ -225,14 +225,14 @@ func (a *attempt) reached(offset int64) {
 }
 
 func (a *attempt) idle() time.Duration {
-	return max(a.client.owner.clock()-time.Duration(a.movedAt.Load()), 0)
+	return max(a.client.owner.clock()-time.Duration(a.progressAt.Load()), 0)
 }
 
 // runLocalIO runs a call that blocks on this machine, such as a write to a full pipe. That time doesn't count against
 // the server, and an error ends the transfer.
-func (a *attempt) whileLocal(call func() error) error {
-	a.movedAt.Store(int64(session.Never))
-	defer func() { a.movedAt.Store(int64(a.client.owner.clock())) }()
+func (a *attempt) runLocalIO(call func() error) error {
+	a.progressAt.Store(int64(session.Never))
+	defer func() { a.progressAt.Store(int64(a.client.owner.clock())) }()
 	if err := call(); err != nil {
 		return finalError{err}
 	}
@@ -244,8 +244,8 @@ var errStuck = errors.New("it answers, but the file does not move")
 // watch monitors the attempt until ctx ends, and returns the reason to abort it. As with feeds, suspicion alone doesn't
 // cause failover: the server must fail two health checks, and another server must then pass one.
 func (a *attempt) watch(ctx context.Context) error {
-	stuck := (stuckAfter + time.Duration(a.size/stuckBytesPerSecond)*time.Second) << min(a.left, 4)
-	within := statusWithin << min(a.left, 4)
+	stuck := (stuckAfter + time.Duration(a.size/stuckBytesPerSecond)*time.Second) << min(a.abandonedServers, 4)
+	within := statusTimeout << min(a.abandonedServers, 4)
 	for failed := 0; ; {
 		if err := a.client.pause(ctx, stalledAfter/2); err != nil {
 			return err
@@ -253,10 +253,10 @@ func (a *attempt) watch(ctx context.Context) error {
 		switch idle := a.idle(); {
 		case idle >= stuck:
 			return errStuck
-		case idle < stalledAfter, a.isWell(ctx, within):
+		case idle < stalledAfter, a.isHealthy(ctx, within):
 			failed = 0
 		default:
-			if failed++; failed >= 2 && a.anotherIsWell(ctx, within) && a.idle() >= stalledAfter {
+			if failed++; failed >= 2 && a.anotherIsHealthy(ctx, within) && a.idle() >= stalledAfter {
 				return errSilent
 			}
 		}
@@ -265,7 +265,7 @@ func (a *attempt) watch(ctx context.Context) error {
 
 // isHealthy reports whether the attempt's server is running and knows a leader. On a slow connection, any byte received
 // from the server counts as a response.
-func (a *attempt) isWell(ctx context.Context, within time.Duration) bool {
+func (a *attempt) isHealthy(ctx context.Context, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	before := a.received.Load().Bytes()
@@ -276,7 +276,7 @@ func (a *attempt) isWell(ctx context.Context, within time.Duration) bool {
 	return r.GetLeader() != 0
 }
 
-func (a *attempt) anotherIsWell(ctx context.Context, within time.Duration) bool {
+func (a *attempt) anotherIsHealthy(ctx context.Context, within time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	var asking sync.WaitGroup

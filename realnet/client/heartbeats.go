@@ -17,7 +17,7 @@ import (
 var errLost = errors.New("the other servers go on without it")
 
 // requestBeats asks the server to start or stop sending heartbeats. It does nothing if the setting is unchanged.
-func (t *trunk) wantBeats(want bool) {
+func (t *trunk) requestBeats(want bool) {
 	if want == t.probing.beatsWanted {
 		return
 	}
@@ -45,7 +45,7 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 	if len(b.GetLost()) == 0 {
 		return
 	}
-	t.wakeWaiting()
+	t.tickWaitingTrunks()
 	for _, l := range t.links {
 		if !l.client.machine.Idle() {
 			l.client.avoidLostServer()
@@ -54,13 +54,13 @@ func (t *trunk) beatHeard(b *wire.Beat) {
 }
 
 // reportsLost reports whether a recent heartbeat on t listed the server of l as lost.
-func (c *Client) namesLost(t *trunk, l *clientLink, now time.Duration) bool {
-	return c.names(t.probing.lost, l.trunk.key.Address) && t.probing.beating(now) &&
+func (c *Client) reportsLost(t *trunk, l *clientLink, now time.Duration) bool {
+	return c.includesServer(t.probing.lost, l.trunk.key.Address) && t.probing.beating(now) &&
 		!c.watcher.Outdated(t.hello.GetEpoch())
 }
 
 // includesServer reports whether one of ids identifies the server at address.
-func (c *Client) names(ids []uint64, address string) bool {
+func (c *Client) includesServer(ids []uint64, address string) bool {
 	return slices.ContainsFunc(ids, func(id uint64) bool {
 		if place, ok := c.nodes[raft.ID(id)]; ok {
 			return c.servers[place].address == address
@@ -89,7 +89,7 @@ func (c *Client) avoidLostServer() {
 	}
 	now := c.owner.clock()
 	if slices.ContainsFunc(c.servers, func(s place) bool {
-		return s.link != nil && c.namesLost(s.link.trunk, l, now)
+		return s.link != nil && c.reportsLost(s.link.trunk, l, now)
 	}) {
 		c.dropLink(l, fmt.Errorf("%s: %w", l.trunk.key.Address, errLost))
 	}
@@ -98,16 +98,16 @@ func (c *Client) avoidLostServer() {
 // askWhetherLost asks one other server about the server of l, whose heartbeat is late. It returns that other server's
 // address once it reports l's server as lost, and "" until then. Asking all servers would cost each of them a handshake
 // just when they are busiest.
-func (c *Client) inquire(l *clientLink, now time.Duration) string {
+func (c *Client) askWhetherLost(l *clientLink, now time.Duration) string {
 	others := slices.DeleteFunc(c.othersThan(l, now), func(s place) bool {
-		return c.names(l.trunk.probing.lost, s.address)
+		return c.includesServer(l.trunk.probing.lost, s.address)
 	})
 	if len(others) == 0 {
 		return ""
 	}
 	t := c.wantTrunk(others[int(c.cfg.Device[1])%len(others)], l, now)
 	t.watch()
-	if !c.namesLost(t, l, now) {
+	if !c.reportsLost(t, l, now) {
 		return ""
 	}
 	return t.key.Address

@@ -24,12 +24,12 @@ import (
 
 // keyed records an idempotency key and the outcome of its command.
 type keyed struct {
-	key    string
-	place  uint64   // selects the reserved sequence number; 0 to MaxKeys-1
-	age    uint64   // higher for more recently added keys
-	dseq   uint64   // the command's sequence number
-	sum    [16]byte // hash of the command, to detect reuse of the key
-	answer []byte   // encoded response; nil while the command is pending
+	key        string
+	slot       uint64   // selects the reserved sequence number; 0 to MaxKeys-1
+	generation uint64   // higher for more recently added keys
+	dseq       uint64   // the command's sequence number
+	sum        [16]byte // hash of the command, to detect reuse of the key
+	answer     []byte   // encoded response; nil while the command is pending
 }
 
 const (
@@ -61,15 +61,15 @@ func keySum(command []byte) (sum [16]byte) {
 
 // bind associates key with a pending command and returns the encoded record to append to the file.
 func (b *outboxState) bind(key string, line session.Line) []byte {
-	return b.keep(keyed{key: key, place: b.freePlace(key), dseq: line.DSeq, sum: keySum(line.Command)})
+	return b.putKey(keyed{key: key, slot: b.freeSlot(key), dseq: line.DSeq, sum: keySum(line.Command)})
 }
 
 // putKey stores k as the newest key, evicting any key in the same slot, and returns its encoded record.
-func (b *outboxState) keep(k keyed) []byte {
-	k.age = 0
+func (b *outboxState) putKey(k keyed) []byte {
+	k.generation = 0
 	for _, other := range b.keys {
-		k.age = max(k.age, other.age+1)
-		if other.place == k.place {
+		k.generation = max(k.generation, other.generation+1)
+		if other.slot == k.slot {
 			delete(b.keys, other.key)
 		}
 	}
@@ -78,15 +78,15 @@ func (b *outboxState) keep(k keyed) []byte {
 }
 
 // freeSlot returns the slot for a key: its existing slot, an unused slot, or that of the oldest settled key.
-func (b *outboxState) freePlace(key string) uint64 {
+func (b *outboxState) freeSlot(key string) uint64 {
 	if k, ok := b.keys[key]; ok {
-		return k.place
+		return k.slot
 	}
 	var taken [MaxKeys]bool
-	oldest := keyed{age: 1<<64 - 1}
+	oldest := keyed{generation: 1<<64 - 1}
 	for _, k := range b.keys {
-		taken[k.place] = true
-		if _, open := b.lines[k.dseq]; !open && k.age < oldest.age {
+		taken[k.slot] = true
+		if _, open := b.lines[k.dseq]; !open && k.generation < oldest.generation {
 			oldest = k
 		}
 	}
@@ -95,7 +95,7 @@ func (b *outboxState) freePlace(key string) uint64 {
 			return uint64(place)
 		}
 	}
-	return oldest.place
+	return oldest.slot
 }
 
 // answered stores a command's response with its key, where it outlives ordinary responses, and returns the records to
@@ -126,10 +126,10 @@ func (b *outboxState) replaced(line session.Line) {
 	}
 }
 
-func (k *keyed) number() uint64 { return keyNumbers + k.place*keyStep }
+func (k *keyed) number() uint64 { return keyNumbers + k.slot*keyStep }
 
 func (k *keyed) append(p []byte) []byte {
-	b := binary.AppendUvarint(nil, k.age)
+	b := binary.AppendUvarint(nil, k.generation)
 	b = binary.AppendUvarint(b, k.dseq)
 	b = append(b, k.sum[:]...)
 	b = binary.AppendUvarint(b, uint64(len(k.key)))
@@ -141,12 +141,12 @@ func (k *keyed) append(p []byte) []byte {
 func (b *outboxState) readKey(number uint64, data []byte) {
 	place := (number - keyNumbers) / keyStep
 	for key, k := range b.keys {
-		if k.place == place {
+		if k.slot == place {
 			delete(b.keys, key)
 		}
 	}
 	r := outboxReader{p: data}
-	k := keyed{place: place, age: r.number(), dseq: r.number()}
+	k := keyed{slot: place, generation: r.number(), dseq: r.number()}
 	if len(r.p) < len(k.sum) || place >= MaxKeys {
 		return
 	}
@@ -163,12 +163,12 @@ func (b *outboxState) readKey(number uint64, data []byte) {
 
 // findKey refreshes the outbox and looks up key. open reports that its command is still pending. It returns ErrKeyUsed
 // if the key belongs to a different command.
-func (s *OutboxFile) named(key string, command []byte) (k keyed, open, ok bool, err error) {
+func (s *OutboxFile) findKey(key string, command []byte) (k keyed, open, ok bool, err error) {
 	err = s.locked(func() error {
 		if err := s.refresh(); err != nil {
 			return err
 		}
-		if k, open, ok = s.box.taken(key); ok && k.sum != keySum(command) {
+		if k, open, ok = s.box.lookUpKey(key); ok && k.sum != keySum(command) {
 			return ErrKeyUsed
 		}
 		return nil
@@ -181,14 +181,14 @@ func (s *OutboxFile) named(key string, command []byte) (k keyed, open, ok bool, 
 func (s *OutboxFile) HasKey(key string) (ok bool, err error) {
 	err = s.locked(func() error {
 		err := s.refresh()
-		_, _, ok = s.box.taken(key)
+		_, _, ok = s.box.lookUpKey(key)
 		return err
 	})
 	return ok, err
 }
 
 // lookUpKey returns the record for key. ok reports that the key is in use, and open that its command is still pending.
-func (b *outboxState) taken(key string) (k keyed, open, ok bool) {
+func (b *outboxState) lookUpKey(key string) (k keyed, open, ok bool) {
 	if k, ok = b.keys[key]; !ok {
 		return k, false, false
 	}
@@ -220,9 +220,9 @@ func (s *OutboxFile) InheritKeys(path string) error {
 			if _, taken := s.box.keys[k.key]; taken {
 				continue
 			}
-			k.place = s.box.freePlace(k.key)
+			k.slot = s.box.freeSlot(k.key)
 			k.dseq = 0 // the sequence number belonged to the other device
-			p = append(p, s.box.keep(k)...)
+			p = append(p, s.box.putKey(k)...)
 		}
 		if len(p) == 0 {
 			return nil
@@ -237,7 +237,7 @@ func keysToInherit(data []byte) (list []keyed) {
 	old := newOutboxState()
 	old.salvage(data[min(len(data), outboxHeader):])
 	for _, k := range slices.SortedFunc(maps.Values(old.keys), func(a, b keyed) int {
-		return cmp.Compare(a.age, b.age)
+		return cmp.Compare(a.generation, b.generation)
 	}) {
 		if _, open := old.lines[k.dseq]; open && k.answer == nil {
 			k.answer = doubt
@@ -264,7 +264,7 @@ func (c *Client) startNamed(o *op) (done bool, err error) {
 	if !ok || o.request.Command == nil {
 		return false, errors.New("only a command with an OutboxFile can have a key")
 	}
-	k, open, ok, err := box.named(o.request.Key, chat.EncodeCommand(o.request.Command))
+	k, open, ok, err := box.findKey(o.request.Key, chat.EncodeCommand(o.request.Command))
 	if r, bad := decodeAnswer(c.answers[k.dseq]); open && bad == nil && r.Code != "" {
 		// The command was just rejected, which frees its key, but the store hasn't recorded that yet.
 		return false, nil
