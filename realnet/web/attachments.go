@@ -31,7 +31,7 @@ const (
 	codeNoPreview = "E_NO_PREVIEW"
 
 	// previewTimeout is how long a preview request waits for its turn to decode the image.
-	previewWithin = 20 * time.Second
+	previewTimeout = 20 * time.Second
 )
 
 // These Content Security Policies stop a file that is opened in its own tab from running scripts or loading other
@@ -50,7 +50,7 @@ type fileHandler func(http.ResponseWriter, *http.Request, transfer.Caller) error
 
 // withTransfer wraps a fileHandler: it identifies the device and writes any error as the response. It disables the
 // httpbase.AnswerWithin deadline, because a transfer extends its own deadlines as it makes progress.
-func (h *handler) transferring(next fileHandler) http.HandlerFunc {
+func (h *handler) withTransfer(next fileHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		// If the connection is closed, the next write reports the error.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
@@ -60,12 +60,12 @@ func (h *handler) transferring(next fileHandler) http.HandlerFunc {
 				Token: wire.TokenOf([wire.SecretLen]byte(d.secret()))})
 		}
 		if err != nil {
-			refuse(w, r, err)
+			writeFileError(w, r, err)
 		}
 	}
 }
 
-func refuse(w http.ResponseWriter, r *http.Request, err error) {
+func writeFileError(w http.ResponseWriter, r *http.Request, err error) {
 	refusal, ok := errors.AsType[*transfer.Refusal](err)
 	if !ok {
 		refusal = &transfer.Refusal{Code: string(replica.Unavailable), Why: err.Error(), Again: true}
@@ -165,7 +165,7 @@ func (h *handler) openFile(r *http.Request, who transfer.Caller) (*transfer.Down
 	return d, err
 }
 
-func infoOf(f chat.File) media.Info {
+func mediaInfo(f chat.File) media.Info {
 	mediaType, _ := f.EmojiMediaType()
 	return media.Info{Type: mediaType, Width: f.Width, Height: f.Height}
 }
@@ -183,11 +183,11 @@ func (h *handler) download(w http.ResponseWriter, r *http.Request, who transfer.
 			return err
 		}
 	}
-	kind := infoOf(d.File).Type
-	if !infoOf(d.File).Inline() {
+	kind := mediaInfo(d.File).Type
+	if !mediaInfo(d.File).Inline() {
 		kind = media.Download
 	}
-	describeFile(w.Header(), d.File.Name, kind, etag, kind != media.Download && !r.URL.Query().Has("download"))
+	setFileHeaders(w.Header(), d.File.Name, kind, etag, kind != media.Download && !r.URL.Query().Has("download"))
 	cacheIfEmoji(w.Header(), d.File)
 	// Ignore requests for multiple ranges. Browsers don't send them, and each range would require verifying a block.
 	if strings.Contains(r.Header.Get("Range"), ",") {
@@ -212,7 +212,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	etag := fmt.Sprintf(`W/"%x-%s"`, d.File.Sum, shape)
 	if r.Header.Get("If-None-Match") == etag {
 		_ = d.Close() // nothing was read
-		describeFile(w.Header(), "", "image/png", etag, true)
+		setFileHeaders(w.Header(), "", "image/png", etag, true)
 		cacheIfEmoji(w.Header(), d.File)
 		// The browser keeps its cached Content-Disposition, as it does the content type.
 		w.Header().Del("Content-Disposition")
@@ -220,7 +220,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), previewWithin)
+	ctx, cancel := context.WithTimeout(r.Context(), previewTimeout)
 	defer cancel()
 	preview, err := h.previewer.Preview(ctx, d, d.File.Size, shape)
 	_ = d.Close() // the file was only read
@@ -237,7 +237,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 	defer held.Release()
 	held.Add(len(preview))
 	kind := http.DetectContentType(preview)
-	describeFile(w.Header(), "preview."+strings.TrimPrefix(kind, "image/"), kind, etag, true)
+	setFileHeaders(w.Header(), "preview."+strings.TrimPrefix(kind, "image/"), kind, etag, true)
 	cacheIfEmoji(w.Header(), d.File)
 	httpbase.BeginAnswer(w)
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(preview))
@@ -246,7 +246,7 @@ func (h *handler) preview(w http.ResponseWriter, r *http.Request, who transfer.C
 
 // setFileHeaders sets the response headers for a file. A browser may cache the file but must revalidate it on every
 // use, so a user who loses access also loses the cached copy.
-func describeFile(header http.Header, name, kind, etag string, inline bool) {
+func setFileHeaders(header http.Header, name, kind, etag string, inline bool) {
 	disposition := "inline"
 	policy := playerPolicy
 	if !inline {

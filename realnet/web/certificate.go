@@ -24,8 +24,8 @@ type certificate struct {
 
 	mu                sync.Mutex
 	certData, keyData []byte           // file contents when last read
-	bad               error            // why the current file contents are unusable, or nil
-	good              *tls.Certificate // the most recent usable pair
+	loadErr           error            // why the current file contents are unusable, or nil
+	lastGood          *tls.Certificate // the most recent usable pair
 }
 
 // load rereads the files and returns the most recent usable pair. The error is non-nil if the current files are
@@ -36,17 +36,17 @@ func (c *certificate) load() (*tls.Certificate, error) {
 	certData, certErr := os.ReadFile(c.certFile)
 	keyData, keyErr := os.ReadFile(c.keyFile)
 	if err := cmp.Or(certErr, keyErr); err != nil {
-		return c.good, err
+		return c.lastGood, err
 	}
-	if c.good == nil || !bytes.Equal(certData, c.certData) || !bytes.Equal(keyData, c.keyData) {
+	if c.lastGood == nil || !bytes.Equal(certData, c.certData) || !bytes.Equal(keyData, c.keyData) {
 		c.certData = certData
 		c.keyData = keyData
 		var pair *tls.Certificate
-		if pair, c.bad = pairUp(parseKeyFile(c.certFile, certData), parseKeyFile(c.keyFile, keyData)); c.bad == nil {
-			c.good = pair
+		if pair, c.loadErr = matchKeyPair(parseKeyFile(c.certFile, certData), parseKeyFile(c.keyFile, keyData)); c.loadErr == nil {
+			c.lastGood = pair
 		}
 	}
-	return c.good, c.bad
+	return c.lastGood, c.loadErr
 }
 
 // config returns a TLS configuration that offers only HTTP/1.1. Each connection then carries one request at a time, so
@@ -66,7 +66,7 @@ func (c *certificate) watch(ctx context.Context, g *realnet.Gateway) {
 }
 
 func (c *certificate) report(g *realnet.Gateway) {
-	leaf := c.warn(g.Warn, time.Now())
+	leaf := c.updateWarnings(g.Warn, time.Now())
 	name := cmp.Or(certifiedHost(leaf, nil), strings.Join(leaf.DNSNames, " "), c.certFile)
 	g.Certificates().ShowCertificate(&wire.CertificateStatus{Name: name, NotBeforeMs: leaf.NotBefore.UnixMilli(),
 		NotAfterMs: leaf.NotAfter.UnixMilli()})
@@ -74,7 +74,7 @@ func (c *certificate) report(g *realnet.Gateway) {
 
 // updateWarnings raises or clears the certificate warnings and returns the leaf certificate. Each warning has its own
 // topic, so that each is logged when it first appears.
-func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.Certificate {
+func (c *certificate) updateWarnings(warn func(topic, text string), now time.Time) *x509.Certificate {
 	var unusable, invalid, ending string
 	pair, err := c.load()
 	if err != nil {
@@ -83,7 +83,7 @@ func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.C
 		)
 	}
 	date := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
-	for i, cert := range needed(pair) {
+	for i, cert := range chainToCheck(pair) {
 		what := "the page's certificate in " + c.certFile
 		remedy := "renew it; the server needs no restart"
 		if i > 0 {
@@ -97,7 +97,7 @@ func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.C
 		case now.Before(cert.NotBefore):
 			invalid = cmp.Or(invalid, fmt.Sprintf("%s is not valid yet: check this server's clock, or wait until %s",
 				what, date(cert.NotBefore)))
-		case cert.NotAfter.Sub(now) < min(endsSoon, cert.NotAfter.Sub(cert.NotBefore)/4):
+		case cert.NotAfter.Sub(now) < min(expiryWarningPeriod, cert.NotAfter.Sub(cert.NotBefore)/4):
 			ending = cmp.Or(ending, fmt.Sprintf("%s expires on %s: %s", what, date(cert.NotAfter), remedy))
 		}
 	}
@@ -116,15 +116,15 @@ func (c *certificate) warn(warn func(topic, text string), now time.Time) *x509.C
 
 // expiryWarningPeriod is how long before expiry a certificate causes a warning. A short-lived certificate causes one
 // only in the last quarter of its lifetime, because ACME clients renew when a third is left.
-const endsSoon = 14 * 24 * time.Hour
+const expiryWarningPeriod = 14 * 24 * time.Hour
 
 // chainToCheck returns the certificates of a pair that a browser verifies: the leaf and its intermediates. It omits the
 // root, because browsers use their own.
-func needed(pair *tls.Certificate) []*x509.Certificate {
+func chainToCheck(pair *tls.Certificate) []*x509.Certificate {
 	path := []*x509.Certificate{pair.Leaf}
 	for _, der := range pair.Certificate[1:] {
 		cert, err := x509.ParseCertificate(der)
-		if err != nil || !issued(cert, path[len(path)-1]) || issued(cert, cert) {
+		if err != nil || !isIssuerOf(cert, path[len(path)-1]) || isIssuerOf(cert, cert) {
 			break
 		}
 		path = append(path, cert)

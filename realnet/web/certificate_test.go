@@ -97,7 +97,7 @@ func TestCertificateAsPeopleSaveIt(t *testing.T) {
 		site, err := New(saved(t, files[0], files[1]))
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
-		} else if !slices.EqualFunc(site.cert.good.Certificate, [][]byte{leaf.Raw, middle.Raw, root.Raw}, bytes.Equal) {
+		} else if !slices.EqualFunc(site.cert.lastGood.Certificate, [][]byte{leaf.Raw, middle.Raw, root.Raw}, bytes.Equal) {
 			t.Errorf("%s: another chain", name)
 		}
 	}
@@ -151,7 +151,7 @@ func TestCertificateDates(t *testing.T) {
 		site, err := New(saved(t, leaf.certPEM()+middle.certPEM()+root.certPEM(), leaf.keyPEM()))
 		check(t, err)
 		var said string
-		site.cert.warn(func(_, text string) { said += text }, time.Now())
+		site.cert.updateWarnings(func(_, text string) { said += text }, time.Now())
 		if !strings.Contains(said, c.want) || (c.want == "" && said != "") {
 			t.Errorf("%+v: %q", c, said)
 		}
@@ -181,7 +181,7 @@ func FuzzKeyFile(f *testing.F) {
 	f.Add(p.Raw)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		file := parseKeyFile("file", data)
-		if pair, err := pairUp(file, file); (pair == nil) == (err == nil) {
+		if pair, err := matchKeyPair(file, file); (pair == nil) == (err == nil) {
 			t.Errorf("got %v, %v", pair, err)
 		}
 	})

@@ -66,7 +66,7 @@ func readRoots(path string) (roots string, err error) {
 	}
 	file := parseKeyFile(path, data)
 	if len(file.certs) == 0 {
-		return "", cmp.Or(file.unread, fmt.Errorf("there is no certificate in %s, only a key", path))
+		return "", cmp.Or(file.problem, fmt.Errorf("there is no certificate in %s, only a key", path))
 	}
 	for _, cert := range file.certs {
 		roots += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw}))
@@ -95,24 +95,24 @@ func DNSRecords(domain string, server realnet.Member) []*wire.DNSRecord {
 
 // siteAnnouncer publishes one of the server's sites in its status and to its peers: the domain's site if there is one,
 // and otherwise the site configured by flags.
-type announcer struct {
-	mu                sync.Mutex
-	ofFlags, ofDomain *handler
+type siteAnnouncer struct {
+	mu                   sync.Mutex
+	flagSite, domainSite *handler
 }
 
-func (a *announcer) set(which **handler, h *handler) {
+func (a *siteAnnouncer) set(which **handler, h *handler) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	*which = h
-	if h = cmp.Or(a.ofDomain, a.ofFlags); h != nil {
-		h.tellPeers()
-		h.gateway.Announce(h.page)
-		h.gateway.SetWebOpen(h.listens.Load())
+	if h = cmp.Or(a.domainSite, a.flagSite); h != nil {
+		h.announceToPeers()
+		h.gateway.Announce(h.pageURL)
+		h.gateway.SetWebOpen(h.listening.Load())
 	}
 }
 
 // followDomain serves the cluster's current domain until ctx ends, and restarts the site whenever the domain changes.
-func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *announcer, previewer *media.Previewer) {
+func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *siteAnnouncer, previewer *media.Previewer) {
 	name := ""
 	stop := func() {}
 	for {
@@ -124,7 +124,7 @@ func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *annou
 			if d != nil {
 				stop = s.startDomain(ctx, g, d, page, previewer)
 			} else {
-				page.set(&page.ofDomain, nil)
+				page.set(&page.domainSite, nil)
 			}
 		}
 		select {
@@ -137,7 +137,7 @@ func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *annou
 }
 
 func (s *Site) startDomain(
-	ctx context.Context, g *realnet.Gateway, d *chat.Domain, page *announcer, previewer *media.Previewer,
+	ctx context.Context, g *realnet.Gateway, d *chat.Domain, page *siteAnnouncer, previewer *media.Previewer,
 ) (stop func()) {
 	if s.cert != nil || len(s.proxies) > 0 {
 		g.Warn("domain",
@@ -152,7 +152,7 @@ func (s *Site) startDomain(
 	h.previewer = previewer
 	keeper := certs.NewKeeper(g.Certificates(), d)
 	address := cmp.Or(s.cfg.DomainListen, ":443")
-	page.set(&page.ofDomain, h)
+	page.set(&page.domainSite, h)
 	g.Logger().Info("the cluster has a domain",
 		"domain", d.Name, "acme-directory", d.Directory, "domain-listen", address, "to end it", "parleyd domain off")
 
@@ -165,10 +165,10 @@ func (s *Site) startDomain(
 			return
 		}
 		keeper.Listens()
-		h.listens.Store(true)
-		page.set(&page.ofDomain, h)
+		h.listening.Store(true)
+		page.set(&page.domainSite, h)
 		if host, port, _ := net.SplitHostPort(address); port == "443" {
-			work.Go(func() { site.redirect(ctx, g, net.JoinHostPort(host, "80")) })
+			work.Go(func() { site.redirectPort80(ctx, g, net.JoinHostPort(host, "80")) })
 		}
 		g.Logger().Info("chat in a browser", "url", site.cfg.URL, "listen", l.Addr().String())
 		h.serve(ctx, tls.NewListener(g.Limit(l, site.isProxy), keeper.TLSConfig()))
@@ -180,13 +180,13 @@ func (s *Site) startDomain(
 }
 
 // recordNameUse records the TLS server name of r, so that the status can show who still uses a previous domain.
-func (h *handler) noteName(r *http.Request) {
+func (h *handler) recordNameUse(r *http.Request) {
 	if r.TLS != nil {
-		h.gateway.Certificates().NoteUse(r.TLS.ServerName, userOf(r))
+		h.gateway.Certificates().NoteUse(r.TLS.ServerName, clientKindOf(r))
 	}
 }
 
-func userOf(r *http.Request) certs.User {
+func clientKindOf(r *http.Request) certs.User {
 	switch at := r.URL.Path; {
 	case r.Method == http.MethodPost && strings.HasPrefix(at, webapi.HooksPath),
 		slices.Contains(webapi.MethodNames, strings.TrimPrefix(at, "/api/")):
@@ -221,7 +221,7 @@ func listenForDomain(ctx context.Context, g *realnet.Gateway, address, domain st
 
 // redirectPort80 redirects plain HTTP visitors to the web app. It tries to bind the port only once, so that it never
 // takes the port from another program that is restarting.
-func (s *Site) redirect(ctx context.Context, g *realnet.Gateway, address string) {
+func (s *Site) redirectPort80(ctx context.Context, g *realnet.Gateway, address string) {
 	l, err := host.Listen(ctx, address)
 	if err != nil {
 		g.Logger().Info("port 80 does not redirect to the page", "err", err)

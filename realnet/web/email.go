@@ -71,7 +71,7 @@ type markup string
 // writeCard writes a page that looks like the sign-in form, but needs no scripts, cookies or storage.
 func writeCard(w http.ResponseWriter, status int, title, content markup) {
 	var styles string
-	for path := range thePage().texts {
+	for path := range currentPage().texts {
 		if strings.HasSuffix(path, "/page.css") {
 			styles = path
 		}

@@ -60,7 +60,7 @@ func TestCutOffServerSendsPagesToTheirStandby(t *testing.T) {
 	t.Parallel()
 	c := start(t, Config{}, realnettest.Options{Size: 3})
 	v := visit(t, c, 0).signUp("ada")
-	for range searchingPages {
+	for range maxSearchingTabs {
 		v.socket().call(`"whoami":{}`)
 	}
 	s := v.socket()

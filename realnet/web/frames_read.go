@@ -22,7 +22,7 @@ import (
 // nulls, enums, signs or unknown fields. FuzzPlainFrame checks that both paths give the same result.
 func readFrame(text []byte, f *wire.ClientFrame) error {
 	r := plainJSON{rest: text}
-	if b := r.message(make([]byte, 0, len(text)), clientFrameFields); !r.odd && len(r.rest) == 0 {
+	if b := r.message(make([]byte, 0, len(text)), clientFrameFields); !r.failed && len(r.rest) == 0 {
 		return wire.Codec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(b)}, f)
 	}
 	return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, f)
@@ -37,8 +37,8 @@ type plainField struct {
 	list   bool
 	// seenBit is the field's index (below 64) in the bitmask that detects duplicate fields. The members of a oneof
 	// share a bit, so that only one of them is accepted.
-	place  int
-	fields plainFields
+	seenBit int
+	fields  plainFields
 }
 
 var clientFrameFields = fieldsOf((*wire.ClientFrame)(nil).ProtoReflect().Descriptor())
@@ -55,11 +55,11 @@ func fieldsOf(m protoreflect.MessageDescriptor) plainFields {
 		if _, ok := places[slot]; !ok {
 			places[slot] = len(places)
 		}
-		f := plainField{number: d.Number(), kind: d.Kind(), list: d.IsList(), place: places[slot]}
+		f := plainField{number: d.Number(), kind: d.Kind(), list: d.IsList(), seenBit: places[slot]}
 		if d.Message() != nil {
 			f.fields = fieldsOf(d.Message())
 		}
-		if f.place < 64 {
+		if f.seenBit < 64 {
 			all[d.JSONName()] = f
 		}
 	}
@@ -68,8 +68,8 @@ func fieldsOf(m protoreflect.MessageDescriptor) plainFields {
 
 // plainJSON is the fast-path parser. It sets failed and stops at the first input that isn't plain JSON.
 type plainJSON struct {
-	rest []byte
-	odd  bool
+	rest   []byte
+	failed bool
 }
 
 // skip consumes token if it comes next, and reports whether it did.
@@ -78,29 +78,29 @@ func (r *plainJSON) skip(token string) (ok bool) {
 	return ok
 }
 
-func (r *plainJSON) want(ok bool) { r.odd = r.odd || !ok }
+func (r *plainJSON) require(ok bool) { r.failed = r.failed || !ok }
 
 // nextMember reports whether an object or array has another member. It consumes the separating comma or the closing
 // bracket.
-func (r *plainJSON) more(first bool, end string) bool {
-	if r.odd || r.skip(end) {
+func (r *plainJSON) nextMember(first bool, end string) bool {
+	if r.failed || r.skip(end) {
 		return false
 	}
-	r.want(first || r.skip(","))
-	return !r.odd
+	r.require(first || r.skip(","))
+	return !r.failed
 }
 
 func (r *plainJSON) message(b []byte, fields plainFields) []byte {
-	r.want(r.skip("{"))
-	for seen := uint64(0); r.more(seen == 0, "}"); {
+	r.require(r.skip("{"))
+	for seen := uint64(0); r.nextMember(seen == 0, "}"); {
 		f, known := fields[string(r.text())]
-		isNewField := known && seen&(1<<f.place) == 0
-		r.want(isNewField && r.skip(":") && (!f.list || r.skip("[")))
-		seen |= 1 << f.place
+		isNewField := known && seen&(1<<f.seenBit) == 0
+		r.require(isNewField && r.skip(":") && (!f.list || r.skip("[")))
+		seen |= 1 << f.seenBit
 		if !f.list {
 			b = r.value(b, &f)
 		}
-		for first := true; f.list && r.more(first, "]"); first = false {
+		for first := true; f.list && r.nextMember(first, "]"); first = false {
 			b = r.value(b, &f)
 		}
 	}
@@ -111,11 +111,11 @@ func (r *plainJSON) value(b []byte, f *plainField) []byte {
 	switch f.kind {
 	case protoreflect.Uint64Kind, protoreflect.Uint32Kind, protoreflect.Int64Kind:
 		n := r.number()
-		r.want(n <= math.MaxUint32 || f.kind != protoreflect.Uint32Kind)
+		r.require(n <= math.MaxUint32 || f.kind != protoreflect.Uint32Kind)
 		return protowire.AppendVarint(protowire.AppendTag(b, f.number, protowire.VarintType), n)
 	case protoreflect.BoolKind:
 		is := r.skip("true")
-		r.want(is || r.skip("false"))
+		r.require(is || r.skip("false"))
 		return protowire.AppendVarint(protowire.AppendTag(b, f.number, protowire.VarintType), protowire.EncodeBool(is))
 	}
 	b = protowire.AppendTag(b, f.number, protowire.BytesType)
@@ -128,9 +128,9 @@ func (r *plainJSON) value(b []byte, f *plainField) []byte {
 	case protoreflect.BytesKind:
 		var err error
 		b, err = base64.StdEncoding.AppendDecode(b, r.text())
-		r.want(err == nil)
+		r.require(err == nil)
 	default:
-		r.odd = true
+		r.failed = true
 	}
 	var length [binary.MaxVarintLen64]byte
 	return slices.Insert(b, start, protowire.AppendVarint(length[:0], uint64(len(b)-start))...)
@@ -143,18 +143,18 @@ func (r *plainJSON) number() (n uint64) {
 	for ; digits < len(r.rest) && '0' <= r.rest[digits] && r.rest[digits] <= '9'; digits++ {
 		n = 10*n + uint64(r.rest[digits]-'0')
 	}
-	r.want(digits == 1 || (1 < digits && digits <= 18 && r.rest[0] != '0'))
+	r.require(digits == 1 || (1 < digits && digits <= 18 && r.rest[0] != '0'))
 	r.rest = r.rest[digits:]
 	return n
 }
 
 func (r *plainJSON) text() (text []byte) {
-	r.want(r.skip(`"`))
+	r.require(r.skip(`"`))
 	text, rest, closed := bytes.Cut(r.rest, []byte(`"`))
 	r.rest = rest
 	for _, c := range text {
 		closed = closed && c >= ' ' && c != '\\'
 	}
-	r.want(closed && utf8.Valid(text))
+	r.require(closed && utf8.Valid(text))
 	return text
 }

@@ -22,7 +22,7 @@ func TestUsualFramesArePlain(t *testing.T) {
 	for _, text := range plainFrames {
 		r := plainJSON{rest: []byte(text)}
 		r.message(nil, clientFrameFields)
-		if r.odd || len(r.rest) > 0 {
+		if r.failed || len(r.rest) > 0 {
 			t.Errorf("%s is left to protojson from %q on", text, r.rest)
 		}
 	}

@@ -23,8 +23,8 @@ type keyFile struct {
 	certs []*x509.Certificate
 	keys  []crypto.Signer
 
-	opaque [][]byte // certificates that Go can't parse; still served, since browsers may accept them
-	unread error    // the first unusable content in the file, and how to fix it
+	unparsedCerts [][]byte // certificates that Go can't parse; still served, since browsers may accept them
+	problem       error    // the first unusable content in the file, and how to fix it
 }
 
 // pemBlock is more lenient than encoding/pem, which skips a block that is indented, quoted, or not at the
@@ -41,10 +41,10 @@ func parseKeyFile(name string, data []byte) *keyFile {
 	}
 	switch {
 	case strings.Count(text, "-----BEGIN") > len(blocks):
-		f.note("is cut off: a BEGIN line has no END line. Copy all of it")
+		f.setProblem("is cut off: a BEGIN line has no END line. Copy all of it")
 	case len(blocks) > 0:
 	case strings.TrimSpace(text) == "":
-		f.note("is empty")
+		f.setProblem("is empty")
 	case !f.addDER(data) && !f.addDER(decodeBase64(text)):
 		f.explainDER(data)
 	}
@@ -65,9 +65,9 @@ func decodeBase64(text string) []byte {
 func (f *keyFile) addPEM(kind, body string) {
 	switch der := decodeBase64(body); {
 	case kind == "ENCRYPTED PRIVATE KEY" || strings.Contains(body, "4,ENCRYPTED"):
-		f.noteCommand(encryptedKey)
+		f.suggestConversion(encryptedKey)
 	case kind == "PKCS7":
-		f.noteCommand(pkcs7)
+		f.suggestConversion(pkcs7)
 	case kind == "TRUSTED CERTIFICATE":
 		// OpenSSL appends its trust settings after the certificate.
 		var cert asn1.RawValue
@@ -75,15 +75,15 @@ func (f *keyFile) addPEM(kind, body string) {
 		f.addDER(cert.FullBytes)
 	case strings.HasSuffix(kind, "PARAMETERS") || f.addDER(der):
 	case strings.HasSuffix(kind, "REQUEST"):
-		f.note("is a certificate request: give the certificate that was issued for it")
+		f.setProblem("is a certificate request: give the certificate that was issued for it")
 	case kind == "CERTIFICATE":
 		_, err := x509.ParseCertificate(der)
-		f.note("has a certificate that is damaged or cannot be read (%v)", err)
+		f.setProblem("has a certificate that is damaged or cannot be read (%v)", err)
 		if der != nil {
-			f.opaque = append(f.opaque, der)
+			f.unparsedCerts = append(f.unparsedCerts, der)
 		}
 	default:
-		f.note("has a block %q that is damaged, or of no use for TLS", kind)
+		f.setProblem("has a block %q that is damaged, or of no use for TLS", kind)
 	}
 }
 
@@ -123,28 +123,28 @@ func (f *keyFile) explainDER(data []byte) {
 	switch isDER := head[0] == 0x30; {
 	case isDER && strings.Contains(head, "\x02\x01\x03\x30") && strings.Contains(head, pkcs+"\x07"):
 		// A PKCS#12 file starts with version 3, followed by PKCS#7 data.
-		f.noteCommand(pkcs12)
+		f.suggestConversion(pkcs12)
 	case isDER && strings.Contains(head, pkcs+"\x07\x02"):
-		f.noteCommand(pkcs7 + " -inform DER")
+		f.suggestConversion(pkcs7 + " -inform DER")
 	case isDER && (strings.Contains(head, pkcs+"\x05") || strings.Contains(head, pkcs+"\x0c")):
-		f.noteCommand(encryptedKey)
+		f.suggestConversion(encryptedKey)
 	default:
-		f.note("is neither a certificate nor a key in PEM or DER")
+		f.setProblem("is neither a certificate nor a key in PEM or DER")
 	}
 }
 
-func (f *keyFile) note(format string, args ...any) {
-	f.unread = cmp.Or(f.unread, fmt.Errorf("%s %s", f.name, fmt.Sprintf(format, args...)))
+func (f *keyFile) setProblem(format string, args ...any) {
+	f.problem = cmp.Or(f.problem, fmt.Errorf("%s %s", f.name, fmt.Sprintf(format, args...)))
 }
 
 // suggestConversion records a problem whose text ends with an openssl command, and appends the input and output file
 // names. The output never overwrites the original file.
-func (f *keyFile) noteCommand(text string) {
-	f.note("%s -in %q -out %q", text, f.name, strings.TrimSuffix(f.name, filepath.Ext(f.name))+"-converted.pem")
+func (f *keyFile) suggestConversion(text string) {
+	f.setProblem("%s -in %q -out %q", text, f.name, strings.TrimSuffix(f.name, filepath.Ext(f.name))+"-converted.pem")
 }
 
 // matchKeyPair finds a private key and its matching certificate in the two files, and orders the chain.
-func pairUp(cert, key *keyFile) (*tls.Certificate, error) {
+func matchKeyPair(cert, key *keyFile) (*tls.Certificate, error) {
 	certs := slices.Concat(cert.certs, key.certs)
 	keys := slices.Concat(key.keys, cert.keys)
 	// A file may contain an old certificate as well as its renewal. Put currently valid certificates first, and
@@ -158,23 +158,23 @@ func pairUp(cert, key *keyFile) (*tls.Certificate, error) {
 		fits := func(c *x509.Certificate) bool { return ok && public.Equal(c.PublicKey) }
 		if i := slices.IndexFunc(certs, fits); i >= 0 {
 			leaf := certs[i]
-			chain := append(chainOf(leaf, slices.DeleteFunc(certs, fits)), cert.opaque...)
+			chain := append(chainOf(leaf, slices.DeleteFunc(certs, fits)), cert.unparsedCerts...)
 			return &tls.Certificate{Certificate: chain, PrivateKey: k, Leaf: leaf}, nil
 		}
 	}
 	names := strings.Join(slices.Compact([]string{cert.name, key.name}), " or ")
 	switch {
 	case len(certs) == 0:
-		return nil, cmp.Or(cert.unread, key.unread, fmt.Errorf("there is no certificate in %s, only a key", names))
+		return nil, cmp.Or(cert.problem, key.problem, fmt.Errorf("there is no certificate in %s, only a key", names))
 	case len(keys) == 0:
-		return nil, cmp.Or(key.unread, cert.unread,
+		return nil, cmp.Or(key.problem, cert.problem,
 			fmt.Errorf("there is no private key in %s, only certificates", names))
 	}
 	var subjects []string
 	for _, c := range certs {
 		subjects = append(subjects, cmp.Or(c.Subject.CommonName, strings.Join(c.DNSNames, " ")))
 	}
-	return nil, cmp.Or(cert.unread, key.unread,
+	return nil, cmp.Or(cert.problem, key.problem,
 		fmt.Errorf("the key belongs to none of the certificates in %s, which are for %q: "+
 			"give the page's own certificate, and the key with which it was requested", names, subjects))
 }
@@ -187,10 +187,10 @@ func chainOf(leaf *x509.Certificate, others []*x509.Certificate) (chain [][]byte
 		if others = slices.DeleteFunc(others, next.Equal); len(others) == 0 {
 			return chain
 		}
-		next = others[max(0, slices.IndexFunc(others, func(c *x509.Certificate) bool { return issued(c, next) }))]
+		next = others[max(0, slices.IndexFunc(others, func(c *x509.Certificate) bool { return isIssuerOf(c, next) }))]
 	}
 }
 
-func issued(issuer, cert *x509.Certificate) bool {
+func isIssuerOf(issuer, cert *x509.Certificate) bool {
 	return bytes.Equal(issuer.RawSubject, cert.RawIssuer)
 }

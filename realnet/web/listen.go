@@ -18,7 +18,7 @@ import (
 // ListenLoopback uses a port range below both the system's ephemeral ports and the ports that tests choose.
 const (
 	firstPort = 12000
-	ports     = 8000
+	portCount = 8000
 )
 
 // ListenLoopback listens on a free loopback port that none of the given servers uses. The same seed gives the same port
@@ -38,7 +38,7 @@ func loopbackAddresses(seed string, servers []string) (list []string) {
 	reserved := strings.Join(servers, ",") + ","
 	for i := range uint32(100) {
 		if port := fmt.Sprint(
-			":", firstPort+(crc32.ChecksumIEEE([]byte(seed))+i)%ports,
+			":", firstPort+(crc32.ChecksumIEEE([]byte(seed))+i)%portCount,
 		); !strings.Contains(reserved, port+",") {
 			list = append(list, "127.0.0.1"+port)
 		}
@@ -128,7 +128,7 @@ func certifiedHost(leaf *x509.Certificate, given []string) string {
 		}
 	}
 	for _, address := range given {
-		if host, _, _ := net.SplitHostPort(address); isName(host) && leaf.VerifyHostname(host) == nil {
+		if host, _, _ := net.SplitHostPort(address); isDNSName(host) && leaf.VerifyHostname(host) == nil {
 			return strings.ToLower(host)
 		}
 	}

@@ -38,7 +38,7 @@ func iconFiles() map[string]string {
 // also shows.
 func (h *handler) manifest(w http.ResponseWriter, r *http.Request) {
 	hello := h.gateway.Hello()
-	newFile("application/manifest+json",
+	newStaticFile("application/manifest+json",
 		manifestOf(cmp.Or(hello.GetPolicy().GetTeamName(), hello.GetClusterName()))).serve(w, r, "no-cache")
 }
 

@@ -16,7 +16,7 @@ func TestUsersOfAnOldName(t *testing.T) {
 		"GET /api/socket":     certs.Page, "GET /hooks/x": certs.Other, "GET /api/swagger.json": certs.Other,
 	} {
 		method, path, _ := strings.Cut(request, " ")
-		if got := userOf(httptest.NewRequest(method, path, nil)); got != want {
+		if got := clientKindOf(httptest.NewRequest(method, path, nil)); got != want {
 			t.Errorf("%s: got %d, want %d", request, got, want)
 		}
 	}

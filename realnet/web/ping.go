@@ -17,13 +17,13 @@ import (
 const (
 	// A ping costs as much as two message deliveries. A server with more than manySockets sockets therefore pings less
 	// often, and most tabs send an acknowledgement in the meantime.
-	crowd          = 500
-	crowdPingEvery = 15 * time.Second
+	manySockets   = 500
+	busyPingEvery = 15 * time.Second
 
 	// A ping is queued behind earlier frames, so its timeout is extended by the time that those frames need at
 	// minBytesPerSecond, up to maxBacklog.
-	slowestLine = 8 << 10
-	mostBacklog = 40 * time.Second
+	minBytesPerSecond = 8 << 10
+	maxBacklog        = 40 * time.Second
 
 	pongLateAfter = 2 * time.Second // added to the estimated backlog
 )
@@ -32,26 +32,26 @@ var errNoPong = errors.New("the browser has not answered a ping in time")
 
 // traffic tracks a socket's recent activity and estimates its send backlog.
 type traffic struct {
-	heard, wrote moment // time of the last frame in each direction
-	arrived      moment // when everything written would have arrived at minBytesPerSecond
+	lastRead, lastWrite timestamp // time of the last frame in each direction
+	drainedAt           timestamp // when everything written would have arrived at minBytesPerSecond
 }
 
-func (t *traffic) writes(bytes int) {
-	t.wrote.set()
-	t.arrived.postpone(time.Duration(bytes) * time.Second / slowestLine)
+func (t *traffic) recordWrite(bytes int) {
+	t.lastWrite.setNow()
+	t.drainedAt.postpone(time.Duration(bytes) * time.Second / minBytesPerSecond)
 }
 
 // mayBeBacklogged reports whether a slow connection could be far behind. If its feed is then closed, the connection is
 // the likely cause, not the server.
-func (t *traffic) lags() bool { return time.Until(t.arrived.get()) > mostBacklog }
+func (t *traffic) mayBeBacklogged() bool { return time.Until(t.drainedAt.get()) > maxBacklog }
 
 // timestamp is a time that is safe for concurrent use.
-type moment struct {
+type timestamp struct {
 	mu sync.Mutex
 	at time.Time
 }
 
-func (m *moment) set() {
+func (m *timestamp) setNow() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.at = time.Now()
@@ -59,21 +59,21 @@ func (m *moment) set() {
 
 // postpone advances the timestamp by d, starting from now if it is in the past. The result is capped at the largest
 // backlog that can affect a ping.
-func (m *moment) postpone(d time.Duration) {
+func (m *timestamp) postpone(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := time.Now()
-	m.at = now.Add(min(max(m.at.Sub(now), 0)+d, httpbase.PingEvery+mostBacklog))
+	m.at = now.Add(min(max(m.at.Sub(now), 0)+d, httpbase.PingEvery+maxBacklog))
 }
 
-func (m *moment) get() time.Time {
+func (m *timestamp) get() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.at
 }
 
 // awaitQuiet blocks until the timestamp is older than quiet. It returns false if ctx has ended.
-func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
+func (m *timestamp) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 	for {
 		left := time.Until(m.get().Add(quiet))
 		if left <= 0 || !httpbase.Pause(ctx, left) {
@@ -89,12 +89,12 @@ func (m *moment) awaitQuiet(ctx context.Context, quiet time.Duration) bool {
 func pingUntilSilent(
 	ctx context.Context, ping func(context.Context) error, t *traffic, sockets func() int64, pause func(<-chan struct{}),
 ) error {
-	for t.heard.set(); t.heard.awaitQuiet(ctx, pingInterval(sockets())); t.heard.set() {
-		backlog := min(max(time.Until(t.arrived.get()), 0), mostBacklog)
+	for t.lastRead.setNow(); t.lastRead.awaitQuiet(ctx, pingInterval(sockets())); t.lastRead.setNow() {
+		backlog := min(max(time.Until(t.drainedAt.get()), 0), maxBacklog)
 		sentAt := time.Now()
 		over := make(chan struct{})
 		late := time.AfterFunc(pongLateAfter+backlog, func() {
-			if t.heard.get().Before(sentAt) {
+			if t.lastRead.get().Before(sentAt) {
 				pause(over)
 			}
 		})
@@ -109,8 +109,8 @@ func pingUntilSilent(
 }
 
 func pingInterval(sockets int64) time.Duration {
-	if sockets > crowd {
-		return crowdPingEvery
+	if sockets > manySockets {
+		return busyPingEvery
 	}
 	return httpbase.PingEvery
 }

@@ -29,7 +29,7 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 		"a very slow one":          {pong: 9 * time.Second, want: stays},
 		"gone":                     {pong: never, want: 15 * time.Second},
 		"gone after a minute":      {backlog: 4 << 20, talks: time.Minute, pong: never, want: 75 * time.Second},
-		"gone from a crowd":        {others: crowd + 1, pong: never, want: 25 * time.Second},
+		"gone from a crowd":        {others: manySockets + 1, pong: never, want: 25 * time.Second},
 		"gone, with a backlog":     {backlog: 80 << 10, pong: never, want: 20 * time.Second},
 		"gone, with a long one":    {backlog: 4 << 20, pong: never, want: 55 * time.Second},
 		"there, behind a long one": {backlog: 4 << 20, blocked: 6, pong: time.Second, want: stays},
@@ -38,9 +38,9 @@ func TestSocketEndsWithoutPongs(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), stays)
 			defer cancel()
 			var passed traffic
-			passed.writes(int(c.backlog))
+			passed.recordWrite(int(c.backlog))
 			for at := 4 * time.Second; at <= c.talks; at += 4 * time.Second {
-				time.AfterFunc(at, passed.heard.set)
+				time.AfterFunc(at, passed.lastRead.setNow)
 			}
 			begin := time.Now()
 			err := pingUntilSilent(ctx, func(ctx context.Context) error {

@@ -9,14 +9,14 @@ import (
 	"parley/realnet/web/internal/httpbase"
 )
 
-const maxLogout = 16 << 10 // bytes
+const maxLogoutRequest = 16 << 10 // bytes
 
 // providerLogout is the OpenID Connect Back-Channel Logout endpoint. The token's signature is the only credential, so
 // cookies and the origin are ignored.
 func (h *handler) providerLogout(w http.ResponseWriter, r *http.Request) {
 	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
 	defer held.Release()
-	body, err := io.ReadAll(io.TeeReader(http.MaxBytesReader(w, r.Body, maxLogout), held))
+	body, err := io.ReadAll(io.TeeReader(http.MaxBytesReader(w, r.Body, maxLogoutRequest), held))
 	form, _ := url.ParseQuery(string(body))
 	w.Header().Set("Cache-Control", "no-store")
 	if err != nil || !form.Has("logout_token") {

@@ -95,7 +95,7 @@ func (h *handler) finishSignOut(w http.ResponseWriter, r *http.Request) {
 	case byScript || !key.hasSigned(state):
 	case answer.Get("code") != "":
 		select {
-		case <-time.After(h.companySignIns.wait(time.Now())):
+		case <-time.After(h.ssoSignIns.reserve(time.Now())):
 		case <-r.Context().Done():
 		}
 		if to := h.gateway.FinishSignOut(r.Context(), key.proof(state, answer.Get("code")).JSON()); to != nil {
@@ -115,7 +115,7 @@ func (h *handler) finishSignOut(w http.ResponseWriter, r *http.Request) {
 }
 
 // maxURLLength is roughly the longest request line that web servers accept. A longer token is posted in a form instead.
-const maxAddress = 8000
+const maxURLLength = 8000
 
 var signOutPage = template.Must(template.New("").Parse(`<!doctype html><html lang="en"><meta charset="utf-8">
 <meta name="viewport" content="width=device-width"><meta name="color-scheme" content="light dark"><title>Signing out</title>
@@ -129,7 +129,7 @@ var signOutPage = template.Must(template.New("").Parse(`<!doctype html><html lan
 // redirect, because proxies reject a header that contains a token of several kilobytes.
 func sendToSignOut(w http.ResponseWriter, to *url.URL) {
 	var fields url.Values
-	if len(to.String()) > maxAddress {
+	if len(to.String()) > maxURLLength {
 		fields = to.Query()
 		to.RawQuery = ""
 	}

@@ -28,8 +28,8 @@ func (d *device) id() []byte     { return d[:wire.IDLen] }
 func (d *device) secret() []byte { return d[wire.IDLen:] }
 
 const (
-	cookieLife = 90 * 24 * time.Hour // matches the expiry of an idle device; renewed on each visit
-	maxSignIn  = 32 << 10            // bytes
+	cookieLifetime   = 90 * 24 * time.Hour // matches the expiry of an idle device; renewed on each visit
+	maxSignInRequest = 32 << 10            // bytes
 )
 
 // cookieName returns the name of the session cookie. It includes the cluster's original ID, because all ports of a host
@@ -55,10 +55,10 @@ func (h *handler) setCookie(w http.ResponseWriter, r *http.Request, d *device) {
 	case d == nil:
 	case h.atOwnName(r):
 		value = seal(h.cookieKey, d)
-		life = cookieLife
+		life = cookieLifetime
 	default:
 		value = d[:]
-		life = cookieLife
+		life = cookieLifetime
 	}
 	http.SetCookie(w, &http.Cookie{Name: h.cookieName(r), Value: hex.EncodeToString(value), Path: "/",
 		MaxAge:   int(life.Seconds()),
@@ -80,7 +80,7 @@ func (h *handler) deviceOf(r *http.Request) *device {
 
 // matchesDeviceParam reports whether the "device" parameter of r identifies d, the device in its cookie. They differ if
 // another tab has since signed in to a different account.
-func meansDevice(r *http.Request, d *device) bool {
+func matchesDeviceParam(r *http.Request, d *device) bool {
 	return d != nil && r.URL.Query().Get("device") == hex.EncodeToString(d.id())
 }
 
@@ -92,14 +92,14 @@ func (h *handler) identify(r *http.Request) (*device, *wire.Reply) {
 		return nil, &wire.Reply{Class: wire.Class_CLASS_NOT_APPLIED, Code: string(session.NoSession)}
 	}
 	call := &wire.Call{Device: d.id(), Secret: d.secret(), Stale: true, What: &wire.Call_Whoami{Whoami: &wire.Whoami{}}}
-	if who := h.decide(r, call); statusOf(who) != http.StatusForbidden {
+	if who := h.callWithRetry(r, call); statusOf(who) != http.StatusForbidden {
 		return d, who
 	}
 	if !h.gateway.Ready(r.Context()) {
 		return d, &wire.Reply{Class: wire.Class_CLASS_NOT_APPLIED, Code: string(replica.Unavailable)}
 	}
 	call.Stale = false
-	return d, h.decide(r, call)
+	return d, h.callWithRetry(r, call)
 }
 
 // session serves the cluster's details, the signed-in user's identity, and whether this server is ready.
@@ -108,7 +108,7 @@ func (h *handler) session(w http.ResponseWriter, r *http.Request) {
 	ready := statusOf(who) != http.StatusServiceUnavailable && h.gateway.Ready(r.Context())
 	answer := object{"hello": json.RawMessage(appendServerHelloJSON(nil, h.gateway.Hello())), "code": who.GetCode(),
 		"why": who.GetWhy(), "url": h.cfg.URL,
-		"ready": ready, "servers": h.servers(r, h.gateway.Pages().View())}
+		"ready": ready, "servers": h.failoverAddresses(r, h.gateway.Pages().View())}
 	if d != nil {
 		answer["device"] = hex.EncodeToString(d.id())
 	}
@@ -124,18 +124,18 @@ func (h *handler) session(w http.ResponseWriter, r *http.Request) {
 func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 	var d device
 	rand.Read(d[:]) // rand.Read never fails
-	call, err := readSignIn(http.MaxBytesReader(w, r.Body, maxSignIn), &d)
+	call, err := readSignIn(http.MaxBytesReader(w, r.Body, maxSignInRequest), &d)
 	if err != nil {
 		writeJSON(w, http.StatusBadRequest, badRequest(err))
 		return
 	}
 	if call.GetWay() == wire.Way_WAY_PROVIDER {
 		select {
-		case <-time.After(h.companySignIns.wait(time.Now())):
+		case <-time.After(h.ssoSignIns.reserve(time.Now())):
 		case <-r.Context().Done():
 		}
 	}
-	reply := h.decide(r, call)
+	reply := h.callWithRetry(r, call)
 	answer := object{}
 	_ = json.Unmarshal(replyJSON(reply), &answer) // replyJSON always returns a valid object
 	if reply.GetClass() == wire.Class_CLASS_APPLIED {
@@ -146,13 +146,13 @@ func (h *handler) signIn(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if reply.GetCode() == string(chat.CodeNeeded) {
-		answer["onlyPasskeysAt"] = h.onlyPasskeysAt(r, cmp.Or(call.GetLogin().GetName(), call.GetUseReset().GetName()))
+		answer["onlyPasskeysAt"] = h.passkeyOnlyHosts(r, cmp.Or(call.GetLogin().GetName(), call.GetUseReset().GetName()))
 	}
 	writeJSON(w, statusOf(reply), answer)
 }
 
 // passkeyOnlyHosts returns the hosts of an account's passkeys, or nil if the account also has an authenticator app.
-func (h *handler) onlyPasskeysAt(r *http.Request, name string) (hosts []string) {
+func (h *handler) passkeyOnlyHosts(r *http.Request, name string) (hosts []string) {
 	ctx, cancel := context.WithTimeout(r.Context(), httpbase.RequestWithin)
 	defer cancel()
 	for _, f := range h.gateway.FactorsOf(ctx, name) {
@@ -173,10 +173,10 @@ func (h *handler) logOut(r *http.Request, d *device) {
 	}
 	// A Void with this sequence number is rejected with the device's next expected number.
 	const beyondAll = 1 << 52
-	next := h.decide(r,
+	next := h.callWithRetry(r,
 		&wire.Call{Device: d.id(), Secret: d.secret(), Dseq: beyondAll, What: &wire.Call_Void{Void: &wire.Void{}}})
 	if next.GetCode() == string(session.SeqGap) {
-		h.decide(r, &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: next.GetExpected(),
+		h.callWithRetry(r, &wire.Call{Device: d.id(), Secret: d.secret(), Dseq: next.GetExpected(),
 			What: &wire.Call_Logout{Logout: &wire.Logout{}}})
 	}
 }
@@ -204,7 +204,7 @@ func (h *handler) forgetDevice(w http.ResponseWriter, r *http.Request) {
 
 // callWithRetry sends a call and retries while the cluster is unavailable, for up to httpbase.DecideWithin. If that
 // time expires, the outcome is unknown.
-func (h *handler) decide(r *http.Request, call *wire.Call) *wire.Reply {
+func (h *handler) callWithRetry(r *http.Request, call *wire.Call) *wire.Reply {
 	ctx, cancel := context.WithTimeout(r.Context(), httpbase.DecideWithin)
 	defer cancel()
 	s := h.gateway.Open(ctx, httpbase.ConnOf(r), h.clientAddr(r))

@@ -12,7 +12,7 @@ const (
 	signInGap = 15 * time.Millisecond
 	// maxSignInDelay caps the wait, so that unauthenticated clients can delay a sign-in but not block it. The leader
 	// rate-limits their attempts.
-	longestSpread = 3 * time.Second
+	maxSignInDelay = 3 * time.Second
 )
 
 // signInSpacing spaces a server's SSO sign-ins signInGap apart.
@@ -22,10 +22,10 @@ type signInSpacing struct {
 }
 
 // reserve reserves the next slot, and returns how long a sign-in that arrives now must wait for it.
-func (s *signInSpacing) wait(now time.Time) time.Duration {
+func (s *signInSpacing) reserve(now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	wait := min(max(s.next.Sub(now), 0), longestSpread)
+	wait := min(max(s.next.Sub(now), 0), maxSignInDelay)
 	s.next = now.Add(wait + signInGap)
 	return wait
 }

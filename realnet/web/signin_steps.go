@@ -56,7 +56,7 @@ func (h *handler) providerAddress(w http.ResponseWriter, r *http.Request) {
 func (h *handler) passkeyChallenge(w http.ResponseWriter, r *http.Request) {
 	origin := strings.ToLower(r.Header.Get("Origin"))
 	host := pages.Host(origin)
-	if !isName(host) && host != "localhost" {
+	if !isDNSName(host) && host != "localhost" {
 		writeJSON(w, http.StatusBadRequest,
 			badRequest(errors.New("passkeys do not work at an IP address: open the page by its name, or as localhost")))
 		return
@@ -82,12 +82,12 @@ func (h *handler) authenticatorSeed(w http.ResponseWriter, r *http.Request) {
 	label := onetime.Label(asked.Name, r.Header.Get("Origin"))
 	enrolment := onetime.New(h.gateway.Hello().GetPolicy().GetTeamName(), label)
 	select {
-	case h.drawing <- struct{}{}:
+	case h.qrSlot <- struct{}{}:
 	case <-r.Context().Done():
 		return
 	}
 	qr, err := onetime.QR(enrolment.URI)
-	<-h.drawing
+	<-h.qrSlot
 	if err != nil {
 		writeJSON(w, http.StatusBadRequest, badRequest(err))
 		return

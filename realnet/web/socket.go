@@ -24,12 +24,12 @@ import (
 
 // keepaliveEvery is the longest time that a tab goes without a frame, after which it is sent an empty one. That stops
 // proxies from closing the connection, and lets version 0.2 of the web app detect a silent server.
-const beatEvery = 20 * time.Second
+const keepaliveEvery = 20 * time.Second
 
 // frameBuffers pools the buffers for reading and writing frames. Sockets don't own buffers, because most are idle.
 var frameBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-func recycle(b *bytes.Buffer) {
+func releaseBuffer(b *bytes.Buffer) {
 	b.Reset()
 	// Keep only buffers up to the size of one frame of backlogged events.
 	if b.Cap() <= 256<<10 {
@@ -48,9 +48,9 @@ type relay struct {
 }
 
 // serveSocket serves a browser tab's WebSocket until it closes.
-func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
+func (h *handler) serveSocket(w http.ResponseWriter, r *http.Request) {
 	d := h.deviceOf(r)
-	if !meansDevice(r, d) {
+	if !matchesDeviceParam(r, d) {
 		writeJSON(w, http.StatusForbidden, object{"code": session.NoSession})
 		return
 	}
@@ -71,18 +71,18 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 	p := &relay{ws: ws, conn: conn, stream: httpbase.StreamOf(r),
 		session: h.gateway.Open(ctx, conn, h.clientAddr(r)), device: d}
 	defer p.session.Close()
-	p.traffic.wrote.set()
+	p.traffic.lastWrite.setNow()
 	// Reads and writes end when the connection closes. That happens immediately if the server is stopping, and
 	// otherwise after a final frame that gives the reason.
 	context.AfterFunc(r.Context(), func() { _ = p.conn.Close() })
 	context.AfterFunc(ctx, func() { _ = p.conn.SetWriteDeadline(time.Now().Add(httpbase.RequestWithin)) })
 	var running sync.WaitGroup
-	running.Go(func() { end(p.readAll()) })
+	running.Go(func() { end(p.readLoop()) })
 	running.Go(func() { end(pingUntilSilent(ctx, ws.Ping, &p.traffic, h.sockets.Load, p.session.Pause)) })
-	tellServers := sync.OnceFunc(func() { running.Go(func() { h.tellServers(ctx, r, p.write) }) })
+	tellServers := sync.OnceFunc(func() { running.Go(func() { h.sendServerUpdates(ctx, r, p.write) }) })
 	running.Go(func() {
 		// A write error only ends this loop, because the reader also detects a closed connection.
-		for p.traffic.wrote.awaitQuiet(ctx, beatEvery) && p.write(object{}) == nil {
+		for p.traffic.lastWrite.awaitQuiet(ctx, keepaliveEvery) && p.write(object{}) == nil {
 		}
 	})
 	end(p.session.Serve(func(f *wire.ServerFrame) error {
@@ -91,13 +91,13 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 		}
 		if slices.ContainsFunc(f.GetClosings(), (*wire.Closing).GetMoved) {
 			// It is this tab's turn to move, so even a hidden tab should reconnect without delay.
-			return p.sendAway(f, &wire.Beat{})
+			return p.writeLastFrame(f, &wire.Beat{})
 		}
-		if slices.ContainsFunc(f.GetClosings(), isPlainResume) && h.sockets.Load() > searchingPages &&
-			!p.traffic.lags() {
-			return p.sendAway(f, f.Beat)
+		if slices.ContainsFunc(f.GetClosings(), isPlainResume) && h.sockets.Load() > maxSearchingTabs &&
+			!p.traffic.mayBeBacklogged() {
+			return p.writeLastFrame(f, f.Beat)
 		}
-		if err := p.writeFrame(f); err != nil || !slices.ContainsFunc(f.GetClosings(), isEndedByOthers) {
+		if err := p.writeFrame(f); err != nil || !slices.ContainsFunc(f.GetClosings(), isDeviceClosed) {
 			return err
 		}
 		return errors.New("this device was signed out")
@@ -111,7 +111,7 @@ func (h *handler) socket(w http.ResponseWriter, r *http.Request) {
 
 // maxSearchingTabs limits how many tabs may search for a new server at once. If a server with more tabs loses its
 // majority, they switch to their standby servers instead, as they do after a crash.
-const searchingPages = 32
+const maxSearchingTabs = 32
 
 func isPlainResume(c *wire.Closing) bool { return c.GetWhy() == wire.Why_WHY_RESUME && c.GetBy() == "" }
 
@@ -120,12 +120,12 @@ var errMoved = errors.New("the page is to go to another server")
 // writeLastFrame writes the final frame to a tab that should move to another server, and returns errMoved. The frame
 // gives no reason, because that would make any version of the web app search for a server, which costs more than
 // switching to its standby.
-func (p *relay) sendAway(f *wire.ServerFrame, beat *wire.Beat) error {
+func (p *relay) writeLastFrame(f *wire.ServerFrame, beat *wire.Beat) error {
 	last := &wire.ServerFrame{Hello: f.Hello, Attached: f.Attached, Pushes: f.Pushes, Replies: f.Replies, Beat: beat}
 	return cmp.Or(p.writeFrame(last), errMoved)
 }
 
-func isEndedByOthers(c *wire.Closing) bool { return c.GetWhy() == wire.Why_WHY_DEVICE_CLOSED }
+func isDeviceClosed(c *wire.Closing) bool { return c.GetWhy() == wire.Why_WHY_DEVICE_CLOSED }
 
 func (p *relay) write(frame object) error {
 	text, err := json.Marshal(frame)
@@ -148,7 +148,7 @@ func (p *relay) writeText(appendText func([]byte) []byte) error {
 		longestHead = 10
 	)
 	b := frameBuffers.Get().(*bytes.Buffer)
-	defer recycle(b)
+	defer releaseBuffer(b)
 	b.Write(appendText(append(b.AvailableBuffer(), make([]byte, longestHead)...)))
 	head := append(make([]byte, 0, longestHead), finalText)
 	switch n := b.Len() - longestHead; {
@@ -161,14 +161,14 @@ func (p *relay) writeText(appendText func([]byte) []byte) error {
 	}
 	frame := b.Bytes()[longestHead-len(head):]
 	copy(frame, head)
-	p.traffic.writes(len(frame))
+	p.traffic.recordWrite(len(frame))
 	_, err := p.stream.Write(frame)
 	return err
 }
 
 // readLoop reads frames until an error occurs. After each frame it waits for pending output to drain, so that error
 // replies can't pile up and a tab that writes without reading counts as silent.
-func (p *relay) readAll() (err error) {
+func (p *relay) readLoop() (err error) {
 	for err == nil {
 		if err = p.read(); err == nil {
 			err = p.conn.Flush()
@@ -190,9 +190,9 @@ func (p *relay) read() error {
 	if _, err := b.ReadFrom(io.TeeReader(r, held)); err != nil {
 		return err
 	}
-	p.traffic.heard.set()
+	p.traffic.lastRead.setNow()
 	f, refused, err := decodeFrame(b.Bytes(), p.device)
-	recycle(b)
+	releaseBuffer(b)
 	if err == nil && len(refused) > 0 {
 		err = p.writeFrame(&wire.ServerFrame{Replies: refused})
 	}

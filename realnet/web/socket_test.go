@@ -42,7 +42,7 @@ func TestPageThatDoesNotRead(t *testing.T) {
 	o := realnettest.Options{Size: 1, NoSearch: true, Limits: realnet.Limits{Buffers: 256 << 10}}
 	o.Web = func(ctx context.Context, g *realnet.Gateway) {
 		h := newHandler(&Site{}, g, "http://"+l.Addr().String())
-		g.Announce(h.page)
+		g.Announce(h.pageURL)
 		h.serve(ctx, g.Limit(smallSockets{l}, h.isProxy))
 	}
 	ada := visit(t, realnettest.Start(t, o), 0).signUp("ada")

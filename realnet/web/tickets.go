@@ -28,8 +28,8 @@ import (
 // Each server generates a new ticket key every minute and keeps the previous one. Tickets therefore expire without a
 // shared clock, and none survives a restart.
 const (
-	ticketKeyLife = time.Minute
-	maxTickets    = 8 << 10 // bytes
+	ticketKeyLifetime = time.Minute
+	maxTicketsRequest = 8 << 10 // bytes
 )
 
 // ticketKeys holds the current and previous keys that decrypt tickets for this server.
@@ -87,8 +87,8 @@ func unseal(key, sealed []byte) *device {
 
 // announceToPeers publishes this server's web addresses to the other servers. If the site has a shared name, it also
 // rotates and publishes the ticket key.
-func (h *handler) tellPeers() {
-	note := &wire.PageNote{Address: h.address, Shared: h.shared()}
+func (h *handler) announceToPeers() {
+	note := &wire.PageNote{Address: h.address, Shared: h.sharedOrigin()}
 	if note.Shared != "" {
 		note.TicketKey = h.tickets.rotate()
 	}
@@ -96,8 +96,8 @@ func (h *handler) tellPeers() {
 }
 
 func (h *handler) rotateTicketKeys(ctx context.Context) {
-	for h.shared() != "" && httpbase.Pause(ctx, ticketKeyLife) {
-		h.tellPeers()
+	for h.sharedOrigin() != "" && httpbase.Pause(ctx, ticketKeyLifetime) {
+		h.announceToPeers()
 	}
 }
 
@@ -114,13 +114,13 @@ func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, statusOf(who), replyJSON(who))
 		return
 	}
-	if !meansDevice(r, d) {
+	if !matchesDeviceParam(r, d) {
 		writeJSON(w, http.StatusForbidden, object{"code": session.NoSession})
 		return
 	}
 	tickets := []ticket{}
 	for _, note := range h.gateway.Pages().View().Notes {
-		if sealed := seal(note.GetTicketKey(), d); sealed != nil && note.GetShared() == h.shared() {
+		if sealed := seal(note.GetTicketKey(), d); sealed != nil && note.GetShared() == h.sharedOrigin() {
 			tickets = append(tickets, ticket{note.GetAddress(), sealed})
 		}
 	}
@@ -131,7 +131,7 @@ func (h *handler) issueTickets(w http.ResponseWriter, r *http.Request) {
 // which server it reaches under the shared name.
 func (h *handler) redeemTicket(w http.ResponseWriter, r *http.Request) {
 	var asked struct{ Tickets []ticket }
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxTickets)).Decode(&asked); err != nil {
+	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxTicketsRequest)).Decode(&asked); err != nil {
 		writeJSON(w, http.StatusBadRequest, badRequest(err))
 		return
 	}

@@ -92,7 +92,7 @@ func New(cfg Config) (*Site, error) {
 	if cfg.URL != "" && cfg.Cert == "" && len(s.proxies) == 0 {
 		return nil, errors.New("--web-url needs --web-cert, or --web-proxy with the address of the proxy that ends TLS")
 	}
-	if err := s.takeName(); err != nil {
+	if err := s.parseOwnName(); err != nil {
 		return nil, err
 	}
 	if cfg.Cert != "" {
@@ -111,13 +111,13 @@ func New(cfg Config) (*Site, error) {
 
 var nameLabels = regexp.MustCompile(`^([a-z0-9-]+\.)+$`)
 
-func (s *Site) takeName() error {
+func (s *Site) parseOwnName() error {
 	switch {
 	case s.cfg.Name == "":
 		return nil
 	case len(s.proxies) > 0:
 		return errors.New("--web-name cannot go with --web-proxy: behind a proxy, the proxy chooses the server")
-	case s.shared() == "":
+	case s.sharedOrigin() == "":
 		return errors.New(
 			"--web-name needs --web-url with the name that all servers share, such as https://chat.example.com",
 		)
@@ -167,8 +167,8 @@ func hasPort(address string) bool {
 }
 
 const (
-	idleWithin = 30 * time.Second
-	maxHeaders = 32 << 10
+	idleTimeout = 30 * time.Second
+	maxHeaders  = 32 << 10
 )
 
 // Serve serves the web app, and is meant to be used as realnet.ServerConfig.Web. It returns once ctx has ended and all
@@ -176,7 +176,7 @@ const (
 func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
-	var page announcer
+	var page siteAnnouncer
 	previewer := media.NewPreviewer()
 	watching.Go(func() { s.followDomain(ctx, g, &page, previewer) })
 	l := s.listen(ctx, g)
@@ -189,10 +189,10 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 		s.cert.report(g)
 		watching.Go(func() { s.cert.watch(ctx, g) })
 	}
-	h.listens.Store(true)
-	page.set(&page.ofFlags, h)
+	h.listening.Store(true)
+	page.set(&page.flagSite, h)
 	watching.Go(func() { h.rotateTicketKeys(ctx) })
-	g.Logger().Info("chat in a browser", "url", h.page, "listen", l.Addr().String())
+	g.Logger().Info("chat in a browser", "url", h.pageURL, "listen", l.Addr().String())
 	l = g.Limit(l, s.isProxy)
 	if s.cert != nil {
 		l = tls.NewListener(l, s.cert.config())
@@ -203,13 +203,13 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 // serve handles requests on l. It returns once ctx has ended and all requests have finished.
 func (h *handler) serve(ctx context.Context, l net.Listener) {
 	serveHTTP(ctx, h.gateway, l, h)
-	h.serving.close()
+	h.requests.close()
 }
 
 func serveHTTP(ctx context.Context, g *realnet.Gateway, l net.Listener, h http.Handler) {
 	server := &http.Server{
 		Handler: h, ReadTimeout: httpbase.RequestWithin, WriteTimeout: httpbase.AnswerWithin,
-		IdleTimeout: idleWithin, MaxHeaderBytes: maxHeaders,
+		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaders,
 		// Log at debug level, because any client can trigger these errors.
 		ErrorLog:    slog.NewLogLogger(g.Logger().Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return ctx }, ConnContext: httpbase.WithConn,
@@ -224,25 +224,25 @@ func serveHTTP(ctx context.Context, g *realnet.Gateway, l net.Listener, h http.H
 // handler serves the HTTP requests of one site during one run of a server.
 type handler struct {
 	*Site
-	gateway *realnet.Gateway
-	routes  http.ServeMux
-	serving openRequests
-	sockets atomic.Int64 // number of open WebSockets
-	listens atomic.Bool  // whether the site's port is open
+	gateway   *realnet.Gateway
+	routes    http.ServeMux
+	requests  openRequests
+	sockets   atomic.Int64 // number of open WebSockets
+	listening atomic.Bool  // whether the site's port is open
 
-	page      string // the URL that users open
+	pageURL   string // the URL that users open
 	address   string // the origin that reaches only this server; empty if there is none
 	cookieKey []byte // encrypts the cookie for Site.ownName
 	tickets   ticketKeys
 	bots      *webapi.API
 
 	// These semaphores have a capacity of one, which limits each kind of work to one CPU and one request's memory.
-	matching chan struct{} // for highlighting search matches
-	drawing  chan struct{} // for rendering QR codes
+	matchSlot chan struct{} // for highlighting search matches
+	qrSlot    chan struct{} // for rendering QR codes
 
 	previewer *media.Previewer // shared by all handlers of a server
 
-	companySignIns signInSpacing
+	ssoSignIns signInSpacing
 }
 
 func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
@@ -250,43 +250,43 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	if len(s.proxies) == 0 && pages.IsLoopback(page) {
 		h.address = page
 	}
-	h.page = page
-	h.matching = make(chan struct{}, 1)
-	h.drawing = make(chan struct{}, 1)
+	h.pageURL = page
+	h.matchSlot = make(chan struct{}, 1)
+	h.qrSlot = make(chan struct{}, 1)
 	h.bots = webapi.New(webapi.Config{
 		Gateway:        g,
 		PageURL:        s.cfg.URL,
 		BaseURL:        s.baseURL,
 		ClientAddr:     s.clientAddr,
-		Decide:         h.decide,
+		Decide:         h.callWithRetry,
 		Download:       h.download,
-		RefuseTransfer: refuse,
+		RefuseTransfer: writeFileError,
 	})
 	h.routes.HandleFunc("GET /", serveFile)
 	h.routes.HandleFunc("GET "+manifestPath, h.manifest)
-	h.routes.HandleFunc("GET "+readyPath, h.ready)
-	h.routes.HandleFunc("OPTIONS /api/", h.ownPageOnly(preflight))
-	h.routes.HandleFunc("POST /api/tickets", h.ownPageOnly(h.issueTickets))
-	h.routes.HandleFunc("POST /api/cookie", h.ownPageOnly(h.redeemTicket))
+	h.routes.HandleFunc("GET "+readyPath, h.serveReadiness)
+	h.routes.HandleFunc("OPTIONS /api/", h.sameOriginOnly(preflight))
+	h.routes.HandleFunc("POST /api/tickets", h.sameOriginOnly(h.issueTickets))
+	h.routes.HandleFunc("POST /api/cookie", h.sameOriginOnly(h.redeemTicket))
 	h.routes.HandleFunc("GET /api/session", h.session)
-	h.routes.HandleFunc("POST /api/session", h.ownPageOnly(h.signIn))
-	h.routes.HandleFunc("DELETE /api/session", h.ownPageOnly(h.forgetDevice))
-	h.routes.HandleFunc("POST /api/provider", h.ownPageOnly(h.providerAddress))
-	h.routes.HandleFunc("POST /api/signout", h.ownPageOnly(h.signOutAddress))
+	h.routes.HandleFunc("POST /api/session", h.sameOriginOnly(h.signIn))
+	h.routes.HandleFunc("DELETE /api/session", h.sameOriginOnly(h.forgetDevice))
+	h.routes.HandleFunc("POST /api/provider", h.sameOriginOnly(h.providerAddress))
+	h.routes.HandleFunc("POST /api/signout", h.sameOriginOnly(h.signOutAddress))
 	h.routes.HandleFunc("GET /api/signout", h.finishSignOut)
-	h.routes.HandleFunc("POST /api/challenge", h.ownPageOnly(h.passkeyChallenge))
-	h.routes.HandleFunc("POST /api/authenticator", h.ownPageOnly(h.authenticatorSeed))
-	h.routes.HandleFunc("POST /api/forgot", h.ownPageOnly(h.requestReset))
+	h.routes.HandleFunc("POST /api/challenge", h.sameOriginOnly(h.passkeyChallenge))
+	h.routes.HandleFunc("POST /api/authenticator", h.sameOriginOnly(h.authenticatorSeed))
+	h.routes.HandleFunc("POST /api/forgot", h.sameOriginOnly(h.requestReset))
 	h.routes.HandleFunc("GET /unsubscribe", offerUnsubscribe)
 	h.routes.HandleFunc("POST /unsubscribe", h.unsubscribe)
-	h.routes.HandleFunc("GET /api/socket", h.ownPageOnly(h.socket))
-	h.routes.HandleFunc("POST /api/filters", h.ownPageOnly(h.filters))
-	h.routes.HandleFunc("POST /api/matches", h.ownPageOnly(h.matches))
-	h.routes.HandleFunc("POST /api/files/check", h.ownPageOnly(h.transferring(h.checkUpload)))
-	h.routes.HandleFunc("POST /api/files", h.ownPageOnly(h.transferring(h.upload)))
-	h.routes.HandleFunc("GET /api/files/{key}", h.notForOtherPages(h.transferring(h.download)))
-	h.routes.HandleFunc("GET /api/files/{key}/preview", h.notForOtherPages(h.transferring(h.preview)))
-	h.routes.HandleFunc("GET /api/cluster", h.cluster)
+	h.routes.HandleFunc("GET /api/socket", h.sameOriginOnly(h.serveSocket))
+	h.routes.HandleFunc("POST /api/filters", h.sameOriginOnly(h.parseSearchFilters))
+	h.routes.HandleFunc("POST /api/matches", h.sameOriginOnly(h.serveMatches))
+	h.routes.HandleFunc("POST /api/files/check", h.sameOriginOnly(h.withTransfer(h.checkUpload)))
+	h.routes.HandleFunc("POST /api/files", h.sameOriginOnly(h.withTransfer(h.upload)))
+	h.routes.HandleFunc("GET /api/files/{key}", h.blockCrossSiteEmbeds(h.withTransfer(h.download)))
+	h.routes.HandleFunc("GET /api/files/{key}/preview", h.blockCrossSiteEmbeds(h.withTransfer(h.preview)))
+	h.routes.HandleFunc("GET /api/cluster", h.serveClusterStatus)
 	h.routes.HandleFunc("POST "+webapi.HooksPath+"{token...}", h.bots.ServeHook)
 	h.routes.HandleFunc("GET "+webapi.HooksPath, webapi.ExplainHook)
 	h.routes.HandleFunc("GET "+webapi.SocketPath, h.bots.ServeSocket)
@@ -299,13 +299,13 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if !h.serving.begin() {
+	if !h.requests.begin() {
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, "the server is stopping", http.StatusServiceUnavailable)
 		return
 	}
-	defer h.serving.end()
-	h.noteName(r)
+	defer h.requests.end()
+	h.recordNameUse(r)
 	h.setSecurityHeaders(w.Header(), r)
 	switch err := h.checkTransport(r); {
 	case r.URL.Path == readyPath:
@@ -334,7 +334,7 @@ const readyPath = "/readyz"
 func isAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/api/") }
 
 // serveClusterStatus serves the status of all servers to administrators.
-func (h *handler) cluster(w http.ResponseWriter, r *http.Request) {
+func (h *handler) serveClusterStatus(w http.ResponseWriter, r *http.Request) {
 	_, who := h.identify(r)
 	switch {
 	case who.GetCode() != "":

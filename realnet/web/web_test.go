@@ -74,7 +74,7 @@ func TestBadFramesOfAPage(t *testing.T) {
 		t.Error("a frame above the limit was read")
 	}
 	for _, body := range []string{
-		"", `{"whoami":{}}`, signup(strings.Repeat("x", 2000)), signup(strings.Repeat("x", maxSignIn)),
+		"", `{"whoami":{}}`, signup(strings.Repeat("x", 2000)), signup(strings.Repeat("x", maxSignInRequest)),
 	} {
 		v.want(http.StatusBadRequest, "POST", "/api/session", body)
 	}
@@ -111,7 +111,7 @@ func TestPageSize(t *testing.T) {
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0).with("Accept-Encoding", "gzip")
 	total := 0
 	byPart := map[string]int{}
-	for path := range thePage().texts {
+	for path := range currentPage().texts {
 		answer, body := v.request("GET", path, "")
 		_, inParts, _ := strings.Cut(path, partsFolder)
 		part, _, _ := strings.Cut(inParts, "/")

@@ -15,9 +15,9 @@ func TestPageNamesItsFiles(t *testing.T) {
 	t.Parallel()
 	v := visit(t, start(t, Config{}, realnettest.Options{}), 0)
 	answer, index := v.request("GET", "/join", "")
-	for at := range files() {
+	for at := range staticFiles() {
 		if strings.HasPrefix(at, versionsPath) {
-			contains(t, index, `"`+at+`" integrity="`+hashOf(v.want(http.StatusOK, "GET", at, ""))+`"`)
+			contains(t, index, `"`+at+`" integrity="`+integrityHash(v.want(http.StatusOK, "GET", at, ""))+`"`)
 		}
 	}
 	inline := regexp.MustCompile(`(?s)<script(?: type="importmap")?>(.*?)</script>`).FindAllStringSubmatch(index, -1)
@@ -25,7 +25,7 @@ func TestPageNamesItsFiles(t *testing.T) {
 		t.Fatalf("%d inline scripts, want 2", len(inline))
 	}
 	contains(t, answer.Header.Get("Content-Security-Policy"),
-		"script-src-elem 'self' '"+hashOf(inline[0][1])+"' '"+hashOf(inline[1][1])+"'",
+		"script-src-elem 'self' '"+integrityHash(inline[0][1])+"' '"+integrityHash(inline[1][1])+"'",
 		"worker-src 'self'", "trusted-types service-worker")
 
 	// Pages of other versions get none of these files, and no cache remembers that.
@@ -40,8 +40,8 @@ func TestPageNamesItsFiles(t *testing.T) {
 
 // index.html links to the files of parts only in its template, so a browser starts without them.
 func TestPartsLoadOnDemand(t *testing.T) {
-	first, template, _ := strings.Cut(thePage().texts["/index.html"], `<template id="on-demand">`+"\n")
-	for at := range thePage().texts {
+	first, template, _ := strings.Cut(currentPage().texts["/index.html"], `<template id="on-demand">`+"\n")
+	for at := range currentPage().texts {
 		if isPart := strings.Contains(at, "/parts/"); strings.Contains(template, at) != isPart ||
 			(isPart && strings.Contains(first, at+`" integrity`)) {
 			t.Errorf("index.html has %s on the wrong side of the template", at)
@@ -62,11 +62,11 @@ func TestEmojiTableIsServed(t *testing.T) {
 	first := get("")
 	contains(t, first.Header().Get("Content-Type"), "application/json")
 	contains(t, first.Body.String(), `"🎉":"party_popper tada"`, `"people":"☝`)
-	t.Logf("%d bytes, %d with gzip", first.Body.Len(), len(files()[emojiPath].gzipped()))
+	t.Logf("%d bytes, %d with gzip", first.Body.Len(), len(staticFiles()[emojiPath].gzipped()))
 	if second := get(first.Header().Get("ETag")); second.Code != http.StatusNotModified {
 		t.Errorf("the second answer is %d", second.Code)
 	}
-	if strings.Contains(thePage().texts["/index.html"], emojiPath) {
+	if strings.Contains(currentPage().texts["/index.html"], emojiPath) {
 		t.Error("index.html names the table")
 	}
 }

@@ -14,8 +14,8 @@ throw new Error('this server has another version of the page');
 // legacyModules lists the modules of version 0.2, and legacyImports the names that they import from each other. The
 // stub must export all of these names, or no module would run.
 const (
-	releasedModules = "account admin composer connection conversations dom main refusals rooms search sender signin state text timeline"
-	releasedImports = `$ NAME_RULE Refusal aboutMessage accountKey alertsOf allowSeveralDevices ask avatar base64 browseRooms button call cancel
+	legacyModules = "account admin composer connection conversations dom main refusals rooms search sender signin state text timeline"
+	legacyImports = `$ NAME_RULE Refusal aboutMessage accountKey alertsOf allowSeveralDevices ask avatar base64 browseRooms button call cancel
 		changeRoom check checkbox choosePerson clock closeDialog compose confirm connect count dateAndTime day dialog discard el emit
 		errorLine explain field fill findConversation findPerson forgetDrafts forgetOutbox form formDialog isRoom isSignedOut
 		isWritable joined lastEditable linkTo loadConversations manageAccount mentions messageOf notifies on personLink post
@@ -25,11 +25,11 @@ const (
 )
 
 // legacyScripts returns the stub scripts by URL path.
-func releasedScripts() map[string]string {
-	module := reloadScript + "let _;\nexport { _ as " + strings.Join(strings.Fields(releasedImports),
+func legacyScripts() map[string]string {
+	module := reloadScript + "let _;\nexport { _ as " + strings.Join(strings.Fields(legacyImports),
 		", _ as ") + " };\n"
 	texts := map[string]string{"/outbox.js": reloadScript}
-	for name := range strings.FieldsSeq(releasedModules) {
+	for name := range strings.FieldsSeq(legacyModules) {
 		texts["/"+name+".js"] = module
 	}
 	return texts

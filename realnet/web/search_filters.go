@@ -11,7 +11,7 @@ import (
 // parseSearchFilters parses the filters of a search for the web app, so that the rules aren't duplicated in JavaScript.
 // Only the browser knows its time zone, so it sends its local time as if it were UTC and interprets the dates in the
 // response in the same way.
-func (h *handler) filters(w http.ResponseWriter, r *http.Request) {
+func (h *handler) parseSearchFilters(w http.ResponseWriter, r *http.Request) {
 	_, who := h.identify(r)
 	if who.GetCode() != "" {
 		writeJSON(w, statusOf(who), replyJSON(who))

@@ -45,29 +45,29 @@ func (s *Site) atOwnName(r *http.Request) bool { return s.ownName != "" && s.ori
 // underDomain reports whether r was sent directly, not through a proxy, to the cluster's shared name or to this
 // server's own name under it.
 func (s *Site) underDomain(r *http.Request) bool {
-	return (s.shared() != "" && s.origin(r) == s.shared()) || s.atOwnName(r)
+	return (s.sharedOrigin() != "" && s.origin(r) == s.sharedOrigin()) || s.atOwnName(r)
 }
 
 // sharedOrigin returns the origin whose DNS records point directly at the servers, or "" if there is none.
-func (s *Site) shared() string {
-	if len(s.proxies) > 0 || !isName(pages.Host(s.cfg.URL)) {
+func (s *Site) sharedOrigin() string {
+	if len(s.proxies) > 0 || !isDNSName(pages.Host(s.cfg.URL)) {
 		return ""
 	}
 	return s.cfg.URL
 }
 
-func isName(host string) bool {
+func isDNSName(host string) bool {
 	return host != "" && host != "localhost" && !parseAddr(strings.Trim(host, "[]")).IsValid()
 }
 
 // atOwnPort reports whether r was sent directly to this server's loopback address, not through a tunnel or a proxy.
 func (h *handler) atOwnPort(r *http.Request) bool {
-	return pages.IsLoopback(h.address) && h.spelledLike(r, h.address) == h.origin(r)
+	return pages.IsLoopback(h.address) && h.withRequestHost(r, h.address) == h.origin(r)
 }
 
 // withRequestHost rewrites a loopback address to use the same host name as r, because localhost and 127.0.0.1 have
 // separate cookies. It returns "" if the browser wouldn't send the cookies of r to that address.
-func (h *handler) spelledLike(r *http.Request, address string) string {
+func (h *handler) withRequestHost(r *http.Request, address string) string {
 	origin := h.origin(r)
 	host := pages.Host(address)
 	asked := pages.Host(origin)
@@ -79,14 +79,14 @@ func (h *handler) spelledLike(r *http.Request, address string) string {
 }
 
 // isMemberOrigin reports whether origin is the loopback web address of a current or former cluster member.
-func (h *handler) isMembersPage(r *http.Request, origin string) bool {
+func (h *handler) isMemberOrigin(r *http.Request, origin string) bool {
 	return h.atOwnPort(r) && slices.ContainsFunc(h.gateway.Pages().View().LoopbackOrigins, func(known string) bool {
-		return h.spelledLike(r, known) == origin
+		return h.withRequestHost(r, known) == origin
 	})
 }
 
 // failoverAddresses returns the addresses that the browser tab that sent r can fail over to.
-func (h *handler) servers(r *http.Request, view *pages.View) []string {
+func (h *handler) failoverAddresses(r *http.Request, view *pages.View) []string {
 	list := []string{}
 	for _, id := range slices.Sorted(maps.Keys(view.Notes)) {
 		if address := h.addressFor(r, view.Notes[id]); address != "" && !slices.Contains(list, address) {
@@ -101,8 +101,8 @@ func (h *handler) servers(r *http.Request, view *pages.View) []string {
 func (h *handler) addressFor(r *http.Request, note *wire.PageNote) string {
 	switch {
 	case h.atOwnPort(r):
-		return h.spelledLike(r, note.GetAddress())
-	case h.underDomain(r) && note.GetShared() == h.shared():
+		return h.withRequestHost(r, note.GetAddress())
+	case h.underDomain(r) && note.GetShared() == h.sharedOrigin():
 		return note.GetAddress()
 	}
 	return ""
@@ -110,10 +110,10 @@ func (h *handler) addressFor(r *http.Request, note *wire.PageNote) string {
 
 // sendServerUpdates writes a frame whenever the list of failover addresses changes, until ctx ends. Version 0.2 of the
 // web app ignores these frames.
-func (h *handler) tellServers(ctx context.Context, r *http.Request, write func(object) error) {
+func (h *handler) sendServerUpdates(ctx context.Context, r *http.Request, write func(object) error) {
 	var told []string
 	for view := range h.gateway.Pages().Watch(ctx) {
-		if list := h.servers(r, view); !slices.Equal(list, told) {
+		if list := h.failoverAddresses(r, view); !slices.Equal(list, told) {
 			told = list
 			// Write errors are ignored, because the socket's reader also detects a closed connection.
 			_ = write(object{"servers": list, "address": h.addressFor(r, view.Own())})
@@ -124,12 +124,12 @@ func (h *handler) tellServers(ctx context.Context, r *http.Request, write func(o
 // cspOtherServers returns the Content Security Policy source that allows connections to the other servers. The policy
 // is fixed when the web app loads, so it uses a wildcard that also covers servers that join later. CSP has no syntax
 // for IPv6 addresses.
-func (h *handler) otherServers(r *http.Request) string {
+func (h *handler) cspOtherServers(r *http.Request) string {
 	scheme, _, _ := strings.Cut(h.origin(r), ":")
 	hosts := pages.Host(h.origin(r))
 	switch {
 	case h.underDomain(r):
-		hosts = "*." + pages.Host(h.shared())
+		hosts = "*." + pages.Host(h.sharedOrigin())
 	case !h.atOwnPort(r) || strings.HasPrefix(hosts, "["):
 		return ""
 	}
@@ -138,7 +138,7 @@ func (h *handler) otherServers(r *http.Request) string {
 
 // serveReadiness serves the health checks of proxies. The stricter "voter" and "reachable" parameters are for rolling
 // restarts, which stop the next server once this one is ready.
-func (h *handler) ready(w http.ResponseWriter, r *http.Request) {
+func (h *handler) serveReadiness(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	var err error
 	switch {

@@ -40,21 +40,21 @@ var embedded embed.FS
 var emojiKeywords string
 
 // staticFile is one file of the web app, ready to be served.
-type file struct {
-	kind, etag string
-	plain      []byte
-	gzipped    func() []byte // nil if the file is never compressed
+type staticFile struct {
+	contentType, etag string
+	plain             []byte
+	gzipped           func() []byte // nil if the file is never compressed
 }
 
 // contentTypes maps file extensions to media types. Package mime isn't used, because it depends on the system's table.
-var kinds = map[string]string{
+var contentTypes = map[string]string{
 	".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml",
 	".json": "application/json",
 	".png":  "image/png", ".txt": "text/plain",
 }
 
 // linkRelations maps file extensions to the rel attribute with which index.html links to such a file.
-var relations = map[string]string{".css": "stylesheet", ".js": "modulepreload"}
+var linkRelations = map[string]string{".css": "stylesheet", ".js": "modulepreload"}
 
 // versionsPath is the URL prefix of the versioned, immutable files.
 const versionsPath = "/v/"
@@ -90,7 +90,7 @@ func pageSources() map[string]string {
 	return sources
 }
 
-var thePage = sync.OnceValue(func() pageVersion { return linkPage(bundlePage(api.SourceMapNone)) })
+var currentPage = sync.OnceValue(func() pageVersion { return linkPage(bundlePage(api.SourceMapNone)) })
 
 // bundlePage panics if the embedded sources don't compile, which any test that starts a web server would notice.
 func bundlePage(sourceMap api.SourceMap) map[string]string {
@@ -124,8 +124,8 @@ func linkPage(sources map[string]string) pageVersion {
 			continue
 		}
 		texts[versioned] = text
-		link := fmt.Sprintf(`%q integrity=%q`, versioned, hashOf(text))
-		tag := fmt.Sprintf("\n<link rel=%q href=%s>", relations[path.Ext(name)], link)
+		link := fmt.Sprintf(`%q integrity=%q`, versioned, integrityHash(text))
+		tag := fmt.Sprintf("\n<link rel=%q href=%s>", linkRelations[path.Ext(name)], link)
 		switch {
 		case strings.Contains(index, strconv.Quote(plain)):
 			index = strings.ReplaceAll(index, strconv.Quote(plain), link)
@@ -147,25 +147,25 @@ func linkPage(sources map[string]string) pageVersion {
 		"<!-- on demand -->", onDemand,
 	).Replace(index)
 	return pageVersion{texts, fmt.Sprintf("script-src-elem 'self' '%s' '%s'",
-		hashOf(sources["start.js"]), hashOf(string(importMap)))}
+		integrityHash(sources["start.js"]), integrityHash(string(importMap)))}
 }
 
 // integrityHash returns the SHA-256 of text in the form that integrity attributes and Content Security Policies use.
-func hashOf(text string) string {
+func integrityHash(text string) string {
 	sum := sha256.Sum256([]byte(text))
 	return "sha256-" + base64.StdEncoding.EncodeToString(sum[:])
 }
 
 // staticFiles returns all static files by URL path. Each file is compressed when it is first requested.
-var files = sync.OnceValue(func() map[string]*file {
-	byPath := map[string]*file{}
-	texts := releasedScripts()
-	maps.Copy(texts, thePage().texts)
+var staticFiles = sync.OnceValue(func() map[string]*staticFile {
+	byPath := map[string]*staticFile{}
+	texts := legacyScripts()
+	maps.Copy(texts, currentPage().texts)
 	maps.Copy(texts, iconFiles())
 	texts[emojiPath] = emoji.JSON()
 	texts["/emoji-keywords.txt"] = emojiKeywords
 	for at, text := range texts {
-		f := newFile(kinds[path.Ext(at)], []byte(text))
+		f := newStaticFile(contentTypes[path.Ext(at)], []byte(text))
 		byPath[at] = f
 		if f.isText() {
 			f.gzipped = sync.OnceValue(f.compress)
@@ -174,7 +174,7 @@ var files = sync.OnceValue(func() map[string]*file {
 	return byPath
 })
 
-func (f *file) compress() []byte {
+func (f *staticFile) compress() []byte {
 	var gzipped bytes.Buffer
 	w := gzip.NewWriter(&gzipped) // higher levels make these files no smaller
 	_, _ = w.Write(f.plain)
@@ -182,11 +182,11 @@ func (f *file) compress() []byte {
 	return gzipped.Bytes()
 }
 
-func newFile(kind string, plain []byte) *file {
-	return &file{kind: kind, etag: fmt.Sprintf(`W/"%.12x"`, sha256.Sum256(plain)), plain: plain}
+func newStaticFile(kind string, plain []byte) *staticFile {
+	return &staticFile{contentType: kind, etag: fmt.Sprintf(`W/"%.12x"`, sha256.Sum256(plain)), plain: plain}
 }
 
-func (f *file) isText() bool { return f.kind != "image/png" }
+func (f *staticFile) isText() bool { return f.contentType != "image/png" }
 
 // pagePaths lists the URL paths that serve index.html. page/worker.js has a copy of this list.
 var pagePaths = []string{"/", "/join", "/reset", "/rescue", "/signin", "/approve", "/email"}
@@ -197,8 +197,8 @@ func serveFile(w http.ResponseWriter, r *http.Request) {
 		at = "/index.html"
 	}
 	script, isMap := strings.CutSuffix(at, ".map")
-	switch f := files()[at]; {
-	case isMap && files()[script] != nil && strings.HasPrefix(at, versionsPath):
+	switch f := staticFiles()[at]; {
+	case isMap && staticFiles()[script] != nil && strings.HasPrefix(at, versionsPath):
 		serveSourceMap(w, r)
 	case f == nil:
 		http.NotFound(w, r)
@@ -220,16 +220,16 @@ var sourceMaps = sync.OnceValue(func() map[string]string { return bundlePage(api
 func serveSourceMap(w http.ResponseWriter, r *http.Request) {
 	_, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, versionsPath), "/")
 	if text, exists := sourceMaps()[name]; exists {
-		newFile(kinds[".json"], []byte(text)).serve(w, r, "no-cache")
+		newStaticFile(contentTypes[".json"], []byte(text)).serve(w, r, "no-cache")
 	} else {
 		http.NotFound(w, r)
 	}
 }
 
-func (f *file) serve(w http.ResponseWriter, r *http.Request, caching string) {
+func (f *staticFile) serve(w http.ResponseWriter, r *http.Request, caching string) {
 	h := w.Header()
 	body := f.plain
-	kind := f.kind
+	kind := f.contentType
 	if f.isText() {
 		kind += "; charset=utf-8"
 	}

@@ -22,11 +22,11 @@ func (h *handler) contentPolicy(r *http.Request) string {
 	if webapi.CallsMethod(r) { // a JSON response needs no resources
 		return "default-src 'none'; frame-ancestors 'none'"
 	}
-	others := h.otherServers(r)
+	others := h.cspOtherServers(r)
 	return "default-src 'none'; script-src 'self'; worker-src 'self'; style-src 'self'; manifest-src 'self'; " +
 		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types service-worker; " +
 		"img-src 'self' blob:" + others + "; media-src 'self' blob:" + others + "; " +
-		"connect-src 'self'" + others + strings.Replace(others, "http", "ws", 1) + "; " + thePage().scriptPolicy
+		"connect-src 'self'" + others + strings.Replace(others, "http", "ws", 1) + "; " + currentPage().scriptPolicy
 }
 
 func (h *handler) setSecurityHeaders(header http.Header, r *http.Request) {
@@ -42,7 +42,7 @@ func (h *handler) setSecurityHeaders(header http.Header, r *http.Request) {
 	}
 	header.Set("Cross-Origin-Resource-Policy", "same-origin") // other origins must use CORS
 	header.Set("Vary", "Origin")
-	if h.fromOwnPage(r) {
+	if h.hasTrustedOrigin(r) {
 		header.Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
 		header.Set("Access-Control-Allow-Credentials", "true")
 	}
@@ -68,9 +68,9 @@ func (s *Site) checkTransport(r *http.Request) error {
 
 // sameOriginOnly rejects requests that don't come from one of this cluster's web origins. SameSite cookies aren't
 // enough, because they treat all ports and subdomains as one site.
-func (h *handler) ownPageOnly(next http.HandlerFunc) http.HandlerFunc {
+func (h *handler) sameOriginOnly(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !h.fromOwnPage(r) {
+		if !h.hasTrustedOrigin(r) {
 			writeJSON(w, http.StatusForbidden,
 				badRequest(
 					errors.New("it comes from another site. A proxy must pass Host on, or --web-url must name it"),
@@ -84,8 +84,8 @@ func (h *handler) ownPageOnly(next http.HandlerFunc) http.HandlerFunc {
 // blockCrossSiteEmbeds protects resources that the web app embeds or links to. Such requests have an Origin header only
 // if they use CORS, as the web app does when it loads from another server. Without CORS, other origins may only
 // navigate to the resource. Cross-Origin-Resource-Policy enforces the same rule in older browsers.
-func (h *handler) notForOtherPages(next http.HandlerFunc) http.HandlerFunc {
-	checked := h.ownPageOnly(next)
+func (h *handler) blockCrossSiteEmbeds(next http.HandlerFunc) http.HandlerFunc {
+	checked := h.sameOriginOnly(next)
 	return func(w http.ResponseWriter, r *http.Request) {
 		site := r.Header.Get("Sec-Fetch-Site")
 		embedded := (site == "same-site" || site == "cross-site") && r.Header.Get("Sec-Fetch-Mode") != "navigate"
@@ -98,9 +98,9 @@ func (h *handler) notForOtherPages(next http.HandlerFunc) http.HandlerFunc {
 }
 
 // hasTrustedOrigin reports whether the Origin header of r exactly matches one of this cluster's web origins.
-func (h *handler) fromOwnPage(r *http.Request) bool {
+func (h *handler) hasTrustedOrigin(r *http.Request) bool {
 	origin := strings.ToLower(r.Header.Get("Origin"))
-	return origin != "" && (origin == h.origin(r) || origin == h.cfg.URL || h.isMembersPage(r, origin))
+	return origin != "" && (origin == h.origin(r) || origin == h.cfg.URL || h.isMemberOrigin(r, origin))
 }
 
 // encrypted reports whether the browser is using TLS, either directly or up to a trusted proxy. Traefik reports

@@ -217,7 +217,7 @@ func TestTicketsAndCookiesOfNames(t *testing.T) {
 	contains(t, n1.with("Cookie", n2.header.Get("Cookie")).want(http.StatusOK, "GET", "/api/session", ""),
 		"E_NO_SESSION")
 	for _, bad := range []string{
-		"", `{"tickets":[{"ticket":"?"}]}`, `{"tickets":[` + strings.Repeat("{},", maxTickets) + "{}]}",
+		"", `{"tickets":[{"ticket":"?"}]}`, `{"tickets":[` + strings.Repeat("{},", maxTicketsRequest) + "{}]}",
 	} {
 		n1.want(http.StatusBadRequest, "POST", "/api/cookie", bad)
 	}

@@ -13,18 +13,18 @@ import (
 
 // maxMatchesRequest limits the size of a highlighting request in bytes. It allows for 20 search results of maximum
 // length.
-const maxMatching = 2 << 20
+const maxMatchesRequest = 2 << 20
 
 // serveMatches returns the ranges to highlight in search results, so that the matching rules aren't duplicated in
 // JavaScript. The ranges are pairs of UTF-16 offsets, which is how JavaScript indexes strings.
-func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
+func (h *handler) serveMatches(w http.ResponseWriter, r *http.Request) {
 	if _, who := h.identify(r); who.GetCode() != "" {
 		writeJSON(w, statusOf(who), replyJSON(who))
 		return
 	}
 	held := &httpbase.HeldBytes{Conn: httpbase.ConnOf(r)}
 	defer held.Release()
-	request, err := io.ReadAll(io.TeeReader(http.MaxBytesReader(w, r.Body, maxMatching), held))
+	request, err := io.ReadAll(io.TeeReader(http.MaxBytesReader(w, r.Body, maxMatchesRequest), held))
 	var answer []byte
 	if err == nil {
 		answer, err = h.findMatches(r.Context(), request)
@@ -43,8 +43,8 @@ func (h *handler) matches(w http.ResponseWriter, r *http.Request) {
 // in memory.
 func (h *handler) findMatches(ctx context.Context, request []byte) ([]byte, error) {
 	select {
-	case h.matching <- struct{}{}:
-		defer func() { <-h.matching }()
+	case h.matchSlot <- struct{}{}:
+		defer func() { <-h.matchSlot }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -62,12 +62,12 @@ func (h *handler) findMatches(ctx context.Context, request []byte) ([]byte, erro
 	}
 	matches := [][][2]int{}
 	for _, text := range asked.Texts[:min(len(asked.Texts), 100)] {
-		matches = append(matches, inUTF16(text, query.Matches(text)))
+		matches = append(matches, utf16Offsets(text, query.Matches(text)))
 	}
 	return json.Marshal(object{"matches": matches})
 }
 
-func inUTF16(text string, spans []words.Span) [][2]int {
+func utf16Offsets(text string, spans []words.Span) [][2]int {
 	pairs := [][2]int{}
 	offset := 0
 	units := 0
