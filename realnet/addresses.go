@@ -11,10 +11,11 @@ import (
 	"parley/realnet/internal/socket"
 )
 
-// Where a server listens, and whether the others reach it there.
+// This file opens the server's port and warns when peers can't reach it. Each direction between two servers has its own
+// link, so a server that can dial a peer but gets no link back probably has a wrong address or a firewall.
 
-// MissingAddressError says that this machine does not have the address at which a server is to listen, or that its name
-// does not resolve. Soon after a boot, that may change.
+// MissingAddressError means that the listen address isn't assigned to this machine, or that its name doesn't resolve.
+// Soon after a boot, this may be temporary.
 type MissingAddressError struct {
 	Address string // host:port
 	Err     error
@@ -42,8 +43,8 @@ func listenAt(ctx context.Context, address string) (net.Listener, error) {
 	return l, err
 }
 
-// TryListen listens as a server would, and stops at once. It reports whether only this machine could have connected.
-// One of its errors is *MissingAddressError.
+// TryListen opens a listener as a server would and closes it immediately. It reports whether the listener was bound to
+// a loopback address. The error may be a *MissingAddressError.
 func TryListen(ctx context.Context, address string) (loopback bool, err error) {
 	l, err := listenAt(ctx, address)
 	if err != nil {
@@ -52,23 +53,24 @@ func TryListen(ctx context.Context, address string) (loopback bool, err error) {
 	return hostport.IsLoopback(l.Addr().String()), l.Close()
 }
 
-// MeansLoopback says that an address is written as one that never leaves the machine, such as localhost:2056. No name
-// is looked up.
+// MeansLoopback reports whether an address is explicitly a loopback address, such as localhost:2056. It does no DNS
+// lookup.
 func MeansLoopback(address string) bool { return hostport.MeansLoopback(address) }
 
 const (
 	watchLinksEvery = 500 * time.Millisecond
-	// A peer has so long to answer a link with one of its own …
+	// reverseLinkTimeout is how long a peer may take to open its link to this server before a warning is raised.
 	linkBackWithin = 5 * time.Second
-	// … and so long if it had one. When its machine dies, keepalive may end the two links 10 s apart.
+	// relinkTimeout replaces reverseLinkTimeout for a peer that has been heard from before. When its machine dies,
+	// keepalives may close the links of the two directions 10 s apart.
 	linkAgainWithin = 12 * time.Second
 )
 
-// oneWay says that this server reaches the peer, and the peer does not reach this server. Answers travel on links of
-// their own, so nothing is heard of it.
+// isOneWay reports whether this server has a link to the peer but the peer has none to this server. Responses travel on
+// the peer's own link, so nothing is received from such a peer.
 func (p *peer) oneWay() bool { return p.main.linked.Load() != nil && p.linked.Load() == 0 }
 
-// watchLinks warns while the others cannot reach this server, until ctx ends.
+// watchLinks keeps a warning raised while peers can't reach this server. It runs until ctx is done.
 func (s *Server) watchLinks(ctx context.Context) {
 	var since map[*peer]time.Duration
 	for ok := true; ok; ok = rest(ctx, watchLinksEvery) {
@@ -76,7 +78,8 @@ func (s *Server) watchLinks(ctx context.Context) {
 	}
 }
 
-// noteLinks takes and gives the times since which links have been one-way.
+// checkLinks updates the reachability warnings. It returns the time at which each link became one-way, which the caller
+// passes back as before in the next call.
 func (s *Server) noteLinks(before map[*peer]time.Duration, now time.Duration) map[*peer]time.Duration {
 	since := map[*peer]time.Duration{}
 	reached := false
@@ -109,16 +112,18 @@ func (s *Server) noteLinks(before map[*peer]time.Duration, now time.Duration) ma
 	return since
 }
 
-// ownAddress is what the others are told, where the server was told to listen, and what that came to.
+// ownAddress holds this server's advertised address, its configured listen address, and the address that the listener
+// is actually bound to.
 type ownAddress struct{ advertised, listen, bound string }
 
-// hiddenLoopback says that the server listens on loopback only because its name means that here. Debian and Ubuntu give
-// a machine's own name the address 127.0.1.1.
+// isAccidentalLoopback reports whether the server is bound to loopback only because its advertised name resolves to a
+// loopback address on this machine. Debian and Ubuntu map a machine's own name to 127.0.1.1.
 func (a ownAddress) hiddenLoopback() bool {
 	return a.listen == a.advertised && hostport.IsLoopback(a.bound) && !hostport.MeansLoopback(a.listen)
 }
 
-// loopbackWarning is empty once a peer has reached the server: then the cluster is on one machine.
+// loopbackWarning returns the warning about an accidental loopback address. There is none once a peer has reached the
+// server, because the cluster then evidently runs on one machine.
 func (a ownAddress) loopbackWarning(reached bool) string {
 	if reached || !a.hiddenLoopback() {
 		return ""

@@ -11,8 +11,8 @@ import (
 	"parley/realnet/trust"
 )
 
-// Released programs find the names of packages client and trust here. Their documentation is in those packages. New
-// names are not added to this file.
+// This file keeps released names working that have moved to packages client and trust, where they are documented. Don't
+// add new names here.
 
 // Types of package client.
 type (
@@ -71,7 +71,7 @@ const (
 	FeedClosed = client.FeedClosed
 )
 
-// Errors of package client. They are the same values, so == and errors.Is take either name.
+// Errors of package client. They are the same values, so == and errors.Is work with either name.
 var (
 	ErrClosed      = client.ErrClosed
 	ErrKeyUsed     = client.ErrKeyUsed
@@ -79,10 +79,11 @@ var (
 	ErrOutboxMoved = client.ErrOutboxMoved
 )
 
-// DefaultServers are those that NewClient takes if it is given none. They begin as [client.DefaultServers].
+// DefaultServers are the addresses that NewClient uses if none are configured. The initial value is
+// [client.DefaultServers].
 var DefaultServers = client.DefaultServers
 
-// NewClient is [client.New], with this package's DefaultServers: a program may have assigned others.
+// NewClient is [client.New], but defaults to this package's DefaultServers, which the caller may have reassigned.
 func NewClient(cfg ClientConfig) (*Client, error) {
 	if len(cfg.Servers) == 0 {
 		cfg.Servers = DefaultServers

@@ -10,29 +10,32 @@ import (
 	"parley/realnet/wire"
 )
 
-// A machine that freezes or loses its power closes no connection. Its clients notice because its beats stop, and then
-// ask another server whether the cluster has lost it too. Beats cost less than probes at the same rate: all leave in
-// one round of the loop, and share one read.
+// This file sends heartbeats ("beats") to clients.
+//
+// A machine that freezes or loses power doesn't close its connections. Its clients notice because the heartbeats stop,
+// and then ask another server whether the cluster has also lost contact with it. Heartbeats are cheaper than client
+// probes at the same rate, because they are all sent in one round of the loop and share one linearizable read.
 
-// beatTick is the time between two rounds of beats. parley.proto promises it.
+// beatInterval is the time between two heartbeat ticks. parley.proto documents this value.
 const beatTick = 700 * time.Millisecond
 
-// beats is the loop's schedule.
+// beats is the server's heartbeat schedule. The loop owns it.
 type beats struct {
-	due     time.Duration // of the next tick; 0: no session wants beats
-	ticks   uint64
-	lost    []raft.ID   // as last announced
-	current atomic.Bool // a probe has succeeded since the last tick
+	due   time.Duration // time of the next tick; 0 if no session wants heartbeats
+	ticks uint64
+	// lost lists the unreachable servers as of the previous round.
+	lost    []raft.ID
+	current atomic.Bool // whether a read probe has succeeded since the last tick
 }
 
-// sessionBeats is a session's part, which belongs to the loop.
+// sessionBeats is the heartbeat state of one session. The loop owns it.
 type sessionBeats struct {
-	every uint64 // ticks; 0: the client wants none
-	quiet uint64 // ticks since the last frame
+	every uint64 // interval in ticks; 0 if the client wants no heartbeats
+	quiet uint64 // ticks since the last frame was sent
 	last  *wire.Beat
 }
 
-// beatsAsked is a client's wire.Beats, on its way to the loop.
+// beatsAsked carries a client's request for heartbeats (wire.Beats) to the loop.
 type beatsAsked struct {
 	conn  replica.Conn
 	every time.Duration
@@ -55,7 +58,8 @@ func (l *loop) startBeats(asked *beatsAsked) {
 	c.beat(l.newBeat(false))
 }
 
-// sendBeats is called at the end of each round.
+// sendBeats announces newly unreachable servers and sends the heartbeats that are due. The loop calls it at the end of
+// each round.
 func (l *loop) sendBeats() {
 	b := &l.beats
 	if b.due == 0 {
@@ -74,8 +78,8 @@ func (l *loop) sendBeats() {
 	}
 }
 
-// announceLost tells the sessions that have no feed. They have come to ask about another server.
-// It also tells gRPC clients, whose commands may wait at a frozen leader.
+// announceLost sends an immediate heartbeat with the unreachable servers to two kinds of session: those without a feed,
+// which have connected to ask about another server, and gRPC clients, whose commands may be waiting at a frozen leader.
 func (l *loop) announceLost() {
 	beat := l.newBeat(false)
 	for _, c := range l.conns {
@@ -86,7 +90,8 @@ func (l *loop) announceLost() {
 	}
 }
 
-// tickBeats does not wait for its probe, because an election must not look like a frozen server.
+// tickBeats sends one tick's heartbeats and starts the read probe for the next tick. It doesn't wait for the probe,
+// because an election must not look like a frozen server.
 func (l *loop) tickBeats(now time.Duration) {
 	b := &l.beats
 	b.due = 0
@@ -99,7 +104,8 @@ func (l *loop) tickBeats(now time.Duration) {
 		}
 		b.due = now + beatTick
 		s.quiet++
-		hasTurn := (b.ticks+uint64(c.conn))%s.every == 0 // so that news does not go to all at once
+		// Stagger the sessions, so that a change isn't sent to all of them in the same tick.
+		hasTurn := (b.ticks+uint64(c.conn))%s.every == 0
 		if s.quiet >= s.every || (hasTurn && isNews(beat, s.last)) {
 			c.beat(beat)
 		}
@@ -109,7 +115,8 @@ func (l *loop) tickBeats(now time.Duration) {
 	}
 }
 
-// isNews says that a beat is worth sending to a client that gets enough other frames.
+// beatChanged reports whether beat differs from last. Only a changed heartbeat is sent to a client that already
+// receives enough other frames.
 func isNews(beat, last *wire.Beat) bool {
 	return beat.Current != last.Current || beat.ReturnMs != last.ReturnMs || !slices.Equal(beat.Lost, last.Lost)
 }
@@ -122,7 +129,8 @@ func (l *loop) newBeat(current bool) *wire.Beat {
 	return beat
 }
 
-// beat sends a beat, which sessions may share. Strangers do not learn from it how many people are here.
+// beat sends a heartbeat, which may be shared between sessions. Unauthenticated clients get a copy without ReturnMs,
+// which would reveal the number of sessions.
 func (c *chatSession) beat(beat *wire.Beat) {
 	if !c.known.Load() {
 		beat = &wire.Beat{Current: beat.Current, Lost: beat.Lost}
@@ -133,7 +141,8 @@ func (c *chatSession) beat(beat *wire.Beat) {
 	c.send()
 }
 
-// beat replaces one that waits in the last frame, so beats do not pile up for a client that does not read.
+// beat queues a heartbeat. It replaces any heartbeat in the last queued frame, so that they don't accumulate for a
+// client that isn't reading.
 func (o *outbox) beat(w *wire.Beat) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -10,47 +10,55 @@ import (
 	"parley/realnet/wire"
 )
 
-// Bucket is a folder in an object store, such as S3. Package realnet has no client for one, so that programs which need
-// none do not contain it: parleyd supplies its own. Calls may be concurrent. Each ends by itself if the store hangs,
-// and its error is shown to people, so it must hold no credentials.
+// Bucket is a folder in an object store, such as S3. parleyd supplies the implementation, so that other importers of
+// realnet don't have to link one. Methods may be called concurrently and must time out if the store hangs. Errors are
+// shown to users, so they must not contain credentials.
 type Bucket interface {
-	// Put stores the size bytes of r under a name. It returns nil only when the store has verified and acknowledged all
-	// of them. An error of r is wrapped.
+	// Put stores size bytes from r under name. It returns nil only after the store has verified and acknowledged all of
+	// them. It wraps any error from r.
 	Put(ctx context.Context, name string, size int64, r io.Reader) error
 
-	// Get reads an object. The error is fs.ErrNotExist only if the store works and lacks the object.
+	// Get reads an object. It returns fs.ErrNotExist only if the store is working and the object doesn't exist.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
 
-	// Remove deletes an object. One that is not there is no error.
+	// Remove deletes an object. Removing an object that doesn't exist is not an error.
 	Remove(ctx context.Context, name string) error
 
-	// List gives the sizes of all objects whose names begin with prefix, by name. It never gives only some of them.
+	// List returns the size of every object whose name starts with prefix, keyed by name. It never returns a partial
+	// list.
 	List(ctx context.Context, prefix string) (map[string]int64, error)
 }
 
-// Outside is what a cluster uses outside its servers. A restored cluster shares it with its ancestor: see
-// chat.ConfirmRestore.
+// Outside describes the external resources that a cluster uses. A restored cluster shares them with its ancestor (the
+// cluster that it was restored from) until the operator confirms the restore: see chat.ConfirmRestore.
 type Outside struct {
-	Bucket chat.Bucket // without Since
-	Domain string      // empty: there is none
+	Bucket chat.Bucket // Since is not set
+	Domain string      // empty if the cluster has no domain
 
-	// These say that it is the ancestor's. A bucket's folder is so even while its URL is empty.
+	// BucketInherited and DomainInherited mean that the resource belongs to the ancestor. A bucket folder can be
+	// inherited even while the bucket's URL is empty.
 	BucketInherited, DomainInherited bool
 
-	PushInherited bool // it sends no notifications: its key and its subscriptions may be the ancestor's
-	// KeysInherited says that the restore is not confirmed, with or without a domain. The cluster then revokes no keys,
-	// which may be the ancestor's even under another name, and deletes none of the ancestor's backups. It is false
-	// below level Teams.
+	// PushInherited means that push notifications are paused, because the key and the subscriptions may be the
+	// ancestor's.
+	PushInherited bool
+	// KeysInherited means that the restore is unconfirmed, whether or not the cluster has a domain. The cluster then
+	// doesn't revoke keys, which may be the ancestor's even under another domain name, and doesn't delete the
+	// ancestor's backups. It is false below feature level Teams.
 	KeysInherited bool
 
-	ProviderInherited bool // it renews no company sign-ins: that would spend the ancestor's refresh tokens
+	// ProviderInherited means that SSO sessions aren't renewed, because that would use up the ancestor's refresh
+	// tokens.
+	ProviderInherited bool
 
-	ScheduledInherited bool // it holds the scheduled messages and reminders that the ancestor may send
+	// ScheduledInherited means that scheduled messages and reminders that the ancestor may also send are held back.
+	ScheduledInherited bool
 
-	MailInherited bool // it sends no email, because the ancestor may send the same
+	// MailInherited means that no email is sent, because the ancestor may send the same messages.
+	MailInherited bool
 }
 
-// ReadOutside asks the server that runs in dir.
+// ReadOutside returns the cluster's external resources, as reported by the server running in dir.
 func ReadOutside(ctx context.Context, dir string) (Outside, error) {
 	home, err := LoadHome(dir)
 	if err != nil {
@@ -65,7 +73,7 @@ func ReadOutside(ctx context.Context, dir string) (Outside, error) {
 	}, err
 }
 
-// Outside implements the wire's Admin.
+// Outside implements wire.AdminServer.
 func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.OutsideReply, error) {
 	canConfirm := false
 	reply, err := readChat(ctx, a.server, func(s *chat.State) *wire.OutsideReply {
@@ -88,8 +96,8 @@ func (a *admin) Outside(ctx context.Context, _ *wire.OutsideRequest) (*wire.Outs
 	return reply, err
 }
 
-// TryBucket has the server that runs in dir list a bucket, with its own credentials. With write it also stores, reads
-// and deletes a small object there. The problem is empty if all of that works.
+// TryBucket asks the server running in dir to list a bucket with its own credentials. If write is set, the server also
+// stores, reads and deletes a small object. problem is empty if every step succeeds.
 func TryBucket(ctx context.Context, dir, url string, write bool) (problem string, err error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -103,7 +111,7 @@ func TryBucket(ctx context.Context, dir, url string, write bool) (problem string
 	return reply.GetProblem(), nil
 }
 
-// TryBucket implements the wire's Admin.
+// TryBucket implements wire.AdminServer.
 func (a *admin) TryBucket(ctx context.Context, r *wire.TryBucketRequest) (*wire.TryBucketReply, error) {
 	return &wire.TryBucketReply{Problem: worker.ErrorText(a.server.files.TryBucket(ctx, r.GetUrl(), r.GetWrite()))}, nil
 }

@@ -14,36 +14,42 @@ import (
 	"parley/realnet/wire"
 )
 
-// gRPC bounds what it keeps for one stream, and a client may open thousands. So the server counts what each connection
-// makes it keep: requests that have arrived in part or are not handled yet, answers that are not written yet, and
-// streams that are no sessions. Above Limits.Buffers it closes the connections that replica.Shed names.
+// This file limits the memory that clients can make the server hold.
+//
+// gRPC limits its buffers per stream, but a client may open thousands of streams. The server therefore accounts for
+// memory per connection: requests that are incomplete or not yet handled, responses that are not yet written, and
+// streams other than sessions. When the total exceeds Limits.Buffers, it closes the connections that replica.Shed
+// selects.
 
-// What things cost beside their bytes, about.
+// Approximate memory overheads, in bytes.
 const (
-	pieceCost   = 64       // a DATA frame of HTTP/2 …
-	tinyPiece   = 16       // … which matters if it has fewer bytes than this
-	streamCost  = 16 << 10 // its goroutines
-	freeHeaders = 1 << 10  // so much of its headers is part of that
+	pieceCost   = 64       // per tiny HTTP/2 DATA frame, and per header
+	tinyPiece   = 16       // a DATA frame with a shorter payload is tiny
+	streamCost  = 16 << 10 // per stream, for its goroutines
+	freeHeaders = 1 << 10  // header bytes that streamCost already covers
 )
 
-// buffered is the memory that one connection holds.
+// buffered accounts for the memory that one connection holds.
 type buffered struct {
 	mu      sync.Mutex
-	unread  int  // bytes of DATA frames that no stream has taken …
-	pieces  int  // … and at most how many tiny frames these are
-	streams int  // open ones
-	other   int  // bytes of all else
-	over    bool // the connection is closed, or another server's: nothing counts
+	unread  int // bytes of DATA frames that no stream has consumed yet
+	pieces  int // upper bound on the number of tiny frames in unread
+	streams int // number of open streams
+	other   int // all other bytes
+	// over turns off accounting, because the connection is closed or belongs to another server.
+	over bool
 }
 
 func (b *buffered) total() int {
 	if b.over {
 		return 0
 	}
-	return b.unread + b.pieces*pieceCost + max(b.other, 0) // a session gives its stream's cost back a moment late
+	// Other can be briefly negative when a session ends, because its stream's cost is added back late.
+	return b.unread + b.pieces*pieceCost + max(b.other, 0)
 }
 
-// account changes what a connection holds. It never waits for a client.
+// account calls change with the connection's memory counters locked, and sheds connections if that pushes the server
+// over its limit. It never waits for a client. c may be nil.
 func (c *guestConn) account(change func(*buffered)) {
 	if c == nil {
 		return
@@ -61,14 +67,14 @@ func (c *guestConn) account(change func(*buffered)) {
 	}
 }
 
-// hold counts so many bytes more, or fewer.
+// hold charges bytes to the connection. A negative value releases them.
 func (c *guestConn) hold(bytes int) { c.account(func(b *buffered) { b.other += bytes }) }
 
-// shed closes connections until there is room again.
+// shed closes connections until buffered memory is down to seven eighths of the limit.
 func (g *guests) shed() {
 	var holders []replica.Holder[*guestConn]
 	g.mu.Lock()
-	if g.buffered.Load() > int64(g.limits.Buffers) { // else another goroutine has made room
+	if g.buffered.Load() > int64(g.limits.Buffers) { // another goroutine may have shed already
 		for c := range g.open {
 			c.buffered.mu.Lock()
 			holders = append(holders,
@@ -91,9 +97,10 @@ func (g *guests) shed() {
 	}
 }
 
-// Read counts the requests that arrive.
+// Read reads from the connection and charges incoming request data to it.
 func (c *guestConn) Read(b []byte) (int, error) {
-	if c.dismissed.Load() { // what it sends from now on would count nowhere
+	// Data from an evicted connection would not be accounted for, so stop reading until it is closed.
+	if c.dismissed.Load() {
 		<-c.closed
 	}
 	n, err := c.data.Read(b)
@@ -104,21 +111,22 @@ func (c *guestConn) Read(b []byte) (int, error) {
 			b.pieces += pieces
 		})
 	}
-	if c.frames.complete != before { // single bytes must not keep a connection open
+	// Only a complete frame counts as activity, so that a trickle of bytes can't keep a connection open.
+	if c.frames.complete != before {
 		c.watchdog.Heard()
 	}
 	return n, err
 }
 
-// frameScanner finds what DATA frames carry in the bytes of a client (RFC 9113, sections 3.4 and 4.1). gRPC tells of a
-// message only when all of it is there.
+// frameScanner measures the DATA frames in a client's HTTP/2 byte stream (RFC 9113, sections 3.4 and 4.1). It is needed
+// because gRPC reports a message only once it has arrived in full.
 type frameScanner struct {
-	preface int // bytes of it that have passed
+	preface int // bytes of the connection preface skipped so far
 	head    [9]byte
-	have    int // bytes of the next head
-	left    int // bytes of the frame that head is of
+	have    int // bytes of the next frame header read so far
+	left    int // payload bytes remaining in the current frame
 
-	complete int // frames so far
+	complete int // number of complete frames so far
 }
 
 const (
@@ -126,6 +134,8 @@ const (
 	dataFrame  = 0
 )
 
+// scan consumes the next part of the stream. It returns the number of DATA payload bytes in b, and the number of tiny
+// DATA frames whose headers end in b.
 func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 	skip := min(prefaceLen-s.preface, len(b))
 	s.preface += skip
@@ -154,7 +164,7 @@ func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 	return bytes, pieces
 }
 
-// countStream counts a stream from its headers to its end.
+// countStream charges a stream and its headers to the connection until the stream ends.
 func countStream(ctx context.Context, info *tap.Info) {
 	c := connOf(ctx)
 	headers := 0
@@ -171,17 +181,18 @@ func countStream(ctx context.Context, info *tap.Info) {
 	context.AfterFunc(ctx, func() {
 		c.account(func(b *buffered) {
 			b.other -= cost
-			if b.streams--; b.streams == 0 { // gRPC has dropped what they did not take
+			if b.streams--; b.streams == 0 { // gRPC has discarded any unread data
 				b.unread = 0
 			}
 		})
 	})
 }
 
-// messageHead is what gRPC puts before each message.
+// messageHead is the size of gRPC's length prefix on each message.
 const messageHead = 5
 
-// receive takes the next frame of a session. It counts with so many bytes until the caller gives them back.
+// receive reads the next frame of a session. The frame's memory, held bytes, stays charged to the connection until the
+// caller releases it.
 func (c *guestConn) receive(stream grpc.ServerStream) (f *wire.ClientFrame, held int, err error) {
 	f = &wire.ClientFrame{}
 	in := wire.Untrusted{Frame: f, Most: wire.MaxFrame}

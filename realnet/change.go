@@ -15,17 +15,17 @@ import (
 	"parley/realnet/wire"
 )
 
-// ChangeRefused says why the cluster does not change its members, and what to do.
+// ChangeRefused is the error for a rejected membership change. Why gives the reason and the remedy.
 type ChangeRefused struct{ Why string }
 
 func (e *ChangeRefused) Error() string { return e.Why }
 
-// ChangeMembers gives a change to the server that runs in dir, leader or not, and gives the members once it is in
-// force. After ErrUndecided it can be given again.
+// ChangeMembers submits a membership change to the server running in dir, which need not be the leader. It returns the
+// members once the change has taken effect. It is safe to retry after ErrUndecided.
 func ChangeMembers(ctx context.Context, dir string, c replica.Change) (*raft.Members, error) {
 	members, err := askChange(ctx, dir, c)
 	if h, unknown := LoadHome(dir); err != nil && unknown == nil && c.Kind == replica.Remove {
-		// A server that removes itself ends before it answers.
+		// A server that removes itself exits before it can respond, so check its directory for the outcome.
 		if left := h.Configuration(); !slices.ContainsFunc(c.IDs, func(id raft.ID) bool { return !left.Removed(id) }) {
 			return left, nil
 		}
@@ -49,7 +49,7 @@ func askChange(ctx context.Context, dir string, c replica.Change) (*raft.Members
 	return raft.DecodeMembers(roster.GetMembers())
 }
 
-// Change implements the wire's Admin.
+// Change implements wire.AdminServer.
 func (a *admin) Change(ctx context.Context, w *wire.ChangeRequest) (*wire.Roster, error) {
 	r, err := wire.DecodeChange(w)
 	if err != nil {
@@ -61,11 +61,12 @@ func (a *admin) Change(ctx context.Context, w *wire.ChangeRequest) (*wire.Roster
 const (
 	askAgain     = 50 * time.Millisecond
 	changeWithin = 8 * time.Second // extended while this server reaches a majority
-	// obstacleFor is how long the leader has to name an obstacle before it counts: a new leader has heard nobody yet.
+	// obstacleGrace is how long the leader must keep reporting an obstacle before the change fails. A new leader hasn't
+	// heard from any peer yet, so its first reports may be premature.
 	obstacleFor = 2 * time.Second
 )
 
-// change repeats a change until it is in force, here too, or refused.
+// change retries a membership change until it is rejected, or has taken effect and appears in this server's roster.
 func (s *Server) change(ctx context.Context, c replica.Change) (*wire.Roster, error) {
 	ctx, stop := extendWhile(ctx, changeWithin, s.reachesMajority)
 	defer stop()
@@ -77,7 +78,8 @@ func (s *Server) change(ctx context.Context, c replica.Change) (*wire.Roster, er
 		case err != nil:
 			return nil, err
 		case r.Class == session.Applied && (c.Kind == replica.Lead || s.roster.now().Index >= r.Pos.Index):
-			_ = s.roster.write() // for tools that read it next; roster.run tells of a failure
+			// Save the roster now, for tools that read it next. roster.run logs any failure.
+			_ = s.roster.write()
 			return s.roster.tell(), nil
 		case r.Why == "":
 			free = s.now()
@@ -87,5 +89,5 @@ func (s *Server) change(ctx context.Context, c replica.Change) (*wire.Roster, er
 	}
 }
 
-// Runs says that a server holds the socket in dir, even a frozen one.
+// Runs reports whether a server, even a frozen one, holds the admin socket in dir.
 func Runs(dir string) bool { return adminsocket.IsOpen(context.Background(), dir) }

@@ -9,13 +9,15 @@ import (
 	"parley/realnet/internal/contact"
 )
 
-// The replica ends stale reads some time after its last contact with a majority: see core/replica/stale.go. Its clock
-// begins anew at each start, so the server keeps that time in a file.
+// The replica stops serving stale reads some time after its last contact with a majority: see core/replica/stale.go.
+// Its monotonic clock restarts with the process, so the server saves the time of the last contact in a file.
 
-// defaultStaleFor outlasts an outage that begins before a week's holiday.
+// defaultStaleFor is how long stale reads are served without a majority. It covers an outage that starts just before a
+// week's holiday.
 const defaultStaleFor = 10 * 24 * time.Hour
 
-// recallContact tells the replica for how long it has been cut off already.
+// recallContact configures the replica with the stale read limit and with how long it was already cut off before this
+// start.
 func (s *Server) recallContact(cfg *replica.Config) {
 	r, err := contact.Read(s.cfg.disk(), s.cfg.Dir)
 	if err != nil {
@@ -27,8 +29,8 @@ func (s *Server) recallContact(cfg *replica.Config) {
 
 func (s *Server) staleFor() time.Duration { return cmp.Or(s.cfg.Tuning.StaleFor, defaultStaleFor) }
 
-// watchContact warns while stale reads are refused. It writes the file now and then, and when ctx ends. After a crash
-// the limit therefore comes up to a hundredth too early.
+// watchContact keeps a warning raised while stale reads are rejected. It saves the last contact at intervals of 1% of
+// the limit, and when ctx is done. After a crash, the limit may therefore be reached up to 1% early.
 func (s *Server) watchContact(ctx context.Context) {
 	again := time.NewTicker(time.Second)
 	defer again.Stop()
@@ -58,7 +60,8 @@ func (s *Server) watchContact(ctx context.Context) {
 	}
 }
 
-// look lets see read the replica: in the loop, or here once the loop has ended.
+// look calls see with the replica and waits for it. see runs on the loop's goroutine, or on the caller's once the loop
+// has exited.
 func (s *Server) look(see func(*replica.Machine)) {
 	seen := make(chan struct{})
 	s.post(happening{reached: func() {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// startsName is the file with the dates of the server's starts since its last clean exit. Every start but the first
-// followed a crash. The file only informs the status, so it is not synced and errors are ignored.
+// startsName is the file that lists the server's start times since its last clean exit. Every start but the first
+// followed a crash. The file is used only for status reports, so it isn't synced and errors are ignored.
 const startsName = "starts.json"
 
 const (
@@ -17,7 +17,7 @@ const (
 	mostStarts     = 100
 )
 
-// noteStart adds this start to the file.
+// noteStart appends this start to the file and sets s.crashDates.
 func (s *Server) noteStart() {
 	path := filepath.Join(s.cfg.Dir, startsName)
 	var dates []int64

@@ -20,23 +20,27 @@ import (
 	"parley/realnet/internal/filelock"
 )
 
-// ErrExists says that a directory to be made has something in it.
+// This file creates a data directory atomically. The directory may be a mount point, so it can't be renamed into place.
+// Instead, its contents are built in a draft subdirectory and moved up one by one, with node.json last as the commit
+// point. The next attempt cleans up after an interrupted one.
+
+// ErrExists means that the directory for a new server is not empty.
 var ErrExists = errors.New("there is data already")
 
-// draftName is the directory in which a server's files are made. node.json leaves it last, and with that they count. So
-// as long as it is there, no server has ever run with them, and they can be made again.
+// draftName is the subdirectory in which a new server's files are built. Moving node.json out of it commits them. While
+// node.json is still there, no server has used the files, so they can safely be recreated.
 const draftName = ".init"
 
-// hadCopiesName is a mark in the draft that it was made with copies of people's files.
+// filesMarkerName is a marker file in the draft. It records that the draft was built with attachments.
 const hadCopiesName = "had-files"
 
-// fillingName is a mark in a folder of files that the operator has prepared: it was empty, and a draft is filling it.
-// The draft has only a link to such a folder, which may be on another disk.
+// fillMarkerName is a marker file in an attachments folder that the operator has prepared. It records that the folder
+// was empty and that a draft is filling it. The folder may be on another disk, so the draft only has a symlink to it.
 const fillingName = ".init"
 
-// CreateHome makes a server's files in dir: all of them, or none. A directory that is there, a link to one or a mount
-// point stays what it is, and so does an empty folder of files in it. makeStore makes the empty store; nil is the one
-// that OpenServer opens.
+// CreateHome creates a server's files in dir, either all of them or none. An existing directory, symlink or mount point
+// is kept, as is an empty attachments folder inside it. makeStore creates the empty store. If it is nil, CreateHome
+// creates the default store that OpenServer opens.
 func CreateHome(dir string, h Home, makeStore func(dir string, h *Home) error) (err error) {
 	if makeStore == nil {
 		makeStore = createStore
@@ -65,19 +69,20 @@ func CreateHome(dir string, h Home, makeStore func(dir string, h *Home) error) (
 		return err
 	}
 	if err := fill(dir, &h, makeStore); err != nil {
-		_ = os.Rename(filepath.Join(dir, homeName), filepath.Join(dir, draftName, homeName)) // if it came that far
+		// Undo the commit, in case node.json was already moved.
+		_ = os.Rename(filepath.Join(dir, homeName), filepath.Join(dir, draftName, homeName))
 		return errors.Join(err, clearDraft(dir))
 	}
 	return nil
 }
 
-// makeDir makes dir and what is missing above it, and says what it has made, even if it fails.
+// makeDir creates dir and any missing parents. It returns the directories that it created, even on failure.
 func makeDir(dir string) (made []string, err error) {
 	switch info, err := os.Stat(dir); {
 	case err == nil && !info.IsDir():
 		return nil, fmt.Errorf("%s is a file, not a directory", dir)
 	case err == nil || (!errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR)):
-		// of which a parent tells more
+		// ENOTDIR is excluded above because checking the parent produces a more precise error.
 		return nil, err
 	}
 	if to, err := os.Readlink(dir); err == nil {
@@ -93,12 +98,13 @@ func makeDir(dir string) (made []string, err error) {
 	return append(made, dir), durable.SyncDir(parent)
 }
 
-// clearDraft removes what is left of an attempt that did not finish.
+// clearDraft removes the remains of an unfinished attempt.
 func clearDraft(dir string) error {
 	draft := filepath.Join(dir, draftName)
 	_, begun := os.Lstat(filepath.Join(draft, homeName))
 	_, made := os.Lstat(filepath.Join(dir, homeName))
-	if begun == nil && errors.Is(made, fs.ErrNotExist) { // the store and the files of a backup may have left already
+	// The store and a backup's attachments may already have been moved out of the draft.
+	if begun == nil && errors.Is(made, fs.ErrNotExist) {
 		if err := errors.Join(os.RemoveAll(datadir.StorePath(dir)), removeDraftsCopies(dir)); err != nil {
 			return err
 		}
@@ -111,8 +117,8 @@ func clearDraft(dir string) error {
 	return os.RemoveAll(draft)
 }
 
-// emptyPreparedFiles empties a prepared folder of files again, but only if both it and the draft say that
-// the draft was filling it.
+// emptyPreparedFiles empties a prepared attachments folder, but only if both its marker file and the draft's symlink
+// show that the draft was filling it.
 func emptyPreparedFiles(dir string) error {
 	folder := datadir.FilesPath(dir)
 	if _, err := os.Readlink(datadir.FilesPath(filepath.Join(dir, draftName))); err != nil ||
@@ -131,7 +137,8 @@ func emptyPreparedFiles(dir string) error {
 	return os.Remove(filepath.Join(folder, fillingName))
 }
 
-// usePreparedFiles lets the draft put its copies straight into the empty folder of files in dir.
+// usePreparedFiles links the draft to the empty attachments folder in dir, so that attachments are written there
+// directly.
 func usePreparedFiles(dir string) error {
 	draft := filepath.Join(dir, draftName)
 	notLinked := os.Symlink(filepath.Join("..", datadir.FilesName), datadir.FilesPath(draft))
@@ -145,7 +152,7 @@ func usePreparedFiles(dir string) error {
 	return errors.Join(mark.Close(), attachments.Claim(disk.System{}, dir))
 }
 
-// removeDraftsCopies removes the copies of people's files in dir, but only if they came from the draft.
+// removeDraftAttachments removes the attachments folder in dir, but only if it came from the draft.
 func removeDraftsCopies(dir string) error {
 	if lacks(dir, draftName, hadCopiesName) || !lacks(dir, draftName, datadir.FilesName) {
 		return nil
@@ -153,21 +160,22 @@ func removeDraftsCopies(dir string) error {
 	return os.RemoveAll(datadir.FilesPath(dir))
 }
 
-// bucketKeyName is the file in which operators put the key for buckets, often before they make the server.
+// bucketKeyName is the file for bucket credentials. Operators often create it before they create the server.
 const bucketKeyName = "bucket-credentials"
 
-// foundingName is the file that parleyd found keeps until the directory holds a server.
+// foundingName is the file in which `parleyd found` keeps its state until the server has been created.
 const foundingName = "founding.json"
 
-// comesBeforeServer is true of lost+found, the secrets for SSO, email and buckets, and the files of a join or a
-// founding that has not finished.
+// mayPredateServer reports whether a file may exist in a directory that has no server yet: lost+found, the secrets for
+// SSO, email and buckets, and the files of an unfinished join or founding.
 func comesBeforeServer(name string) bool {
 	isSecret := name == bucketKeyName || name == openid.SecretFile || name == mailconfig.PasswordFile
 	isUnfinished := strings.HasPrefix(name, joinKeyName) || strings.HasPrefix(name, foundingName)
 	return name == datadir.LostAndFound || isSecret || isUnfinished
 }
 
-// mustBeEmpty allows an empty folder of files, and what comes before a server.
+// mustBeEmpty returns ErrExists unless dir contains only an empty attachments folder and files that mayPredateServer
+// allows.
 func mustBeEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -198,7 +206,7 @@ func mustHaveNoFiles(folder string) error {
 	return err
 }
 
-// fill makes a server's files in the draft, and puts them into their place.
+// populateHome builds a server's files in the draft and then moves them into dir.
 func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error {
 	draft := filepath.Join(dir, draftName)
 	if err := os.Mkdir(draft, 0o700); err != nil {
@@ -230,7 +238,8 @@ func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error 
 	}
 	for _, name := range moved {
 		err := os.Rename(filepath.Join(draft, name), filepath.Join(dir, name))
-		// Who makes the store may keep it elsewhere, and only a restore brings files.
+		// Only node.json is required. A custom makeStore may keep the store elsewhere, and only a restore has
+		// attachments.
 		if err != nil && !(name != homeName && errors.Is(err, fs.ErrNotExist)) {
 			return err
 		}
@@ -238,7 +247,7 @@ func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error 
 			return err
 		}
 	}
-	// These are in nobody's way.
+	// These leftovers are harmless, so errors are ignored.
 	_ = os.Remove(filepath.Join(datadir.FilesPath(dir), fillingName))
 	_ = os.RemoveAll(draft)
 	return nil
@@ -260,6 +269,6 @@ func writeHome(path string, h *Home) error {
 	return durable.SyncDir(filepath.Dir(path))
 }
 
-// NotOurs names what keeps this user from running a server in dir: a file that belongs to somebody else, with the name
-// of its owner, and ours. Nothing, if there is none.
+// NotOurs finds a file that prevents the current user from running a server in dir, because another user owns it. It
+// returns the file's path, its owner and the current user's name, or empty strings if there is no such file.
 func NotOurs(dir string) (path, owner, us string) { return datadir.NotOurs(dir) }

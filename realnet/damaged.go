@@ -17,8 +17,11 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// ReadDamaged is ReadWhole for a store that is damaged, and says what is missing. Whatever is sound in it is had, as
-// far as it goes: rows, and the log behind them.
+// This file salvages a corrupt store. It collects the rows and log entries that are still readable, writes the
+// consistent rows to a snapshot, builds a temporary store from that snapshot, and applies the rest of the log to it.
+
+// ReadDamaged is like ReadWhole for a corrupt store. It recovers as many intact rows and subsequent log entries as it
+// can, and passes look a description of what is missing.
 func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, missing []string) error) (err error) {
 	h, err := LoadHome(dir)
 	if err != nil {
@@ -68,7 +71,8 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	return nil
 }
 
-// standing says to which entry the rows belong. If that is lost, it is the last one that they tell of.
+// salvagedPosition returns the log position that the salvaged rows reflect. If the stored position is lost, known is
+// false and the position is the last entry that the rows refer to.
 func standing(left *sqlite.Remains) (at raft.Mark, known bool) {
 	r := &left.Recover.Raft
 	at = raft.Mark{Index: r.Applied, Term: r.Compact.Term, Chain: r.Compact.Chain, Time: r.Compact.Time}
@@ -92,7 +96,7 @@ func standing(left *sqlite.Remains) (at raft.Mark, known bool) {
 	return at, left.Known
 }
 
-// lastOf is how far the log went, as far as anything says so.
+// lastKnownIndex returns the highest log index for which the salvaged data has any evidence.
 func lastOf(left *sqlite.Remains, at raft.Mark) raft.Index {
 	end := max(at.Index, left.Recover.End.Index)
 	if n := len(left.Entries); n > 0 {
@@ -115,7 +119,7 @@ func missingFrom(left *sqlite.Remains, lost []chat.Lost, at raft.Index, known bo
 	return slices.Concat(missing, left.Damage)
 }
 
-// writeSnapshot makes a snapshot of rows in a file. Done closes it.
+// writeSnapshot writes rows to a snapshot file at path. load reads from the file and done closes it.
 func writeSnapshot(
 	path string, at raft.Mark, rows []row.Row,
 ) (snap replica.Snapshot, load replica.Pieces, done func(), err error) {
@@ -145,7 +149,7 @@ func writeSnapshot(
 	return snap, load, func() { _ = f.Close() }, nil
 }
 
-// goOn makes a store that begins with from, and applies a log to it.
+// rebuildStore creates a store at path from the snapshot in from, and applies log to it.
 func goOn(ctx context.Context, h *Home, path string, from Origin, log []raft.Entry) (*Whole, error) {
 	s, rec, err := origin(path, h, from, from.Snapshot.Mark.Chain)
 	if err != nil {

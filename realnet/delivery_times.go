@@ -10,19 +10,21 @@ import (
 	"parley/core/replica"
 )
 
-// A delivery is timed on one server's monotonic clock. It begins when the message enters this server's log, and ends
-// when the connection of a device has taken it. So it includes the commit, and the waits for the store and for a device
-// that reads slowly. Acknowledgements would be a poor end, because pages delay them on purpose.
+// This file measures message delivery latency on a single server's monotonic clock. A delivery starts when the message
+// enters this server's log and ends when a device's connection has accepted it. It therefore includes the commit and
+// any wait for the store or for a slow reader. Acknowledgements would be a poor end point, because the web app delays
+// them deliberately.
 
-// logArrivals remembers when the latest entries came into this server's log.
+// logArrivals records when recent entries were appended to this server's log. The loop owns it.
 type logArrivals struct {
-	runs []arrivalRun // by index; the last one ends where the log did at the last call of note
+	// runs is sorted by index. The last run ends where the log ended at the last call of note.
+	runs []arrivalRun
 }
 
-// arrivalRun is the entries that came in one round of the loop: those after the previous run, up to last.
+// arrivalRun covers the entries that arrived in one round of the loop: those after the previous run, up to last.
 type arrivalRun struct {
 	last raft.Index
-	term raft.Term // of last
+	term raft.Term // term of entry last
 	at   time.Duration
 }
 
@@ -34,9 +36,10 @@ type markedLog interface {
 	Stored() (saved, written raft.Index)
 }
 
-// note takes in what the log has gained or lost.
+// note records the entries that were appended to or removed from the log since the last call.
 func (a *logArrivals) note(log markedLog, now time.Duration) {
-	for len(a.runs) > 0 && !a.runs[len(a.runs)-1].isIn(log) { // a new leader or a snapshot has replaced them
+	// Drop runs whose entries were replaced by a new leader or a snapshot.
+	for len(a.runs) > 0 && !a.runs[len(a.runs)-1].isIn(log) {
 		a.runs = a.runs[:len(a.runs)-1]
 	}
 	_, next := log.Stored()
@@ -61,7 +64,8 @@ func (r arrivalRun) isIn(log markedLog) bool {
 	return ok && mark.Term == r.term
 }
 
-// of returns when an entry arrived. For one that is forgotten it returns the earliest time that it knows.
+// arrivalTime returns when an entry arrived. For an entry older than all recorded runs, it returns the earliest
+// recorded time.
 func (a *logArrivals) of(index raft.Index) (at time.Duration, known bool) {
 	i, _ := slices.BinarySearchFunc(a.runs, index, func(r arrivalRun, index raft.Index) int {
 		return cmp.Compare(r.last, index)
@@ -72,16 +76,17 @@ func (a *logArrivals) of(index raft.Index) (at time.Duration, known bool) {
 	return a.runs[i].at, true
 }
 
-// feedStart is where and when a feed was attached. What was applied before is history, which the device catches up on.
+// feedStart is the applied index and the time at which a feed was attached. Earlier entries are catch-up history and
+// aren't timed.
 type feedStart struct {
 	applied raft.Index
 	at      time.Duration
 }
 
-// untimed stands for the beginning of a delivery if a push is no live message.
+// untimed is the start time of a push that isn't a live message and so isn't measured.
 const untimed time.Duration = -1
 
-// deliveryBegin returns when the delivery of a push began, or untimed.
+// deliveryBegin returns the start time of a push's delivery, or untimed.
 func (a *logArrivals) deliveryBegin(p *replica.Push, feed feedStart) time.Duration {
 	if p.Message == nil || p.Event.Kind != chat.MessageEvent || p.Pos.Index <= feed.applied {
 		return untimed
@@ -93,17 +98,17 @@ func (a *logArrivals) deliveryBegin(p *replica.Push, feed feedStart) time.Durati
 	return max(at, feed.at)
 }
 
-// openDeliveries has the beginnings of the deliveries in one outbox, under its lock.
+// openDeliveries holds the start times of the pending deliveries in one outbox. The outbox's lock guards it.
 type openDeliveries struct {
 	server *Server
-	begins []time.Duration // in the order of the pushes
-	taken  int             // so many of them are being written
+	begins []time.Duration // in push order
+	taken  int             // how many of the first begins are being written
 }
 
-// keptDeliveries is the capacity that a session keeps after a burst.
+// maxIdleDeliveryCap is the largest capacity that openDeliveries.begins keeps after a burst.
 const keptDeliveries = 256
 
-// sent counts those that were taken.
+// sent records the latency of the deliveries that were being written, and removes them.
 func (d *openDeliveries) sent() {
 	if d.taken == 0 {
 		return

@@ -21,7 +21,7 @@ import (
 type detour struct {
 	relay *peer
 	why   string          // the error of the direct connection
-	ctx   context.Context // ends with the detour, and closes its tunnels
+	ctx   context.Context // cancelled when the detour ends, which closes its tunnels
 	end   context.CancelFunc
 }
 
@@ -59,7 +59,7 @@ func (p *peer) dial(ctx context.Context, address string, bulk bool) (net.Conn, e
 	return socket.Dial(p.server.onHost(ctx), address)
 }
 
-// connect is dial with TLS, in which both servers show their keys.
+// connect is dial followed by a TLS handshake in which both servers present their keys.
 func (p *peer) connect(ctx context.Context, to memberTarget, bulk bool) (net.Conn, error) {
 	conn, err := p.dial(ctx, to.address, bulk)
 	if err != nil {
@@ -68,7 +68,7 @@ func (p *peer) connect(ctx context.Context, to memberTarget, bulk bool) (net.Con
 	return to.secure(ctx, conn, p.server.keys.cert)
 }
 
-// watchRoute starts and ends detours until the peer is dropped.
+// watchRoute starts and ends detours until the peer is removed from the roster or the server stops.
 func (p *peer) watchRoute() {
 	timeout := shortestRouteCheck
 	for rest(p.member, checkRouteEvery) {

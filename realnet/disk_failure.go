@@ -16,18 +16,18 @@ import (
 	"parley/realnet/internal/transport"
 )
 
-// A server whose disk fails closes its store and waits before it tries again. Without a store it has no status, so it
-// would look like a server that nobody has started. It therefore keeps its port open for a single question.
+// A server whose disk fails closes its store and waits before it retries. Without a store it can't report its status,
+// so it would look as if it had never been started. It therefore keeps its port open for a single query.
 //
-// The question is a TLS handshake that offers every DiskFailure as an application protocol, and the server selects one.
-// All other connections are closed without a response, as by a port forwarder with no server behind it. Peers and
-// clients of every version treat that as a server that is down. The response is not authenticated, because the key may
-// be unreadable too, so it may only be used to word a diagnosis.
+// The query is a TLS handshake that offers every DiskFailure as an application protocol (ALPN), and the server selects
+// one. All other connections are closed without a response, as a port forwarder with no server behind it would do.
+// Peers and clients of every version treat that as a server that is down. The response is not authenticated, because
+// the key may be unreadable too, so it must only be used for diagnostic messages.
 
-// DiskFailure is why a running parleyd cannot open its store.
+// DiskFailure is the reason why a running parleyd can't open its store.
 type DiskFailure string
 
-// The failures.
+// The kinds of DiskFailure.
 const (
 	DiskHasErrors DiskFailure = "parley-disk-errors"
 	DiskIsFull    DiskFailure = "parley-disk-full"
@@ -35,11 +35,12 @@ const (
 
 const (
 	diskQuestionWithin = 5 * time.Second
-	mostDiskQuestions  = 16 // at once
+	mostDiskQuestions  = 16 // concurrent
 )
 
-// ReportDiskFailure responds to AskDiskFailure at the cluster port until ctx ends. err is what ended the server. It
-// returns immediately if err is not about a disk, or if the port is unavailable.
+// ReportDiskFailure responds to AskDiskFailure on the cluster port until ctx is done. err is the error that stopped the
+// server. It returns immediately if err is a shortage of something other than disk space, or if the port is
+// unavailable.
 func ReportDiskFailure(ctx context.Context, listen string, err error) {
 	failure := DiskHasErrors
 	if DiskFull(err) {
@@ -81,13 +82,14 @@ func serveHandshakes(ctx context.Context, l net.Listener, config *tls.Config) {
 			defer conn.Close()
 			ctx, stop := context.WithTimeout(ctx, diskQuestionWithin)
 			defer stop()
-			_ = tls.Server(conn, config).HandshakeContext(ctx) // the caller has its response, or wanted none
+			// The handshake is the whole exchange, so its result doesn't matter.
+			_ = tls.Server(conn, config).HandshakeContext(ctx)
 		})
 	}
 }
 
-// AskDiskFailure asks an address that has closed a connection without a response. It returns "" unless parleyd is
-// waiting for its disk there.
+// AskDiskFailure queries an address that has closed a connection without a response. It returns "" unless a parleyd at
+// that address is waiting for its disk.
 func AskDiskFailure(ctx context.Context, address string) DiskFailure {
 	ctx, stop := context.WithTimeout(ctx, diskQuestionWithin)
 	defer stop()

@@ -27,7 +27,8 @@ func (s *Server) loadDNSCache() {
 	}
 }
 
-// LoadDNSCache lets this process reach the members of the server in dir during a DNS outage, as that server does.
+// LoadDNSCache loads the DNS cache of the server in dir, so that this process can also reach the members during a DNS
+// outage.
 func LoadDNSCache(ctx context.Context, dir string) error {
 	var byName map[string][]netip.Addr
 	text, err := disk.ReadFile(host.From(ctx).Store(), filepath.Join(dir, dnsCacheName))

@@ -14,12 +14,13 @@ import (
 	"parley/realnet/wire"
 )
 
-// ErrUnconfirmed says that a restored cluster has refused something that would harm the cluster that it was made from.
+// ErrUnconfirmed means that a restored cluster has rejected an operation that would harm the cluster it was restored
+// from.
 var ErrUnconfirmed = errors.New("this cluster was made from another one, which may still use these keys")
 
-// RevokeDomain has the server that runs in dir deactivate the cluster's account at its CA, and revoke all certificates.
-// It returns a sentence for each step that has succeeded, also with an error. The cluster keeps its keys, so the call
-// can be repeated.
+// RevokeDomain asks the server running in dir to revoke all of the cluster's certificates and deactivate its CA
+// account. done has a sentence for each step that succeeded, even if there is an error. The cluster keeps its keys, so
+// the call can be retried.
 func RevokeDomain(ctx context.Context, dir string) (done []string, err error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -38,7 +39,7 @@ func RevokeDomain(ctx context.Context, dir string) (done []string, err error) {
 	return reply.GetDone(), err
 }
 
-// RevokeDomain implements the wire's Admin.
+// RevokeDomain implements wire.AdminServer.
 func (a *admin) RevokeDomain(ctx context.Context, _ *wire.RevokeDomainRequest) (*wire.RevokeDomainReply, error) {
 	outside, err := a.Outside(ctx, nil)
 	if err != nil {
@@ -54,9 +55,9 @@ func (a *admin) RevokeDomain(ctx context.Context, _ *wire.RevokeDomainRequest) (
 	return reply, nil
 }
 
-// restoreIsUnconfirmed says that the cluster was made from another one, and that its record of actions has no
-// ConfirmRestore since. Domain.Inherited cannot tell: a new name ends that, and keeps the ancestor's account and
-// certificates.
+// restoreIsUnconfirmed reports whether the cluster was restored from another one and its audit log has no
+// ConfirmRestore since then. Domain.Inherited isn't sufficient, because setting a new domain name clears it but keeps
+// the ancestor's CA account and certificates.
 func (s *Server) restoreIsUnconfirmed(ctx context.Context) (bool, error) {
 	fork := s.home.fork()
 	if fork == 0 {

@@ -9,8 +9,8 @@ import (
 	"parley/core/replica"
 )
 
-// FatalError ends a server at once: its disk failed, or it found that going on would be worse.
-// Judged says whether another start is worth trying.
+// FatalError is an error that stops a server immediately, because its disk has failed or because continuing would be
+// unsafe. Use Judged to find out whether a restart is worth trying.
 type FatalError struct {
 	Doing string
 	Err   error
@@ -19,12 +19,12 @@ type FatalError struct {
 func (e *FatalError) Error() string { return fmt.Sprintf("%s: %v", e.Doing, e.Err) }
 func (e *FatalError) Unwrap() error { return e.Err }
 
-// ErrHung is in the FatalError of a server that was to end, and could not close its store, because a call to the disk
-// does not come back. The process should exit without touching that disk again. A disk that stalls is itself no reason
-// to end.
+// ErrHung is wrapped in the FatalError of a stopping server that couldn't close its store because a disk operation
+// never returned. The process should exit without accessing that disk again. A stalled disk alone doesn't stop a
+// server.
 var ErrHung = errors.New("the disk hangs")
 
-// fail ends the server; the first failure is the one that counts.
+// fail stops the server with a FatalError. Only the first failure is reported. It never blocks.
 func (s *Server) fail(doing string, err error) {
 	select {
 	case s.fatal <- &FatalError{doing, err}:
@@ -34,19 +34,22 @@ func (s *Server) fail(doing string, err error) {
 
 func (s *Server) stop(why *replica.Stop) { s.fail(why.Doing, why.Err) }
 
-// closeSteps divides the wait of unlessHung. A pause of the whole process uses up only one step, so it does not look
-// like a hung disk.
+// closeSteps is the number of steps into which unlessHung divides its timeout. A pause of the whole process uses up
+// only one step, so it isn't mistaken for a hung disk.
 const closeSteps = 20
 
 // syncsToClose is how many syncs a server may need to finish its writes and close its files.
 const syncsToClose = 12
 
-// unlessHung has the server end in order, and waits for that unless the disk has stalled.
+// unlessHung runs end, the orderly shutdown, and returns its error. If end takes so long that the disk must have
+// stalled, unlessHung stops waiting and ended is false.
 func (s *Server) unlessHung(end func() error) (failed error, ended bool) {
 	done := make(chan error, 1)
-	go func() { done <- end() }() // ends, or waits for the disk as long as the process lives
+	// If the disk hangs, this goroutine leaks until the process exits.
+	go func() { done <- end() }()
 	limit := s.stallAfter()
-	if sync := time.Duration(s.lastSync.Load()); sync < limit { // a longer one was a stall
+	// Allow more time on a slow disk. A sync that exceeded the limit was a stall and doesn't count.
+	if sync := time.Duration(s.lastSync.Load()); sync < limit {
 		limit = min(max(limit, syncsToClose*sync), 4*limit)
 	}
 	for range closeSteps {
@@ -63,13 +66,14 @@ func (s *Server) stallAfter() time.Duration {
 	return cmp.Or(s.cfg.Tuning.StallAfter, replica.SaveLimit)
 }
 
-// hungError is what a server ends with whose store stays open. cause is why it was to end, or nil.
+// hungError returns the error for a server that couldn't close its store. cause is the reason why it was stopping, or
+// nil.
 func hungError(cause error) error {
 	first, ok := errors.AsType[*FatalError](cause)
 	if !ok {
 		overdue := replica.CloseOverdue()
 		first = &FatalError{overdue.Doing, overdue.Err}
 	}
-	// wrapped, it might ask for a start beside the open store
+	// The cause isn't wrapped, because it might make the caller restart the server while the store is still open.
 	return &FatalError{first.Doing, fmt.Errorf("%w: %v", ErrHung, first.Err)}
 }

@@ -5,7 +5,7 @@ import (
 	"parley/internal/exposure"
 )
 
-// exposureState is what logExposure last checked and logged. It belongs to the loop.
+// exposureState is what logExposure last checked and logged. The loop owns it.
 type exposureState struct {
 	webURL   string
 	settings *chat.Settings

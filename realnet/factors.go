@@ -13,8 +13,9 @@ import (
 	"parley/realnet/internal/passkey"
 )
 
-// PasskeyChallenge issues a challenge to a page at origin, for the passkeys of host. It holds the leader's read index,
-// so it needs a majority. Any later leader accepts it, once and for ten minutes.
+// PasskeyChallenge issues a WebAuthn challenge to the web app at origin, for passkeys registered for host. The
+// challenge contains the leader's read index, so issuing it needs a majority. It can be used once within ten minutes,
+// even after a change of leader.
 func (g *Gateway) PasskeyChallenge(ctx context.Context, conn *GatewayConn, origin, host string) ([]byte, error) {
 	ctx, stop := context.WithTimeout(ctx, forwardWithin)
 	defer stop()
@@ -31,8 +32,8 @@ func (s *Server) relyingParty() passkey.Party {
 	return passkey.Party{Secret: s.home.Secret, Cluster: s.home.Cluster[:]}
 }
 
-// factorChecker checks codes and passkeys outside the loop, one at a time. It shares no worker with passwords or the
-// provider, which take far longer.
+// factorChecker verifies 2FA codes and passkeys one at a time, outside the loop. It has its own goroutine because
+// password hashing and SSO requests take far longer.
 type factorChecker struct {
 	jobs chan factorJob
 	done sync.WaitGroup
@@ -53,7 +54,7 @@ func newFactorChecker(s *Server) *factorChecker {
 			if err != nil {
 				proof = chat.Proof{Refusal: factorRefusal(err)}
 			}
-			// guessLog has the codes
+			// Wrong codes are logged by guessLog instead.
 			if err != nil && proof.Refusal != chat.BadCode &&
 				s.refusals.IsNews("second factor "+string(proof.Refusal), s.now()) {
 				s.log.Info("a second factor is refused", "from", job.from, "why", err)
@@ -69,11 +70,14 @@ func (c *factorChecker) close() {
 	c.done.Wait()
 }
 
+// handOutFactors queues the replica's 2FA checks. A check gets a Busy response if the queue is full or its session has
+// closed.
 func (l *loop) handOutFactors() {
 	for _, check := range l.out.Proofs {
 		switch secrets, ok := l.secretsOf(check.Conn, check.Call); {
 		case check.Way == chat.ByProvider:
-		case !ok || len(l.factors.jobs) == factorQueue: // only the loop adds to it
+		case !ok || len(l.factors.jobs) == factorQueue:
+			// The loop is the only sender, so the send below can't block.
 			l.again = append(l.again, replica.ProofChecked{ID: check.ID, Busy: true})
 		default:
 			l.factors.jobs <- factorJob{check, secrets.Proof, l.conns[check.Conn].origin}

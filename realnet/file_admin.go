@@ -14,8 +14,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// HoldFiles keeps the server in dir from removing copies of files, until release is called or this process ends. It
-// need not run.
+// HoldFiles prevents the server in dir from deleting attachments until release is called or this process exits. The
+// server need not be running.
 func HoldFiles(dir string) (release func(), err error) {
 	store, err := blob.Open(datadir.FilesPath(dir))
 	if err != nil {
@@ -26,8 +26,8 @@ func HoldFiles(dir string) (release func(), err error) {
 
 const filesInPage = 1000
 
-// SurveyFiles asks the server that runs in dir for a page of the files behind after that are lost, or that some member
-// is not known to hold.
+// SurveyFiles asks the server running in dir for a page of the attachments that are lost, or that some member isn't
+// known to hold. The page starts after the given ID.
 func SurveyFiles(ctx context.Context, dir string, after chat.FileID) (*replica.FileSurvey, error) {
 	page, err := askPage(ctx, dir, wire.AdminClient.SurveyFiles, &wire.SurveyFilesRequest{After: uint64(after)})
 	if err != nil {
@@ -36,7 +36,7 @@ func SurveyFiles(ctx context.Context, dir string, after chat.FileID) (*replica.F
 	return wire.DecodeFileSurvey(page)
 }
 
-// SurveyFiles implements the wire's Admin.
+// SurveyFiles implements wire.AdminServer.
 func (a *admin) SurveyFiles(ctx context.Context, w *wire.SurveyFilesRequest) (*wire.FileSurvey, error) {
 	r, err := a.server.askUntilDecided(ctx, replica.SurveyFiles{After: chat.FileID(w.GetAfter()), Limit: filesInPage})
 	if err != nil {
@@ -45,15 +45,15 @@ func (a *admin) SurveyFiles(ctx context.Context, w *wire.SurveyFilesRequest) (*w
 	return wire.EncodeFileSurvey(r.Survey), nil
 }
 
-// CheckFiles has the server that runs in dir hash all of its copies of files now, and tells each result. A copy that
-// belongs there and is gone counts as damaged. The server fetches those again, and takes up the copies that were put
-// into its directory since it started. That needs no majority.
+// CheckFiles asks the server running in dir to verify the hashes of all its attachments now, and calls each with every
+// result. A missing attachment is reported as damaged. The server fetches damaged attachments again, and adopts any
+// that were placed in its directory since it started. No majority is needed.
 func CheckFiles(ctx context.Context, dir string, each func(key chat.FileKey, size int64, damaged bool)) error {
 	return checkFiles(ctx, dir, &wire.CheckFilesRequest{}, each)
 }
 
-// FindFiles is CheckFiles without the hashing of all copies. The server hashes those that are new to it,
-// after the call.
+// FindFiles is like CheckFiles, but only makes the server rescan its directory. The server verifies newly found
+// attachments after the call returns.
 func FindFiles(ctx context.Context, dir string) error {
 	return checkFiles(ctx, dir, &wire.CheckFilesRequest{ListOnly: true}, func(chat.FileKey, int64, bool) {})
 }
@@ -70,7 +70,7 @@ func checkFiles(
 	for err == nil {
 		var checked *wire.CheckedFile
 		if checked, err = stream.Recv(); err == nil {
-			key, _ := chat.ParseFileKey(checked.GetKey()) // the server has written it
+			key, _ := chat.ParseFileKey(checked.GetKey()) // the server only sends valid keys
 			each(key, checked.GetSize(), checked.GetDamaged())
 		}
 	}
@@ -80,7 +80,7 @@ func checkFiles(
 	return adminError(err, errors.New("the server ended before it had checked all files"))
 }
 
-// CheckFiles implements the wire's Admin.
+// CheckFiles implements wire.AdminServer.
 func (a *admin) CheckFiles(w *wire.CheckFilesRequest, stream grpc.ServerStreamingServer[wire.CheckedFile]) error {
 	return a.server.files.CheckFiles(w, stream)
 }

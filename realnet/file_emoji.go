@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// emojiVersion is chat.EmojiSet.Version as the server's hello has it. Each change sends a hello to every client, and
-// makes pages ask again. So it follows the state with a pause, which matters while somebody adds a whole folder.
+// emojiVersion is the chat.EmojiSet.Version that the server announces in its hello. Every change sends a hello to all
+// clients and makes browser tabs reload the emoji list, so changes are rate-limited. That matters while a user uploads
+// a whole folder of emoji.
 type emojiVersion struct {
 	told atomic.Uint64
-	next time.Duration // it does not change before; the loop's
+	next time.Duration // earliest time of the next change; owned by the loop
 }
 
 const emojiVersionPause = time.Second
@@ -22,7 +23,7 @@ func (v *emojiVersion) follow(version uint64, now time.Duration) {
 	}
 }
 
-// bytes is the version for wire.Policy. It is empty while there are no emoji.
+// bytes encodes the version for wire.Policy. It returns nil if there are no custom emoji.
 func (v *emojiVersion) bytes() []byte {
 	if version := v.told.Load(); version != 0 {
 		return binary.BigEndian.AppendUint64(nil, version)

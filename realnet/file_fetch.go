@@ -26,11 +26,11 @@ import (
 	"parley/realnet/wire"
 )
 
-// How a member fetches a file from another. Both show their keys in TLS. Each has learnt the other's in the handshake
-// of a link, or from the configuration, so there is no further proof. The connection carries nothing but files, and
-// Raft never waits behind one.
+// This file fetches attachments from other members. Mutual TLS is the only authentication needed, because each side
+// already knows the other's key from a link handshake or from the configuration. Attachments use a dedicated
+// connection, so Raft messages never queue behind them.
 
-// FetchFile implements the wire's Peers.
+// FetchFile implements wire.PeersServer.
 func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreamingServer[wire.FilePart]) error {
 	conn := connOf(stream.Context())
 	member, ok := s.memberShowing(conn.shown())
@@ -46,8 +46,8 @@ func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreaming
 	return s.files.ServeFetch(r, stream)
 }
 
-// memberShowing finds the member that has a key, which may be this server. The context ends when it is no
-// member any more.
+// memberWithKey reports whether key belongs to a member, which may be this server. For a peer, the returned context is
+// cancelled when the peer is removed.
 func (s *Server) memberShowing(key trust.Key) (context.Context, bool) {
 	if !fingerprint.Known(key) {
 		return nil, false
@@ -57,19 +57,20 @@ func (s *Server) memberShowing(key trust.Key) (context.Context, bool) {
 			return p.member, true
 		}
 	}
-	return s.files.Context(), s.keys.of(s.home.ID) == key // a tool in this server's directory
+	// A command-line tool that runs in this server's directory uses this server's key.
+	return s.files.Context(), s.keys.of(s.home.ID) == key
 }
 
-// fileConn is the connection on which a server fetches files from one peer.
+// fileConn is the connection on which this server fetches attachments from one peer.
 type fileConn struct {
 	mu     disk.Mutex       // closing cc can take seconds
-	cc     *grpc.ClientConn // nil: there is none now
+	cc     *grpc.ClientConn // nil while there is no connection
 	dialed memberTarget
 
 	stalls atomic.Int32 // see attachments.FetchAdaptively
 }
 
-// get makes a new connection if there is none, or if the peer has another address or key.
+// get returns the connection. It dials a new one if there is none, or if the peer's address or key has changed.
 func (c *fileConn) get(p *peer) (cc *grpc.ClientConn, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -92,7 +93,7 @@ func (c *fileConn) get(p *peer) (cc *grpc.ClientConn, err error) {
 	return cc, nil
 }
 
-// hangUp closes the connection if it is that one, or whichever it is if that is nil.
+// hangUp closes the current connection if it is cc. If cc is nil, it closes any current connection.
 func (c *fileConn) hangUp(cc *grpc.ClientConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -104,7 +105,7 @@ func (c *fileConn) hangUp(cc *grpc.ClientConn) {
 
 var errNoMember = errors.New("it is no member any more")
 
-// fetchFrom fetches a file from a peer, on the connection that is kept for that purpose.
+// fetchFrom fetches an attachment from a peer over that peer's fileConn.
 func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, size int64) (r io.ReadCloser, err error) {
 	defer func() {
 		if err != nil {
@@ -120,12 +121,14 @@ func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, si
 		return nil, err
 	}
 	if r, err = attachments.FetchAdaptively(ctx, cc, key, size, &p.files.stalls); errors.Is(err, attachments.ErrUnreachable) {
-		p.files.hangUp(cc) // gRPC would wait before it dials again, and the replica has its own pauses
+		// Discard the connection to avoid gRPC's reconnection backoff. The replica has its own.
+		p.files.hangUp(cc)
 	}
 	return r, err
 }
 
-// dialMember makes a connection to the server that has a key, and shows it another member's. It does not wait.
+// dialMember returns a lazily established connection to the member with the given key. It authenticates with own,
+// another member's certificate.
 func dialMember(from host.Host, address string, key trust.Key, own tls.Certificate) (*grpc.ClientConn, error) {
 	to := memberTarget{address, key}
 	return transport.DialPeer(address, func(ctx context.Context, _ string) (net.Conn, error) {
@@ -133,13 +136,13 @@ func dialMember(from host.Host, address string, key trust.Key, own tls.Certifica
 	})
 }
 
-// memberTarget is a member as it is known at one moment.
+// memberTarget is a snapshot of a member's address and key, used to dial it.
 type memberTarget struct {
 	address string
 	key     trust.Key
 }
 
-// connect fails unless the server shows the member's key.
+// connect dials the member with TLS, and fails unless the server presents the expected key.
 func (to memberTarget) connect(ctx context.Context, own tls.Certificate) (net.Conn, error) {
 	conn, err := socket.Dial(ctx, to.address)
 	if err != nil {

@@ -42,9 +42,9 @@ func (h fileHost) FileRows(after chat.FileID, limit int) ([]chat.FileRow, chat.B
 	}
 }
 
-// fileRows gives a page of the rows of files, and the bucket in force. The loop calls it.
+// fileRows returns a page of attachment rows and the current bucket setting. It must be called on the loop's goroutine.
 func (s *Server) fileRows(after chat.FileID, limit int) (rows []chat.FileRow, bucket chat.Bucket) {
-	if s.machine.Settings() == (chat.Settings{}) { // they were discarded
+	if s.machine.Settings() == (chat.Settings{}) { // the replica has discarded its state
 		return nil, bucket
 	}
 	for row := range s.machine.Chat().FilesAfter(after) {

@@ -17,10 +17,10 @@ import (
 	"parley/realnet/wire"
 )
 
-// An operator uploads and downloads files through the server's socket, for imports and exports. That needs no device.
-// Nor does it have to keep a pace: an import may wait for its own source.
+// This file lets an operator upload and download attachments through the admin socket, for imports and exports. These
+// transfers need no device, and have no minimum rate because an import may have to wait for its source.
 
-// UploadFile implements the wire's Admin.
+// UploadFile implements wire.AdminServer.
 func (a *admin) UploadFile(stream grpc.BidiStreamingServer[wire.UploadPart, wire.UploadReply]) error {
 	if !a.transfers.TryRLock() {
 		return a.server.files.Interrupted()
@@ -29,12 +29,12 @@ func (a *admin) UploadFile(stream grpc.BidiStreamingServer[wire.UploadPart, wire
 	return a.server.files.UploadForOperator(stream)
 }
 
-// sendUpload is the operator's end of UploadFile.
+// sendUpload is the client side of UploadFile.
 func sendUpload(
 	dir string, stream grpc.BidiStreamingClient[wire.UploadPart, wire.UploadReply],
 	head *wire.UploadHead, body io.Reader,
 ) (chat.File, error) {
-	_ = stream.Send(&wire.UploadPart{Head: head}) // Recv has the error, here and below
+	_ = stream.Send(&wire.UploadPart{Head: head}) // here and below, Recv reports a failure
 	answer, err := stream.Recv()
 	if err == nil && answer.GetRefusal() == nil {
 		sum := sha256.New()
@@ -60,7 +60,8 @@ func sendUpload(
 	return wire.DecodeFile(answer.GetFile())
 }
 
-// transferError is a *RefusedError unless the reason passes by itself.
+// transferError converts a transfer's error reply to an error, which is a *RefusedError unless the failure is
+// transient.
 func transferError(ctx context.Context, dir string, r *wire.Reply) error {
 	var err error = &RefusedError{chat.Code(r.GetCode())}
 	if r.GetClass() != wire.Class_CLASS_REJECTED && r.GetCode() != string(replica.NoSpace) {
@@ -75,8 +76,9 @@ func transferError(ctx context.Context, dir string, r *wire.Reply) error {
 	return err
 }
 
-// DownloadFile reads any file through the server that runs in dir, which fetches it if it has no good copy. A file that
-// is erased or lost gives a *RefusedError. The reader gives io.EOF only after the last byte.
+// DownloadFile reads any attachment through the server running in dir, which fetches it first if it has no intact copy.
+// It returns a *RefusedError if the attachment is erased or lost. The reader returns io.EOF only after the last byte,
+// so truncation is always reported as an error.
 func DownloadFile(ctx context.Context, dir string, f chat.File) (io.ReadCloser, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -88,7 +90,7 @@ func DownloadFile(ctx context.Context, dir string, f chat.File) (io.ReadCloser, 
 	); err != nil {
 		err = socketError(ctx, dir, err, errNoMajority)
 	} else {
-		err = d.next() // the file, or a refusal
+		err = d.next() // the first part starts the file or is a rejection
 	}
 	if err != nil {
 		_ = cc.Close()
@@ -102,7 +104,7 @@ type operatorDownload struct {
 	conn   *grpc.ClientConn
 	stream grpc.ServerStreamingClient[wire.DownloadPart]
 	rest   []byte
-	err    error // ends it, after rest
+	err    error // returned once rest has been read
 }
 
 func (d *operatorDownload) next() error {
@@ -133,7 +135,7 @@ func (d *operatorDownload) Read(b []byte) (int, error) {
 
 func (d *operatorDownload) Close() error { return d.conn.Close() }
 
-// DownloadFile implements the wire's Admin.
+// DownloadFile implements wire.AdminServer.
 func (a *admin) DownloadFile(r *wire.DownloadRequest, stream grpc.ServerStreamingServer[wire.DownloadPart]) error {
 	if !a.transfers.TryRLock() {
 		return a.server.files.Interrupted()

@@ -24,30 +24,31 @@ import (
 	"parley/realnet/internal/fingerprint"
 )
 
-// Backups and repairs reach files with nothing but a server's directory, whether that server runs or not.
+// This file gives backup and repair tools access to attachments. They need only a server's directory, whether or not
+// that server is running.
 
-// ForeignFilesError says that a server's folder of files is outside its directory, and belongs to another one. It has
-// three string fields: Folder is DIR/files, Owner is the path of the other directory when it last used the folder, and
-// Record is the file that names the owner.
+// ForeignFilesError means that a server's attachments folder is outside its data directory and belongs to another data
+// directory. It has three string fields: Folder is DIR/files, Owner is the path of the other directory when it last
+// used the folder, and Record is the file that names the owner.
 type ForeignFilesError = attachments.ForeignFilesError
 
-// MayUseFiles fails with a ForeignFilesError if the folder of files in dir belongs to another directory.
-// It changes nothing.
+// MayUseFiles returns a ForeignFilesError if the attachments folder in dir belongs to another data directory. It
+// modifies nothing.
 func MayUseFiles(dir string) error { return attachments.MayUseFiles(dir) }
 
-// FileFolder is the copies of people's files in a server's directory.
+// FileFolder is the attachments folder of a data directory.
 type FileFolder struct {
 	store *blob.Store
-	err   error // why there is no store
+	err   error // set if the store couldn't be opened
 }
 
-// FilesIn gives the copies of the server in dir. It changes nothing there.
+// FilesIn returns the attachments folder of the server in dir, without modifying it.
 func FilesIn(dir string) FileFolder {
 	store, err := blob.Open(datadir.FilesPath(dir))
 	return FileFolder{store, err}
 }
 
-// Mounted fails if the copies are on a disk that is not mounted. The error says what to do.
+// Mounted returns an error, including the remedy, if the folder is on a disk that isn't mounted.
 func (d FileFolder) Mounted() error {
 	if d.err != nil {
 		return nil // Get and Put report it
@@ -58,7 +59,7 @@ func (d FileFolder) Mounted() error {
 	return nil
 }
 
-// Get opens the copy of a file, which it does not check. It fails with fs.ErrNotExist if there is none.
+// Get opens an attachment without verifying its contents. It returns fs.ErrNotExist if the folder has no copy.
 func (d FileFolder) Get(_ context.Context, f chat.File) (io.ReadCloser, error) {
 	if d.err != nil {
 		return nil, d.err
@@ -70,7 +71,8 @@ func (d FileFolder) Get(_ context.Context, f chat.File) (io.ReadCloser, error) {
 	return opened, nil
 }
 
-// Put checks what r gives, and makes it the copy of a file, durably. A server that runs learns of it from FindFiles.
+// Put verifies the contents of r and stores them durably as attachment f. Call FindFiles to make a running server
+// notice the new copy.
 func (d FileFolder) Put(ctx context.Context, f chat.File, r io.Reader) error {
 	if d.err != nil {
 		return d.err
@@ -78,7 +80,8 @@ func (d FileFolder) Put(ctx context.Context, f chat.File, r io.Reader) error {
 	return d.store.Put(ctx, f.Key(), f.Size, r)
 }
 
-// SpareOthers also puts each good copy that is of none of these files into the directory to, and counts them.
+// SpareOthers copies every attachment that isn't in files into the directory to, and returns how many it copied. It
+// skips those that are known or found to be corrupt.
 func (d FileFolder) SpareOthers(ctx context.Context, files []chat.File, to string) (n int64, err error) {
 	if d.err != nil {
 		return 0, d.err
@@ -108,7 +111,7 @@ func (d FileFolder) SpareOthers(ctx context.Context, files []chat.File, to strin
 	return n, nil
 }
 
-// spareCopy takes no room if both stores are on one disk.
+// linkOrCopy adds an attachment to another store. It uses a hard link if possible, which takes no extra space.
 func spareCopy(ctx context.Context, from, to *blob.Store, c blob.Copy) error {
 	shard := filepath.Dir(to.Path(c.Key))
 	if os.MkdirAll(shard, 0o700) == nil && os.Link(from.Path(c.Key), to.Path(c.Key)) == nil {
@@ -122,13 +125,13 @@ func spareCopy(ctx context.Context, from, to *blob.Store, c blob.Copy) error {
 	return to.Put(ctx, c.Key, c.Size, f)
 }
 
-// FilePeer is another member, as a tool asks it for files.
+// FilePeer is another member from which a command-line tool can fetch attachments.
 type FilePeer struct {
 	ID   raft.ID
 	conn *toolConn
 }
 
-// toolConn is the connection of a FilePeer. The first Get makes it, on the host of its context.
+// filePeerConn is the connection of a FilePeer. The first Get dials it, using the host.Host in its context.
 type toolConn struct {
 	to  memberTarget
 	own tls.Certificate
@@ -138,8 +141,8 @@ type toolConn struct {
 	err  error
 }
 
-// DialFilePeers prepares connections to the other members, with the key of the server in dir. Each
-// connects when it is first used.
+// DialFilePeers returns the other members whose keys are known. Each connects on first use, and authenticates with the
+// key of the server in dir.
 func DialFilePeers(dir string) (peers []FilePeer, err error) {
 	h, err := LoadHome(dir)
 	if err != nil {
@@ -166,8 +169,8 @@ func DialFilePeers(dir string) (peers []FilePeer, err error) {
 	return peers, nil
 }
 
-// Get fetches the member's copy of a file, which the caller checks. It fails with fs.ErrNotExist if the
-// member has none.
+// Get fetches the member's copy of an attachment, which the caller must verify. It returns fs.ErrNotExist if the member
+// has no copy.
 func (p FilePeer) Get(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 	c := p.conn
 	c.once.Do(func() { c.cc, c.err = dialMember(host.From(ctx), c.to.address, c.to.key, c.own) })
@@ -177,7 +180,7 @@ func (p FilePeer) Get(ctx context.Context, f chat.File) (io.ReadCloser, error) {
 	return attachments.Fetch(ctx, c.cc, f.Key(), f.Size)
 }
 
-// Close ends the connection.
+// Close closes the connection.
 func (p FilePeer) Close() {
 	c := p.conn
 	c.once.Do(func() { c.err = net.ErrClosed })

@@ -15,10 +15,13 @@ type forwardLoad struct{ streams, bytes int }
 
 const (
 	maxForwardStreams = 1024
-	forwardShares     = 4 // forwarders may use a quarter of --buffers, and each origin a quarter of their limits
+	// Forwarders may use 1/forwardShares of --buffers in total. Each origin may use that same fraction of the total
+	// stream and byte limits.
+	forwardShares = 4
 )
 
-// reserve adds need if it fits. The last call may exceed the byte limit, so that no call is too large to be forwarded.
+// reserve charges need to origin, and reports whether the quota allowed it. The last call may exceed the byte limit, so
+// that no call is too large to be forwarded.
 func (q *forwardQuota) reserve(origin string, need forwardLoad, buffers int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

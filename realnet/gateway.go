@@ -23,22 +23,24 @@ import (
 	"parley/realnet/wire"
 )
 
-// Gateway lets package web bring clients to a server that speak no gRPC and cannot follow a redirect. Their connections
-// and sessions count against the same limits as all others. Other programs only pass it on: they set ServerConfig.Web
-// to web.Site.Serve.
+// Gateway is the API through which package web serves HTTP clients, which don't speak gRPC and can't follow a redirect
+// to the leader. Their connections and sessions count against the same limits as all others. Other programs don't use
+// it directly: they set ServerConfig.Web to web.Site.Serve.
 type Gateway struct {
 	server  *Server
-	ending  context.Context // ends when the server begins to hang up
-	running sync.WaitGroup  // the writers, and the goroutines of streams to the leader
+	ending  context.Context // cancelled when the server starts closing its connections
+	running sync.WaitGroup  // all of the gateway's own goroutines
 	writers *frameWriters
 
 	sharing sync.Mutex
-	shared  *leaderStream // under sharing; nil: there has been none
+	// sharedStream is the stream to the leader that signed-in sessions share, or nil before its first use. sharedMu
+	// guards it.
+	shared *leaderStream
 
 	refusals *refusalQueue
 }
 
-// runGateway runs ServerConfig.Web until ctx ends.
+// runGateway runs ServerConfig.Web until ctx is done.
 func (s *Server) runGateway(ctx context.Context) {
 	if s.cfg.Web == nil {
 		return
@@ -53,7 +55,8 @@ func (s *Server) runGateway(ctx context.Context) {
 		}
 	})
 	g.writers.more.L = &g.writers.mu
-	for range max(1, runtime.GOMAXPROCS(0)/2) { // the others are for the loop, the store and all readers
+	// Leave half of the processors to the loop, the store and the readers.
+	for range max(1, runtime.GOMAXPROCS(0)/2) {
 		g.running.Go(g.writers.run)
 	}
 	g.refusals = &refusalQueue{more: make(chan struct{}, 1)}
@@ -63,10 +66,11 @@ func (s *Server) runGateway(ctx context.Context) {
 	g.running.Wait()
 }
 
-// Hello describes the server and its cluster as they are now.
+// Hello returns the current description of the server and its cluster.
 func (g *Gateway) Hello() *wire.ServerHello { return g.server.hello() }
 
-// Keys are the addresses and keys of the members as they are now. With them a status has all details.
+// Keys returns the current addresses and keys of the members. It includes the status key, which authorises detailed
+// status requests.
 func (g *Gateway) Keys() trust.ClusterKeys {
 	keys := trust.ClusterKeys{Servers: map[string]trust.Key{}, StatusKey: wire.StatusKey(g.server.home.Secret)}
 	for _, m := range g.Hello().GetMembers() {
@@ -75,36 +79,36 @@ func (g *Gateway) Keys() trust.ClusterKeys {
 	return keys
 }
 
-// Addr is where the server listens for gRPC.
+// Addr returns the server's gRPC listen address.
 func (g *Gateway) Addr() string { return g.server.Addr() }
 
-// Logger is the server's.
+// Logger returns the server's logger.
 func (g *Gateway) Logger() *slog.Logger { return g.server.log }
 
-// Announce puts the page's URL into the server's status.
+// Announce publishes the web app's URL in the server's status.
 func (g *Gateway) Announce(url string) { g.server.page.Store(url) }
 
-// SetWebOpen puts into the server's status whether the web app's port accepts connections.
+// SetWebOpen records in the server's status whether the web app's port accepts connections.
 func (g *Gateway) SetWebOpen(open bool) { g.server.webIsOpen.Store(open) }
 
-// PortTaken puts into the server's status that the page's usual address was in use.
+// PortTaken records in the server's status that the web app's default address was already in use.
 func (g *Gateway) PortTaken(address string) { g.server.pageTaken.Store(address) }
 
-// Pages is what the members have told each other about their pages.
+// Pages returns the directory of web app addresses that the members have exchanged.
 func (g *Gateway) Pages() *pages.Directory { return g.server.pages }
 
-// Certificates is the cluster's domain, with the means to get its certificates.
+// Certificates returns the component that holds the cluster's domain and obtains its TLS certificates.
 func (g *Gateway) Certificates() *certs.Cluster { return g.server.certs }
 
-// Secret derives a key that only this server has, and that outlasts restarts.
+// Secret derives a key for the given purpose. The key is unique to this server and stable across restarts.
 func (g *Gateway) Secret(purpose string) []byte {
 	mac := hmac.New(sha256.New, g.server.keys.cert.PrivateKey.(ed25519.PrivateKey).Seed())
 	mac.Write([]byte(purpose))
 	return mac.Sum(nil)
 }
 
-// Ready says whether this server has applied all that was acknowledged before the call. That needs a majority.
-// A server that moves its clients away before a stop is not ready.
+// Ready reports whether this server has applied every write that was acknowledged before the call, which requires a
+// majority. A server that is draining its clients before a shutdown is not ready.
 func (g *Gateway) Ready(ctx context.Context) bool {
 	return !g.server.draining.Load() && g.server.reachesMajority(ctx)
 }
@@ -120,8 +124,8 @@ func (s *Server) reachesMajority(ctx context.Context) bool {
 	}
 }
 
-// Look has the server's loop call look, with all that was acknowledged before the call. look must be quick, change
-// nothing, and keep no part of the state.
+// Look performs a linearizable read by calling look on the loop's goroutine. look must be fast, must not modify the
+// state, and must not retain any part of it.
 func (g *Gateway) Look(ctx context.Context, look func(*chat.State)) error {
 	_, err := readChat(ctx, g.server, func(s *chat.State) bool {
 		look(s)
@@ -130,14 +134,14 @@ func (g *Gateway) Look(ctx context.Context, look func(*chat.State)) error {
 	return err
 }
 
-// Votes says whether this server counts towards the majority.
+// Votes reports whether this server is a voter.
 func (g *Gateway) Votes() bool { return g.server.roster.now().Votes(g.server.home.ID) }
 
-// Warn puts a warning about the page into the server's status and log. It lasts until its topic gets an empty text.
+// Warn adds a warning about the web app to the server's status and log. An empty text clears the topic's warning.
 func (g *Gateway) Warn(topic, text string) { g.server.warn("page: "+topic, text) }
 
-// Limit makes the connections of l count as clients of the server. They are of type *GatewayConn. Those of a proxy do
-// not count for its address; their sessions count for the address given to Open.
+// Limit wraps l so that its connections, of type *GatewayConn, count against the server's limits. Connections from a
+// proxy aren't charged to the proxy's address. Their sessions are charged to the address passed to Open.
 func (g *Gateway) Limit(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {
 	return gatewayListener{guestListener{proxyListener{awaitedListener{l}, isProxy}, g.server.guests}, g}
 }
@@ -153,11 +157,12 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	c := conn.(*guestConn)
-	c.encrypted = true // package web refuses clear text from other machines
+	c.encrypted = true // package web rejects plaintext from other machines
 	c.watchdog.Stop()  // it relies on gRPC pings, and package web has its own timeouts
 	bare := c.Conn
 	if p, ok := bare.(proxyConn); ok {
-		bare = p.Conn // a proxy has done the handshake, and its health checks must not wait
+		// Don't throttle a proxy. It has already done the TLS handshake, and its health checks must not be delayed.
+		bare = p.Conn
 	} else {
 		l.gateway.giveWay()
 	}
@@ -165,7 +170,8 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 	return &GatewayConn{spiller, c, spiller}, nil
 }
 
-// giveWay lets those who are connected go before a new connection. Further ones wait in the kernel meanwhile.
+// throttleAccept delays a new connection while the server is overloaded, to give priority to existing clients. Further
+// connections wait in the kernel's accept queue.
 func (g *Gateway) giveWay() {
 	for begin := time.Now(); ; {
 		pause := replica.AcceptPause(g.server.pressure(), time.Since(begin))
@@ -185,24 +191,24 @@ func (s *Server) pressure() replica.Pressure {
 	}
 }
 
-// GatewayConn is a connection that counts against the limits of a server. The server may close it at any time.
+// GatewayConn is a connection that counts against a server's limits. The server may close it at any time.
 type GatewayConn struct {
 	net.Conn
 	guest   *guestConn
-	spiller *socket.Spiller // the same as Conn
+	spiller *socket.Spiller // same value as Conn
 }
 
-// Close also gives the connection's place back.
+// Close closes the connection and releases its slot.
 func (c *GatewayConn) Close() error { return c.guest.Close() }
 
-// Flush waits until the socket has taken what was written without waiting: see GatewaySession.Serve.
+// Flush waits until the socket has accepted all data that non-blocking writes have buffered: see GatewaySession.Serve.
 func (c *GatewayConn) Flush() error { return c.spiller.Flush() }
 
-// Hold counts so many bytes more, or fewer, against Limits.Buffers.
+// Hold charges bytes against Limits.Buffers. A negative value releases them.
 func (c *GatewayConn) Hold(bytes int) { c.guest.hold(bytes) }
 
-// awaitedListener drops connections whose clients gave up while they stood in the kernel's queue. Otherwise each would
-// take a turn and a handshake, and a long queue would never get shorter.
+// skipAbandonedListener drops connections whose clients gave up while waiting in the kernel's accept queue. Otherwise
+// each would cost a throttling delay and a handshake, and a long queue would never drain.
 type awaitedListener struct{ net.Listener }
 
 func (l awaitedListener) Accept() (net.Conn, error) {
@@ -215,7 +221,8 @@ func (l awaitedListener) Accept() (net.Conn, error) {
 	}
 }
 
-// proxyListener gives each connection of a proxy an address that it shares with no other.
+// proxyListener gives each connection from a proxy a unique remote address, so that the per-address limit doesn't apply
+// to the proxy.
 type proxyListener struct {
 	net.Listener
 	isProxy func(netip.Addr) bool

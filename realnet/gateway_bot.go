@@ -11,11 +11,14 @@ import (
 	"parley/core/session"
 )
 
-// What the Web API needs of a server. Its caller has a bot's token, and no device.
+// This file has the gateway methods for the Web API, whose callers authenticate with a bot token instead of a device.
 
-// LookAsBot has the server's loop call look, unless it returns a code: that of chat.State.BotOf, E_OLDER_SERVER or
-// E_UNAVAILABLE. look must be quick, change nothing, and check the bot's rights itself. With current it sees all that
-// was acknowledged before the call. It always waits for that state before it refuses a token, which may be new.
+// LookAsBot authenticates a bot token and calls look on the loop's goroutine. On failure it returns an error code
+// instead: one from chat.State.BotOf, E_OLDER_SERVER or E_UNAVAILABLE. look must be fast, must not modify the state,
+// and must check the bot's permissions itself.
+//
+// If current is set, the read is linearizable. A token is only ever rejected after a linearizable read, because it may
+// have just been created.
 func (g *Gateway) LookAsBot(
 	ctx context.Context, conn *GatewayConn, hash chat.InviteHash, current bool, look func(*replica.Machine, chat.UID),
 ) string {
@@ -43,7 +46,8 @@ func (g *Gateway) LookAsBot(
 	return ""
 }
 
-// holdsNow has the loop test its state, however old that is. It returns false if there is none.
+// testLocalState calls test on the loop's goroutine with this server's state, which may be stale, and returns the
+// result. It returns false if the replica has no state or the loop has exited.
 func (s *Server) holdsNow(test func(*chat.State) bool) bool {
 	answer := make(chan bool, 1)
 	s.said(happening{reached: func() { answer <- s.machine.Settings() != (chat.Settings{}) && test(s.machine.Chat()) }})
@@ -55,11 +59,12 @@ func (s *Server) holdsNow(test func(*chat.State) bool) bool {
 	}
 }
 
-// AskAsBot repeats a query while it fails for a passing reason, until ctx ends, and returns the last reply. That has
-// E_RATE only if no attempt can still take effect. All but a Post are answered from this server's state, however old:
-// call LookAsBot first.
+// AskAsBot runs a query as a bot and returns the last reply. It retries transient failures until ctx is done. The reply
+// is E_RATE only if no attempt can still take effect. Every query except Post is served from this server's possibly
+// stale state, so call LookAsBot first.
 func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.Query) replica.Reply {
-	// An attempt runs to its end: a post's outcome would be unknown, and a long answer holds memory until it is taken.
+	// An attempt is never cancelled. A cancelled post would have an unknown outcome, and a long reply holds memory
+	// until the replica is told that it was consumed.
 	s := g.server
 	attempt := context.WithoutCancel(ctx)
 	_, posts := q.(replica.Post)
@@ -84,8 +89,8 @@ func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.
 	}
 }
 
-// awaitRepeat waits until a call that has failed for a passing reason is worth repeating. It returns
-// false if it is not.
+// awaitRetry waits until a call that failed transiently should be retried. It returns false if r is not a transient
+// failure or if there isn't enough time left.
 func (s *Server) awaitRepeat(ctx context.Context, r *replica.Reply, asked time.Duration) bool {
 	switch replica.Code(r.Code) {
 	case replica.Busy, replica.Rate, replica.Unavailable, replica.NotLeader:
@@ -99,7 +104,7 @@ func (s *Server) awaitRepeat(ctx context.Context, r *replica.Reply, asked time.D
 	return false
 }
 
-// ClusterSecret is Secret for a key that all servers of the cluster have.
+// ClusterSecret is like Secret, but derives a key that is the same on all servers of the cluster.
 func (g *Gateway) ClusterSecret(purpose string) []byte {
 	mac := hmac.New(sha256.New, g.server.home.Secret)
 	mac.Write([]byte("gateway " + purpose))

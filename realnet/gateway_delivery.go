@@ -8,8 +8,8 @@ import (
 	"parley/core/replica"
 )
 
-// NoteDelivery has the cluster store which envelopes of Socket Mode a bot has not acknowledged, so that its next socket
-// repeats them. It waits for that until ctx ends. After an error, the note may still take effect.
+// NoteDelivery replicates which Socket Mode envelopes a bot hasn't acknowledged, so that they are redelivered on its
+// next socket. It waits for the commit until ctx is done. The command may still take effect after an error.
 func (g *Gateway) NoteDelivery(ctx context.Context, c chat.NoteDelivery) error {
 	r, err := g.server.askUntilDecided(ctx, replica.Operate{Command: c})
 	if err == nil && r.Code != "" {

@@ -7,20 +7,22 @@ import (
 	"parley/realnet/internal/transfer"
 )
 
-// MayUpload says whether a file would be taken now. Like Upload and OpenFile, it fails with a *transfer.Refusal.
+// MayUpload returns nil if an upload would currently be accepted. As with Upload and OpenFile, its error is a
+// *transfer.Refusal.
 func (g *Gateway) MayUpload(ctx context.Context, conn *GatewayConn, who transfer.Caller, key uint64, size int64) error {
 	return g.server.files.MayUpload(ctx, transferConn{conn.guest}, who, key, size)
 }
 
-// Upload takes a file, and returns when it is stored. It checks all that MayUpload does before it reads a byte.
+// Upload receives an attachment and returns once it is stored. It performs the checks of MayUpload before it reads any
+// data.
 func (g *Gateway) Upload(
 	ctx context.Context, conn *GatewayConn, who transfer.Caller, u transfer.Upload,
 ) (chat.File, error) {
 	return g.server.files.Upload(ctx, transferConn{conn.guest}, who, u)
 }
 
-// OpenFile opens a file that the caller may read. If this server lacks it, the first read fetches it. ctx
-// also bounds the reads.
+// OpenFile opens an attachment that the caller is allowed to read. If this server has no copy, the first read fetches
+// one. ctx also applies to the reads.
 func (g *Gateway) OpenFile(
 	ctx context.Context, conn *GatewayConn, who transfer.Caller, id chat.FileID,
 ) (*transfer.Download, error) {

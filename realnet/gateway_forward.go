@@ -23,48 +23,51 @@ import (
 	"parley/realnet/wire"
 )
 
-// A page cannot follow a redirect, so a follower forwards its commands to the leader. Opening a stream costs more than
-// a command, so all who are logged in share one. Anybody else gets a stream for each command, because the leader counts
-// guesses and new accounts by the origin of their stream.
+// This file forwards the commands of browser tabs from a follower to the leader, because the web app can't follow a
+// redirect.
+//
+// Opening a stream costs more than a command, so signed-in sessions share one stream. Other commands, including those
+// that carry a password, get a stream each, because the leader rate-limits password guesses and new accounts by the
+// origin of the stream.
 
 const (
-	originHeader  = "parley-origin"  // of a forwarded command: the network of the client that gave it
-	sharedOrigin  = "pages"          // stands there for the shared stream
+	originHeader  = "parley-origin"  // gRPC header with the original client's network
+	sharedOrigin  = "pages"          // value of originHeader on the shared stream
 	forwardWithin = 15 * time.Second // extended up to longestRequest while this server reaches a majority
 
-	// sharedIdle is how long a stream to the leader stays open without a new command. It exceeds the
-	// longest wait for a reply.
+	// leaderStreamIdle is how long a stream to the leader stays open without a new command. It exceeds the longest wait
+	// for a reply.
 	sharedIdle = longestRequest + forwardWithin
 )
 
-// leaderConn is a connection on which a server forwards commands.
+// leaderConn is a cached connection on which this server forwards commands to the leader.
 type leaderConn struct {
 	mu     disk.Mutex       // replacing cc can take seconds
-	cc     *grpc.ClientConn // to whom the last command was forwarded; nil: there is none now
-	leader *peer            // at the other end of cc
+	cc     *grpc.ClientConn // nil while there is no connection
+	leader *peer            // the peer that cc connects to
 	dialed memberTarget
 }
 
-// leaderStream is a session of this server at the leader.
+// leaderStream is a client session that this server opens on the leader. It multiplexes concurrent forwarded calls.
 type leaderStream struct {
 	conn    *grpc.ClientConn
-	ctx     context.Context // ends with the stream
+	ctx     context.Context // cancelled when the stream ends
 	end     context.CancelFunc
-	idle    *time.Timer   // ends the shared stream
-	opened  chan struct{} // closed when stream is set
+	idle    *time.Timer   // closes the shared stream when it is idle
+	opened  chan struct{} // closed once stream is set
 	stream  wire.Chat_SessionClient
-	greeted chan struct{} // closed when the leader's hello is set
+	greeted chan struct{} // closed once hello is set
 	hello   *wire.ServerHello
 
-	sending  chan struct{}     // has a value while nobody sends
-	ownHello *wire.ClientHello // nil: it is sent
+	sending  chan struct{}     // a semaphore; receive from it before sending
+	ownHello *wire.ClientHello // nil once sent; guarded by sendToken
 
 	mu      sync.Mutex
 	lastID  uint64
 	waiting map[uint64]chan *wire.Reply
 }
 
-// forward sends one attempt at a command to the leader, once.
+// forward sends a command to the leader and waits for the reply. It doesn't retry.
 func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, call *wire.Call) (*wire.Reply, error) {
 	s, err := g.streamTo(leader, origin)
 	if err != nil {
@@ -78,7 +81,8 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 	return s.call(ctx, call)
 }
 
-// streamTo gives the shared stream for sharedOrigin, and otherwise a new one, which the caller ends.
+// streamTo returns the shared stream if origin is sharedOrigin. Otherwise it returns a new stream, which the caller
+// must end.
 func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) {
 	g.sharing.Lock()
 	defer g.sharing.Unlock()
@@ -109,7 +113,7 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 	return s, nil
 }
 
-// connToLeader replaces the connection when the leader, its address or its key changes.
+// connToLeader returns the connection cached in l. It dials a new one when the leader, its address or its key changes.
 func (s *Server) connToLeader(l *leaderConn, leader raft.ID) (*grpc.ClientConn, error) {
 	p := s.roster.peer(leader)
 	if p == nil {
@@ -153,8 +157,8 @@ func (l *leaderConn) hangUp(p *peer) {
 	}
 }
 
-// dialLeader shows this server's key, so that the leader believes originHeader. A leader whose key is not
-// known gets clear text.
+// dialLeader connects with this server's key, so that the leader trusts originHeader. If the leader's key is unknown,
+// it uses plaintext, but only on loopback or with --insecure.
 func (p *peer) dialLeader(ctx context.Context, to memberTarget) (net.Conn, error) {
 	ctx = p.server.onHost(ctx)
 	if fingerprint.Known(to.key) {
@@ -170,7 +174,7 @@ func (p *peer) dialLeader(ctx context.Context, to memberTarget) (net.Conn, error
 	return &transport.Conn{Conn: conn}, nil
 }
 
-// read opens the stream, and hands each reply to the call that waits for it.
+// read opens the stream and dispatches each reply to the waiting call.
 func (s *leaderStream) read() {
 	defer s.end()
 	var err error
@@ -191,12 +195,14 @@ func (s *leaderStream) read() {
 	}
 }
 
-// call gives a call a number of this stream, and its reply the number that the call came with.
+// call sends a call and waits for its reply. It gives the call an ID that is unique on this stream, and restores the
+// original ID in the reply.
 func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, error) {
 	if _, err := await(ctx, s, s.opened); err != nil {
 		return nil, err
 	}
-	// A server of version 0.2 ends the stream at a call that it does not know, and the page would repeat that for ever.
+	// Check the leader's feature level first. Version 0.2 closes the stream on an unknown call, which the web app would
+	// retry forever.
 	if level := uint32(wire.LevelOf(call)); level > uint32(chat.Rooms) {
 		s.send(ctx)
 		if _, err := await(ctx, s, s.greeted); err != nil {
@@ -222,7 +228,7 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 	return r, err
 }
 
-// olderLeader is the reply to a call that the leader's version does not know.
+// olderLeaderReply returns the reply to a call that the leader's version doesn't support.
 func olderLeader(call *wire.Call, leader uint64) *wire.Reply {
 	why := fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade",
 		leader)
@@ -230,8 +236,8 @@ func olderLeader(call *wire.Call, leader uint64) *wire.Reply {
 		Code: string(replica.OlderServer), Why: why}
 }
 
-// send has no error: read notices the end of the stream. If the leader takes nothing for forwardWithin,
-// the stream ends.
+// send sends calls, together with the hello if that is still pending. It returns no error, because read detects a
+// broken stream. If the send blocks for forwardTimeout, the stream is closed.
 func (s *leaderStream) send(ctx context.Context, calls ...*wire.Call) {
 	if _, err := await(ctx, s, s.sending); err != nil {
 		return
@@ -244,7 +250,7 @@ func (s *leaderStream) send(ctx context.Context, calls ...*wire.Call) {
 	}
 }
 
-// forget gives the channel for a call's reply; nil: nobody waits for it.
+// takeWaiter removes and returns the reply channel of a call, or nil if no caller is waiting.
 func (s *leaderStream) forget(id uint64) chan<- *wire.Reply {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -253,7 +259,8 @@ func (s *leaderStream) forget(id uint64) chan<- *wire.Reply {
 	return answer
 }
 
-// await receives a value, unless the stream or ctx has ended before it came.
+// await receives a value from a channel. It returns an error if the stream ends or ctx is done before a value is
+// available.
 func await[T any](ctx context.Context, s *leaderStream, from <-chan T) (v T, err error) {
 	select {
 	case v = <-from:
@@ -269,8 +276,8 @@ func await[T any](ctx context.Context, s *leaderStream, from <-chan T) (v T, err
 	}
 }
 
-// awaitOtherLeader returns when this server follows another leader than the given one, or when ctx ends. A frozen
-// leader leaves a forwarded command without an answer, long after the others have replaced it.
+// awaitOtherLeader returns when this server learns of a different leader, or when ctx is done. Without it, a command
+// forwarded to a frozen leader would keep waiting long after that leader was replaced.
 func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
 	const every = 500 * time.Millisecond
 	again := time.NewTimer(every)
@@ -291,8 +298,8 @@ func (s *Server) awaitOtherLeader(ctx context.Context, leader uint64) {
 	}
 }
 
-// forwardedOrigin is the leader's side: for whom a session counts that comes from origin. Only a member can name
-// somebody else.
+// forwardedOrigin runs on the leader, and returns the origin to which a session is charged. That is the value of
+// originHeader if the connection belongs to a member, and otherwise the connection's own origin.
 func (s *Server) forwardedOrigin(ctx context.Context, origin string) string {
 	c := connOf(ctx)
 	named := metadata.ValueFromIncomingContext(ctx, originHeader)

@@ -15,9 +15,10 @@ import (
 	"parley/realnet/wire"
 )
 
-// What a server keeps for its gateway: the addresses of the members' pages, and the cluster's domain.
+// This file maintains two pieces of state for the gateway: the addresses of the members' web apps ("pages"), and the
+// cluster's domain with its certificates.
 
-// openPages reads what the server knew of the pages when it stopped.
+// openPages loads the web app addresses that the server saved during its previous run.
 func openPages(s *Server) *pages.Directory {
 	d, err := pages.Open(s.cfg.disk(), s.cfg.Dir, uint64(s.home.ID))
 	if err != nil {
@@ -29,7 +30,7 @@ func openPages(s *Server) *pages.Directory {
 	return d
 }
 
-// forgetPages drops the pages of servers that were removed.
+// forgetPages drops the web app addresses of removed servers, and logs any advice about their DNS records.
 func (s *Server) forgetPages(c *raft.Members) {
 	for id, note := range s.pages.Forget(func(id uint64) bool { return c.Removed(raft.ID(id)) }) {
 		if advice := pages.DNSAdvice(NodeName(raft.ID(id)), note); advice != "" {
@@ -38,7 +39,7 @@ func (s *Server) forgetPages(c *raft.Members) {
 	}
 }
 
-// savePages writes down what changes, until ctx ends.
+// savePages saves the web app addresses whenever they change, until ctx is done.
 func (s *Server) savePages(ctx context.Context) {
 	for view := range s.pages.Watch(ctx) {
 		if err := s.pages.Save(view); err != nil && s.refusals.IsNews(pages.Name, s.now()) {
@@ -47,8 +48,8 @@ func (s *Server) savePages(ctx context.Context) {
 	}
 }
 
-// tellPage keeps a peer told of this server's page, until ctx ends. Older versions skip such frames. The note has a
-// key, so it needs TLS.
+// tellPage sends this server's web app address to a peer, initially and on every change, until ctx is done. Older
+// versions ignore these frames. The note contains a key, so it is only sent over TLS.
 func (s *Server) tellPage(ctx context.Context, link *peerLink) {
 	if acceptor, _ := grpcpeer.FromContext(link.stream.Context()); !fingerprint.Known(transport.ShownKey(acceptor)) {
 		return
@@ -57,7 +58,7 @@ func (s *Server) tellPage(ctx context.Context, link *peerLink) {
 	for view := range s.pages.Watch(ctx) {
 		if view.Own() != told {
 			told = view.Own()
-			_ = link.send(&wire.PeerFrame{Page: view.Tell()}) // the link's reader has the error
+			_ = link.send(&wire.PeerFrame{Page: view.Tell()}) // the link's reader reports a failure
 		}
 	}
 }
@@ -75,8 +76,8 @@ func newCerts(s *Server) *certs.Cluster {
 	return c
 }
 
-// noteDomain lets the page see the domain in force, and WatchBucket the bucket. While the rows are fetched again, the
-// last known certificates stay.
+// noteDomain publishes the replica's current domain to the web app, and its bucket to the attachment service. While the
+// replica is refetching its state, the last known values stay in use. The loop calls it.
 func (s *Server) noteDomain() {
 	if s.machine.Settings() != (chat.Settings{}) {
 		s.certs.Publish(s.machine.Chat().Domain())
@@ -84,6 +85,8 @@ func (s *Server) noteDomain() {
 	}
 }
 
+// certSituation returns the cluster time, feature level and members for package certs. ok is false if ctx is done or
+// the loop has exited.
 func (s *Server) situation(ctx context.Context) (now certs.Situation, ok bool) {
 	clusterTime := make(chan int64, 1)
 	s.post(happening{reached: func() { clusterTime <- s.machine.ClusterTime(s.now()) }})

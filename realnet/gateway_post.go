@@ -16,11 +16,12 @@ import (
 	"parley/realnet/wire"
 )
 
-// Post stores the message of a webhook or a bot, which has come from the given address. A zero Key is drawn at random.
+// Post stores a message from a webhook or bot at the given address. If q.Key, the idempotency key, is zero, a random
+// one is used.
 //
-// Without an error the post is decided: the reply has no code, or the one for which it was rejected. Post repeats an
-// attempt that fails for a passing reason, and gives an error when ctx ends or waiting is of no use. The reply then
-// says why, and when to try again. The message may still be stored, but only once for one Key.
+// A nil error means that the outcome is final: the reply's code is empty, or is the reason for the rejection. Post
+// retries transient failures, and returns an error when ctx is done or retrying can't help. The reply then has the
+// reason and a retry delay. The message may still be stored after an error, but at most once per key.
 func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, q replica.Post) (replica.Reply, error) {
 	if q.Key == [len(q.Key)]byte{} {
 		rand.Read(q.Key[:]) // never fails
@@ -46,14 +47,15 @@ func (g *Gateway) Post(ctx context.Context, conn *GatewayConn, from netip.Addr, 
 	return r, nil
 }
 
-// Disarm is chat.Disarm for the body of a post, by the present members of its conversation.
+// Disarm applies chat.Disarm to the body of a post, using the current members of its conversation.
 func (g *Gateway) Disarm(ctx context.Context, q replica.Post, literals []int) (string, error) {
 	type rules struct {
 		maxBody  int
 		mentions func(string) bool
 	}
 	r, err := readChat(ctx, g.server, func(s *chat.State) rules {
-		return rules{s.Settings().MaxBody, s.Mentionable(q.Hash, chat.CutText(q.To, 1<<10))} // no name is longer
+		// 1 KiB exceeds any valid name.
+		return rules{s.Settings().MaxBody, s.Mentionable(q.Hash, chat.CutText(q.To, 1<<10))}
 	})
 	if err != nil {
 		return "", err
@@ -90,7 +92,7 @@ func (g *Gateway) MissedByPost(ctx context.Context, token chat.InviteHash, in ch
 	return ""
 }
 
-// postUntilDecided gives the last reply.
+// postUntilDecided makes a call, retries it after transient failures, and returns the last reply.
 func (s *Server) postUntilDecided(ctx context.Context, call replica.Call) replica.Reply {
 	for {
 		asked := s.now()
@@ -104,7 +106,7 @@ func (s *Server) postUntilDecided(ctx context.Context, call replica.Call) replic
 	}
 }
 
-// postCounts counts how the calls of Gateway.Post have ended.
+// postCounts counts the calls of Gateway.Post by outcome.
 type postCounts struct{ stored, repeated, refused, failed atomic.Uint64 }
 
 func (c *postCounts) describe() *wire.PostCounts {

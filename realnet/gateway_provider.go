@@ -7,38 +7,39 @@ import (
 	"parley/core/chat"
 )
 
-// SignInPage returns the origin to which the company's provider sends browsers back. It is empty while
-// company sign-in is off.
+// SignInPage returns the origin to which the identity provider redirects browsers. It is empty while SSO is off.
 func (g *Gateway) SignInPage() string { return g.server.provider.Page() }
 
-// SignInAddress returns where a browser goes to sign in at the company's provider. challenge is that of its PKCE
-// verifier, by S256. With fresh, the provider is asked not to rely on an earlier sign-in. Only the server's log has the
-// cause of an error.
+// SignInAddress returns the identity provider's URL for signing in. challenge is the S256 challenge of the browser's
+// PKCE verifier. If fresh is set, the provider is asked to authenticate the user again. The cause of an error appears
+// only in the server's log.
 func (g *Gateway) SignInAddress(ctx context.Context, state, challenge string, fresh bool) (string, error) {
 	return g.server.provider.SignInAddress(ctx, state, challenge, fresh)
 }
 
-// SignOutAddress returns where a browser ends its session at the company's provider. It is empty if the provider
-// names no such page, or does not answer. It stays for older programs: the page uses BeginSignOut, because many
-// providers want an ID token there.
+// SignOutAddress returns the identity provider's URL for signing out. It is empty if the provider has no such URL or
+// doesn't respond. It is kept for compatibility. The web app uses BeginSignOut instead, because many providers require
+// an ID token to sign out.
 func (g *Gateway) SignOutAddress(ctx context.Context) string {
 	return g.server.provider.SignOutAddress(ctx)
 }
 
-// BeginSignOut returns where a browser gets a code for FinishSignOut. With silent, the provider is to ask no question.
-// It is empty if SignOutAddress is, or if this server lacks the client secret.
+// BeginSignOut returns the URL at which a browser obtains an authorisation code for FinishSignOut. If silent is set,
+// the provider is asked not to prompt the user. The result is empty if SignOutAddress is, or if this server doesn't
+// have the client secret.
 func (g *Gateway) BeginSignOut(ctx context.Context, state, challenge string, silent bool) string {
 	return g.server.provider.BeginSignOut(ctx, state, challenge, silent)
 }
 
-// FinishSignOut spends the code of a proof, and returns SignOutAddress with the ID token that it has brought. That is
-// a secret, and only for the browser's navigation. After a failure it returns nil, and the server's log has the cause.
+// FinishSignOut exchanges the authorisation code in proofJSON for an ID token, and returns SignOutAddress with that
+// token added. The URL is secret and must only be used to navigate the browser. On failure it returns nil and logs the
+// cause.
 func (g *Gateway) FinishSignOut(ctx context.Context, proofJSON string) *url.URL {
 	return g.server.provider.FinishSignOut(ctx, proofJSON)
 }
 
-// EndProviderSession ends the devices that a provider's logout token names, and returns chat.OK once that is committed.
-// After chat.ProviderAway the token may work later. Any other code is final.
+// EndProviderSession signs out the devices identified by an identity provider's logout token, and returns chat.OK once
+// that is committed. After chat.ProviderAway the call can be retried. Any other code is final.
 func (g *Gateway) EndProviderSession(ctx context.Context, conn *GatewayConn, token string) chat.Code {
 	return g.server.provider.EndProviderSession(ctx, token, func(ctx context.Context) { conn.guest.keepPace(ctx, 1) })
 }

@@ -17,18 +17,19 @@ import (
 // reachCheck is the state of Gateway.Reached.
 type reachCheck struct {
 	passed atomic.Bool
-	asking sync.Mutex // anybody may ask for the check, so only one at a time asks the other servers
-	failed int        // consecutive attempts in which no server responded; under asking
+	// queryMu allows only one query of the other servers at a time, because any client can trigger the check.
+	asking sync.Mutex
+	failed int // consecutive queries without any response; guarded by queryMu
 }
 
-// askWitnessWithin doubles after each failed attempt, up to three times.
+// witnessTimeout is the initial timeout of askWitnesses. It doubles after each failed attempt, up to three times.
 const askWitnessWithin = 2 * time.Second
 
-// Reached returns nil once every running voter has been linked with this server both ways. A server that comes back at
-// a new address is reached by the others at different times, because they cache its name.
+// Reached returns nil once this server has had links in both directions with every running voter. When a server
+// restarts at a new IP address, its peers reach it at different times because they cache DNS results.
 //
-// After that it returns nil until the server ends. A link that fails later is the trouble of two servers, and must not
-// take a healthy majority out of service.
+// After its first success it always returns nil. A link that fails later concerns only two servers, and must not take a
+// healthy majority out of service.
 func (g *Gateway) Reached(ctx context.Context) error {
 	check := &g.server.reach
 	if check.passed.Load() {
@@ -71,7 +72,8 @@ func (s *Server) votersByLink() (linked, unlinked []raft.ID) {
 	return linked, unlinked
 }
 
-// askWitnesses returns the status of those that answer. It fails if none does.
+// askWitnesses requests the status of the given servers in parallel and returns the responses. It fails if there are
+// none.
 func (g *Gateway) askWitnesses(
 	ctx context.Context, ids []raft.ID, timeout time.Duration,
 ) ([]*wire.StatusReply, error) {

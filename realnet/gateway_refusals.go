@@ -10,28 +10,32 @@ import (
 	"parley/core/replica"
 )
 
-// A server writes the refusals of bots into the log, so that all servers can show the last. Refused calls count
-// against no rate, so these entries have their own: a burst, and then one for each refusalEvery.
+// This file replicates each bot's most recent API error ("refusal") through the log, so that every server can display
+// it. Rejected calls don't count against any rate limit, so these log entries have their own token bucket: refusalBurst
+// at once, then one per refusalEvery.
 const (
 	refusalBurst = 20
 	refusalEvery = time.Second
 )
 
-// refusalQueue has the refusals that wait for their turn. A bot's next one takes the place of its last.
+// refusalQueue holds the errors that are waiting to be replicated, at most one per bot. A newer error replaces the
+// queued one.
 type refusalQueue struct {
 	mu      sync.Mutex
 	waiting []chat.NoteRefusal
 	more    chan struct{}
 }
 
-// NoteRefusal has a refusal shown as the last of the bot with this token, if there is one. It does not wait for that.
+// NoteRefusal records an error as the most recent one of the bot with this token. It ignores unknown tokens and doesn't
+// wait for replication.
 func (g *Gateway) NoteRefusal(hash chat.InviteHash, word, method, channel string) {
 	isBot := func(state *chat.State) bool {
 		_, code := state.BotOf(hash)
 		return code != chat.NoSuchHook
 	}
 	line := func(text string) string { return chat.CleanLine(chat.CutText(text, 1<<10), chat.MaxRefusalText) }
-	if g.server.holdsNow(isBot) { // or strangers could fill the queue
+	// Check the token, or unauthenticated clients could fill the queue.
+	if g.server.holdsNow(isBot) {
 		refusal := chat.BotRefusal{Error: line(word), Method: line(method), Channel: line(channel),
 			Date: g.server.cfg.WallDate()}
 		g.refusals.add(chat.NoteRefusal{Hash: hash, Refusal: refusal})
@@ -62,7 +66,7 @@ func (q *refusalQueue) take() (c chat.NoteRefusal, ok bool) {
 	return c, ok
 }
 
-// writeRefusals empties the queue until ctx ends.
+// writeRefusals replicates queued errors at a limited rate until ctx is done.
 func (g *Gateway) writeRefusals(ctx context.Context) {
 	s := g.server
 	var spentUntil time.Duration
@@ -74,7 +78,7 @@ func (g *Gateway) writeRefusals(ctx context.Context) {
 			case <-ctx.Done():
 			}
 		case s.holdsNow(func(state *chat.State) bool { return state.IsWorthNoting(c) }):
-			_, _ = s.askUntilDecided(ctx, replica.Operate{Command: c}) // if that fails, the next refusal tries again
+			_, _ = s.askUntilDecided(ctx, replica.Operate{Command: c}) // best effort: the bot's next error tries again
 			spentUntil = max(spentUntil, s.now()) + refusalEvery
 			rest(ctx, spentUntil-s.now()-refusalBurst*refusalEvery)
 		}

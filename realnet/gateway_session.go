@@ -20,46 +20,47 @@ import (
 	"parley/realnet/wire"
 )
 
-// GatewaySession is a client's session with the server in this process. Reads and feeds are served here. A command that
-// this server refuses with E_NOT_LEADER goes on to the leader. One goroutine may call Send while another calls Receive
-// or Serve.
+// GatewaySession is an in-process client session, typically for a browser tab. This server handles its reads and feeds,
+// and forwards to the leader any command that it rejects with E_NOT_LEADER. One goroutine may call Send while another
+// calls Receive or Serve.
 type GatewaySession struct {
 	gateway *Gateway
 	session *chatSession
 	conn    *socket.Spiller
 	cancel  context.CancelFunc
-	leave   func() // nil: there is no room for the session …
-	noRoom  error  // … and this says why
+	leave   func() // releases the session's slot; nil if it wasn't admitted
+	noRoom  error  // why the session wasn't admitted, or nil
 	running sync.WaitGroup
-	greeted bool // Send's
+	greeted bool // used only by Send
 
-	frames     []outFrame // Receive's: taken from the outbox, and not delivered yet
-	ended      error      // Receive's: what comes after them
+	frames     []outFrame // taken from the outbox but not yet delivered; used only by Receive
+	ended      error      // returned after the last of frames; used only by Receive
 	delivering atomic.Bool
 
-	served  atomic.Bool // Serve has set deliver
+	served  atomic.Bool // set once Serve has assigned deliver
 	deliver func(*wire.ServerFrame) error
-	writing sync.Mutex // held by who calls it
-	queued  bool       // under the writers' lock
+	writing sync.Mutex // held while calling deliver
+	queued  bool       // whether the session is in frameWriters.queue; guarded by frameWriters.mu
 
-	pausedUntil atomic.Pointer[<-chan struct{}] // nil unless Pause applies
+	pausedUntil atomic.Pointer[<-chan struct{}] // nil unless the session is paused
 
 	mu       sync.Mutex
-	commands map[uint64]*openCommand // not answered yet, by the call's id
+	commands map[uint64]*openCommand // commands awaiting a reply, by call ID
 }
 
+// openCommand is a command that is kept until its reply arrives, in case it has to be forwarded.
 type openCommand struct {
 	call      *wire.Call
-	bytes     int // of the frame that it came in
+	bytes     int // size of the frame that carried the call
 	arrived   time.Duration
 	forwarded bool
 }
 
-// maxGatewayCommands bounds what a session keeps for forwarding. A page has one command open, and
-// sometimes a repeat of it.
+// maxGatewayCommands limits the commands that a session keeps for forwarding. A browser tab has one command in flight,
+// and sometimes a retry of it.
 const maxGatewayCommands = 16
 
-// Open begins a session for a client at the given address. It must be closed before ServerConfig.Web returns.
+// Open starts a session for a client at the given address. The caller must close it before ServerConfig.Web returns.
 func (g *Gateway) Open(ctx context.Context, conn *GatewayConn, from netip.Addr) *GatewaySession {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &GatewaySession{gateway: g, conn: conn.spiller, cancel: cancel, commands: map[uint64]*openCommand{}}
@@ -92,8 +93,9 @@ func (s *GatewaySession) unwritten() bool {
 	return s.delivering.Load() || (s.served.Load() && s.conn.Behind())
 }
 
-// Send waits until the server takes a frame. It adds the hello to the first one. If the session has ended, Receive says
-// why. A Whoami with the id 0 becomes a probe, which counts for no account: see transport.NewProbe.
+// Send passes a client frame to the server and blocks until it is accepted. It adds the hello to the first frame. If
+// the session has ended, Receive returns the reason. A Whoami call with ID 0 becomes a probe, which isn't charged to
+// any account: see transport.NewProbe.
 func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 	c := s.session
 	size := transport.Size(f)
@@ -105,7 +107,7 @@ func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 		handle = c.greet
 		f.Hello = gatewayHello(nil)
 		s.greeted = true
-		f.Hello.FollowMembers = true // a later hello brings a new feature level
+		f.Hello.FollowMembers = true // so that a later hello announces a new feature level
 	}
 	for i, call := range f.GetCalls() {
 		if call.GetId() == 0 && call.GetWhoami() != nil {
@@ -131,6 +133,7 @@ func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 	return nil
 }
 
+// trackCommands remembers the commands among calls for forwarding, and charges their memory to the connection.
 func (s *GatewaySession) keepCommands(calls []*wire.Call, frameBytes int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,8 +153,8 @@ func (s *GatewaySession) keepCommands(calls []*wire.Call, frameBytes int) error 
 	return nil
 }
 
-// Receive waits for the next frame and hands it to deliver. Until that returns, the frame counts as not
-// taken by the client.
+// Receive waits for the next frame and passes it to deliver. The frame counts as unread by the client until deliver
+// returns.
 func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	for len(s.frames) == 0 {
 		if s.ended != nil {
@@ -169,23 +172,26 @@ func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	return s.hand(next, func(f *wire.ServerFrame) error { return deliver(transport.Copy(f)) })
 }
 
-// Serve is for a session that lasts, instead of Receive. It hands all frames to deliver, and returns why the session
-// has ended, or the first error of deliver. That is called for one frame at a time, by goroutines that all sessions
-// share, so it must not wait. It may write to the session's connection: meanwhile no write to that waits, and no frame
-// is delivered while the client lags.
+// Serve replaces Receive for long-lived sessions. It passes every frame to deliver, and returns the reason why the
+// session ended or the first error from deliver.
 //
-// Nothing is copied meanwhile: deliver must not change a frame, and Send keeps the one that it is given.
+// deliver is called for one frame at a time, often by goroutines that all sessions share, so it must not block. It may
+// write to the session's connection: while Serve runs, writes to that connection are buffered instead of blocking, and
+// no frame is delivered while the client is behind.
+//
+// Frames aren't copied while Serve runs. deliver must not modify its frame, and Send takes ownership of the frame that
+// it is passed.
 func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
 	s.conn.Spill(true)
 	defer s.conn.Spill(false)
 	s.deliver = func(f *wire.ServerFrame) error {
 		if f.Hello == nil && f.Beat == nil && len(f.Attached)+len(f.Pushes)+len(f.Replies)+len(f.Closings) == 0 {
-			return nil // its only reply has gone on to the leader
+			return nil // its only reply was a redirect, and the command has been forwarded
 		}
 		return deliver(f)
 	}
 	s.served.Store(true)
-	defer s.writing.Lock() // for good
+	defer s.writing.Lock() // never unlocked, so that deliver isn't called after Serve returns
 	for {
 		ended := s.await()
 		if ended == nil {
@@ -210,11 +216,12 @@ func (s *GatewaySession) awaitResume() {
 	}
 }
 
-// await waits until the outbox is to be emptied. With an error, that is the last time.
+// awaitOutbox waits until the outbox needs to be drained. It returns an error if the session has ended, in which case
+// the caller drains it one last time.
 func (s *GatewaySession) await() error {
 	c := s.session
 	if !c.finished() {
-		<-c.out.wake // finish wakes it, too
+		<-c.out.wake // finish also signals wake
 	}
 	if !c.finished() {
 		return nil
@@ -225,7 +232,7 @@ func (s *GatewaySession) await() error {
 	return c.why
 }
 
-// deliverAll empties the outbox as fast as the client reads.
+// deliverAll drains the outbox, blocking while the client is slow to read.
 func (s *GatewaySession) deliverAll() error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -240,7 +247,8 @@ func (s *GatewaySession) deliverAll() error {
 	return err
 }
 
-// deliverShort is for a writer: it empties the outbox if that needs no waiting, and otherwise leaves it to Serve.
+// deliverShort delivers as much of the outbox as it can without blocking, and wakes Serve for the rest. The shared
+// frameWriters call it.
 func (s *GatewaySession) deliverShort() {
 	c := s.session
 	if s.conn.Behind() || s.pausedUntil.Load() != nil || !s.writing.TryLock() {
@@ -260,7 +268,7 @@ func (s *GatewaySession) deliverShort() {
 	}
 }
 
-// hand gives a frame to deliver, without the replies for which the leader's are awaited.
+// deliverFrame passes a frame to deliver, after removing the redirects of commands that are forwarded instead.
 func (s *GatewaySession) hand(next outFrame, deliver func(*wire.ServerFrame) error) error {
 	if next.long != nil {
 		defer s.session.server.taken.add(replica.Taken{Conn: s.session.conn, ID: next.long.ID})
@@ -270,8 +278,8 @@ func (s *GatewaySession) hand(next outFrame, deliver func(*wire.ServerFrame) err
 	return deliver(f)
 }
 
-// forwards says whether the command that r answers goes on to the leader. Then the leader's answer takes
-// the place of r.
+// forwardIfRedirected starts forwarding a command to the leader if r, its reply, is a redirect, and reports whether it
+// did. The leader's reply then replaces r. A command is forwarded at most once.
 func (s *GatewaySession) forwards(r *wire.Reply) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -301,7 +309,8 @@ func (s *GatewaySession) forwards(r *wire.Reply) bool {
 	return true
 }
 
-// Close ends the session. No Send, Receive or Serve may be under way; the context given to Open ends those.
+// Close ends the session. It must not run concurrently with Send, Receive or Serve. To interrupt those, cancel the
+// context that was passed to Open.
 func (s *GatewaySession) Close() {
 	s.cancel()
 	s.running.Wait()

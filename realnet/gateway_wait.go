@@ -6,13 +6,13 @@ import (
 )
 
 const (
-	longestRequest   = time.Minute // for WithClusterTimeout, however healthy the cluster is
-	readinessRecheck = time.Second // also about the time that Ready takes without a majority
+	longestRequest   = time.Minute // upper limit of WithClusterTimeout, even in a healthy cluster
+	readinessRecheck = time.Second // also roughly how long Ready takes without a majority
 )
 
 type (
 	retryDeadlineKey struct{}
-	timeoutKey       struct{} // the argument of WithClusterTimeout
+	timeoutKey       struct{} // context key for the timeout passed to WithClusterTimeout
 )
 
 // WithClusterTimeout returns a context for a request that waits for a leader or a rate limit for at most timeout. The
@@ -30,6 +30,8 @@ func (g *Gateway) WaitedForRestart(within time.Duration) bool {
 	return g.server.afterRestartWait(within) >= 0
 }
 
+// extendWhile returns a context that expires after timeout, but is extended for as long as ready returns true, up to
+// longestRequest.
 func extendWhile(
 	ctx context.Context, timeout time.Duration, ready func(context.Context) bool,
 ) (context.Context, context.CancelFunc) {

@@ -2,17 +2,18 @@ package realnet
 
 import "sync"
 
-// frameWriters are the few goroutines that write the frames of all pages. If each page's own goroutine did, a message
-// to a large room would put hundreds into Go's run queue. Every step of the next commit would then wait behind them,
-// and so would an election.
+// frameWriters is a small pool of goroutines that write the frames of all browser tabs. With one writer per tab, a
+// message to a large room would put hundreds of goroutines into Go's run queue. Every step of the next commit or
+// election would then wait behind them.
 type frameWriters struct {
 	mu     sync.Mutex
 	more   sync.Cond
-	queue  []*GatewaySession // each has something in its outbox, and stands here once
+	queue  []*GatewaySession // sessions with pending frames, each at most once
 	closed bool
 }
 
-// writerBytes is the most that a writer takes from one outbox. Several messages of the longest default size fit.
+// writerBytes limits how much a writer takes from one outbox at a time. It fits several messages of the default maximum
+// size.
 const writerBytes = 64 << 10
 
 func (w *frameWriters) add(s *GatewaySession) {
@@ -25,14 +26,14 @@ func (w *frameWriters) add(s *GatewaySession) {
 	}
 }
 
-// run is one writer.
+// run is the body of one writer goroutine.
 func (w *frameWriters) run() {
 	for s := w.next(); s != nil; s = w.next() {
 		s.deliverShort()
 	}
 }
 
-// next waits for a session; nil: the writers are closed.
+// next waits for a queued session. It returns nil once the pool is closed and the queue is empty.
 func (w *frameWriters) next() *GatewaySession {
 	w.mu.Lock()
 	defer w.mu.Unlock()

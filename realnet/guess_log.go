@@ -9,19 +9,20 @@ import (
 	"parley/core/replica"
 )
 
-// Strangers decide how many passwords are wrong, so the log gets only so many lines about them in each guessPeriod. The
-// limit for one account keeps guesses at it, or at unknown names, from hiding those at another.
+// Unauthenticated clients control the number of wrong passwords, so only maxGuessLines of them are logged per
+// guessPeriod. The per-account limit prevents guesses at one account, or at unknown names, from hiding guesses at
+// another.
 const (
 	guessPeriod    = 10 * time.Minute
 	guessLines     = 200
-	guessLinesEach = 3 // of each kind, for one account
+	guessLinesEach = 3 // for each kind of note
 )
 
-// guessLog counts and logs wrong passwords, and logs wrong codes. The loop owns it.
+// guessLog counts and logs wrong passwords, and logs wrong 2FA codes. The loop owns it.
 type guessLog struct {
 	wrong, refused uint64
-	since          time.Duration  // the period began then
-	logged         []replica.Note // in this period
+	since          time.Duration  // start of the current period
+	logged         []replica.Note // notes logged in the current period
 }
 
 func (g *guessLog) note(log *slog.Logger, now time.Duration, n replica.Note) {

@@ -20,22 +20,28 @@ import (
 	"parley/realnet/trust"
 )
 
-// guests are all who are connected to a server, until they show that they are another server. core/replica/crowd.go
-// decides who of them may stay.
+// This file enforces the limits on connections and sessions. A "guest" here is any connection that hasn't proved that
+// it belongs to another server. It has nothing to do with guest accounts.
+//
+// When a limit is exceeded, replica.Crowd evicts the oldest connection or session that hasn't signed in, so idle
+// unauthenticated clients can't lock others out. Signed-in clients are never evicted to make room for a new one.
+// Unauthenticated connections are also rate-limited, and their sessions expire after Limits.Login.
+
+// guests tracks a server's client connections and sessions, and the peer links that haven't authenticated yet.
 type guests struct {
 	server   *Server
 	limits   Limits
-	buffered atomic.Int64 // bytes that all connections hold: see buffers.go
+	buffered atomic.Int64 // bytes held by all connections; see buffers.go
 
-	freshness transport.Freshness // for their probes
+	freshness transport.Freshness // coalesces the clients' read probes
 
 	mu       sync.Mutex
-	open     map[*guestConn]struct{} // those of conns
-	exposed  map[string]int          // sessions in clear text from other machines, by origin
+	open     map[*guestConn]struct{} // the connections counted in conns
+	exposed  map[string]int          // number of plaintext sessions from other machines, by origin
 	conns    replica.Crowd[*guestConn]
 	sessions replica.Crowd[*chatSession]
-	links    replica.Crowd[chan error] // that have not shown whose they are
-	leaving  int                       // connections that end in a moment
+	links    replica.Crowd[chan error] // peer links that haven't authenticated yet
+	leaving  int                       // evicted connections in their evictionGrace
 }
 
 type (
@@ -67,36 +73,37 @@ func (g *guests) count() uint64 {
 	return uint64(len(g.open))
 }
 
-// guestConn is a connection to this server. It is also what gRPC tells a stream of its connection.
+// guestConn is an incoming connection to this server. It implements credentials.AuthInfo so that a gRPC handler can
+// find its connection: see connOf.
 type guestConn struct {
 	net.Conn
 	guests *guests
 	guest  connGuest
 	origin string // see networkOf
 
-	// Set by the handshake:
-	data      net.Conn // what is read and written: Conn, or TLS on it
+	// The handshake sets the next three fields.
+	data      net.Conn // carries the application data: Conn itself, or TLS on top of it
 	encrypted bool
-	key       trust.Key // that the other end has shown, if any
+	key       trust.Key // the key that the other end presented in TLS, if any
 
 	watchdog *socket.Watchdog
-	pacer    atomic.Pointer[socket.Pacer] // set if another server fetches files on it
+	pacer    atomic.Pointer[socket.Pacer] // set if another server fetches attachments on this connection
 
-	frames    frameScanner // the reader's
+	frames    frameScanner // used only by the goroutine that calls Read
 	buffered  buffered
-	dismissed atomic.Bool // it ends in a moment
+	dismissed atomic.Bool // set when the connection is about to be closed
 	closing   sync.Once
 	closed    chan struct{}
 
-	free chan struct{} // closed when somebody on it has logged in
+	free chan struct{} // closed once a client on the connection has signed in
 
-	// ---- under the guests' lock
-	known   bool         // the same
-	pace    replica.Pace // until then
-	session *chatSession // the latest
+	// guests.mu guards the remaining fields.
+	known   bool         // whether signedIn is closed
+	pace    replica.Pace // rate limit that applies until a client signs in
+	session *chatSession // the most recent session
 }
 
-// guestListener takes connections for gRPC.
+// guestListener wraps accepted connections in guestConn and applies the connection limits.
 type guestListener struct {
 	net.Listener
 	guests *guests
@@ -119,10 +126,11 @@ func (l guestListener) Accept() (net.Conn, error) {
 	}
 }
 
-// farewell is how long a connection stays whose session was told why it ends; not more than mostKnocks do at once.
+// evictionGrace is how long an evicted connection stays open so that its client can receive the reason. At most
+// maxUnidentified connections get this grace period at a time.
 const farewell = 200 * time.Millisecond
 
-// connected counts a connection in; false: there is no room for it.
+// addConn registers a new connection, evicting one if a limit is exceeded. It returns false if c itself was evicted.
 func (g *guests) connected(c *guestConn) bool {
 	g.mu.Lock()
 	g.open[c] = struct{}{}
@@ -135,10 +143,10 @@ func (g *guests) connected(c *guestConn) bool {
 	return goes.Of != c
 }
 
-// dismiss closes a connection. If it can, it first tells the client why.
+// evict closes a connection. If possible, it first sends the reason to the connection's most recent session.
 func (g *guests) dismiss(c *guestConn, why error) {
 	g.mu.Lock()
-	last := c.session // it may end by itself meanwhile
+	last := c.session // copied because the session may end concurrently
 	told := last != nil && g.leaving < mostKnocks
 	if told {
 		g.leaving++
@@ -159,7 +167,7 @@ func (g *guests) dismiss(c *guestConn, why error) {
 	})
 }
 
-// forget counts a connection out. The caller holds the lock.
+// untrackLocked stops counting a connection and its memory against the limits. The caller holds g.mu.
 func (g *guests) forget(c *guestConn) {
 	g.conns.Leave(&c.guest)
 	delete(g.open, c)
@@ -175,7 +183,7 @@ func (c *guestConn) Close() error {
 	return c.Conn.Close()
 }
 
-// excess is what those are told for whom there is no room, and now and then the log.
+// limitError returns the error for a client that exceeds a connection limit. It also logs the event, at a limited rate.
 func (g *guests) excess(why replica.Excess, origin string) error {
 	text := fmt.Sprintf("%s takes no more than %d connections (--max-connections)",
 		NodeName(g.server.home.ID), g.limits.Connections)
@@ -189,7 +197,7 @@ func (g *guests) excess(why replica.Excess, origin string) error {
 	return status.Error(codes.ResourceExhausted, text)
 }
 
-// begin counts a session in, or says why there is no room for it.
+// begin registers a new session, evicting one if a limit is exceeded. It returns an error if c itself is rejected.
 func (g *guests) begin(c *chatSession) error {
 	g.mu.Lock()
 	goes, why := g.sessions.Arrive(&c.guest, c.origin)
@@ -211,7 +219,7 @@ func (g *guests) begin(c *chatSession) error {
 	return nil
 }
 
-// showOut ends a session on which nobody logs in, unless it is stopped before.
+// showOut starts a timer that ends the session if no client has signed in on it within Limits.Login.
 func (g *guests) showOut(c *chatSession) *time.Timer {
 	return time.AfterFunc(g.limits.Login, func() {
 		g.mu.Lock()
@@ -239,7 +247,8 @@ func (g *guests) end(c *chatSession) {
 	}
 }
 
-// loggedIn is told of the first thing that somebody on a session could only do with a login.
+// loggedIn marks a session and its connection as signed in. It is called on the session's first authenticated
+// operation.
 func (g *guests) loggedIn(c *chatSession) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -262,17 +271,19 @@ func (g *guests) know(conn *guestConn) {
 	}
 }
 
-// knock counts a link in that has not shown whose it is. Whoever has to go for it is told so.
+// knock registers a peer link that hasn't authenticated yet. If there are too many, the oldest receives an error on its
+// channel.
 func (g *guests) knock(l *linkGuest) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if goes, _ := g.links.Arrive(l, ""); goes != nil {
-		goes.Of <- status.Error(codes.ResourceExhausted, "too many links of servers begin at once") // has room for it
+		// The channel is buffered.
+		goes.Of <- status.Error(codes.ResourceExhausted, "too many links of servers begin at once")
 	}
 }
 
-// admit takes a link for that of another server on conn, or for ended if conn is nil. No limit is for the
-// connections of servers.
+// admit unregisters a link that was passed to knock. If the link has authenticated, conn is its connection, which
+// becomes exempt from the limits. If the link has ended, conn is nil.
 func (g *guests) admit(l *linkGuest, conn *guestConn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -282,15 +293,15 @@ func (g *guests) admit(l *linkGuest, conn *guestConn) {
 	}
 }
 
-// exempt takes a connection for that of another server.
+// exempt removes a connection from all limits, because it belongs to another server.
 func (g *guests) exempt(conn *guestConn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.forget(conn)
 }
 
-// keepPace waits if more is asked on a connection than may be without a login. It ends with ctx, or when
-// somebody logs in.
+// keepPace charges calls to the rate limit of an unauthenticated connection, and waits if the limit is exceeded. It
+// returns early if ctx is done or a client signs in. c may be nil.
 func (c *guestConn) keepPace(ctx context.Context, calls int) {
 	if c == nil {
 		return
@@ -315,7 +326,7 @@ func (c *guestConn) keepPace(ctx context.Context, calls int) {
 	}
 }
 
-// connOf finds the connection of a stream; nil: it has none of ours.
+// connOf returns the connection of a gRPC stream, or nil if the stream didn't arrive on the server's port.
 func connOf(ctx context.Context) *guestConn {
 	p, ok := grpcpeer.FromContext(ctx)
 	if !ok {
@@ -325,7 +336,7 @@ func connOf(ctx context.Context) *guestConn {
 	return c
 }
 
-// AuthType makes a connection something that gRPC tells its streams.
+// AuthType implements credentials.AuthInfo.
 func (c *guestConn) AuthType() string { return "parley" }
 
 func (c *guestConn) Write(b []byte) (int, error) {
@@ -335,7 +346,8 @@ func (c *guestConn) Write(b []byte) (int, error) {
 	return c.data.Write(b)
 }
 
-// networkOf is what counts as one address: of IPv6 a whole /64, as anybody has that many.
+// networkOf returns the origin to which per-address limits are charged: an IPv4 address, or the /64 of an IPv6 address,
+// because a single client typically controls a whole /64.
 func networkOf(a net.Addr) string {
 	at, err := netip.ParseAddrPort(a.String())
 	if err != nil {
@@ -345,6 +357,6 @@ func networkOf(a net.Addr) string {
 	if ip.Is4() {
 		return ip.String()
 	}
-	network, _ := ip.Prefix(64) // fits every IPv6 address
+	network, _ := ip.Prefix(64) // can't fail for an IPv6 address
 	return network.String()
 }

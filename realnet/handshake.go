@@ -21,11 +21,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// The dialer's side of the handshake of a link. The other side is in accept.go.
+// This file is the dialling side of the peer link handshake, and accept.go is the accepting side. The acceptor sends a
+// challenge, the dialler responds with a hello, and the acceptor with a welcome. The hello and the welcome each carry
+// an HMAC that proves knowledge of the cluster secret.
 
 type peerStream = grpc.BidiStreamingClient[wire.PeerFrame, wire.PeerFrame]
 
-// shakeHands proves to the acceptor who we are, and has it prove the same.
+// shakeHands performs mutual authentication on a new link. It then checks and records what the peer has reported: its
+// key, incarnation, feature level and roster.
 func (s *sender) shakeHands(stream peerStream) error {
 	srv := s.peer.server
 	if err := cmp.Or(srv.lineage.await(stream.Context()), srv.mayMeet(s.peer)); err != nil {
@@ -54,7 +57,8 @@ func (s *sender) shakeHands(stream peerStream) error {
 	return srv.mayJoin(s.peer.id, w.GetLevel())
 }
 
-// sayHello gives the welcome of a server that knows the cluster's secret, and the key that it shows.
+// exchangeHello responds to the acceptor's challenge and verifies its welcome. It returns the welcome and the key that
+// the acceptor presented in TLS.
 func (s *Server) sayHello(stream peerStream, to raft.ID, bulk bool) (*wire.PeerWelcome, trust.Key, error) {
 	f, err := stream.Recv()
 	if err != nil {
@@ -69,7 +73,8 @@ func (s *Server) sayHello(stream peerStream, to raft.ID, bulk bool) (*wire.PeerW
 		Boot: s.boot, Life: s.lives.life[:], Nonce: nonce(), Bulk: bulk, Seen: wire.EncodeSeen(&seen),
 		Roster: s.roster.tell(),
 	}
-	if f.GetChallenge().GetLevel() != 0 { // an older version would not cover it with its proof
+	// An older version would leave the level out of the HMAC, and so reject the hello.
+	if f.GetChallenge().GetLevel() != 0 {
 		hello.Level = s.tells()
 	}
 	hello.Proof = wire.Prove(s.home.Secret, f.GetChallenge().GetNonce(), hello, nil)
@@ -94,7 +99,8 @@ func nonce() []byte {
 	return b
 }
 
-// askForMembers shakes hands with the server that the operator has named, until that has worked once.
+// askForMembers fetches the roster from the server in ServerConfig.Peer, if that is set. It retries until it succeeds
+// or ctx is done.
 func (s *Server) askForMembers(ctx context.Context) {
 	for s.cfg.Peer != "" && ctx.Err() == nil {
 		err := s.introduce(ctx)
@@ -111,6 +117,7 @@ func (s *Server) askForMembers(ctx context.Context) {
 	}
 }
 
+// fetchMembers performs one handshake with ServerConfig.Peer and adopts the roster in its welcome.
 func (s *Server) introduce(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, helloWithin)
 	defer stop()

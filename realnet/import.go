@@ -20,18 +20,19 @@ import (
 	"parley/realnet/wire"
 )
 
-// Import is a connection to a server's socket, for the many calls of an import. It is safe for concurrent use.
+// Import is a connection to a server's admin socket that is reused for the many calls of an import. It is safe for
+// concurrent use.
 //
-// Each call waits through elections until its context ends, and one that writes then fails with ErrUndecided. A call
-// fails with ErrNotRunning if the server has ended, and with a *RefusedError if the cluster refuses it. Each can be
-// given again.
+// Calls wait out elections until their context is done, after which a write fails with ErrUndecided. A call fails with
+// ErrNotRunning if the server has exited, and with a *RefusedError if the cluster rejects it. Every call is safe to
+// retry.
 type Import struct {
 	dir   string
 	conn  *grpc.ClientConn
 	admin wire.AdminClient
 }
 
-// OpenImport connects to the server that runs in dir, leader or not.
+// OpenImport connects to the server running in dir, which need not be the leader.
 func OpenImport(ctx context.Context, dir string) (*Import, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -40,10 +41,10 @@ func OpenImport(ctx context.Context, dir string) (*Import, error) {
 	return &Import{dir, cc, wire.NewAdminClient(cc)}, nil
 }
 
-// Close ends the connection.
+// Close closes the connection.
 func (im *Import) Close() error { return im.conn.Close() }
 
-// Site describes what the import finds in the cluster, with all that was acknowledged before the call.
+// Site describes the cluster's existing contents for the importer. The read is linearizable.
 func (im *Import) Site(ctx context.Context) (site chat.ImportSite, err error) {
 	answer, err := im.admin.ImportSite(ctx, &wire.ImportSiteRequest{}, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if err != nil {
@@ -55,7 +56,7 @@ func (im *Import) Site(ctx context.Context) (site chat.ImportSite, err error) {
 	return site, nil
 }
 
-// ImportSite implements the wire's Admin.
+// ImportSite implements wire.AdminServer.
 func (a *admin) ImportSite(ctx context.Context, _ *wire.ImportSiteRequest) (*wire.ImportSiteReply, error) {
 	site, err := readChat(ctx, a.server, (*chat.State).ImportSite)
 	if err != nil {
@@ -65,20 +66,20 @@ func (a *admin) ImportSite(ctx context.Context, _ *wire.ImportSiteRequest) (*wir
 	return &wire.ImportSiteReply{Json: text}, err
 }
 
-// Operate is the function Operate on this connection.
+// Operate is like the function Operate, but uses this connection.
 func (im *Import) Operate(ctx context.Context, cmd chat.Command) (chat.Result, error) {
 	answer, err := im.admin.Operate(ctx, &wire.OperatorCommand{Command: chat.EncodeCommand(cmd)})
 	return im.result(ctx, answer, err)
 }
 
-// Messages stores a batch, within the bounds of replica.ImportMessages. After a refusal the result names the message
-// that was refused; those before it are stored. Give one batch at a time.
+// Messages stores a batch of messages, which must be within the limits of replica.ImportMessages. If a message is
+// rejected, the result identifies it, and the messages before it are stored. Send only one batch at a time.
 func (im *Import) Messages(ctx context.Context, list []chat.ImportMessage) (chat.Result, error) {
 	answer, err := im.admin.ImportMessages(ctx, wire.EncodeImportBatch(list))
 	return im.result(ctx, answer, err)
 }
 
-// ImportMessages implements the wire's Admin.
+// ImportMessages implements wire.AdminServer.
 func (a *admin) ImportMessages(ctx context.Context, w *wire.ImportBatch) (*wire.Reply, error) {
 	list, err := wire.DecodeImportBatch(w)
 	if err != nil {
@@ -91,9 +92,9 @@ func (a *admin) ImportMessages(ctx context.Context, w *wire.ImportBatch) (*wire.
 	return wire.EncodeReply(&r, ""), nil
 }
 
-// Read gives the imported messages with some rising ordinals, up to 4,096: see chat.ReadImported. They are at least as
-// new as the last Read of conversation 0, which waits for all that was acknowledged before it. A server of 0.3 gives
-// errors.ErrUnsupported.
+// Read returns the imported messages with the given ordinals, of which there may be up to 4,096 in ascending order: see
+// chat.ReadImported. A Read of conversation 0 is a barrier: subsequent reads reflect every write that was acknowledged
+// before it. With a server of version 0.3, Read returns errors.ErrUnsupported.
 func (im *Import) Read(
 	ctx context.Context, id chat.ConversationID, ordinals []uint64,
 ) (list []chat.ImportedMessage, _ error) {
@@ -110,7 +111,7 @@ func (im *Import) Read(
 	return list, err
 }
 
-// ReadImported implements the wire's Admin.
+// ReadImported implements wire.AdminServer.
 func (a *admin) ReadImported(ctx context.Context, w *wire.ReadImportedRequest) (*wire.ReadImportedReply, error) {
 	const (
 		attempts = 20
@@ -131,7 +132,9 @@ func (a *admin) ReadImported(ctx context.Context, w *wire.ReadImportedRequest) (
 	for attempt := 1; ; attempt++ {
 		list, err := chat.ReadImported(id, w.GetOrdinals(), func(look func(*chat.State)) error {
 			_, err := readChat(ctx, s, func(state *chat.State) bool { look(state); return true })
-			if err == nil && attempt > 1 { // people write in this conversation, so the store was behind the state
+			// The previous attempt probably failed because the conversation is active and the store lagged behind the
+			// in-memory state. Wait for the store to catch up.
+			if err == nil && attempt > 1 {
 				err = s.awaitStored(ctx)
 			}
 			return err
@@ -147,7 +150,7 @@ func (a *admin) ReadImported(ctx context.Context, w *wire.ReadImportedRequest) (
 	}
 }
 
-// ImportedNames is chat.State.ImportedNames, with all that was acknowledged before the call.
+// ImportedNames is a linearizable read of chat.State.ImportedNames.
 func (g *Gateway) ImportedNames(ctx context.Context, ids map[string]bool) (map[string]string, error) {
 	return readChat(ctx, g.server, func(s *chat.State) map[string]string { return s.ImportedNames(ids) })
 }
@@ -159,14 +162,14 @@ func (im *Import) result(ctx context.Context, answer *wire.Reply, err error) (ch
 	return resultOf(answer)
 }
 
-// Upload stores a file for an imported message, and reads body once. The same key, name and bytes give the same file,
-// until a message names it.
+// Upload stores an attachment for an imported message, reading body once. Repeating it with the same key, name and
+// contents returns the same file, until a message refers to that file.
 func (im *Import) Upload(ctx context.Context, key uint64, name string, size int64, body io.Reader) (chat.File, error) {
 	return im.upload(ctx, &wire.UploadHead{Key: key, Name: chat.FileName(name), Size: size}, body)
 }
 
-// UploadEmoji is Upload for the picture of the custom emoji with that name. The emoji exists once Operate has been
-// given a chat.AddEmoji with the file.
+// UploadEmoji is like Upload, for the image of the named custom emoji. To create the emoji, pass a chat.AddEmoji with
+// the returned file to Operate.
 func (im *Import) UploadEmoji(
 	ctx context.Context, key uint64, name string, size int64, body io.Reader,
 ) (chat.File, error) {

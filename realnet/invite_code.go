@@ -10,8 +10,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// FirstInvite is the code of the invite that a cluster with InviteOnly is founded with. It is nil for other clusters,
-// and for one made of a backup: that has the invites of the backup.
+// FirstInvite returns the code of the initial invite of a cluster founded with InviteOnly. It returns nil for other
+// clusters, and for a restored cluster, which has the invites from its backup.
 func (b *Birth) FirstInvite() []byte {
 	if !b.Settings.InviteOnly || b.Backup != "" {
 		return nil
@@ -21,7 +21,7 @@ func (b *Birth) FirstInvite() []byte {
 	return mac.Sum(nil)[:wire.InviteLen]
 }
 
-// Genesis is the rows that the stores of all founders begin with.
+// Genesis returns the initial rows of every founding server's store.
 func (b *Birth) Genesis() []row.Row {
 	if code := b.FirstInvite(); code != nil {
 		return chat.GenesisWithInvite(b.Settings, wire.HashInvite(code))

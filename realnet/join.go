@@ -32,26 +32,28 @@ import (
 	"parley/realnet/wire"
 )
 
-// How a server joins, from both sides. It makes its key, and shows it to a member with the code of a token. The cluster
-// gives that key an id, and the same one again if the answer is lost. Only then does the newcomer get the cluster's
-// secret.
+// This file implements both sides of joining a cluster.
+//
+// The new server generates its key and presents it to a member in TLS, together with the code from a join token. The
+// cluster assigns an ID to that key, and returns the same ID on a retry if the response is lost. Only then does the new
+// server receive the cluster secret.
 
-// JoinToken lets new servers join: addresses and keys of the members, and a secret code.
+// JoinToken authorises new servers to join. It contains the members' addresses and keys, and a secret code.
 type JoinToken trust.Invitation
 
-// JoinTokenLife is how long a token is good.
+// JoinTokenLife is how long a join token is valid.
 const JoinTokenLife = time.Hour
 
 const (
 	joinScheme       = "parleyd://"
-	invitationScheme = "parley://" // what follows is the same in both
+	invitationScheme = "parley://" // both schemes have the same format after the prefix
 )
 
 func (t JoinToken) String() string {
 	return joinScheme + strings.TrimPrefix(trust.Invitation(t).String(), invitationScheme)
 }
 
-// ParseJoinToken reads a token. Its errors never hold the code.
+// ParseJoinToken parses a join token. Its errors never contain the secret code.
 func ParseJoinToken(text string) (JoinToken, error) {
 	_, rest, ok := strings.Cut(pasted.Token(text), joinScheme)
 	if !ok {
@@ -74,8 +76,8 @@ func tokenOf(dir string, code []byte) (JoinToken, error) {
 	return JoinToken(keys.Invitation(code)), err
 }
 
-// InviteServer has the server that runs in dir make a token for one new server, which replaces a member unless
-// insteadOf is 0.
+// InviteServer asks the server running in dir to create a join token for one new server. If insteadOf isn't 0, the new
+// server replaces that member.
 func InviteServer(ctx context.Context, dir string, insteadOf raft.ID) (JoinToken, error) {
 	code := make([]byte, wire.InviteLen)
 	rand.Read(code) // never fails
@@ -87,7 +89,7 @@ func InviteServer(ctx context.Context, dir string, insteadOf raft.ID) (JoinToken
 	return tokenOf(dir, code)
 }
 
-// CreateFirst is CreateHome for the only founder of a cluster. It gives a token for two more servers.
+// CreateFirst is like CreateHome, for the sole founder of a cluster. It returns a join token for two more servers.
 func CreateFirst(dir string, h Home) (JoinToken, error) {
 	first := h.firstConfiguration()
 	first.Tickets = []raft.Ticket{newTicket(h.firstJoinCode(), 2, 0)}
@@ -100,7 +102,8 @@ func CreateFirst(dir string, h Home) (JoinToken, error) {
 	return FirstJoinToken(dir)
 }
 
-// FirstJoinToken gives the token of CreateFirst again, also if a crash has ended that. The server in dir must not run.
+// FirstJoinToken returns the same token as CreateFirst, even if a crash interrupted that call. The server in dir must
+// not be running.
 func FirstJoinToken(dir string) (JoinToken, error) {
 	h, err := LoadHome(dir)
 	if err == nil {
@@ -112,19 +115,19 @@ func FirstJoinToken(dir string) (JoinToken, error) {
 	return tokenOf(dir, h.firstJoinCode())
 }
 
-// firstJoinCode follows from the cluster's secret, so that no crash can lose it.
+// firstJoinCode derives the first token's code from the cluster secret, so that a crash can't lose it.
 func (b *Birth) firstJoinCode() []byte {
 	mac := hmac.New(sha256.New, b.Secret)
 	mac.Write([]byte("parley first token\n"))
 	return mac.Sum(nil)[:wire.InviteLen]
 }
 
-// ---- The newcomer.
+// ---- The joining server.
 
-// joinKeyName is the newcomer's key until its directory is made.
+// joinKeyName is the file that holds a joining server's private key until its data directory has been created.
 const joinKeyName = "joining.pem"
 
-// joinedFile is what node.json has of a server that is no founder.
+// joinedFile is the part of node.json that exists only on servers that joined after the cluster was founded.
 type joinedFile struct {
 	rosterFile
 	Voucher []byte `json:"voucher"`
@@ -133,7 +136,7 @@ type joinedFile struct {
 
 func (t JoinToken) hash() string { return fmt.Sprintf("%x", sha256.Sum256(t.Code)) }
 
-// JoinedWith says that this server has joined with a token.
+// JoinedWith reports whether this server joined with token t.
 func (h *Home) JoinedWith(t JoinToken) bool { return h.joined != nil && h.joined.Ticket == t.hash() }
 
 func (h *Home) voucher() []byte {
@@ -143,8 +146,8 @@ func (h *Home) voucher() []byte {
 	return h.joined.Voucher
 }
 
-// JoinCluster makes the directory of a new member, which others reach at address. After an error it can
-// be called again.
+// JoinCluster joins the cluster and creates the new member's data directory. address is the address to advertise to the
+// other members. It is safe to retry after an error.
 func JoinCluster(ctx context.Context, dir string, token JoinToken, listen, address string) (*Home, error) {
 	cert, err := joinKey(dir)
 	if err != nil {
@@ -167,7 +170,7 @@ func JoinCluster(ctx context.Context, dir string, token JoinToken, listen, addre
 	if h.ID == 0 {
 		return nil, ErrRemoved
 	}
-	c.Servers[c.Place(h.ID)].Address = address // an earlier attempt may have had another
+	c.Servers[c.Place(h.ID)].Address = address // an earlier attempt may have registered another address
 	h.joined = &joinedFile{rosterFileOf(c), reply.GetRoster().GetVoucher(), token.hash()}
 	if err := CreateHome(dir, *h, nil); err != nil {
 		return nil, err
@@ -175,7 +178,7 @@ func JoinCluster(ctx context.Context, dir string, token JoinToken, listen, addre
 	return h, MakeKey(dir)
 }
 
-// joinKey gives the key of an earlier attempt, or a new one.
+// loadOrCreateJoinKey returns a certificate for the key of an earlier attempt, or for a newly generated key.
 func joinKey(dir string) (tls.Certificate, error) {
 	if _, err := makeDir(filepath.Clean(dir)); err != nil {
 		return tls.Certificate{}, err
@@ -199,11 +202,11 @@ func joinKey(dir string) (tls.Certificate, error) {
 	return certify(private, &Home{})
 }
 
-// ErrNoMember says that none of the servers that a token names has let a newcomer in or refused it. If none was
-// reached, it is joined with the errors of the network.
+// ErrNoMember means that none of the servers in a join token accepted or rejected the new server. If none was
+// reachable, it is joined with the network errors.
 var ErrNoMember = errors.New("no server of the cluster can take a new member")
 
-// ask tries the servers in turn, until one decides or ctx ends.
+// requestJoin tries the token's servers round-robin until one accepts or rejects the request, or ctx is done.
 func (t JoinToken) ask(ctx context.Context, cert tls.Certificate, request *wire.JoinRequest) (*wire.JoinReply, error) {
 	troubles := make([]error, len(t.Keys))
 	reached := false
@@ -226,7 +229,8 @@ func (t JoinToken) ask(ctx context.Context, cert tls.Certificate, request *wire.
 		}
 		again = rest(ctx, askAgain)
 	}
-	if reached { // so the network is not the cause
+	// The network isn't the cause, so don't wrap its errors.
+	if reached {
 		return nil, fmt.Errorf("%w\n%v", ErrNoMember, errors.Join(troubles...))
 	}
 	return nil, errors.Join(ErrNoMember, errors.Join(troubles...))
@@ -248,17 +252,17 @@ func askToJoin(
 	return wire.NewPeersClient(cc).Join(ctx, request)
 }
 
-// LocalHost is the address of this machine from which the first of the token's servers is reached that has a route.
+// LocalHost returns the local address that this machine uses to reach the first routable server in the token.
 func (t JoinToken) LocalHost() (string, error) {
 	return host.RouteToFirst(context.Background(), t.Servers)
 }
 
-// ---- The member.
+// ---- The existing member.
 
-// mostJoining is how many strangers may wait for the leader's answer at once.
+// maxPendingJoins limits the join requests, which are still unauthenticated, that may wait for the leader at a time.
 const mostJoining = 16
 
-// Join implements the wire's Peers.
+// Join implements wire.PeersServer.
 func (s *Server) Join(ctx context.Context, r *wire.JoinRequest) (*wire.JoinReply, error) {
 	conn := connOf(ctx)
 	conn.keepPace(ctx, 1)

@@ -6,13 +6,14 @@ import (
 	"parley/core/replica"
 )
 
-// JoinProgress is how far a new member is with fetching the cluster's data.
+// JoinProgress is a new member's progress in fetching the cluster's data.
 type JoinProgress struct {
-	Joining        bool  // false when it has the data, or has stopped
-	Received, Size int64 // bytes of the snapshot; 0 until one arrives
+	Joining        bool  // false once the server has the data, or has stopped
+	Received, Size int64 // snapshot bytes; 0 until the transfer starts
 }
 
-// JoinProgress waits until Serve answers, or ctx ends.
+// JoinProgress returns the current progress. It blocks until Serve is running, and returns the zero value if ctx is
+// done first.
 func (s *Server) JoinProgress(ctx context.Context) JoinProgress {
 	answer := make(chan JoinProgress, 1)
 	s.post(happening{reached: func() {

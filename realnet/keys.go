@@ -27,24 +27,27 @@ import (
 	"parley/realnet/wire"
 )
 
+// This file stores a server's Ed25519 key pair and the public keys of the other members. There is no CA: certificates
+// are self-signed and keys are pinned. peerkeys.go describes how servers learn each other's keys.
+
 const (
 	keyName  = "key.pem"   // the server's private key
-	keysName = "keys.json" // the Key of each founder that it has met, and its own, by name
+	keysName = "keys.json" // public keys of this server and the founders that it has linked with, by name
 )
 
-// serverKeys are a server's own key pair, and the keys of the members.
+// serverKeys holds a server's own key pair and the members' public keys.
 type serverKeys struct {
 	disk   disk.Disk
 	dir    string
 	home   *Home
 	cert   tls.Certificate
-	roster func() *raft.Members // has the keys of those who joined
+	roster func() *raft.Members // supplies the keys of servers that joined later
 
-	writing disk.Mutex                           // held as long as the disk takes
-	members atomic.Pointer[map[string]trust.Key] // as on the disk; the map is never changed
+	writing disk.Mutex                           // serialises set; held during disk I/O
+	members atomic.Pointer[map[string]trust.Key] // contents of keysName; copied on write
 }
 
-// openKeys reads the keys in a server's directory. A server that has never had one gets one.
+// openKeys loads the keys in a server's directory. It generates a key pair if the server has never had one.
 func openKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 	k, err := readKeys(d, dir, h)
 	if err != nil {
@@ -53,7 +56,7 @@ func openKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 	path := filepath.Join(dir, keyName)
 	had := k.of(h.ID)
 	if h.joined != nil {
-		_ = d.Rename(filepath.Join(dir, joinKeyName), path) // if it is still there
+		_ = d.Rename(filepath.Join(dir, joinKeyName), path) // fails harmlessly if it was already renamed
 	}
 	private, err := readPrivateKey(d, path)
 	if errors.Is(err, fs.ErrNotExist) && !fingerprint.Known(had) {
@@ -73,7 +76,7 @@ func openKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 	return k, k.set(h.ID, fingerprint.Of(k.cert.Leaf))
 }
 
-// readKeys reads the members' keys only.
+// readKeys loads the members' public keys, but not the private key.
 func readKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 	k := &serverKeys{disk: d, dir: dir, home: h, roster: h.Configuration}
 	members := map[string]trust.Key{}
@@ -90,7 +93,7 @@ func readKeys(d disk.Disk, dir string, h *Home) (*serverKeys, error) {
 
 func readPrivateKey(d disk.Disk, path string) (ed25519.PrivateKey, error) {
 	if info, err := d.Stat(path); err == nil && info.Mode().Perm()&0o077 != 0 {
-		if err := os.Chmod(path, 0o600); err != nil { // a copy of the directory may have lost its modes
+		if err := os.Chmod(path, 0o600); err != nil { // copying the directory may have lost the permissions
 			return nil, err
 		}
 	}
@@ -109,16 +112,16 @@ func readPrivateKey(d disk.Disk, path string) (ed25519.PrivateKey, error) {
 
 func makePrivateKey(d disk.Disk, path string) (ed25519.PrivateKey, error) {
 	_, private, _ := ed25519.GenerateKey(nil)      // never fails
-	der, _ := x509.MarshalPKCS8PrivateKey(private) // knows the type
+	der, _ := x509.MarshalPKCS8PrivateKey(private) // can't fail for an Ed25519 key
 	return private, datadir.ReplaceFileOn(d, path, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 }
 
-// certify wraps a key into the certificate that TLS wants. Nobody checks its dates, and its names serve
-// only error messages.
+// certify wraps a key in the self-signed certificate that TLS requires. Its validity dates are never checked. Its
+// subject has the server's name and the cluster ID, which identify the server but don't authenticate it.
 func certify(private ed25519.PrivateKey, h *Home) (tls.Certificate, error) {
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: NodeName(h.ID), SerialNumber: hex.EncodeToString(h.Cluster[:])},
-		// RFC 5280, 4.1.2.5: no end
+		// This NotAfter means "no expiry" (RFC 5280, section 4.1.2.5).
 		NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
@@ -129,12 +132,12 @@ func certify(private ed25519.PrivateKey, h *Home) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private, Leaf: leaf}, err
 }
 
-// of is a member's key, if it is known.
+// of returns a member's public key, or the zero key if it is unknown.
 func (k *serverKeys) of(id raft.ID) trust.Key {
 	return cmp.Or((*k.members.Load())[NodeName(id)], trust.Key(k.roster().Server(id).Key))
 }
 
-// complete says that the keys of all members are known. From then on they speak only TLS to each other.
+// complete reports whether the keys of all members are known. From then on, peers must use TLS.
 func (k *serverKeys) complete() bool {
 	for _, m := range k.roster().Servers {
 		if !fingerprint.Known(k.of(m.ID)) {
@@ -144,8 +147,8 @@ func (k *serverKeys) complete() bool {
 	return true
 }
 
-// set takes a member's first key. No key means that it has gone back to a version without TLS, which it
-// may until all have one.
+// set pins and saves a member's first key, and rejects a different one. A zero key means that the member was downgraded
+// to a version without TLS, which is allowed only until all members have keys.
 func (k *serverKeys) set(id raft.ID, key trust.Key) error {
 	k.writing.Lock()
 	defer k.writing.Unlock()
@@ -160,7 +163,7 @@ func (k *serverKeys) set(id raft.ID, key trust.Key) error {
 	members := map[string]trust.Key{}
 	maps.Copy(members, *k.members.Load())
 	members[NodeName(id)] = key
-	text, _ := json.MarshalIndent(members, "", "  ") // plain data
+	text, _ := json.MarshalIndent(members, "", "  ") // can't fail for this type
 	if err := datadir.ReplaceFileOn(k.disk, filepath.Join(k.dir, keysName), append(text, '\n')); err != nil {
 		return fmt.Errorf("save the key of %s: %w", NodeName(id), err)
 	}
@@ -168,7 +171,7 @@ func (k *serverKeys) set(id raft.ID, key trust.Key) error {
 	return nil
 }
 
-// MakeKey gives the server in dir its key now, and not at its first start. The server must not run.
+// MakeKey generates the key of the server in dir now instead of at its first start. The server must not be running.
 func MakeKey(dir string) error {
 	h, err := LoadHome(dir)
 	if err != nil {
@@ -178,7 +181,8 @@ func MakeKey(dir string) error {
 	return errors.Join(err, datadir.GiveToOwner(dir, dir))
 }
 
-// ReadKeys gives the keys that the server in dir knows. With them a status has all details.
+// ReadKeys returns the members' keys that the server in dir knows. It includes the status key, which authorises
+// detailed status requests.
 func ReadKeys(dir string) (trust.ClusterKeys, error) {
 	h, err := LoadHome(dir)
 	if err != nil {

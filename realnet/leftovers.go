@@ -10,11 +10,12 @@ import (
 	"parley/realnet/internal/filelock"
 )
 
-// A recovery leaves copies of the data in a server's directory, and no purge reaches them. The copy that it keeps on
-// purpose may be the only one of some messages, so it is the operator's to delete, and the status names it. What an
-// interrupted one has left is removed.
+// A recovery (ReplaceHome) leaves copies of the data in the server's directory, where purges don't reach them. The copy
+// that it keeps deliberately may be the only one of some messages, so the server only reports it in its status and
+// leaves deletion to the operator. The files of an interrupted recovery are removed automatically.
 
-// watchLeftovers ends with ctx.
+// watchLeftovers periodically removes the files of an interrupted recovery, and records in s.beforeRecover whether a
+// kept copy exists. It runs until ctx is done.
 func (s *Server) watchLeftovers(ctx context.Context) {
 	failed := false
 	for {
@@ -35,14 +36,14 @@ func (s *Server) watchLeftovers(ctx context.Context) {
 	}
 }
 
-// removeAbandonedRecovery removes the work of a ReplaceHome that was killed before it moved a file. The
-// next one would do the same.
+// removeAbandonedRecovery removes the work directory of a ReplaceHome that was killed before it moved any file. The
+// next ReplaceHome would remove it too.
 func removeAbandonedRecovery(dir string) error {
 	if lacks(dir, replacingName) {
 		return nil
 	}
 	lock, err := filelock.LockDir(dir)
-	if err != nil { // one is at work
+	if err != nil { // a recovery is in progress
 		return nil
 	}
 	defer lock.Close()

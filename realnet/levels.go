@@ -18,13 +18,17 @@ import (
 	"parley/realnet/wire"
 )
 
-// Servers tell each other which feature level they know when they link: see core/replica/levels.go. What a peer said is
-// remembered with what else was seen of it, so it counts while that peer is down, and after a restart of this server.
+// Servers exchange their newest supported feature level in the link handshake: see core/replica/levels.go. The witness
+// persists each peer's level, so it is still known while that peer is down and after this server restarts.
+//
+// This file also has the functions with which other goroutines call the replica, and the conversion of admin socket
+// errors.
 
-// knows is the newest feature level that this server knows.
+// knows returns the newest feature level that this server supports.
 func (s *Server) knows() uint8 { return chat.NewestLevel - s.cfg.Tuning.Older }
 
-// tells is what this server says of that. Who knows only the first level says nothing, as the first version does.
+// advertisedLevel returns the level to send in a handshake. It is 0 if the server supports only the first level, to
+// match the first release, which has no such field.
 func (s *Server) tells() uint32 {
 	if s.knows() == chat.FirstLevel {
 		return 0
@@ -32,10 +36,11 @@ func (s *Server) tells() uint32 {
 	return uint32(s.knows())
 }
 
-// levelOf is what a server knows that said this. Who says nothing knows the first level.
+// levelOf converts an advertised level to a feature level. 0 means the first level.
 func levelOf(told uint32) uint8 { return max(wire.Level(told), chat.FirstLevel) }
 
-// mayJoin refuses a peer whose program does not know the level in force: it would stop at the next entry.
+// mayJoin returns an error if a peer doesn't support the active feature level, because that peer would halt at the next
+// entry.
 func (s *Server) mayJoin(id raft.ID, told uint32) error {
 	if level := uint8(s.level.Load()); levelOf(told) < level {
 		return &replica.OlderProgram{Level: level, Knows: levelOf(told), Where: NodeName(id)}
@@ -43,14 +48,14 @@ func (s *Server) mayJoin(id raft.ID, told uint32) error {
 	return nil
 }
 
-// hearLevel takes note of what a peer said, before the witness meets it: so both are written down at once, and an older
-// version that was put back is not forgotten.
+// hearLevel records a peer's advertised level. It must be called before witness.meet, so that both are saved in one
+// write and a downgrade of the peer isn't forgotten.
 func (s *Server) hearLevel(id raft.ID, told uint32) {
 	s.witness.knows(id, levelOf(told))
 	s.post(happening{input: replica.Knows{Member: id, Level: levelOf(told)}})
 }
 
-// recallLevels tells the machine what is known of all members when this life begins.
+// recallLevels gives the replica the last known feature level of every member at startup.
 func (l *loop) recallLevels() {
 	l.step(replica.Knows{Member: l.home.ID, Level: l.knows()})
 	for _, m := range l.roster.now().Servers {
@@ -60,7 +65,7 @@ func (l *loop) recallLevels() {
 	}
 }
 
-// noteLevel lets those who link, and clients, see which level is in force.
+// noteLevel publishes an increase in the active feature level to link handshakes and to clients.
 func (l *loop) noteLevel() {
 	if level := uint32(l.machine.Level()); level > l.level.Load() {
 		l.level.Store(level)
@@ -71,7 +76,7 @@ func (l *loop) noteLevel() {
 	}
 }
 
-// Upgrade implements the wire's Admin.
+// Upgrade implements wire.AdminServer.
 func (a *admin) Upgrade(ctx context.Context, _ *wire.UpgradeRequest) (*wire.UpgradeReply, error) {
 	if _, err := a.server.askUntilDecided(ctx, replica.Require{Level: a.server.knows()}); err != nil {
 		return nil, err
@@ -79,8 +84,9 @@ func (a *admin) Upgrade(ctx context.Context, _ *wire.UpgradeRequest) (*wire.Upgr
 	return &wire.UpgradeReply{Level: a.server.level.Load()}, nil
 }
 
-// askUntilDecided repeats a question until it is done, rejected or refused for lack of space, or says
-// what keeps it from that.
+// askUntilDecided retries a query until it is applied, rejected or fails for lack of disk space, and returns that
+// reply. It returns a gRPC error if an older server or diverged data blocks the query, if ctx is done, or if the server
+// stops.
 func (s *Server) askUntilDecided(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	again := time.NewTicker(100 * time.Millisecond)
 	defer again.Stop()
@@ -104,7 +110,7 @@ func (s *Server) askUntilDecided(ctx context.Context, q replica.Query) (replica.
 	}
 }
 
-// askSelf asks the replica something that needs no device.
+// askSelf sends the replica a query that needs no device, and waits for the reply.
 func (s *Server) askSelf(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	answer := make(chan replica.Reply, 1)
 	s.post(happening{question: &replica.Call{Query: q}, answer: answer})
@@ -119,8 +125,7 @@ func (s *Server) askSelf(ctx context.Context, q replica.Query) (replica.Reply, e
 	}
 }
 
-// UpgradeCluster asks the server that runs in dir to put its newest feature level in force, and gives the
-// level that is.
+// UpgradeCluster asks the server running in dir to activate its newest feature level, and returns the active level.
 func UpgradeCluster(ctx context.Context, dir string) (level uint32, err error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -135,7 +140,8 @@ func UpgradeCluster(ctx context.Context, dir string) (level uint32, err error) {
 	return reply.GetLevel(), nil
 }
 
-// adminError says in plain words why a call on a server's socket failed; undecided is for one that got no answer.
+// adminError converts a gRPC error from the admin socket to an error for the operator. It returns undecided if there
+// was no response.
 func adminError(err, undecided error) error {
 	switch status.Code(err) {
 	case codes.Unimplemented:
@@ -146,7 +152,7 @@ func adminError(err, undecided error) error {
 	return errors.New(status.Convert(err).Message())
 }
 
-// socketError is adminError for a connection that lasts: the server in dir may have ended since it began.
+// socketError is like adminError for a long-lived connection, during which the server in dir may have exited.
 func socketError(ctx context.Context, dir string, err, undecided error) error {
 	switch code := status.Code(err); {
 	case code == codes.Canceled:
@@ -157,7 +163,8 @@ func socketError(ctx context.Context, dir string, err, undecided error) error {
 	return adminError(err, undecided)
 }
 
-// askFor makes a call for a client; false: ctx or the loop has ended.
+// callForClient sends the replica a call on behalf of a client, through the lower-priority client queue, and waits for
+// the reply. It returns false if ctx is done or the loop has exited.
 func (s *Server) askFor(ctx context.Context, call replica.Call) (replica.Reply, bool) {
 	answer := make(chan replica.Reply, 1)
 	s.said(happening{question: &call, answer: answer, arrived: s.now()})

@@ -5,43 +5,54 @@ import (
 	"time"
 )
 
-// Limits are what a server takes of people who connect, logged in or not. A zero is the default.
-// docs/reference/limits.md has all.
+// Limits restricts the resources that clients can use, whether or not they are signed in. A zero field selects the
+// default. docs/reference/limits.md lists all limits.
 type Limits struct {
-	Connections int           // with a session each; never more than the file descriptors of the process allow
-	OfOne       int           // of these, from one address
-	Login       time.Duration // a connection on which nobody is logged in ends after so long
-	Calls       int           // and may ask so many things a second, after the first callsAtOnce
-	Buffers     int           // bytes that gRPC keeps for all clients (buffers.go), and as many in their outboxes
+	// Connections limits the connections, each with one session. It is capped by the process's file descriptor limit.
+	Connections int
+	// OfOne limits the connections from a single address.
+	OfOne int
+	// Login is how long a connection may stay open without signing in.
+	Login time.Duration
+	// Calls limits the calls per second on a connection that hasn't signed in, after an initial burst.
+	Calls int
+	// Buffers limits the bytes that gRPC buffers for all clients (see buffers.go). The same limit applies separately to
+	// their outboxes.
+	Buffers int
 
-	Uploads   int           // in progress; a quarter of them for one person. Never more than the file descriptors allow
-	Downloads int           // the same; an eighth of them for one person
-	Stall     time.Duration // an upload or a download ends if its client pauses for so long
+	// Uploads limits concurrent uploads. One user may have a quarter of them. It is capped by the file descriptor
+	// limit.
+	Uploads int
+	// Downloads is like Uploads, but one user may have an eighth of them.
+	Downloads int
+	// Stall is how long a client may pause an upload or download before it is aborted.
+	Stall time.Duration
 }
 
 const (
 	mostConnections = 16384
 	loginWithin     = 2 * time.Minute
 	bufferBytes     = 64 << 20
-	timeShare       = 10 // replica.Config.Share
+	timeShare       = 10 // default for replica.Config.Share
 	callsASecond    = 100
-	callsAtOnce     = 4096 // a program that serves many people may bring them all in one frame
+	callsAtOnce     = 4096 // large, because a client that serves many users may sign them all in with one frame
 	mostUploads     = 32
 	mostDownloads   = 256
 	stallWithin     = 30 * time.Second
 
-	// Descriptors for the store, backups and tools; and for each other server's links, also while they are made anew.
+	// reservedFDs is the number of file descriptors set aside for the store, backups and tools. fdsPerPeer covers the
+	// links with one peer, including while they reconnect.
 	ownFiles  = 64
 	peerFiles = 8
-	// … and for the copies of files that servers fetch from each other, check and remove.
+	// fileJobFDs is the number of file descriptors for fetching, verifying and removing attachments in the background.
 	jobFiles = 64
-	// Connections may be there beside those that the limit allows: of other servers, and of parleyd status, which show
-	// who they are within a moment.
+	// maxUnidentified is the number of connections allowed beyond the limit. It leaves room for other servers and for
+	// `parleyd status`, which identify themselves right after they connect.
 	mostKnocks = 32
 )
 
-// within fills in the defaults, for a process that may have so many files open (0: nobody knows), in a cluster with so
-// many peers. It says how many may knock.
+// withDefaults fills in the defaults and caps the limits to fit the file descriptor limit, files (0 if unknown), in a
+// cluster with the given number of peers. knocks is the number of extra connections allowed: see maxUnidentified.
 func (l Limits) within(files, peers int) (_ Limits, knocks int) {
 	room := cmp.Or(l.Connections, mostConnections)
 	knocks = mostKnocks

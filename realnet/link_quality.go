@@ -18,11 +18,11 @@ import (
 // linkQuality measures the links with one peer for the server's status. No timeout depends on it.
 type linkQuality struct {
 	mu         sync.Mutex
-	conn       net.Conn // of the outgoing link
-	sent, lost int64    // on conn, at the last sample
+	conn       net.Conn // connection of the outgoing link
+	sent, lost int64    // TCP byte counters of conn at the last sample
 	samples    []linkSample
 
-	boot                 uint64 // of the last incoming link
+	boot                 uint64 // the peer's boot counter on its last incoming link
 	bootSeenAt           time.Duration
 	reconnects, restarts []time.Duration
 }
@@ -37,10 +37,11 @@ const (
 	pingEvery       = 10 * time.Second
 	sampleCountsFor = time.Minute
 	relinkCountsFor = 5 * time.Minute
-	// settlesWithin is how long a restarted peer may be turned away because its old connections have not timed out yet.
-	// Those attempts say nothing about the link.
+	// restartSettleTime is how long a restarted peer may be rejected because its old connections haven't timed out yet.
+	// Reconnections in that time say nothing about the link.
 	settlesWithin = 15 * time.Second
-	// leastSamples must show a delay or a loss, so that a single hiccup is not reported.
+	// minSamples is how many samples must show a delay or a loss before it is reported, so that a single hiccup is
+	// ignored.
 	leastSamples = 3
 
 	// pingMethod is deliberately not implemented. Servers of every version reject it without involving their event loop
@@ -48,7 +49,7 @@ const (
 	pingMethod = "/parley.v1.Peers/Ping"
 )
 
-// measure pings the peer until ctx ends.
+// measure pings the peer until ctx is done.
 func (q *linkQuality) measure(ctx context.Context, cc *grpc.ClientConn, now func() time.Duration) {
 	for rest(ctx, pingEvery) {
 		began := now()
@@ -74,7 +75,7 @@ func (q *linkQuality) add(s linkSample) {
 	q.samples = append(q.samples, s)
 }
 
-// noteDial takes the connection of a new outgoing link.
+// noteDial records the connection of a new outgoing link and resets the byte counters.
 func (q *linkQuality) noteDial(conn net.Conn) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -83,7 +84,8 @@ func (q *linkQuality) noteDial(conn net.Conn) {
 	q.lost = 0
 }
 
-// noteAccept counts a new incoming link. A detour is part of the outage that has caused it.
+// noteAccept counts a new incoming link as a restart or a reconnection. A detour isn't counted as a reconnection,
+// because it belongs to the outage that caused it.
 func (q *linkQuality) noteAccept(now time.Duration, boot uint64, isDetour bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -131,7 +133,7 @@ func (q *linkQuality) describe(m *wire.MemberStatus, now time.Duration) {
 	}
 }
 
-// median sorts times. It returns 0 if there are too few, and rounds towards the faster half.
+// median returns the lower median of times, or 0 if there are fewer than minSamples. It sorts times in place.
 func median(times []time.Duration) time.Duration {
 	if len(times) < leastSamples {
 		return 0

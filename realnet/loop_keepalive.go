@@ -24,8 +24,8 @@ type loopKeepalive struct {
 	mu     sync.Mutex
 	armed  bool // a call of resend is scheduled
 	busy   bool
-	began  time.Duration // the current round
-	role   raft.Role     // in which latest was sent
+	began  time.Duration // start of the current round
+	role   raft.Role     // this server's role when latest was sent
 	latest []sentMessage
 }
 
@@ -82,7 +82,7 @@ func (k *loopKeepalive) sendAll(role raft.Role, messages []replica.PeerMessage) 
 	}
 }
 
-// showsLife reports whether m resets the recipient's election timer or counts for its quorum check.
+// provesLiveness reports whether m resets the recipient's election timer or counts for its quorum check.
 func (k *loopKeepalive) showsLife(m *raft.Message) bool {
 	if k.role.Kind == raft.Leader {
 		return m.Kind == raft.Append

@@ -7,7 +7,7 @@ import (
 	"parley/core/replica"
 )
 
-// note tells an operator; names and indexes, never bodies.
+// note logs an event that the replica has reported. It logs names and indexes, but never message bodies.
 func (l *loop) note(n replica.Note) {
 	switch n.Kind {
 	case replica.LeaderElected:
@@ -54,7 +54,8 @@ func (l *loop) note(n replica.Note) {
 		l.log.Error("the disk has stalled: this server neither leads nor serves, and goes on by itself when the disk answers. Check the disk",
 			"waited", l.machine.Status().Stalled.Round(time.Second))
 	case replica.DiskBack:
-		l.warnAt = 0 // it needs a moment to hear the leader
+		// Restart the timer of the "no leader" warning, because the server needs a moment to hear from the leader.
+		l.warnAt = 0
 		l.log.Info("the disk answers again, and the server goes on")
 	case replica.Quarantined:
 		l.log.Error("quarantined: this server's data is wrong, and is fetched again",

@@ -6,16 +6,18 @@ import (
 	"parley/realnet/internal/pause"
 )
 
-// loopWaits times what everybody waits for in the loop, for package pause.
+// loopWaits measures the two delays that affect all clients, loop rounds and commits, and reports them to package
+// pause. The loop owns it.
 type loopWaits struct {
-	round   time.Duration // when this round's first step began; 0: it has had none
-	pending int           // entries that waited for their commit at the end of the last round …
-	commit  time.Duration // … and since when none of them was committed; 0: there were none
+	round   time.Duration // start of the current round's first step; 0 if there has been none
+	pending int           // uncommitted entries at the end of the last round
+	commit  time.Duration // since when those entries have waited without any commit; 0 if there were none
 
-	adviseAt time.Duration // adviseOnBurst is silent until then
+	adviseAt time.Duration // adviseOnBurst is silent until this time
 }
 
-// noteCommit is called before a round proposes anything.
+// noteCommit records the wait for a commit if any pending entry was committed in this round. It is called before the
+// round proposes new entries.
 func (l *loop) noteCommit() {
 	if w := &l.waits; l.pending() < w.pending {
 		l.noteWait("a commit by a majority", l.now()-w.commit)
@@ -23,7 +25,8 @@ func (l *loop) noteCommit() {
 	}
 }
 
-// noteRound is called at the end of a round.
+// noteRound records the duration of a round, and starts timing any pending entries. It is called at the end of the
+// round.
 func (l *loop) noteRound() {
 	w := &l.waits
 	now := l.now()
@@ -46,7 +49,7 @@ func (l *loop) noteWait(of string, took time.Duration) {
 	}
 }
 
-// noteDeposed is called when this server has lost the lead without resigning.
+// noteDeposed is called when this server has lost leadership without resigning.
 func (l *loop) noteDeposed() {
 	if l.streamSessions() >= pause.Crowd {
 		l.pauses.Deposed()
@@ -54,7 +57,8 @@ func (l *loop) noteDeposed() {
 	l.adviseOnBurst()
 }
 
-// adviseOnBurst names the remedy if a long pause or an election comes with a burst to a large room.
+// adviseOnBurst logs a hint, at most hourly, if a long pause or an election coincides with a burst of messages to a
+// large room.
 func (l *loop) adviseOnBurst() {
 	if !l.machine.InBurst() || l.now() < l.waits.adviseAt {
 		return
@@ -64,7 +68,7 @@ func (l *loop) adviseOnBurst() {
 		"To space such messages, start each server with --pace-large-rooms")
 }
 
-// streamSessions counts the clients that follow a change of leader. Pages stay where they are.
+// streamSessions counts the gRPC sessions. Unlike browser tabs, they move to the new leader after an election.
 func (l *loop) streamSessions() (n int) {
 	for _, s := range l.conns {
 		if _, is := s.line.(*streamSession); is {

@@ -28,12 +28,12 @@ func AskMail(ctx context.Context, dir string, request *wire.MailRequest) (chat.M
 	return relay, reply, err
 }
 
-// Mail implements the wire's Admin.
+// Mail implements wire.AdminServer.
 func (a *admin) Mail(ctx context.Context, r *wire.MailRequest) (*wire.MailReply, error) {
 	return a.server.mailer.Admin(ctx, r)
 }
 
-// TestMail implements the wire's Peers.
+// TestMail implements wire.PeersServer.
 func (s *Server) TestMail(ctx context.Context, r *wire.MailRequest) (*wire.MailTrial, error) {
 	conn := connOf(ctx)
 	if _, ok := s.memberShowing(conn.shown()); !ok {

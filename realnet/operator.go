@@ -15,27 +15,28 @@ import (
 	"parley/realnet/wire"
 )
 
-// ErrUndecided says that an operator's command got no answer. Giving it again is safe.
+// ErrUndecided means that an operator's command got no response, so its outcome is unknown. It is safe to retry.
 var ErrUndecided = errors.New("no answer in time: is there a majority? The command may still take effect")
 
-// ErrBadPassword says that a new password was not taken.
+// ErrBadPassword means that a new password was rejected.
 var ErrBadPassword = errors.New("cannot set the password")
 
-// RefusedError says that the cluster has refused an operator's command.
+// RefusedError means that the cluster rejected an operator's command.
 type RefusedError struct{ Code chat.Code }
 
 func (e *RefusedError) Error() string { return "refused: " + string(e.Code) }
 
-// Operate gives a command of an operator (chat.OperatorMay) to the server that runs in dir, leader or not, and waits
-// until it is in force there. It puts the command's feature level in force first, up to chat.Rooms. Later levels wait
-// for UpgradeCluster.
+// Operate submits an operator command (see chat.OperatorMay) to the server running in dir, which need not be the
+// leader, and waits until that server has applied it. If the command needs a feature level up to chat.Rooms, that level
+// is activated first. Later levels require UpgradeCluster.
 func Operate(ctx context.Context, dir string, cmd chat.Command) (chat.Result, error) {
 	return operate(ctx, dir, cmd, "")
 }
 
-// ResetPassword is Operate for a new password. The server hashes it.
+// ResetPassword sets an account's password as an operator. The server computes the hash.
 func ResetPassword(ctx context.Context, dir, name, password string) error {
-	if err := wire.Check(nil, nil, &wire.Secrets{NewPassword: password}); err != nil { // no login could bring it
+	// Reject a password that a sign-in request couldn't carry.
+	if err := wire.Check(nil, nil, &wire.Secrets{NewPassword: password}); err != nil {
 		return fmt.Errorf("%w: %w", ErrBadPassword, err)
 	}
 	_, err := operate(ctx, dir, chat.ResetPassword{Name: name}, password)
@@ -59,7 +60,7 @@ func operate(ctx context.Context, dir string, cmd chat.Command, password string)
 	return resultOf(answer)
 }
 
-// resultOf reads the answer to an operator's command.
+// resultOf decodes the reply to an operator's command. A rejection becomes a *RefusedError.
 func resultOf(answer *wire.Reply) (chat.Result, error) {
 	r, _, err := wire.DecodeReply(answer)
 	if err == nil && r.Code != "" {
@@ -68,7 +69,7 @@ func resultOf(answer *wire.Reply) (chat.Result, error) {
 	return r.Result, err
 }
 
-// CreateInvite has the server that runs in dir make an invite, and gives its code.
+// CreateInvite asks the server running in dir to create an invite, and returns its code.
 func CreateInvite(ctx context.Context, dir string, uses int, life time.Duration, admin bool) ([]byte, error) {
 	code, cmd := trust.NewInvite(uses, life, admin)
 	if _, err := Operate(ctx, dir, cmd); err != nil {
@@ -77,10 +78,10 @@ func CreateInvite(ctx context.Context, dir string, uses int, life time.Duration,
 	return code, nil
 }
 
-// Operate implements the wire's Admin.
+// Operate implements wire.AdminServer.
 func (a *admin) Operate(ctx context.Context, w *wire.OperatorCommand) (*wire.Reply, error) {
 	cmd, err := chat.DecodeCommand(w.GetCommand())
-	if err != nil { // it comes from a later version
+	if err != nil { // the command is from a newer version
 		return nil, status.Error(codes.Unimplemented, err.Error())
 	}
 	if cmd, err = a.server.complete(cmd, w.GetNewPassword()); err != nil {
@@ -93,7 +94,8 @@ func (a *admin) Operate(ctx context.Context, w *wire.OperatorCommand) (*wire.Rep
 	return wire.EncodeReply(&r, ""), nil
 }
 
-// complete adds to an operator's command what the replica cannot compute: a password's hash, a link or the date.
+// completeCommand fills in the parts of an operator's command that the deterministic replica can't compute: a password
+// hash, a random link or the current date.
 func (s *Server) complete(cmd chat.Command, password string) (chat.Command, error) {
 	switch c := cmd.(type) {
 	case chat.MailInvite:

@@ -14,13 +14,13 @@ import (
 	"parley/realnet/wire"
 )
 
-// What an operator reads through a server's socket. Each answer shows all that was acknowledged before the call.
+// This file has both sides of the operator's queries on the admin socket. Each response is a linearizable read.
 
 var errNoMajority = worker.ErrNoMajority
 
 const pageWithin = worker.ReadTimeout
 
-// ReadSettings asks the server that runs in dir for the settings in force.
+// ReadSettings asks the server running in dir for the cluster's current settings.
 func ReadSettings(ctx context.Context, dir string) ([]chat.Setting, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -35,14 +35,14 @@ func ReadSettings(ctx context.Context, dir string) ([]chat.Setting, error) {
 	return settings.Settings, err
 }
 
-// Settings implements the wire's Admin.
+// Settings implements wire.AdminServer.
 func (a *admin) Settings(ctx context.Context, _ *wire.SettingsRequest) (*wire.SettingsReply, error) {
 	settings, err := readChat(ctx, a.server, (*chat.State).DescribeSettings)
 	return wire.EncodeSettings(&replica.SettingList{Settings: settings}), err
 }
 
-// ReadAccounts asks the server that runs in dir for the accounts by name, from the given one on. An error
-// ends the list.
+// ReadAccounts iterates over the accounts in name order, starting at from, by querying the server running in dir. An
+// error ends the iteration.
 func ReadAccounts(ctx context.Context, dir, from string) iter.Seq2[chat.Account, error] {
 	return func(yield func(chat.Account, error) bool) {
 		for next, more := from, true; more; more = next != "" {
@@ -69,7 +69,7 @@ func askAccounts(ctx context.Context, dir, from string) (*replica.AccountList, e
 	return wire.DecodeAccounts(page)
 }
 
-// askPage makes one call, which has pageWithin.
+// callAdmin dials the admin socket in dir and makes one call, with adminReadTimeout.
 func askPage[Q, A any](
 	ctx context.Context, dir string, call func(wire.AdminClient, context.Context, Q, ...grpc.CallOption) (*A, error),
 	request Q,
@@ -88,7 +88,7 @@ func askPage[Q, A any](
 	return page, nil
 }
 
-// Accounts implements the wire's Admin.
+// Accounts implements wire.AdminServer.
 func (a *admin) Accounts(ctx context.Context, w *wire.AccountsRequest) (*wire.AccountsReply, error) {
 	list, err := readChat(ctx, a.server, func(*chat.State) *replica.AccountList {
 		return a.server.machine.Accounts(w.GetFrom())
@@ -96,8 +96,8 @@ func (a *admin) Accounts(ctx context.Context, w *wire.AccountsRequest) (*wire.Ac
 	return wire.EncodeAccounts(list), err
 }
 
-// ReadDevices asks the server that runs in dir for the devices of an account. It fails with a *RefusedError if there is
-// no such account.
+// ReadDevices asks the server running in dir for an account's devices. It returns a *RefusedError if there is no such
+// account.
 func ReadDevices(ctx context.Context, dir, name string) (*replica.DeviceList, error) {
 	answer, err := askPage(ctx, dir, wire.AdminClient.Devices, &wire.ListDevices{Name: name})
 	if err != nil {
@@ -110,7 +110,7 @@ func ReadDevices(ctx context.Context, dir, name string) (*replica.DeviceList, er
 	return r.Devices, err
 }
 
-// Devices implements the wire's Admin.
+// Devices implements wire.AdminServer.
 func (a *admin) Devices(ctx context.Context, w *wire.ListDevices) (*wire.Reply, error) {
 	return readChat(ctx, a.server, func(*chat.State) *wire.Reply {
 		list, code := a.server.machine.Devices(w.GetName())
@@ -118,14 +118,14 @@ func (a *admin) Devices(ctx context.Context, w *wire.ListDevices) (*wire.Reply, 
 	})
 }
 
-// ReadBelongings asks the server that runs in dir what an account would leave behind. It fails with a *RefusedError if
-// no account has had the name.
+// ReadBelongings asks the server running in dir what an account would leave behind if it were removed. It returns a
+// *RefusedError if no account has ever had the name.
 func ReadBelongings(ctx context.Context, dir, name string) (*chat.Belongings, error) {
 	return ReadHandover(ctx, dir, name, "")
 }
 
-// ReadHandover is ReadBelongings with the name of the next owner, to. It also says of which of the listed public rooms
-// that account is a member, in WithTo and WithoutTo.
+// ReadHandover is like ReadBelongings, but also takes the name of the next owner, to. The result's WithTo and WithoutTo
+// divide the listed public rooms by whether that account is a member.
 func ReadHandover(ctx context.Context, dir, name, to string) (*chat.Belongings, error) {
 	answer, err := askPage(ctx, dir, wire.AdminClient.Belongings, &wire.ListBelongings{Name: name, To: to})
 	if err != nil {
@@ -138,7 +138,7 @@ func ReadHandover(ctx context.Context, dir, name, to string) (*chat.Belongings, 
 	return r.Belongings, err
 }
 
-// Belongings implements the wire's Admin.
+// Belongings implements wire.AdminServer.
 func (a *admin) Belongings(ctx context.Context, w *wire.ListBelongings) (*wire.Reply, error) {
 	return readChat(ctx, a.server, func(s *chat.State) *wire.Reply {
 		b, code := a.server.machine.Belongings(w.GetName())
@@ -149,7 +149,7 @@ func (a *admin) Belongings(ctx context.Context, w *wire.ListBelongings) (*wire.R
 	})
 }
 
-// ReadRooms asks the server that runs in dir for all rooms, by id.
+// ReadRooms asks the server running in dir for all rooms, in ID order.
 func ReadRooms(ctx context.Context, dir string) (rooms []chat.RoomOverview, err error) {
 	for request := new(wire.ListAllRooms); ; request.After = uint64(rooms[len(rooms)-1].ID) {
 		answer, err := askPage(ctx, dir, wire.AdminClient.Rooms, request)
@@ -164,7 +164,7 @@ func ReadRooms(ctx context.Context, dir string) (rooms []chat.RoomOverview, err 
 	}
 }
 
-// Rooms implements the wire's Admin.
+// Rooms implements wire.AdminServer.
 func (a *admin) Rooms(ctx context.Context, w *wire.ListAllRooms) (*wire.RoomList, error) {
 	list, err := readChat(ctx, a.server, func(*chat.State) *replica.RoomList {
 		return a.server.machine.Rooms(chat.ConversationID(w.GetAfter()))
@@ -172,7 +172,7 @@ func (a *admin) Rooms(ctx context.Context, w *wire.ListAllRooms) (*wire.RoomList
 	return wire.EncodeRooms(list), err
 }
 
-// ReadInvites asks the server that runs in dir for the open invites, in the order in which they expire.
+// ReadInvites asks the server running in dir for the open invites, in order of expiry.
 func ReadInvites(ctx context.Context, dir string) ([]chat.OpenInvite, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -186,14 +186,14 @@ func ReadInvites(ctx context.Context, dir string) ([]chat.OpenInvite, error) {
 	return wire.DecodeInvites(reply)
 }
 
-// Invites implements the wire's Admin.
+// Invites implements wire.AdminServer.
 func (a *admin) Invites(ctx context.Context, _ *wire.ListInvites) (*wire.InviteList, error) {
 	list, err := readChat(ctx, a.server, func(*chat.State) []chat.OpenInvite { return a.server.machine.Invites() })
 	return wire.EncodeInvites(list), err
 }
 
-// PreviewErasure asks the server that runs in dir what a command would erase now. It fails with a *RefusedError if that
-// command would.
+// PreviewErasure asks the server running in dir what a command would erase now. It returns a *RefusedError if the
+// command would be rejected.
 func PreviewErasure(ctx context.Context, dir string, q replica.PreviewErasure) (*chat.Preview, error) {
 	if err := wire.Check(nil, q, &wire.Secrets{}); err != nil {
 		return nil, err
@@ -209,10 +209,10 @@ func PreviewErasure(ctx context.Context, dir string, q replica.PreviewErasure) (
 	return r.Preview, err
 }
 
-// Preview implements the wire's Admin.
+// Preview implements wire.AdminServer.
 func (a *admin) Preview(ctx context.Context, w *wire.PreviewErasure) (*wire.Reply, error) {
 	q := wire.DecodePreviewErasure(w)
-	if !q.Kind.Known() { // it comes from a later version
+	if !q.Kind.Known() { // the request is from a newer version
 		return nil, status.Errorf(codes.Unimplemented, "a preview of kind %d", q.Kind)
 	}
 	r, err := a.server.askUntilDecided(ctx, replica.PreviewForOperator{PreviewErasure: q})
@@ -222,7 +222,7 @@ func (a *admin) Preview(ctx context.Context, w *wire.PreviewErasure) (*wire.Repl
 	return wire.EncodeReply(&r, ""), nil
 }
 
-// readChat has the loop call read, after a barrier.
+// readChat performs a linearizable read: it waits for a read barrier, then calls read on the loop's goroutine.
 func readChat[T any](ctx context.Context, s *Server, read func(*chat.State) T) (none T, err error) {
 	for {
 		if _, err := s.barrier(ctx); err != nil {
@@ -231,7 +231,8 @@ func readChat[T any](ctx context.Context, s *Server, read func(*chat.State) T) (
 		answer := make(chan T, 1)
 		s.post(happening{reached: func() {
 			defer close(answer)
-			if s.machine.Settings() != (chat.Settings{}) { // else its rows were discarded just now
+			// If the replica has discarded its state since the barrier, send nothing, so that the read is retried.
+			if s.machine.Settings() != (chat.Settings{}) {
 				answer <- read(s.machine.Chat())
 			}
 		}})
@@ -240,7 +241,7 @@ func readChat[T any](ctx context.Context, s *Server, read func(*chat.State) T) (
 			if ok {
 				return v, nil
 			}
-		case <-s.over: // the next barrier says so
+		case <-s.over: // the next barrier returns the error
 		}
 	}
 }

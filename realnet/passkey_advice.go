@@ -10,8 +10,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// FactorsOf lists an account's second factors, so that a page can ask for one that the person has. The caller must
-// have seen the account's password or reset link accepted. The list is empty if no majority answers.
+// FactorsOf lists an account's second factors, so that the web app can prompt for one that the user has. Call it only
+// after the account's password or reset link has been accepted. The list is empty if no majority responds.
 func (g *Gateway) FactorsOf(ctx context.Context, name string) []chat.Factor {
 	list, _ := readChat(ctx, g.server, func(s *chat.State) []chat.Factor {
 		if uid, found := s.Lookup(name); found {
@@ -22,8 +22,8 @@ func (g *Gateway) FactorsOf(ctx context.Context, name string) []chat.Factor {
 	return list
 }
 
-// describePasskeys has the leader name the people whose passkeys were made under another name of the page.
-// Without HTTPS it does not know the name, because a proxy may serve the page under any.
+// describePasskeys adds to the leader's status the users whose passkeys were registered under a host name that the web
+// app no longer has. Without HTTPS the check is skipped, because a proxy may serve the web app under any name.
 func (l *loop) describePasskeys(reply *wire.StatusReply) {
 	if reply.Role != wire.Role_ROLE_LEADER || reply.Mending != "" || !strings.HasPrefix(reply.Page, "https://") {
 		return

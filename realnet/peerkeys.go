@@ -15,17 +15,20 @@ import (
 	"parley/realnet/wire"
 )
 
-// How servers learn each other's keys. In the handshake of a link both ends name their key, under a second proof made
-// with the cluster's secret. The first key that a member proves is kept, and no other is accepted for it.
+// This file implements how servers learn each other's keys. In the link handshake, each side declares its key and
+// authenticates it with a second HMAC under the cluster secret. The first key that a member proves is pinned, and no
+// other key is accepted for that member.
 //
-// Over TLS the key that is named must be the one that was shown, so nobody can stand between two founders that meet for
-// the first time. In clear text the link ends after the handshake, and is dialled again with TLS. Only a link with a
-// version that has no key carries messages in clear text.
+// Over TLS, the declared key must match the certificate, which prevents a man-in-the-middle attack on the first
+// connection between two founders. A plaintext link is closed after the handshake and redialled with TLS. Only a link
+// with an old version that has no key carries messages in plaintext.
 
-// errUseTLS ends a link in clear text on which keys were exchanged.
+// errUseTLS closes a plaintext link once keys have been exchanged on it.
 var errUseTLS = errors.New("both servers have keys: the link is made again with TLS")
 
-// secure makes a connection to a peer ready for a link.
+// secure starts TLS on a new connection to the peer and verifies its key, if that is known. The connection stays in
+// plaintext if the key is unknown and either the cluster was founded without TLS or the peer has reported that it has
+// no key.
 func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, error) {
 	s := p.server
 	want := s.keys.of(p.id)
@@ -46,14 +49,14 @@ func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, erro
 	return c, err
 }
 
-// ownKey names this server's key in a hello or welcome with the given proof.
+// ownKey returns the declaration of this server's key for a hello or welcome, bound to that message's proof.
 func (s *Server) ownKey(proof []byte) *wire.PeerKey {
 	key := fingerprint.Bytes(s.keys.of(s.home.ID))
 	return &wire.PeerKey{Key: key, Proof: wire.ProveKey(s.home.Secret, proof, key)}
 }
 
-// takeKey checks and keeps the key that a peer names in a hello or welcome whose proof is right. shown is
-// its key in TLS.
+// verifyAndPinKey checks and saves the key that the peer has declared in a hello or welcome. The caller has already
+// verified proof, that message's HMAC. shown is the key that the peer presented in TLS.
 func (p *peer) takeKey(named *wire.PeerKey, proof []byte, encrypted bool, shown trust.Key) error {
 	s := p.server
 	key := fingerprint.From(named.GetKey())
@@ -74,7 +77,7 @@ func (p *peer) takeKey(named *wire.PeerKey, proof []byte, encrypted bool, shown 
 	return nil
 }
 
-// acceptKey is takeKey for the end that listens.
+// acceptKey is verifyAndPinKey for the accepting side of a link.
 func (p *peer) acceptKey(c *guestConn, h *wire.PeerHello) error {
 	if c != nil && c.encrypted {
 		return p.takeKey(h.GetKey(), h.GetProof(), true, c.key)

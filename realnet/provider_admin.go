@@ -7,7 +7,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// AskProvider asks the server that runs in dir about company sign-in. It changes nothing in the cluster.
+// AskProvider queries the server running in dir about SSO. It changes nothing in the cluster.
 func AskProvider(ctx context.Context, dir string, request *wire.ProviderRequest) (*wire.ProviderReply, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
@@ -23,7 +23,7 @@ func AskProvider(ctx context.Context, dir string, request *wire.ProviderRequest)
 	return reply, nil
 }
 
-// Provider implements the wire's Admin.
+// Provider implements wire.AdminServer.
 func (a *admin) Provider(ctx context.Context, r *wire.ProviderRequest) (*wire.ProviderReply, error) {
 	return a.server.provider.Admin(ctx, r)
 }

@@ -8,8 +8,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// Servers may reach each other under names that clients cannot use, as in Kubernetes. Then clients are told other
-// addresses: in a hello, a redirect, a status without details, and an invite.
+// Servers may reach each other at addresses that clients can't use, as in Kubernetes. ServerConfig.PublicAddresses then
+// supplies the addresses that clients see in hellos, redirects, the public status and invitations.
 
 func (s *Server) publicAddress(advertised string) string {
 	return cmp.Or(s.cfg.PublicAddresses[advertised], advertised)
@@ -24,14 +24,14 @@ func (s *Server) publicHello() *wire.ServerHello {
 }
 
 func (s *Server) withPublicAddresses(status *wire.StatusReply) *wire.StatusReply {
-	status = transport.Copy(status) // callers share one
+	status = transport.Copy(status) // the original is shared between callers
 	for _, m := range status.Members {
 		m.Address = s.publicAddress(m.Address)
 	}
 	return status
 }
 
-// Invitation has the members' keys, and the addresses at which clients reach them. It has no code.
+// Invitation returns the members' keys and public addresses, without an invite code.
 func (g *Gateway) Invitation() trust.Invitation {
 	in := g.Keys().Invitation(nil)
 	for i, address := range in.Servers {

@@ -9,18 +9,18 @@ import (
 	"parley/core/replica"
 )
 
-// purger removes what was erased from this server's files, whenever the replica asks: see core/replica/purge.go. It has
-// one goroutine.
+// purger physically removes erased data from this server's store and search index when the replica requests it: see
+// core/replica/purge.go. It has one worker goroutine.
 type purger struct {
 	server  *Server
 	worker  *storeWorkers
-	ctx     context.Context // ends with the loop
+	ctx     context.Context // cancelled by close or by Server.Abort
 	cancel  context.CancelFunc
-	failure string // the worker's: why the last purge has failed; empty: it has not
+	failure string // empty if the last purge succeeded; used only by the worker
 }
 
-// purgeable is a store that can forget. replica.Store has no such method, because programs may have
-// stores of their own.
+// purgeable is a store that can physically remove erased data. The method isn't part of replica.Store, because adding
+// it would break third-party stores.
 type purgeable interface {
 	Purge(ctx context.Context, through raft.Index) error
 }
@@ -40,15 +40,15 @@ func (p *purger) handOut(o *replica.Output) {
 	}
 }
 
-// purge never ends the server. If the database itself has failed, the store is poisoned, and the next
-// save or read does.
+// purge runs one purge and returns the result for the replica. A failure never stops the server directly. If the
+// database itself has failed, the store is poisoned, and the next save or read stops the server.
 func (p *purger) purge(through raft.Index) replica.Input {
 	err := errCannotPurge
 	if store, ok := p.server.store.(purgeable); ok {
 		err = store.Purge(p.ctx, through)
 	}
 	err = errors.Join(err, p.server.index.Purge(p.ctx, through))
-	if p.ctx.Err() != nil { // the next start purges again
+	if p.ctx.Err() != nil { // the purge is repeated after the next start
 		return nil
 	}
 	why := ""
@@ -59,7 +59,7 @@ func (p *purger) purge(through raft.Index) replica.Input {
 	return replica.Purged{Through: through, Why: why}
 }
 
-// report logs a failure once, and its end.
+// report logs a failure when it first occurs, and logs the first success after it.
 func (p *purger) report(through raft.Index, why string) {
 	switch {
 	case why == p.failure:
@@ -71,7 +71,7 @@ func (p *purger) report(through raft.Index, why string) {
 	p.failure = why
 }
 
-// close ends a purge that is under way, and waits for that.
+// close cancels any running purge and waits for the worker to exit.
 func (p *purger) close() {
 	p.cancel()
 	p.worker.close()

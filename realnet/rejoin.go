@@ -7,8 +7,8 @@ import (
 	"parley/realnet/wire"
 )
 
-// dialed tells the replica how far the main connection to the peer got. A restarted replica uses that to decide how
-// long to wait for the peer before it votes: see core/replica/rejoin.go.
+// dialed tells the replica the result of dialling the peer's main connection, if the result has changed. A restarted
+// replica uses it to decide how long to wait for the peer before it votes: see core/replica/rejoin.go.
 func (p *peer) dialed(result replica.DialResult, bulk bool) {
 	if !bulk && replica.DialResult(p.lastDial.Swap(uint32(result))) != result {
 		p.server.post(happening{input: replica.Dialed{Peer: p.id, Result: result}})
@@ -41,8 +41,9 @@ func (l *loop) describeRestartWait(reply *wire.StatusReply) {
 	}
 }
 
-// afterRestartWait returns what is left of a timeout that counts from the end of the cluster's latest wait for a peer
-// of a restarted server. The result is negative once the timeout has expired.
+// afterRestartWait returns the remainder of a timeout that starts when the cluster last stopped waiting for the peer of
+// a restarted server. The result is negative if the timeout has expired, if there was no such wait, or if this server
+// is draining.
 func (s *Server) afterRestartWait(timeout time.Duration) time.Duration {
 	at := time.Duration(s.lastRestartWait.Load())
 	if at == 0 || s.draining.Load() {

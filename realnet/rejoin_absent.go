@@ -15,12 +15,12 @@ import (
 	"parley/realnet/internal/datadir"
 )
 
-// A server's pledges to ignore absent voters also bind its next run, so it keeps their IDs in a file. See
-// core/replica/rejoin_pledges.go.
+// absentName is the file that lists the absent voters that this server has pledged to ignore. It is needed because a
+// pledge still applies after a restart. See core/replica/rejoin_pledges.go.
 
 const absentName = "absent.json"
 
-// recallAbsent passes the file's list to the replica.
+// recallAbsent loads the list of absent voters into the replica's configuration.
 func (s *Server) recallAbsent(cfg *replica.Config) {
 	cfg.StartDate = s.cfg.WallDate()
 	text, err := disk.ReadFile(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName))
@@ -33,17 +33,18 @@ func (s *Server) recallAbsent(cfg *replica.Config) {
 	s.absentAtStart = cfg.Absent
 }
 
-// watchAbsent keeps the file up to date until ctx ends.
+// watchAbsent keeps the file up to date and tells the replica which list is stored. It runs until ctx is done.
 func (s *Server) watchAbsent(ctx context.Context) {
 	stored := s.absentAtStart
 	for rest(ctx, time.Second) {
 		var absent []raft.ID
 		s.look(func(m *replica.Machine) { absent = m.AbsentToStore() })
 		if !slices.Equal(absent, stored) {
-			text, _ := json.Marshal(append([]raft.ID{}, absent...)) // plain data
+			text, _ := json.Marshal(append([]raft.ID{}, absent...)) // can't fail for this type
 			err := datadir.ReplaceFileOn(s.cfg.disk(), filepath.Join(s.cfg.Dir, absentName), append(text, '\n'))
 			if err != nil {
-				stored = []raft.ID{0} // unknown, so the next attempt writes any list
+				// The file's contents are now unknown. Use a value that no list equals, to force another write.
+				stored = []raft.ID{0}
 				if s.refusals.IsNews(absentName, s.now()) {
 					s.log.Warn("cannot save "+absentName+", so a restart will wait for silent servers", "err", err)
 				}

@@ -18,22 +18,25 @@ import (
 	"parley/realnet/internal/succession"
 )
 
-// A server's directory may be a mount point, so its files are replaced inside it:
+// This file replaces the contents of a data directory in a crash-safe way, for `parleyd recover`. The directory may be
+// a mount point and can't be renamed, so the files are swapped inside it:
 //
-//  1. The new files are made in DIR/.recover/new.
-//  2. The old ones move to DIR/.recover/old, node.json first. From then on no server starts, and the only
-//     way is forward.
-//  3. That directory becomes DIR/before-recover-EPOCH.
+//  1. The new files are created in DIR/.recover/new.
+//  2. The old files move to DIR/.recover/old, node.json first. From then on no server can start, and the replacement
+//     can only be rolled forward.
+//  3. DIR/.recover/old is renamed to DIR/before-recover-EPOCH.
 //  4. The new files move to DIR, node.json last.
 const (
 	replacingName = ".recover"
 	keptPrefix    = "before-recover-"
 )
 
-// ReplaceHome puts another server with the same key in the place of the stopped one in dir. create makes its directory
-// next, and may use scratch. It calls hold once it has read the old store: that keeps the old server from starting. The
-// old files are kept in the directory that is returned. After a crash, the same call finishes the work, or begins anew
-// if nothing was changed.
+// ReplaceHome replaces the stopped server in dir with a new one that has the same key, and returns the directory in
+// which the old files are kept.
+//
+// create must create the new data directory at next, and may use scratch for temporary files. It calls hold after it
+// has read the old store, to prevent the old server from starting. After a crash, calling ReplaceHome again completes
+// the replacement, or starts over if no file had been moved.
 func ReplaceHome(dir string, create func(next, scratch string, hold func() error) error) (kept string, err error) {
 	lock, err := filelock.LockDir(dir)
 	if err != nil {
@@ -68,7 +71,7 @@ func ReplaceHome(dir string, create func(next, scratch string, hold func() error
 	return kept, os.RemoveAll(work)
 }
 
-// halfReplaced tells whether ReplaceHome was interrupted after it began to move files.
+// halfReplaced reports whether ReplaceHome was interrupted after it began to move files.
 func halfReplaced(dir string) bool {
 	return (lacks(dir, homeName) && !lacks(dir, replacingName, "new", homeName)) ||
 		!lacks(dir, replacingName, "old", homeName)
@@ -79,7 +82,7 @@ func lacks(path ...string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// holdStore takes the lock of the store in dir.
+// lockStore acquires the file lock of the store in dir. It fails if a server is running there.
 func holdStore(dir string) (*filelock.Lock, error) {
 	lock, err := filelock.Open(filepath.Join(datadir.StorePath(dir), "LOCK"))
 	if err != nil {
@@ -91,7 +94,7 @@ func holdStore(dir string) (*filelock.Lock, error) {
 	return lock, nil
 }
 
-// prepareHome is step 1.
+// prepareHome creates the new files (step 1).
 func prepareHome(dir, work string, create func(next string) error) error {
 	if _, err := LoadHome(dir); err != nil {
 		return err
@@ -114,23 +117,23 @@ func prepareHome(dir, work string, create func(next string) error) error {
 	if err == nil {
 		err = datadir.ReplaceFile(filepath.Join(next, keyName), key)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the first version had no keys
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the first release had no keys
 		return err
 	}
 	return errors.Join(MakeKey(next), datadir.GiveToOwner(dir, work), durable.SyncDir(work), durable.SyncDir(dir))
 }
 
-// storeIsElsewhere tells whether the store is behind a link, or on another file system than dir.
+// storeIsElsewhere reports whether the store is a symlink or is on a different file system from dir.
 func storeIsElsewhere(dir string) bool {
 	if _, err := os.Readlink(datadir.StorePath(dir)); err == nil {
 		return true
 	}
-	// The system compares the file systems before it looks for the file.
+	// Try to rename a file that doesn't exist. The kernel checks for a cross-device rename before it looks up the file.
 	return errors.Is(os.Rename(filepath.Join(datadir.StorePath(dir), replacingName),
 		filepath.Join(dir, replacingName, "none")), syscall.EXDEV)
 }
 
-// fileMove is a rename that is made durable.
+// fileMove is a durable rename that never overwrites its target.
 type fileMove struct{ from, to string }
 
 func (m fileMove) do() error {
@@ -143,7 +146,7 @@ func (m fileMove) do() error {
 	return errors.Join(durable.SyncDir(filepath.Dir(m.to)), durable.SyncDir(filepath.Dir(m.from)))
 }
 
-// movesLeft lists what remains of steps 2 to 4.
+// remainingMoves returns the renames of steps 2 to 4 that haven't been done yet, and the directory for the old files.
 func movesLeft(dir string) (kept string, moves []fileMove, err error) {
 	old := filepath.Join(dir, replacingName, "old")
 	next := filepath.Join(dir, replacingName, "new")
@@ -167,13 +170,13 @@ func movesLeft(dir string) (kept string, moves []fileMove, err error) {
 	return kept, append(moves, fileMove{filepath.Join(next, homeName), filepath.Join(dir, homeName)}), err
 }
 
-// serverFiles are what a server makes in its directory. All else there is the operator's, and stays. So do the copies
-// of people's files: the new server needs them, and their names hold their hashes.
+// serverFiles lists the files that a server creates in its directory, which a recovery moves aside. Other files belong
+// to the operator and stay. Attachments stay too: the new server needs them, and their names contain their hashes.
 var serverFiles = []string{datadir.StoreName, keyName, keysName, livesName, restoredName, rosterName, searchName,
 	ballastName, witnessName,
 	adminsocket.Name, absentName, contact.Name, pages.Name, dnsCacheName, startsName, succession.RecordName}
 
-// appendMoves adds the moves of chosen files other than node.json.
+// appendMoves appends a move for each file in from that chosen selects, except node.json.
 func appendMoves(moves []fileMove, from, to string, chosen func(name string) bool) ([]fileMove, error) {
 	entries, err := os.ReadDir(from)
 	for _, e := range entries {

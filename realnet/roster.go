@@ -18,15 +18,16 @@ import (
 	"parley/realnet/wire"
 )
 
-// roster is whom a server links with: the newest committed configuration that it has heard of, from its replica or in
-// the handshake of a link, with the addresses that members have told since. It is never used for counting votes.
+// roster is the set of servers that this server links with. It is the newest committed configuration that the server
+// has learnt, from its replica or from a link handshake, plus any addresses that members have reported since. It is
+// never used to count votes.
 type roster struct {
 	server  *Server
 	members atomic.Pointer[raft.Members]
-	peers   atomic.Pointer[map[raft.ID]*peer] // the map is never changed
-	changed chan struct{}                     // cap 1: there is something to write down
+	peers   atomic.Pointer[map[raft.ID]*peer] // copied on write
+	changed chan struct{}                     // capacity 1; signals that the roster needs saving
 
-	mu      sync.Mutex // held by who changes the roster, never while the disk works
+	mu      sync.Mutex // serialises changes; never held during disk I/O
 	dialing bool
 	senders sync.WaitGroup
 
@@ -34,7 +35,7 @@ type roster struct {
 	written *raft.Members
 }
 
-// ErrRemoved says that a server is no member of its cluster any more.
+// ErrRemoved means that a server is no longer a member of its cluster.
 var ErrRemoved = errors.New("this server was removed from its cluster")
 
 func newRoster(s *Server) *roster {
@@ -53,8 +54,8 @@ func (r *roster) now() *raft.Members        { return r.members.Load() }
 func (r *roster) peer(id raft.ID) *peer     { return (*r.peers.Load())[id] }
 func (r *roster) address(id raft.ID) string { return r.now().Server(id).Address }
 
-// adopt takes a committed configuration, if it is newer. The address that a member has told on a link
-// that stands is newer still.
+// adopt switches to a committed configuration if it is newer than the current one. It keeps this server's own address
+// and those of peers with a live incoming link, which are more recent than the configuration's.
 func (r *roster) adopt(c *raft.Members) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,7 +81,7 @@ func (r *roster) adopt(c *raft.Members) {
 	r.set(c)
 }
 
-// move takes a member's own word on where it is.
+// move updates a member's address to the one that the member itself has reported.
 func (r *roster) move(id raft.ID, address string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -90,7 +91,8 @@ func (r *roster) move(id raft.ID, address string) {
 	}
 }
 
-// set links with those who have come or moved, and no more with those who have gone.
+// set installs configuration c. It dials new peers, redials those whose address has changed, and drops removed ones.
+// The caller holds r.mu, except during construction.
 func (r *roster) set(c *raft.Members) {
 	before := r.members.Swap(c)
 	peers := map[raft.ID]*peer{}
@@ -136,7 +138,8 @@ func (r *roster) setDialing(on bool) {
 	}
 }
 
-// run dials the peers and writes down what changes, until ctx ends. It ends a server that was removed.
+// run dials the peers and saves the roster whenever it changes, until ctx is done. It stops the server if the server
+// has been removed.
 func (r *roster) run(ctx context.Context) {
 	r.setDialing(true)
 	again := time.NewTicker(keepEvery)
@@ -146,7 +149,7 @@ func (r *roster) run(ctx context.Context) {
 		case <-r.changed:
 		case <-again.C:
 		case <-ctx.Done():
-			ended = true // after one more write
+			ended = true // exit after one more write
 		}
 		removed := r.now().Removed(s.home.ID)
 		if err := r.write(); err != nil && s.refusals.IsNews(rosterName, s.now()) {
@@ -172,21 +175,22 @@ func (r *roster) write() error {
 	return nil
 }
 
-// tell is what this server says of the members.
+// tell returns the roster to send to another server.
 func (r *roster) tell() *wire.Roster {
 	c := r.now().Clone()
 	for i := range c.Servers {
 		c.Servers[i].Key = raft.Key(r.server.keys.of(c.Servers[i].ID))
 	}
-	// Founders may have been given different ways to each other, through proxies for example. These hold until
-	// something changes.
+	// Founders may have been configured with different addresses for the same server, such as proxies. Omit this
+	// server's address so that those stay in use until the roster changes.
 	if h := r.server.home; h.roster == nil && r.server.cfg.Advertise == "" && c.Index == 0 {
 		c.Servers[c.Place(h.ID)].Address = ""
 	}
 	return &wire.Roster{Members: c.Encode(), Voucher: r.server.home.voucher()}
 }
 
-// hear takes what a server tells whose key was checked. In clear text anybody may have written it.
+// hear adopts the roster that a peer has sent. It ignores the roster unless the peer's key was verified in TLS, because
+// an attacker could have modified plaintext.
 func (r *roster) hear(from raft.ID, key trust.Key, w *wire.Roster) error {
 	if !fingerprint.Known(key) {
 		return nil
@@ -199,8 +203,8 @@ func (r *roster) hear(from raft.ID, key trust.Key, w *wire.Roster) error {
 	return err
 }
 
-// hearNewcomer is hear for a server that has joined since this one last heard of the members. The secret alone does not
-// make it one, as removed servers know that, too.
+// adoptFromNewcomer is like hear, for a server that joined after this server's roster was last updated. It requires a
+// valid voucher. Knowing the cluster secret doesn't prove membership, because removed servers know it too.
 func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error {
 	s := r.server
 	if s.keys.vouched(w.GetVoucher(), from, key) {
@@ -212,7 +216,8 @@ func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error
 		from, s.home.Name, listMembers(serversOf(r.now())))
 }
 
-// noteMembers passes on what the replica knows of the members, and tells clients of a change.
+// noteMembers copies the replica's configuration to the roster if it is newer, and notifies clients of any change to
+// the roster.
 func (l *loop) noteMembers() {
 	if c := l.machine.Members(); c.Index > l.roster.now().Index {
 		l.roster.adopt(c)
@@ -225,8 +230,8 @@ func (l *loop) noteMembers() {
 	}
 }
 
-// helloAgain tells a client that wants to hear of changes of new members, of a new feature level, or of
-// another limit on files.
+// helloAgain sends a new hello if the members, the feature level or the live settings have changed since the last one,
+// and the client has asked for updates.
 func (c *chatSession) helloAgain() {
 	members := c.server.roster.now()
 	level := c.server.level.Load()
@@ -239,7 +244,8 @@ func (c *chatSession) helloAgain() {
 	}
 }
 
-// forClients are the members, without one whose address a newer one has taken.
+// forClients returns the members to announce to clients, and the configuration's index. It omits a member whose address
+// has been reused by a newer member.
 func (r *roster) forClients() (members []*wire.Member, index uint64) {
 	c := r.now()
 	for _, s := range c.Servers {
@@ -250,10 +256,10 @@ func (r *roster) forClients() (members []*wire.Member, index uint64) {
 	return members, uint64(c.Index)
 }
 
-// leaderlessFor is how long there may be no leader before the log says so.
+// leaderlessFor is how long the cluster may have no leader before a warning is logged.
 const leaderlessFor = 3 * time.Second
 
-// noteLeaderless says once a minute that nobody leads, and who is missing.
+// noteLeaderless logs a warning once a minute while there is no leader, and lists the unreachable members.
 func (l *loop) noteLeaderless() {
 	if l.machine.Role().Leader != 0 {
 		l.warnAt = 0
@@ -263,7 +269,8 @@ func (l *loop) noteLeaderless() {
 	if l.warnAt = cmp.Or(l.warnAt, now+leaderlessFor); now < l.warnAt {
 		return
 	}
-	if l.machine.Status().Stalled > 0 { // it ignores its peers, who may well have a leader
+	// A server with a stalled disk ignores its peers, which may well have a leader.
+	if l.machine.Status().Stalled > 0 {
 		l.warnAt = 0
 		return
 	}
@@ -272,7 +279,8 @@ func (l *loop) noteLeaderless() {
 	for _, m := range serversOf(l.roster.now()) {
 		switch p := l.roster.peer(m.ID); {
 		case p == nil:
-		case p.oneWay(): // there may well be a leader: watchLinks says why it is not heard
+		case p.oneWay():
+			// There may be a leader that can't reach this server. watchLinks warns about that.
 			l.warnAt = now + leaderlessFor
 			return
 		case p.main.linked.Load() == nil:

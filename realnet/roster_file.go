@@ -17,17 +17,17 @@ import (
 	"parley/realnet/trust"
 )
 
-// rosterName is the file with a server's roster. There is none until members or addresses change.
+// rosterName is the file that stores the roster. It doesn't exist until the members or their addresses change.
 const rosterName = "members.json"
 
-// rosterFile is a configuration as people can read it.
+// rosterFile is the JSON form of a membership configuration.
 type rosterFile struct {
 	Index   raft.Index   `json:"index"`
 	Next    raft.ID      `json:"next"`
 	Voters  []raft.ID    `json:"voters"`
 	Old     []raft.ID    `json:"old_voters,omitempty"`
 	Servers []serverFile `json:"servers"`
-	Listen  string       `json:"listen,omitempty"` // Home.movedListen
+	Listen  string       `json:"listen,omitempty"` // see Home.movedListen
 }
 
 type serverFile struct {
@@ -57,7 +57,7 @@ func (f *rosterFile) members() *raft.Members {
 func writeRoster(d disk.Disk, dir string, c *raft.Members, listen string) error {
 	f := rosterFileOf(c)
 	f.Listen = listen
-	text, _ := json.MarshalIndent(f, "", "  ") // plain data
+	text, _ := json.MarshalIndent(f, "", "  ") // can't fail for this type
 	return datadir.ReplaceFileOn(d, filepath.Join(dir, rosterName), append(text, '\n'))
 }
 
@@ -80,7 +80,8 @@ func readRoster(d disk.Disk, dir string) (c *raft.Members, listen string, err er
 	return f.members(), f.Listen, nil
 }
 
-// Configuration is what the directory knew of the members when it was loaded. Members are the founders.
+// Configuration returns the members as of when the directory was loaded. In contrast, the Members field lists the
+// founders.
 func (h *Home) Configuration() *raft.Members {
 	if h.roster != nil {
 		return h.roster
@@ -88,7 +89,7 @@ func (h *Home) Configuration() *raft.Members {
 	return h.firstConfiguration()
 }
 
-// firstConfiguration is the one that this server began with.
+// firstConfiguration returns the configuration with which this server was founded or joined.
 func (h *Home) firstConfiguration() *raft.Members {
 	if h.joined != nil {
 		return h.joined.members()
@@ -100,17 +101,17 @@ func (h *Home) firstConfiguration() *raft.Members {
 	return c
 }
 
-// Servers are the members of Configuration.
+// Servers returns the members in Configuration.
 func (h *Home) Servers() []Member { return serversOf(h.Configuration()) }
 
-// Address is where a member of Configuration is reached; empty if there is no such member.
+// Address returns a member's address in Configuration, or "" if there is no such member.
 func (h *Home) Address(id raft.ID) string { return h.Configuration().Server(id).Address }
 
-// Alone says that this server is the only voter.
+// Alone reports whether this server is the only voter.
 func (h *Home) Alone() bool { return h.Configuration().Alone(h.ID) }
 
-// ListenFor is where to listen if nobody says. A server that began to listen at its own address, or on
-// its port, goes on doing so.
+// ListenFor returns the default listen address for the given advertised address. If the server originally listened on
+// its advertised address or port, it follows a change of that address or port.
 func (h *Home) ListenFor(address string) string {
 	first := h.firstConfiguration().Server(h.ID).Address
 	host, port, _ := net.SplitHostPort(h.Listen)
@@ -126,8 +127,8 @@ func (h *Home) ListenFor(address string) string {
 	return h.Listen
 }
 
-// mayMoveTo says why this server cannot take an address. If the others have moved too, it may have got
-// one of their old ones.
+// mayMoveTo returns an error if this server can't advertise address. It may take another member's address only if
+// othersMoved is set, because the stored addresses are then out of date.
 func (h *Home) mayMoveTo(address string, othersMoved bool) error {
 	for _, m := range h.Servers() {
 		if replica.SameAddress(m.Address, address) && !replica.SameAddress(address, h.Address(h.ID)) && !othersMoved {
@@ -145,7 +146,7 @@ func serversOf(c *raft.Members) (list []Member) {
 	return list
 }
 
-// CheckAdvertised says why others could not reach a server at an address.
+// CheckAdvertised returns an error if address is not a HOST:PORT that other servers could dial.
 func CheckAdvertised(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	switch n, _ := net.LookupPort("tcp", port); {

@@ -12,20 +12,21 @@ import (
 	"parley/realnet/wire"
 )
 
-// recentSaves has the times of the last syncs, for the 99th percentile in a server's status. That says how the disk is
-// at present: old times do not count, and a server whose last sync was slow tests its disk until one is quick.
-// Otherwise an idle server could not tell whether its disk is still slow.
+// recentSaves records the durations of recent syncs, for the percentiles in the server's status. These should reflect
+// the disk's current speed, so old samples expire, and after a slow sync the server probes its disk until a sync is
+// fast. Otherwise an idle server couldn't tell whether its disk is still slow. The loop owns it.
 type recentSaves struct {
 	now func() time.Duration
 
-	n        int  // saves since the start
-	installs bool // the save that is out installs a snapshot, which is long on any disk
-	probing  bool // probeDisk runs
+	n int // number of saves since the server started
+	// installs is set if the save in flight installs a snapshot, which is slow on any disk and so isn't sampled.
+	installs bool
+	probing  bool // whether probeDisk is running
 
-	probeAt time.Duration // when the latest probeDisk begins its sync
+	probeAt time.Duration // when the latest probeDisk starts its sync
 
 	ring    [1024]timedSync
-	samples int // that were ever put into ring
+	samples int // total number of samples ever added to ring
 }
 
 type timedSync struct{ ended, took time.Duration }
@@ -33,7 +34,7 @@ type timedSync struct{ ended, took time.Duration }
 const (
 	syncCountsFor = time.Minute
 	probeEvery    = 5 * time.Second
-	probeFile     = "disk-probe" // in the server's directory, for a moment
+	probeFile     = "disk-probe" // temporary file in the data directory
 )
 
 func (r *recentSaves) add(took time.Duration) {
@@ -41,7 +42,7 @@ func (r *recentSaves) add(took time.Duration) {
 	r.samples++
 }
 
-// p99 always counts the last sync, however old it is.
+// p99 returns the 99th percentile of the syncs within syncWindow. It always includes the most recent sync, however old.
 func (r *recentSaves) p99() time.Duration {
 	if r.samples == 0 {
 		return 0
@@ -58,8 +59,8 @@ func (r *recentSaves) p99() time.Duration {
 	return times[len(times)*99/100]
 }
 
-// describeSyncs also starts a probe if the last sync is too old to count, because the disk of an idle server may have
-// become slow or stalled since.
+// describeSyncs adds sync times to a status. It also starts a probe if all samples have expired, because the disk of an
+// idle server may have become slow or stalled since.
 func (l *loop) describeSyncs(reply *wire.StatusReply) {
 	r := &l.saveTimes
 	now := r.now()
@@ -78,7 +79,7 @@ func (l *loop) describeSyncs(reply *wire.StatusReply) {
 	}
 }
 
-// noteSave takes the time of the save that was out.
+// noteSave records the duration of the save that has just completed.
 func (l *loop) noteSave(took time.Duration) {
 	l.saveTimes.n++
 	if !l.saveTimes.installs {
@@ -103,7 +104,8 @@ func (l *loop) startProbe() {
 	}
 }
 
-// probeDisk runs beside the loop. After a pause it times one small write with its sync, and tells the loop.
+// probeDisk waits for probeEvery, times one small write and sync, and reports the result to the loop. It runs on its
+// own goroutine.
 func (l *loop) probeDisk() {
 	select {
 	case <-time.After(probeEvery):
@@ -119,21 +121,21 @@ func (l *loop) probeDisk() {
 	}})
 }
 
-// diskTest is the sync that a request for the status can ask for. An idle server saves nothing, so nothing else would
-// tell it that its disk has stalled. Anybody may ask, so callers share a test while it runs, and for diskTestCountsFor
-// after it.
+// diskTest is a test sync that a status request can ask for. An idle server saves nothing, so it wouldn't otherwise
+// notice that its disk has stalled. Any client can request a test, so callers share one while it runs and for
+// diskTestCacheTime afterwards.
 type diskTest struct {
 	mu    sync.Mutex
-	done  chan struct{} // of the newest test, and closed at its end; nil: there was none
-	due   time.Time     // when that test is overdue
-	ended time.Time     // zero while it runs
+	done  chan struct{} // closed when the latest test ends; nil before the first test
+	due   time.Time     // when the latest test becomes overdue
+	ended time.Time     // zero while the test is running
 
-	wasSlow bool // the last test that has ended was overdue
+	wasSlow bool // whether the last completed test was overdue
 }
 
 const diskTestCountsFor = time.Second
 
-// testDisk returns when the test has ended or is overdue.
+// testDisk starts or joins a disk test, and returns when it has finished or is overdue, or when ctx is done.
 func (s *Server) testDisk(ctx context.Context) {
 	t := &s.diskTest
 	t.mu.Lock()
@@ -165,8 +167,8 @@ func (t *diskTest) end() {
 	close(t.done)
 }
 
-// isOverdue stays true until a test is quick. Otherwise a caller who asks again and again would find the
-// moment after a slow sync.
+// isOverdue reports whether the running test or the last completed test is overdue. It stays true until a test is fast,
+// or a polling caller could see a healthy disk just after a slow sync.
 func (t *diskTest) isOverdue() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -174,7 +176,8 @@ func (t *diskTest) isOverdue() bool {
 	return t.wasSlow || (isRunning && !time.Now().Before(t.due))
 }
 
-// syncProbeFile ignores errors: only the time matters here, and the store notices a disk that fails or is full.
+// syncProbeFile writes, syncs and removes a small file. It ignores errors, because only the duration matters here and
+// the store detects a failing or full disk.
 func (s *Server) syncProbeFile() {
 	disk := s.cfg.host().Store()
 	path := filepath.Join(s.cfg.Dir, probeFile)

@@ -9,10 +9,11 @@ import (
 	"parley/realnet/wire"
 )
 
-// warnOfOverdueAfter is longer than an account needs for max-scheduled messages at the default send-rate.
+// overdueWarningDelay is how long a scheduled message may be overdue before the leader warns. It is longer than an
+// account needs to send max-scheduled messages at the default send-rate.
 const warnOfOverdueAfter = 10 * time.Minute
 
-// describeScheduled puts scheduled messages into a status. Only the leader warns.
+// describeScheduled adds the state of scheduled messages to a status. Only the leader adds warnings.
 func describeScheduled(reply *wire.StatusReply, st *replica.ScheduledStatus) {
 	if *st == (replica.ScheduledStatus{}) {
 		return

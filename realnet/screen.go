@@ -10,21 +10,22 @@ import (
 	"parley/realnet/wire"
 )
 
-// screen is what a client has said that its person can see. A frame costs about the same whatever is in it, and most
-// open pages are hidden or show another conversation. So they get no frame for a typist or a reaction. To the machine
-// this is a slower network, which loses typists.
+// screen filters a session's pushes by the conversations that its client is displaying. A frame costs about the same
+// whatever it contains, and most browser tabs are hidden or show another conversation. For a conversation that isn't
+// displayed, typing indicators are therefore dropped, and activity such as reactions waits for the next frame. To the
+// replica, this looks like a slower network that loses typing indicators.
 type screen struct {
-	shows atomic.Pointer[wire.Screen] // nil: the client has not said
+	shows atomic.Pointer[wire.Screen] // nil until the client reports what it displays
 
-	// Of the loop:
-	timer *time.Timer // sends what waits; nil: nothing has waited yet
-	due   time.Time   // when it does; in the past: nothing waits
+	// The loop owns the remaining fields.
+	timer *time.Timer // flushes delayed pushes; nil until first needed
+	due   time.Time   // when timer fires; in the past if no push is delayed
 }
 
-// laterWithin is how long a push waits at most for a frame that leaves anyway.
+// maxPushDelay is the longest that a delayed push waits for another frame to carry it.
 const laterWithin = 2 * time.Second
 
-// need is when a client needs a push.
+// need is how urgently a client needs a push.
 type need int
 
 const (
@@ -48,7 +49,7 @@ func (s *screen) hides(id chat.ConversationID) bool {
 	return shows != nil && !slices.Contains(shows.GetConversations(), uint64(id))
 }
 
-// wait has the outbox emptied within laterWithin.
+// wait schedules a flush of the outbox within maxPushDelay.
 func (s *screen) wait(o *outbox) {
 	now := time.Now()
 	switch {
@@ -62,7 +63,7 @@ func (s *screen) wait(o *outbox) {
 	s.due = now.Add(laterWithin)
 }
 
-// stopWaiting is for when the outbox is emptied anyway.
+// stopWaiting cancels the scheduled flush. It is called when the outbox is being flushed anyway.
 func (s *screen) stopWaiting() {
 	if !s.due.IsZero() {
 		s.timer.Stop()

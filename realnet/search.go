@@ -19,7 +19,8 @@ func (s *Server) newIndex(rec *replica.Recovered) *search.Index {
 		Dir: filepath.Join(s.cfg.Dir, searchName), History: fmt.Sprintf("%x", s.home.Chain()),
 		Rows: s.store.Rows, Log: s.log,
 		Opened: s.giveToOwner, Off: s.cfg.NoSearch,
-		Spare: func() int64 { // the index goes well before messages are refused
+		// Keep a margin, so that the index is dropped well before a full disk causes messages to be rejected.
+		Spare: func() int64 {
 			if free, ok := s.space.free(); ok {
 				return free - 2*s.space.soft
 			}
@@ -28,7 +29,7 @@ func (s *Server) newIndex(rec *replica.Recovered) *search.Index {
 	}, rec.Condemned)
 }
 
-// keepIndex ends with ctx.
+// keepIndex maintains the search index until ctx is done.
 func (s *Server) keepIndex(ctx context.Context) { s.index.Run(ctx) }
 
 func (s *Server) describeIndex(reply *wire.StatusReply) {

@@ -10,12 +10,12 @@ import (
 	"parley/realnet/wire"
 )
 
-// sendTimes times each attempt to send a message, from its arrival to its answer. Only the server at which it has
-// arrived counts it. A redirect is not counted, because the client then goes to the leader. The time for which a sender
-// waits between two attempts, as it does for a rate limit, is in neither.
+// sendTimes measures the latency of each attempt to send a message, from its arrival to its reply. Only the server that
+// received the attempt from the client counts it. A redirect isn't counted, because the client then retries at the
+// leader. The time that a sender waits between attempts, as for a rate limit, isn't included. The loop owns it.
 type sendTimes struct {
 	latencies *latency.Set
-	open      map[sendID]time.Duration // when those arrived that have no answer yet
+	open      map[sendID]time.Duration // arrival times of the sends that have no reply yet
 	sweepAt   time.Duration
 }
 
@@ -24,14 +24,14 @@ type sendID struct {
 	call uint64
 }
 
-// unansweredAfter is when a send without an answer counts as failed. An answer after that is not counted.
+// sendReplyTimeout is the time after which a send without a reply counts as failed. A later reply is ignored.
 const unansweredAfter = 30 * time.Second
 
 func newSendTimes(latencies *latency.Set) sendTimes {
 	return sendTimes{latencies: latencies, open: map[sendID]time.Duration{}}
 }
 
-// isSend reports whether a call has a new message: of a device, a webhook or a bot.
+// isSend reports whether a call sends a new message, whether from a device, a webhook or a bot.
 func isSend(c *replica.Call) bool {
 	command := c.Command
 	if post, is := c.Query.(replica.Post); is {
@@ -53,7 +53,7 @@ func (t *sendTimes) arrived(c *replica.Call, at time.Duration) {
 	}
 }
 
-// answered takes any reply.
+// answered records the latency of the send that r replies to. It ignores other replies.
 func (t *sendTimes) answered(r *replica.Reply, now time.Duration) {
 	id := sendID{r.Conn, r.ID}
 	if at, isOpen := t.open[id]; isOpen {
@@ -62,7 +62,7 @@ func (t *sendTimes) answered(r *replica.Reply, now time.Duration) {
 	}
 }
 
-// sweep gives up on the sends that have waited too long. It looks at most once a second.
+// sweep counts the sends that have timed out as failed. It checks at most once a second.
 func (t *sendTimes) sweep(now time.Duration) {
 	if now >= t.sweepAt {
 		t.sweepAt = now + time.Second
@@ -79,9 +79,11 @@ func (t *sendTimes) failOlder(age, now time.Duration) {
 	}
 }
 
-// countForwarded counts a page's command that the leader has answered, if it is a send. The leader does not count it.
+// countForwarded records the latency of a forwarded command if it is a send. The leader doesn't count forwarded
+// commands.
 func (c *chatSession) countForwarded(call *wire.Call, r *wire.Reply, arrived time.Duration) {
-	if call.GetSend() != nil && c.ctx.Err() == nil { // a page that was closed has ended the wait itself
+	// Skip a closed session, because its client cut the wait short.
+	if call.GetSend() != nil && c.ctx.Err() == nil {
 		countSend(c.server.cfg.Latencies, r.GetCode(), r.GetReplayed(), raft.ID(r.GetLeader()), c.server.now()-arrived)
 	}
 }

@@ -26,31 +26,33 @@ type forwarder struct {
 	running sync.WaitGroup
 
 	mu       sync.Mutex
-	calls    map[uint64]*forwardedCall // without a reply, by ID
-	upstream *upstream                 // nil: there is none now
+	calls    map[uint64]*forwardedCall // calls awaiting a reply, by ID
+	upstream *upstream                 // nil while there is no stream to a leader
 	closed   bool
 }
 
 type forwardedCall struct {
 	call     *wire.Call
-	bytes    int // counted against Limits.Buffers
+	bytes    int // charged against Limits.Buffers
 	arrived  time.Duration
-	upstream *upstream   // nil: this server's replica has not redirected the call
-	fallback *wire.Reply // the reply if upstream ends: the redirect until the call is sent, and "unknown" afterwards
+	upstream *upstream // nil until this server's replica redirects the call
+	// fallback is the reply to use if upstream ends: the redirect until the call has been sent, and "outcome unknown"
+	// afterwards.
+	fallback *wire.Reply
 }
 
 // upstream is a forwarder's stream to one leader.
 type upstream struct {
 	leader raft.ID
 	end    context.CancelFunc
-	more   chan struct{}    // cap 1: queue has grown
-	queue  []*forwardedCall // under the forwarder's lock
+	more   chan struct{}    // capacity 1; signals that queue has grown
+	queue  []*forwardedCall // guarded by forwarder.mu
 }
 
 // forwardedCallBytes is the approximate memory of a forwardedCall, in addition to its encoded size.
 const forwardedCallBytes = 1 << 10
 
-// keep remembers a call that may have to be forwarded, before the replica gets it.
+// keep remembers a call that may have to be forwarded. It must be called before the replica receives the call.
 func (f *forwarder) keep(call *wire.Call) {
 	if f == nil || call.GetForwardTo() == 0 || call.GetDseq() == 0 {
 		return
@@ -60,14 +62,15 @@ func (f *forwarder) keep(call *wire.Call) {
 	if f.closed || f.calls[call.GetId()] != nil || len(f.calls) >= transport.MaxOpenCalls {
 		return
 	}
-	// The original would keep its whole frame in memory.
+	// Copy the call, because the original would keep its whole frame in memory.
 	c := &forwardedCall{call: transport.Copy(call), bytes: forwardedCallBytes + transport.Size(call),
 		arrived: f.session.server.now()}
 	f.calls[call.GetId()] = c
 	f.session.socket.hold(c.bytes)
 }
 
-// intercept reports whether the forwarder's reply replaces r. The loop calls it, so it never waits for the network.
+// intercept forwards the call that r replies to if r redirects it to the leader that the client named. It reports
+// whether the forwarder's reply replaces r. The loop calls it, so it never waits for the network.
 func (f *forwarder) intercept(r *replica.Reply, leaderAddress string) bool {
 	if f == nil {
 		return false
@@ -109,7 +112,8 @@ func (f *forwarder) reserve(c *forwardedCall, leader raft.ID) bool {
 	return s.forwardQuota.reserve(f.session.origin, need, s.guests.limits.Buffers)
 }
 
-// upstreamTo replaces the stream to a former leader. The caller holds the lock.
+// upstreamTo returns the stream to leader, and opens it if necessary. It closes any stream to a previous leader. The
+// caller holds the lock.
 func (f *forwarder) upstreamTo(leader raft.ID) *upstream {
 	if u := f.upstream; u != nil && u.leader == leader {
 		return u
@@ -163,8 +167,8 @@ func (f *forwarder) run(ctx context.Context, u *upstream) {
 	}
 }
 
-// sendQueue sends calls in order until the stream ends or is idle. level is the newest feature level that
-// the leader knows.
+// sendQueue sends queued calls in order until the stream ends or is idle. level is the newest feature level that the
+// leader supports.
 func (f *forwarder) sendQueue(u *upstream, stream wire.Chat_SessionClient, level uint32) {
 	for {
 		select {

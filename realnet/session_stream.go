@@ -17,16 +17,18 @@ import (
 	"parley/realnet/wire"
 )
 
-// streamSession is a session on a gRPC stream. The loop writes to it what gRPC takes at once. The rest, and the end, is
-// left to the handler that gRPC gave us, since a stream ends when its handler returns. The reader is ours.
+// streamSession is a client session on a gRPC stream.
+//
+// Three goroutines use it. The loop writes frames that gRPC can accept without blocking. The gRPC handler's goroutine
+// writes the rest and ends the session, because a stream ends when its handler returns. A separate goroutine reads.
 type streamSession struct {
 	*chatSession
 	stream  grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]
-	writing sync.Mutex // held by who sends
+	writing sync.Mutex // held while sending on stream
 	waiting wire.Meter
 }
 
-// Session serves one stream of clients.
+// Session implements wire.ChatServer. It serves one client session.
 func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]) error {
 	ctx := stream.Context()
 	origin := ""
@@ -46,30 +48,33 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 		c.forwarder = &forwarder{session: c.chatSession, calls: map[uint64]*forwardedCall{}}
 		defer c.forwarder.close()
 	}
-	c.socket.hold(-streamCost) // sessions have a limit of their own
+	// Sessions have their own limit, so the stream isn't also charged against Limits.Buffers.
+	c.socket.hold(-streamCost)
 	defer c.socket.hold(streamCost)
 	s.streams.Go(c.read)
 	return c.write()
 }
 
-// turnAway tells a client that there is no room for it.
+// reject tells a client that the server is at its session limit, and returns why. It waits briefly for the client's
+// first frame in order to respond to it.
 func (c *streamSession) turnAway(why error) error {
 	first := make(chan *wire.ClientFrame, 1)
 	c.server.streams.Go(func() {
-		f, held, _ := c.socket.receive(c.stream) // ends with the handler
+		f, held, _ := c.socket.receive(c.stream) // unblocks when the handler returns
 		context.AfterFunc(c.ctx, func() { c.socket.hold(-held) })
 		first <- f
 	})
 	select {
 	case f := <-first:
-		_ = c.stream.SendMsg(&wire.Metered{Frame: c.server.noRoom(f, why), Meter: &c.waiting}) // or the client has gone
+		// Fails only if the client has gone.
+		_ = c.stream.SendMsg(&wire.Metered{Frame: c.server.noRoom(f, why), Meter: &c.waiting})
 	case <-time.After(comeAgain):
 	case <-c.server.ending:
 	}
 	return why
 }
 
-// read takes frames until there are no more, then hangs up.
+// read handles incoming frames until the stream ends or a frame is invalid, then ends the session.
 func (c *streamSession) read() {
 	err := c.next(c.greet)
 	for err == nil {
@@ -78,12 +83,12 @@ func (c *streamSession) read() {
 	}
 	c.hangUp()
 	if errors.Is(err, io.EOF) {
-		err = nil // the client has gone, as it may
+		err = nil // the client closed the stream normally
 	}
 	c.finish(err)
 }
 
-// next receives a frame, and has it handled.
+// next receives one frame and passes it to handle.
 func (c *streamSession) next(handle func(*wire.ClientFrame) error) error {
 	f, held, err := c.socket.receive(c.stream)
 	if err != nil {
@@ -93,9 +98,11 @@ func (c *streamSession) next(handle func(*wire.ClientFrame) error) error {
 	return handle(f)
 }
 
-// write sends what is left in the outbox until the session ends. When the client goes, the reader says so.
+// write sends the frames that the loop has left in the outbox, until the session ends. It relies on read to detect that
+// the client has gone.
 func (c *streamSession) write() error {
-	defer c.writing.Lock() // for good: a stream is not to be touched when its handler has returned
+	// Take the lock and never release it, because a stream must not be used after its handler has returned.
+	defer c.writing.Lock()
 	for {
 		select {
 		case <-c.out.wake:
@@ -104,7 +111,7 @@ func (c *streamSession) write() error {
 			}
 		case <-c.end:
 			if status.Code(c.why) == codes.FailedPrecondition {
-				_ = c.sendRest() // our hello says what would have matched
+				_ = c.sendRest() // the queued hello tells the client what this server supports
 			}
 			return c.why
 		case <-c.server.ending:
@@ -134,7 +141,7 @@ func (c *streamSession) sendNow() bool {
 
 func (c *streamSession) unwritten() bool { return c.waiting.Unwritten() > 0 }
 
-// sendAll sends frames in order. The loop must not wait, so it passes no gate.
+// sendAll sends frames in order. The loop must not block, so it passes a nil gate.
 func (c *streamSession) sendAll(frames []outFrame, gate *bulkGate) error {
 	if len(frames) > 0 {
 		defer c.out.sent()
@@ -149,7 +156,7 @@ func (c *streamSession) sendAll(frames []outFrame, gate *bulkGate) error {
 			tell := func() { c.server.taken.add(taken) }
 			f.Written = &tell
 		}
-		frames[i] = outFrame{} // the bytes are in gRPC's hands from here on
+		frames[i] = outFrame{} // gRPC owns the data now, so drop this reference
 		if err := c.stream.SendMsg(f); err != nil {
 			return err
 		}

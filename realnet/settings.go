@@ -11,7 +11,8 @@ import (
 	"parley/realnet/internal/mailworker"
 )
 
-// noteSettings lets sessions see the settings in force. While the rows are fetched again, the last known ones stay.
+// noteSettings publishes the replica's current settings to other goroutines. While the replica is refetching its state,
+// the last known settings stay in use. The loop calls it.
 func (s *Server) noteSettings() {
 	if now := s.machine.Settings(); now != *s.settings.Load() && now != (chat.Settings{}) {
 		s.settings.Store(new(now))
@@ -30,16 +31,17 @@ func (s *Server) noteSettings() {
 	s.mailer.NoteSettings(s.machine.Chat())
 }
 
-// BackupRecipient is chat.State.BackupRecipient, as far as this server has applied the log.
+// BackupRecipient returns chat.State.BackupRecipient as of this server's last applied entry.
 func (s *Server) BackupRecipient() string { return s.texts.Load().backupRecipient }
 
-// textSettings are the settings contact, team-name, backup-recipient and call-url.
+// textSettings holds the settings contact, team-name, backup-recipient and call-url.
 type textSettings struct{ contact, teamName, backupRecipient, callURL string }
 
-// Settings are the cluster's, as far as this server has applied the log.
+// Settings returns the cluster's settings as of this server's last applied entry.
 func (s *Server) Settings() chat.Settings { return *s.settings.Load() }
 
-// largestFile is how many bytes a file may have; 0: the cluster takes no files yet.
+// largestFile returns the maximum size of an attachment in bytes, or 0 if the feature level doesn't support
+// attachments.
 func (s *Server) largestFile() int64 {
 	if s.level.Load() < uint32(chat.Teams) {
 		return 0
@@ -47,13 +49,14 @@ func (s *Server) largestFile() int64 {
 	return s.settings.Load().LargestFile()
 }
 
-// liveSettings are those that open pages act on without asking. For example, they refuse a file before they send it.
+// liveSettings holds the settings that open browser tabs apply locally, for example to reject an oversized attachment
+// before uploading it. A change is pushed to clients in a new hello.
 type liveSettings struct {
 	largestFile int64
 	teamName    string
 	editAlways  bool
 
-	// A page that is signed out offers the ways that it knew last.
+	// A signed-out tab offers the authentication methods that it last heard about.
 	providerVersion                             uint64
 	requireProvider, requireFactor, hasPasskeys bool
 
@@ -69,7 +72,7 @@ func (s *Server) liveSettings() liveSettings {
 		s.emojiVersion.told.Load(), s.texts.Load().callURL, s.mailer.Settings()}
 }
 
-// noteLiveSettings tells sessions when these change.
+// noteLiveSettings notifies sessions when the live settings change.
 func (l *loop) noteLiveSettings() {
 	if now := l.liveSettings(); now != l.liveTold {
 		l.liveTold = now
@@ -79,14 +82,14 @@ func (l *loop) noteLiveSettings() {
 	}
 }
 
-// minPassword is how many characters a new password has at least. The server's own configuration wins over the
+// minPassword returns the minimum length of a new password in characters. The server's own configuration overrides the
 // cluster's setting.
 func (s *Server) minPassword() int {
 	return max(0, cmp.Or(s.cfg.Password, s.settings.Load().MinPassword))
 }
 
-// logIgnored says what in node.json has no effect. The server starts all the same: a later version may
-// have written the file.
+// logIgnored logs the fields and settings in node.json that have no effect. They aren't errors, because a newer version
+// may have written the file.
 func (s *Server) logIgnored() {
 	path := filepath.Join(s.cfg.Dir, homeName)
 	if text, err := os.ReadFile(path); err == nil {

@@ -16,10 +16,12 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// What ended a server, or kept it from starting, may be over soon: a disk does not answer, or something has run out.
-// core/replica/ending.go decides what follows; a store says which of these it met, and here it is said for all else.
+// This file classifies the errors that stop a server or prevent it from starting. Some are transient, such as a disk
+// error or an exhausted resource, and are worth a restart. core/replica/ending.go decides what happens for each class.
+// Stores classify their own errors, and this file classifies all others.
 
-// Judged gives err its ending.
+// Judged wraps a transient error in a *replica.Failure that says when to restart. It returns other errors, and those
+// that are already classified, unchanged.
 func Judged(err error) error {
 	if err == nil || errors.As(err, new(*replica.Failure)) || errors.As(err, new(*sqlite.Refused)) {
 		return err
@@ -34,7 +36,8 @@ func Judged(err error) error {
 	return err
 }
 
-// Shortage says what has run out, if err means that, and what a person can do. A server waits, and goes on by itself.
+// Shortage returns the exhausted resource that caused err and the remedy for the operator, or empty strings if err has
+// another cause. The server waits out a shortage and resumes automatically.
 func Shortage(err error) (what, remedy string) {
 	switch {
 	case errors.Is(err, syscall.EMFILE):
@@ -53,15 +56,15 @@ func Shortage(err error) (what, remedy string) {
 	return "", ""
 }
 
-// DiskFull says that something ended, or did not begin, because there was no room on a disk.
+// DiskFull reports whether err was caused by a full disk or an exceeded disk quota.
 func DiskFull(err error) bool {
 	what, _ := Shortage(err)
 	others := []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM}
 	return what != "" && !slices.ContainsFunc(others, func(o error) bool { return errors.Is(err, o) })
 }
 
-// AwaitAgain waits, at least for pause, until it is worth trying to start the server in dir again that ended with err,
-// and tells the log why. False: ctx ended before.
+// AwaitAgain logs err, which stopped the server in dir, and waits until a restart is worth trying, but at least for
+// pause. It returns false if ctx is done first.
 func AwaitAgain(ctx context.Context, dir string, err error, pause time.Duration, log *slog.Logger) bool {
 	what, remedy := Shortage(err)
 	if what == "" {
@@ -80,12 +83,13 @@ func AwaitAgain(ctx context.Context, dir string, err error, pause time.Duration,
 	return rest(ctx, pause)
 }
 
-// AwaitRoom waits until a server that ended with DiskFull can start in dir again, and at least for pause.
-// False: ctx ended before.
+// AwaitRoom waits until dir has enough free space to restart a server that stopped with a DiskFull error, but at least
+// for pause. It returns false if ctx is done first.
 func AwaitRoom(ctx context.Context, dir string, pause time.Duration, log *slog.Logger) bool {
 	s := newSpace(host.From(ctx).Store(), dir, 0, log)
 	free, _, _ := s.disk.Space(dir)
-	s.release(free) // however much that is, it was too little
+	// Release reserved space however much is free, because that evidently wasn't enough.
+	s.release(free)
 	for rest(ctx, pause) {
 		if free, _, err := s.disk.Space(dir); err != nil || free >= startNeeds {
 			return true
@@ -95,4 +99,5 @@ func AwaitRoom(ctx context.Context, dir string, pause time.Duration, log *slog.L
 	return false
 }
 
+// rest sleeps for pause. It returns false if ctx is done first.
 func rest(ctx context.Context, pause time.Duration) bool { return worker.Sleep(ctx, pause) }

@@ -29,33 +29,37 @@ import (
 	"parley/realnet/wire"
 )
 
-// A cluster and its successor, from both sides. Package succession has the proof, and core/successor
-// decides for the old server.
+// This file prevents split brain after a restore or recovery. The new cluster is the "successor", and the cluster that
+// it was made from is its "ancestor". If the ancestor's servers came back, both clusters could accept writes, so the
+// successor presents a signed proof that makes them stop permanently. Package succession defines the proof, and
+// core/successor makes the old server's decisions.
 //
-// An old server asks who is at the address of each member that it has no link with, first before it makes any link. A
-// successor calls the old servers, because it may have a new address. An old server that finds a proof good asks the
-// other members whether they object. Then it writes the proof down, ends, and tells them.
+// Both sides look for each other. An old server probes the address of each member that it has no link with, starting
+// before it opens any link. A successor calls the old servers, because it may have a new address. An old server that
+// accepts a proof asks the other members whether they object. If none does, it saves the proof, stops, and notifies
+// them.
 
-// Ancestor is a cluster that another one was restored from, directly or not.
+// Ancestor is a cluster from which this one was restored, directly or indirectly.
 type Ancestor struct {
 	Cluster string `json:"cluster"`
 	Epoch   uint64 `json:"epoch"`
-	Index   uint64 `json:"index"` // the two have the same history up to this entry
+	Index   uint64 `json:"index"` // last entry that both clusters have in common
 
-	Claim string `json:"claim,omitempty"` // a secret that stops the ancestor's servers; empty: there is none
+	Claim string `json:"claim,omitempty"` // a secret that stops the ancestor's servers; may be empty
 }
 
-// origin is the id of the first ancestor, or the cluster's own. Clients name a cluster by it, so the name
-// outlasts a restore.
+// origin returns the ID of the oldest ancestor, or the cluster's own ID if it has none. Clients identify a cluster by
+// it, so that the identity survives a restore.
 func (b *Birth) origin() []byte {
 	if len(b.Ancestors) == 0 {
 		return b.Cluster[:]
 	}
-	id, _ := hex.DecodeString(b.Ancestors[0].Cluster) // backup.Read has checked it
+	id, _ := hex.DecodeString(b.Ancestors[0].Cluster) // backup.Read has validated it
 	return id
 }
 
-// fork is the last index that the cluster shares with the one that it was restored from; 0: it was not restored.
+// fork returns the last log index that the cluster shares with the one that it was restored from, or 0 if it wasn't
+// restored.
 func (b *Birth) fork() uint64 {
 	if len(b.Ancestors) == 0 {
 		return 0
@@ -63,7 +67,7 @@ func (b *Birth) fork() uint64 {
 	return b.Ancestors[len(b.Ancestors)-1].Index
 }
 
-// tellAncestors puts them into a hello.
+// tellAncestors adds the cluster's origin and ancestors to a hello.
 func (b *Birth) tellAncestors(h *wire.ServerHello) {
 	for _, a := range b.Ancestors {
 		h.Origin = b.origin()
@@ -73,7 +77,7 @@ func (b *Birth) tellAncestors(h *wire.ServerHello) {
 
 func (b *Birth) id() string { return hex.EncodeToString(b.Cluster[:]) }
 
-// ancestor finds one by its id; nil: there is none.
+// ancestor returns the ancestor with the given cluster ID, or nil.
 func (b *Birth) ancestor(cluster string) *Ancestor {
 	if i := slices.IndexFunc(b.Ancestors, func(a Ancestor) bool { return a.Cluster == cluster }); i >= 0 {
 		return &b.Ancestors[i]
@@ -83,18 +87,20 @@ func (b *Birth) ancestor(cluster string) *Ancestor {
 
 // ---- Claims.
 
-// BackupClaim is the Ancestor.Claim of clusters that are restored from a backup of this server.
+// BackupClaim returns the Ancestor.Claim for clusters that are restored from a backup of this server.
 func (h *Home) BackupClaim() string { return h.claim(false, &succession.Grant{}) }
 
-// InPlace tells whether a recover at this address takes the place of the server itself, and is no drill with a copy of
-// it. At another address that needs proof: a wrong yes would stop a healthy cluster for good.
+// InPlace reports whether a recovery at address replaces this server itself, as opposed to being a test on a copy of
+// its directory. At a different address it requires evidence that the directory is the original, because a false
+// positive would stop a healthy cluster permanently.
 func (h *Home) InPlace(address string) bool {
-	last, _ := contact.Read(disk.System{}, h.dir) // without it, nothing is known
+	last, _ := contact.Read(disk.System{}, h.dir) // a missing record just means no evidence
 	return last.Original(h.dir) || (!last.Copied(h.dir) && replica.SameAddress(address, h.Address(h.ID)))
 }
 
-// RecoveryClaim is the Ancestor.Claim of the cluster that is recovered at an address. answering are the members that
-// run: if they are a majority, or this server is among them, the claim stops nobody, and stops is false.
+// RecoveryClaim returns the Ancestor.Claim for a cluster that is recovered at address. answering lists the members that
+// are still running. If they form a majority or include this server, the claim can't stop any server and stops is
+// false.
 func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string, stops bool) {
 	h := w.Home
 	runs := func(id raft.ID) bool { return slices.Contains(answering, id) }
@@ -106,15 +112,16 @@ func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string
 		return h.BackupClaim(), true
 	}
 	kept := replica.KeptBy(&w.Found)
-	boot := max(kept.Boot, 1) - 1 // opening the copy has counted
+	boot := max(kept.Boot, 1) - 1 // opening the copy incremented the boot counter
 	at := succession.Position{Boot: boot, Term: kept.Hard.Term, Vote: uint64(kept.Hard.Vote), Last: kept.Last}
 	return h.claim(true, &succession.Grant{InPlace: &at}), true
 }
 
-// claimVoucher bounds the voucher in a claim, which is part of the founders' token.
+// maxClaimVoucherBytes limits the voucher in a claim, because the claim is part of the founders' token.
 const claimVoucher = 4 * voucherStep
 
-// claim signs grant, unless that is nil or the server has no key.
+// claim returns an encoded claim that lists the members. It includes a signed grant unless grant is nil or the server
+// has no private key.
 func (h *Home) claim(inPlace bool, grant *succession.Grant) string {
 	keys, err := readKeys(disk.System{}, h.dir, h)
 	if h.dir == "" || err != nil {
@@ -133,19 +140,19 @@ func (h *Home) claim(inPlace bool, grant *succession.Grant) string {
 	return c.Encode()
 }
 
-// ---- Calls between the two.
+// ---- Calls between a cluster and its successor.
 
-// lineage is a server's part in all this.
+// lineage runs both sides of the succession protocol for one server.
 type lineage struct {
 	wire.UnimplementedSuccessionServer
 	*Server
 
-	checked chan struct{} // closed when the check at the start is over, or the server has stopped
+	checked chan struct{} // closed when the startup check has finished or the server is superseded
 
 	mu       disk.Mutex
 	rule     *successor.Machine
 	record   succession.Record
-	returned map[string]time.Duration // when an old server was last met, by its topic
+	returned map[string]time.Duration // when each old server was last seen, by warning topic
 }
 
 func newLineage(s *Server) *lineage {
@@ -154,15 +161,15 @@ func newLineage(s *Server) *lineage {
 
 const meetWithin = 10 * time.Second
 
-// met is who has answered at an address.
+// probeResult describes the server that responded at an address.
 type met struct {
-	cluster string // as its certificate says; empty: nobody has answered
+	cluster string // cluster ID in its certificate; empty if no server responded
 	key     trust.Key
-	reply   *wire.MeetReply // nil: it is of a version that does not know the call, or …
-	err     error           // … the call has failed
+	reply   *wire.MeetReply // nil if the call failed or the server is too old to support it
+	err     error           // set if the call failed
 }
 
-// meet makes one call. It wants the given key, if that is known.
+// probeAddress makes one Meet call to address. If want is a known key, the server must present it.
 func meet(ctx context.Context, address string, own tls.Certificate, want trust.Key, r *wire.MeetRequest) met {
 	ctx, stop := context.WithTimeout(ctx, meetWithin)
 	defer stop()
@@ -185,7 +192,7 @@ func meet(ctx context.Context, address string, own tls.Certificate, want trust.K
 	return m
 }
 
-// Meet implements the wire's Succession.
+// Meet implements wire.SuccessionServer.
 func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetReply, error) {
 	conn := connOf(ctx)
 	conn.keepPace(ctx, 1)
@@ -219,7 +226,8 @@ func (l *lineage) isMember(key trust.Key) bool {
 	})
 }
 
-// run does both parts until ctx ends.
+// run calls the ancestors' servers and watches for a successor until ctx is done. If this server was superseded, it
+// then notifies the other members.
 func (l *lineage) run(ctx context.Context) {
 	var calls sync.WaitGroup
 	for _, a := range l.home.Ancestors {
@@ -237,7 +245,7 @@ func (l *lineage) run(ctx context.Context) {
 
 // ---- The old server.
 
-// ErrSuperseded says that another cluster has taken the place of a server's.
+// ErrSuperseded means that another cluster has replaced this server's cluster.
 var ErrSuperseded = errors.New(
 	"this server has stopped for good, because another cluster has taken the place of its own",
 )
@@ -248,7 +256,8 @@ func supersededBy(p *succession.Proof) error {
 		ErrSuperseded, p.Grant.Signer, s.Epoch, s.Address)
 }
 
-// superseded reads the record in dir, and refuses a server that has stopped for good.
+// superseded reads the succession record in dir. It returns an error that matches ErrSuperseded if the server has
+// stopped permanently.
 func superseded(d disk.Disk, dir string) (succession.Record, error) {
 	r, err := succession.ReadRecord(d, dir)
 	if err != nil || r.StoppedBy == nil {
@@ -260,7 +269,8 @@ func superseded(d disk.Disk, dir string) (succession.Record, error) {
 	return r, ErrSuperseded
 }
 
-// open refuses a server that has stopped for good. It tells the other members again: they may have been down.
+// open loads the succession record, and fails if the server has stopped permanently. In that case it notifies the other
+// members again, because they may have been down.
 func (l *lineage) open() (err error) {
 	if l.record, err = superseded(l.cfg.disk(), l.cfg.Dir); errors.Is(err, ErrSuperseded) {
 		if keys, err := openKeys(l.cfg.disk(), l.cfg.Dir, l.home); err == nil {
@@ -271,21 +281,22 @@ func (l *lineage) open() (err error) {
 	return err
 }
 
-// tellStopped gives the other members the proof that has stopped this server, if there is one.
+// announceStopped sends the other members the proof that stopped this server, if there is one.
 func tellStopped(ctx context.Context, h *Home, keys *serverKeys, proof []byte) {
 	if proof != nil {
 		meetMembers(ctx, h, keys, &wire.MeetRequest{Cluster: h.Cluster[:], Proof: proof, AtMember: true})
 	}
 }
 
-// membersWithin is how long a server waits for the other members when it is about to stop. The call takes three round
-// trips, so a member that is linked or slow to connect to has meetWithin to object.
+// memberProbeTimeout is how long a server that is about to stop waits for the other members. The call takes three round
+// trips, so a member that is linked, or whose dial takes at least slowDial, gets the longer probeTimeout to object.
 const (
 	membersWithin = 3 * time.Second
 	slowDial      = membersWithin / 10
 )
 
-// meetMembers calls all other members at once, and gives those that have answered as such.
+// probeMembers calls all other members in parallel, and returns the results of those that responded as members of this
+// cluster.
 func meetMembers(
 	ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetRequest, linked ...raft.ID,
 ) map[raft.ID]met {
@@ -319,7 +330,8 @@ func meetMembers(
 	return answers
 }
 
-// step gives the machine an input, and stores what it decides. p is the proof that the input is about, if any.
+// step passes an input to the state machine, then saves and carries out its decision. p is the proof that the input
+// refers to, if any.
 func (l *lineage) step(in successor.Input, p *succession.Proof) (out successor.Output) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -347,7 +359,7 @@ func (l *lineage) untilTick() time.Duration {
 	return l.rule.Deadline() - l.now()
 }
 
-// watchMembers ticks the machine, and asks who is at the addresses of members that have no link.
+// watchMembers ticks the state machine and probes the addresses of members that have no link, until ctx is done.
 func (l *lineage) watchMembers(ctx context.Context, calls *sync.WaitGroup) {
 	answers := make(chan successor.Met)
 	leaders := make(chan successor.Leader, 1)
@@ -397,7 +409,8 @@ func (l *lineage) isChecked() bool {
 	}
 }
 
-// await holds up a link, or the only voter, until the check at the start is over.
+// await blocks until the startup check for a successor has finished, and fails if this server was superseded. Link
+// handshakes call it, as does a sole voter before it starts its loop.
 func (l *lineage) await(ctx context.Context) error {
 	select {
 	case <-l.checked:
@@ -412,7 +425,8 @@ func (l *lineage) await(ctx context.Context) error {
 	return nil
 }
 
-// runLoop runs the replica. The only voter needs no link to acknowledge something, so it waits itself.
+// runLoop calls run, the replica's loop. A sole voter can acknowledge writes without any link, so it first waits for
+// the startup check.
 func (l *lineage) runLoop(ctx context.Context, run func(context.Context) error) error {
 	if l.roster.now().Alone(l.home.ID) {
 		if err := l.await(ctx); errors.Is(err, ErrSuperseded) {
@@ -422,7 +436,8 @@ func (l *lineage) runLoop(ctx context.Context, run func(context.Context) error) 
 	return run(ctx)
 }
 
-// askLeader has the replica's goroutine answer. That must not wait for l.mu, which is held while the disk works.
+// askLeader asks the loop whether a leader is known. The result arrives on a channel, because the loop must not wait
+// for l.mu, which is held during disk I/O.
 func (l *lineage) askLeader(answer chan<- successor.Leader) {
 	l.post(happening{reached: func() {
 		select {
@@ -432,7 +447,7 @@ func (l *lineage) askLeader(answer chan<- successor.Leader) {
 	}})
 }
 
-// askMember finds out who is at a member's address, and considers it if it is a successor.
+// askMember probes a member's address. If a successor responds there, it evaluates that server's proof.
 func (l *lineage) askMember(ctx context.Context, p *peer) successor.Met {
 	timed := socket.WithDialTime(ctx, func(took time.Duration) { l.step(successor.Dialed{RoundTrip: took}, nil) })
 	m := meet(timed, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
@@ -443,7 +458,7 @@ func (l *lineage) askMember(ctx context.Context, p *peer) successor.Met {
 		Status: successor.Status{Running: m.reply.GetRunning(), Checked: m.reply.GetChecked()}}
 }
 
-// describe adds to a proof what this server knows of its signer.
+// annotateProof converts a proof to the state machine's form, and adds what this server knows about its signer.
 func (l *lineage) describe(p *succession.Proof, atMember bool) successor.Proof {
 	g := &p.Grant
 	member := (l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey()) ||
@@ -458,13 +473,14 @@ func (l *lineage) keep() {
 	}
 }
 
-// consider shows the machine a proof, and carries out its poll. It says whether the server has stopped.
+// evaluateProof passes a proof to the state machine, and polls the other members if the machine asks for that. It
+// reports whether this server has stopped as a result.
 func (l *lineage) consider(ctx context.Context, p *succession.Proof, atMember bool) bool {
 	polled := successor.Polled{Poll: l.step(successor.Shown(l.describe(p, atMember)), p).Poll}
 	if polled.Poll == 0 {
 		return false
 	}
-	// The answers count even if the caller hangs up: silence is taken for consent.
+	// The poll continues even if the caller disconnects, because a missing response counts as consent.
 	question := &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: p.Bytes, AtMember: atMember, Asks: true}
 	var linked []raft.ID
 	for id, peer := range *l.roster.peers.Load() {
@@ -481,11 +497,11 @@ func (l *lineage) consider(ctx context.Context, p *succession.Proof, atMember bo
 // ---- The successor.
 
 const (
-	callEvery  = successor.CallEvery // while nobody answers …
+	callEvery  = successor.CallEvery // while no server responds
 	eagerFor   = 7 * 24 * time.Hour
-	callRarely = time.Minute     // … and once this server has run for eagerFor
-	callAgain  = 2 * time.Second // when somebody has answered
-	warnFor    = time.Minute     // of an old server that has stopped
+	callRarely = time.Minute     // replaces ancestorCallInterval once this server has run for ancestorEagerPeriod
+	callAgain  = 2 * time.Second // after a server has responded
+	warnFor    = time.Minute     // how long the warning about a stopped old server lasts
 )
 
 func (l *lineage) prove(c *succession.Claim) []byte {
@@ -495,8 +511,8 @@ func (l *lineage) prove(c *succession.Claim) []byte {
 
 func topicOf(ancestor string, id raft.ID) string { return fmt.Sprint("old server ", ancestor, id) }
 
-// greetAncestor gives the proof for a cluster, if that is an ancestor. It notes the caller if that shows an old
-// server's key.
+// proofForAncestor returns the proof of succession for cluster, or nil if that isn't an ancestor. If shown is the key
+// of one of its servers, that server is recorded as seen.
 func (l *lineage) greetAncestor(cluster string, shown trust.Key) []byte {
 	a := l.home.ancestor(cluster)
 	if a == nil {
@@ -517,7 +533,7 @@ func (l *lineage) noteReturn(topic string) {
 	l.returned[topic] = l.now()
 }
 
-// hasReturned says whether an old server was met lately.
+// oldServerSeenRecently reports whether an old server was seen within oldServerWarningTime.
 func (l *lineage) hasReturned(topic string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -525,8 +541,8 @@ func (l *lineage) hasReturned(topic string) bool {
 	return ok && l.now() < at+warnFor
 }
 
-// callAncestor presents the proof at the address of one old server, again and again, and warns of what is there. A
-// cluster that may be a trial calls nobody, unless it has taken an old address.
+// callAncestor repeatedly presents the proof at the address of one old server, and warns about what it finds there. A
+// cluster that may be a test restore makes no calls, unless it has taken over one of the old addresses.
 func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succession.Claim, old succession.Server) {
 	ours := func(s succession.Server) bool {
 		return slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool { return m.Address == s.Address })
@@ -554,7 +570,7 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 	}
 }
 
-// warningOf says what is wrong with who was met at the address of an old server; empty: nothing is.
+// oldServerWarning returns the warning for the result of probing an old server's address, or "" if there is no problem.
 func (l *lineage) warningOf(ancestor string, old succession.Server, m met, proved bool) string {
 	topic := topicOf(ancestor, old.ID)
 	related := m.cluster == l.home.id() || l.home.ancestor(m.cluster) != nil
@@ -563,7 +579,7 @@ func (l *lineage) warningOf(ancestor string, old succession.Server, m met, prove
 	case m.cluster == ancestor && keepsRunning:
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		delete(l.returned, topic) // the warning ends as soon as it is stopped
+		delete(l.returned, topic) // so that the warning clears as soon as the operator stops it
 		return fmt.Sprintf("%v of the cluster before this one runs at %s, and does not stop by itself. Messages that it takes are "+
 			"missing here. Stop it, and disable its service", old.ID, old.Address)
 	case m.cluster == ancestor:

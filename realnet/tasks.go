@@ -21,7 +21,7 @@ func encodeTask(r longtask.Report) *wire.Task {
 	return &wire.Task{Name: r.Name, Done: r.Done, Total: r.Total, LeftMs: r.Left.Milliseconds()}
 }
 
-// logWaitForSnapshot explains the time in which a new server has nothing to do.
+// logWaitForSnapshot logs periodically while a joining server is idle because its snapshot hasn't started to arrive.
 func (s *Server) logWaitForSnapshot(ctx context.Context) {
 	for rest(ctx, longtask.LogEvery) {
 		p := s.JoinProgress(ctx)
@@ -34,7 +34,7 @@ func (s *Server) logWaitForSnapshot(ctx context.Context) {
 	}
 }
 
-// ReportTask implements the wire's Admin.
+// ReportTask implements wire.AdminServer.
 func (a *admin) ReportTask(_ context.Context, t *wire.Task) (*wire.ReportTaskReply, error) {
 	left := time.Duration(t.GetLeftMs()) * time.Millisecond
 	a.server.tasks.Relay(longtask.Report{Name: t.GetName(), Done: t.GetDone(), Total: t.GetTotal(), Left: left})

@@ -20,8 +20,8 @@ import (
 	"parley/realnet/trust"
 )
 
-// startTLS encrypts a connection to another server whose certificates accept takes, or closes it. want is its key, if
-// that is known.
+// startTLS performs the client side of a TLS handshake with another server. accept verifies the server's certificates,
+// and the connection is closed on failure. want is the expected key, if known, and is used only in the error.
 func startTLS(ctx context.Context, conn net.Conn, address string, want trust.Key,
 	accept func([]*x509.Certificate) error,
 	own ...tls.Certificate) (*transport.Conn, error) {
@@ -29,7 +29,7 @@ func startTLS(ctx context.Context, conn net.Conn, address string, want trust.Key
 		accept, own...)
 }
 
-// wrongKey is the error for a server of the given cluster that shows another key than want.
+// wrongKeyError returns the error for a server that presents a key other than want. cluster is the expected cluster ID.
 func wrongKey(server string, cert *x509.Certificate, want trust.Key, cluster string) *trust.TLSError {
 	e := &trust.TLSError{Server: server, Problem: trust.ChangedKey, Got: fingerprint.Of(cert), Want: want}
 	switch {
@@ -41,7 +41,7 @@ func wrongKey(server string, cert *x509.Certificate, want trust.Key, cluster str
 	return e
 }
 
-// portCredentials let one port speak TLS and clear text.
+// portCredentials lets one port serve both TLS and plaintext, by inspecting the first byte of each connection.
 type portCredentials struct {
 	credentials.TransportCredentials
 	config *tls.Config
@@ -52,8 +52,10 @@ func newPortCredentials(own tls.Certificate) portCredentials {
 }
 
 const (
-	handshakeRecord = 0x16     // the first byte of TLS; that of HTTP/2 is 'P'
-	mostHandshake   = 16 << 10 // bytes of a client; crypto/tls would keep 256 KiB for each stranger
+	handshakeRecord = 0x16 // first byte of a TLS handshake; plaintext HTTP/2 starts with 'P'
+	// maxHandshakeBytes limits a client's handshake. crypto/tls alone would buffer 256 KiB for each unauthenticated
+	// client.
+	mostHandshake = 16 << 10
 )
 
 func (p portCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
@@ -79,7 +81,7 @@ func (p portCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.A
 	return c, c, nil
 }
 
-// readFrom is a connection whose bytes are read through something else.
+// connWithReader is a net.Conn whose Read uses a separate reader.
 type readFrom struct {
 	net.Conn
 	in io.Reader
@@ -87,7 +89,7 @@ type readFrom struct {
 
 func (c readFrom) Read(b []byte) (int, error) { return c.in.Read(b) }
 
-// shown is the key that the other end has shown, if any.
+// presentedKey returns the key that the other end presented in TLS, or the zero key. c may be nil.
 func (c *guestConn) shown() trust.Key {
 	if c == nil {
 		return trust.Key{}
@@ -95,12 +97,13 @@ func (c *guestConn) shown() trust.Key {
 	return c.key
 }
 
-// exposed says that others on the network can read along.
+// isRemotePlaintext reports whether the connection is unencrypted and not on loopback, so that it could be eavesdropped
+// on.
 func (c *guestConn) exposed() bool {
 	return c != nil && !c.encrypted && !hostport.IsLoopback(c.RemoteAddr().String())
 }
 
-// checkClear refuses clear text from other machines, unless the operator allows it.
+// checkClear rejects a plaintext connection from another machine, unless ServerConfig.Insecure is set.
 func (s *Server) checkClear(c *guestConn) error {
 	if !c.exposed() || s.cfg.Insecure {
 		return nil
@@ -113,10 +116,10 @@ func (s *Server) checkClear(c *guestConn) error {
 		NodeName(s.home.ID))
 }
 
-// mostNamed bounds the list of clearClients.
+// maxListedOrigins limits the length of the list that clearClients returns.
 const mostNamed = 20
 
-// clearClients are the other machines that have a session in clear text.
+// clearClients returns the origins of other machines that have a plaintext session.
 func (g *guests) clearClients() (origins []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

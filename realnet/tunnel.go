@@ -22,7 +22,7 @@ import (
 
 const tunnelFrameBytes = 32 << 10
 
-// Tunnel implements the wire's Peers. It connects only members, and only to the addresses of members.
+// Tunnel implements wire.PeersServer. It relays only for members, and only to the addresses of members.
 func (s *Server) Tunnel(stream grpc.BidiStreamingServer[wire.TunnelFrame, wire.TunnelFrame]) error {
 	ctx := stream.Context()
 	member, ok := s.memberShowing(connOf(ctx).shown())

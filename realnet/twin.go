@@ -14,17 +14,20 @@ import (
 	"parley/realnet/wire"
 )
 
-// A copy of a directory looks like its server after a restart, and whoever met it would take the original for the older
-// one. So while a link from one life of a peer stands, no other life is met. The links of a process that has ended do
-// not stand for long.
+// This file detects two servers that run from copies of the same data directory ("twins").
+//
+// To its peers, a copy looks like the original server after a restart, so a peer that accepted it would then treat the
+// original as outdated. While a link from one incarnation ("life") of a server is open, peers therefore reject all
+// other incarnations of it. This delays a real restart only briefly, because the links of a dead process close soon.
 
-// ErrTwin ends a server of which another copy runs.
+// ErrTwin stops a server because another server is running from a copy of the same directory.
 var ErrTwin = errors.New("another server with the same directory runs, and was there first")
 
-// twinFor is longer than the link of a machine stands that has lost its power: see socket.Watchdog.
+// twinTimeout is how long a server is rejected as a twin before it stops. It is longer than a link can stay open after
+// the machine at its other end loses power: see socket.Watchdog.
 const twinFor = 20 * time.Second
 
-// countLife counts a link in or out.
+// countLife adds n to the number of open incoming links from one incarnation of the peer.
 func (p *peer) countLife(life []byte, n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -33,23 +36,26 @@ func (p *peer) countLife(life []byte, n int) {
 	}
 }
 
+// checkTwin returns an error if a different incarnation of the peer still has an open link.
 func (p *peer) checkTwin(life []byte) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.lives) > 0 && p.lives[string(life)] == 0 {
-		p.timeout.Shorten() // a dead link must end within twinFor, however slow it was
+		// A dead link must time out within twinTimeout, however slow it has been.
+		p.timeout.Shorten()
 		return fmt.Errorf("%s still has a link from another %s: was its directory copied, and runs twice?",
 			NodeName(p.server.home.ID), NodeName(p.id))
 	}
 	return nil
 }
 
-// suspects says that this peer takes the server here for a twin.
+// suspectsTwin reports whether the peer has recently rejected this server as a twin.
 func (p *peer) suspects() bool {
 	return p.server.now() < time.Duration(p.twinUntil.Load()) && p.main.linked.Load() == nil
 }
 
-// mayMeet keeps a server that may be a twin from those who cannot know that.
+// mayMeet returns an error if another peer suspects this server of being a twin and p doesn't. That keeps a possible
+// twin from linking with peers that can't detect it.
 func (s *Server) mayMeet(p *peer) error {
 	for _, other := range *s.roster.peers.Load() {
 		if other.suspects() && !p.suspects() {
@@ -60,7 +66,8 @@ func (s *Server) mayMeet(p *peer) error {
 	return nil
 }
 
-// noteTwin is told how each link ended. It ends a server that is refused as a twin again and again.
+// noteTwin is called with the error that ended each outgoing link. It stops the server once the peer has kept rejecting
+// it as a twin for twinTimeout.
 func (s *sender) noteTwin(err error) {
 	srv := s.peer.server
 	if status.Code(err) == codes.AlreadyExists {
@@ -76,18 +83,19 @@ func (s *sender) noteTwin(err error) {
 	}
 }
 
-// copyShownFor is how long status names a copy after its last attempt. A copy ends within twinFor, long
-// before anybody is warned.
+// copyWarningTime is how long the status reports a copy after its last connection attempt. The copy itself stops within
+// twinTimeout, long before an operator would notice.
 const copyShownFor = time.Hour
 
-// sighting is a life of a peer that has tried to link while another one was linked.
+// sighting records that an incarnation of a peer tried to link while a different incarnation was linked.
 type sighting struct {
-	from        string // its network address
-	beside      string // the life that was linked
+	from        string // network address of the attempt
+	beside      string // the incarnation that was already linked
 	first, last time.Duration
 }
 
-// noteLife is told of each life of the peer that has proved who it is.
+// noteLife is called for each authenticated incoming handshake. It records a sighting if a different incarnation of the
+// peer is linked.
 func (p *peer) noteLife(life []byte, from string, now time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,14 +111,14 @@ func (p *peer) noteLife(life []byte, from string, now time.Duration) {
 	}
 }
 
-// describeCopy says that a copy of the peer has run beside it, or nothing. A server that restarts can also meet the
-// link of its earlier life, but that life is not heard afterwards, and its link soon ends.
+// describeCopy returns a warning if a copy of the peer has run at the same time as the peer, and otherwise "". A
+// restart can also cause a sighting, but then the earlier incarnation sends nothing more and its link soon closes.
 func (p *peer) describeCopy(now time.Duration) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.sighted
 	heardSince := time.Duration(p.heard.Load()) > s.first+time.Second
-	outlasted := now > s.first+twinFor // a follower hears nothing from another follower
+	outlasted := now > s.first+twinFor // needed because followers send each other nothing
 	bothRan := p.lives[s.beside] > 0 && (heardSince || outlasted)
 	if s.last == 0 || !bothRan || now > s.last+copyShownFor {
 		return ""
@@ -120,10 +128,11 @@ func (p *peer) describeCopy(now time.Duration) string {
 		NodeName(p.id), s.from, (now - s.last).Round(time.Second))
 }
 
-// copyTopic and a server's name are the topic of a warning about a copy. parleyd status knows such warnings by it.
+// copyTopic, followed by a server's name, is the topic of a warning about a copy. `parleyd status` recognises these
+// warnings by it.
 const copyTopic = "cluster copy of "
 
-// describeCopies adds the copies of peers to a status.
+// describeCopies adds warnings about copies of peers to a status.
 func (s *Server) describeCopies(reply *wire.StatusReply) {
 	for _, p := range *s.roster.peers.Load() {
 		if text := p.describeCopy(s.now()); text != "" {
@@ -133,8 +142,8 @@ func (s *Server) describeCopies(reply *wire.StatusReply) {
 	}
 }
 
-// publicStatus is wire.PublicStatus without a warning for copies. It has no topics, so its reader would call a sound
-// cluster degraded.
+// publicStatus is wire.PublicStatus, but omits the warnings if they are all about copies. The public status has no
+// topics, so its reader would otherwise report a healthy cluster as degraded.
 func publicStatus(all *wire.StatusReply) *wire.StatusReply {
 	public := wire.PublicStatus(all)
 	if !slices.ContainsFunc(all.WarningTopics, func(topic string) bool {

@@ -11,20 +11,22 @@ import (
 	"parley/realnet/trust"
 )
 
-// A voucher shows a server that was away that a key has joined since. The member that takes a newcomer in signs its id
-// and key, and adds its own voucher: id, public key and signature, again and again, back to a founder. Whenever a
-// server has last heard of the members, one of those that it knows is in that chain.
+// A voucher is a signature chain that proves a new server's membership to a server that was offline when it joined.
+//
+// The member that admits a new server signs that server's ID and key, and appends its own voucher. Each link of the
+// chain has the signer's ID, public key and signature, and the chain leads back to a founder. However old a server's
+// roster is, the chain therefore includes a server that it knows.
 
 const (
 	voucherStep = 8 + ed25519.PublicKeySize + ed25519.SignatureSize
-	mostVoucher = 64 * voucherStep // the oldest steps go
+	mostVoucher = 64 * voucherStep // the oldest links are dropped beyond this
 )
 
 func voucherText(cluster [16]byte, id raft.ID, key trust.Key) []byte {
 	return fmt.Appendf(nil, "parley member %x %v %v", cluster, id, key)
 }
 
-// vouch makes the voucher for a newcomer.
+// vouch creates the voucher for a new server.
 func (k *serverKeys) vouch(id raft.ID, key trust.Key) []byte {
 	private := k.cert.PrivateKey.(ed25519.PrivateKey)
 	voucher := slices.Concat(binary.BigEndian.AppendUint64(nil, uint64(k.home.ID)),
@@ -33,8 +35,8 @@ func (k *serverKeys) vouch(id raft.ID, key trust.Key) []byte {
 	return voucher[:min(len(voucher), mostVoucher)]
 }
 
-// vouched says that a voucher leads from a newcomer to a member, and not through a removed server, which
-// has a good one of its own.
+// verifyVoucher reports whether voucher is a valid chain from a new server to a current member. The chain must not pass
+// through a server that is known to have been removed, because such a server still holds a valid voucher of its own.
 func (k *serverKeys) vouched(voucher []byte, id raft.ID, key trust.Key) bool {
 	c := k.roster()
 	for ; id >= c.Next && len(voucher) >= voucherStep; voucher = voucher[voucherStep:] {

@@ -14,14 +14,14 @@ import (
 	"parley/realnet/wire"
 )
 
-// warnings are what parleyd status says of this server beside the state of its replica. Each has a topic, and lasts
-// until it is ended.
+// warnings holds the server's active warnings, which `parleyd status` shows in addition to the replica's state. There
+// is at most one per topic, and it stays until it is cleared.
 type warnings struct {
 	mu      sync.Mutex
 	byTopic map[string]string
 }
 
-// set begins, changes or, with an empty text, ends a warning. It reports whether the topic had none before.
+// set sets a topic's warning, or clears it if text is empty. It reports whether this raised a new warning.
 func (w *warnings) set(topic, text string) (begins bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -33,12 +33,12 @@ func (w *warnings) set(topic, text string) (begins bool) {
 	if w.byTopic == nil {
 		w.byTopic = map[string]string{}
 	}
-	// it may hold a path, and a status with other bytes cannot be sent
+	// The text may contain a path, and protobuf can't encode a string with invalid UTF-8.
 	w.byTopic[topic] = strings.ToValidUTF8(text, "?")
 	return !had
 }
 
-// list gives the topics in order, and their texts.
+// list returns the topics in sorted order, and their texts.
 func (w *warnings) list() (topics, texts []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -49,19 +49,19 @@ func (w *warnings) list() (topics, texts []string) {
 	return topics, texts
 }
 
-// warn puts text into the server's status, and logs it if the topic had no warning. An empty text ends the topic's
-// warning. The text says what is wrong and what to do; status puts the server's name before it.
+// warn sets a warning in the server's status, and logs it if the topic had none. An empty text clears the topic's
+// warning. The text should state the problem and the remedy. `parleyd status` prefixes it with the server's name.
 func (s *Server) warn(topic, text string) {
 	if s.warnings.set(topic, text) {
 		s.log.Warn(text)
 	}
 }
 
-// A device that has seen a history which the cluster lacks says that the cluster went back in time. It may lie, so its
-// report is no warning: status names its account, and the operator judges.
+// A device that has seen history that the cluster doesn't have reports a rollback. The device could be lying, so its
+// report doesn't raise a warning. Instead, the status lists the account, and the operator decides.
 const (
 	reportsLast = 7 * 24 * time.Hour
-	maxReports  = 100 // accounts; the oldest report goes
+	maxReports  = 100 // accounts; the oldest report is dropped beyond this
 )
 
 func (l *loop) noteRollback(account string) {
@@ -77,7 +77,7 @@ func (l *loop) noteRollback(account string) {
 	}
 }
 
-// reporters lists the accounts that have reported a rollback, the latest first.
+// rollbackReporters returns the accounts that have reported a rollback, most recent first.
 func (l *loop) reporters() []string {
 	return slices.SortedFunc(maps.Keys(l.rollbacks), func(a, b string) int {
 		return cmp.Or(cmp.Compare(l.rollbacks[b], l.rollbacks[a]), cmp.Compare(a, b))
@@ -93,8 +93,8 @@ func (l *loop) rollbackReports() (list []*wire.RollbackReport) {
 	return list
 }
 
-// lowSpace returns the warning for a disk with less than 1 GiB and less than a fifth free, or nothing. That is before
-// anything is refused.
+// lowSpace returns a warning if a disk has both less than 1 GiB and less than a fifth of its space free, and otherwise
+// "". This threshold is reached before any request is rejected. refused names the operations that will stop.
 func lowSpace(path string, free, total int64, refused string) string {
 	if free >= min(ampleSpace, total/5) {
 		return ""

@@ -14,29 +14,31 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// Whole is all that a server holds that does not run. Its rows are behind its log, and it may have acknowledged the
-// last entries without a word in its store that they were committed. So they are all applied, in a copy: in the
-// server's own store that would be a promise which the other servers know nothing of.
+// Whole is the complete data of a stopped server, with its entire log applied.
+//
+// A server's rows lag behind its log, and it may have acknowledged its last entries without recording that they were
+// committed. Whole therefore applies all entries. It does that in a copy, because marking them committed in the
+// server's own store would be a decision that the other servers haven't agreed to.
 type Whole struct {
 	Home      *Home
-	Store     *sqlite.Store     // the copy
-	Found     replica.Recovered // with all entries applied
-	Rows      raft.Index        // how far the server's own rows are
-	Committed raft.Index        // how far the server knew its log to be committed
+	Store     *sqlite.Store     // the temporary copy
+	Found     replica.Recovered // the recovered state, with all entries applied
+	Rows      raft.Index        // last entry applied in the server's own store
+	Committed raft.Index        // last entry that the server knew to be committed
 }
 
 var errNoDataYet = errors.New(
 	"this server is new, and has not got the cluster's data yet: use the directory of another",
 )
 
-// ReadWhole gives look all that the server in dir holds, and changes nothing there. The copy is made in a new directory
-// in scratch, which is removed again; empty is the one for temporary files.
+// ReadWhole calls look with the complete data of the stopped server in dir, without modifying dir. The copy is made in
+// a temporary directory under scratch and removed afterwards. An empty scratch means the system's temporary directory.
 func ReadWhole(ctx context.Context, dir, scratch string, look func(*Whole) error) (err error) {
 	return readWhole(ctx, dir, scratch, sqlite.Copy, look)
 }
 
-// ReadWholeRunning is ReadWhole for a server that runs but stores nothing, as one without a majority does. If it keeps
-// writing, the error is sqlite.ErrChanging.
+// ReadWholeRunning is like ReadWhole for a server that is running but not writing, such as one without a majority. It
+// returns sqlite.ErrChanging if the server keeps writing.
 func ReadWholeRunning(ctx context.Context, dir, scratch string, look func(*Whole) error) error {
 	return readWhole(ctx, dir, scratch, sqlite.CopyRunning, look)
 }
@@ -59,7 +61,8 @@ func readWhole(
 		return err
 	}
 	s, err := sqlite.OpenWithProgress(ctx, path, h.identity(), replica.Catalogue())
-	if err != nil { // it names the copy, which nobody knows
+	// The error names the temporary copy, so replace that path with the original's.
+	if err != nil {
 		return fmt.Errorf("open a copy of store %q: %w", datadir.StorePath(dir), errors.Unwrap(err))
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
@@ -97,12 +100,12 @@ func (w *Whole) applyLog(ctx context.Context) (err error) {
 	return err
 }
 
-// Retrace is the function of that name, until ctx ends.
+// Retrace is like the function Retrace, but stops when ctx is done.
 func (w *Whole) Retrace(ctx context.Context, from Origin) (row.Digest, error) {
 	return retrace(ctx, w.Home, w.Found, from)
 }
 
-// LogEnd is the last entry of a log.
+// LogEnd returns the position of the last entry in a recovered log.
 func LogEnd(rec replica.Recovered) raft.Mark {
 	r := &rec.Raft
 	if len(r.Entries) == 0 {
@@ -112,7 +115,7 @@ func LogEnd(rec replica.Recovered) raft.Mark {
 	return raft.Mark{Index: e.Index, Term: e.Term, Chain: e.Chain, Time: e.Time}
 }
 
-// Export gives take a snapshot of all rows.
+// Export calls take with a snapshot of all rows.
 func (w *Whole) Export(take TakeSnapshot) error {
 	spool, err := w.Store.Export()
 	if err != nil {
