@@ -60,27 +60,27 @@ func MeansLoopback(address string) bool { return hostport.MeansLoopback(address)
 const (
 	watchLinksEvery = 500 * time.Millisecond
 	// reverseLinkTimeout is how long a peer may take to open its link to this server before a warning is raised.
-	linkBackWithin = 5 * time.Second
+	reverseLinkTimeout = 5 * time.Second
 	// relinkTimeout replaces reverseLinkTimeout for a peer that has been heard from before. When its machine dies,
 	// keepalives may close the links of the two directions 10 s apart.
-	linkAgainWithin = 12 * time.Second
+	relinkTimeout = 12 * time.Second
 )
 
 // isOneWay reports whether this server has a link to the peer but the peer has none to this server. Responses travel on
 // the peer's own link, so nothing is received from such a peer.
-func (p *peer) oneWay() bool { return p.main.linked.Load() != nil && p.linked.Load() == 0 }
+func (p *peer) isOneWay() bool { return p.main.linked.Load() != nil && p.linked.Load() == 0 }
 
 // watchLinks keeps a warning raised while peers can't reach this server. It runs until ctx is done.
 func (s *Server) watchLinks(ctx context.Context) {
 	var since map[*peer]time.Duration
 	for ok := true; ok; ok = rest(ctx, watchLinksEvery) {
-		since = s.noteLinks(since, s.now())
+		since = s.checkLinks(since, s.now())
 	}
 }
 
 // checkLinks updates the reachability warnings. It returns the time at which each link became one-way, which the caller
 // passes back as before in the next call.
-func (s *Server) noteLinks(before map[*peer]time.Duration, now time.Duration) map[*peer]time.Duration {
+func (s *Server) checkLinks(before map[*peer]time.Duration, now time.Duration) map[*peer]time.Duration {
 	since := map[*peer]time.Duration{}
 	reached := false
 	var cutOff []string
@@ -89,12 +89,12 @@ func (s *Server) noteLinks(before map[*peer]time.Duration, now time.Duration) ma
 		if p == nil {
 			continue
 		}
-		within := linkBackWithin
+		within := reverseLinkTimeout
 		if p.heard.Load() != 0 {
-			within = linkAgainWithin
+			within = relinkTimeout
 			reached = true
 		}
-		if !p.oneWay() {
+		if !p.isOneWay() {
 			continue
 		}
 		began, ok := before[p]
@@ -118,14 +118,14 @@ type ownAddress struct{ advertised, listen, bound string }
 
 // isAccidentalLoopback reports whether the server is bound to loopback only because its advertised name resolves to a
 // loopback address on this machine. Debian and Ubuntu map a machine's own name to 127.0.1.1.
-func (a ownAddress) hiddenLoopback() bool {
+func (a ownAddress) isAccidentalLoopback() bool {
 	return a.listen == a.advertised && hostport.IsLoopback(a.bound) && !hostport.MeansLoopback(a.listen)
 }
 
 // loopbackWarning returns the warning about an accidental loopback address. There is none once a peer has reached the
 // server, because the cluster then evidently runs on one machine.
 func (a ownAddress) loopbackWarning(reached bool) string {
-	if reached || !a.hiddenLoopback() {
+	if reached || !a.isAccidentalLoopback() {
 		return ""
 	}
 	name, port, _ := net.SplitHostPort(a.advertised)

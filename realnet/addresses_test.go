@@ -25,7 +25,7 @@ func TestOneWayLinkIsAWarning(t *testing.T) {
 	var since map[*peer]time.Duration
 	at := func(now time.Duration, want string) {
 		t.Helper()
-		since = s.noteLinks(since, now)
+		since = s.checkLinks(since, now)
 		_, texts := s.warnings.list()
 		if got := strings.Join(texts, "\n"); !strings.HasPrefix(got, want) || (want == "" && got != "") {
 			t.Errorf("at %v: %q, want %q", now, got, want)
@@ -36,8 +36,8 @@ func TestOneWayLinkIsAWarning(t *testing.T) {
 	n3.main.linked.Store(&peerLink{})
 	n3.heard.Store(1) // so it may just have died
 	at(time.Minute, "")
-	at(time.Minute+linkBackWithin, "n2 cannot reach me at 192.0.2.1:2056")
-	at(time.Minute+linkAgainWithin, "n2, n3 cannot reach me at 192.0.2.1:2056")
+	at(time.Minute+reverseLinkTimeout, "n2 cannot reach me at 192.0.2.1:2056")
+	at(time.Minute+relinkTimeout, "n2, n3 cannot reach me at 192.0.2.1:2056")
 	n2.linked.Add(1)
 	n3.main.linked.Store(nil)
 	at(2*time.Minute, "")
@@ -87,7 +87,7 @@ func TestJoinSaysThatTimeRanOut(t *testing.T) {
 	token := JoinToken{Servers: []string{silent.Addr().String()}, Keys: []Key{{1}}}
 	ctx, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer stop()
-	_, err := token.ask(ctx, cert, nil)
+	_, err := token.requestJoin(ctx, cert, nil)
 	if !errors.Is(err, ErrNoMember) || !errors.Is(err, context.DeadlineExceeded) || !errors.As(err, new(net.Error)) {
 		t.Error(err)
 	}

@@ -64,7 +64,7 @@ func ReadOutside(ctx context.Context, dir string) (Outside, error) {
 	if err != nil {
 		return Outside{}, err
 	}
-	r, err := askPage(ctx, dir, wire.AdminClient.Outside, &wire.OutsideRequest{})
+	r, err := callAdmin(ctx, dir, wire.AdminClient.Outside, &wire.OutsideRequest{})
 	b := chat.Bucket{URL: r.GetBucket(), Folder: r.GetBucketFolder(), Epoch: r.GetBucketEpoch()}
 	return Outside{
 		b, r.GetDomain(), b.Folder != "" && b.Epoch != home.Epoch, r.GetDomainInherited(), r.GetPushInherited(),

@@ -23,19 +23,19 @@ import (
 
 // Approximate memory overheads, in bytes.
 const (
-	pieceCost   = 64       // per tiny HTTP/2 DATA frame, and per header
-	tinyPiece   = 16       // a DATA frame with a shorter payload is tiny
-	streamCost  = 16 << 10 // per stream, for its goroutines
-	freeHeaders = 1 << 10  // header bytes that streamCost already covers
+	frameOverhead       = 64       // per tiny HTTP/2 DATA frame, and per header
+	tinyFrameBytes      = 16       // a DATA frame with a shorter payload is tiny
+	streamCost          = 16 << 10 // per stream, for its goroutines
+	includedHeaderBytes = 1 << 10  // header bytes that streamCost already covers
 )
 
 // buffered accounts for the memory that one connection holds.
 type buffered struct {
-	mu      sync.Mutex
-	unread  int // bytes of DATA frames that no stream has consumed yet
-	pieces  int // upper bound on the number of tiny frames in unread
-	streams int // number of open streams
-	other   int // all other bytes
+	mu         sync.Mutex
+	unread     int // bytes of DATA frames that no stream has consumed yet
+	tinyFrames int // upper bound on the number of tiny frames in unread
+	streams    int // number of open streams
+	other      int // all other bytes
 	// over turns off accounting, because the connection is closed or belongs to another server.
 	over bool
 }
@@ -45,7 +45,7 @@ func (b *buffered) total() int {
 		return 0
 	}
 	// Other can be briefly negative when a session ends, because its stream's cost is added back late.
-	return b.unread + b.pieces*pieceCost + max(b.other, 0)
+	return b.unread + b.tinyFrames*frameOverhead + max(b.other, 0)
 }
 
 // account calls change with the connection's memory counters locked, and sheds connections if that pushes the server
@@ -59,7 +59,7 @@ func (c *guestConn) account(change func(*buffered)) {
 	before := b.total()
 	change(b)
 	b.unread = max(b.unread, 0)
-	b.pieces = min(b.pieces, b.unread)
+	b.tinyFrames = min(b.tinyFrames, b.unread)
 	more := b.total() - before
 	b.mu.Unlock()
 	if c.guests.buffered.Add(int64(more)) > int64(c.guests.limits.Buffers) && more > 0 {
@@ -78,13 +78,13 @@ func (g *guests) shed() {
 		for c := range g.open {
 			c.buffered.mu.Lock()
 			holders = append(holders,
-				replica.Holder[*guestConn]{Of: c, Origin: c.origin, Known: c.known, Bytes: c.buffered.total()})
+				replica.Holder[*guestConn]{Of: c, Origin: c.origin, Known: c.isSignedIn, Bytes: c.buffered.total()})
 			c.buffered.mu.Unlock()
 		}
 	}
 	holders = replica.Shed(holders, g.limits.Buffers/8*7)
 	for _, h := range holders {
-		g.forget(h.Of)
+		g.untrackLocked(h.Of)
 	}
 	g.mu.Unlock()
 	for _, h := range holders {
@@ -93,7 +93,7 @@ func (g *guests) shed() {
 		if g.server.refusals.IsNews(h.Origin+" "+text, g.server.now()) {
 			g.server.log.Warn("closed a connection", "from", h.Origin, "why", text)
 		}
-		g.dismiss(h.Of, status.Error(codes.ResourceExhausted, text))
+		g.evict(h.Of, status.Error(codes.ResourceExhausted, text))
 	}
 }
 
@@ -108,7 +108,7 @@ func (c *guestConn) Read(b []byte) (int, error) {
 	if bytes, pieces := c.frames.scan(b[:n]); bytes+pieces > 0 {
 		c.account(func(b *buffered) {
 			b.unread += bytes
-			b.pieces += pieces
+			b.tinyFrames += pieces
 		})
 	}
 	// Only a complete frame counts as activity, so that a trickle of bytes can't keep a connection open.
@@ -121,10 +121,10 @@ func (c *guestConn) Read(b []byte) (int, error) {
 // frameScanner measures the DATA frames in a client's HTTP/2 byte stream (RFC 9113, sections 3.4 and 4.1). It is needed
 // because gRPC reports a message only once it has arrived in full.
 type frameScanner struct {
-	preface int // bytes of the connection preface skipped so far
-	head    [9]byte
-	have    int // bytes of the next frame header read so far
-	left    int // payload bytes remaining in the current frame
+	preface   int // bytes of the connection preface skipped so far
+	head      [9]byte
+	headBytes int // bytes of the next frame header read so far
+	left      int // payload bytes remaining in the current frame
 
 	complete int // number of complete frames so far
 }
@@ -142,11 +142,11 @@ func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 	for b = b[skip:]; len(b) > 0; {
 		n := min(s.left, len(b))
 		if n == 0 {
-			n = copy(s.head[s.have:], b)
-			if s.have += n; s.have == len(s.head) {
-				s.have = 0
+			n = copy(s.head[s.headBytes:], b)
+			if s.headBytes += n; s.headBytes == len(s.head) {
+				s.headBytes = 0
 				s.left = int(s.head[0])<<16 | int(s.head[1])<<8 | int(s.head[2])
-				if s.head[3] == dataFrame && s.left < tinyPiece {
+				if s.head[3] == dataFrame && s.left < tinyFrameBytes {
 					pieces++
 				}
 			}
@@ -156,7 +156,7 @@ func (s *frameScanner) scan(b []byte) (bytes, pieces int) {
 				bytes += n
 			}
 		}
-		if s.have == 0 && s.left == 0 {
+		if s.headBytes == 0 && s.left == 0 {
 			s.complete++
 		}
 		b = b[n:]
@@ -170,10 +170,10 @@ func countStream(ctx context.Context, info *tap.Info) {
 	headers := 0
 	for name, values := range info.Header {
 		for _, v := range values {
-			headers += len(name) + len(v) + pieceCost
+			headers += len(name) + len(v) + frameOverhead
 		}
 	}
-	cost := streamCost + max(0, headers-freeHeaders)
+	cost := streamCost + max(0, headers-includedHeaderBytes)
 	c.account(func(b *buffered) {
 		b.streams++
 		b.other += cost

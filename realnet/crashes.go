@@ -13,8 +13,8 @@ import (
 const startsName = "starts.json"
 
 const (
-	crashCountsFor = 10 * time.Minute
-	mostStarts     = 100
+	crashWindow       = 10 * time.Minute
+	maxRecordedStarts = 100
 )
 
 // noteStart appends this start to the file and sets s.crashDates.
@@ -24,7 +24,7 @@ func (s *Server) noteStart() {
 	if text, err := os.ReadFile(path); err != nil || json.Unmarshal(text, &dates) != nil {
 		dates = nil
 	}
-	dates = append(dates[max(0, len(dates)-mostStarts):], s.cfg.WallDate())
+	dates = append(dates[max(0, len(dates)-maxRecordedStarts):], s.cfg.WallDate())
 	s.crashDates = slices.Clone(dates[1:])
 	text, _ := json.Marshal(dates) // cannot fail for this type
 	_ = os.WriteFile(path, text, 0o600)
@@ -35,7 +35,7 @@ func (s *Server) noteCleanExit() { _ = os.Remove(filepath.Join(s.cfg.Dir, starts
 func (s *Server) recentCrashes() (n uint32) {
 	now := s.cfg.WallDate()
 	for _, date := range s.crashDates {
-		if date <= now && date > now-crashCountsFor.Milliseconds() {
+		if date <= now && date > now-crashWindow.Milliseconds() {
 			n++
 		}
 	}

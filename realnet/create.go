@@ -32,11 +32,11 @@ var ErrExists = errors.New("there is data already")
 const draftName = ".init"
 
 // filesMarkerName is a marker file in the draft. It records that the draft was built with attachments.
-const hadCopiesName = "had-files"
+const filesMarkerName = "had-files"
 
 // fillMarkerName is a marker file in an attachments folder that the operator has prepared. It records that the folder
 // was empty and that a draft is filling it. The folder may be on another disk, so the draft only has a symlink to it.
-const fillingName = ".init"
+const fillMarkerName = ".init"
 
 // CreateHome creates a server's files in dir, either all of them or none. An existing directory, symlink or mount point
 // is kept, as is an empty attachments folder inside it. makeStore creates the empty store. If it is nil, CreateHome
@@ -68,7 +68,7 @@ func CreateHome(dir string, h Home, makeStore func(dir string, h *Home) error) (
 	if err := errors.Join(clearDraft(dir), mustBeEmpty(dir)); err != nil {
 		return err
 	}
-	if err := fill(dir, &h, makeStore); err != nil {
+	if err := populateHome(dir, &h, makeStore); err != nil {
 		// Undo the commit, in case node.json was already moved.
 		_ = os.Rename(filepath.Join(dir, homeName), filepath.Join(dir, draftName, homeName))
 		return errors.Join(err, clearDraft(dir))
@@ -105,7 +105,7 @@ func clearDraft(dir string) error {
 	_, made := os.Lstat(filepath.Join(dir, homeName))
 	// The store and a backup's attachments may already have been moved out of the draft.
 	if begun == nil && errors.Is(made, fs.ErrNotExist) {
-		if err := errors.Join(os.RemoveAll(datadir.StorePath(dir)), removeDraftsCopies(dir)); err != nil {
+		if err := errors.Join(os.RemoveAll(datadir.StorePath(dir)), removeDraftAttachments(dir)); err != nil {
 			return err
 		}
 	}
@@ -122,19 +122,19 @@ func clearDraft(dir string) error {
 func emptyPreparedFiles(dir string) error {
 	folder := datadir.FilesPath(dir)
 	if _, err := os.Readlink(datadir.FilesPath(filepath.Join(dir, draftName))); err != nil ||
-		lacks(folder, fillingName) {
+		isMissing(folder, fillMarkerName) {
 		return nil
 	}
 	entries, err := os.ReadDir(folder)
 	for _, e := range entries {
-		if e.Name() != datadir.LostAndFound && e.Name() != fillingName {
+		if e.Name() != datadir.LostAndFound && e.Name() != fillMarkerName {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(folder, e.Name())))
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return os.Remove(filepath.Join(folder, fillingName))
+	return os.Remove(filepath.Join(folder, fillMarkerName))
 }
 
 // usePreparedFiles links the draft to the empty attachments folder in dir, so that attachments are written there
@@ -145,7 +145,7 @@ func usePreparedFiles(dir string) error {
 	if err := errors.Join(notLinked, durable.SyncDir(draft), durable.SyncDir(dir)); err != nil {
 		return err
 	}
-	mark, err := os.OpenFile(filepath.Join(datadir.FilesPath(dir), fillingName), os.O_CREATE|os.O_EXCL, 0o600)
+	mark, err := os.OpenFile(filepath.Join(datadir.FilesPath(dir), fillMarkerName), os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
@@ -153,8 +153,8 @@ func usePreparedFiles(dir string) error {
 }
 
 // removeDraftAttachments removes the attachments folder in dir, but only if it came from the draft.
-func removeDraftsCopies(dir string) error {
-	if lacks(dir, draftName, hadCopiesName) || !lacks(dir, draftName, datadir.FilesName) {
+func removeDraftAttachments(dir string) error {
+	if isMissing(dir, draftName, filesMarkerName) || !isMissing(dir, draftName, datadir.FilesName) {
 		return nil
 	}
 	return os.RemoveAll(datadir.FilesPath(dir))
@@ -168,7 +168,7 @@ const foundingName = "founding.json"
 
 // mayPredateServer reports whether a file may exist in a directory that has no server yet: lost+found, the secrets for
 // SSO, email and buckets, and the files of an unfinished join or founding.
-func comesBeforeServer(name string) bool {
+func mayPredateServer(name string) bool {
 	isSecret := name == bucketKeyName || name == openid.SecretFile || name == mailconfig.PasswordFile
 	isUnfinished := strings.HasPrefix(name, joinKeyName) || strings.HasPrefix(name, foundingName)
 	return name == datadir.LostAndFound || isSecret || isUnfinished
@@ -186,7 +186,7 @@ func mustBeEmpty(dir string) error {
 			if err := mustHaveNoFiles(datadir.FilesPath(dir)); err != nil {
 				return err
 			}
-		} else if !comesBeforeServer(e.Name()) {
+		} else if !mayPredateServer(e.Name()) {
 			return fmt.Errorf("%s: %w: %s", dir, ErrExists, e.Name())
 		}
 	}
@@ -207,13 +207,13 @@ func mustHaveNoFiles(folder string) error {
 }
 
 // populateHome builds a server's files in the draft and then moves them into dir.
-func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error {
+func populateHome(dir string, h *Home, makeStore func(dir string, h *Home) error) error {
 	draft := filepath.Join(dir, draftName)
 	if err := os.Mkdir(draft, 0o700); err != nil {
 		return err
 	}
 	moved := []string{datadir.StoreName, datadir.FilesName, homeName}
-	prepared := !lacks(dir, datadir.FilesName)
+	prepared := !isMissing(dir, datadir.FilesName)
 	if prepared {
 		if err := usePreparedFiles(dir); err != nil {
 			return err
@@ -223,8 +223,8 @@ func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error 
 	if err := makeStore(datadir.StorePath(draft), h); err != nil {
 		return fmt.Errorf("make the store: %w", err)
 	}
-	if !prepared && !lacks(draft, datadir.FilesName) {
-		if err := datadir.ReplaceFile(filepath.Join(draft, hadCopiesName), nil); err != nil {
+	if !prepared && !isMissing(draft, datadir.FilesName) {
+		if err := datadir.ReplaceFile(filepath.Join(draft, filesMarkerName), nil); err != nil {
 			return err
 		}
 	}
@@ -248,7 +248,7 @@ func fill(dir string, h *Home, makeStore func(dir string, h *Home) error) error 
 		}
 	}
 	// These leftovers are harmless, so errors are ignored.
-	_ = os.Remove(filepath.Join(datadir.FilesPath(dir), fillingName))
+	_ = os.Remove(filepath.Join(datadir.FilesPath(dir), fillMarkerName))
 	_ = os.RemoveAll(draft)
 	return nil
 }

@@ -28,7 +28,7 @@ type arrivalRun struct {
 	at   time.Duration
 }
 
-const mostArrivalRuns = 4096
+const maxArrivalRuns = 4096
 
 // markedLog is the part of raft.Machine that logArrivals reads.
 type markedLog interface {
@@ -53,8 +53,8 @@ func (a *logArrivals) note(log markedLog, now time.Duration) {
 	if run.last == 0 {
 		return
 	}
-	if len(a.runs) == mostArrivalRuns {
-		a.runs = slices.Delete(a.runs, 0, mostArrivalRuns/2)
+	if len(a.runs) == maxArrivalRuns {
+		a.runs = slices.Delete(a.runs, 0, maxArrivalRuns/2)
 	}
 	a.runs = append(a.runs, run)
 }
@@ -66,7 +66,7 @@ func (r arrivalRun) isIn(log markedLog) bool {
 
 // arrivalTime returns when an entry arrived. For an entry older than all recorded runs, it returns the earliest
 // recorded time.
-func (a *logArrivals) of(index raft.Index) (at time.Duration, known bool) {
+func (a *logArrivals) arrivalTime(index raft.Index) (at time.Duration, known bool) {
 	i, _ := slices.BinarySearchFunc(a.runs, index, func(r arrivalRun, index raft.Index) int {
 		return cmp.Compare(r.last, index)
 	})
@@ -91,7 +91,7 @@ func (a *logArrivals) deliveryBegin(p *replica.Push, feed feedStart) time.Durati
 	if p.Message == nil || p.Event.Kind != chat.MessageEvent || p.Pos.Index <= feed.applied {
 		return untimed
 	}
-	at, known := a.of(p.Pos.Index)
+	at, known := a.arrivalTime(p.Pos.Index)
 	if !known {
 		return untimed
 	}
@@ -106,7 +106,7 @@ type openDeliveries struct {
 }
 
 // maxIdleDeliveryCap is the largest capacity that openDeliveries.begins keeps after a burst.
-const keptDeliveries = 256
+const maxIdleDeliveryCap = 256
 
 // sent records the latency of the deliveries that were being written, and removes them.
 func (d *openDeliveries) sent() {
@@ -119,7 +119,7 @@ func (d *openDeliveries) sent() {
 	}
 	d.begins = slices.Delete(d.begins, 0, d.taken)
 	d.taken = 0
-	if len(d.begins) == 0 && cap(d.begins) > keptDeliveries {
+	if len(d.begins) == 0 && cap(d.begins) > maxIdleDeliveryCap {
 		d.begins = nil
 	}
 }

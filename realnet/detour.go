@@ -19,10 +19,10 @@ import (
 
 // detour is the route to a peer while direct connections fail.
 type detour struct {
-	relay *peer
-	why   string          // the error of the direct connection
-	ctx   context.Context // cancelled when the detour ends, which closes its tunnels
-	end   context.CancelFunc
+	relay       *peer
+	directError string          // the error of the direct connection
+	ctx         context.Context // cancelled when the detour ends, which closes its tunnels
+	end         context.CancelFunc
 }
 
 const (
@@ -44,7 +44,7 @@ func (p *peer) activeDetour() *detour {
 }
 
 func (d *detour) String() string {
-	return fmt.Sprintf("%s (routed through %s instead)", d.why, NodeName(d.relay.id))
+	return fmt.Sprintf("%s (routed through %s instead)", d.directError, NodeName(d.relay.id))
 }
 
 // dial connects to the peer by the current route. A bulk connection does not share a TCP connection with heartbeats.
@@ -105,10 +105,10 @@ func (p *peer) findDetour(timeout time.Duration) {
 			d.end()
 			return
 		}
-		d.why = dialTrouble(err)
+		d.directError = dialTrouble(err)
 		p.detour.Store(d)
 		p.server.log.Warn("routing around a broken link",
-			"peer", NodeName(p.id), "through", NodeName(m.ID), "why", d.why)
+			"peer", NodeName(p.id), "through", NodeName(m.ID), "why", d.directError)
 		p.redial()
 		return
 	}

@@ -34,8 +34,8 @@ const (
 )
 
 const (
-	diskQuestionWithin = 5 * time.Second
-	mostDiskQuestions  = 16 // concurrent
+	diskQueryTimeout = 5 * time.Second
+	maxDiskQueries   = 16 // concurrent
 )
 
 // ReportDiskFailure responds to AskDiskFailure on the cluster port until ctx is done. err is the error that stopped the
@@ -65,7 +65,7 @@ func ReportDiskFailure(ctx context.Context, listen string, err error) {
 		}
 		return nil, nil
 	}
-	serveHandshakes(ctx, netutil.LimitListener(l, mostDiskQuestions), config)
+	serveHandshakes(ctx, netutil.LimitListener(l, maxDiskQueries), config)
 }
 
 func serveHandshakes(ctx context.Context, l net.Listener, config *tls.Config) {
@@ -80,7 +80,7 @@ func serveHandshakes(ctx context.Context, l net.Listener, config *tls.Config) {
 		}
 		handshakes.Go(func() {
 			defer conn.Close()
-			ctx, stop := context.WithTimeout(ctx, diskQuestionWithin)
+			ctx, stop := context.WithTimeout(ctx, diskQueryTimeout)
 			defer stop()
 			// The handshake is the whole exchange, so its result doesn't matter.
 			_ = tls.Server(conn, config).HandshakeContext(ctx)
@@ -91,7 +91,7 @@ func serveHandshakes(ctx context.Context, l net.Listener, config *tls.Config) {
 // AskDiskFailure queries an address that has closed a connection without a response. It returns "" unless a parleyd at
 // that address is waiting for its disk.
 func AskDiskFailure(ctx context.Context, address string) DiskFailure {
-	ctx, stop := context.WithTimeout(ctx, diskQuestionWithin)
+	ctx, stop := context.WithTimeout(ctx, diskQueryTimeout)
 	defer stop()
 	conn, err := socket.Dial(ctx, address)
 	if err != nil {

@@ -28,11 +28,11 @@
 //
 // The frame: opens a server, runs its loop, and commits in groups. Begin with server.go and loop.go.
 //
-//	server.go loop.go ending.go gathered.go loop_keepalive.go loop_notes.go loop_waits.go settings.go exposure.go aliases.go
+//	server.go loop.go fatal_error.go gathered.go loop_keepalive.go loop_notes.go loop_waits.go settings.go exposure.go aliases.go
 //
 // The directory: what a server and its cluster are founded with, and how the directory is made or replaced.
 //
-//	home.go create.go invite_code.go replace.go leftovers.go
+//	home.go create.go invite_code.go replace_home.go recovery_leftovers.go
 //
 // The store: saves, snapshots, purges, the search index, free space, and which failures may soon be over.
 //
@@ -40,41 +40,41 @@
 //
 // A stopped server's data: read whole, salvaged or replayed, for backups, recovery and verification.
 //
-//	whole.go damaged.go retrace.go
+//	offline_read.go salvage.go retrace.go
 //
 // Connections: the port that clients and peers share, and its limits. A guest is here any connection but a peer's.
 //
-//	addresses.go public_addresses.go grpc.go tls.go limits.go guests.go buffers.go
+//	addresses.go public_addresses.go grpc.go tls.go limits.go connection_limits.go buffers.go
 //
 // Peers: both ends of a link, the servers' keys and feature levels, and the last contact with a majority.
 //
-//	peers.go detour.go tunnel.go handshake.go accept.go keys.go peerkeys.go levels.go contact.go
+//	peers.go detour.go tunnel.go handshake.go accept.go keys.go peer_keys.go feature_levels.go majority_contact.go
 //
 // Members: which servers may link, and how they join and leave.
 //
-//	roster.go roster_file.go dns_cache.go change.go join.go join_progress.go voucher.go
+//	roster.go roster_file.go dns_cache.go member_change.go join.go join_progress.go voucher.go
 //
 // Rollbacks and copies: notices a directory that was rolled back or runs twice, and a cluster that has a successor.
 //
-//	lives.go witness.go rejoin.go rejoin_absent.go twin.go successor.go
+//	lives.go witness.go rejoin.go rejoin_absent.go clone_detection.go successor.go
 //
 // Client sessions: a client's frames, what waits to be sent to it, and what it does not need to be sent.
 //
-//	session.go session_stream.go outbox.go outbox_gate.go screen.go beats.go
+//	session.go session_stream.go outbox.go outbox_gate.go push_filter.go heartbeats.go
 //
 // Signing in: checks passwords, 2FA and SSO (realnet/internal/ssoworker) outside the loop, and logs wrong guesses.
 //
-//	passwords.go factors.go provider_host.go guess_log.go
+//	passwords.go second_factors.go sso_host.go guess_log.go
 //
 // The gateway: what the page, webhooks and the Web API need of a server, and forwarding to the leader.
 //
-//	gateway.go gateway_session.go gateway_writers.go gateway_forward.go gateway_post.go gateway_bot.go gateway_refusals.go
-//	gateway_delivery.go gateway_reached.go gateway_wait.go session_forward.go forward_quota.go
-//	gateway_pages.go gateway_provider.go passkey_advice.go
+//	gateway.go gateway_session.go gateway_writers.go gateway_forward.go gateway_post.go gateway_bot.go gateway_bot_errors.go
+//	gateway_delivery.go gateway_reached.go gateway_timeout.go session_forward.go forward_quota.go
+//	gateway_pages.go gateway_sso.go passkey_advice.go
 //
 // Attachments: connects realnet/internal/attachments to the server, to peers, to operators and to the gateway.
 //
-//	file_host.go file_fetch.go gateway_files.go bucket.go file_admin.go file_operator.go file_tools.go file_emoji.go
+//	file_host.go file_fetch.go gateway_files.go bucket.go file_admin.go file_operator.go file_tools.go emoji_version.go
 //
 // Workers: what they need of a server (realnet/internal/worker). Push notifications are in realnet/internal/pushworker.
 //
@@ -86,7 +86,7 @@
 //
 // Operators: both ends of the socket in a server's directory, and what a server says of its state.
 //
-//	admin.go operator.go operator_reads.go import.go provider_admin.go domain_revoke.go
+//	admin.go operator.go operator_reads.go import.go sso_admin.go domain_revoke.go
 //	status.go tasks.go warnings.go send_times.go save_times.go delivery_times.go
-//	link_quality.go crashes.go disk_failure.go scheduled.go
+//	link_quality.go crashes.go disk_failure.go scheduled_status.go
 package realnet

@@ -24,12 +24,12 @@ func HoldFiles(dir string) (release func(), err error) {
 	return store.Hold()
 }
 
-const filesInPage = 1000
+const surveyPageSize = 1000
 
 // SurveyFiles asks the server running in dir for a page of the attachments that are lost, or that some member isn't
 // known to hold. The page starts after the given ID.
 func SurveyFiles(ctx context.Context, dir string, after chat.FileID) (*replica.FileSurvey, error) {
-	page, err := askPage(ctx, dir, wire.AdminClient.SurveyFiles, &wire.SurveyFilesRequest{After: uint64(after)})
+	page, err := callAdmin(ctx, dir, wire.AdminClient.SurveyFiles, &wire.SurveyFilesRequest{After: uint64(after)})
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func SurveyFiles(ctx context.Context, dir string, after chat.FileID) (*replica.F
 
 // SurveyFiles implements wire.AdminServer.
 func (a *admin) SurveyFiles(ctx context.Context, w *wire.SurveyFilesRequest) (*wire.FileSurvey, error) {
-	r, err := a.server.askUntilDecided(ctx, replica.SurveyFiles{After: chat.FileID(w.GetAfter()), Limit: filesInPage})
+	r, err := a.server.askUntilDecided(ctx, replica.SurveyFiles{After: chat.FileID(w.GetAfter()), Limit: surveyPageSize})
 	if err != nil {
 		return nil, err
 	}

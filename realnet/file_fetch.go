@@ -33,7 +33,7 @@ import (
 // FetchFile implements wire.PeersServer.
 func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreamingServer[wire.FilePart]) error {
 	conn := connOf(stream.Context())
-	member, ok := s.memberShowing(conn.shown())
+	member, ok := s.memberWithKey(conn.shown())
 	if !ok {
 		conn.keepPace(stream.Context(), 1)
 		return status.Errorf(codes.PermissionDenied, "%s gives files only to the members of its cluster",
@@ -48,7 +48,7 @@ func (s *Server) FetchFile(r *wire.FetchFileRequest, stream grpc.ServerStreaming
 
 // memberWithKey reports whether key belongs to a member, which may be this server. For a peer, the returned context is
 // cancelled when the peer is removed.
-func (s *Server) memberShowing(key trust.Key) (context.Context, bool) {
+func (s *Server) memberWithKey(key trust.Key) (context.Context, bool) {
 	if !fingerprint.Known(key) {
 		return nil, false
 	}
@@ -79,7 +79,7 @@ func (c *fileConn) get(p *peer) (cc *grpc.ClientConn, err error) {
 		return c.cc, nil
 	}
 	if p.member.Err() != nil {
-		return nil, errNoMember
+		return nil, errNotMember
 	}
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { return p.connect(ctx, to, true) }
 	if cc, err = transport.DialPeer(to.address, dial); err != nil {
@@ -103,7 +103,7 @@ func (c *fileConn) hangUp(cc *grpc.ClientConn) {
 	}
 }
 
-var errNoMember = errors.New("it is no member any more")
+var errNotMember = errors.New("it is no member any more")
 
 // fetchFrom fetches an attachment from a peer over that peer's fileConn.
 func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, size int64) (r io.ReadCloser, err error) {
@@ -114,7 +114,7 @@ func (s *Server) fetchFrom(ctx context.Context, id raft.ID, key chat.FileKey, si
 	}()
 	p := s.roster.peer(id)
 	if p == nil {
-		return nil, errNoMember
+		return nil, errNotMember
 	}
 	cc, err := p.files.get(p)
 	if err != nil {
@@ -155,7 +155,7 @@ func (to memberTarget) connect(ctx context.Context, own tls.Certificate) (net.Co
 func (to memberTarget) secure(ctx context.Context, conn net.Conn, own tls.Certificate) (net.Conn, error) {
 	return startTLS(ctx, conn, to.address, to.key, func(certs []*x509.Certificate) error {
 		if fingerprint.Of(certs[0]) != to.key {
-			return wrongKey(to.address, certs[0], to.key, "")
+			return wrongKeyError(to.address, certs[0], to.key, "")
 		}
 		return nil
 	}, own)

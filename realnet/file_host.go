@@ -23,7 +23,7 @@ func openFiles(s *Server) (*attachments.Service, error) {
 type fileHost struct{ workerHost }
 
 func (h fileHost) Call(ctx context.Context, call replica.Call) (replica.Reply, bool) {
-	return h.server.askFor(ctx, call)
+	return h.server.callForClient(ctx, call)
 }
 
 func (h fileHost) FileRows(after chat.FileID, limit int) ([]chat.FileRow, chat.Bucket) {

@@ -102,7 +102,7 @@ func (d FileFolder) SpareOthers(ctx context.Context, files []chat.File, to strin
 		if named[c.Key] || c.Damaged {
 			continue
 		}
-		if err := spareCopy(ctx, d.store, spare, c); err == nil {
+		if err := linkOrCopy(ctx, d.store, spare, c); err == nil {
 			n++
 		} else if !errors.Is(err, blob.ErrWrong) {
 			return n, err
@@ -112,7 +112,7 @@ func (d FileFolder) SpareOthers(ctx context.Context, files []chat.File, to strin
 }
 
 // linkOrCopy adds an attachment to another store. It uses a hard link if possible, which takes no extra space.
-func spareCopy(ctx context.Context, from, to *blob.Store, c blob.Copy) error {
+func linkOrCopy(ctx context.Context, from, to *blob.Store, c blob.Copy) error {
 	shard := filepath.Dir(to.Path(c.Key))
 	if os.MkdirAll(shard, 0o700) == nil && os.Link(from.Path(c.Key), to.Path(c.Key)) == nil {
 		return errors.Join(durable.SyncDir(shard), durable.SyncDir(filepath.Dir(shard)))
@@ -128,11 +128,11 @@ func spareCopy(ctx context.Context, from, to *blob.Store, c blob.Copy) error {
 // FilePeer is another member from which a command-line tool can fetch attachments.
 type FilePeer struct {
 	ID   raft.ID
-	conn *toolConn
+	conn *filePeerConn
 }
 
 // filePeerConn is the connection of a FilePeer. The first Get dials it, using the host.Host in its context.
-type toolConn struct {
+type filePeerConn struct {
 	to  memberTarget
 	own tls.Certificate
 
@@ -164,7 +164,7 @@ func DialFilePeers(dir string) (peers []FilePeer, err error) {
 		if m.ID == h.ID || !fingerprint.Known(keys.of(m.ID)) {
 			continue
 		}
-		peers = append(peers, FilePeer{m.ID, &toolConn{to: memberTarget{m.Address, keys.of(m.ID)}, own: own}})
+		peers = append(peers, FilePeer{m.ID, &filePeerConn{to: memberTarget{m.Address, keys.of(m.ID)}, own: own}})
 	}
 	return peers, nil
 }

@@ -32,10 +32,10 @@ type Gateway struct {
 	running sync.WaitGroup  // all of the gateway's own goroutines
 	writers *frameWriters
 
-	sharing sync.Mutex
+	sharedMu sync.Mutex
 	// sharedStream is the stream to the leader that signed-in sessions share, or nil before its first use. sharedMu
 	// guards it.
-	shared *leaderStream
+	sharedStream *leaderStream
 
 	refusals *refusalQueue
 }
@@ -143,7 +143,7 @@ func (g *Gateway) Warn(topic, text string) { g.server.warn("page: "+topic, text)
 // Limit wraps l so that its connections, of type *GatewayConn, count against the server's limits. Connections from a
 // proxy aren't charged to the proxy's address. Their sessions are charged to the address passed to Open.
 func (g *Gateway) Limit(l net.Listener, isProxy func(netip.Addr) bool) net.Listener {
-	return gatewayListener{guestListener{proxyListener{awaitedListener{l}, isProxy}, g.server.guests}, g}
+	return gatewayListener{guestListener{proxyListener{skipAbandonedListener{l}, isProxy}, g.server.guests}, g}
 }
 
 type gatewayListener struct {
@@ -164,7 +164,7 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 		// Don't throttle a proxy. It has already done the TLS handshake, and its health checks must not be delayed.
 		bare = p.Conn
 	} else {
-		l.gateway.giveWay()
+		l.gateway.throttleAccept()
 	}
 	spiller := socket.NewSpiller(bare, c.hold)
 	return &GatewayConn{spiller, c, spiller}, nil
@@ -172,7 +172,7 @@ func (l gatewayListener) Accept() (net.Conn, error) {
 
 // throttleAccept delays a new connection while the server is overloaded, to give priority to existing clients. Further
 // connections wait in the kernel's accept queue.
-func (g *Gateway) giveWay() {
+func (g *Gateway) throttleAccept() {
 	for begin := time.Now(); ; {
 		pause := replica.AcceptPause(g.server.pressure(), time.Since(begin))
 		if pause == 0 {
@@ -209,9 +209,9 @@ func (c *GatewayConn) Hold(bytes int) { c.guest.hold(bytes) }
 
 // skipAbandonedListener drops connections whose clients gave up while waiting in the kernel's accept queue. Otherwise
 // each would cost a throttling delay and a handshake, and a long queue would never drain.
-type awaitedListener struct{ net.Listener }
+type skipAbandonedListener struct{ net.Listener }
 
-func (l awaitedListener) Accept() (net.Conn, error) {
+func (l skipAbandonedListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
 		if err != nil || !socket.Abandoned(conn) {

@@ -35,7 +35,7 @@ func (g *Gateway) LookAsBot(
 		return ""
 	}
 	conn.guest.keepPace(ctx, 1)
-	if current || !s.holdsNow(func(state *chat.State) bool { return try(state) == "" }) {
+	if current || !s.testLocalState(func(state *chat.State) bool { return try(state) == "" }) {
 		if code, err := readChat(ctx, s, try); err != nil {
 			return string(replica.Unavailable)
 		} else if code != "" {
@@ -48,7 +48,7 @@ func (g *Gateway) LookAsBot(
 
 // testLocalState calls test on the loop's goroutine with this server's state, which may be stale, and returns the
 // result. It returns false if the replica has no state or the loop has exited.
-func (s *Server) holdsNow(test func(*chat.State) bool) bool {
+func (s *Server) testLocalState(test func(*chat.State) bool) bool {
 	answer := make(chan bool, 1)
 	s.said(happening{reached: func() { answer <- s.machine.Settings() != (chat.Settings{}) && test(s.machine.Chat()) }})
 	select {
@@ -71,7 +71,7 @@ func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.
 	unknown := replica.Reply{Class: session.Unknown, Code: string(replica.Unavailable)}
 	for underWay := false; ; {
 		asked := s.now()
-		r, ok := s.askFor(attempt, replica.Call{Token: session.Token(hash), Bot: true, Stale: !posts, Query: q})
+		r, ok := s.callForClient(attempt, replica.Call{Token: session.Token(hash), Bot: true, Stale: !posts, Query: q})
 		if !ok {
 			return unknown
 		}
@@ -79,7 +79,7 @@ func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.
 			s.taken.add(replica.Taken{Conn: r.Conn, ID: r.ID})
 		}
 		underWay = underWay || r.Class == session.Unknown
-		if s.awaitRepeat(ctx, &r, asked) {
+		if s.awaitRetry(ctx, &r, asked) {
 			continue
 		}
 		if underWay && r.Class == session.NotApplied {
@@ -91,7 +91,7 @@ func (g *Gateway) AskAsBot(ctx context.Context, hash chat.InviteHash, q replica.
 
 // awaitRetry waits until a call that failed transiently should be retried. It returns false if r is not a transient
 // failure or if there isn't enough time left.
-func (s *Server) awaitRepeat(ctx context.Context, r *replica.Reply, asked time.Duration) bool {
+func (s *Server) awaitRetry(ctx context.Context, r *replica.Reply, asked time.Duration) bool {
 	switch replica.Code(r.Code) {
 	case replica.Busy, replica.Rate, replica.Unavailable, replica.NotLeader:
 		pause := max(time.Duration(r.AfterMs)*time.Millisecond, asked+askAgain-s.now())

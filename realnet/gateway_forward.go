@@ -31,13 +31,13 @@ import (
 // origin of the stream.
 
 const (
-	originHeader  = "parley-origin"  // gRPC header with the original client's network
-	sharedOrigin  = "pages"          // value of originHeader on the shared stream
-	forwardWithin = 15 * time.Second // extended up to longestRequest while this server reaches a majority
+	originHeader   = "parley-origin"  // gRPC header with the original client's network
+	sharedOrigin   = "pages"          // value of originHeader on the shared stream
+	forwardTimeout = 15 * time.Second // extended up to longestRequest while this server reaches a majority
 
 	// leaderStreamIdle is how long a stream to the leader stays open without a new command. It exceeds the longest wait
 	// for a reply.
-	sharedIdle = longestRequest + forwardWithin
+	leaderStreamIdle = longestRequest + forwardTimeout
 )
 
 // leaderConn is a cached connection on which this server forwards commands to the leader.
@@ -50,21 +50,21 @@ type leaderConn struct {
 
 // leaderStream is a client session that this server opens on the leader. It multiplexes concurrent forwarded calls.
 type leaderStream struct {
-	conn    *grpc.ClientConn
-	ctx     context.Context // cancelled when the stream ends
-	end     context.CancelFunc
-	idle    *time.Timer   // closes the shared stream when it is idle
-	opened  chan struct{} // closed once stream is set
-	stream  wire.Chat_SessionClient
-	greeted chan struct{} // closed once hello is set
-	hello   *wire.ServerHello
+	conn          *grpc.ClientConn
+	ctx           context.Context // cancelled when the stream ends
+	end           context.CancelFunc
+	idle          *time.Timer   // closes the shared stream when it is idle
+	opened        chan struct{} // closed once stream is set
+	stream        wire.Chat_SessionClient
+	helloReceived chan struct{} // closed once hello is set
+	hello         *wire.ServerHello
 
-	sending  chan struct{}     // a semaphore; receive from it before sending
-	ownHello *wire.ClientHello // nil once sent; guarded by sendToken
+	sendToken    chan struct{}     // a semaphore; receive from it before sending
+	pendingHello *wire.ClientHello // nil once sent; guarded by sendToken
 
 	mu      sync.Mutex
 	lastID  uint64
-	waiting map[uint64]chan *wire.Reply
+	waiters map[uint64]chan *wire.Reply
 }
 
 // forward sends a command to the leader and waits for the reply. It doesn't retry.
@@ -76,7 +76,7 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 	if origin != sharedOrigin {
 		defer s.end()
 	}
-	ctx, cancel := g.WithClusterTimeout(ctx, forwardWithin)
+	ctx, cancel := g.WithClusterTimeout(ctx, forwardTimeout)
 	defer cancel()
 	return s.call(ctx, call)
 }
@@ -84,22 +84,22 @@ func (g *Gateway) forward(ctx context.Context, leader uint64, origin string, cal
 // streamTo returns the shared stream if origin is sharedOrigin. Otherwise it returns a new stream, which the caller
 // must end.
 func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) {
-	g.sharing.Lock()
-	defer g.sharing.Unlock()
+	g.sharedMu.Lock()
+	defer g.sharedMu.Unlock()
 	cc, err := g.server.connToLeader(&g.server.gatewayConn, raft.ID(leader))
 	if err != nil {
 		return nil, err
 	}
-	if s := g.shared; origin == sharedOrigin && s != nil && s.conn == cc && s.ctx.Err() == nil {
-		stillOpen := s.idle.Reset(sharedIdle)
+	if s := g.sharedStream; origin == sharedOrigin && s != nil && s.conn == cc && s.ctx.Err() == nil {
+		stillOpen := s.idle.Reset(leaderStreamIdle)
 		if stillOpen {
 			return s, nil
 		}
 	}
-	s := &leaderStream{conn: cc, opened: make(chan struct{}), greeted: make(chan struct{}),
-		sending: make(chan struct{}, 1), ownHello: gatewayHello(g.server.home.Cluster[:]),
-		waiting: map[uint64]chan *wire.Reply{}}
-	s.sending <- struct{}{}
+	s := &leaderStream{conn: cc, opened: make(chan struct{}), helloReceived: make(chan struct{}),
+		sendToken: make(chan struct{}, 1), pendingHello: gatewayHello(g.server.home.Cluster[:]),
+		waiters: map[uint64]chan *wire.Reply{}}
+	s.sendToken <- struct{}{}
 	s.ctx, s.end = context.WithCancel(metadata.AppendToOutgoingContext(g.ending, originHeader, origin))
 	g.running.Go(s.read)
 	g.running.Go(func() {
@@ -107,8 +107,8 @@ func (g *Gateway) streamTo(leader uint64, origin string) (*leaderStream, error) 
 		g.server.awaitOtherLeader(s.ctx, leader)
 	})
 	if origin == sharedOrigin {
-		s.idle = time.AfterFunc(sharedIdle, s.end)
-		g.shared = s
+		s.idle = time.AfterFunc(leaderStreamIdle, s.end)
+		g.sharedStream = s
 	}
 	return s, nil
 }
@@ -126,7 +126,7 @@ func (s *Server) connToLeader(l *leaderConn, leader raft.ID) (*grpc.ClientConn, 
 		return l.cc, nil
 	}
 	if p.member.Err() != nil {
-		return nil, errNoMember
+		return nil, errNotMember
 	}
 	cc, err := transport.DialPeer(to.address, func(ctx context.Context, _ string) (net.Conn, error) {
 		return p.dialLeader(ctx, to)
@@ -185,10 +185,10 @@ func (s *leaderStream) read() {
 	for f, err := s.stream.Recv(); err == nil; f, err = s.stream.Recv() {
 		if f.GetHello() != nil && s.hello == nil {
 			s.hello = f.GetHello()
-			close(s.greeted)
+			close(s.helloReceived)
 		}
 		for _, r := range f.GetReplies() {
-			if answer := s.forget(r.GetId()); answer != nil {
+			if answer := s.takeWaiter(r.GetId()); answer != nil {
 				answer <- r
 			}
 		}
@@ -205,11 +205,11 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 	// retry forever.
 	if level := uint32(wire.LevelOf(call)); level > uint32(chat.Rooms) {
 		s.send(ctx)
-		if _, err := await(ctx, s, s.greeted); err != nil {
+		if _, err := await(ctx, s, s.helloReceived); err != nil {
 			return nil, err
 		}
 		if s.hello.GetLevel() < level {
-			return olderLeader(call, s.hello.GetId()), nil
+			return olderLeaderReply(call, s.hello.GetId()), nil
 		}
 	}
 	own := transport.Copy(call)
@@ -217,9 +217,9 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 	s.mu.Lock()
 	s.lastID++
 	own.Id = s.lastID
-	s.waiting[s.lastID] = answer
+	s.waiters[s.lastID] = answer
 	s.mu.Unlock()
-	defer s.forget(own.GetId())
+	defer s.takeWaiter(own.GetId())
 	s.send(ctx, own)
 	r, err := await(ctx, s, answer)
 	if err == nil {
@@ -229,7 +229,7 @@ func (s *leaderStream) call(ctx context.Context, call *wire.Call) (*wire.Reply, 
 }
 
 // olderLeaderReply returns the reply to a call that the leader's version doesn't support.
-func olderLeader(call *wire.Call, leader uint64) *wire.Reply {
+func olderLeaderReply(call *wire.Call, leader uint64) *wire.Reply {
 	why := fmt.Sprintf("n%d runs an older version: upgrade it first; new features then wait for parleyd upgrade",
 		leader)
 	return &wire.Reply{Id: call.GetId(), Class: wire.Class_CLASS_NOT_APPLIED,
@@ -239,23 +239,23 @@ func olderLeader(call *wire.Call, leader uint64) *wire.Reply {
 // send sends calls, together with the hello if that is still pending. It returns no error, because read detects a
 // broken stream. If the send blocks for forwardTimeout, the stream is closed.
 func (s *leaderStream) send(ctx context.Context, calls ...*wire.Call) {
-	if _, err := await(ctx, s, s.sending); err != nil {
+	if _, err := await(ctx, s, s.sendToken); err != nil {
 		return
 	}
-	defer func() { s.sending <- struct{}{} }()
-	defer time.AfterFunc(forwardWithin, s.end).Stop()
-	if f := (&wire.ClientFrame{Hello: s.ownHello, Calls: calls}); f.Hello != nil || len(calls) > 0 {
-		s.ownHello = nil
+	defer func() { s.sendToken <- struct{}{} }()
+	defer time.AfterFunc(forwardTimeout, s.end).Stop()
+	if f := (&wire.ClientFrame{Hello: s.pendingHello, Calls: calls}); f.Hello != nil || len(calls) > 0 {
+		s.pendingHello = nil
 		_ = s.stream.Send(f)
 	}
 }
 
 // takeWaiter removes and returns the reply channel of a call, or nil if no caller is waiting.
-func (s *leaderStream) forget(id uint64) chan<- *wire.Reply {
+func (s *leaderStream) takeWaiter(id uint64) chan<- *wire.Reply {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	answer := s.waiting[id]
-	delete(s.waiting, id)
+	answer := s.waiters[id]
+	delete(s.waiters, id)
 	return answer
 }
 

@@ -66,7 +66,7 @@ func (s *Server) tellPage(ctx context.Context, link *peerLink) {
 // newCerts connects package certs to a server.
 func newCerts(s *Server) *certs.Cluster {
 	c := &certs.Cluster{Self: uint64(s.home.ID), Fork: s.home.fork(), Dir: s.cfg.Dir, Log: s.log,
-		Warn: s.warn, Look: s.situation}
+		Warn: s.warn, Look: s.certSituation}
 	c.CatchUp = func(ctx context.Context) { _, _ = s.barrier(ctx) }
 	c.Decide = func(ctx context.Context, cmd chat.Command) (chat.Code, error) {
 		r, err := s.askUntilDecided(ctx, replica.Operate{Command: cmd})
@@ -87,7 +87,7 @@ func (s *Server) noteDomain() {
 
 // certSituation returns the cluster time, feature level and members for package certs. ok is false if ctx is done or
 // the loop has exited.
-func (s *Server) situation(ctx context.Context) (now certs.Situation, ok bool) {
+func (s *Server) certSituation(ctx context.Context) (now certs.Situation, ok bool) {
 	clusterTime := make(chan int64, 1)
 	s.post(happening{reached: func() { clusterTime <- s.machine.ClusterTime(s.now()) }})
 	select {

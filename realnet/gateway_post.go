@@ -96,11 +96,11 @@ func (g *Gateway) MissedByPost(ctx context.Context, token chat.InviteHash, in ch
 func (s *Server) postUntilDecided(ctx context.Context, call replica.Call) replica.Reply {
 	for {
 		asked := s.now()
-		r, ok := s.askFor(ctx, call)
+		r, ok := s.callForClient(ctx, call)
 		if !ok {
 			return replica.Reply{Class: session.Unknown, Code: string(replica.Unavailable)}
 		}
-		if !s.awaitRepeat(ctx, &r, asked) {
+		if !s.awaitRetry(ctx, &r, asked) {
 			return r
 		}
 	}

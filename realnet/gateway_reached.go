@@ -18,12 +18,12 @@ import (
 type reachCheck struct {
 	passed atomic.Bool
 	// queryMu allows only one query of the other servers at a time, because any client can trigger the check.
-	asking sync.Mutex
-	failed int // consecutive queries without any response; guarded by queryMu
+	queryMu  sync.Mutex
+	failures int // consecutive queries without any response; guarded by queryMu
 }
 
 // witnessTimeout is the initial timeout of askWitnesses. It doubles after each failed attempt, up to three times.
-const askWitnessWithin = 2 * time.Second
+const witnessTimeout = 2 * time.Second
 
 // Reached returns nil once this server has had links in both directions with every running voter. When a server
 // restarts at a new IP address, its peers reach it at different times because they cache DNS results.
@@ -37,18 +37,18 @@ func (g *Gateway) Reached(ctx context.Context) error {
 	}
 	linked, unlinked := g.server.votersByLink()
 	if len(unlinked) > 0 {
-		if !check.asking.TryLock() {
+		if !check.queryMu.TryLock() {
 			return errors.New("the server is asking the others who runs")
 		}
-		defer check.asking.Unlock()
-		witnesses, err := g.askWitnesses(ctx, linked, askWitnessWithin<<min(check.failed, 3))
+		defer check.queryMu.Unlock()
+		witnesses, err := g.askWitnesses(ctx, linked, witnessTimeout<<min(check.failures, 3))
 		if err != nil {
 			if len(linked) > 0 {
-				check.failed++
+				check.failures++
 			}
 			return err
 		}
-		check.failed = 0
+		check.failures = 0
 		if awaited := awaitedVoters(unlinked, witnesses); len(awaited) > 0 {
 			return fmt.Errorf("the server is not yet linked both ways with %s", joinIDs(awaited))
 		}

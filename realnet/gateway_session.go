@@ -24,20 +24,20 @@ import (
 // and forwards to the leader any command that it rejects with E_NOT_LEADER. One goroutine may call Send while another
 // calls Receive or Serve.
 type GatewaySession struct {
-	gateway *Gateway
-	session *chatSession
-	conn    *socket.Spiller
-	cancel  context.CancelFunc
-	leave   func() // releases the session's slot; nil if it wasn't admitted
-	noRoom  error  // why the session wasn't admitted, or nil
-	running sync.WaitGroup
-	greeted bool // used only by Send
+	gateway   *Gateway
+	session   *chatSession
+	conn      *socket.Spiller
+	cancel    context.CancelFunc
+	leave     func() // releases the session's slot; nil if it wasn't admitted
+	admitErr  error  // why the session wasn't admitted, or nil
+	running   sync.WaitGroup
+	helloSent bool // used only by Send
 
 	frames     []outFrame // taken from the outbox but not yet delivered; used only by Receive
-	ended      error      // returned after the last of frames; used only by Receive
+	endErr     error      // returned after the last of frames; used only by Receive
 	delivering atomic.Bool
 
-	served  atomic.Bool // set once Serve has assigned deliver
+	serving atomic.Bool // set once Serve has assigned deliver
 	deliver func(*wire.ServerFrame) error
 	writing sync.Mutex // held while calling deliver
 	queued  bool       // whether the session is in frameWriters.queue; guarded by frameWriters.mu
@@ -71,8 +71,8 @@ func (g *Gateway) Open(ctx context.Context, conn *GatewayConn, from netip.Addr) 
 		forget()
 		c.finish(context.Cause(ctx))
 	})
-	if s.leave, s.noRoom = c.begin(); s.noRoom != nil {
-		time.AfterFunc(comeAgain, func() { c.finish(s.noRoom) })
+	if s.leave, s.admitErr = c.begin(); s.admitErr != nil {
+		time.AfterFunc(comeAgain, func() { c.finish(s.admitErr) })
 	}
 	return s
 }
@@ -82,7 +82,7 @@ func gatewayHello(cluster []byte) *wire.ClientHello {
 }
 
 func (s *GatewaySession) sendNow() bool {
-	if s.served.Load() {
+	if s.serving.Load() {
 		s.gateway.writers.add(s)
 		return true
 	}
@@ -90,7 +90,7 @@ func (s *GatewaySession) sendNow() bool {
 }
 
 func (s *GatewaySession) unwritten() bool {
-	return s.delivering.Load() || (s.served.Load() && s.conn.Behind())
+	return s.delivering.Load() || (s.serving.Load() && s.conn.Behind())
 }
 
 // Send passes a client frame to the server and blocks until it is accepted. It adds the hello to the first frame. If
@@ -99,14 +99,14 @@ func (s *GatewaySession) unwritten() bool {
 func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 	c := s.session
 	size := transport.Size(f)
-	if !s.served.Load() {
+	if !s.serving.Load() {
 		f = transport.Copy(f)
 	}
 	handle := c.frame
-	if !s.greeted {
+	if !s.helloSent {
 		handle = c.greet
 		f.Hello = gatewayHello(nil)
-		s.greeted = true
+		s.helloSent = true
 		f.Hello.FollowMembers = true // so that a later hello announces a new feature level
 	}
 	for i, call := range f.GetCalls() {
@@ -114,9 +114,9 @@ func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 			f.Calls[i] = transport.NewProbe(0)
 		}
 	}
-	if s.noRoom != nil {
-		c.out.whole(c.server.noRoom(f, s.noRoom))
-		c.finish(s.noRoom)
+	if s.admitErr != nil {
+		c.out.whole(c.server.noRoom(f, s.admitErr))
+		c.finish(s.admitErr)
 	}
 	c.socket.hold(size)
 	defer c.handled(size)
@@ -124,7 +124,7 @@ func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 	if c.finished() {
 		return nil
 	}
-	if err := s.keepCommands(f.GetCalls(), size); err != nil {
+	if err := s.trackCommands(f.GetCalls(), size); err != nil {
 		return err
 	}
 	if err := handle(f); err != nil {
@@ -134,7 +134,7 @@ func (s *GatewaySession) Send(f *wire.ClientFrame) error {
 }
 
 // trackCommands remembers the commands among calls for forwarding, and charges their memory to the connection.
-func (s *GatewaySession) keepCommands(calls []*wire.Call, frameBytes int) error {
+func (s *GatewaySession) trackCommands(calls []*wire.Call, frameBytes int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, call := range calls {
@@ -157,11 +157,11 @@ func (s *GatewaySession) keepCommands(calls []*wire.Call, frameBytes int) error 
 // returns.
 func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	for len(s.frames) == 0 {
-		if s.ended != nil {
-			return s.ended
+		if s.endErr != nil {
+			return s.endErr
 		}
 		s.session.out.sent()
-		s.ended = s.await()
+		s.endErr = s.awaitOutbox()
 		s.frames = s.session.out.take()
 	}
 	next := s.frames[0]
@@ -169,7 +169,7 @@ func (s *GatewaySession) Receive(deliver func(*wire.ServerFrame) error) error {
 	s.frames = s.frames[1:]
 	s.delivering.Store(true)
 	defer s.delivering.Store(false)
-	return s.hand(next, func(f *wire.ServerFrame) error { return deliver(transport.Copy(f)) })
+	return s.deliverFrame(next, func(f *wire.ServerFrame) error { return deliver(transport.Copy(f)) })
 }
 
 // Serve replaces Receive for long-lived sessions. It passes every frame to deliver, and returns the reason why the
@@ -190,10 +190,10 @@ func (s *GatewaySession) Serve(deliver func(*wire.ServerFrame) error) error {
 		}
 		return deliver(f)
 	}
-	s.served.Store(true)
+	s.serving.Store(true)
 	defer s.writing.Lock() // never unlocked, so that deliver isn't called after Serve returns
 	for {
-		ended := s.await()
+		ended := s.awaitOutbox()
 		if ended == nil {
 			s.awaitResume()
 		}
@@ -218,7 +218,7 @@ func (s *GatewaySession) awaitResume() {
 
 // awaitOutbox waits until the outbox needs to be drained. It returns an error if the session has ended, in which case
 // the caller drains it one last time.
-func (s *GatewaySession) await() error {
+func (s *GatewaySession) awaitOutbox() error {
 	c := s.session
 	if !c.finished() {
 		<-c.out.wake // finish also signals wake
@@ -241,7 +241,7 @@ func (s *GatewaySession) deliverAll() error {
 	frames := s.session.out.take()
 	for i := 0; err == nil && i < len(frames); i++ {
 		s.session.server.bulk.pass(frames[i].pushed)
-		err = s.hand(frames[i], func(f *wire.ServerFrame) error { return cmp.Or(s.deliver(f), s.conn.Flush()) })
+		err = s.deliverFrame(frames[i], func(f *wire.ServerFrame) error { return cmp.Or(s.deliver(f), s.conn.Flush()) })
 		frames[i] = outFrame{}
 	}
 	return err
@@ -262,25 +262,25 @@ func (s *GatewaySession) deliverShort() {
 		c.out.signal()
 	}
 	for _, f := range frames {
-		if err := s.hand(f, s.deliver); err != nil {
+		if err := s.deliverFrame(f, s.deliver); err != nil {
 			c.finish(err)
 		}
 	}
 }
 
 // deliverFrame passes a frame to deliver, after removing the redirects of commands that are forwarded instead.
-func (s *GatewaySession) hand(next outFrame, deliver func(*wire.ServerFrame) error) error {
+func (s *GatewaySession) deliverFrame(next outFrame, deliver func(*wire.ServerFrame) error) error {
 	if next.long != nil {
 		defer s.session.server.taken.add(replica.Taken{Conn: s.session.conn, ID: next.long.ID})
 	}
 	f := next.encoded()
-	f.Replies = slices.DeleteFunc(f.Replies, s.forwards)
+	f.Replies = slices.DeleteFunc(f.Replies, s.forwardIfRedirected)
 	return deliver(f)
 }
 
 // forwardIfRedirected starts forwarding a command to the leader if r, its reply, is a redirect, and reports whether it
 // did. The leader's reply then replaces r. A command is forwarded at most once.
-func (s *GatewaySession) forwards(r *wire.Reply) bool {
+func (s *GatewaySession) forwardIfRedirected(r *wire.Reply) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.commands[r.GetId()]

@@ -24,7 +24,7 @@ import (
 
 // beginStream sees every call before its handler does.
 func (s *Server) beginStream(ctx context.Context, info *tap.Info) (context.Context, error) {
-	if info.FullMethodName != wire.Peers_Link_FullMethodName { // which may exchange keys in clear text: see peerkeys.go
+	if info.FullMethodName != wire.Peers_Link_FullMethodName { // which may exchange keys in clear text: see peer_keys.go
 		if err := s.checkClear(connOf(ctx)); err != nil {
 			return ctx, status.Error(codes.FailedPrecondition, err.Error())
 		}

@@ -13,9 +13,9 @@ import (
 // guessPeriod. The per-account limit prevents guesses at one account, or at unknown names, from hiding guesses at
 // another.
 const (
-	guessPeriod    = 10 * time.Minute
-	guessLines     = 200
-	guessLinesEach = 3 // for each kind of note
+	guessPeriod             = 10 * time.Minute
+	maxGuessLines           = 200
+	maxGuessLinesPerAccount = 3 // for each kind of note
 )
 
 // guessLog counts and logs wrong passwords, and logs wrong 2FA codes. The loop owns it.
@@ -49,7 +49,7 @@ func (g *guessLog) note(log *slog.Logger, now time.Duration, n replica.Note) {
 			alike++
 		}
 	}
-	if alike < guessLinesEach && len(g.logged) < guessLines && !slices.Contains(g.logged, n) {
+	if alike < maxGuessLinesPerAccount && len(g.logged) < maxGuessLines && !slices.Contains(g.logged, n) {
 		g.logged = append(g.logged, n)
 		write(text, "name", cmp.Or(n.Name, "(unknown)"), "from", n.Origin)
 	}

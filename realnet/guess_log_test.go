@@ -25,7 +25,7 @@ func TestGuessLogIsBounded(t *testing.T) {
 	g.note(log, guessPeriod, ada)
 	lines := strings.Count(text.String(), "\n")
 	hers := strings.Count(text.String(), "name=ada from=192.0.2.1")
-	if lines != guessLines+1 || hers != 2 || g.wrong != 2000 || g.refused != 1001 {
+	if lines != maxGuessLines+1 || hers != 2 || g.wrong != 2000 || g.refused != 1001 {
 		t.Errorf("%d lines, %d of ada; %d wrong, %d refused", lines, hers, g.wrong, g.refused)
 	}
 }

@@ -34,11 +34,11 @@ func (s *sender) shakeHands(stream peerStream) error {
 	if err := cmp.Or(srv.lineage.await(stream.Context()), srv.mayMeet(s.peer)); err != nil {
 		return err
 	}
-	w, shown, err := srv.sayHello(stream, s.peer.id, s.bulk)
+	w, shown, err := srv.exchangeHello(stream, s.peer.id, s.bulk)
 	if err != nil {
 		return err
 	}
-	if err := s.peer.takeKey(w.GetKey(), w.GetProof(), fingerprint.Known(shown), shown); err != nil {
+	if err := s.peer.verifyAndPinKey(w.GetKey(), w.GetProof(), fingerprint.Known(shown), shown); err != nil {
 		return err
 	}
 	if err := srv.recall(s.peer.id, w.GetSeen()); err != nil {
@@ -59,7 +59,7 @@ func (s *sender) shakeHands(stream peerStream) error {
 
 // exchangeHello responds to the acceptor's challenge and verifies its welcome. It returns the welcome and the key that
 // the acceptor presented in TLS.
-func (s *Server) sayHello(stream peerStream, to raft.ID, bulk bool) (*wire.PeerWelcome, trust.Key, error) {
+func (s *Server) exchangeHello(stream peerStream, to raft.ID, bulk bool) (*wire.PeerWelcome, trust.Key, error) {
 	f, err := stream.Recv()
 	if err != nil {
 		return nil, trust.Key{}, err
@@ -103,7 +103,7 @@ func nonce() []byte {
 // or ctx is done.
 func (s *Server) askForMembers(ctx context.Context) {
 	for s.cfg.Peer != "" && ctx.Err() == nil {
-		err := s.introduce(ctx)
+		err := s.fetchMembers(ctx)
 		if err == nil {
 			return
 		}
@@ -118,7 +118,7 @@ func (s *Server) askForMembers(ctx context.Context) {
 }
 
 // fetchMembers performs one handshake with ServerConfig.Peer and adopts the roster in its welcome.
-func (s *Server) introduce(ctx context.Context) error {
+func (s *Server) fetchMembers(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, helloWithin)
 	defer stop()
 	var id raft.ID
@@ -134,7 +134,7 @@ func (s *Server) introduce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w, shown, err := s.sayHello(stream, id, true)
+	w, shown, err := s.exchangeHello(stream, id, true)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (s *Server) introduce(ctx context.Context) error {
 	if p == nil {
 		return s.roster.hearNewcomer(id, shown, w.GetRoster())
 	}
-	if err := p.takeKey(w.GetKey(), w.GetProof(), true, shown); err != nil {
+	if err := p.verifyAndPinKey(w.GetKey(), w.GetProof(), true, shown); err != nil {
 		return err
 	}
 	return s.roster.hear(id, shown, w.GetRoster())

@@ -32,7 +32,7 @@ func TestLinkQualityIgnoresHiccups(t *testing.T) {
 		q := linkQuality{samples: samples}
 		var now, later wire.MemberStatus
 		q.describe(&now, time.Second)
-		q.describe(&later, 2*sampleCountsFor)
+		q.describe(&later, 2*linkSampleWindow)
 		if got := fmt.Sprintf("%d ms, %d%%", now.RoundTripMs, now.LossPercent); got != want || later.RoundTripMs != 0 {
 			t.Errorf("got %s, want %s; later %d ms", got, want, later.RoundTripMs)
 		}
@@ -71,7 +71,7 @@ func TestCrashesAreCounted(t *testing.T) {
 	for crashes := range uint32(4) {
 		wantAfterStart(crashes)
 	}
-	date += crashCountsFor.Milliseconds()
+	date += crashWindow.Milliseconds()
 	wantAfterStart(1)
 	s.noteCleanExit()
 	wantAfterStart(0)

@@ -149,11 +149,11 @@ func (h *Home) voucher() []byte {
 // JoinCluster joins the cluster and creates the new member's data directory. address is the address to advertise to the
 // other members. It is safe to retry after an error.
 func JoinCluster(ctx context.Context, dir string, token JoinToken, listen, address string) (*Home, error) {
-	cert, err := joinKey(dir)
+	cert, err := loadOrCreateJoinKey(dir)
 	if err != nil {
 		return nil, err
 	}
-	reply, err := token.ask(ctx, cert,
+	reply, err := token.requestJoin(ctx, cert,
 		&wire.JoinRequest{Code: token.Code, Address: address, Level: uint32(chat.NewestLevel)})
 	if err != nil {
 		return nil, err
@@ -179,7 +179,7 @@ func JoinCluster(ctx context.Context, dir string, token JoinToken, listen, addre
 }
 
 // loadOrCreateJoinKey returns a certificate for the key of an earlier attempt, or for a newly generated key.
-func joinKey(dir string) (tls.Certificate, error) {
+func loadOrCreateJoinKey(dir string) (tls.Certificate, error) {
 	if _, err := makeDir(filepath.Clean(dir)); err != nil {
 		return tls.Certificate{}, err
 	}
@@ -207,7 +207,9 @@ func joinKey(dir string) (tls.Certificate, error) {
 var ErrNoMember = errors.New("no server of the cluster can take a new member")
 
 // requestJoin tries the token's servers round-robin until one accepts or rejects the request, or ctx is done.
-func (t JoinToken) ask(ctx context.Context, cert tls.Certificate, request *wire.JoinRequest) (*wire.JoinReply, error) {
+func (t JoinToken) requestJoin(
+	ctx context.Context, cert tls.Certificate, request *wire.JoinRequest,
+) (*wire.JoinReply, error) {
 	troubles := make([]error, len(t.Keys))
 	reached := false
 	ctx = transport.WithGrowingDeadline(ctx)
@@ -241,7 +243,7 @@ func askToJoin(
 ) (*wire.JoinReply, error) {
 	cc, hangUp, err := dialOnce(ctx, address, cert, func(certs []*x509.Certificate) error {
 		if fingerprint.Of(certs[0]) != want {
-			return wrongKey(address, certs[0], want, "")
+			return wrongKeyError(address, certs[0], want, "")
 		}
 		return nil
 	})
@@ -259,7 +261,7 @@ func (t JoinToken) LocalHost() (string, error) {
 
 // ---- The existing member.
 
-// maxPendingJoins limits the join requests, which are still unauthenticated, that may wait for the leader at a time.
+// mostJoining limits the join requests, which are still unauthenticated, that may wait for the leader at a time.
 const mostJoining = 16
 
 // Join implements wire.PeersServer.

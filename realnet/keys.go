@@ -28,7 +28,7 @@ import (
 )
 
 // This file stores a server's Ed25519 key pair and the public keys of the other members. There is no CA: certificates
-// are self-signed and keys are pinned. peerkeys.go describes how servers learn each other's keys.
+// are self-signed and keys are pinned. peer_keys.go describes how servers learn each other's keys.
 
 const (
 	keyName  = "key.pem"   // the server's private key
@@ -43,7 +43,7 @@ type serverKeys struct {
 	cert   tls.Certificate
 	roster func() *raft.Members // supplies the keys of servers that joined later
 
-	writing disk.Mutex                           // serialises set; held during disk I/O
+	writeMu disk.Mutex                           // serialises set; held during disk I/O
 	members atomic.Pointer[map[string]trust.Key] // contents of keysName; copied on write
 }
 
@@ -150,8 +150,8 @@ func (k *serverKeys) complete() bool {
 // set pins and saves a member's first key, and rejects a different one. A zero key means that the member was downgraded
 // to a version without TLS, which is allowed only until all members have keys.
 func (k *serverKeys) set(id raft.ID, key trust.Key) error {
-	k.writing.Lock()
-	defer k.writing.Unlock()
+	k.writeMu.Lock()
+	defer k.writeMu.Unlock()
 	switch had := k.of(id); {
 	case had == key:
 		return nil

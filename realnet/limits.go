@@ -30,47 +30,47 @@ type Limits struct {
 }
 
 const (
-	mostConnections = 16384
-	loginWithin     = 2 * time.Minute
-	bufferBytes     = 64 << 20
-	timeShare       = 10 // default for replica.Config.Share
-	callsASecond    = 100
-	callsAtOnce     = 4096 // large, because a client that serves many users may sign them all in with one frame
-	mostUploads     = 32
-	mostDownloads   = 256
-	stallWithin     = 30 * time.Second
+	defaultMaxConnections = 16384
+	loginWithin           = 2 * time.Minute
+	defaultBufferBytes    = 64 << 20
+	timeShare             = 10 // default for replica.Config.Share
+	defaultCallRate       = 100
+	callBurst             = 4096 // large, because a client that serves many users may sign them all in with one frame
+	defaultMaxUploads     = 32
+	defaultMaxDownloads   = 256
+	defaultStallTimeout   = 30 * time.Second
 
 	// reservedFDs is the number of file descriptors set aside for the store, backups and tools. fdsPerPeer covers the
 	// links with one peer, including while they reconnect.
-	ownFiles  = 64
-	peerFiles = 8
+	reservedFDs = 64
+	fdsPerPeer  = 8
 	// fileJobFDs is the number of file descriptors for fetching, verifying and removing attachments in the background.
-	jobFiles = 64
+	fileJobFDs = 64
 	// maxUnidentified is the number of connections allowed beyond the limit. It leaves room for other servers and for
 	// `parleyd status`, which identify themselves right after they connect.
-	mostKnocks = 32
+	maxUnidentified = 32
 )
 
 // withDefaults fills in the defaults and caps the limits to fit the file descriptor limit, files (0 if unknown), in a
 // cluster with the given number of peers. knocks is the number of extra connections allowed: see maxUnidentified.
-func (l Limits) within(files, peers int) (_ Limits, knocks int) {
-	room := cmp.Or(l.Connections, mostConnections)
-	knocks = mostKnocks
-	l.Uploads = cmp.Or(l.Uploads, mostUploads)
-	l.Downloads = cmp.Or(l.Downloads, mostDownloads)
+func (l Limits) withDefaults(files, peers int) (_ Limits, knocks int) {
+	room := cmp.Or(l.Connections, defaultMaxConnections)
+	knocks = maxUnidentified
+	l.Uploads = cmp.Or(l.Uploads, defaultMaxUploads)
+	l.Downloads = cmp.Or(l.Downloads, defaultMaxDownloads)
 	if files > 0 {
-		wanted := l.Uploads + l.Downloads + jobFiles
+		wanted := l.Uploads + l.Downloads + fileJobFDs
 		transfers := min(wanted, files/8)
 		l.Uploads = max(1, l.Uploads*transfers/wanted)
 		l.Downloads = max(1, l.Downloads*transfers/wanted)
 		knocks = min(knocks, files/16)
-		room = min(room, max(files-ownFiles-peerFiles*peers-knocks-transfers, files/8))
+		room = min(room, max(files-reservedFDs-fdsPerPeer*peers-knocks-transfers, files/8))
 	}
 	l.Connections = room
 	l.OfOne = min(cmp.Or(l.OfOne, max(1, room*3/4)), room)
 	l.Login = cmp.Or(l.Login, loginWithin)
-	l.Calls = cmp.Or(l.Calls, callsASecond)
-	l.Buffers = cmp.Or(l.Buffers, bufferBytes)
-	l.Stall = cmp.Or(l.Stall, stallWithin)
+	l.Calls = cmp.Or(l.Calls, defaultCallRate)
+	l.Buffers = cmp.Or(l.Buffers, defaultBufferBytes)
+	l.Stall = cmp.Or(l.Stall, defaultStallTimeout)
 	return l, knocks
 }

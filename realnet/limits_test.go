@@ -17,7 +17,7 @@ func TestLimitsFollowDescriptors(t *testing.T) {
 		{"by flag", Limits{Connections: 100, OfOne: 7}, 1024, 100, 7},
 		{"more than there are", Limits{Connections: 5000, OfOne: 5000}, 1024, 784, 784},
 	} {
-		got, knocks := c.want.within(c.files, 2)
+		got, knocks := c.want.withDefaults(c.files, 2)
 		// A server at rest has 27 descriptors.
 		leavesTooFew := c.files > 0 && got.Connections+knocks+got.Uploads+got.Downloads > c.files-40
 		if got.Connections != c.conns || got.OfOne != c.ofOne ||

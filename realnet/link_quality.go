@@ -34,15 +34,15 @@ type linkSample struct {
 }
 
 const (
-	pingEvery       = 10 * time.Second
-	sampleCountsFor = time.Minute
-	relinkCountsFor = 5 * time.Minute
+	pingEvery        = 10 * time.Second
+	linkSampleWindow = time.Minute
+	reconnectWindow  = 5 * time.Minute
 	// restartSettleTime is how long a restarted peer may be rejected because its old connections haven't timed out yet.
 	// Reconnections in that time say nothing about the link.
-	settlesWithin = 15 * time.Second
+	restartSettleTime = 15 * time.Second
 	// minSamples is how many samples must show a delay or a loss before it is reported, so that a single hiccup is
 	// ignored.
-	leastSamples = 3
+	minSamples = 3
 
 	// pingMethod is deliberately not implemented. Servers of every version reject it without involving their event loop
 	// or disk. Unlike TCP's own estimate, the round trip includes proxies and detours.
@@ -71,7 +71,7 @@ func (q *linkQuality) add(s linkSample) {
 	s.lost = max(0, lost-q.lost)
 	q.sent = sent
 	q.lost = lost
-	q.forget(s.at)
+	q.dropExpired(s.at)
 	q.samples = append(q.samples, s)
 }
 
@@ -89,12 +89,12 @@ func (q *linkQuality) noteDial(conn net.Conn) {
 func (q *linkQuality) noteAccept(now time.Duration, boot uint64, isDetour bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.forget(now)
+	q.dropExpired(now)
 	switch {
 	case q.boot == 0:
 	case boot != q.boot:
 		q.restarts = append(q.restarts, now)
-	case !isDetour && now >= q.bootSeenAt+settlesWithin:
+	case !isDetour && now >= q.bootSeenAt+restartSettleTime:
 		q.reconnects = append(q.reconnects, now)
 	}
 	if boot != q.boot {
@@ -103,17 +103,17 @@ func (q *linkQuality) noteAccept(now time.Duration, boot uint64, isDetour bool) 
 	}
 }
 
-func (q *linkQuality) forget(now time.Duration) {
-	isOld := func(at time.Duration) bool { return now-at > relinkCountsFor }
+func (q *linkQuality) dropExpired(now time.Duration) {
+	isOld := func(at time.Duration) bool { return now-at > reconnectWindow }
 	q.reconnects = slices.DeleteFunc(q.reconnects, isOld)
 	q.restarts = slices.DeleteFunc(q.restarts, isOld)
-	q.samples = slices.DeleteFunc(q.samples, func(s linkSample) bool { return now-s.at > sampleCountsFor })
+	q.samples = slices.DeleteFunc(q.samples, func(s linkSample) bool { return now-s.at > linkSampleWindow })
 }
 
 func (q *linkQuality) describe(m *wire.MemberStatus, now time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.forget(now)
+	q.dropExpired(now)
 	m.Reconnects = uint32(len(q.reconnects))
 	m.Restarts = uint32(len(q.restarts))
 	var trips []time.Duration
@@ -128,14 +128,14 @@ func (q *linkQuality) describe(m *wire.MemberStatus, now time.Duration) {
 		}
 	}
 	m.RoundTripMs = median(trips).Milliseconds()
-	if lossy >= leastSamples {
+	if lossy >= minSamples {
 		m.LossPercent = uint32(100 * lost / max(sent, lost))
 	}
 }
 
 // median returns the lower median of times, or 0 if there are fewer than minSamples. It sorts times in place.
 func median(times []time.Duration) time.Duration {
-	if len(times) < leastSamples {
+	if len(times) < minSamples {
 		return 0
 	}
 	slices.Sort(times)

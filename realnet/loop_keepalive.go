@@ -21,12 +21,12 @@ type loopKeepalive struct {
 	now   func() time.Duration
 	send  func(replica.PeerMessage) // must not block
 
-	mu     sync.Mutex
-	armed  bool // a call of resend is scheduled
-	busy   bool
-	began  time.Duration // start of the current round
-	role   raft.Role     // this server's role when latest was sent
-	latest []sentMessage
+	mu         sync.Mutex
+	armed      bool // a call of resend is scheduled
+	busy       bool
+	roundStart time.Duration // start of the current round
+	role       raft.Role     // this server's role when latest was sent
+	latest     []sentMessage
 }
 
 type sentMessage struct {
@@ -47,7 +47,7 @@ func (k *loopKeepalive) beginRound() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.busy = true
-	k.began = k.now()
+	k.roundStart = k.now()
 	k.arm(k.every)
 }
 
@@ -76,14 +76,14 @@ func (k *loopKeepalive) sendAll(role raft.Role, messages []replica.PeerMessage) 
 	}
 	for _, m := range messages {
 		k.send(m)
-		if m.Raft != nil && k.showsLife(m.Raft) {
+		if m.Raft != nil && k.provesLiveness(m.Raft) {
 			k.remember(*m.Raft)
 		}
 	}
 }
 
 // provesLiveness reports whether m resets the recipient's election timer or counts for its quorum check.
-func (k *loopKeepalive) showsLife(m *raft.Message) bool {
+func (k *loopKeepalive) provesLiveness(m *raft.Message) bool {
 	if k.role.Kind == raft.Leader {
 		return m.Kind == raft.Append
 	}
@@ -105,7 +105,7 @@ func (k *loopKeepalive) resend() {
 	if !k.busy {
 		return
 	}
-	if early := k.began + k.every - k.now(); early > 0 {
+	if early := k.roundStart + k.every - k.now(); early > 0 {
 		k.arm(early)
 		return
 	}

@@ -9,9 +9,9 @@ import (
 // loopWaits measures the two delays that affect all clients, loop rounds and commits, and reports them to package
 // pause. The loop owns it.
 type loopWaits struct {
-	round   time.Duration // start of the current round's first step; 0 if there has been none
-	pending int           // uncommitted entries at the end of the last round
-	commit  time.Duration // since when those entries have waited without any commit; 0 if there were none
+	round           time.Duration // start of the current round's first step; 0 if there has been none
+	pending         int           // uncommitted entries at the end of the last round
+	commitWaitStart time.Duration // since when those entries have waited without any commit; 0 if there were none
 
 	adviseAt time.Duration // adviseOnBurst is silent until this time
 }
@@ -20,8 +20,8 @@ type loopWaits struct {
 // round proposes new entries.
 func (l *loop) noteCommit() {
 	if w := &l.waits; l.pending() < w.pending {
-		l.noteWait("a commit by a majority", l.now()-w.commit)
-		w.commit = 0
+		l.noteWait("a commit by a majority", l.now()-w.commitWaitStart)
+		w.commitWaitStart = 0
 	}
 }
 
@@ -36,9 +36,9 @@ func (l *loop) noteRound() {
 	w.round = 0
 	w.pending = l.pending()
 	if w.pending == 0 {
-		w.commit = 0
-	} else if w.commit == 0 {
-		w.commit = now
+		w.commitWaitStart = 0
+	} else if w.commitWaitStart == 0 {
+		w.commitWaitStart = now
 	}
 }
 

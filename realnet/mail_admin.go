@@ -18,7 +18,7 @@ func AskMail(ctx context.Context, dir string, request *wire.MailRequest) (chat.M
 		return chat.MailRelay{}, nil, err
 	}
 	defer cc.Close()
-	ctx, cancel := context.WithTimeout(ctx, pageWithin+mailworker.TestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, adminReadTimeout+mailworker.TestTimeout)
 	defer cancel()
 	reply, err := wire.NewAdminClient(cc).Mail(ctx, request)
 	if err != nil {
@@ -36,7 +36,7 @@ func (a *admin) Mail(ctx context.Context, r *wire.MailRequest) (*wire.MailReply,
 // TestMail implements wire.PeersServer.
 func (s *Server) TestMail(ctx context.Context, r *wire.MailRequest) (*wire.MailTrial, error) {
 	conn := connOf(ctx)
-	if _, ok := s.memberShowing(conn.shown()); !ok {
+	if _, ok := s.memberWithKey(conn.shown()); !ok {
 		conn.keepPace(ctx, 1)
 		return nil, status.Error(codes.PermissionDenied, "only cluster members can request a test email")
 	}

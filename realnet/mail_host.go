@@ -28,7 +28,7 @@ func (h mailHost) Members() []raft.Server { return h.server.roster.now().Servers
 func (h mailHost) DialMember(id raft.ID) (*grpc.ClientConn, error) {
 	p := h.server.roster.peer(id)
 	if p == nil {
-		return nil, errNoMember
+		return nil, errNotMember
 	}
 	target := memberTarget{p.address(), h.server.keys.of(id)}
 	return transport.DialPeer(target.address, func(ctx context.Context, _ string) (net.Conn, error) {

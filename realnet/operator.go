@@ -84,7 +84,7 @@ func (a *admin) Operate(ctx context.Context, w *wire.OperatorCommand) (*wire.Rep
 	if err != nil { // the command is from a newer version
 		return nil, status.Error(codes.Unimplemented, err.Error())
 	}
-	if cmd, err = a.server.complete(cmd, w.GetNewPassword()); err != nil {
+	if cmd, err = a.server.completeCommand(cmd, w.GetNewPassword()); err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	r, err := a.server.askUntilDecided(ctx, replica.Operate{Command: cmd})
@@ -96,7 +96,7 @@ func (a *admin) Operate(ctx context.Context, w *wire.OperatorCommand) (*wire.Rep
 
 // completeCommand fills in the parts of an operator's command that the deterministic replica can't compute: a password
 // hash, a random link or the current date.
-func (s *Server) complete(cmd chat.Command, password string) (chat.Command, error) {
+func (s *Server) completeCommand(cmd chat.Command, password string) (chat.Command, error) {
 	switch c := cmd.(type) {
 	case chat.MailInvite:
 		return s.mailer.WithRandomLink(c), nil

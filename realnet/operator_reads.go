@@ -18,7 +18,7 @@ import (
 
 var errNoMajority = worker.ErrNoMajority
 
-const pageWithin = worker.ReadTimeout
+const adminReadTimeout = worker.ReadTimeout
 
 // ReadSettings asks the server running in dir for the cluster's current settings.
 func ReadSettings(ctx context.Context, dir string) ([]chat.Setting, error) {
@@ -62,7 +62,7 @@ func ReadAccounts(ctx context.Context, dir, from string) iter.Seq2[chat.Account,
 }
 
 func askAccounts(ctx context.Context, dir, from string) (*replica.AccountList, error) {
-	page, err := askPage(ctx, dir, wire.AdminClient.Accounts, &wire.AccountsRequest{From: from})
+	page, err := callAdmin(ctx, dir, wire.AdminClient.Accounts, &wire.AccountsRequest{From: from})
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func askAccounts(ctx context.Context, dir, from string) (*replica.AccountList, e
 }
 
 // callAdmin dials the admin socket in dir and makes one call, with adminReadTimeout.
-func askPage[Q, A any](
+func callAdmin[Q, A any](
 	ctx context.Context, dir string, call func(wire.AdminClient, context.Context, Q, ...grpc.CallOption) (*A, error),
 	request Q,
 ) (*A, error) {
@@ -79,7 +79,7 @@ func askPage[Q, A any](
 		return nil, err
 	}
 	defer cc.Close()
-	ctx, stop := context.WithTimeout(ctx, pageWithin)
+	ctx, stop := context.WithTimeout(ctx, adminReadTimeout)
 	defer stop()
 	page, err := call(wire.NewAdminClient(cc), ctx, request)
 	if err != nil {
@@ -99,7 +99,7 @@ func (a *admin) Accounts(ctx context.Context, w *wire.AccountsRequest) (*wire.Ac
 // ReadDevices asks the server running in dir for an account's devices. It returns a *RefusedError if there is no such
 // account.
 func ReadDevices(ctx context.Context, dir, name string) (*replica.DeviceList, error) {
-	answer, err := askPage(ctx, dir, wire.AdminClient.Devices, &wire.ListDevices{Name: name})
+	answer, err := callAdmin(ctx, dir, wire.AdminClient.Devices, &wire.ListDevices{Name: name})
 	if err != nil {
 		return nil, err
 	}
@@ -127,7 +127,7 @@ func ReadBelongings(ctx context.Context, dir, name string) (*chat.Belongings, er
 // ReadHandover is like ReadBelongings, but also takes the name of the next owner, to. The result's WithTo and WithoutTo
 // divide the listed public rooms by whether that account is a member.
 func ReadHandover(ctx context.Context, dir, name, to string) (*chat.Belongings, error) {
-	answer, err := askPage(ctx, dir, wire.AdminClient.Belongings, &wire.ListBelongings{Name: name, To: to})
+	answer, err := callAdmin(ctx, dir, wire.AdminClient.Belongings, &wire.ListBelongings{Name: name, To: to})
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +152,7 @@ func (a *admin) Belongings(ctx context.Context, w *wire.ListBelongings) (*wire.R
 // ReadRooms asks the server running in dir for all rooms, in ID order.
 func ReadRooms(ctx context.Context, dir string) (rooms []chat.RoomOverview, err error) {
 	for request := new(wire.ListAllRooms); ; request.After = uint64(rooms[len(rooms)-1].ID) {
-		answer, err := askPage(ctx, dir, wire.AdminClient.Rooms, request)
+		answer, err := callAdmin(ctx, dir, wire.AdminClient.Rooms, request)
 		if err != nil {
 			return nil, err
 		}
@@ -198,7 +198,7 @@ func PreviewErasure(ctx context.Context, dir string, q replica.PreviewErasure) (
 	if err := wire.Check(nil, q, &wire.Secrets{}); err != nil {
 		return nil, err
 	}
-	answer, err := askPage(ctx, dir, wire.AdminClient.Preview, wire.EncodePreviewErasure(q))
+	answer, err := callAdmin(ctx, dir, wire.AdminClient.Preview, wire.EncodePreviewErasure(q))
 	if err != nil {
 		return nil, err
 	}

@@ -41,7 +41,7 @@ func TestBurstLeavesRoomInTheRunQueue(t *testing.T) {
 			return (&GatewaySession{session: c, conn: socket.NewSpiller(nil, nil), deliver: deliver}).deliverAll()
 		},
 		"gRPC": func(c *chatSession) error {
-			return (&streamSession{chatSession: c, stream: deliveringStream{deliver: deliver}}).sendRest()
+			return (&streamSession{chatSession: c, stream: deliveringStream{deliver: deliver}}).drainOutbox()
 		},
 	} {
 		s := &Server{}

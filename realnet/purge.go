@@ -12,11 +12,11 @@ import (
 // purger physically removes erased data from this server's store and search index when the replica requests it: see
 // core/replica/purge.go. It has one worker goroutine.
 type purger struct {
-	server  *Server
-	worker  *storeWorkers
-	ctx     context.Context // cancelled by close or by Server.Abort
-	cancel  context.CancelFunc
-	failure string // empty if the last purge succeeded; used only by the worker
+	server    *Server
+	worker    *storeWorkers
+	ctx       context.Context // cancelled by close or by Server.Abort
+	cancel    context.CancelFunc
+	lastError string // empty if the last purge succeeded; used only by the worker
 }
 
 // purgeable is a store that can physically remove erased data. The method isn't part of replica.Store, because adding
@@ -62,13 +62,13 @@ func (p *purger) purge(through raft.Index) replica.Input {
 // report logs a failure when it first occurs, and logs the first success after it.
 func (p *purger) report(through raft.Index, why string) {
 	switch {
-	case why == p.failure:
+	case why == p.lastError:
 	case why != "":
 		p.server.log.Warn("erased data is still in this server's files; removing it is tried again", "reason", why)
 	default:
 		p.server.log.Info("erased data is removed from this server's files", "index", through)
 	}
-	p.failure = why
+	p.lastError = why
 }
 
 // close cancels any running purge and waits for the worker to exit.

@@ -31,7 +31,7 @@ type roster struct {
 	dialing bool
 	senders sync.WaitGroup
 
-	writing disk.Mutex
+	writeMu disk.Mutex
 	written *raft.Members
 }
 
@@ -164,8 +164,8 @@ func (r *roster) run(ctx context.Context) {
 }
 
 func (r *roster) write() error {
-	r.writing.Lock()
-	defer r.writing.Unlock()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
 	if c := r.now(); c != r.written {
 		if err := writeRoster(r.server.cfg.disk(), r.server.cfg.Dir, c, r.server.home.movedListen); err != nil {
 			return err
@@ -203,11 +203,11 @@ func (r *roster) hear(from raft.ID, key trust.Key, w *wire.Roster) error {
 	return err
 }
 
-// adoptFromNewcomer is like hear, for a server that joined after this server's roster was last updated. It requires a
+// hearNewcomer is like hear, for a server that joined after this server's roster was last updated. It requires a
 // valid voucher. Knowing the cluster secret doesn't prove membership, because removed servers know it too.
 func (r *roster) hearNewcomer(from raft.ID, key trust.Key, w *wire.Roster) error {
 	s := r.server
-	if s.keys.vouched(w.GetVoucher(), from, key) {
+	if s.keys.verifyVoucher(w.GetVoucher(), from, key) {
 		if err := r.hear(from, key, w); err != nil || r.peer(from) != nil {
 			return err
 		}
@@ -279,7 +279,7 @@ func (l *loop) noteLeaderless() {
 	for _, m := range serversOf(l.roster.now()) {
 		switch p := l.roster.peer(m.ID); {
 		case p == nil:
-		case p.oneWay():
+		case p.isOneWay():
 			// There may be a leader that can't reach this server. watchLinks warns about that.
 			l.warnAt = now + leaderlessFor
 			return

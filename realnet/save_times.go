@@ -32,9 +32,9 @@ type recentSaves struct {
 type timedSync struct{ ended, took time.Duration }
 
 const (
-	syncCountsFor = time.Minute
-	probeEvery    = 5 * time.Second
-	probeFile     = "disk-probe" // temporary file in the data directory
+	syncWindow = time.Minute
+	probeEvery = 5 * time.Second
+	probeFile  = "disk-probe" // temporary file in the data directory
 )
 
 func (r *recentSaves) add(took time.Duration) {
@@ -51,7 +51,7 @@ func (r *recentSaves) p99() time.Duration {
 	last := (r.samples - 1) % len(r.ring)
 	var times []time.Duration
 	for i, s := range r.ring[:min(r.samples, len(r.ring))] {
-		if i == last || now-s.ended < syncCountsFor {
+		if i == last || now-s.ended < syncWindow {
 			times = append(times, s.took)
 		}
 	}
@@ -66,7 +66,7 @@ func (l *loop) describeSyncs(reply *wire.StatusReply) {
 	now := r.now()
 	var times []time.Duration
 	for _, s := range r.ring[:min(r.samples, len(r.ring))] {
-		if now-s.ended < syncCountsFor {
+		if now-s.ended < syncWindow {
 			times = append(times, s.took)
 		}
 	}
@@ -74,7 +74,7 @@ func (l *loop) describeSyncs(reply *wire.StatusReply) {
 	if r.probing && now-r.probeAt >= l.stallAfter() {
 		reply.ProbeStalledMs = (now - r.probeAt).Milliseconds()
 	}
-	if len(times) == 0 && now >= syncCountsFor {
+	if len(times) == 0 && now >= syncWindow {
 		l.startProbe()
 	}
 }
@@ -133,13 +133,13 @@ type diskTest struct {
 	wasSlow bool // whether the last completed test was overdue
 }
 
-const diskTestCountsFor = time.Second
+const diskTestCacheTime = time.Second
 
 // testDisk starts or joins a disk test, and returns when it has finished or is overdue, or when ctx is done.
 func (s *Server) testDisk(ctx context.Context) {
 	t := &s.diskTest
 	t.mu.Lock()
-	isOutdated := !t.ended.IsZero() && time.Since(t.ended) >= diskTestCountsFor
+	isOutdated := !t.ended.IsZero() && time.Since(t.ended) >= diskTestCacheTime
 	if t.done == nil || isOutdated {
 		t.done = make(chan struct{})
 		t.due = time.Now().Add(latency.SlowSync)

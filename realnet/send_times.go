@@ -25,7 +25,7 @@ type sendID struct {
 }
 
 // sendReplyTimeout is the time after which a send without a reply counts as failed. A later reply is ignored.
-const unansweredAfter = 30 * time.Second
+const sendReplyTimeout = 30 * time.Second
 
 func newSendTimes(latencies *latency.Set) sendTimes {
 	return sendTimes{latencies: latencies, open: map[sendID]time.Duration{}}
@@ -66,7 +66,7 @@ func (t *sendTimes) answered(r *replica.Reply, now time.Duration) {
 func (t *sendTimes) sweep(now time.Duration) {
 	if now >= t.sweepAt {
 		t.sweepAt = now + time.Second
-		t.failOlder(unansweredAfter, now)
+		t.failOlder(sendReplyTimeout, now)
 	}
 }
 

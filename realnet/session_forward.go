@@ -175,7 +175,7 @@ func (f *forwarder) sendQueue(u *upstream, stream wire.Chat_SessionClient, level
 		case <-u.more:
 		case <-stream.Context().Done():
 			return
-		case <-time.After(sharedIdle):
+		case <-time.After(leaderStreamIdle):
 			u.end()
 			return
 		}
@@ -192,7 +192,7 @@ func (f *forwarder) takeQueue(u *upstream, level uint32) (calls []*wire.Call) {
 		switch {
 		case f.closed:
 		case uint32(wire.LevelOf(c.call)) > level:
-			f.reply(c, olderLeader(c.call, uint64(u.leader)))
+			f.reply(c, olderLeaderReply(c.call, uint64(u.leader)))
 			f.session.out.signal()
 		default:
 			c.fallback = &wire.Reply{Id: c.call.GetId(), Class: wire.Class_CLASS_UNKNOWN,

@@ -25,7 +25,7 @@ type streamSession struct {
 	*chatSession
 	stream  grpc.BidiStreamingServer[wire.ClientFrame, wire.ServerFrame]
 	writing sync.Mutex // held while sending on stream
-	waiting wire.Meter
+	meter   wire.Meter
 }
 
 // Session implements wire.ChatServer. It serves one client session.
@@ -38,10 +38,10 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 	c := &streamSession{stream: stream}
 	c.chatSession = s.newSession(ctx, c, connOf(ctx), origin)
 	c.forwarded = len(metadata.ValueFromIncomingContext(ctx, originHeader)) > 0
-	c.waiting.Holds = c.socket.hold
+	c.meter.Holds = c.socket.hold
 	leave, err := c.begin()
 	if err != nil {
-		return c.turnAway(err)
+		return c.reject(err)
 	}
 	defer leave()
 	if !c.forwarded {
@@ -57,7 +57,7 @@ func (s *Server) Session(stream grpc.BidiStreamingServer[wire.ClientFrame, wire.
 
 // reject tells a client that the server is at its session limit, and returns why. It waits briefly for the client's
 // first frame in order to respond to it.
-func (c *streamSession) turnAway(why error) error {
+func (c *streamSession) reject(why error) error {
 	first := make(chan *wire.ClientFrame, 1)
 	c.server.streams.Go(func() {
 		f, held, _ := c.socket.receive(c.stream) // unblocks when the handler returns
@@ -67,7 +67,7 @@ func (c *streamSession) turnAway(why error) error {
 	select {
 	case f := <-first:
 		// Fails only if the client has gone.
-		_ = c.stream.SendMsg(&wire.Metered{Frame: c.server.noRoom(f, why), Meter: &c.waiting})
+		_ = c.stream.SendMsg(&wire.Metered{Frame: c.server.noRoom(f, why), Meter: &c.meter})
 	case <-time.After(comeAgain):
 	case <-c.server.ending:
 	}
@@ -106,29 +106,29 @@ func (c *streamSession) write() error {
 	for {
 		select {
 		case <-c.out.wake:
-			if err := c.sendRest(); err != nil {
+			if err := c.drainOutbox(); err != nil {
 				return err
 			}
 		case <-c.end:
 			if status.Code(c.why) == codes.FailedPrecondition {
-				_ = c.sendRest() // the queued hello tells the client what this server supports
+				_ = c.drainOutbox() // the queued hello tells the client what this server supports
 			}
 			return c.why
 		case <-c.server.ending:
-			_ = c.sendRest()
+			_ = c.drainOutbox()
 			return c.server.stopping()
 		}
 	}
 }
 
-func (c *streamSession) sendRest() error {
+func (c *streamSession) drainOutbox() error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	return c.sendAll(c.out.take(), &c.server.bulk)
 }
 
 func (c *streamSession) sendNow() bool {
-	if c.waiting.Unwritten() >= wire.AtOnce || !c.writing.TryLock() {
+	if c.meter.Unwritten() >= wire.AtOnce || !c.writing.TryLock() {
 		return false
 	}
 	defer c.writing.Unlock()
@@ -139,7 +139,7 @@ func (c *streamSession) sendNow() bool {
 	return all
 }
 
-func (c *streamSession) unwritten() bool { return c.waiting.Unwritten() > 0 }
+func (c *streamSession) unwritten() bool { return c.meter.Unwritten() > 0 }
 
 // sendAll sends frames in order. The loop must not block, so it passes a nil gate.
 func (c *streamSession) sendAll(frames []outFrame, gate *bulkGate) error {
@@ -150,7 +150,7 @@ func (c *streamSession) sendAll(frames []outFrame, gate *bulkGate) error {
 		if gate != nil {
 			gate.pass(frames[i].pushed)
 		}
-		f := &wire.Metered{Frame: frames[i].encoded(), Meter: &c.waiting}
+		f := &wire.Metered{Frame: frames[i].encoded(), Meter: &c.meter}
 		if r := frames[i].long; r != nil {
 			taken := replica.Taken{Conn: c.conn, ID: r.ID}
 			tell := func() { c.server.taken.add(taken) }

@@ -69,7 +69,7 @@ func (s *Server) liveSettings() liveSettings {
 	set := s.settings.Load()
 	return liveSettings{s.largestFile(), s.texts.Load().teamName, set.EditAlways,
 		s.provider.Provider().Version, set.RequireProvider, set.RequireFactor, s.hasPasskeys.Load(),
-		s.emojiVersion.told.Load(), s.texts.Load().callURL, s.mailer.Settings()}
+		s.emojiVersion.published.Load(), s.texts.Load().callURL, s.mailer.Settings()}
 }
 
 // noteLiveSettings notifies sessions when the live settings change.

@@ -118,7 +118,7 @@ func (w *Whole) RecoveryClaim(address string, answering []raft.ID) (claim string
 }
 
 // maxClaimVoucherBytes limits the voucher in a claim, because the claim is part of the founders' token.
-const claimVoucher = 4 * voucherStep
+const maxClaimVoucherBytes = 4 * voucherLinkBytes
 
 // claim returns an encoded claim that lists the members. It includes a signed grant unless grant is nil or the server
 // has no private key.
@@ -134,7 +134,7 @@ func (h *Home) claim(inPlace bool, grant *succession.Grant) string {
 	if private, err := readPrivateKey(disk.System{}, filepath.Join(h.dir, keyName)); err == nil && grant != nil {
 		grant.Cluster = h.id()
 		grant.Signer = h.ID
-		grant.Voucher = h.voucher()[:min(len(h.voucher()), claimVoucher)]
+		grant.Voucher = h.voucher()[:min(len(h.voucher()), maxClaimVoucherBytes)]
 		c.Sign(*grant, private)
 	}
 	return c.Encode()
@@ -149,20 +149,20 @@ type lineage struct {
 
 	checked chan struct{} // closed when the startup check has finished or the server is superseded
 
-	mu       disk.Mutex
-	rule     *successor.Machine
-	record   succession.Record
-	returned map[string]time.Duration // when each old server was last seen, by warning topic
+	mu              disk.Mutex
+	decider         *successor.Machine
+	record          succession.Record
+	oldServerSeenAt map[string]time.Duration // when each old server was last seen, by warning topic
 }
 
 func newLineage(s *Server) *lineage {
-	return &lineage{Server: s, checked: make(chan struct{}), returned: map[string]time.Duration{}}
+	return &lineage{Server: s, checked: make(chan struct{}), oldServerSeenAt: map[string]time.Duration{}}
 }
 
-const meetWithin = 10 * time.Second
+const probeTimeout = 10 * time.Second
 
 // probeResult describes the server that responded at an address.
-type met struct {
+type probeResult struct {
 	cluster string // cluster ID in its certificate; empty if no server responded
 	key     trust.Key
 	reply   *wire.MeetReply // nil if the call failed or the server is too old to support it
@@ -170,20 +170,22 @@ type met struct {
 }
 
 // probeAddress makes one Meet call to address. If want is a known key, the server must present it.
-func meet(ctx context.Context, address string, own tls.Certificate, want trust.Key, r *wire.MeetRequest) met {
-	ctx, stop := context.WithTimeout(ctx, meetWithin)
+func probeAddress(
+	ctx context.Context, address string, own tls.Certificate, want trust.Key, r *wire.MeetRequest,
+) probeResult {
+	ctx, stop := context.WithTimeout(ctx, probeTimeout)
 	defer stop()
-	var m met
+	var m probeResult
 	cc, hangUp, err := dialOnce(ctx, address, own, func(certs []*x509.Certificate) error {
 		m.cluster = certs[0].Subject.SerialNumber
 		m.key = fingerprint.Of(certs[0])
 		if fingerprint.Known(want) && m.key != want {
-			return wrongKey(address, certs[0], want, "")
+			return wrongKeyError(address, certs[0], want, "")
 		}
 		return nil
 	})
 	if err != nil {
-		return met{err: err}
+		return probeResult{err: err}
 	}
 	defer hangUp()
 	if m.reply, m.err = wire.NewSuccessionClient(cc).Meet(ctx, r); status.Code(m.err) == codes.Unimplemented {
@@ -201,10 +203,10 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 	case len(r.GetProof()) == 0 && member:
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		own := l.rule.Status()
+		own := l.decider.Status()
 		return &wire.MeetReply{Running: own.Running, Checked: own.Checked}, nil
 	case len(r.GetProof()) == 0 || l.home.ancestor(hex.EncodeToString(r.GetCluster())) != nil:
-		return &wire.MeetReply{Proof: l.greetAncestor(hex.EncodeToString(r.GetCluster()), conn.shown())}, nil
+		return &wire.MeetReply{Proof: l.proofForAncestor(hex.EncodeToString(r.GetCluster()), conn.shown())}, nil
 	}
 	p, err := succession.Verify(r.GetProof())
 	if err == nil && !member && (!fingerprint.Known(conn.shown()) || p.Successor.Key != conn.shown()) {
@@ -215,9 +217,9 @@ func (l *lineage) Meet(ctx context.Context, r *wire.MeetRequest) (*wire.MeetRepl
 		return nil, status.Error(codes.PermissionDenied, err.Error())
 	}
 	if member && r.GetAsks() {
-		return &wire.MeetReply{Objects: l.step(successor.Asked(l.describe(p, r.GetAtMember())), p).Objects}, nil
+		return &wire.MeetReply{Objects: l.step(successor.Asked(l.annotateProof(p, r.GetAtMember())), p).Objects}, nil
 	}
-	return &wire.MeetReply{Objects: !l.consider(ctx, p, member && r.GetAtMember())}, nil
+	return &wire.MeetReply{Objects: !l.evaluateProof(ctx, p, member && r.GetAtMember())}, nil
 }
 
 func (l *lineage) isMember(key trust.Key) bool {
@@ -240,7 +242,7 @@ func (l *lineage) run(ctx context.Context) {
 	calls.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	tellStopped(l.onHost(context.Background()), l.home, l.keys, l.record.StoppedBy)
+	announceStopped(l.onHost(context.Background()), l.home, l.keys, l.record.StoppedBy)
 }
 
 // ---- The old server.
@@ -274,35 +276,35 @@ func superseded(d disk.Disk, dir string) (succession.Record, error) {
 func (l *lineage) open() (err error) {
 	if l.record, err = superseded(l.cfg.disk(), l.cfg.Dir); errors.Is(err, ErrSuperseded) {
 		if keys, err := openKeys(l.cfg.disk(), l.cfg.Dir, l.home); err == nil {
-			tellStopped(l.onHost(context.Background()), l.home, keys, l.record.StoppedBy)
+			announceStopped(l.onHost(context.Background()), l.home, keys, l.record.StoppedBy)
 		}
 	}
-	l.rule = successor.New(successor.Config{Cluster: l.home.id(), Self: l.home.ID, Dismissed: l.record.Dismissed})
+	l.decider = successor.New(successor.Config{Cluster: l.home.id(), Self: l.home.ID, Dismissed: l.record.Dismissed})
 	return err
 }
 
 // announceStopped sends the other members the proof that stopped this server, if there is one.
-func tellStopped(ctx context.Context, h *Home, keys *serverKeys, proof []byte) {
+func announceStopped(ctx context.Context, h *Home, keys *serverKeys, proof []byte) {
 	if proof != nil {
-		meetMembers(ctx, h, keys, &wire.MeetRequest{Cluster: h.Cluster[:], Proof: proof, AtMember: true})
+		probeMembers(ctx, h, keys, &wire.MeetRequest{Cluster: h.Cluster[:], Proof: proof, AtMember: true})
 	}
 }
 
 // memberProbeTimeout is how long a server that is about to stop waits for the other members. The call takes three round
 // trips, so a member that is linked, or whose dial takes at least slowDial, gets the longer probeTimeout to object.
 const (
-	membersWithin = 3 * time.Second
-	slowDial      = membersWithin / 10
+	memberProbeTimeout = 3 * time.Second
+	slowDial           = memberProbeTimeout / 10
 )
 
 // probeMembers calls all other members in parallel, and returns the results of those that responded as members of this
 // cluster.
-func meetMembers(
+func probeMembers(
 	ctx context.Context, h *Home, keys *serverKeys, r *wire.MeetRequest, linked ...raft.ID,
-) map[raft.ID]met {
+) map[raft.ID]probeResult {
 	var calls sync.WaitGroup
 	var mu sync.Mutex
-	answers := map[raft.ID]met{}
+	answers := map[raft.ID]probeResult{}
 	for _, m := range keys.roster().Servers {
 		calls.Go(func() {
 			if m.ID == h.ID {
@@ -311,7 +313,7 @@ func meetMembers(
 			call, stop := context.WithCancel(ctx)
 			defer stop()
 			if !slices.Contains(linked, m.ID) {
-				expiry := time.AfterFunc(membersWithin, stop)
+				expiry := time.AfterFunc(memberProbeTimeout, stop)
 				defer expiry.Stop()
 				call = socket.WithDialTime(call, func(took time.Duration) {
 					if took >= slowDial {
@@ -319,7 +321,7 @@ func meetMembers(
 					}
 				})
 			}
-			if answer := meet(call, m.Address, keys.cert, keys.of(m.ID), r); answer.cluster == h.id() {
+			if answer := probeAddress(call, m.Address, keys.cert, keys.of(m.ID), r); answer.cluster == h.id() {
 				mu.Lock()
 				defer mu.Unlock()
 				answers[m.ID] = answer
@@ -335,16 +337,16 @@ func meetMembers(
 func (l *lineage) step(in successor.Input, p *succession.Proof) (out successor.Output) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.rule.Step(l.now(), in, &out)
+	l.decider.Step(l.now(), in, &out)
 	if out.Dismiss {
 		l.log.Warn("a cluster that was made from this one's data runs beside it. It counts as a trial, and this server goes on",
 			"address", p.Successor.Address, "epoch", p.Successor.Epoch)
 		l.record.Dismissed = append(l.record.Dismissed, p.Successor.Cluster)
-		l.keep()
+		l.saveRecord()
 	}
 	if out.Stop {
 		l.record.StoppedBy = p.Bytes
-		l.keep()
+		l.saveRecord()
 		l.fail("serve as "+NodeName(l.home.ID), supersededBy(p))
 	}
 	if (out.Begin || out.Stop) && !l.isChecked() {
@@ -356,7 +358,7 @@ func (l *lineage) step(in successor.Input, p *succession.Proof) (out successor.O
 func (l *lineage) untilTick() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.rule.Deadline() - l.now()
+	return l.decider.Deadline() - l.now()
 }
 
 // watchMembers ticks the state machine and probes the addresses of members that have no link, until ctx is done.
@@ -450,24 +452,24 @@ func (l *lineage) askLeader(answer chan<- successor.Leader) {
 // askMember probes a member's address. If a successor responds there, it evaluates that server's proof.
 func (l *lineage) askMember(ctx context.Context, p *peer) successor.Met {
 	timed := socket.WithDialTime(ctx, func(took time.Duration) { l.step(successor.Dialed{RoundTrip: took}, nil) })
-	m := meet(timed, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
+	m := probeAddress(timed, p.address(), l.keys.cert, trust.Key{}, &wire.MeetRequest{Cluster: l.home.Cluster[:]})
 	if proof, err := succession.Verify(m.reply.GetProof()); err == nil && proof.Successor.Key == m.key {
-		l.consider(ctx, proof, true)
+		l.evaluateProof(ctx, proof, true)
 	}
 	return successor.Met{Member: p.id, Present: m.cluster == l.home.id() && m.key == cmp.Or(l.keys.of(p.id), m.key),
 		Status: successor.Status{Running: m.reply.GetRunning(), Checked: m.reply.GetChecked()}}
 }
 
 // annotateProof converts a proof to the state machine's form, and adds what this server knows about its signer.
-func (l *lineage) describe(p *succession.Proof, atMember bool) successor.Proof {
+func (l *lineage) annotateProof(p *succession.Proof, atMember bool) successor.Proof {
 	g := &p.Grant
 	member := (l.roster.now().Has(g.Signer) && l.keys.of(g.Signer) == g.SignerKey()) ||
-		l.keys.vouched(g.Voucher, g.Signer, g.SignerKey())
+		l.keys.verifyVoucher(g.Voucher, g.Signer, g.SignerKey())
 	return successor.Proof{Of: g.Cluster, By: p.Successor.Cluster, Signer: g.Signer, InPlace: g.InPlace.Kept(),
 		Member: member, Seen: l.witness.of(g.Signer), AtMember: atMember}
 }
 
-func (l *lineage) keep() {
+func (l *lineage) saveRecord() {
 	if err := l.record.Write(l.cfg.disk(), l.cfg.Dir); err != nil {
 		l.log.Error("cannot save what this server has decided about another cluster: a restart forgets it", "err", err)
 	}
@@ -475,8 +477,8 @@ func (l *lineage) keep() {
 
 // evaluateProof passes a proof to the state machine, and polls the other members if the machine asks for that. It
 // reports whether this server has stopped as a result.
-func (l *lineage) consider(ctx context.Context, p *succession.Proof, atMember bool) bool {
-	polled := successor.Polled{Poll: l.step(successor.Shown(l.describe(p, atMember)), p).Poll}
+func (l *lineage) evaluateProof(ctx context.Context, p *succession.Proof, atMember bool) bool {
+	polled := successor.Polled{Poll: l.step(successor.Shown(l.annotateProof(p, atMember)), p).Poll}
 	if polled.Poll == 0 {
 		return false
 	}
@@ -488,7 +490,7 @@ func (l *lineage) consider(ctx context.Context, p *succession.Proof, atMember bo
 			linked = append(linked, id)
 		}
 	}
-	for id, m := range meetMembers(l.onHost(context.WithoutCancel(ctx)), l.home, l.keys, question, linked...) {
+	for id, m := range probeMembers(l.onHost(context.WithoutCancel(ctx)), l.home, l.keys, question, linked...) {
 		polled.Answers = append(polled.Answers, successor.Answer{Member: id, Objects: m.reply.GetObjects()})
 	}
 	return l.step(polled, p).Stop
@@ -497,11 +499,11 @@ func (l *lineage) consider(ctx context.Context, p *succession.Proof, atMember bo
 // ---- The successor.
 
 const (
-	callEvery  = successor.CallEvery // while no server responds
-	eagerFor   = 7 * 24 * time.Hour
-	callRarely = time.Minute     // replaces ancestorCallInterval once this server has run for ancestorEagerPeriod
-	callAgain  = 2 * time.Second // after a server has responded
-	warnFor    = time.Minute     // how long the warning about a stopped old server lasts
+	ancestorCallInterval    = successor.CallEvery // while no server responds
+	ancestorEagerPeriod     = 7 * 24 * time.Hour
+	ancestorSlowInterval    = time.Minute     // while none responds, after ancestorEagerPeriod of uptime
+	ancestorRecheckInterval = 2 * time.Second // after a server has responded
+	oldServerWarningTime    = time.Minute     // how long the warning about a stopped old server lasts
 )
 
 func (l *lineage) prove(c *succession.Claim) []byte {
@@ -509,11 +511,13 @@ func (l *lineage) prove(c *succession.Claim) []byte {
 		Key: l.keys.of(l.home.ID)})
 }
 
-func topicOf(ancestor string, id raft.ID) string { return fmt.Sprint("old server ", ancestor, id) }
+func oldServerTopic(ancestor string, id raft.ID) string {
+	return fmt.Sprint("old server ", ancestor, id)
+}
 
 // proofForAncestor returns the proof of succession for cluster, or nil if that isn't an ancestor. If shown is the key
 // of one of its servers, that server is recorded as seen.
-func (l *lineage) greetAncestor(cluster string, shown trust.Key) []byte {
+func (l *lineage) proofForAncestor(cluster string, shown trust.Key) []byte {
 	a := l.home.ancestor(cluster)
 	if a == nil {
 		return nil
@@ -521,24 +525,24 @@ func (l *lineage) greetAncestor(cluster string, shown trust.Key) []byte {
 	claim := succession.DecodeClaim(a.Claim)
 	for _, old := range claim.Servers {
 		if fingerprint.Known(shown) && old.Key == shown {
-			l.noteReturn(topicOf(cluster, old.ID))
+			l.noteOldServerSeen(oldServerTopic(cluster, old.ID))
 		}
 	}
 	return l.prove(&claim)
 }
 
-func (l *lineage) noteReturn(topic string) {
+func (l *lineage) noteOldServerSeen(topic string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.returned[topic] = l.now()
+	l.oldServerSeenAt[topic] = l.now()
 }
 
 // oldServerSeenRecently reports whether an old server was seen within oldServerWarningTime.
-func (l *lineage) hasReturned(topic string) bool {
+func (l *lineage) oldServerSeenRecently(topic string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	at, ok := l.returned[topic]
-	return ok && l.now() < at+warnFor
+	at, ok := l.oldServerSeenAt[topic]
+	return ok && l.now() < at+oldServerWarningTime
 }
 
 // callAncestor repeatedly presents the proof at the address of one old server, and warns about what it finds there. A
@@ -548,20 +552,20 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 		return slices.ContainsFunc(l.roster.now().Servers, func(m raft.Server) bool { return m.Address == s.Address })
 	}
 	proof := l.prove(claim)
-	topic := topicOf(ancestor, old.ID)
+	topic := oldServerTopic(ancestor, old.ID)
 	for ctx.Err() == nil {
-		pause := callAgain
-		m := met{}
+		pause := ancestorRecheckInterval
+		m := probeResult{}
 		if !ours(old) && (claim.InPlace || slices.ContainsFunc(claim.Servers, ours)) {
-			if m = meet(
+			if m = probeAddress(
 				ctx, old.Address, l.keys.cert, old.Key, &wire.MeetRequest{Cluster: l.home.Cluster[:], Proof: proof},
 			); m.cluster == "" {
-				pause = callEvery
+				pause = ancestorCallInterval
 			}
 		}
-		l.warn(topic, l.warningOf(ancestor, old, m, proof != nil))
-		if m.cluster == "" && l.now() > eagerFor {
-			pause = callRarely
+		l.warn(topic, l.oldServerWarning(ancestor, old, m, proof != nil))
+		if m.cluster == "" && l.now() > ancestorEagerPeriod {
+			pause = ancestorSlowInterval
 		}
 		select {
 		case <-time.After(pause):
@@ -571,25 +575,25 @@ func (l *lineage) callAncestor(ctx context.Context, ancestor string, claim *succ
 }
 
 // oldServerWarning returns the warning for the result of probing an old server's address, or "" if there is no problem.
-func (l *lineage) warningOf(ancestor string, old succession.Server, m met, proved bool) string {
-	topic := topicOf(ancestor, old.ID)
+func (l *lineage) oldServerWarning(ancestor string, old succession.Server, m probeResult, proved bool) string {
+	topic := oldServerTopic(ancestor, old.ID)
 	related := m.cluster == l.home.id() || l.home.ancestor(m.cluster) != nil
 	keepsRunning := m.err == nil && (m.reply == nil || m.reply.GetObjects() || !proved)
 	switch {
 	case m.cluster == ancestor && keepsRunning:
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		delete(l.returned, topic) // so that the warning clears as soon as the operator stops it
+		delete(l.oldServerSeenAt, topic) // so that the warning clears as soon as the operator stops it
 		return fmt.Sprintf("%v of the cluster before this one runs at %s, and does not stop by itself. Messages that it takes are "+
 			"missing here. Stop it, and disable its service", old.ID, old.Address)
 	case m.cluster == ancestor:
-		l.noteReturn(topic)
+		l.noteOldServerSeen(topic)
 	case m.cluster != "" && !related && m.key == old.Key:
 		return fmt.Sprintf("%v of the cluster before this one was recovered, too, and runs at %s as another cluster. "+
 			"Keep one of the two: stop the other, and let its machines join with empty directories",
 			old.ID, old.Address)
 	}
-	if !l.hasReturned(topic) {
+	if !l.oldServerSeenRecently(topic) {
 		return ""
 	}
 	return fmt.Sprintf("%v of the cluster before this one was started at %s, and was told to stop. Disable its service. "+

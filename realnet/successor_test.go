@@ -73,7 +73,7 @@ func TestOnlyASuccessorStopsAServer(t *testing.T) {
 	}
 	stops := func(shown tls.Certificate, r *wire.MeetRequest) bool {
 		_, end := serveUntil(t, cfg)
-		m := meet(t.Context(), h.Listen, shown, trust.Key{}, r)
+		m := probeAddress(t.Context(), h.Listen, shown, trust.Key{}, r)
 		_ = end()
 		if m.cluster != h.id() {
 			t.Fatal(m.err)

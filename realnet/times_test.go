@@ -21,7 +21,7 @@ func (g *Gateway) Latencies() *latency.Set { return g.server.cfg.Latencies }
 
 // Each answer to a send has its outcome, but for a redirect. One that never comes is a failure, once.
 func TestOutcomesOfSends(t *testing.T) {
-	const late = unansweredAfter + time.Second
+	const late = sendReplyTimeout + time.Second
 	for _, c := range []struct {
 		reply replica.Reply
 		after time.Duration
@@ -124,7 +124,7 @@ func TestTimingAllocatesNothing(t *testing.T) {
 	var log markedLog = &terms
 	var arrivals logArrivals
 	push := pushAt(1)
-	allocations := testing.AllocsPerRun(3*mostArrivalRuns, func() {
+	allocations := testing.AllocsPerRun(3*maxArrivalRuns, func() {
 		call.ID++
 		terms = append(terms, 0)
 		sends.arrived(&call, 0)
@@ -134,7 +134,7 @@ func TestTimingAllocatesNothing(t *testing.T) {
 		deliveries.taken = 1
 		deliveries.sent()
 	})
-	if allocations > 0 || len(arrivals.runs) > mostArrivalRuns {
+	if allocations > 0 || len(arrivals.runs) > maxArrivalRuns {
 		t.Errorf("%v allocations for each message, and %d runs are kept", allocations, len(arrivals.runs))
 	}
 }
@@ -177,7 +177,7 @@ func TestIdleServerKnowsWhetherItsDiskIsSlow(t *testing.T) {
 		}
 		l.saveTimes.installs = false
 		l.noteSave(2 * time.Second)
-		for looks := time.Tick(time.Second); l.now() < slowFor+syncCountsFor+probeEvery; {
+		for looks := time.Tick(time.Second); l.now() < slowFor+syncWindow+probeEvery; {
 			select {
 			case h := <-l.inbox:
 				h.reached()

@@ -30,7 +30,7 @@ func startTLS(ctx context.Context, conn net.Conn, address string, want trust.Key
 }
 
 // wrongKeyError returns the error for a server that presents a key other than want. cluster is the expected cluster ID.
-func wrongKey(server string, cert *x509.Certificate, want trust.Key, cluster string) *trust.TLSError {
+func wrongKeyError(server string, cert *x509.Certificate, want trust.Key, cluster string) *trust.TLSError {
 	e := &trust.TLSError{Server: server, Problem: trust.ChangedKey, Got: fingerprint.Of(cert), Want: want}
 	switch {
 	case !fingerprint.Known(want):
@@ -55,7 +55,7 @@ const (
 	handshakeRecord = 0x16 // first byte of a TLS handshake; plaintext HTTP/2 starts with 'P'
 	// maxHandshakeBytes limits a client's handshake. crypto/tls alone would buffer 256 KiB for each unauthenticated
 	// client.
-	mostHandshake = 16 << 10
+	maxHandshakeBytes = 16 << 10
 )
 
 func (p portCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
@@ -64,8 +64,8 @@ func (p portCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.A
 	if _, err := io.ReadFull(c.Conn, first); err != nil {
 		return nil, nil, err
 	}
-	in := &io.LimitedReader{R: io.MultiReader(bytes.NewReader(first), c.Conn), N: mostHandshake}
-	c.data = readFrom{c.Conn, in}
+	in := &io.LimitedReader{R: io.MultiReader(bytes.NewReader(first), c.Conn), N: maxHandshakeBytes}
+	c.data = connWithReader{c.Conn, in}
 	if first[0] == handshakeRecord {
 		encrypted := tls.Server(c.data, p.config)
 		if err := encrypted.Handshake(); err != nil {
@@ -82,14 +82,14 @@ func (p portCredentials) ServerHandshake(conn net.Conn) (net.Conn, credentials.A
 }
 
 // connWithReader is a net.Conn whose Read uses a separate reader.
-type readFrom struct {
+type connWithReader struct {
 	net.Conn
 	in io.Reader
 }
 
-func (c readFrom) Read(b []byte) (int, error) { return c.in.Read(b) }
+func (c connWithReader) Read(b []byte) (int, error) { return c.in.Read(b) }
 
-// presentedKey returns the key that the other end presented in TLS, or the zero key. c may be nil.
+// shown returns the key that the other end presented in TLS, or the zero key. c may be nil.
 func (c *guestConn) shown() trust.Key {
 	if c == nil {
 		return trust.Key{}
@@ -99,13 +99,13 @@ func (c *guestConn) shown() trust.Key {
 
 // isRemotePlaintext reports whether the connection is unencrypted and not on loopback, so that it could be eavesdropped
 // on.
-func (c *guestConn) exposed() bool {
+func (c *guestConn) isRemotePlaintext() bool {
 	return c != nil && !c.encrypted && !hostport.IsLoopback(c.RemoteAddr().String())
 }
 
 // checkClear rejects a plaintext connection from another machine, unless ServerConfig.Insecure is set.
 func (s *Server) checkClear(c *guestConn) error {
-	if !c.exposed() || s.cfg.Insecure {
+	if !c.isRemotePlaintext() || s.cfg.Insecure {
 		return nil
 	}
 	if s.refusals.IsNews(c.origin+" clear text", s.now()) {
@@ -117,14 +117,14 @@ func (s *Server) checkClear(c *guestConn) error {
 }
 
 // maxListedOrigins limits the length of the list that clearClients returns.
-const mostNamed = 20
+const maxListedOrigins = 20
 
 // clearClients returns the origins of other machines that have a plaintext session.
 func (g *guests) clearClients() (origins []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for origin := range g.exposed {
-		if origins = append(origins, origin); len(origins) == mostNamed {
+	for origin := range g.plaintextSessions {
+		if origins = append(origins, origin); len(origins) == maxListedOrigins {
 			break
 		}
 	}

@@ -25,7 +25,7 @@ const tunnelFrameBytes = 32 << 10
 // Tunnel implements wire.PeersServer. It relays only for members, and only to the addresses of members.
 func (s *Server) Tunnel(stream grpc.BidiStreamingServer[wire.TunnelFrame, wire.TunnelFrame]) error {
 	ctx := stream.Context()
-	member, ok := s.memberShowing(connOf(ctx).shown())
+	member, ok := s.memberWithKey(connOf(ctx).shown())
 	if !ok {
 		connOf(ctx).keepPace(ctx, 1)
 		return status.Errorf(codes.PermissionDenied, "%s relays only for the members of its cluster",

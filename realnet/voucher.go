@@ -18,8 +18,8 @@ import (
 // roster is, the chain therefore includes a server that it knows.
 
 const (
-	voucherStep = 8 + ed25519.PublicKeySize + ed25519.SignatureSize
-	mostVoucher = 64 * voucherStep // the oldest links are dropped beyond this
+	voucherLinkBytes = 8 + ed25519.PublicKeySize + ed25519.SignatureSize
+	maxVoucherBytes  = 64 * voucherLinkBytes // the oldest links are dropped beyond this
 )
 
 func voucherText(cluster [16]byte, id raft.ID, key trust.Key) []byte {
@@ -32,16 +32,16 @@ func (k *serverKeys) vouch(id raft.ID, key trust.Key) []byte {
 	voucher := slices.Concat(binary.BigEndian.AppendUint64(nil, uint64(k.home.ID)),
 		[]byte(private.Public().(ed25519.PublicKey)),
 		ed25519.Sign(private, voucherText(k.home.Cluster, id, key)), k.home.voucher())
-	return voucher[:min(len(voucher), mostVoucher)]
+	return voucher[:min(len(voucher), maxVoucherBytes)]
 }
 
 // verifyVoucher reports whether voucher is a valid chain from a new server to a current member. The chain must not pass
 // through a server that is known to have been removed, because such a server still holds a valid voucher of its own.
-func (k *serverKeys) vouched(voucher []byte, id raft.ID, key trust.Key) bool {
+func (k *serverKeys) verifyVoucher(voucher []byte, id raft.ID, key trust.Key) bool {
 	c := k.roster()
-	for ; id >= c.Next && len(voucher) >= voucherStep; voucher = voucher[voucherStep:] {
+	for ; id >= c.Next && len(voucher) >= voucherLinkBytes; voucher = voucher[voucherLinkBytes:] {
 		signer := ed25519.PublicKey(voucher[8:][:ed25519.PublicKeySize])
-		if !ed25519.Verify(signer, voucherText(k.home.Cluster, id, key), voucher[8+len(signer):voucherStep]) {
+		if !ed25519.Verify(signer, voucherText(k.home.Cluster, id, key), voucher[8+len(signer):voucherLinkBytes]) {
 			return false
 		}
 		id = raft.ID(binary.BigEndian.Uint64(voucher))

@@ -60,8 +60,8 @@ func (s *Server) warn(topic, text string) {
 // A device that has seen history that the cluster doesn't have reports a rollback. The device could be lying, so its
 // report doesn't raise a warning. Instead, the status lists the account, and the operator decides.
 const (
-	reportsLast = 7 * 24 * time.Hour
-	maxReports  = 100 // accounts; the oldest report is dropped beyond this
+	rollbackReportTTL  = 7 * 24 * time.Hour
+	maxRollbackReports = 100 // accounts; the oldest report is dropped beyond this
 )
 
 func (l *loop) noteRollback(account string) {
@@ -72,21 +72,21 @@ func (l *loop) noteRollback(account string) {
 		l.rollbacks = map[string]time.Duration{}
 	}
 	l.rollbacks[account] = l.now()
-	if len(l.rollbacks) > maxReports {
-		delete(l.rollbacks, l.reporters()[maxReports])
+	if len(l.rollbacks) > maxRollbackReports {
+		delete(l.rollbacks, l.rollbackReporters()[maxRollbackReports])
 	}
 }
 
 // rollbackReporters returns the accounts that have reported a rollback, most recent first.
-func (l *loop) reporters() []string {
+func (l *loop) rollbackReporters() []string {
 	return slices.SortedFunc(maps.Keys(l.rollbacks), func(a, b string) int {
 		return cmp.Or(cmp.Compare(l.rollbacks[b], l.rollbacks[a]), cmp.Compare(a, b))
 	})
 }
 
 func (l *loop) rollbackReports() (list []*wire.RollbackReport) {
-	for _, account := range l.reporters() {
-		if age := l.now() - l.rollbacks[account]; age < reportsLast {
+	for _, account := range l.rollbackReporters() {
+		if age := l.now() - l.rollbacks[account]; age < rollbackReportTTL {
 			list = append(list, &wire.RollbackReport{Account: account, AgeMs: age.Milliseconds()})
 		}
 	}

@@ -37,7 +37,7 @@ func (p *peer) secure(ctx context.Context, conn net.Conn) (*transport.Conn, erro
 	}
 	c, err := startTLS(ctx, conn, p.address(), want, func(certs []*x509.Certificate) error {
 		if fingerprint.Known(want) && fingerprint.Of(certs[0]) != want {
-			return wrongKey(p.address(), certs[0], want, hex.EncodeToString(s.home.Cluster[:]))
+			return wrongKeyError(p.address(), certs[0], want, hex.EncodeToString(s.home.Cluster[:]))
 		}
 		return nil
 	}, s.keys.cert)
@@ -57,7 +57,7 @@ func (s *Server) ownKey(proof []byte) *wire.PeerKey {
 
 // verifyAndPinKey checks and saves the key that the peer has declared in a hello or welcome. The caller has already
 // verified proof, that message's HMAC. shown is the key that the peer presented in TLS.
-func (p *peer) takeKey(named *wire.PeerKey, proof []byte, encrypted bool, shown trust.Key) error {
+func (p *peer) verifyAndPinKey(named *wire.PeerKey, proof []byte, encrypted bool, shown trust.Key) error {
 	s := p.server
 	key := fingerprint.From(named.GetKey())
 	switch {
@@ -80,12 +80,12 @@ func (p *peer) takeKey(named *wire.PeerKey, proof []byte, encrypted bool, shown 
 // acceptKey is verifyAndPinKey for the accepting side of a link.
 func (p *peer) acceptKey(c *guestConn, h *wire.PeerHello) error {
 	if c != nil && c.encrypted {
-		return p.takeKey(h.GetKey(), h.GetProof(), true, c.key)
+		return p.verifyAndPinKey(h.GetKey(), h.GetProof(), true, c.key)
 	}
 	if h.GetKey() == nil {
 		if err := p.server.checkClear(c); err != nil {
 			return err
 		}
 	}
-	return p.takeKey(h.GetKey(), h.GetProof(), false, trust.Key{})
+	return p.verifyAndPinKey(h.GetKey(), h.GetProof(), false, trust.Key{})
 }

@@ -39,7 +39,7 @@ func (s *Server) watchLeftovers(ctx context.Context) {
 // removeAbandonedRecovery removes the work directory of a ReplaceHome that was killed before it moved any file. The
 // next ReplaceHome would remove it too.
 func removeAbandonedRecovery(dir string) error {
-	if lacks(dir, replacingName) {
+	if isMissing(dir, replacingName) {
 		return nil
 	}
 	lock, err := filelock.LockDir(dir)

@@ -17,7 +17,7 @@ import (
 // probes at the same rate, because they are all sent in one round of the loop and share one linearizable read.
 
 // beatInterval is the time between two heartbeat ticks. parley.proto documents this value.
-const beatTick = 700 * time.Millisecond
+const beatInterval = 700 * time.Millisecond
 
 // beats is the server's heartbeat schedule. The loop owns it.
 type beats struct {
@@ -50,9 +50,9 @@ func (l *loop) startBeats(asked *beatsAsked) {
 		c.beats.every = 0
 		return
 	}
-	c.beats.every = uint64(max(1, asked.every/beatTick))
+	c.beats.every = uint64(max(1, asked.every/beatInterval))
 	if l.beats.due == 0 {
-		l.beats.due = l.now() + beatTick
+		l.beats.due = l.now() + beatInterval
 		l.beats.current.Store(false)
 	}
 	c.beat(l.newBeat(false))
@@ -102,11 +102,11 @@ func (l *loop) tickBeats(now time.Duration) {
 		if s.every == 0 {
 			continue
 		}
-		b.due = now + beatTick
+		b.due = now + beatInterval
 		s.quiet++
 		// Stagger the sessions, so that a change isn't sent to all of them in the same tick.
 		hasTurn := (b.ticks+uint64(c.conn))%s.every == 0
-		if s.quiet >= s.every || (hasTurn && isNews(beat, s.last)) {
+		if s.quiet >= s.every || (hasTurn && beatChanged(beat, s.last)) {
 			c.beat(beat)
 		}
 	}
@@ -117,7 +117,7 @@ func (l *loop) tickBeats(now time.Duration) {
 
 // beatChanged reports whether beat differs from last. Only a changed heartbeat is sent to a client that already
 // receives enough other frames.
-func isNews(beat, last *wire.Beat) bool {
+func beatChanged(beat, last *wire.Beat) bool {
 	return beat.Current != last.Current || beat.ReturnMs != last.ReturnMs || !slices.Equal(beat.Lost, last.Lost)
 }
 

@@ -23,7 +23,7 @@ type screen struct {
 }
 
 // maxPushDelay is the longest that a delayed push waits for another frame to carry it.
-const laterWithin = 2 * time.Second
+const maxPushDelay = 2 * time.Second
 
 // need is how urgently a client needs a push.
 type need int
@@ -56,11 +56,11 @@ func (s *screen) wait(o *outbox) {
 	case now.Before(s.due):
 		return
 	case s.timer == nil:
-		s.timer = time.AfterFunc(laterWithin, o.signal)
+		s.timer = time.AfterFunc(maxPushDelay, o.signal)
 	default:
-		s.timer.Reset(laterWithin)
+		s.timer.Reset(maxPushDelay)
 	}
-	s.due = now.Add(laterWithin)
+	s.due = now.Add(maxPushDelay)
 }
 
 // stopWaiting cancels the scheduled flush. It is called when the outbox is being flushed anyway.

@@ -39,9 +39,9 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(made)) }()
-	at, known := standing(left)
+	at, known := salvagedPosition(left)
 	rows, lost := replica.Sound(h.Settings, left.Rows, left.Entries, at.Index)
-	missing := missingFrom(left, lost, at.Index, known)
+	missing := describeMissing(left, lost, at.Index, known)
 	snap, load, done, err := writeSnapshot(filepath.Join(made, "snapshot"), at, rows)
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 	}
 	for _, log := range [][]raft.Entry{behind, nil} {
 		store := filepath.Join(made, fmt.Sprint(datadir.StoreName, len(log)))
-		w, err := goOn(ctx, h, store, Origin{Snapshot: snap, Load: load}, log)
+		w, err := rebuildStore(ctx, h, store, Origin{Snapshot: snap, Load: load}, log)
 		if err != nil && len(log) > 0 && ctx.Err() == nil && !DiskFull(err) {
 			missing = append(missing, fmt.Sprintf("what the log says behind entry %d: %v", at.Index, err))
 			continue
@@ -62,7 +62,7 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 		if err != nil {
 			return err
 		}
-		if end := lastOf(left, at); LogEnd(w.Found).Index < end {
+		if end := lastKnownIndex(left, at); LogEnd(w.Found).Index < end {
 			missing = append(missing, fmt.Sprintf("entries %d to %d of the log, or some of them",
 				LogEnd(w.Found).Index+1, end))
 		}
@@ -73,7 +73,7 @@ func ReadDamaged(ctx context.Context, dir, scratch string, look func(w *Whole, m
 
 // salvagedPosition returns the log position that the salvaged rows reflect. If the stored position is lost, known is
 // false and the position is the last entry that the rows refer to.
-func standing(left *sqlite.Remains) (at raft.Mark, known bool) {
+func salvagedPosition(left *sqlite.Remains) (at raft.Mark, known bool) {
 	r := &left.Recover.Raft
 	at = raft.Mark{Index: r.Applied, Term: r.Compact.Term, Chain: r.Compact.Chain, Time: r.Compact.Time}
 	if !left.Known {
@@ -97,7 +97,7 @@ func standing(left *sqlite.Remains) (at raft.Mark, known bool) {
 }
 
 // lastKnownIndex returns the highest log index for which the salvaged data has any evidence.
-func lastOf(left *sqlite.Remains, at raft.Mark) raft.Index {
+func lastKnownIndex(left *sqlite.Remains, at raft.Mark) raft.Index {
 	end := max(at.Index, left.Recover.End.Index)
 	if n := len(left.Entries); n > 0 {
 		end = max(end, left.Entries[n-1].Index)
@@ -105,7 +105,7 @@ func lastOf(left *sqlite.Remains, at raft.Mark) raft.Index {
 	return end
 }
 
-func missingFrom(left *sqlite.Remains, lost []chat.Lost, at raft.Index, known bool) (missing []string) {
+func describeMissing(left *sqlite.Remains, lost []chat.Lost, at raft.Index, known bool) (missing []string) {
 	for _, l := range lost {
 		text := l.String()
 		if l.Date != 0 {
@@ -150,7 +150,7 @@ func writeSnapshot(
 }
 
 // rebuildStore creates a store at path from the snapshot in from, and applies log to it.
-func goOn(ctx context.Context, h *Home, path string, from Origin, log []raft.Entry) (*Whole, error) {
+func rebuildStore(ctx context.Context, h *Home, path string, from Origin, log []raft.Entry) (*Whole, error) {
 	s, rec, err := origin(path, h, from, from.Snapshot.Mark.Chain)
 	if err != nil {
 		return nil, err

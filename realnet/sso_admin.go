@@ -14,7 +14,7 @@ func AskProvider(ctx context.Context, dir string, request *wire.ProviderRequest)
 		return nil, err
 	}
 	defer cc.Close()
-	ctx, cancel := context.WithTimeout(ctx, pageWithin+ssoworker.SignInTimeout)
+	ctx, cancel := context.WithTimeout(ctx, adminReadTimeout+ssoworker.SignInTimeout)
 	defer cancel()
 	reply, err := wire.NewAdminClient(cc).Provider(ctx, request)
 	if err != nil {

@@ -23,7 +23,7 @@ func TestRequestWaitsForASlowCluster(t *testing.T) {
 			})
 			defer cancel()
 			limited := replica.Reply{Class: session.NotApplied, Code: string(replica.Rate), AfterMs: 9000}
-			if (&Server{started: began}).awaitRepeat(ctx, &limited, 0) {
+			if (&Server{started: began}).awaitRetry(ctx, &limited, 0) {
 				t.Error("the request waited for a rate limit beyond its timeout")
 			}
 			<-ctx.Done()
@@ -46,7 +46,7 @@ func TestRequestWaitsForARestartedServer(t *testing.T) {
 				func(context.Context) bool { return s.afterRestartWait(timeout) >= 0 })
 			defer cancel()
 			noLeader := replica.Reply{Class: session.NotApplied, Code: string(replica.NotLeader), AfterMs: 500}
-			for s.awaitRepeat(ctx, &noLeader, 0) {
+			for s.awaitRetry(ctx, &noLeader, 0) {
 				s.lastRestartWait.Store(int64(min(s.now(), waitFor)))
 			}
 			if got := s.now(); got != want {

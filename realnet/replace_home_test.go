@@ -28,8 +28,8 @@ func TestAbandonedRecoveryIsRemoved(t *testing.T) {
 		case "half done":
 			err = errors.Join(err, os.Rename(filepath.Join(dir, homeName), filepath.Join(old, homeName)))
 		}
-		if err := errors.Join(err, removeAbandonedRecovery(dir)); err != nil || lacks(old) != (state == "abandoned") {
-			t.Errorf("%s: removed: %t, %v", state, lacks(old), err)
+		if err := errors.Join(err, removeAbandonedRecovery(dir)); err != nil || isMissing(old) != (state == "abandoned") {
+			t.Errorf("%s: removed: %t, %v", state, isMissing(old), err)
 		}
 	}
 }
@@ -53,7 +53,7 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 		err = errors.Join(err, prepareHome(dir, filepath.Join(dir, replacingName), func(next string) error {
 			return create(next, 2)
 		}))
-		_, moves, listErr := movesLeft(dir)
+		_, moves, listErr := remainingMoves(dir)
 		all = len(moves)
 		for _, m := range moves[:done] {
 			err = errors.Join(err, m.do())
@@ -73,7 +73,7 @@ func TestReplaceHomeAfterCrash(t *testing.T) {
 		if err != nil {
 			t.Fatalf("after %d moves: %v", done, err)
 		}
-		if lacks(datadir.FilesPath(dir), "01") {
+		if isMissing(datadir.FilesPath(dir), "01") {
 			t.Errorf("after %d moves the files are gone", done)
 		}
 		for dir, epoch := range map[string]uint64{dir: want, kept: 1} {

@@ -17,7 +17,7 @@ import (
 // challenge contains the leader's read index, so issuing it needs a majority. It can be used once within ten minutes,
 // even after a change of leader.
 func (g *Gateway) PasskeyChallenge(ctx context.Context, conn *GatewayConn, origin, host string) ([]byte, error) {
-	ctx, stop := context.WithTimeout(ctx, forwardWithin)
+	ctx, stop := context.WithTimeout(ctx, forwardTimeout)
 	defer stop()
 	conn.guest.keepPace(ctx, 1)
 	s := g.server
@@ -44,10 +44,10 @@ type factorJob struct {
 	proof, from string
 }
 
-const factorQueue = 64
+const factorQueueSize = 64
 
 func newFactorChecker(s *Server) *factorChecker {
-	c := &factorChecker{jobs: make(chan factorJob, factorQueue)}
+	c := &factorChecker{jobs: make(chan factorJob, factorQueueSize)}
 	c.done.Go(func() {
 		for job := range c.jobs {
 			proof, err := job.check(s.relyingParty(), time.UnixMilli(s.cfg.WallDate()))
@@ -76,7 +76,7 @@ func (l *loop) handOutFactors() {
 	for _, check := range l.out.Proofs {
 		switch secrets, ok := l.secretsOf(check.Conn, check.Call); {
 		case check.Way == chat.ByProvider:
-		case !ok || len(l.factors.jobs) == factorQueue:
+		case !ok || len(l.factors.jobs) == factorQueueSize:
 			// The loop is the only sender, so the send below can't block.
 			l.again = append(l.again, replica.ProofChecked{ID: check.ID, Busy: true})
 		default:

@@ -35,7 +35,7 @@ func (g *Gateway) NoteRefusal(hash chat.InviteHash, word, method, channel string
 	}
 	line := func(text string) string { return chat.CleanLine(chat.CutText(text, 1<<10), chat.MaxRefusalText) }
 	// Check the token, or unauthenticated clients could fill the queue.
-	if g.server.holdsNow(isBot) {
+	if g.server.testLocalState(isBot) {
 		refusal := chat.BotRefusal{Error: line(word), Method: line(method), Channel: line(channel),
 			Date: g.server.cfg.WallDate()}
 		g.refusals.add(chat.NoteRefusal{Hash: hash, Refusal: refusal})
@@ -77,7 +77,7 @@ func (g *Gateway) writeRefusals(ctx context.Context) {
 			case <-g.refusals.more:
 			case <-ctx.Done():
 			}
-		case s.holdsNow(func(state *chat.State) bool { return state.IsWorthNoting(c) }):
+		case s.testLocalState(func(state *chat.State) bool { return state.IsWorthNoting(c) }):
 			_, _ = s.askUntilDecided(ctx, replica.Operate{Command: c}) // best effort: the bot's next error tries again
 			spentUntil = max(spentUntil, s.now()) + refusalEvery
 			rest(ctx, spentUntil-s.now()-refusalBurst*refusalEvery)

@@ -27,7 +27,7 @@ import (
 // knows returns the newest feature level that this server supports.
 func (s *Server) knows() uint8 { return chat.NewestLevel - s.cfg.Tuning.Older }
 
-// advertisedLevel returns the level to send in a handshake. It is 0 if the server supports only the first level, to
+// tells returns the level to send in a handshake. It is 0 if the server supports only the first level, to
 // match the first release, which has no such field.
 func (s *Server) tells() uint32 {
 	if s.knows() == chat.FirstLevel {
@@ -165,7 +165,7 @@ func socketError(ctx context.Context, dir string, err, undecided error) error {
 
 // callForClient sends the replica a call on behalf of a client, through the lower-priority client queue, and waits for
 // the reply. It returns false if ctx is done or the loop has exited.
-func (s *Server) askFor(ctx context.Context, call replica.Call) (replica.Reply, bool) {
+func (s *Server) callForClient(ctx context.Context, call replica.Call) (replica.Reply, bool) {
 	answer := make(chan replica.Reply, 1)
 	s.said(happening{question: &call, answer: answer, arrived: s.now()})
 	select {

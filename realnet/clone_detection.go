@@ -25,7 +25,7 @@ var ErrTwin = errors.New("another server with the same directory runs, and was t
 
 // twinTimeout is how long a server is rejected as a twin before it stops. It is longer than a link can stay open after
 // the machine at its other end loses power: see socket.Watchdog.
-const twinFor = 20 * time.Second
+const twinTimeout = 20 * time.Second
 
 // countLife adds n to the number of open incoming links from one incarnation of the peer.
 func (p *peer) countLife(life []byte, n int) {
@@ -50,7 +50,7 @@ func (p *peer) checkTwin(life []byte) error {
 }
 
 // suspectsTwin reports whether the peer has recently rejected this server as a twin.
-func (p *peer) suspects() bool {
+func (p *peer) suspectsTwin() bool {
 	return p.server.now() < time.Duration(p.twinUntil.Load()) && p.main.linked.Load() == nil
 }
 
@@ -58,7 +58,7 @@ func (p *peer) suspects() bool {
 // twin from linking with peers that can't detect it.
 func (s *Server) mayMeet(p *peer) error {
 	for _, other := range *s.roster.peers.Load() {
-		if other.suspects() && !p.suspects() {
+		if other.suspectsTwin() && !p.suspectsTwin() {
 			return fmt.Errorf("%v has a link from another %v: was its directory copied, and runs twice?",
 				other.id, s.home.ID)
 		}
@@ -78,19 +78,19 @@ func (s *sender) noteTwin(err error) {
 		s.twinSince = 0
 	case s.twinSince == 0:
 		s.twinSince = srv.now()
-	case srv.now() >= s.twinSince+twinFor:
+	case srv.now() >= s.twinSince+twinTimeout:
 		srv.fail("meet the other servers", ErrTwin)
 	}
 }
 
 // copyWarningTime is how long the status reports a copy after its last connection attempt. The copy itself stops within
 // twinTimeout, long before an operator would notice.
-const copyShownFor = time.Hour
+const copyWarningTime = time.Hour
 
 // sighting records that an incarnation of a peer tried to link while a different incarnation was linked.
 type sighting struct {
 	from        string // network address of the attempt
-	beside      string // the incarnation that was already linked
+	linkedLife  string // the incarnation that was already linked
 	first, last time.Duration
 }
 
@@ -103,8 +103,8 @@ func (p *peer) noteLife(life []byte, from string, now time.Duration) {
 		return
 	}
 	for linked := range p.lives {
-		if p.sighted.beside != linked {
-			p.sighted = sighting{beside: linked, first: now}
+		if p.sighted.linkedLife != linked {
+			p.sighted = sighting{linkedLife: linked, first: now}
 		}
 		p.sighted.from = from
 		p.sighted.last = now
@@ -118,9 +118,9 @@ func (p *peer) describeCopy(now time.Duration) string {
 	defer p.mu.Unlock()
 	s := p.sighted
 	heardSince := time.Duration(p.heard.Load()) > s.first+time.Second
-	outlasted := now > s.first+twinFor // needed because followers send each other nothing
-	bothRan := p.lives[s.beside] > 0 && (heardSince || outlasted)
-	if s.last == 0 || !bothRan || now > s.last+copyShownFor {
+	outlasted := now > s.first+twinTimeout // needed because followers send each other nothing
+	bothRan := p.lives[s.linkedLife] > 0 && (heardSince || outlasted)
+	if s.last == 0 || !bothRan || now > s.last+copyWarningTime {
 		return ""
 	}
 	return fmt.Sprintf("a copy of %[1]s was started at %[2]s beside %[1]s, and was last refused %[3]v ago. "+

@@ -10,22 +10,22 @@ import (
 // clients and makes browser tabs reload the emoji list, so changes are rate-limited. That matters while a user uploads
 // a whole folder of emoji.
 type emojiVersion struct {
-	told atomic.Uint64
-	next time.Duration // earliest time of the next change; owned by the loop
+	published  atomic.Uint64
+	nextChange time.Duration // earliest time of the next change; owned by the loop
 }
 
-const emojiVersionPause = time.Second
+const emojiVersionInterval = time.Second
 
 func (v *emojiVersion) follow(version uint64, now time.Duration) {
-	if version != v.told.Load() && now >= v.next {
-		v.told.Store(version)
-		v.next = now + emojiVersionPause
+	if version != v.published.Load() && now >= v.nextChange {
+		v.published.Store(version)
+		v.nextChange = now + emojiVersionInterval
 	}
 }
 
 // bytes encodes the version for wire.Policy. It returns nil if there are no custom emoji.
 func (v *emojiVersion) bytes() []byte {
-	if version := v.told.Load(); version != 0 {
+	if version := v.published.Load(); version != 0 {
 		return binary.BigEndian.AppendUint64(nil, version)
 	}
 	return nil

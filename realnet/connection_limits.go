@@ -35,13 +35,13 @@ type guests struct {
 
 	freshness transport.Freshness // coalesces the clients' read probes
 
-	mu       sync.Mutex
-	open     map[*guestConn]struct{} // the connections counted in conns
-	exposed  map[string]int          // number of plaintext sessions from other machines, by origin
-	conns    replica.Crowd[*guestConn]
-	sessions replica.Crowd[*chatSession]
-	links    replica.Crowd[chan error] // peer links that haven't authenticated yet
-	leaving  int                       // evicted connections in their evictionGrace
+	mu                sync.Mutex
+	open              map[*guestConn]struct{} // the connections counted in conns
+	plaintextSessions map[string]int          // number of plaintext sessions from other machines, by origin
+	conns             replica.Crowd[*guestConn]
+	sessions          replica.Crowd[*chatSession]
+	links             replica.Crowd[chan error] // peer links that haven't authenticated yet
+	evicting          int                       // evicted connections in their evictionGrace
 }
 
 type (
@@ -51,14 +51,14 @@ type (
 )
 
 func newGuests(s *Server) *guests {
-	limits, knocks := s.cfg.Limits.within(fdlimit.Current(), len(s.roster.now().Servers)-1)
-	g := &guests{server: s, limits: limits, open: map[*guestConn]struct{}{}, exposed: map[string]int{}}
+	limits, knocks := s.cfg.Limits.withDefaults(fdlimit.Current(), len(s.roster.now().Servers)-1)
+	g := &guests{server: s, limits: limits, open: map[*guestConn]struct{}{}, plaintextSessions: map[string]int{}}
 	g.sessions.Most = limits.Connections
 	g.sessions.MostOfOne = limits.OfOne
 	g.conns.Most = limits.Connections + knocks
 	g.conns.MostOfOne = limits.OfOne + knocks
-	g.links.Most = mostKnocks
-	g.links.MostOfOne = mostKnocks
+	g.links.Most = maxUnidentified
+	g.links.MostOfOne = maxUnidentified
 	if want := s.cfg.Limits.Connections; want > limits.Connections {
 		s.log.Warn("too few file descriptors for --max-connections. Raise the limit: ulimit -n, or LimitNOFILE= in its systemd unit",
 			"connections", limits.Connections, "descriptors", fdlimit.Current())
@@ -92,15 +92,15 @@ type guestConn struct {
 	frames    frameScanner // used only by the goroutine that calls Read
 	buffered  buffered
 	dismissed atomic.Bool // set when the connection is about to be closed
-	closing   sync.Once
+	closeOnce sync.Once
 	closed    chan struct{}
 
-	free chan struct{} // closed once a client on the connection has signed in
+	signedIn chan struct{} // closed once a client on the connection has signed in
 
 	// guests.mu guards the remaining fields.
-	known   bool         // whether signedIn is closed
-	pace    replica.Pace // rate limit that applies until a client signs in
-	session *chatSession // the most recent session
+	isSignedIn bool         // whether signedIn is closed
+	pace       replica.Pace // rate limit that applies until a client signs in
+	session    *chatSession // the most recent session
 }
 
 // guestListener wraps accepted connections in guestConn and applies the connection limits.
@@ -116,11 +116,11 @@ func (l guestListener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		c := &guestConn{Conn: socket.Raw(conn), guests: l.guests, origin: networkOf(conn.RemoteAddr()),
-			free: make(chan struct{}), closed: make(chan struct{}),
-			pace: replica.Pace{Burst: callsAtOnce, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
+			signedIn: make(chan struct{}), closed: make(chan struct{}),
+			pace: replica.Pace{Burst: callBurst, Every: time.Second / time.Duration(l.guests.limits.Calls)}}
 		c.guest.Of = c
 		c.watchdog = socket.NewWatchdog(conn, func() { _ = conn.Close() })
-		if l.guests.connected(c) {
+		if l.guests.addConn(c) {
 			return c, nil
 		}
 	}
@@ -128,10 +128,10 @@ func (l guestListener) Accept() (net.Conn, error) {
 
 // evictionGrace is how long an evicted connection stays open so that its client can receive the reason. At most
 // maxUnidentified connections get this grace period at a time.
-const farewell = 200 * time.Millisecond
+const evictionGrace = 200 * time.Millisecond
 
 // addConn registers a new connection, evicting one if a limit is exceeded. It returns false if c itself was evicted.
-func (g *guests) connected(c *guestConn) bool {
+func (g *guests) addConn(c *guestConn) bool {
 	g.mu.Lock()
 	g.open[c] = struct{}{}
 	goes, why := g.conns.Arrive(&c.guest, c.origin)
@@ -139,17 +139,17 @@ func (g *guests) connected(c *guestConn) bool {
 	if goes == nil {
 		return true
 	}
-	g.dismiss(goes.Of, g.excess(why, c.origin))
+	g.evict(goes.Of, g.limitError(why, c.origin))
 	return goes.Of != c
 }
 
 // evict closes a connection. If possible, it first sends the reason to the connection's most recent session.
-func (g *guests) dismiss(c *guestConn, why error) {
+func (g *guests) evict(c *guestConn, why error) {
 	g.mu.Lock()
 	last := c.session // copied because the session may end concurrently
-	told := last != nil && g.leaving < mostKnocks
+	told := last != nil && g.evicting < maxUnidentified
 	if told {
-		g.leaving++
+		g.evicting++
 	}
 	g.mu.Unlock()
 	if !told {
@@ -159,16 +159,16 @@ func (g *guests) dismiss(c *guestConn, why error) {
 	}
 	last.finish(why)
 	c.dismissed.Store(true)
-	time.AfterFunc(farewell, func() {
+	time.AfterFunc(evictionGrace, func() {
 		_ = c.Close()
 		g.mu.Lock()
-		g.leaving--
+		g.evicting--
 		g.mu.Unlock()
 	})
 }
 
 // untrackLocked stops counting a connection and its memory against the limits. The caller holds g.mu.
-func (g *guests) forget(c *guestConn) {
+func (g *guests) untrackLocked(c *guestConn) {
 	g.conns.Leave(&c.guest)
 	delete(g.open, c)
 	c.account(func(b *buffered) { b.over = true })
@@ -176,15 +176,15 @@ func (g *guests) forget(c *guestConn) {
 
 func (c *guestConn) Close() error {
 	c.guests.mu.Lock()
-	c.guests.forget(c)
+	c.guests.untrackLocked(c)
 	c.guests.mu.Unlock()
 	c.watchdog.Stop()
-	c.closing.Do(func() { close(c.closed) })
+	c.closeOnce.Do(func() { close(c.closed) })
 	return c.Conn.Close()
 }
 
 // limitError returns the error for a client that exceeds a connection limit. It also logs the event, at a limited rate.
-func (g *guests) excess(why replica.Excess, origin string) error {
+func (g *guests) limitError(why replica.Excess, origin string) error {
 	text := fmt.Sprintf("%s takes no more than %d connections (--max-connections)",
 		NodeName(g.server.home.ID), g.limits.Connections)
 	if why == replica.TooManyOfOne {
@@ -204,14 +204,14 @@ func (g *guests) begin(c *chatSession) error {
 	if c.socket != nil {
 		c.socket.session = c
 	}
-	if c.socket.exposed() && goes != &c.guest {
-		g.exposed[c.origin]++
+	if c.socket.isRemotePlaintext() && goes != &c.guest {
+		g.plaintextSessions[c.origin]++
 	}
 	g.mu.Unlock()
 	if goes == nil {
 		return nil
 	}
-	err := g.excess(why, c.origin)
+	err := g.limitError(why, c.origin)
 	if goes.Of == c {
 		return err
 	}
@@ -237,9 +237,9 @@ func (g *guests) end(c *chatSession) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.sessions.Leave(&c.guest)
-	if c.socket.exposed() {
-		if g.exposed[c.origin]--; g.exposed[c.origin] == 0 {
-			delete(g.exposed, c.origin)
+	if c.socket.isRemotePlaintext() {
+		if g.plaintextSessions[c.origin]--; g.plaintextSessions[c.origin] == 0 {
+			delete(g.plaintextSessions, c.origin)
 		}
 	}
 	if c.socket != nil && c.socket.session == c {
@@ -253,21 +253,21 @@ func (g *guests) loggedIn(c *chatSession) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.sessions.Known(&c.guest)
-	g.know(c.socket)
+	g.markSignedInLocked(c.socket)
 }
 
 // connLoggedIn is loggedIn for a connection that has no session.
 func (g *guests) connLoggedIn(conn *guestConn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.know(conn)
+	g.markSignedInLocked(conn)
 }
 
-func (g *guests) know(conn *guestConn) {
-	if conn != nil && !conn.known {
-		conn.known = true
+func (g *guests) markSignedInLocked(conn *guestConn) {
+	if conn != nil && !conn.isSignedIn {
+		conn.isSignedIn = true
 		g.conns.Known(&conn.guest)
-		close(conn.free)
+		close(conn.signedIn)
 	}
 }
 
@@ -289,7 +289,7 @@ func (g *guests) admit(l *linkGuest, conn *guestConn) {
 	defer g.mu.Unlock()
 	g.links.Leave(l)
 	if conn != nil {
-		g.forget(conn)
+		g.untrackLocked(conn)
 	}
 }
 
@@ -297,7 +297,7 @@ func (g *guests) admit(l *linkGuest, conn *guestConn) {
 func (g *guests) exempt(conn *guestConn) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.forget(conn)
+	g.untrackLocked(conn)
 }
 
 // keepPace charges calls to the rate limit of an unauthenticated connection, and waits if the limit is exceeded. It
@@ -307,7 +307,7 @@ func (c *guestConn) keepPace(ctx context.Context, calls int) {
 		return
 	}
 	select {
-	case <-c.free:
+	case <-c.signedIn:
 		return
 	default:
 	}
@@ -321,7 +321,7 @@ func (c *guestConn) keepPace(ctx context.Context, calls int) {
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-	case <-c.free:
+	case <-c.signedIn:
 	case <-ctx.Done():
 	}
 }

@@ -23,7 +23,7 @@ func (e *ChangeRefused) Error() string { return e.Why }
 // ChangeMembers submits a membership change to the server running in dir, which need not be the leader. It returns the
 // members once the change has taken effect. It is safe to retry after ErrUndecided.
 func ChangeMembers(ctx context.Context, dir string, c replica.Change) (*raft.Members, error) {
-	members, err := askChange(ctx, dir, c)
+	members, err := requestChange(ctx, dir, c)
 	if h, unknown := LoadHome(dir); err != nil && unknown == nil && c.Kind == replica.Remove {
 		// A server that removes itself exits before it can respond, so check its directory for the outcome.
 		if left := h.Configuration(); !slices.ContainsFunc(c.IDs, func(id raft.ID) bool { return !left.Removed(id) }) {
@@ -33,7 +33,7 @@ func ChangeMembers(ctx context.Context, dir string, c replica.Change) (*raft.Mem
 	return members, err
 }
 
-func askChange(ctx context.Context, dir string, c replica.Change) (*raft.Members, error) {
+func requestChange(ctx context.Context, dir string, c replica.Change) (*raft.Members, error) {
 	cc, err := dialAdmin(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -59,16 +59,16 @@ func (a *admin) Change(ctx context.Context, w *wire.ChangeRequest) (*wire.Roster
 }
 
 const (
-	askAgain     = 50 * time.Millisecond
-	changeWithin = 8 * time.Second // extended while this server reaches a majority
+	askAgain      = 50 * time.Millisecond
+	changeTimeout = 8 * time.Second // extended while this server reaches a majority
 	// obstacleGrace is how long the leader must keep reporting an obstacle before the change fails. A new leader hasn't
 	// heard from any peer yet, so its first reports may be premature.
-	obstacleFor = 2 * time.Second
+	obstacleGrace = 2 * time.Second
 )
 
 // change retries a membership change until it is rejected, or has taken effect and appears in this server's roster.
 func (s *Server) change(ctx context.Context, c replica.Change) (*wire.Roster, error) {
-	ctx, stop := extendWhile(ctx, changeWithin, s.reachesMajority)
+	ctx, stop := extendWhile(ctx, changeTimeout, s.reachesMajority)
 	defer stop()
 	again := time.NewTicker(askAgain)
 	defer again.Stop()
@@ -83,7 +83,7 @@ func (s *Server) change(ctx context.Context, c replica.Change) (*wire.Roster, er
 			return s.roster.tell(), nil
 		case r.Why == "":
 			free = s.now()
-		case r.Class == session.Rejected || s.now() >= free+obstacleFor:
+		case r.Class == session.Rejected || s.now() >= free+obstacleGrace:
 			return nil, status.Error(codes.FailedPrecondition, r.Why)
 		}
 	}

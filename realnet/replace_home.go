@@ -52,14 +52,14 @@ func ReplaceHome(dir string, create func(next, scratch string, hold func() error
 			}
 		}()
 		hold := func() (err error) {
-			held, err = holdStore(dir)
+			held, err = lockStore(dir)
 			return err
 		}
 		if err := prepareHome(dir, work, func(next string) error { return create(next, work, hold) }); err != nil {
 			return "", errors.Join(err, os.RemoveAll(work))
 		}
 	}
-	kept, moves, err := movesLeft(dir)
+	kept, moves, err := remainingMoves(dir)
 	for _, m := range moves {
 		if err == nil {
 			err = m.do()
@@ -73,17 +73,17 @@ func ReplaceHome(dir string, create func(next, scratch string, hold func() error
 
 // halfReplaced reports whether ReplaceHome was interrupted after it began to move files.
 func halfReplaced(dir string) bool {
-	return (lacks(dir, homeName) && !lacks(dir, replacingName, "new", homeName)) ||
-		!lacks(dir, replacingName, "old", homeName)
+	return (isMissing(dir, homeName) && !isMissing(dir, replacingName, "new", homeName)) ||
+		!isMissing(dir, replacingName, "old", homeName)
 }
 
-func lacks(path ...string) bool {
+func isMissing(path ...string) bool {
 	_, err := os.Lstat(filepath.Join(path...))
 	return errors.Is(err, fs.ErrNotExist)
 }
 
 // lockStore acquires the file lock of the store in dir. It fails if a server is running there.
-func holdStore(dir string) (*filelock.Lock, error) {
+func lockStore(dir string) (*filelock.Lock, error) {
 	lock, err := filelock.Open(filepath.Join(datadir.StorePath(dir), "LOCK"))
 	if err != nil {
 		return nil, err
@@ -110,7 +110,7 @@ func prepareHome(dir, work string, create func(next string) error) error {
 	if err := create(next); err != nil {
 		return err
 	}
-	if !lacks(next, datadir.FilesName) && !lacks(dir, datadir.FilesName) {
+	if !isMissing(next, datadir.FilesName) && !isMissing(dir, datadir.FilesName) {
 		return fmt.Errorf("%s would take the place of %s", datadir.FilesPath(next), datadir.FilesPath(dir))
 	}
 	key, err := os.ReadFile(filepath.Join(dir, keyName))
@@ -137,7 +137,7 @@ func storeIsElsewhere(dir string) bool {
 type fileMove struct{ from, to string }
 
 func (m fileMove) do() error {
-	if !lacks(m.to) {
+	if !isMissing(m.to) {
 		return fmt.Errorf("%s is in the way of %s", m.to, m.from)
 	}
 	if err := os.Rename(m.from, m.to); err != nil {
@@ -147,7 +147,7 @@ func (m fileMove) do() error {
 }
 
 // remainingMoves returns the renames of steps 2 to 4 that haven't been done yet, and the directory for the old files.
-func movesLeft(dir string) (kept string, moves []fileMove, err error) {
+func remainingMoves(dir string) (kept string, moves []fileMove, err error) {
 	old := filepath.Join(dir, replacingName, "old")
 	next := filepath.Join(dir, replacingName, "new")
 	h, err := LoadHome(next)
@@ -155,12 +155,12 @@ func movesLeft(dir string) (kept string, moves []fileMove, err error) {
 		return "", nil, err
 	}
 	kept = filepath.Join(dir, fmt.Sprint(keptPrefix, h.Epoch))
-	if !lacks(old) {
-		if !lacks(dir, homeName) {
+	if !isMissing(old) {
+		if !isMissing(dir, homeName) {
 			moves = append(moves, fileMove{filepath.Join(dir, homeName), filepath.Join(old, homeName)})
 		}
 		if moves, err = appendMoves(moves, dir, old, func(name string) bool {
-			return slices.Contains(serverFiles, name) || !lacks(next, name)
+			return slices.Contains(serverFiles, name) || !isMissing(next, name)
 		}); err != nil {
 			return "", nil, err
 		}

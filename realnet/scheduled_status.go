@@ -11,7 +11,7 @@ import (
 
 // overdueWarningDelay is how long a scheduled message may be overdue before the leader warns. It is longer than an
 // account needs to send max-scheduled messages at the default send-rate.
-const warnOfOverdueAfter = 10 * time.Minute
+const overdueWarningDelay = 10 * time.Minute
 
 // describeScheduled adds the state of scheduled messages to a status. Only the leader adds warnings.
 func describeScheduled(reply *wire.StatusReply, st *replica.ScheduledStatus) {
@@ -31,7 +31,7 @@ func describeScheduled(reply *wire.StatusReply, st *replica.ScheduledStatus) {
 			"this cluster was restored, and holds the scheduled messages and reminders of its backup "+
 				"when they are due. If the old cluster never runs again, run parleyd confirm-restore")
 	}
-	if st.OverdueMs >= warnOfOverdueAfter.Milliseconds() {
+	if st.OverdueMs >= overdueWarningDelay.Milliseconds() {
 		warn("scheduled messages overdue",
 			fmt.Sprintf("by the leader's clock, a scheduled message has been due for %d minutes. "+
 				"It waits for the clocks of most servers, for disk space and for its writer's send-rate. parleyd status compares the clocks",
