@@ -336,8 +336,8 @@ func (s *Server) threadDifference(d *Device, c Call, r *replica.Reply, want *rep
 	); diff != nil {
 		return diff
 	}
-	// A lost row for a run of replies is detectable only if one of them would be on the page. Beyond the page, the
-	// server takes them for further messages.
+	// The loss of the row that indexes a run of replies is detectable only if one of those replies would be on the
+	// page. If they lie beyond the page, the server mistakes them for further messages.
 	if t.More != want.More && (!t.More || s.lostDuring(c, "reply_run", uint64(t.Conversation)) == nil) {
 		return differ(t.More, want.More, moreText)
 	}

@@ -146,8 +146,8 @@ func (m *Model) refuseProof(a *Account, p chat.Proof) chat.Result {
 		chat.Retry))
 }
 
-// effectiveProof returns the proof by which an entry is judged. A grant counts as the proof of the device that created
-// it.
+// effectiveProof returns the proof by which an entry is judged. An approval or a single-use password counts as the
+// proof of the device that created it.
 func (m *Model) effectiveProof(a *Account, p chat.Proof) proof {
 	if p.Way == chat.ByApproval || p.Way == chat.BySinglePassword {
 		return a.grants[p.Way].proof

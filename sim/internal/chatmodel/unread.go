@@ -25,7 +25,8 @@ type unreadCounts struct {
 
 func (member *Membership) hasWritten() bool { return len(member.own) > 0 }
 
-// CountsOlder reports whether own messages follow the read mark whose sequence numbers are no longer retained.
+// CountsOlder reports whether any own message after the read mark is only counted, because its sequence number is no
+// longer retained.
 func (member *Membership) CountsOlder() bool { return member.olderOwn > 0 }
 
 // KeepsOwn reports whether the read mark retains the sequence number of an own message.

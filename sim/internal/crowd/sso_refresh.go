@@ -10,7 +10,7 @@ import (
 	"parley/sim/internal/proofs"
 )
 
-// employeeName is the dedicated user for these moves. If they linked the other users to SSO, few accounts would keep a
+// employeeName is the dedicated user for these moves. Linking the other users to SSO would leave few accounts with a
 // second factor.
 const employeeName = "vic"
 
@@ -46,7 +46,7 @@ func (c *signInFuzzer) rejectAllTokens(string) {
 	c.operate(chat.Set{Name: "unconfirmed-max", Value: pick(c.fuzzer, "3d", "2m")})
 	c.sim.RefuseAllTokens(2*time.Minute, pick(c.fuzzer, chat.TokenInvalid, chat.TokenInvalid, chat.TokenRefused))
 	c.sim.Await(2*time.Second, a.InDoubt)
-	// Otherwise the outage ends while the leader is still checking other users' tokens.
+	// When this block is skipped, the outage ends while the leader is still checking other users' tokens.
 	if !c.oneIn(4) {
 		c.do(name, chat.CreateSinglePassword{Hash: chatmodel.HashOf(c.next())})
 		c.ask(c.administrator(), replica.ListAccounts{})

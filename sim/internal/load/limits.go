@@ -15,8 +15,8 @@ const (
 	noticeHidden     = 9 * time.Second
 	closeFeedsWithin = 3 * time.Second // for a partitioned server
 
-	// shortStall is the longest stall of a server that the majority needs during which the other servers must keep
-	// their tabs.
+	// shortStall applies when a server that the majority needs stalls. If the stall lasts no longer than this, the
+	// other servers must keep their tabs connected.
 	shortStall = 900 * time.Millisecond
 
 	// spreadPerPage is how long reconnections are spread out, per tab. Hidden tabs let visible ones go first, and a

@@ -54,8 +54,8 @@ func WithText[T any](call T, unique string) T {
 	})
 }
 
-// Pick returns a random item from a non-empty list that has its newest item last. The newest item is as likely as the
-// whole older half.
+// Pick returns a random item from a non-empty list that has its newest item last. The newest item is about as likely as
+// the whole older half.
 func Pick[T any](list []T, upTo func(int) int) T {
 	least := 1 << upTo(bits.Len(uint(len(list))))
 	return list[len(list)-least-upTo(min(least, len(list)+1-least))]

@@ -77,13 +77,16 @@ type Server struct {
 	RolledBack bool            // its disk was replaced by an older copy
 	Forgetful  bool            // it was rolled back, and its disk has not yet regained what it lost
 
-	Stalled     int           // number of active disk stalls
-	StallAfter  time.Duration // see replica.Config.StallAfter
-	Adaptive    bool          // raft.Config.Adaptive of this incarnation
-	SaveAt      time.Duration // when its last save began
-	WokeAt      time.Duration // when its last pause ended
-	Troubled    time.Duration // the last time at which it was slow or changed its role
-	FirstCommit raft.Term     // the last term in which it committed an entry as leader
+	Stalled    int           // number of active disk stalls
+	StallAfter time.Duration // see replica.Config.StallAfter
+	Adaptive   bool          // raft.Config.Adaptive of this incarnation
+	SaveAt     time.Duration // when its last save began
+	WokeAt     time.Duration // when its last pause ended
+	// Troubled is the time until which the server counts as disturbed by a slowdown or a role change. It may be in the
+	// future.
+	Troubled time.Duration
+	// FirstCommit is the last term in which this incarnation committed an entry as leader.
+	FirstCommit raft.Term
 }
 
 // Leads returns the term that the server leads, or 0.
