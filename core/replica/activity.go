@@ -8,15 +8,16 @@ import (
 	"parley/core/row"
 )
 
-// ActivityChange is the present activity of a message. It goes to the members who are attached with Attach.Live at that
-// moment. It is no event: it fills no queue, and a client that was away reads it with the history.
+// ActivityChange carries a message's current activity (its reactions, pin and thread). It is pushed to the members who
+// are attached with Attach.Live at that moment. Unlike an event, it is not queued: a client that was offline gets the
+// activity when it reads the history.
 type ActivityChange struct {
 	Conversation chat.ConversationID
 	Seq          uint64
 	Activity     chat.Activity
 }
 
-// pushActivity tells of the activity that the entry just applied has changed.
+// pushActivity pushes the activity that the last applied entry changed, if any, to the accounts that may see it.
 func (m *Machine) pushActivity(out *Output) {
 	changed := m.outcome.Activity
 	if changed == nil || !m.feeds.anyLive {
@@ -34,7 +35,7 @@ func (m *Machine) pushActivity(out *Output) {
 	}
 }
 
-// pushLive gives p to the subscriptions of an account that have asked for such pushes.
+// pushLive sends p to each of the account's subscriptions that set Attach.Live.
 func (m *Machine) pushLive(uid chat.UID, p Push, out *Output) {
 	for _, sub := range m.feeds.hub.Subs(uint64(uid)) {
 		if s := m.feeds.find(sub); s.live {
@@ -46,8 +47,8 @@ func (m *Machine) pushLive(uid chat.UID, p Push, out *Output) {
 	}
 }
 
-// activityRanges asks for the activities of the messages in these rows. One range covers neighbours, as each costs the
-// store a statement.
+// activityRanges returns the ranges that contain the activities of the given message rows. Nearby messages share a
+// range, because each range costs the store a statement.
 func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 	const nearby = 16
 	type span struct {
@@ -57,7 +58,8 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 	var spans []span
 	for _, r := range messages {
 		msg, err := chat.MessageOf(r)
-		if err != nil || !m.chat.HasActivity(msg.Conversation) { // the error is met again, and reported
+		// A decoding error is reported later, when the row is decoded again.
+		if err != nil || !m.chat.HasActivity(msg.Conversation) {
 			continue
 		}
 		if last := len(spans) - 1; last >= 0 && spans[last].id == msg.Conversation && msg.Seq-spans[last].to <= nearby {
@@ -72,7 +74,8 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 	return ranges
 }
 
-// present gives a fetched message as an account sees it now. One without a text keeps only its thread.
+// present returns a fetched message as the account should see it now, with its latest edit, mentions and activity. A
+// deleted message keeps its thread but loses its reactions and pin.
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
 	msg = f.mentions.told(uid, m.chat.Revised(msg, f.edits))
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int {
@@ -87,7 +90,7 @@ func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message
 	return msg
 }
 
-// size is about how many bytes a message takes in an answer.
+// messageSize estimates the size of a message in a response, in bytes.
 func size(msg *chat.Message) int {
 	n := perMessage + len(msg.Body) + len(msg.MentionedAs)
 	for _, name := range msg.Files.Names() {

@@ -7,39 +7,40 @@ import (
 	"parley/core/chat"
 )
 
-// These lists change nothing, so they are answered at every level. All but one's own devices are for administrators.
+// These queries change nothing, so they are available at every feature level. Only administrators may use them, except
+// that any user may list their own devices.
 type (
 	// ListDevices asks for the devices of an account. An empty Name means the caller's.
 	ListDevices struct{ Name string }
-	// ListAccounts asks for a page of accounts, by name from From on.
+	// ListAccounts asks for a page of accounts, sorted by name and starting at From.
 	ListAccounts struct{ From string }
-	// ListAllRooms asks for a page of all rooms, private and archived ones too, by id from behind After.
+	// ListAllRooms asks for a page of all rooms, including private and archived ones, with IDs greater than After.
 	ListAllRooms struct{ After chat.ConversationID }
-	// ListSettings asks for the settings in force.
+	// ListSettings asks for the cluster's current settings.
 	ListSettings struct{}
 )
 
 type (
-	// DeviceList answers ListDevices.
+	// DeviceList is the response to ListDevices.
 	DeviceList struct {
-		Name    string // of the account, as it is spelt
+		Name    string // the account's name, in its stored spelling
 		Devices []chat.Device
 	}
-	// AccountList answers ListAccounts.
+	// AccountList is the response to ListAccounts.
 	AccountList struct {
 		Accounts []chat.Account
-		Next     string // where the next page begins; empty: there is none
+		Next     string // the From of the next page, or empty on the last page
 	}
-	// RoomList answers ListAllRooms.
+	// RoomList is the response to ListAllRooms.
 	RoomList struct {
 		Rooms []chat.RoomOverview
 		More  bool
 	}
-	// SettingList answers ListSettings.
+	// SettingList is the response to ListSettings.
 	SettingList struct{ Settings []chat.Setting }
 )
 
-// perLine is about how many bytes a line of these lists has at most.
+// listItemBytes is the approximate maximum size of one item in a list response.
 const perLine = (1 + chat.MaxShownOwners) * perName
 
 func (ListDevices) level() uint8  { return chat.FirstLevel }
@@ -65,7 +66,8 @@ func (q ListAccounts) answer(m *Machine, a asking) {
 	if m.admitsAdmin(a) {
 		list := m.Accounts(q.From)
 		for i := range list.Accounts {
-			list.Accounts[i].Queued = 0 // it tells how much somebody is written to
+			// The queue length would reveal how many messages the user receives.
+			list.Accounts[i].Queued = 0
 		}
 		m.answerList(a, Reply{Accounts: list})
 	}
@@ -80,7 +82,7 @@ func (q ListAllRooms) answer(m *Machine, a asking) {
 func (ListSettings) answer(m *Machine, a asking) {
 	if m.admitsAdmin(a) {
 		list := m.chat.DescribeSettings()
-		// this is the input log of an older program
+		// When an older version's input log is replayed, omit the settings that the version didn't have.
 		if known := m.levels.of(m.cfg.Raft.ID); known != 0 && known < m.knows() {
 			list = slices.DeleteFunc(list, func(s chat.Setting) bool {
 				return chat.LevelOf(chat.Set{Name: s.Name}) > known
@@ -90,7 +92,7 @@ func (ListSettings) answer(m *Machine, a asking) {
 	}
 }
 
-// admitsAdmin refuses a query unless it comes from an administrator.
+// requireAdmin reports whether the caller is an administrator, and rejects the query if not.
 func (m *Machine) admitsAdmin(a asking) bool {
 	admin := m.chat.Whoami(chat.DeviceID(a.call.Device)).Admin
 	if !admin {
@@ -106,7 +108,7 @@ func (m *Machine) answerList(a asking, r Reply) {
 
 func costOfLines(r *Reply) time.Duration { return time.Duration(r.lines()) * costOfName }
 
-// Devices is ListDevices for an operator, as of the last step.
+// Devices returns the result of ListDevices for an operator, as of the last Step.
 func (m *Machine) Devices(name string) (*DeviceList, chat.Code) { return m.devices(nil, name) }
 
 func (m *Machine) devices(asker *chat.DeviceID, name string) (*DeviceList, chat.Code) {
@@ -117,7 +119,7 @@ func (m *Machine) devices(asker *chat.DeviceID, name string) (*DeviceList, chat.
 	return &DeviceList{owner, list}, chat.OK
 }
 
-// Accounts is ListAccounts for an operator, as of the last step.
+// Accounts returns the result of ListAccounts for an operator, as of the last Step.
 func (m *Machine) Accounts(from string) *AccountList {
 	list := m.chat.Accounts(from, maxListing+1)
 	for i := range list {
@@ -129,7 +131,7 @@ func (m *Machine) Accounts(from string) *AccountList {
 	return &AccountList{Accounts: list}
 }
 
-// Rooms is ListAllRooms for an operator, as of the last step.
+// Rooms returns the result of ListAllRooms for an operator, as of the last Step.
 func (m *Machine) Rooms(after chat.ConversationID) *RoomList {
 	list, more := m.chat.AllRooms(after, maxListing)
 	return &RoomList{list, more}

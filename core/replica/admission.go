@@ -2,34 +2,40 @@ package replica
 
 import "time"
 
-// When a server fails, all its clients come to the others, and a handshake takes as long as twenty deliveries.
-// Two rules spread that work. The shell measures what they need, and does the waiting.
+// This file spreads out the load of reconnecting clients.
+//
+// When a server fails, all of its clients reconnect to the other servers, and each handshake costs as much as
+// delivering twenty messages. AcceptPause lets a busy server delay new connections briefly, and ReturnWindow tells idle
+// clients to spread their reconnections over time. The shell takes the measurements and does the waiting.
 
-// Pressure is how busy a server is at one moment.
+// Pressure is a sample of a server's load.
 type Pressure struct {
 	Sessions   int
-	Runnable   int // goroutines that wait for a processor
+	Runnable   int // goroutines that are waiting for a CPU
 	Processors int
-	Queued     int // inputs of clients that wait for the replica
+	Queued     int // client inputs that are waiting for the replica
 }
 
 const (
-	// Below acceptCrowd sessions, a connection waits only during a flood. A server that has just started has none, and
-	// hundreds of handshakes at once would keep it from its peers for longer than an election timeout.
+	// With fewer than paceAboveSessions sessions, new connections are delayed only during a flood. A server that has
+	// just started has no sessions, but hundreds of concurrent handshakes would keep it from responding to its peers
+	// for longer than an election timeout.
 	acceptCrowd   = 200
-	floodRunnable = 16 // for each processor
+	floodRunnable = 16 // runnable goroutines per CPU that indicate a flood
 
-	busyRunnable = 4 // for each processor
+	busyRunnable = 4 // runnable goroutines per CPU that indicate a busy server
 	busyQueued   = 32
 	acceptAgain  = time.Millisecond
 
-	// Those behind a connection wait too. If they wait for long, they give up and search, which takes several
-	// connections. So even two busy servers must together accept them about as fast as they return.
+	// maxAcceptDelay limits the delay of one connection, which also delays all those queued after it. A client that
+	// waits too long gives up and looks for another server, which takes several more connections. Even two busy servers
+	// must therefore together accept clients about as fast as they reconnect.
 	acceptWithin = 6 * time.Millisecond
 )
 
-// AcceptPause lets the work of connected clients go before a new connection, which has waited so long at the head of
-// the queue. The shell pauses, measures and asks again, until the answer is 0.
+// AcceptPause returns how long to delay a new connection so that connected clients are served first. waited is the time
+// that the connection has already spent at the head of the queue. The shell sleeps, measures the load and calls
+// AcceptPause again until it returns 0.
 func AcceptPause(p Pressure, waited time.Duration) time.Duration {
 	busy := p.Runnable > busyRunnable*p.Processors || p.Queued >= busyQueued
 	crowded := p.Sessions >= acceptCrowd || p.Runnable > floodRunnable*p.Processors
@@ -41,13 +47,14 @@ func AcceptPause(p Pressure, waited time.Duration) time.Duration {
 
 const (
 	returnPerFeed = 2 * time.Millisecond
-	returnCrowd   = 700 // feeds. Further ones count twice, because the other servers are as busy with their own
-	returnStep    = 100 * time.Millisecond
-	returnWithin  = 10 * time.Second
+	// Feeds beyond this number count twice, because the other servers are equally busy with their own feeds.
+	returnCrowd  = 700
+	returnStep   = 100 * time.Millisecond
+	returnWithin = 10 * time.Second
 )
 
-// ReturnWindow is the time over which clients that nobody looks at spread their return, if a server with so many feeds
-// fails. The server tells them beforehand. The window grows in steps, so that it seldom has to.
+// ReturnWindow returns the period over which background clients should spread their reconnections if a server with this
+// many feeds fails. The server tells its clients in advance. The result is rounded down so that it rarely changes.
 func ReturnWindow(feeds int) time.Duration {
 	window := time.Duration(feeds+max(0, feeds-returnCrowd)) * returnPerFeed
 	return min(window.Truncate(returnStep), returnWithin)

@@ -19,13 +19,14 @@ import "parley/core/raft"
 // HistoryCheck asks whether a peer's history includes an applied entry, or responds to that request.
 type HistoryCheck struct {
 	Entry    uint64
-	Sum      uint64 // the checksum of the entry's stretch
+	Sum      uint64 // the checksum of the log summary (stretch) for Entry
 	Response bool
-	Missing  bool // in a response: the history has a different entry there
+	// Missing is set in a response if the peer's history has a different entry at that position.
+	Missing bool
 }
 
-// checkHistory asks the sender of the arriving snapshot for its confirmation, unless there is nothing to compare.
-// Each chunk repeats the request until the response arrives.
+// checkHistory asks the sender of the incoming snapshot to confirm this replica's history, unless there is nothing to
+// compare. The request is repeated with each chunk until the response arrives.
 func (a *arriving) checkHistory(m *Machine, out *Output) {
 	if a.checked {
 		return
@@ -39,7 +40,7 @@ func (a *arriving) checkHistory(m *Machine, out *Output) {
 	}
 }
 
-// hearHistoryCheck takes a request or a response.
+// hearHistoryCheck handles a peer's HistoryCheck request or response.
 func (m *Machine) hearHistoryCheck(from raft.ID, check HistoryCheck, out *Output) {
 	if m.unfit() {
 		return

@@ -6,18 +6,19 @@ import (
 	"parley/core/chat"
 )
 
-// ListBelongings asks what an account would leave behind: see chat.State.Belongings. It changes nothing, so it is
-// answered at every level.
+// ListBelongings asks for the rooms, bots and other resources that an account would leave behind if it were offboarded
+// (see chat.State.Belongings). It changes nothing, so it is available at every feature level.
 type ListBelongings struct {
 	Name string
-	To   string // who is to take over: see chat.State.CheckHandover. It may be empty
+	// To optionally names the account that would take over (see chat.State.CheckHandover).
+	To string
 }
 
 func (ListBelongings) level() uint8                         { return chat.FirstLevel }
 func (ListBelongings) price(*Machine) (messages, bytes int) { return 0, 2 * maxListing * perLine }
 
 func (q ListBelongings) answer(m *Machine, a asking) {
-	// all accounts are looked at
+	// The query scans all accounts.
 	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.Len())*costOfName)
 	b, code := m.chat.Belongings(a.uid, q.Name, m.clusterNow(m.now))
 	if code != chat.OK {
@@ -28,7 +29,7 @@ func (q ListBelongings) answer(m *Machine, a asking) {
 	m.answerList(a, Reply{Belongings: b})
 }
 
-// Belongings is ListBelongings for an operator, as of the last step.
+// Belongings returns the result of ListBelongings for an operator, as of the last Step.
 func (m *Machine) Belongings(name string) (*chat.Belongings, chat.Code) {
 	return m.chat.Belongings(0, name, m.clusterNow(m.now))
 }

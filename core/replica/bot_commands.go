@@ -7,27 +7,31 @@ import (
 	"parley/core/session"
 )
 
-// A post that carries a bot's command is relayed like any other. The leader then puts it in line with the commands of
-// devices. So it gets its evidence as they do.
+// This file handles posts that carry a bot's command, such as an edit or a reaction.
 //
-// Only the replica that takes a call refuses it for its rate, because only there is it certain that no copy is under
-// way. Every replica counts the bot's commands in the log for that. Several may let a burst pass at the same moment,
-// and the bot then waits so much longer.
+// Such a post is relayed to the leader like any other (relay.go). The leader then adds it to the same queue as the
+// commands of devices, so that its evidence is read in the same way (evidence.go).
+//
+// Only the replica that receives the call applies the rate limit, because only that replica can be sure that no copy of
+// the command is in flight. To enforce the limit across the cluster, every replica counts the bot's commands in the
+// log. Several replicas may each admit a burst at the same moment, in which case the bot waits correspondingly longer
+// afterwards.
 
-// needsNoRead says that the post's own entry will decide it. That entry checks the token and the key again, however old
-// this state is.
+// needsNoRead reports whether the post can skip the read index. That is safe if the post's log entry determines the
+// result, because Apply checks the token and the idempotency key again, however stale this replica's state is.
 func (q Post) needsNoRead(m *Machine) bool {
 	if q.Command == nil || q.CheckOnly || m.chat.Level() < chat.Upkeep {
 		return false
 	}
-	if m.knowsSafeguards() && m.chat.Level() < chat.LevelOf(q.Command) { // the level may have been raised elsewhere
+	// The cluster may have raised the feature level without this replica knowing yet.
+	if m.knowsSafeguards() && m.chat.Level() < chat.LevelOf(q.Command) {
 		return false
 	}
 	known, stored := m.chat.Posted(q.Hash, q.Key)
 	return known.Code == chat.OK && stored == 0
 }
 
-// addCommand relays the command of a post.
+// addCommand checks the feature level, size and rate limits for a bot's command, and starts relaying it.
 func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	post := &chat.Post{Hash: q.Hash, Key: q.Key, Date: a.call.Date, Since: uint64(m.applied),
 		Command: string(chat.EncodeCommand(q.Command))}
@@ -37,7 +41,7 @@ func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	case m.chat.Level() < chat.Upkeep:
 		m.refuseBelow(chat.Upkeep, a.call, a.out)
 	case chat.LevelOf(q.Command) >= chat.Everyday && m.chat.Level() < chat.LevelOf(q.Command):
-		// the log refuses older ones
+		// Commands from levels below Everyday are left for Apply to reject.
 		m.refuseBelow(chat.LevelOf(q.Command), a.call, a.out)
 	case len(post.Command) > maxCarried:
 		m.refuse(a.call, string(chat.TooLarge), a.out)
@@ -54,7 +58,7 @@ func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	}
 }
 
-// rateCommand says how long a bot must wait for send-rate; 0 lets it pass.
+// commandRateDelay returns how long a bot must wait to stay within send-rate, or 0 if its command may proceed.
 func (rs *relays) rateCommand(m *Machine, bot chat.UID, hash chat.InviteHash) time.Duration {
 	set := m.chat.Settings()
 	if set.SendPerSec == 0 {
@@ -74,8 +78,8 @@ func (rs *relays) rateCommand(m *Machine, bot chat.UID, hash chat.InviteHash) ti
 	return ratePost(m, bot)
 }
 
-// overdraw counts a command that some server has admitted against send-rate, even if the burst is used up. The debt is
-// limited to one burst for each server of a large cluster.
+// chargeAdmittedCommand counts a command that some server has already admitted against send-rate, even if the token
+// bucket is empty. The debt is capped at one burst per server of a large cluster.
 func overdraw(m *Machine, now time.Duration, u usage) {
 	const servers = 9
 	if set := m.chat.Settings(); set.SendPerSec != 0 {
@@ -83,10 +87,11 @@ func overdraw(m *Machine, now time.Duration, u usage) {
 	}
 }
 
-// maxCarried leaves room for the evidence within a command's bytes.
+// maxBotCommandBytes limits a bot's encoded command, so that its evidence still fits within chat.MaxCommand.
 const maxCarried = chat.MaxCommand / 4
 
-// admitCommand is the leader's part. What it cannot take now is sent again.
+// admitCommand queues a relayed command on the leader. It drops a command that it can't accept now, because the sender
+// will resend it.
 func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	w := waiting{post: post, finger: chat.Fingerprint(post.Hash[:]),
 		call: Call{Device: session.DeviceID(post.Key), Token: session.Token(post.Hash), Bot: true,
@@ -104,19 +109,21 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 		return
 	}
 	if !rs.isOwn(post) {
-		overdraw(m, m.now, usage{known.UID, writing}) // the bot's devices wait for it too
+		// The bot's devices share this bucket, so the command delays them too.
+		overdraw(m, m.now, usage{known.UID, writing})
 	}
 	if m.door.waiting == nil {
 		m.door.waiting = map[ask]callers{}
 	}
-	m.door.waiting[w.ask()] = callers{} // nobody: postApplied answers
+	// No caller waits here, because postApplied sends the response.
+	m.door.waiting[w.ask()] = callers{}
 	if _, code := m.chat.BotOf(post.Hash); code == chat.OK {
 		w.lookup = m.lookupFor(&w.call)
 	}
 	m.door.batch = append(m.door.batch, w)
 }
 
-// isOwn says that this replica has taken the post from its caller, and so has counted it.
+// wasReceivedHere reports whether this replica received the post from its caller, and so has already counted it.
 func (rs *relays) isOwn(post *chat.Post) bool {
 	for i := range rs.waiting {
 		if rs.waiting[i].Post == post {
@@ -126,7 +133,7 @@ func (rs *relays) isOwn(post *chat.Post) bool {
 	return false
 }
 
-// entryOf returns the entry for a post that has its evidence.
+// entryOf encodes the log entry for a post whose evidence has been read.
 func (*relays) entryOf(m *Machine, w *waiting) []byte {
 	post := *w.post
 	post.Evidence = ""
@@ -134,7 +141,8 @@ func (*relays) entryOf(m *Machine, w *waiting) []byte {
 		post.Evidence = string(chat.AppendEvidence(nil, w.evidence))
 	}
 	e := entry{level: m.chat.Level(), date: m.date, command: chat.EncodeCommand(post)}
-	if len(e.command) > chat.MaxCommand { // no replica could read it. Without evidence, Apply refuses the command
+	// No replica could decode an oversized command. Omit the evidence, so that Apply rejects the command.
+	if len(e.command) > chat.MaxCommand {
 		e.command = chat.EncodeCommand(*w.post)
 	}
 	return e.encode()

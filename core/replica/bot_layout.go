@@ -6,16 +6,19 @@ import (
 	"parley/core/session"
 )
 
-// FindAttachments asks for the chat.Post.AttachmentsLine of one of the caller's own messages. Only the shell asks it,
-// for a bot. Result.Seq has the line, or 0 if none is known. If a later post has replaced the text, it gets E_RETRY.
+// FindAttachments asks for the chat.Post.AttachmentsLine of one of the caller's own messages. Only the shell sends this
+// query, on behalf of a bot. Result.Seq contains the line number, or 0 if it is unknown. The query fails with E_RETRY
+// if a later post has replaced the text.
 type FindAttachments struct {
 	Conversation chat.ConversationID
 	Seq          uint64
-	Written      uint64 // the position of the text that the caller has read
+	Written      uint64 // the log index of the text that the caller has read
 }
 
-func (FindAttachments) fromShell()                           {}
-func (FindAttachments) level() uint8                         { return chat.FirstLevel } // so it never raises the level
+func (FindAttachments) fromShell() {}
+
+// Level returns the first level, so that the query never raises the feature level.
+func (FindAttachments) level() uint8                         { return chat.FirstLevel }
 func (FindAttachments) price(*Machine) (messages, bytes int) { return 1, 0 }
 
 func (q FindAttachments) answer(m *Machine, a asking) {
@@ -25,7 +28,8 @@ func (q FindAttachments) answer(m *Machine, a asking) {
 	m.fetch(f, chat.WithKeyCopies(chat.LayoutRange(q.Conversation, q.Seq, q.Seq), m.chat.Level()), a.out)
 }
 
-// layoutFetched answers for the present position, so it checks the caller's rights now.
+// layoutFetched responds to FindAttachments. It checks the caller's permissions again, because the response carries the
+// current log position.
 func (*relays) layoutFetched(m *Machine, f fetch, rows []row.Row, out *Output) {
 	m.done(&f)
 	m.charge(&m.turns.people[f.place], reading, costOfMessage)

@@ -13,7 +13,8 @@ func (m *Machine) BotOptions(program chat.UID) chat.BotOptions {
 	return o
 }
 
-// raiseTo returns the command for an upgrade. Servers that only know lower levels cannot decode Raise.NoLegacy.
+// raiseCommand returns the command that raises the feature level. It omits Raise.NoLegacy below level Safeguards,
+// because servers that only support those levels cannot decode it.
 func (m *Machine) raiseTo(level uint8) chat.Raise {
 	if level < chat.Safeguards {
 		return chat.Raise{Level: level}

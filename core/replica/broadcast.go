@@ -6,23 +6,29 @@ import (
 	"parley/core/chat"
 )
 
-// A broadcast is a command that every member of a large room is told of. Each server works on it once for each member,
-// so a burst of twenty would hold up everybody's messages, and the leader's heartbeats. So from level Upkeep on, the
-// broadcasts of an account can be spaced. For each Config.BroadcastBytes that the members get, the account pauses as
-// long as send-rate gives one message.
+// This file paces broadcasts, which are commands that every member of a large room is notified of.
 //
-// A sender that does not repeat, or not for long enough, loses what a pause refuses. So with Config.TakeBursts only
-// send-rate refuses commands. The pauses are still counted, because notifications yield to them.
+// Each server does work for every member, so a burst of twenty broadcasts would delay all other messages and the
+// leader's heartbeats. From level Upkeep, an account's broadcasts can therefore be spaced out. For every
+// Config.BroadcastBytes delivered to members, the account pauses for the time that send-rate allows for one message.
+//
+// A sender that doesn't retry, or gives up too early, loses the commands that are rejected during a pause. With
+// Config.TakeBursts, only send-rate rejects commands. The pauses are still tracked, because push notifications are
+// deferred during them.
 
 const (
-	deliveryBytes  = 4096                   // what a delivery counts for beside its text
-	smallestShare  = 10                     // less than a tenth of that pause is not counted
-	broadcastSlack = 100 * time.Millisecond // pauses may add up to this before anybody waits
+	deliveryBytes = 4096 // the cost of one delivery, in addition to its text
+	// A command that delivers less than Config.BroadcastBytes divided by this number is not a broadcast.
+	smallestShare = 10
+	// An account waits only once its pauses add up to more than this.
+	broadcastSlack = 100 * time.Millisecond
 	mostPause      = 2 * time.Second
-	mostOwed       = 3 * mostPause // bounds the pauses that a replica adds up while it catches up with the log
+	// This caps the pauses that accumulate while a replica catches up with the log.
+	mostOwed = 3 * mostPause
 )
 
-// pauseAfter returns the pause that follows so many bytes to so many members, or 0 if that is no broadcast.
+// broadcastPause returns the pause that must follow delivering bytes to each of members, or 0 if the delivery is too
+// small to count as a broadcast.
 func (m *Machine) pauseAfter(members, bytes int) time.Duration {
 	work := time.Duration(members) * time.Duration(deliveryBytes+bytes)
 	unit := time.Duration(m.cfg.BroadcastBytes)
@@ -33,8 +39,8 @@ func (m *Machine) pauseAfter(members, bytes int) time.Duration {
 	return min(work*1e6/unit/rate*time.Microsecond, mostPause)
 }
 
-// pace returns how long a command must wait for the pauses before it, or else for its rate; 0 lets it pass, and begins
-// its own pause. A command that waits uses up neither.
+// pace returns how long a command must wait, first for the account's earlier pauses and then for the rate limit. If it
+// returns 0, the command is admitted and its own pause begins. A command that has to wait is not charged for either.
 func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
 	if pause == 0 {
 		return rate()
@@ -49,7 +55,8 @@ func (d *door) pace(now time.Duration, uid chat.UID, pause time.Duration, rate f
 	return after
 }
 
-// admitBroadcast is pace, or with Config.TakeBursts the same without the wait for earlier pauses.
+// admitBroadcast returns how long a command must wait, as door.pace does. With Config.TakeBursts, it records the pause
+// but doesn't wait for earlier ones.
 func (m *Machine) admitBroadcast(uid chat.UID, pause time.Duration, rate func() time.Duration) time.Duration {
 	if !m.cfg.TakeBursts {
 		return m.door.pace(m.now, uid, pause, rate)
@@ -61,8 +68,8 @@ func (m *Machine) admitBroadcast(uid chat.UID, pause time.Duration, rate func() 
 	return after
 }
 
-// InBurst reports whether an account's broadcasts are ahead of their pauses by more than any single one could be.
-// A shell asks this when it is overloaded, to name the likely cause.
+// InBurst reports whether some account's pauses have accumulated to more than a single broadcast could cause. An
+// overloaded shell calls it to report the likely cause.
 func (m *Machine) InBurst() bool {
 	return m.cfg.TakeBursts && m.door.broadcastUntil > m.now+mostPause
 }
@@ -73,7 +80,8 @@ func (d *door) beginPause(now time.Duration, uid chat.UID, pause time.Duration) 
 	d.broadcastUntil = max(d.broadcastUntil, d.rates[u])
 }
 
-// paceCommand is admitBroadcast for a device's command, at the leader.
+// paceCommand applies the broadcast and send-rate limits to a device's command on the leader, and returns how long the
+// command must wait.
 func (m *Machine) paceCommand(now time.Duration, c *Call) time.Duration {
 	if m.chat.Settings().SendPerSec == 0 {
 		return 0
@@ -84,8 +92,8 @@ func (m *Machine) paceCommand(now time.Duration, c *Call) time.Duration {
 	return m.admitBroadcast(uid, pause, func() time.Duration { return m.rateSend(now, c) })
 }
 
-// pacePost is admitBroadcast for a post, at the replica that takes it: only there is it certain
-// that no copy is under way.
+// pacePost applies the broadcast and rate limits to a post, and returns how long the post must wait. It runs on the
+// replica that receives the post, because only that replica can be sure that no copy is in flight.
 func (m *Machine) pacePost(post *chat.Post, rate func() time.Duration) time.Duration {
 	payer, pause := m.pauseAfterPost(post)
 	return m.admitBroadcast(payer, pause, rate)

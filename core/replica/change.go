@@ -10,23 +10,24 @@ import (
 	"parley/core/replica/internal/part"
 )
 
-// The rules by which one configuration follows another. members.go has how a Change gets to the leader.
+// This file computes the Raft configuration that results from a membership change. Its functions are pure. members.go
+// delivers a Change to the leader and proposes the result.
 
-// Change is a query that changes the members. Any replica takes it, from its shell and never from a
-// client. It may be repeated:
+// Change is a query that changes the cluster's membership. Any replica accepts it from its shell, but never from a
+// client. It is idempotent, and the class of the response means:
 //
-//   - Applied: it is in force, with the configuration at Reply.Pos (Lead has none);
-//   - Rejected: it cannot be done, and Reply.Why says why;
-//   - else it is under way, or Reply.Why says what is in its way: ask again.
+//   - Applied: the change is in effect, and Reply.Pos is the position of the configuration (Lead has none).
+//   - Rejected: the change is impossible, and Reply.Why gives the reason.
+//   - Anything else: the change is in progress, or Reply.Why says what is blocking it. The caller should retry.
 //
-// Without a configuration, Reply.Pos is what the replica has applied.
+// If the response refers to no configuration, Reply.Pos is the replica's applied position.
 type Change struct {
 	Kind   ChangeKind
-	IDs    []raft.ID   // Remove: who goes. Lead: the one who is to lead
-	Ticket raft.Ticket // Invite: all but UsedBy. Join: its Hash
-	Server raft.Server // Join and Announce: Address and Key
-	Level  uint8       // Join: the feature level that the newcomer knows
-	Ready  bool        // Announce: this learner has all that is committed
+	IDs    []raft.ID   // for Remove, the servers to remove; for Lead, the new leader
+	Ticket raft.Ticket // for Invite, all fields except UsedBy; for Join, only Hash
+	Server raft.Server // for Join and Announce, the server's Address and Key
+	Level  uint8       // for Join, the highest feature level that the new server supports
+	Ready  bool        // for Announce, whether this learner has all committed entries
 }
 
 func (Change) fromShell()                           {}
@@ -34,16 +35,16 @@ func (Change) level() uint8                         { return chat.FirstLevel }
 func (Change) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (q Change) answer(m *Machine, a asking)        { m.askChange(a.call, q, a.out) }
 
-// ChangeKind says what a Change does.
+// ChangeKind is the operation that a Change performs.
 type ChangeKind uint8
 
 // The kinds of Change.
 const (
-	Invite   ChangeKind = iota + 1 // adds a ticket
+	Invite   ChangeKind = iota + 1 // adds a ticket, which lets a new server join
 	Join                           // adds a learner, which the leader promotes when it is ready
-	Remove                         // removes voters and learners
-	Lead                           // hands over leadership
-	Announce                       // is what replicas tell the leader of themselves
+	Remove                         // removes voters or learners
+	Lead                           // transfers leadership
+	Announce                       // reports a replica's address, key and readiness to the leader
 )
 
 // BadChange means that the requested membership change is not allowed. The response contains the
@@ -51,7 +52,8 @@ const (
 // Rejected: check the request against `parleyd status`.
 const BadChange Code = "E_BAD_CHANGE"
 
-// plan gives the configuration that c leads to, or why there is none. Neither: c is done already.
+// plan returns the configuration that results from c, or the reason why c is impossible. If it returns neither, c is
+// already in effect.
 func (c *Change) plan(from *raft.Members, dateMs int64) (to *raft.Members, why string) {
 	switch c.Kind {
 	case Invite:
@@ -64,7 +66,7 @@ func (c *Change) plan(from *raft.Members, dateMs int64) (to *raft.Members, why s
 	return nil, "the leader does not know this kind of change: upgrade it"
 }
 
-// leavers are the members whose word on the feature level is not needed.
+// departingMembers returns the members that c removes or replaces. They don't have to support the feature level.
 func (c *Change) leavers() []raft.ID {
 	if c.Kind == Invite {
 		return []raft.ID{c.Ticket.InsteadOf}
@@ -108,7 +110,8 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	known := WithKey(from, s.Key)
 	taken := addressTaken(from, s.Address, t.InsteadOf)
 	switch {
-	case used && known != 0 && !from.Votes(known): // a voter that asks again has lost its directory
+	case used && known != 0 && !from.Votes(known):
+		// A learner is retrying its join. A voter that asks again has lost its data directory, and is rejected below.
 		return nil, ""
 	case used || len(t.UsedBy) >= int(t.Uses):
 		return nil, "this token is used up, or ended when a server was removed" + another
@@ -131,21 +134,23 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	}
 	s.ID = to.Next
 	s.InsteadOf = t.InsteadOf
-	if !from.Votes(s.InsteadOf) { // it takes over what that learner came for
+	// A server that replaces a learner also replaces the voter that the learner was going to replace.
+	if !from.Votes(s.InsteadOf) {
 		s.InsteadOf = from.Server(s.InsteadOf).InsteadOf
 	}
 	to.Servers = append(to.Servers, s)
 	to.Next++
 	to.Tickets[i].UsedBy = append(to.Tickets[i].UsedBy, s.Key)
 	if len(to.Servers) == len(from.Servers) {
-		endTickets(to) // a learner has made way
+		// The new server has replaced a learner, which counts as a removal.
+		endTickets(to)
 	}
 	return to, ""
 }
 
-// addressTaken says why a server that comes instead of another, or of none, cannot have an address. Who replaces a
-// learner also replaces the voter that the learner came for. A learner is named before that voter, because it has to go
-// first.
+// addressConflict explains why a joining server can't use an address, or returns "" if it can. insteadOf is the member
+// that it replaces, or 0. A server that replaces a learner also replaces the voter that the learner was going to
+// replace. If a learner and that voter both conflict, the message names the learner, because it must be removed first.
 func addressTaken(c *raft.Members, address string, insteadOf raft.ID) string {
 	for _, o := range slices.Backward(c.Servers) {
 		switch {
@@ -165,10 +170,11 @@ func addressTaken(c *raft.Members, address string, insteadOf raft.ID) string {
 	return ""
 }
 
-// SameAddress says that two addresses differ at most in capitals, or in the final dot of a name.
+// SameAddress reports whether two addresses are equal, ignoring case and a trailing dot in the host name.
 func SameAddress(a, b string) bool { return plainAddress(a) == plainAddress(b) }
 
-// plainAddress needs no tables of Unicode: addresses are ASCII.
+// normaliseAddress lower-cases an address and removes the host name's trailing dot. Addresses are ASCII, so it doesn't
+// need Unicode tables.
 func plainAddress(address string) string {
 	plain := []byte(strings.Replace(address, ".:", ":", 1))
 	for i, c := range plain {
@@ -179,15 +185,15 @@ func plainAddress(address string) string {
 	return string(plain)
 }
 
-// endTickets goes with every removal: who goes may have made a token, and would come back with it. A finished join can
-// still be repeated.
+// revokeTickets invalidates the remaining uses of all join tokens. It accompanies every removal, because the removed
+// server may have created a token and could rejoin with it. A completed join can still be retried.
 func endTickets(c *raft.Members) {
 	for i := range c.Tickets {
 		c.Tickets[i].Uses = uint8(len(c.Tickets[i].UsedBy))
 	}
 }
 
-// WithKey finds the member that has a key; 0: none has.
+// WithKey returns the ID of the member that has the key, or 0 if there is none.
 func WithKey(c *raft.Members, key raft.Key) raft.ID {
 	for _, s := range c.Servers {
 		if s.Key == key {
@@ -219,8 +225,9 @@ func without(from *raft.Members, ids ...raft.ID) *raft.Members {
 	return to
 }
 
-// planPromotion gives learners that are ready a vote: one in for one out, or as many as make the number of voters odd.
-// With an even number, one more machine can fail and no more may. Nil: they have to wait.
+// planPromotion returns a configuration that promotes ready learners to voters, or nil if they have to wait. It either
+// swaps one learner for the voter that it replaces, or promotes enough learners to make the number of voters odd. An
+// even number would add a machine that can fail without tolerating an additional failure.
 func planPromotion(from *raft.Members, ready []raft.ID) *raft.Members {
 	promote := func(to *raft.Members, ids ...raft.ID) *raft.Members {
 		to.Voters = append(to.Voters, ids...)

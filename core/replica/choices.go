@@ -2,13 +2,13 @@ package replica
 
 import "parley/core/chat"
 
-// ListChoices asks for the choices and sidebar sections of the device's account. Push.NotifyChanged says when to ask
-// again.
+// ListChoices asks for the preferences (chat.Choice) and sidebar sections of the device's account. Push.NotifyChanged
+// tells the client when to ask again.
 type ListChoices struct{}
 
-// ChoiceList answers ListChoices.
+// ChoiceList is the response to ListChoices.
 type ChoiceList struct {
-	List     []chat.Choice  // the oldest key first
+	List     []chat.Choice  // ordered by the age of the key, oldest first
 	Sections []chat.Section // see chat.State.Sections
 }
 

@@ -15,15 +15,18 @@ import "time"
 // These rules affect only the size and timing of chunks. The receiver still reports how many bytes it has and verifies
 // the complete snapshot before installing it (courier.go), so a wrong guess costs only time or bandwidth.
 
-// flow is the sender's knowledge of one transfer's link.
+// flow is the sender's flow control state for one snapshot transfer.
 type flow struct {
 	state     flowState
-	doublings int // of the chunk size, from 0 to chunkDoublings
-	probes    int // sent and not acknowledged
-	oldProbes int // those of them that were sent before the last progress, and say nothing about later chunks
+	doublings int // how often the chunk size has doubled, from 0 to chunkDoublings
+	probes    int // the number of unacknowledged probes
+	// oldProbes counts the unacknowledged probes that were sent before the last progress. Their acknowledgements say
+	// nothing about later chunks.
+	oldProbes int
 
-	timedEnd uint64        // the end of the chunk whose latency is being measured; 0: none
-	timedAt  time.Duration // when that chunk was sent
+	// timedEnd is the end offset of the chunk whose latency is being measured, or 0 if there is none.
+	timedEnd uint64
+	timedAt  time.Duration // when the measured chunk was sent
 	fastest  time.Duration // the lowest latency so far, which approximates that of an empty queue
 }
 
@@ -31,23 +34,24 @@ type flowState uint8
 
 const (
 	flowing       flowState = iota
-	probing                 // no progress for resendAfter
+	probing                 // a probe was sent after resendAfter without progress
 	probeAnswered           // the data before the probe is lost, unless an older receiver is still writing it
 )
 
 const (
-	chunkDoublings = 4 // from the first chunk's size to Config.Chunk
+	chunkDoublings = 4 // doublings from the first chunk's size to Config.Chunk
 	smallestChunk  = 256
 
-	probeRoundTrips = 8 // after that many, an unacknowledged probe counts as lost
+	// An unacknowledged probe counts as lost after this many round trips.
+	probeRoundTrips = 8
 
 	longestStaging = giveUpAfter * 6 / 10
 
 	shortQueue = 250 * time.Millisecond // chunks grow below this queueing delay
-	longQueue  = time.Second            // and shrink above this one
+	longQueue  = time.Second            // chunks shrink above this queueing delay
 )
 
-// chunkSize is the current size of a transfer's chunks.
+// chunkSize returns the current chunk size of a transfer.
 func (m *Machine) chunkSize(t *transfer) uint64 {
 	if !m.cfg.Raft.Adaptive {
 		return uint64(m.cfg.Chunk)
@@ -55,7 +59,8 @@ func (m *Machine) chunkSize(t *transfer) uint64 {
 	return uint64(max(m.cfg.Chunk>>(chunkDoublings-t.flow.doublings), min(m.cfg.Chunk, smallestChunk)))
 }
 
-// needsProbe reports whether unacknowledged data may still be on its way.
+// needsProbe reports whether unacknowledged data may still be in transit, so that the sender should probe instead of
+// retransmitting.
 func (m *Machine) needsProbe(t *transfer) bool {
 	return m.cfg.Raft.Adaptive && t.sent > t.acked && t.flow.state != probeAnswered
 }
@@ -67,14 +72,16 @@ func (m *Machine) sendProbe(now time.Duration, t *transfer, out *Output) {
 	m.sendChunk(t, t.acked, nil, out)
 }
 
-// withholdsAck reports whether the receiver ignores a probe because it is still writing a chunk, which the sender would
-// take for lost. It responds just often enough to keep the sender from giving up.
+// withholdsAck reports whether the receiver should ignore a probe because it is still writing a chunk or checking the
+// sender's history. An acknowledgement without progress would make the sender assume that the chunk was lost. The
+// receiver still responds just often enough to keep the sender from giving up.
 func (m *Machine) withholdsAck(now time.Duration) bool {
 	a := m.courier.arriving
 	return m.cfg.Raft.Adaptive && (m.courier.staging || !a.checked) && now < a.ackedAt+longestStaging
 }
 
-// noteAck updates the flow for an acknowledgement of next bytes, before the transfer counts them.
+// noteAck updates the flow control state for an acknowledgement of next bytes. It must be called before t.acked is
+// updated.
 func (t *transfer) noteAck(now time.Duration, next uint64) {
 	f := &t.flow
 	if next > t.acked {
@@ -95,7 +102,7 @@ func (t *transfer) noteAck(now time.Duration, next uint64) {
 	}
 }
 
-// noteSent measures the chunk that ends at end, unless an earlier chunk is being measured.
+// noteSent starts measuring the latency of the chunk that ends at end, unless an earlier chunk is being measured.
 func (f *flow) noteSent(now time.Duration, end uint64) {
 	if f.timedEnd == 0 {
 		f.timedEnd = end
@@ -103,7 +110,7 @@ func (f *flow) noteSent(now time.Duration, end uint64) {
 	}
 }
 
-// restart prepares for a retransmission.
+// restart resets the state for a retransmission, but keeps the chunk size and the lowest latency.
 func (f *flow) restart() { *f = flow{doublings: f.doublings, fastest: f.fastest} }
 
 func (f *flow) resize(latency time.Duration) {

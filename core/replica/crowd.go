@@ -6,38 +6,42 @@ import (
 	"time"
 )
 
-// Crowd decides who stays when more come to a server than it takes: connections, say, or sessions on them. Who has
-// logged in stays as long as he likes. Of the others whoever came first goes, so that nobody keeps the rest out by
-// being there.
+// This file contains the policies that a shell uses to protect itself from too many clients. Crowd limits their number,
+// Shed limits the memory that they hold, and Pace limits their rate.
+
+// Crowd limits the number of connections or sessions on a server, in total and per source address. Authenticated
+// clients are never evicted. When a limit is exceeded, the oldest unauthenticated client is evicted, so that nobody can
+// lock others out by holding connections open.
 type Crowd[T any] struct {
-	Most       int // in all
-	MostOfOne  int // from one address
-	all        int
-	from       map[string]int
-	first, end *Guest[T] // who has not logged in, in the order in which they came
+	Most      int // the limit in total
+	MostOfOne int // the limit per source address
+	all       int
+	from      map[string]int
+	// These are the ends of a linked list of the unauthenticated clients, in order of arrival.
+	first, end *Guest[T]
 }
 
-// Guest is one of a Crowd.
+// Guest is one connection or session in a Crowd. It is unrelated to guest accounts.
 type Guest[T any] struct {
-	Of            T // the shell's name for it
+	Of            T // the shell's handle for the connection or session
 	origin        string
 	counted       bool
 	known         bool
 	before, after *Guest[T]
 }
 
-// Excess is what there is too much of.
+// Excess identifies the limit of a Crowd that was exceeded.
 type Excess uint8
 
-// What a Crowd can have too many of.
+// TooMany refers to Crowd.Most, and TooManyOfOne to Crowd.MostOfOne.
 const (
 	NoExcess Excess = iota
 	TooMany
 	TooManyOfOne
 )
 
-// Arrive counts a guest in, and says who has to go for it, and why. That may be the guest itself: all
-// others have logged in.
+// Arrive adds a client. If that exceeds a limit, it evicts and returns a client, together with the limit. The evicted
+// client is g itself if all other candidates are authenticated.
 func (c *Crowd[T]) Arrive(g *Guest[T], origin string) (goes *Guest[T], why Excess) {
 	if c.from == nil {
 		c.from = map[string]int{}
@@ -57,14 +61,15 @@ func (c *Crowd[T]) Arrive(g *Guest[T], origin string) (goes *Guest[T], why Exces
 		return nil, NoExcess
 	}
 	goes = c.first
-	for ofOne && goes.origin != origin { // the newest is one
+	// The loop terminates, because g is last in the list and has this origin.
+	for ofOne && goes.origin != origin {
 		goes = goes.after
 	}
 	c.Leave(goes)
 	return goes, why
 }
 
-// Known says that a guest has logged in.
+// Known marks a client as authenticated, which protects it from eviction.
 func (c *Crowd[T]) Known(g *Guest[T]) {
 	if g.counted && !g.known {
 		g.known = true
@@ -72,10 +77,10 @@ func (c *Crowd[T]) Known(g *Guest[T]) {
 	}
 }
 
-// IsKnown says whether a guest has logged in.
+// IsKnown reports whether the client is authenticated.
 func (g *Guest[T]) IsKnown() bool { return g.known }
 
-// Leave counts a guest out, if it still counts.
+// Leave removes a client. It does nothing if the client has already been removed.
 func (c *Crowd[T]) Leave(g *Guest[T]) {
 	if !g.counted {
 		return
@@ -114,16 +119,17 @@ func (c *Crowd[T]) remove(g *Guest[T]) {
 	g.after = nil
 }
 
-// Holder is a connection that holds memory of a server.
+// Holder describes a connection that is using the server's memory.
 type Holder[T any] struct {
-	Of     T // the shell's name for it
+	Of     T // the shell's handle for the connection
 	Origin string
-	Known  bool // somebody has logged in
+	Known  bool // whether the connection is authenticated
 	Bytes  int
 }
 
-// Shed says which holders have to go, so that the others hold at most so many bytes. It begins with the address that
-// holds most, and there with the largest. Strangers go first as long as they hold more than a quarter. It reorders all.
+// Shed returns the connections to close so that the rest hold at most keep bytes. It starts with the address that holds
+// the most memory, and with that address's largest connection. Unauthenticated connections are closed first, for as
+// long as they hold more than a quarter of keep. Shed modifies the slice all.
 func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 	type group struct {
 		origin string
@@ -160,14 +166,14 @@ func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 	return goes
 }
 
-// Pace lets so many calls pass at once, and then one in each Every.
+// Pace is a token bucket that allows Burst calls at once, and then one call per Every.
 type Pace struct {
 	Burst int
 	Every time.Duration
-	full  time.Duration // when all of the burst is there again
+	full  time.Duration // when the bucket will be full again
 }
 
-// Take says how long to wait after n calls.
+// Take consumes n tokens and returns how long the caller should wait.
 func (p *Pace) Take(now time.Duration, n int) time.Duration {
 	p.full = max(p.full, now) + time.Duration(n)*p.Every
 	return max(0, p.full-now-time.Duration(p.Burst)*p.Every)

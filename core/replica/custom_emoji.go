@@ -6,19 +6,19 @@ import (
 	"parley/core/chat"
 )
 
-// ListEmoji asks for a page of the custom emoji whose names come after After, in order. If Only is set, it asks for
-// these names, with commas between them. Names that no emoji has are left out.
+// ListEmoji asks for a page of the custom emoji whose names sort after After. If Only is set, it asks instead for the
+// emoji in that comma-separated list of names. Unknown names are omitted.
 type ListEmoji struct {
 	After string
 	Only  string
-	Limit int // 0: 500, which is also the most
+	Limit int // at most 500, which is also the default
 }
 
-// EmojiList answers a ListEmoji.
+// EmojiList is the response to ListEmoji.
 type EmojiList struct {
 	List   []chat.CustomEmoji
 	More   bool
-	MayAdd bool // the account has the right to add emoji
+	MayAdd bool // whether the account may add emoji
 }
 
 const maxEmojiPage = 500

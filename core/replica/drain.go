@@ -19,16 +19,17 @@ import (
 // without it. Draining affects only timing. Clients resume their feeds from their own cursors, as they do after a
 // crash, so no events are lost even if the process is killed halfway through.
 
-// DrainWithin is how long a replica takes at most from Drain until it resigns.
+// DrainWithin is the maximum time from a Drain input until the replica resigns.
 const DrainWithin = 5 * time.Second
 
-// draining is the schedule by which connections are sent away.
+// draining is the schedule for closing the feeds of one connection after another.
 type draining struct {
-	every time.Duration // 0: there was no Drain, or it led to Resign at once
+	// Interval is the time between connections. It is 0 if there was no Drain, or if the replica resigned immediately.
+	every time.Duration
 	next  time.Duration
 }
 
-// Draining says that the replica has begun to send its readers away one by one. It takes no new ones.
+// Draining reports whether the replica has started closing its feeds gradually. It then rejects new feeds.
 func (m *Machine) Draining() bool { return m.draining.every != 0 }
 
 func (m *Machine) drain(now time.Duration, out *Output) {
@@ -39,11 +40,12 @@ func (m *Machine) drain(now time.Duration, out *Output) {
 	default:
 		inTime := DrainWithin / time.Duration(len(m.feeds.byConn))
 		m.draining = draining{every: min(m.cfg.DrainEvery, inTime), next: now}
-		m.stepRaft(now, raft.Transfer{}, out) // while the others still have time for an election
+		// Transfer leadership now, while the other servers are still idle enough for a quick election.
+		m.stepRaft(now, raft.Transfer{}, out)
 	}
 }
 
-// moveReaders ends the feeds whose time has come. It resigns after the last one.
+// drainFeeds closes the feeds of the connections that are due, and resigns after the last one.
 func (m *Machine) moveReaders(now time.Duration, out *Output) {
 	d := &m.draining
 	f := &m.feeds
@@ -70,7 +72,7 @@ func (m *Machine) drainDeadline() time.Duration {
 	return m.draining.next
 }
 
-// takesNoFeeds says that waiting would not help an Attach.
+// takesNoFeeds reports whether an Attach should be rejected immediately, because waiting would not help it.
 func (m *Machine) takesNoFeeds() bool {
 	return m.resigning || m.Draining() || m.unfit() || m.isStalled()
 }

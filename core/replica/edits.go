@@ -8,10 +8,12 @@ import (
 	"parley/core/row"
 )
 
-// Whoever reads messages also reads their edits, their activities and whom they mention, in one step.
+// This file reads the mutable parts of messages. A message's row holds its original text, and its edits, activity
+// (reactions, pin and thread) and mentions are in other tables. After the message rows, a fetch reads all of these in
+// one further request to the store.
 
-// fetchEdits is the third step of a fetch, for the messages in f.got. It says false if none of them can
-// have such a row.
+// fetchEdits starts the third step of a fetch, which reads the edits, activities and mentions of the messages in f.got.
+// It returns false and does nothing if none of the messages can have such rows.
 func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 	if m.chat.Level() < chat.Rooms {
 		return false
@@ -19,7 +21,8 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 	var ranges []row.Range
 	for _, r := range f.got {
 		msg, err := chat.MessageOf(r)
-		if err != nil || !m.chat.HasEdits(msg.Conversation) { // the error is met again, and reported
+		// A decoding error is reported later, when the row is decoded again.
+		if err != nil || !m.chat.HasEdits(msg.Conversation) {
 			continue
 		}
 		next := chat.EditRange(msg.Conversation, msg.Seq, msg.Seq)
@@ -39,7 +42,8 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 			ranges = append(ranges, chat.RemovalRange(ranges[i]))
 		}
 	}
-	if f.call != nil { // a feed has no activities
+	// Only queries include activities. Feeds don't.
+	if f.call != nil {
 		activities := m.activityRanges(f.got)
 		ranges = append(ranges, activities...)
 		f.withActivities = len(activities) > 0
@@ -52,7 +56,8 @@ func (m *Machine) fetchEdits(f fetch, out *Output) bool {
 }
 
 func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
-	if !f.withRemovals && m.chat.Level() >= chat.Teams { // it has risen meanwhile, so a removal may be among these rows
+	// The level was raised during the read, so a message may have a removal that wasn't requested. Read again.
+	if !f.withRemovals && m.chat.Level() >= chat.Teams {
 		if !m.fetchEdits(f, out) {
 			m.found(f, f.got, out)
 		}
@@ -78,16 +83,17 @@ func (m *Machine) editsFetched(f fetch, rows []row.Row, out *Output) {
 	m.found(f, f.got, out)
 }
 
-// edits are the newest revisions of some messages, by the position of the message.
+// edits holds the latest revisions of some messages, sorted by the log index of the message.
 type edits []chat.Revision
 
-// after says whether one of them was made after a position. An answer for that position must not show it.
+// after reports whether any revision was made after pos. A response for that position must not include it.
 func (e edits) after(pos Pos) bool {
 	return slices.ContainsFunc(e, func(r chat.Revision) bool { return r.Index > uint64(pos.Index) })
 }
 
-// updatePage moves the answer to a History to the present position, if the query would get the same messages now.
-// Reading the page again after each edit would never end while somebody keeps editing.
+// updatePage advances a History response to the current log position, provided that the query would select the same
+// messages now, and reports whether it did. Rereading the page after each edit instead would never finish while a user
+// keeps editing.
 func (m *Machine) updatePage(f *fetch, r *Reply) bool {
 	q := f.call.Query.(History)
 	t := r.Thread
@@ -96,10 +102,11 @@ func (m *Machine) updatePage(f *fetch, r *Reply) bool {
 	switch {
 	case access != chat.OK, code != chat.OK, in.First != max(t.First, 1):
 		return false
-	case in.Archived && q.Conversation == 0, t.Room == "" && m.names(t.Members) != t.Names: // the name has become free
+	case in.Archived && q.Conversation == 0, t.Room == "" && m.names(t.Members) != t.Names:
+		// The name that the query used no longer refers to this conversation.
 		return false
 	case t.Room != "" && (in.Name != t.Room || (q.Conversation == 0 && !m.leadsTo(uid, q.With, in.ID))):
-		// it was renamed
+		// The room was renamed.
 		return false
 	case q.hasGaps():
 		if f.limit != m.pageLimit(q) || (in.Last != t.Last && (q.Before == 0 || q.Before > t.Last+1)) {
@@ -125,8 +132,9 @@ func (m *Machine) leadsTo(uid chat.UID, name string, id chat.ConversationID) boo
 	return in.ID == id
 }
 
-// shown is the message of an event as its account gets it. Where the account may not get a text that is newer than the
-// event, it gets chat.ReplacedBody, or below level Teams the first one: those between are not stored.
+// shown returns the message of an event as the event's account should see it. If the text was edited after the event
+// and the account may not see that edit, the body is chat.ReplacedBody, or the original text below level Teams.
+// Intermediate revisions are not stored.
 func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions mentions) *chat.Message {
 	msg := m.chat.Revised(first, edits)
 	switch {
@@ -140,7 +148,7 @@ func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions
 	return &msg
 }
 
-// of returns the revision of the message at a position, or nil.
+// revisionOf returns the revision of the message with the given log index, or nil.
 func (e edits) of(message uint64) *chat.Revision {
 	compare := func(r chat.Revision, index uint64) int { return cmp.Compare(r.Message, index) }
 	if i, found := slices.BinarySearchFunc(e, message, compare); found {

@@ -6,18 +6,24 @@ import (
 	"time"
 )
 
-// Ending says what follows when a store did not open, or failed in use. A store knows what its system returned, and
-// says which ending that has; what to do then is decided here, for every shell.
+// This file decides what happens when a store fails to open or fails in use. The store classifies the operating
+// system's error, and the policy here is shared by all shells. It keeps transient I/O errors from being mistaken for
+// corruption, and restarts the replica with exponential backoff when that may help.
+
+// Ending classifies a store failure by how the shell should react.
 type Ending uint8
 
-// The endings. Damage has none: a store that opens in spite of it gives a Verdict.
+// The classes of failure. Corruption is not among them, because a store that opens despite corruption returns a
+// Verdict.
 const (
-	StayOff   Ending = iota // a person has to do something
-	TryAgain                // the disk did not answer: what it holds may be sound, and nothing may be repaired
-	AwaitRoom               // something ran out: room on the disk, a quota, file descriptors, memory
+	StayOff Ending = iota // an operator must intervene
+	// TryAgain means that the disk did not respond. Its data may be intact, so no repair may be attempted.
+	TryAgain
+	// AwaitRoom means that a resource ran out, such as disk space, a quota, file descriptors or memory.
+	AwaitRoom
 )
 
-// Failure is an error of a store with its ending.
+// Failure is a store error together with its classification.
 type Failure struct {
 	Ending Ending
 	Err    error
@@ -26,7 +32,7 @@ type Failure struct {
 func (f *Failure) Error() string { return f.Err.Error() }
 func (f *Failure) Unwrap() error { return f.Err }
 
-// EndingOf gives the ending of an error. What no store has judged needs a person.
+// EndingOf returns the classification of an error, or StayOff if no store has classified it.
 func EndingOf(err error) Ending {
 	var f *Failure
 	if errors.As(err, &f) {
@@ -35,16 +41,17 @@ func EndingOf(err error) Ending {
 	return StayOff
 }
 
-// Look is what a store finds when it reads all that it holds.
+// Look is the result of reading and verifying an entire store.
 type Look struct {
 	Verdict Verdict
-	Why     string // for people
-	Failed  error  // a read, or anything else, that the system refused meanwhile; nil: it gave all that was asked for
+	Why     string // a human-readable explanation of the verdict
+	// Failed is any error that the operating system returned during the scan, or nil if all operations succeeded.
+	Failed error
 }
 
-// LookTwice believes damage only if two looks at the whole store find the same, and the system refused nothing during
-// either. SQLite calls data damaged that it could not read: without this a disk that does not answer for a moment would
-// have intact data repaired. The error, if any, has an ending.
+// LookTwice scans a store, and reports corruption only if two scans find the same problem and neither hits an I/O
+// error. SQLite reports unreadable data as corrupt, so a briefly unresponsive disk would otherwise cause intact data to
+// be repaired. Any error that it returns wraps a Failure.
 func LookTwice(look func() Look) (Look, error) {
 	first := look()
 	if first.Failed != nil || first.Verdict == Clean {
@@ -67,7 +74,7 @@ func (l *Look) text() string {
 	return l.Why
 }
 
-// unread gives an error of reading an ending, unless it has one.
+// asReadFailure classifies a read error as TryAgain, unless it is already classified.
 func unread(err error) error {
 	if err == nil || errors.As(err, new(*Failure)) {
 		return err
@@ -75,17 +82,18 @@ func unread(err error) error {
 	return &Failure{TryAgain, err}
 }
 
-// Restarts counts the lives that ended soon after they began, to say when the next one is worth trying.
+// Restarts computes exponential backoff for restarting a replica that keeps failing soon after it starts.
 type Restarts struct{ quick int }
 
 const (
-	longLife     = time.Minute // after a life of that length counting begins anew
+	longLife     = time.Minute // a run of this length resets the backoff
 	longestPause = 15 * time.Second
-	mostRestarts = 8 // of a disk that does not answer: then a person must look
+	// After this many restarts for an unresponsive disk, an operator must intervene.
+	mostRestarts = 8
 	firstPause   = time.Second
 )
 
-// Next says how long to wait after a life that ended with err and took so long, and whether there is another.
+// Next returns whether to restart after a run that lasted for took and failed with err, and how long to wait first.
 func (r *Restarts) Next(err error, took time.Duration) (pause time.Duration, again bool) {
 	if took >= longLife {
 		r.quick = 0

@@ -4,17 +4,18 @@ import (
 	"fmt"
 )
 
-// erasure is all that a replica remembers of erasing. None of it is stored, and no list in it is changed in place, so a
-// copy is a clone.
+// erasure is a replica's in-memory state for erasing data. None of it is persisted. Its slices are never modified in
+// place, so a shallow copy is a valid clone.
 type erasure struct {
-	expirer // the leader erases the messages that are too old
-	sweeper // the leader deletes the rows of what is erased
-	purging // each replica removes what is left in its own files
+	expirer // on the leader, erases messages that are past their retention
+	sweeper // on the leader, deletes the rows of erased messages
+	purging // on every replica, removes leftover bytes from the log and files
 }
 
-// applied follows the entry just applied.
+// applied updates the erasure state after an entry is applied.
 func (e *erasure) applied(m *Machine, out *Output) {
-	if m.outcome.Swept { // in one batch with all others of half a second, steps would hold up the log for too long
+	// Save each sweep step immediately. A single batch with half a second's steps would block the log for too long.
+	if m.outcome.Swept {
 		m.storeNow()
 	}
 	if m.outcome.RetentionChanged {
@@ -23,12 +24,12 @@ func (e *erasure) applied(m *Machine, out *Output) {
 	pushErased(m, out)
 }
 
-// installed has the purge begin anew after a snapshot.
+// installed restarts the purge after a snapshot is installed.
 func (e *erasure) installed() { e.purging = purging{out: e.purging.out} }
 
 func (e *erasure) readers() (sweeper, expirer reader) { return &e.sweeper, &e.expirer }
 
-// summary is for Machine.Hash. It is empty as long as there is neither an erasure nor a retention.
+// summary describes the state for Machine.Hash. It is empty if nothing was ever erased and no retention period is set.
 func (e *erasure) summary(m *Machine) string {
 	x := &e.expirer
 	w := &e.sweeper

@@ -9,15 +9,20 @@ import (
 	"parley/core/row"
 )
 
-// expirer is the leader's part of retention. Now and then it finds the messages that are too old, and has them erased.
+// This file enforces retention periods. The age of a message is known only from its row, which Apply can't read. The
+// leader therefore periodically runs a survey, which searches each conversation in the store for its last expired
+// message, and proposes entries that erase the conversation up to that message.
+
+// expirer runs the retention surveys on the leader, and proposes the erasure of the expired messages that they find.
 type expirer struct {
 	survey survey
 	read   storeRead
-	entry  raft.Index    // the last one that it has proposed
+	entry  raft.Index    // the last entry that the expirer proposed
 	lookAt time.Duration // when the next survey begins
 }
 
-// A survey begins so many times within the shortest retention, within these bounds.
+// The interval between surveys is the shortest retention period divided by surveysPerRetention, clamped to these
+// bounds.
 const (
 	surveysPerRetention = 20
 	surveyEveryAtLeast  = time.Second
@@ -60,7 +65,8 @@ func (e *expirer) beginSurvey(m *Machine, out *Output) {
 	now := m.clusterNow(m.now)
 	e.survey = survey{left: m.chat.WithImports(m.chat.Aging(now), now, m.chat.ImportsDateMs(now)), erases: true}
 	e.lookAt = m.now + min(max(shortest/surveysPerRetention, surveyEveryAtLeast), surveyEveryAtMost)
-	// the next leader goes on from the last entry's time, so an idle cluster would lose all since
+	// A new leader resumes cluster time from the last entry, so an idle cluster would lose all the time since then. An
+	// empty entry records the current time.
 	if m.now-m.clockedAt >= surveyEveryAtMost {
 		m.proposeOwn(m.now, chat.ExpireMessages{}, out)
 	}
@@ -76,40 +82,43 @@ func (e *expirer) expireDeadline(m *Machine) time.Duration {
 	return never
 }
 
-// The expirer is a reader whose probes are validated one by one.
+// The expirer implements reader. It declares no overall need, because each probe's rows are validated separately.
 func (e *expirer) pending() *storeRead                { return &e.read }
 func (e *expirer) needs() need                        { return need{} }
 func (e *expirer) overtaken(*Machine, raft.Index)     {}
 func (e *expirer) take(m *Machine, v view, _ *Output) { e.survey = e.survey.after(m, v) }
 
-// survey finds out how many messages of some conversations are too old. Times never fall within a conversation, so it
-// is a binary search in each. Its lists are never changed in place.
+// survey finds the last expired message in each of a list of conversations. Cluster time never decreases within a
+// conversation, so it can use binary search. Its slices are never modified in place.
 type survey struct {
-	left   []chat.Aging // not begun
+	left   []chat.Aging // conversations whose search hasn't started
 	probes []probe
 	found  []chat.Expiry
-	dated  []chat.Expiry // found by their dates
+	// foundByDate holds the results for imported messages, which expire by their dates instead of cluster time.
+	dated []chat.Expiry
 
-	// Dates can fall. So a survey that erases reads imported messages one by one, and stops at the first young one. A
-	// preview must be quick: its binary search then counts too many, and never too few.
+	// erases is false for a preview. Dates are not monotonic, so a survey that erases reads imported messages one by
+	// one and stops at the first that has not expired. A preview must be fast and uses binary search anyway, which may
+	// overcount but never undercounts.
 	erases bool
 }
 
-// maxProbes is how many conversations are searched at once.
+// maxProbes is the number of conversations that are searched concurrently.
 const maxProbes = loadingEach
 
-// probe is the search in one conversation.
+// probe is the state of the search in one conversation.
 type probe struct {
 	chat.Aging
-	old   chat.Expiry // the last message that is known to be too old; zero: none is yet
-	young uint64      // the first that is known not to be, or Last+1
-	seq   uint64      // the one that is read next …
-	index uint64      // … and its position; 0: its place is read first
+	old   chat.Expiry // the last message known to be expired, or zero
+	young uint64      // the first message known not to be expired, or Last+1
+	seq   uint64      // the sequence number of the message to read next
+	index uint64      // that message's log index, or 0 if it must be looked up first
 }
 
 func (v *survey) over() bool { return len(v.left)+len(v.probes)+len(v.found)+len(v.dated) == 0 }
 
-// takeStep takes as much of what was found as one entry should erase. It returns nil if nothing was found.
+// nextCommand removes as many results as one entry should erase, and returns the command that erases them. It returns
+// nil if there are no results.
 func (v *survey) takeStep(s *chat.State) chat.Command {
 	if items := s.FirstExpiries(v.found); len(items) > 0 {
 		v.found = v.found[len(items):]
@@ -122,7 +131,8 @@ func (v *survey) takeStep(s *chat.State) chat.Command {
 	return nil
 }
 
-// next gives a range for each probe that goes on. None: all conversations are searched.
+// nextRanges collects the results of finished probes, starts new probes, and returns one range to read for each active
+// probe. It returns no ranges once all conversations have been searched.
 func (v *survey) next(s *chat.State) (ranges []row.Range) {
 	probes := v.probes
 	v.probes = nil
@@ -137,7 +147,7 @@ func (v *survey) next(s *chat.State) (ranges []row.Range) {
 			p = probe{Aging: v.left[0]}
 			v.left = v.left[1:]
 		}
-		// most often not even the first message is too old
+		// Start with the first remaining message, because usually not even that one has expired.
 		if erased := s.ErasedThrough(p.Conversation); p.seq <= erased {
 			p = probe{Aging: p.Aging, young: p.Last + 1, seq: erased + 1}
 		}
@@ -163,16 +173,18 @@ func (p probe) asks() row.Range {
 	return chat.MessageAt(p.index)
 }
 
-// after gives a survey as it is after the store's answer to its ranges.
+// withResults returns a copy of the survey that has been advanced with the rows read for nextRanges.
 func (v survey) after(m *Machine, answer view) survey {
 	v.probes = slices.Clone(v.probes)
 	for i := range v.probes {
 		p := &v.probes[i]
 		own, ok := answer.next(m, 1, need{conversation: p.Conversation, from: p.seq})
-		if !ok { // survey.next begins it anew
+		// The message was erased during the read, and nextRanges will restart this probe.
+		if !ok {
 			continue
 		}
-		rows := own.stored(0) // a message's place and time never change
+		// The overlay can be skipped, because a message's log index and time never change.
+		rows := own.stored(0)
 		if len(rows) == 0 {
 			rows = own.current()
 		}

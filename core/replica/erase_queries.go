@@ -11,14 +11,15 @@ import (
 	"parley/core/session"
 )
 
-// ListErased asks what was erased in bulk after a position, so that a device can drop its copies. The reply's position
-// is the next After. It is no event, so a device that was away for months gets one short answer.
+// ListErased asks what was erased in bulk after a log position, so that a device can delete its cached copies. The
+// position of the response is the After of the next query. Bulk erasures are not delivered as events, so a device that
+// was offline for months needs only one short response.
 type ListErased struct{ After raft.Index }
 
-// ErasedList answers ListErased.
+// ErasedList is the response to ListErased.
 type ErasedList struct {
 	chat.Erasures
-	RetentionSec int64 // the cluster's; 0: none
+	RetentionSec int64 // the cluster's retention period, or 0 if there is none
 	UnsendAlways bool  // as in chat.Settings
 }
 
@@ -26,13 +27,14 @@ func (ListErased) level() uint8                         { return chat.FirstLevel
 func (ListErased) price(*Machine) (messages, bytes int) { return 0, longestListing }
 
 func (q ListErased) answer(m *Machine, a asking) {
-	// it looks at all of them
+	// The query scans all erasures.
 	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(m.chat.ErasedCount()/8)*costOfName)
 	m.answerList(a, Reply{Erased: &ErasedList{m.chat.Erasures(a.uid, uint64(q.After)), m.chat.RetentionSec(),
 		m.chat.Settings().UnsendAlways}})
 }
 
-// pushErased tells devices that the entry just applied may have changed their answer to ListErased, or a retention.
+// pushErased notifies live subscriptions if the last applied entry may have changed the result of ListErased or a
+// retention period.
 func pushErased(m *Machine, out *Output) {
 	for i := 0; m.outcome.ErasedChanged && i < len(m.feeds.subs); i++ {
 		if s := &m.feeds.subs[i]; s.live {
@@ -41,17 +43,22 @@ func pushErased(m *Machine, out *Output) {
 	}
 }
 
-// PreviewErasure asks what a command of an administrator would erase now. It is refused as that command would be.
+// PreviewErasure asks what an administrator's command would erase if it ran now. It fails with the same errors as that
+// command.
 type PreviewErasure struct {
-	Kind    PreviewKind
-	Name    string // a room as chat.ParseWhere reads it, or an account. With PreviewRetention, empty means the cluster
-	Seconds int64  // PreviewRetention: as in chat.SetRetention
-	Deleted bool   // PreviewAccount: see chat.State.PreviewAccount
-	DateMs  int64  // PreviewRetention: the present Unix time, for chat.Preview.Imported; 0: those are not counted
-	Pins    bool   // PreviewRetention: also count the pinned messages
+	Kind PreviewKind
+	// Name is a room in the syntax of chat.ParseWhere, or an account. For PreviewRetention, empty means the whole
+	// cluster.
+	Name    string
+	Seconds int64 // for PreviewRetention, as in chat.SetRetention
+	Deleted bool  // for PreviewAccount: see chat.State.PreviewAccount
+	// DateMs is the current Unix time, which PreviewRetention needs for chat.Preview.Imported. If it is 0, imported
+	// messages may not be counted.
+	DateMs int64
+	Pins   bool // for PreviewRetention, also count the pinned messages
 }
 
-// PreviewKind names the command of a PreviewErasure.
+// PreviewKind identifies the command that a PreviewErasure previews.
 type PreviewKind uint8
 
 // The kinds of previews.
@@ -61,7 +68,7 @@ const (
 	PreviewAccount                          // chat.EraseUser
 )
 
-// Known says whether k is one of these.
+// Known reports whether k is a valid PreviewKind.
 func (k PreviewKind) Known() bool { return PreviewRetention <= k && k <= PreviewAccount }
 
 func (PreviewErasure) level() uint8                         { return chat.Teams }
@@ -73,11 +80,13 @@ func (q PreviewErasure) answer(m *Machine, a asking) {
 	}
 }
 
-// PreviewForOperator is PreviewErasure for an operator. Only the shell asks it.
+// PreviewForOperator is a PreviewErasure on behalf of an operator. Only the shell sends this query.
 type PreviewForOperator struct{ PreviewErasure }
 
-func (PreviewForOperator) fromShell()   {}
-func (PreviewForOperator) level() uint8 { return chat.FirstLevel } // a question must not raise the level
+func (PreviewForOperator) fromShell() {}
+
+// Level returns the first level, because a preview must not raise the feature level.
+func (PreviewForOperator) level() uint8 { return chat.FirstLevel }
 
 func (q PreviewForOperator) answer(m *Machine, a asking) {
 	if m.chat.Level() < chat.Teams {
@@ -116,12 +125,13 @@ func (q PreviewErasure) preview(m *Machine, a asking) {
 	surveyFor(m, f, survey{left: aging}, a.out)
 }
 
-// previewFetched takes the rows that surveyFor has asked for.
+// previewFetched handles the rows that continuePreview requested.
 func previewFetched(m *Machine, f fetch, v view, out *Output) {
 	surveyFor(m, f, f.survey.after(m, v), out)
 }
 
-// surveyFor goes on with the survey of a preview, and then with its pins.
+// continuePreview issues the next read of a preview's survey. When the survey is finished, it moves on to counting
+// pins.
 func surveyFor(m *Machine, f fetch, v survey, out *Output) {
 	if ranges := v.next(m.chat); len(ranges) > 0 {
 		f.step = readsAges
@@ -138,7 +148,8 @@ func surveyFor(m *Machine, f fetch, v survey, out *Output) {
 	countPins(m, f, pins, out)
 }
 
-// pinCount is the search for pins among the messages that a survey has found. Its lists are never changed in place.
+// pinCount is the state of the search for pinned messages among those that a survey found. Its slices are never
+// modified in place.
 type pinCount struct {
 	left  []row.Range
 	found []pinned
@@ -149,7 +160,7 @@ type pinned struct {
 	seq          uint64
 }
 
-// pinRanges has one range for each conversation that would lose messages.
+// pinRanges returns a range of pins for each conversation that would lose messages.
 func (v *survey) pinRanges(byDate bool) (ranges []row.Range) {
 	going := slices.Clone(v.found)
 	if byDate {
@@ -168,7 +179,7 @@ func (v *survey) pinRanges(byDate bool) (ranges []row.Range) {
 	return ranges
 }
 
-// pinsFetched takes the rows that countPins has asked for.
+// pinsFetched handles the rows that countPins requested.
 func pinsFetched(m *Machine, f fetch, v view, out *Output) {
 	pins := pinCount{f.pins.left, slices.Clip(f.pins.found)}
 	for i, asked := range v.ranges {
@@ -180,7 +191,7 @@ func pinsFetched(m *Machine, f fetch, v view, out *Output) {
 	countPins(m, f, pins, out)
 }
 
-// countPins reads the pins that are left, and then answers the preview.
+// countPins reads the next ranges of pins, or responds to the preview if none remain.
 func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
 	if n := min(len(pins.left), maxProbes); n > 0 {
 		f.step = readsPins
@@ -191,7 +202,8 @@ func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
 	}
 	p := *f.reply.Preview
 	for _, pin := range pins.found {
-		if pin.seq > m.chat.ErasedThrough(pin.conversation) { // the rows of erased ones wait for the sweep
+		// Skip pins of messages that are already erased, whose rows remain until the sweep deletes them.
+		if pin.seq > m.chat.ErasedThrough(pin.conversation) {
 			p.Pins++
 		}
 	}

@@ -10,31 +10,39 @@ import (
 	"parley/core/row"
 )
 
-// sweeper runs the sweeps on the leader (see core/chat/erase.go). It reads a piece of a conversation, proposes the step
-// for that piece, and waits until the step is stored. It then pauses for as long as all this took, up to longestRest,
-// to leave disk time for other work.
-type sweeper struct {
-	piece  chat.Piece
-	places []uint64 // of the piece's messages, as far as they are known: the last ones
-	read   storeRead
-	entry  raft.Index    // the step that is under way; 0: none is
-	since  time.Duration // when its piece was begun
-	nextAt time.Duration
-	size   uint64 // messages in the next piece; 0: firstPiece
+// This file deletes the rows of erased messages in the background (see core/chat/erase.go).
+//
+// Erasing only hides messages, and Apply can't read the store to find their rows. The leader therefore reads a piece of
+// a conversation, proposes an entry (a step) that lists the rows to change, and waits until that step is stored. It
+// then pauses for as long as the piece took, up to maxSweepPause, to leave disk time for other work. A walk is a sweep
+// that scans conversations to blank out the data of erased accounts.
 
-	walked chat.Piece // the last one of a walk that needed no step …
-	skips  int        // … and how many such there were in a row
+// sweeper is the state of the sweep on the leader.
+type sweeper struct {
+	piece chat.Piece
+	// places holds the log indexes of the piece's messages. Until they have all been read, it covers only the last
+	// messages.
+	places []uint64
+	read   storeRead
+	entry  raft.Index    // the proposed step that is not stored yet, or 0
+	since  time.Duration // when work on the current piece started
+	nextAt time.Duration
+	size   uint64 // in messages; 0 means firstPieceSize
+
+	walked chat.Piece // the last piece of a walk that needed no step
+	skips  int        // how many consecutive pieces needed no step
 }
 
 const (
 	firstPiece   = 64
 	largestPiece = 256
-	// maxSkips bounds what a new leader reads again.
+	// maxSkips limits the pieces that a walk passes without recording its progress, which a new leader has to read
+	// again.
 	maxSkips    = 64
 	longestRest = 250 * time.Millisecond
 )
 
-// sweeps says that this replica has rows to sweep, and is doing nothing about that at the moment.
+// canStartPiece reports whether this replica is the leader, has rows to sweep and has no read or step in progress.
 func (w *sweeper) sweeps(m *Machine) bool {
 	toDelete, walking := m.chat.Sweeps()
 	isIdle := w.read.id == 0 && w.entry == 0
@@ -65,11 +73,11 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 	w.readPiece(m, out)
 }
 
-// unplaced is the last message of the piece whose place is not known.
+// lastWithoutIndex returns the sequence number of the piece's last message whose log index is not known yet.
 func (w *sweeper) unplaced() uint64 { return w.piece.To - uint64(len(w.places)) }
 
-// rest waits for as long as the last piece has taken. If the clock has not moved meanwhile, it still waits: else a
-// piece that must be read again would be read without a pause.
+// pause delays the next piece by as long as the last one took. It waits even if the clock has not advanced, because a
+// piece that must be reread would otherwise be retried in a busy loop.
 func (w *sweeper) rest(now time.Duration) {
 	w.entry = 0
 	w.nextAt = now + min(cmp.Or(now-w.since, time.Millisecond), longestRest)
@@ -96,7 +104,8 @@ func (w *sweeper) needs() need {
 	return need{conversation: w.piece.Conversation, from: w.piece.From, evenErased: true}
 }
 
-// overtaken means that an earlier step was still under way. The next piece is read once that is stored.
+// overtaken is called if an earlier step was still in progress during the read. The next piece is read once that step
+// is stored.
 func (w *sweeper) overtaken(m *Machine, step raft.Index) {
 	w.entry = step
 	if step == 0 {
@@ -104,7 +113,7 @@ func (w *sweeper) overtaken(m *Machine, step raft.Index) {
 	}
 }
 
-// take goes on with the places of a piece, or with its rows.
+// take handles the result of a read, which contains either the log indexes of the piece's messages or their rows.
 func (w *sweeper) take(m *Machine, v view, out *Output) {
 	p := w.piece
 	var err error
@@ -121,6 +130,7 @@ func (w *sweeper) take(m *Machine, v view, out *Output) {
 	}
 }
 
+// processRows builds and proposes the step for the current piece, and adapts the size of the next piece.
 func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
 	p := w.piece
 	messages := make([]chat.Message, len(w.places))
@@ -136,7 +146,8 @@ func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
 		bytes += perMessage + len(messages[i].Body)
 	}
 	others := answer.currentFrom(len(messages))
-	for _, r := range others { // an edit can be much longer than its message's row
+	// Count these rows too, because an edit can be much longer than the original message.
+	for _, r := range others {
 		for _, v := range r.Values {
 			bytes += len(v.Str)
 		}
@@ -150,7 +161,8 @@ func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
 		return nil
 	}
 	step, err := chat.Deletion(p, messages, others)
-	if step.To < p.To { // the rest was read for nothing
+	// The step covers only part of the piece, so read less next time.
+	if step.To < p.To {
 		w.size = max(min(w.size, uint64(len(messages))/2), rangesAtLeast)
 	}
 	if err == nil {
@@ -159,8 +171,8 @@ func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
 	return err
 }
 
-// blankingFor proposes a step of a walk. An activity in it must not be outdated when it is applied: see evidence.go. So
-// the piece is read again if an entry that may change one is under way.
+// proposeBlanking proposes a step of a walk. The activities in the step must still be current when it is applied (see
+// evidence.go), so the piece is reread if an unapplied entry may change one of them.
 func (w *sweeper) blankingFor(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
 	step, err := m.chat.Blanking(w.piece, messages, others)
 	changing := m.door.changing()

@@ -29,31 +29,34 @@ import (
 // Changes to one message are therefore serialised, at one commit each. While a command waits for its evidence, later
 // commands from the same device wait too, because the session table requires them in order.
 
-// lookup is how far the leader is with reading the evidence of a command.
+// lookup tracks the leader's progress in reading the evidence for one command.
 type lookup struct {
 	conversation chat.ConversationID
 	seq          uint64
-	index        uint64        // of the message; 0: its place is read first
-	read         storeRead     // of the next step
-	activity     bool          // it is read too, once the message is there
-	replaced     *chat.Message // the message, while its present text is read
-	reply        bool          // the command replies in the message's thread
-	mentioning   *chat.Message // the message, while its user groups are read
+	index        uint64        // the message's log index, or 0 if it must be looked up first
+	read         storeRead     // the read in progress
+	activity     bool          // whether to read the activity after the message
+	replaced     *chat.Message // the message, while its current text is being read
+	reply        bool          // whether the command replies in the message's thread
+	// awaitingUserGroups holds the message while the user groups that it mentions are being read.
+	mentioning *chat.Message
 
-	count counting // for a chat.MarkRead, in place of one message
+	count counting // used instead of a single message for a chat.MarkRead
 }
 
-// maxLookups is how many of these fetches may be under way.
+// maxLookups limits the commands whose messages are read concurrently.
 const maxLookups = 16
 
-// lookupFor says what is to be read for a command. Zero: nothing, as Apply will not ask or will refuse it.
+// lookupFor returns the lookup that a command needs. The result is zero if Apply needs no evidence for the command or
+// will reject it anyway.
 func (m *Machine) lookupFor(c *Call) lookup {
 	manage, _ := c.Command.(chat.ManageScheduled)
 	sendsNow := manage.Op == chat.SendScheduledNow
 	if !sendsNow && !chat.InfoOf(c.Command).NeedsMessage {
 		return lookup{count: m.countingFor(c)}
 	}
-	if _, send := c.Command.(chat.Send); send && m.chat.Level() < chat.Teams { // a quoted reply mentions nobody yet
+	// Below level Teams, a quoted reply mentions nobody and so needs no evidence.
+	if _, send := c.Command.(chat.Send); send && m.chat.Level() < chat.Teams {
 		return lookup{}
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
@@ -66,7 +69,7 @@ func (m *Machine) lookupFor(c *Call) lookup {
 	return m.lookupOfMessage(uid, c.Command)
 }
 
-// lookupOfMessage is lookupFor the message that an account's command needs, if it needs one.
+// lookupOfMessage returns the lookup for the message that an account's command refers to, or zero if none is needed.
 func (m *Machine) lookupOfMessage(uid chat.UID, cmd chat.Command) lookup {
 	info := chat.InfoOf(cmd)
 	if !info.NeedsMessage {
@@ -85,11 +88,13 @@ func (m *Machine) lookupOfMessage(uid chat.UID, cmd chat.Command) lookup {
 	return l
 }
 
-// withEvidence takes those commands out of a batch that wait for the store or for an earlier change of their message,
-// and the later ones of their devices: the log refuses a number that comes before its turn.
+// withEvidence splits a batch into the commands that can be proposed now and those that must wait, either for the store
+// or for an earlier change to the same message. Later commands from the same device wait too, because Apply rejects
+// command numbers that are out of order.
 func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []waiting) {
 	first := 0
-	for first < len(batch) && batch[first].needsNoEvidence() { // most batches end here, and are not copied
+	// Most batches need no evidence at all, and are returned without being copied.
+	for first < len(batch) && batch[first].needsNoEvidence() {
 		first++
 	}
 	ready = batch[:first]
@@ -109,19 +114,23 @@ func (m *Machine) withEvidence(batch []waiting, out *Output) (ready, later []wai
 	return ready, later
 }
 
-// needsNoEvidence says that there is nothing more to read for a command, nothing to count, and no turn to wait for.
+// needsNoEvidence reports whether a command has nothing left to read or count, and changes no message's activity.
 func (w *waiting) needsNoEvidence() bool {
 	return w.lookup.seq == 0 && w.lookup.count.To == 0 && w.changes() == 0
 }
 
-// evidencePass is what the earlier commands of a batch have used up.
+// evidencePass tracks the resources that the earlier commands in a batch have claimed.
 type evidencePass struct {
-	fetches, countings int             // commands that wait for a message, and for a count
-	changing           map[uint64]bool // messages that they or unapplied entries may change; nil until it is needed
+	// These count the commands that are waiting for a message, and for a count of own messages.
+	fetches, countings int
+	// changing is the set of messages whose activity earlier commands or unapplied entries may change. It is built on
+	// first use.
+	changing map[uint64]bool
 }
 
-// advance gathers what it can of a command's evidence, and reports whether the command can be proposed now.
-// deviceWaits says that an earlier command of its device cannot: then only its message is read ahead.
+// advance gathers as much of a command's evidence as it can, and reports whether the command can be proposed now.
+// deviceWaits means that an earlier command from the same device is blocked, in which case advance only prefetches the
+// message.
 func (p *evidencePass) advance(m *Machine, w *waiting, deviceWaits bool, out *Output) bool {
 	if p.fetches < maxLookups {
 		m.lookUp(w, out)
@@ -143,8 +152,8 @@ func (p *evidencePass) advance(m *Machine, w *waiting, deviceWaits bool, out *Ou
 	return p.takeTurn(m, w)
 }
 
-// takeTurn reserves the message whose activity a command may change, if there is one. It fails while another change
-// is under way, which would outdate the evidence.
+// reserveMessage reserves the message whose activity a command may change, if there is one. It returns false while
+// another change to that activity is in progress, because that change would invalidate the evidence.
 func (p *evidencePass) takeTurn(m *Machine, w *waiting) bool {
 	message := w.changes()
 	if message == 0 {
@@ -161,8 +170,8 @@ func (p *evidencePass) takeTurn(m *Machine, w *waiting) bool {
 	return free
 }
 
-// changes is the position of the message whose activity a command may change. It is 0 if there is none, or the message
-// is not read yet.
+// changes returns the log index of the message whose activity the command may change. It returns 0 if there is no such
+// message or it has not been read yet.
 func (w *waiting) changes() uint64 {
 	if !w.lookup.activity || w.evidence.Message == nil {
 		return 0
@@ -170,7 +179,7 @@ func (w *waiting) changes() uint64 {
 	return w.evidence.Message.Index
 }
 
-// changing is the set of messages whose activities the entries that are not applied yet may change.
+// changing returns the log indexes of the messages whose activity may be changed by proposed but unapplied entries.
 func (d *door) changing() map[uint64]bool {
 	set := map[uint64]bool{}
 	for i := range d.placed {
@@ -179,7 +188,7 @@ func (d *door) changing() map[uint64]bool {
 	return set
 }
 
-// changers lists the accounts that have the turn at a message in this batch.
+// changers returns the accounts whose commands in this batch change a message's activity.
 func (m *Machine) changers(batch []waiting) (list []chat.UID) {
 	for i := range batch {
 		if batch[i].changes() != 0 {
@@ -189,8 +198,8 @@ func (m *Machine) changers(batch []waiting) (list []chat.UID) {
 	return list
 }
 
-// lastInLine puts the commands of these accounts behind all others. So accounts take turns at a message, and one that
-// has to wait for its share of the server's time keeps nobody else waiting.
+// lastInLine moves the commands of the given accounts to the back of the queue. Accounts therefore take turns changing
+// a message, and an account that is over its time quota doesn't block the others.
 func (m *Machine) lastInLine(line []waiting, accounts []chat.UID) []waiting {
 	if len(accounts) == 0 {
 		return line
@@ -206,8 +215,8 @@ func (m *Machine) lastInLine(line []waiting, accounts []chat.UID) []waiting {
 	return append(first, last...)
 }
 
-// activityChanged gives an activity that was just applied to the commands that wait with its message. It replaces what
-// they have read, or are reading.
+// activityChanged passes a newly applied activity to the queued commands that refer to its message. It replaces any
+// version that they have read or are reading.
 func (d *door) activityChanged(changed *chat.StoredActivity) {
 	for i := 0; changed != nil && i < len(d.batch); i++ {
 		if w := &d.batch[i]; w.changes() == changed.Message {
@@ -221,10 +230,12 @@ func (w *waiting) takeActivity(bytes string) {
 	w.lookup = lookup{activity: true}
 }
 
-// lookUp goes on until the evidence is there or the store is asked.
+// continueLookup advances a lookup with rows from the overlay, until the evidence is complete or a read from the store
+// has started.
 func (m *Machine) lookUp(w *waiting, out *Output) {
 	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
-		if l.mentioning != nil { // an edit may have deleted the row, so the store's answer is brought up to the present
+		// An edit may have deleted the row, so this read merges the overlay into the store's result.
+		if l.mentioning != nil {
 			l.read = m.startRead(chat.WithKeyCopies(chat.MentionRange(l.conversation, l.seq, l.seq), m.chat.Level()),
 				out)
 			return
@@ -245,7 +256,8 @@ func (m *Machine) lookUp(w *waiting, out *Output) {
 	}
 }
 
-// askStore reads rows that the overlay does not have. Later changes come through activityChanged.
+// startLookupRead reads rows that are not in the overlay. The result is used as stored, because activityChanged
+// delivers any later changes.
 func (m *Machine) askStore(l *lookup, ranges []row.Range, out *Output) {
 	l.read = m.startRead(ranges, out)
 	l.read.asStored = true
@@ -260,7 +272,7 @@ func (w *waiting) needs() need {
 	return need{conversation: w.lookup.conversation, from: w.lookup.seq}
 }
 
-// overtaken lets the command go without evidence: Apply asks for none about erased messages.
+// overtaken lets the command proceed without evidence, because Apply needs none for an erased message.
 func (w *waiting) overtaken(*Machine, raft.Index) { w.lookup = lookup{} }
 
 func (w *waiting) take(m *Machine, v view, _ *Output) {
@@ -279,6 +291,8 @@ func (w *waiting) take(m *Machine, v view, _ *Output) {
 	}
 }
 
+// advanceLookup handles the rows of the lookup's current stage: the message's log index, the message, its current text
+// or its activity.
 func (w *waiting) takeRows(rows []row.Row, s *chat.State) error {
 	l := &w.lookup
 	if l.index == 0 {
@@ -311,7 +325,7 @@ func (w *waiting) takeRows(rows []row.Row, s *chat.State) error {
 
 func (w *waiting) isReply() bool { return w.lookup.reply }
 
-// takeText goes on with the message, whose body is all that the command needs of its text.
+// takeText continues the lookup once msg.Body holds as much of the text as the command needs.
 func (w *waiting) takeText(msg chat.Message, s *chat.State) {
 	if w.needsUserGroups(&msg, s) {
 		w.lookup.mentioning = &msg

@@ -5,18 +5,20 @@ import (
 	"parley/core/session"
 )
 
-// ListFactors asks for the second factors of the device's account.
+// ListFactors asks for the 2FA methods of the device's account.
 type ListFactors struct{}
 
-func (ListFactors) level() uint8                         { return chat.Upkeep }
-func (ListFactors) price(*Machine) (messages, bytes int) { return 0, 32 << 10 } // 20 passkeys with the longest ids
+func (ListFactors) level() uint8 { return chat.Upkeep }
+
+// Price allows for 20 passkeys with IDs of the maximum length.
+func (ListFactors) price(*Machine) (messages, bytes int) { return 0, 32 << 10 }
 
 func (ListFactors) answer(m *Machine, a asking) {
 	m.answerList(a, Reply{Factors: new(m.chat.Factors(a.uid))})
 }
 
-// findFactor gives the shell the seed or the key with which it checks a proof, and notes whose that is. Apply refuses
-// the proof if the account has lost that factor by then.
+// findFactor looks up the authenticator seed or passkey that the shell needs to verify a proof, and records its ID and
+// owner. Apply rejects the proof if the factor has been removed from the account in the meantime.
 func (m *Machine) findFactor(p *pendingProof) {
 	switch info := chat.InfoOf(p.call.Command); p.call.Way {
 	case chat.ByPasskey:
@@ -30,8 +32,8 @@ func (m *Machine) findFactor(p *pendingProof) {
 	}
 }
 
-// noteWrongCode tells the operator of a code that the log has refused. The shell's check cannot do that: it passes used
-// codes and wrong recovery codes, and also sees the codes of strangers who have made up a reset link.
+// noteWrongCode logs a 2FA code that Apply has rejected. The shell's verification can't be used for this: it passes
+// reused codes and wrong recovery codes, and it also sees codes from unauthenticated clients with a made-up reset link.
 func (m *Machine) noteWrongCode(dev session.DeviceID, origin string, cmd chat.Command, code chat.Code, out *Output) {
 	if code != chat.BadCode && code != chat.CodeUsed && code != chat.CodesLocked {
 		return

@@ -16,7 +16,7 @@ func newFiles(cfg *Config, boot uint64) files.State {
 	})
 }
 
-// filesDiskChanged handles the inputs that describe the disk for files, and ignores all others. These inputs need no
+// filesDiskChanged handles the inputs that describe the attachment disk, and ignores all others. These inputs need no
 // rows, so they are also handled while the log is being repaired.
 func (m *Machine) filesDiskChanged(in Input) {
 	switch in := in.(type) {

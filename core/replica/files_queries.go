@@ -9,8 +9,8 @@ import (
 // bytes. The call carries the device of the user on whose behalf it is made. Each query may be retried, and E_BUSY
 // asks for a retry, because a transfer can take longer than a call.
 
-// MayUpload asks whether a file would be taken, before its first byte is sent. Here and for OpenFile,
-// Result.UID tells who asks.
+// MayUpload asks whether an upload would be accepted, before any data is sent. In the responses to MayUpload and
+// OpenFile, Result.UID identifies the caller.
 type MayUpload struct {
 	Key       uint64 // as in Upload
 	Size      int64
@@ -19,31 +19,33 @@ type MayUpload struct {
 	ByOperator bool // as in Upload
 }
 
-// Upload says that the shell has received and synced a file. The answer is Reply.File, once the file is stored.
+// Upload reports that the shell has received and synced a file. The response, Reply.File, is sent once the cluster has
+// stored the file.
 type Upload struct {
-	// drawn by the client. With the same key, name and bytes, an upload at any server comes to the same file
+	// Key is a random idempotency key chosen by the client. Uploads with the same key, name and contents yield the same
+	// file on any server.
 	Key  uint64
-	Temp uint64 // the shell's name for the bytes: see KeepFile
+	Temp uint64 // identifies the shell's temporary file: see KeepFile
 
 	Size          int64
 	Sum           [32]byte
-	Name          string // it is made fit here
+	Name          string // as given by the client; the replica sanitises it
 	Type          string
 	Width, Height uint32
 
-	ByOperator bool // it is for an import, and needs no device
+	ByOperator bool // the upload is part of an import and needs no device
 }
 
-// OpenFile asks for a file that the person may read. The answer is Reply.File, once there is a copy on this disk.
+// OpenFile asks for a file that the user may read. The response, Reply.File, is sent once this server has a local copy.
 type OpenFile struct {
 	ID       chat.FileID
-	Describe bool // the answer comes at once, because the bytes may not be needed
+	Describe bool // respond immediately, because the contents may not be needed
 
-	ByOperator bool // it needs no device, and may be any file
+	ByOperator bool // needs no device, and may open any file
 }
 
-// SurveyFiles asks for the files behind After that are lost, or that some member is not known to hold. It
-// needs no device.
+// SurveyFiles asks for the files with IDs above After that are lost, or that some member is not known to hold. It needs
+// no device.
 type SurveyFiles struct {
 	After chat.FileID
 	Limit int

@@ -5,20 +5,21 @@ import (
 	"parley/core/replica/internal/files"
 )
 
-// The replica and its shell exchange these types about files. The shell moves the bytes and makes no decisions.
+// This file defines the types that the replica and its shell exchange about attachments. The shell moves the bytes and
+// makes no decisions.
 
 // FilesFound lists the copies that are durably on the disk. After a start, the replica does nothing about files until
 // it receives the first list. A later list can only add copies, such as an operator's, which count after a check.
 type FilesFound struct{ List []FoundFile }
 
 // FileDone is the result of the FileJob with the same ID. If Failure is zero, the job's effect is durable. Otherwise
-// Why explains the failure to people. Listed contains the result of a ListBucket job.
+// Why is a human-readable explanation. Listed contains the result of a ListBucket job.
 type FileDone files.FileDone
 
 // FileDamaged reports that a reader has found a copy corrupt or missing.
 type FileDamaged struct{ Key chat.FileKey }
 
-// FilesDisk describes the disk for files, if it is separate from the store's disk.
+// FilesDisk describes the attachment disk, if it is separate from the store's disk.
 type FilesDisk struct {
 	Room int64 // how many more bytes of files fit on the disk
 

@@ -7,39 +7,45 @@ import (
 	"parley/core/session"
 )
 
-// Whoever knows a name can guess at its password. Each wrong one counts, for who tried it and for the name; a right one
-// costs nothing. A device that is logged in to the account has a count of its own, and from each address a few may be
-// tried whatever others do: so guesses of strangers do not shut out the owner.
+// This file limits password guessing with token buckets.
+//
+// Each wrong password is charged to three buckets: the source address, the account name, and the pair of both. A
+// correct password costs nothing. Two rules keep an attacker from locking out the owner: a device that is signed in to
+// the account has its own bucket, and every address gets a few attempts even when the account's bucket is empty.
 
-// guesses is a bucket: so many wrong passwords at once, then one in every.
+// guessLimit is the refill interval and capacity of a token bucket.
 type guesses struct {
 	every time.Duration
 	burst int
 }
 
+// attemptsPerAddress is how many attempts an address gets at a name even if the name's bucket is empty.
 const alwaysFree = 3
 
-// guesser is whose bucket that is. Empty: of all names, or from everywhere.
+// guesser identifies a token bucket by account name and by source (an address or a device). An empty field covers all
+// names or all sources.
 type guesser struct{ name, from string }
 
-// pace is the size of the bucket, if one device or address may try so many at one name.
+// limit returns the bucket's parameters, given the number of attempts that one source may make at one name.
 func (g guesser) pace(burst int) guesses {
 	switch "" {
 	case g.from:
-		return guesses{10 * time.Second, 5 * burst} // all strangers; beyond, each address has alwaysFree
+		// All unauthenticated clients share this bucket. Once it is empty, each address still gets attemptsPerAddress.
+		return guesses{10 * time.Second, 5 * burst}
 	case g.name:
 		return guesses{10 * time.Second, 10 * burst}
 	}
 	return guesses{30 * time.Second, burst}
 }
 
-// guessed is the state of a bucket.
+// guessed is the state of one token bucket.
 type guessed struct {
-	full time.Duration // when it will be full again
-	open int           // passwords that are being looked at: the right ones give back what they took
+	full time.Duration // when the bucket will be full again
+	open int           // attempts that are being checked, and are refunded if correct
 }
 
-// guess takes a password into account before it is looked at, or says why not, and how long it has to wait instead.
+// guess charges a password attempt before the password is checked, so that concurrent attempts can't exceed the limit.
+// If a bucket is empty, it returns an error code and the time to wait.
 func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 	if !m.modern() {
 		return "", 0
@@ -54,7 +60,8 @@ func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 		list = append(list, guesser{from: who.from}, guesser{name: who.name})
 	}
 	var taken []guesser
-	few := false // were tried by this one
+	// withinAllowance means that this source has made no more than attemptsPerAddress recent attempts at this name.
+	few := false
 	for i, g := range list {
 		p := g.pace(m.cfg.Guesses)
 		b := d.guesses[g]
@@ -66,7 +73,8 @@ func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 		case g.from == "" && few:
 		default:
 			if _, wrong := spend(now, b.full-time.Duration(b.open)*p.every, p.every, p.burst); wrong == 0 {
-				return Rate, min(after, contactAgain) // those that are being looked at may be right
+				// The attempts that are still being checked may be correct and refunded, so the client can retry soon.
+				return Rate, min(after, contactAgain)
 			}
 			return Guesses, after
 		}
@@ -79,7 +87,7 @@ func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 	return "", 0
 }
 
-// guessed is told what became of a password: only a wrong one costs something, not one that was right or not looked at.
+// guessed settles a charged attempt. It refunds the attempt unless the password was checked and found to be wrong.
 func (d *door) guessed(w *waiting, wrong bool) {
 	for _, g := range w.guesses {
 		b, ok := d.guesses[g]
@@ -95,7 +103,7 @@ func (d *door) guessed(w *waiting, wrong bool) {
 	w.guesses = nil
 }
 
-// countGuess is door.guessed for a secret that was looked at.
+// countGuess settles an attempt whose secret has been checked, and logs it if the secret was wrong.
 func (m *Machine) countGuess(w *waiting, wrong bool, out *Output) {
 	m.door.guessed(w, wrong)
 	if wrong {
@@ -103,7 +111,8 @@ func (m *Machine) countGuess(w *waiting, wrong bool, out *Output) {
 	}
 }
 
-// noteGuess tells the operator. A name that no account has is left out: it may be a password in the wrong field.
+// noteGuess logs a failed attempt for the operator. It omits a name that matches no account, because that may be a
+// password typed into the wrong field.
 func (m *Machine) noteGuess(kind NoteKind, c *Call, out *Output) {
 	if !m.knowsUpkeep() {
 		return
@@ -117,12 +126,14 @@ func (m *Machine) noteGuess(kind NoteKind, c *Call, out *Output) {
 	out.Notes = append(out.Notes, n)
 }
 
-// What a device and an address are called; neither is empty.
+// These prefixes keep devices and addresses distinct in guesser.source, and ensure that it is never empty.
 const (
 	ownDevice = "device "
 	address   = "address "
 )
 
+// guesser returns the bucket for a call's account name and source. stranger is false only if the device is signed in to
+// that account.
 func (m *Machine) guesser(c *Call) (who guesser, stranger bool) {
 	dev := chat.DeviceID(c.Device)
 	me := m.chat.Whoami(dev)
@@ -130,7 +141,7 @@ func (m *Machine) guesser(c *Call) (who guesser, stranger bool) {
 	if login, ok := c.Command.(chat.Login); ok {
 		who.name = chat.Key(login.Name)
 	}
-	// apart from passwords: who needs a link has just tried many of those
+	// Reset links have separate buckets, because a user who needs one has probably just tried many wrong passwords.
 	if reset, ok := c.Command.(chat.UseReset); ok {
 		who.name = "reset " + chat.Key(reset.Name)
 	}

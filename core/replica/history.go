@@ -6,9 +6,11 @@ import (
 	"parley/core/session"
 )
 
-// History asks for messages of a conversation: with the account now called With, or, if
-// Members is not zero, between these two uids. After: forwards from After+1. Before ≠ 0: the
-// Limit messages before it. Both zero with Latest: the last Limit.
+// History asks for a page of messages from a conversation. With names the other account of a direct conversation,
+// unless Members is non-zero and gives both user IDs.
+//
+// If Before is non-zero, the page contains the Limit messages before it. Otherwise, if Latest is set, it contains the
+// last Limit messages. Otherwise it starts at After+1.
 type History struct {
 	With    string
 	Members [2]chat.UID
@@ -17,12 +19,14 @@ type History struct {
 	Latest  bool
 	Limit   int
 
-	Conversation chat.ConversationID // instead of With, which may also be "#room", or a group
+	// Conversation is an alternative to With. With may also name a room ("#room") or a group.
+	Conversation chat.ConversationID
 
-	// With one of these, the page has gaps in its numbers, and Thread.More tells whether it goes on.
-	// only the replies in this message's thread. The message itself stands before them, if the account may read it
+	// Root limits the page to the replies in this message's thread, preceded by the message itself if the account may
+	// read it. With Root or WithoutReplies, sequence numbers have gaps, and Thread.More reports whether there is
+	// another page.
 	Root           uint64
-	WithoutReplies bool // only what is shown in the conversation itself
+	WithoutReplies bool // omit replies that appear only in their threads
 }
 
 func (q History) level() uint8 {
@@ -45,15 +49,16 @@ func (q History) answer(m *Machine, a asking) {
 	m.thread(a.fetch, a.call, q, a.uid, a.out)
 }
 
-// roomHistory begins to answer a History that names a room or an id.
+// roomHistory starts handling a History that names a room, a group or a conversation ID.
 func (m *Machine) roomHistory(f fetch, c *Call, q History, uid chat.UID, out *Output) {
 	in, code := m.chat.Find(uid, chat.Where{Name: q.With, ID: q.Conversation})
 	switch {
-	case code == chat.NoSuchMessage: // a group that has said nothing yet
+	case code == chat.NoSuchMessage: // a group that has no messages yet
 		m.page(f, c, q, &Thread{}, out)
 	case code != chat.OK && q.Conversation == 0:
 		m.rejectQuery(c, code, out)
-	case code != chat.OK: // a catch-up that comes too late is empty
+	case code != chat.OK:
+		// A client that catches up after losing access to the conversation gets an empty page.
 		m.page(f, c, q, &Thread{Conversation: q.Conversation}, out)
 	case in.Partner != 0:
 		q.Members, _ = m.chat.Members(in.ID)
@@ -64,7 +69,7 @@ func (m *Machine) roomHistory(f fetch, c *Call, q History, uid chat.UID, out *Ou
 	}
 }
 
-// thread begins to answer a History.
+// directHistory starts handling a History for a direct conversation.
 func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output) {
 	members := q.Members
 	if members == ([2]chat.UID{}) {
@@ -81,7 +86,8 @@ func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output)
 	}
 	id, last, _ := m.chat.Conversation(members[0], members[1])
 	t := &Thread{Conversation: id, Members: members, Names: m.names(members), Last: last}
-	t.Namesake = m.chat.Namesake(uid, members[1]) // a namesake is younger than the viewer, so it is the second member
+	// An account that reuses a name is newer than the viewer, so it is the second member.
+	t.Namesake = m.chat.Namesake(uid, members[1])
 	if m.chat.IsGuest(uid) && !(m.chat.Sees(uid, members[0]) && m.chat.Sees(uid, members[1])) {
 		m.rejectQuery(c, chat.NoSuchUser, out)
 		return
@@ -93,7 +99,7 @@ func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output)
 	m.page(f, c, q, t, out)
 }
 
-// page fetches the messages of t that q asks for. Which they are is fixed here, at this applied index.
+// fetchPage fetches the messages of t that q asks for. The selection is fixed here, at the current applied index.
 func (m *Machine) page(f fetch, c *Call, q History, t *Thread, out *Output) {
 	if q.hasGaps() {
 		m.pageWithGaps(f, c, q, t, out)
@@ -126,7 +132,8 @@ func (m *Machine) pageLimit(q History) uint64 {
 	return uint64(clampPage(q.Limit, 50, m.chat.Settings().PageMessages))
 }
 
-// span is which messages a History asks for, of a conversation with last messages.
+// seqRange returns the sequence numbers that the query asks for, given the conversation's last sequence number. The
+// range is empty if from > to.
 func (q History) span(last, limit uint64) (from, to uint64) {
 	switch {
 	case q.Before != 0:

@@ -8,28 +8,30 @@ import (
 	"parley/core/session"
 )
 
-// A page of a thread, and a page without replies, have numbers with gaps. The store first tells which they are. Either
-// costs one page, however many messages lie between.
+// This file serves History queries for one thread, or for a conversation without its thread replies. The sequence
+// numbers on such a page have gaps, so the replica first reads an index to find out which messages belong on it. The
+// cost depends on the size of the page and not on the number of messages that are skipped.
 
-// An indexStep is what a fetch asks the store before it knows the entries of its messages.
+// indexStep identifies the kind of read that a fetch is waiting for, such as an index lookup before it can read
+// messages.
 type indexStep uint8
 
 const (
 	noIndexStep  indexStep = iota
-	readsRuns              // of replies, to leave them out
-	readsReplies           // of one thread
-	readsPlaces            // of fetch.seqs
-	readsList              // of a ListMessages
-	readsReports           // the messages of a ListReports
-	readsActions           // of a ListActions
-	readsAges              // for fetch.survey
-	readsPins              // for fetch.pins
-	readsLayout            // for a FindAttachments
+	readsRuns              // runs of consecutive replies, in order to skip them
+	readsReplies           // the replies in one thread
+	readsPlaces            // the log indexes of fetch.seqs
+	readsList              // the list rows for a ListMessages
+	readsReports           // the messages for a ListReports
+	readsActions           // the audit log for a ListActions
+	readsAges              // message ages for fetch.survey
+	readsPins              // pins for fetch.pins
+	readsLayout            // the message layout for a FindAttachments
 )
 
 func (q History) hasGaps() bool { return q.Root != 0 || q.WithoutReplies }
 
-// window is the part of t that q asks for. It is one message longer than the page, which tells whether there is more.
+// window returns the part of t that q asks for. Its limit is one more than the page size, to detect a further page.
 func (q History) window(t *Thread, limit uint64) chat.Window {
 	w := chat.Window{From: max(t.First, 1), To: t.Last, Last: q.Before != 0 || q.Latest, Limit: int(limit) + 1}
 	if q.Before != 0 {
@@ -40,7 +42,7 @@ func (q History) window(t *Thread, limit uint64) chat.Window {
 	return w
 }
 
-// pageWithGaps is page for a History that hasGaps.
+// pageWithGaps is the variant of fetchPage for a History whose sequence numbers have gaps.
 func (m *Machine) pageWithGaps(f fetch, c *Call, q History, t *Thread, out *Output) {
 	f.call = new(*c)
 	f.reply = &Reply{Conn: c.Conn, ID: c.ID, Class: session.Applied, Pos: m.pos(m.applied), Thread: t}
@@ -62,7 +64,7 @@ func (m *Machine) pageWithGaps(f fetch, c *Call, q History, t *Thread, out *Outp
 	}
 }
 
-// indexFetched goes on with the rows of replies or runs.
+// indexFetched handles the index rows for a page with gaps, which list either replies or runs of replies.
 func (m *Machine) indexFetched(f fetch, rows []row.Row, out *Output) {
 	q := f.call.Query.(History)
 	r := *f.reply
@@ -87,14 +89,14 @@ func (m *Machine) indexFetched(f fetch, rows []row.Row, out *Output) {
 	m.findPlaces(f, out)
 }
 
-// inOrder makes a rising page of what was read from one end of a window.
+// ascendingPage trims a list that was read from one end of a window to the page size, and sorts it in ascending order.
 func inOrder(list []uint64, w chat.Window) (page []uint64, more bool) {
 	page = list[:min(len(list), w.Limit-1)]
 	slices.Sort(page)
 	return page, len(list) == w.Limit
 }
 
-// findPlaces adds the entries of f.seqs to f.places, and then fetches the messages.
+// findLogIndexes adds the log indexes of the messages in f.seqs to f.places, and then fetches the messages.
 func (m *Machine) findPlaces(f fetch, out *Output) {
 	id := f.reply.Thread.Conversation
 	var stored []uint64

@@ -10,10 +10,10 @@ import (
 	"parley/core/session"
 )
 
-// ListHooks asks for the hooks of a room, or with the zero Where for all: see chat.State.Hooks.
+// ListHooks asks for the webhooks of a room, or of all rooms if Room is zero (see chat.State.Hooks).
 type ListHooks struct{ Room chat.Where }
 
-// HookList answers ListHooks.
+// HookList is the response to ListHooks.
 type HookList struct{ Hooks []chat.Hook }
 
 func (ListHooks) level() uint8                         { return chat.Teams }
@@ -31,26 +31,28 @@ func (q ListHooks) answer(m *Machine, a asking) {
 	m.answerList(a, Reply{Hooks: &HookList{list[:min(len(list), maxListedHooks)]}})
 }
 
-// maxListedHooks keeps the list of all hooks within one answer.
+// maxListedHooks limits the list of all webhooks so that it fits in one response.
 const maxListedHooks = 10 * maxListing
 
-// Post sends a message as the program whose token has this hash: see chat.Post. Only the shell asks it, and it needs no
-// device. A body that is too long is cut. A refusal by the log is not remembered, so a copy that was under way may
-// still be stored.
+// Post sends a message as the bot or webhook whose token has this hash (see chat.Post). Only the shell sends this
+// query, and it needs no device. An overlong body is truncated. Apply doesn't remember rejected posts, so a copy that
+// was still in flight may be stored after a rejection.
 type Post struct {
 	Hash chat.InviteHash
 	Key  chat.PostKey
 	To   string
 	Body string
 
-	CheckOnly bool // nothing is sent: the answer only says whether the token is known
+	CheckOnly bool // only check that the token is valid, and send nothing
 
-	Command chat.Command // of a bot, in the place of To and Body: see chat.Post.Carried. It is never cut
+	// Command is a bot's command, which replaces To and Body (see chat.Post.Carried). It is never truncated.
+	Command chat.Command
 
 	AttachmentsLine uint64 // see chat.Post
 }
 
-// attachmentsLine is 0 where no row is kept: below its level, and for a webhook, which cannot edit.
+// attachmentsLine returns q.AttachmentsLine, or 0 if it wouldn't be stored: below level Continuity, or for a webhook,
+// which cannot edit its messages.
 func (q Post) attachmentsLine(m *Machine) uint64 {
 	if _, code := m.chat.BotOf(q.Hash); code != chat.OK || m.chat.Level() < chat.Continuity {
 		return 0
@@ -62,7 +64,7 @@ func (Post) fromShell()                           {}
 func (Post) level() uint8                         { return chat.FirstLevel }
 func (Post) price(*Machine) (messages, bytes int) { return 0, 0 }
 
-// maxPostedTo is longer than every name of a conversation.
+// maxPostRecipientBytes is the length at which Post.To is truncated. It exceeds the longest conversation name.
 const maxPostedTo = 1 << 10
 
 func (q Post) answer(m *Machine, a asking) {
@@ -91,7 +93,8 @@ func (q Post) answer(m *Machine, a asking) {
 	m.relays.add(m, a.call, Relay{Post: post})
 }
 
-// ratePost says how long a program must wait for send-rate at this replica; 0 lets it pass.
+// postRateDelay charges a post from a bot or webhook to this replica's send-rate bucket. It returns how long the sender
+// must wait, or 0 if the post may proceed.
 func ratePost(m *Machine, program chat.UID) time.Duration {
 	set := m.chat.Settings()
 	if set.SendPerSec == 0 {
@@ -100,8 +103,8 @@ func ratePost(m *Machine, program chat.UID) time.Duration {
 	return m.door.spend(m.now, usage{program, writing}, time.Second/time.Duration(set.SendPerSec), set.SendBurst)
 }
 
-// postApplied answers those who wait for the post that was just applied. A refusal counts only for the same post:
-// another with its key may have another text.
+// postApplied responds to the callers that are waiting for the post that was just applied. A rejection applies only to
+// an identical post, because another post with the same key may have a different text.
 func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	rs.countPost(m, c)
 	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" {
@@ -110,18 +113,21 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 			m.noteAdministered(m.chat.ShownName(bot), did, out)
 		}
 	}
-	c.Evidence = "" // as those who wait have it
+	// Clear the evidence so that c can be compared with the waiting posts, which have none.
+	c.Evidence = ""
 	result := m.outcome.Result
 	_, stored := m.chat.Posted(c.Hash, c.Key)
 	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {
 		switch {
-		case w.Post != nil && m.chat.Repeats(w.Post, c): // the leader drops it once c is stored
+		case w.Post != nil && m.chat.Repeats(w.Post, c):
+			// This post duplicates c under another key, so the leader drops it once c is stored.
 			known, at := m.chat.Posted(w.Post.Hash, w.Post.Key)
 			return postReply(m, known, at, true), at == uint64(m.applied)
 		case w.Post == nil || w.Post.Hash != c.Hash || w.Post.Key != c.Key:
 			return r, false
 		case result.Code != chat.OK && *w.Post != *c:
-			if m.knowsUpkeep() { // the leader takes one post with a key at a time, so it may have dropped this one
+			// Resend now. The leader accepts only one post per key at a time, so it may have dropped this one.
+			if m.knowsUpkeep() {
 				w.sendAt = m.now
 			}
 			return r, false
@@ -130,13 +136,15 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 		case c.Command != "":
 			return postReply(m, result, stored, stored != uint64(m.applied) || *w.Post != *c), true
 		}
-		overtaken := w.Post.Body != c.Body && m.knowsUpkeep() // by another text with its key
+		// A post with the same key but a different text may have been applied first.
+		overtaken := w.Post.Body != c.Body && m.knowsUpkeep()
 		return postReply(m, result, stored, m.outcome.Message == nil || overtaken), true
 	})
 }
 
-// becameRepeat says that a post is due and counts as stored, because its bot's repeat window has grown while it waited.
-// The leader would drop it. Its answer needs a read, which the caller's next try gets.
+// becameDuplicate reports whether a post is due to be resent but now counts as stored, because its bot's deduplication
+// window grew while it waited. The leader would drop it. The correct response needs a read index, which the caller's
+// retry obtains.
 func (w *relayWaiter) becameRepeat(m *Machine) bool {
 	if w.Post == nil || w.sendAt > m.now {
 		return false
@@ -145,8 +153,8 @@ func (w *relayWaiter) becameRepeat(m *Machine) bool {
 	return stored != 0
 }
 
-// countPost begins the pause after a post in the log that another replica has taken. So asking several
-// servers gains nothing.
+// countPost starts the broadcast pause for an applied post that another replica received, so that a sender gains
+// nothing by using several servers.
 func (rs *relays) countPost(m *Machine, post *chat.Post) {
 	own := func(w relayWaiter) bool { return w.Post != nil && w.Post.Hash == post.Hash && w.Post.Key == post.Key }
 	if payer, pause := m.pauseAfterPost(post); pause > 0 && !slices.ContainsFunc(rs.waiting, own) {
@@ -154,7 +162,7 @@ func (rs *relays) countPost(m *Machine, post *chat.Post) {
 	}
 }
 
-// postReply has the position of the message, if the post is stored.
+// postReply builds the response to a post. If the post is stored, the response carries the message's log position.
 func postReply(m *Machine, result chat.Result, stored uint64, repeated bool) Reply {
 	r := Reply{Pos: m.pos(cmp.Or(raft.Index(stored), m.applied)), Replayed: repeated && stored != 0}
 	r.setResult(result)

@@ -7,13 +7,13 @@ import (
 	"parley/core/session"
 )
 
-// ImportMessages has some messages of an import applied, in their order. Only the shell asks it, for an operator. It
-// can be repeated. If one is refused, the result names it, and those before it are applied. E_RETRY then means that it
-// is not the next of its conversation.
+// ImportMessages applies a batch of imported messages in order. Only the shell sends this query, on behalf of an
+// operator. It is idempotent. If a message is rejected, the result identifies it, and the messages before it have been
+// applied. E_RETRY then means that the message is not the next one in its conversation.
 type ImportMessages struct{ List []chat.ImportMessage }
 
-// One ImportMessages has at most so many messages, and should have about so many bytes. People's messages
-// wait while it is written.
+// These are the maximum number of messages and the recommended number of bytes in one ImportMessages. Interactive
+// messages have to wait while a batch is written.
 const (
 	MaxImportMessages = 512
 	MaxImportBytes    = 256 << 10
@@ -49,7 +49,7 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 	}
 }
 
-// notImported gives a list from its first message on that is not applied.
+// notImported returns the suffix of list that starts with the first message that has not been applied.
 func notImported(m *Machine, list []chat.ImportMessage) []chat.ImportMessage {
 	for len(list) > 0 && m.chat.HasApplied(&list[0]) {
 		list = list[1:]
@@ -57,7 +57,7 @@ func notImported(m *Machine, list []chat.ImportMessage) []chat.ImportMessage {
 	return list
 }
 
-// importApplied answers those whose last message was just applied, or whose next one was refused.
+// importApplied responds to the callers whose last message was just applied, or whose next message was rejected.
 func (rs *relays) importApplied(m *Machine, applied *chat.ImportMessage, out *Output) {
 	result := m.outcome.Result
 	rs.answer(m, out, func(w *relayWaiter) (r Reply, decided bool) {

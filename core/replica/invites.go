@@ -6,11 +6,11 @@ import (
 	"parley/core/chat"
 )
 
-// ListInvites asks for all open invites. Only administrators may. It is answered at every level, because
-// it changes nothing.
+// ListInvites asks for all open invites, and is restricted to administrators. It changes nothing, so it is available at
+// every feature level.
 type ListInvites struct{}
 
-// InviteList answers ListInvites.
+// InviteList is the response to ListInvites.
 type InviteList struct{ Open []chat.OpenInvite }
 
 func (ListInvites) level() uint8 { return chat.FirstLevel }
@@ -26,5 +26,5 @@ func (ListInvites) answer(m *Machine, a asking) {
 	m.answerNow(a, Reply{Invites: &InviteList{open}})
 }
 
-// Invites lists the invites that are open, as of the last step.
+// Invites returns the open invites as of the last Step.
 func (m *Machine) Invites() []chat.OpenInvite { return m.chat.Invites(m.clusterNow(m.now)) }

@@ -30,17 +30,20 @@ import (
 // effect automatically. Higher levels wait until an operator requests them with Require. For backward compatibility, a
 // command that needs a level up to lastOnDemand also counts as a request.
 
-// lastOnDemand is the highest level that a command puts in force. Version 0.2 promised that for its own commands.
+// maxOnDemandLevel is the highest feature level that takes effect merely because a command needs it. Version 0.2
+// promised this behaviour for the commands that it introduced.
 const lastOnDemand = chat.Rooms
 
-// levels is what a replica has heard of what the members know.
+// levels tracks the feature levels that the members support, and any pending request to raise the level.
 type levels struct {
-	known []Knows       // what each said last. Clones share it: it is never written to
-	asked uint8         // somebody needs this level; 0: nobody does
-	askAt time.Duration // the leader proposes it again then, the others tell the leader again
+	// known holds each member's latest report. It is never modified in place, so clones can share it.
+	known []Knows
+	asked uint8 // the level that has been requested, or 0
+	// askAt is when the leader next proposes the raise, or a follower next repeats its request to the leader.
+	askAt time.Duration
 }
 
-// of is the level that a member knows; 0: it has not said.
+// supportedBy returns the highest feature level that a member supports, or 0 if it has not reported one.
 func (l *levels) of(id raft.ID) uint8 {
 	for _, k := range l.known {
 		if k.Member == id {
@@ -52,11 +55,11 @@ func (l *levels) of(id raft.ID) uint8 {
 
 const raiseEvery = time.Second
 
-// OlderProgram is the error of a program that is too old for a cluster or its data.
+// OlderProgram is the error for a Parley version that is too old for a cluster or its data.
 type OlderProgram struct {
-	Level uint8  // needed
-	Knows uint8  // the program does
-	Where string // it runs; empty: here
+	Level uint8  // the feature level that is required
+	Knows uint8  // the highest level that the version supports
+	Where string // the server that runs it, or empty for this one
 }
 
 func (o *OlderProgram) Error() string {
@@ -67,27 +70,28 @@ func (o *OlderProgram) Error() string {
 	return fmt.Sprintf("feature level %d is in force, and %s knows only level %d: upgrade it", o.Level, who, o.Knows)
 }
 
-// knows is the newest level that this replica knows.
+// knows returns the highest feature level that this replica supports.
 func (m *Machine) knows() uint8 { return chat.NewestLevel - m.cfg.Older }
 
-// modern says that the shell tells which levels are known. Those that did not are met in their input logs only, and an
-// old input log must give what it gave then: whatever would differ asks here first.
+// modern reports whether the shell reports the members' feature levels. It is false only when replaying the input log
+// of a version that predates them. A replay must produce the original outputs, so any behaviour that has changed since
+// then checks modern first.
 func (m *Machine) modern() bool { return m.levels.known != nil }
 
-// knowsTeams says that this program knows level Teams, whichever level is in force. It is false in the input logs of
-// older programs, which must give what they gave then.
+// knowsTeams reports whether the running version supports level Teams, regardless of the level in effect. It is false
+// when replaying the input logs of older versions, which must produce their original outputs.
 func (m *Machine) knowsTeams() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Teams }
 
-// knowsUpkeep is the same for level Upkeep.
+// knowsUpkeep reports whether the running version supports level Upkeep (see knowsTeams).
 func (m *Machine) knowsUpkeep() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Upkeep }
 
-// knowsEveryday is the same for level Everyday.
+// knowsEveryday reports whether the running version supports level Everyday (see knowsTeams).
 func (m *Machine) knowsEveryday() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Everyday }
 
-// knowsSafeguards is the same for level Safeguards.
+// knowsSafeguards reports whether the running version supports level Safeguards (see knowsTeams).
 func (m *Machine) knowsSafeguards() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Safeguards }
 
-// mayOpen refuses data of a later version, before anything is done with it.
+// mayOpen returns an error if the recovered data needs a newer version. It must be called before the data is used.
 func (m *Machine) mayOpen(rec *Recovered) error {
 	level := chat.StoredLevel(rec.Hot)
 	for i := range rec.Raft.Entries {
@@ -101,7 +105,7 @@ func (m *Machine) mayOpen(rec *Recovered) error {
 	return nil
 }
 
-// levelInLog is the highest level among the entries that are not applied yet; 0: there are none.
+// levelInLog returns the highest feature level among the unapplied entries, or 0 if there are none.
 func (m *Machine) levelInLog() (level uint8) {
 	for i := m.applied + 1; ; i++ {
 		list, _ := m.raft.Entries(i, 0)
@@ -114,7 +118,8 @@ func (m *Machine) levelInLog() (level uint8) {
 	}
 }
 
-// learn takes note of what a member knows. The newest word counts: a server may have gone back to an older version.
+// learn records the feature level that a member supports. The latest report wins even if it is lower, because the
+// server may have been downgraded.
 func (m *Machine) learn(in Knows) {
 	l := &m.levels
 	l.known = append(slices.DeleteFunc(slices.Clone(l.known), func(k Knows) bool { return k.Member == in.Member }), in)
@@ -123,19 +128,20 @@ func (m *Machine) learn(in Knows) {
 	}
 }
 
-// demand takes note that a level is needed, unless somebody is behind: who was told so has to ask again. A level that
-// came long after that could not be taken back.
+// demand records a request to raise the feature level. It ignores the request if some member doesn't support the level,
+// and the caller has to ask again later. Otherwise the irreversible raise could happen unexpectedly, long after the
+// caller received an error.
 func (m *Machine) demand(level uint8) {
 	if level > m.ifAllKnow(m.levels.asked) && len(m.behind(level)) == 0 {
 		m.levels.asked = level
 	}
 }
 
-// coming is the highest level that is wanted and that all members know; 0: there is none. A level that waits for a
-// member does not hold up a lower one.
+// attainableLevel returns the highest level that is both wanted and supported by all members, or 0 if there is none. A
+// level that is waiting for a member's upgrade doesn't block a lower one.
 func (m *Machine) coming() uint8 { return max(m.ifAllKnow(m.levels.asked), m.ifAllKnow(m.cfg.Level)) }
 
-// ifAllKnow returns the level, or 0 if a member is behind.
+// levelIfSupported returns level if all members support it, and 0 otherwise.
 func (m *Machine) ifAllKnow(level uint8) uint8 {
 	if len(m.behind(level)) > 0 {
 		return 0
@@ -143,7 +149,7 @@ func (m *Machine) ifAllKnow(level uint8) uint8 {
 	return level
 }
 
-// behind gives the members that are not known to know a level.
+// behind returns the members that are not known to support a feature level.
 func (m *Machine) behind(level uint8) (list []raft.ID) {
 	for _, s := range m.raft.Members().Servers {
 		if m.levels.of(s.ID) < level {
@@ -153,8 +159,8 @@ func (m *Machine) behind(level uint8) (list []raft.ID) {
 	return list
 }
 
-// Require asks for nothing but a feature level: it is done once that is in force. Any replica takes it.
-// It needs no device.
+// Require requests a feature level, and succeeds once that level is in effect. Any replica accepts it, and it needs no
+// device.
 type Require struct{ Level uint8 }
 
 func (Require) fromShell()                           {}
@@ -162,8 +168,8 @@ func (q Require) level() uint8                       { return q.Level }
 func (Require) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (Require) answer(m *Machine, a asking)          { m.answerNow(a, Reply{}) }
 
-// LevelOf is the feature level that must be in force for a call with this command, or this query. A command that names
-// a room needs chat.Rooms, whatever its bytes need.
+// LevelOf returns the feature level that a call with this command or query needs. A command that names a room needs at
+// least chat.Rooms, even if its encoding is valid at a lower level.
 func LevelOf(cmd chat.Command, q Query) uint8 {
 	info := chat.InfoOf(cmd)
 	level := max(info.Level, chat.FirstLevel)
@@ -176,8 +182,8 @@ func LevelOf(cmd chat.Command, q Query) uint8 {
 	return level
 }
 
-// needs is the level that must be in force before a call can be taken. A device's query is taken at any level: evaluate
-// looks at it once the state is known to be the present one.
+// requiredLevel returns the feature level that must be in effect before a call is admitted. A device's query is
+// admitted at any level, because evaluate checks its level once the state is known to be current.
 func needs(c *Call) uint8 {
 	if _, own := c.Query.(shellQuery); c.Query != nil && !own {
 		return chat.FirstLevel
@@ -188,25 +194,29 @@ func needs(c *Call) uint8 {
 	return LevelOf(c.Command, c.Query)
 }
 
-// lacks answers calls that need a level which is not in force: they are refused as long as a member does not know it,
-// and else they may come again in a moment.
+// lacks handles a call that needs a feature level that is not in effect, and reports whether it did. The call is
+// rejected if a member doesn't support the level or an operator has to request it. If the level is about to be raised,
+// the caller is told to retry shortly.
 func (m *Machine) lacks(c *Call, out *Output) bool {
 	level := needs(c)
 	if m.unfit() || level <= m.chat.Level() {
 		return false
 	}
 	if _, ok := c.Command.(chat.Send); ok && !m.modern() {
-		return false // in old input logs "#ops" is an unknown account
+		// In old input logs, a recipient such as "#ops" is treated as an unknown account.
+		return false
 	}
 	if c.Command != nil && !chat.InfoOf(c.Command).FirstContact &&
 		m.sessions.Authenticate(c.Device, c.Token) != session.Known {
-		return false // a stranger raises no level: identify turns the call away
+		// An unauthenticated client must not raise the level, and identify will reject its call.
+		return false
 	}
 	if _, operator := c.Query.(Operate); operator && level > lastOnDemand {
-		return false // operate looks again, once the state is known to be the present one
+		// Operate checks the level once the state is known to be current.
+		return false
 	}
 	if (c.Command != nil && level > lastOnDemand) || chat.InfoOf(c.Command).Background {
-		// Only a leader that has applied its log, and has not been deposed, knows that the level is missing.
+		// Only a leader that has applied its log and has not been deposed can be sure that the level is not in effect.
 		switch {
 		case !m.leads() || !m.ready:
 			return false
@@ -218,8 +228,8 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 		return true
 	}
 	if c.Command != nil && m.role.Leader == 0 && m.knowsTeams() {
-		// This server may be cut off, and the level in force elsewhere. The command waits for a leader like any other,
-		// or is sent away.
+		// This server may be isolated while the level is in effect elsewhere. Like any other command, this one waits
+		// for a leader or is turned away.
 		return false
 	}
 	if why := m.whoIsBehind(level); why != "" {
@@ -227,7 +237,8 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 		return true
 	}
 	m.demand(level)
-	if c.Command != nil && m.role.Leader != 0 && !m.leads() { // who may have heard less, and then says who is missing
+	// Redirect to the leader, which may be missing some members' reports and can then name those members.
+	if c.Command != nil && m.role.Leader != 0 && !m.leads() {
 		m.redirect(c, out)
 		return true
 	}
@@ -245,14 +256,16 @@ func (m *Machine) recheckLevel(now time.Duration, w *waiting, out *Output) {
 	m.admit(now, held{call: w.call, until: w.until}, out)
 }
 
-// refuseBelow answers a call whose level is not in force, and that must not raise it, because that cannot be undone: a
-// query, a command from the background, or a command above lastOnDemand.
+// rejectBelowLevel responds to a call that needs a higher feature level but must not trigger the irreversible raise
+// itself. This applies to queries, background commands and commands above maxOnDemandLevel.
 func (m *Machine) refuseBelow(level uint8, c *Call, out *Output) {
 	why := m.whoIsBehind(level)
 	if m.coming() >= level {
 		if m.leads() {
 			m.refuseFor(c, Busy, busyAfter, out)
-		} else { // the leader may have heard less: then the level does not come, and it says who is missing
+		} else {
+			// The leader may be missing some members' reports. It then won't raise the level, and can name those
+			// members.
 			m.redirect(c, out)
 		}
 		return
@@ -268,10 +281,10 @@ func (m *Machine) refuseBelow(level uint8, c *Call, out *Output) {
 	m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 }
 
-// whoIsBehind says what keeps a level from getting into force; nothing: "".
+// upgradeBlockers explains which members prevent a level from taking effect, or returns "" if none does.
 func (m *Machine) whoIsBehind(level uint8) string { return m.whoOf(m.behind(level)) }
 
-// whoOf says what to do about members that are behind.
+// upgradeAdvice tells an operator what to do about members that are outdated or have not reported their version.
 func (m *Machine) whoOf(behind []raft.ID) string {
 	var older, silent []string
 	for _, id := range behind {
@@ -292,7 +305,8 @@ func (m *Machine) whoOf(behind []raft.ID) string {
 	return ""
 }
 
-// raise has the level that is needed put in force, once all know it.
+// raiseLevel proposes a wanted level once all members support it. A follower forwards its request to the leader
+// instead.
 func (m *Machine) raise(now time.Duration, out *Output) {
 	level, due := m.raising()
 	if !due || now < m.levels.askAt {
@@ -308,7 +322,7 @@ func (m *Machine) raise(now time.Duration, out *Output) {
 		PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Presence: &Presence{Level: level}})
 }
 
-// raising says which level is needed, and whether there is anything to be done about it.
+// levelToRaise returns the wanted feature level, and whether this replica should propose or request it now.
 func (m *Machine) raising() (level uint8, due bool) {
 	level = m.levels.asked
 	switch {

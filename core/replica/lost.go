@@ -23,16 +23,17 @@ import (
 // The list is only a guess, since a lost member may be forming a quorum with other servers. It therefore influences
 // timing and the choice of server, but never who counts towards a vote, commit or read.
 
-// losses is what a replica believes of the other members, with Config.TrackLost. Clones share the lists of ids.
+// losses is the state of the failure detector, which is enabled by Config.TrackLost. Clones share the slices of IDs.
 type losses struct {
-	lost    []raft.ID     // sorted
-	until   time.Duration // a follower believes that until then, unless it is told again
-	noSpare bool          // see lacksSpare; raft knows it too
+	lost []raft.ID // the members that appear to be down, sorted
+	// expiresAt is when a follower discards the list, unless the leader has sent it again.
+	until   time.Duration
+	noSpare bool // the result of lacksSpare, as last passed to Raft
 
 	heard  []lastHeard
-	leader raft.ID       // the last one that this replica has followed
-	told   []raft.ID     // to the followers, by this leader …
-	tellAt time.Duration // … which repeats it then
+	leader raft.ID       // the last leader that this replica followed
+	told   []raft.ID     // the list that this leader last sent to its followers
+	tellAt time.Duration // when this leader sends the list again
 }
 
 type lastHeard struct {
@@ -40,16 +41,17 @@ type lastHeard struct {
 	at     time.Duration
 }
 
-// In election timeouts:
+// These periods are multiples of the election timeout.
 const (
 	lostAfter      = 2
 	tellLostEvery  = 5
 	believeLostFor = 3 * tellLostEvery
-	holdFeedsFor   = 12 // without a spare or during an election, from the last contact with a majority
+	// Without a spare or during an election, feeds stay open for this long after the last contact with a majority.
+	holdFeedsFor = 12
 )
 
-// Lost lists the members that the cluster goes on without. It is empty while this replica hears no majority itself.
-// The caller must not change it.
+// Lost returns the members that appear to be down. It returns nil while this replica is itself out of contact with a
+// majority. The caller must not modify the result.
 func (m *Machine) Lost(now time.Duration) []raft.ID {
 	if m.role.Leader == 0 || now-m.contact >= lostAfter*m.cfg.Raft.Base {
 		return nil
@@ -59,7 +61,7 @@ func (m *Machine) Lost(now time.Duration) []raft.ID {
 
 func (l *losses) has(id raft.ID) bool { return slices.Contains(l.lost, id) }
 
-// heardAt is when a member has last sent something. A new member begins with now.
+// heardAt returns a pointer to the time of a member's last message. The time is initialised to now for a new member.
 func (l *losses) heardAt(id raft.ID, now time.Duration) *time.Duration {
 	i := slices.IndexFunc(l.heard, func(h lastHeard) bool { return h.member == id })
 	if i < 0 {
@@ -69,14 +71,14 @@ func (l *losses) heardAt(id raft.ID, now time.Duration) *time.Duration {
 	return &l.heard[i].at
 }
 
-// markLost adds a member to the lost ones.
+// markLost adds a member to the list of lost members.
 func (m *Machine) markLost(id raft.ID) {
 	if l := &m.losses; m.cfg.TrackLost && !l.has(id) {
 		m.setLost(append(slices.Clip(l.lost), id))
 	}
 }
 
-// setLost keeps those of ids that are other members.
+// setLost replaces the list of lost members and renews its expiry. It ignores this replica's own ID and non-members.
 func (m *Machine) setLost(ids []raft.ID) {
 	l := &m.losses
 	l.lost = nil
@@ -88,7 +90,7 @@ func (m *Machine) setLost(ids []raft.ID) {
 	}
 }
 
-// noteAlive counts a Raft message that has just arrived.
+// noteAlive records that a Raft message has arrived from a member.
 func (m *Machine) noteAlive(from raft.ID) {
 	l := &m.losses
 	if !m.cfg.TrackLost {
@@ -109,7 +111,8 @@ func (m *Machine) noteAlive(from raft.ID) {
 	}
 }
 
-// findLost compares each member's silence with that of a majority. So a leader that is cut off blames nobody.
+// detectLost runs on the leader. It marks a member as lost if a quorum has been heard from since that member's timeout
+// expired, so an isolated leader blames nobody.
 func (m *Machine) findLost() {
 	l := &m.losses
 	self := m.cfg.Raft.ID
@@ -127,21 +130,24 @@ func (m *Machine) findLost() {
 	}
 }
 
-// elected forgets the silence of all members but the last leader: they had no reason to talk to this one.
+// elected is called when this replica becomes the leader. It resets the last-heard times of all members except the
+// previous leader, because the others had no reason to contact this replica.
 func (l *losses) elected() {
 	l.heard = slices.DeleteFunc(l.heard, func(h lastHeard) bool { return h.member != l.leader })
 	l.leader = 0
 	l.told = nil
 }
 
-// lostTold takes the leader's list.
+// lostTold adopts the list of lost members that the leader has sent.
 func (m *Machine) lostTold(from raft.ID, lost []raft.ID) {
 	if m.cfg.TrackLost && from == m.role.Leader {
 		m.setLost(lost)
 	}
 }
 
-// tellLost tells raft and the followers what has changed. It needs no deadline, because a leader has its heartbeats.
+// announceLost tells Raft whether the quorum has a spare member. On the leader, it also sends the list of lost members
+// to the followers, periodically and whenever it changes. It needs no deadline, because a leader's heartbeats trigger a
+// Step often enough.
 func (m *Machine) tellLost(now time.Duration, out *Output) {
 	l := &m.losses
 	if noSpare := m.lacksSpare(); noSpare != l.noSpare {
@@ -152,7 +158,8 @@ func (m *Machine) tellLost(now time.Duration, out *Output) {
 	if !m.leads() || (!repeat && slices.Equal(l.lost, l.told)) {
 		return
 	}
-	m.setLost(l.lost) // some may have been removed
+	// Drop any members that have been removed from the cluster.
+	m.setLost(l.lost)
 	l.told = l.lost
 	l.tellAt = now + tellLostEvery*m.cfg.Raft.Base
 	for _, s := range m.raft.Members().Servers {
@@ -162,19 +169,20 @@ func (m *Machine) tellLost(now time.Duration, out *Output) {
 	}
 }
 
-// lacksSpare says that members are lost, and that the rest are a majority only with this one.
-// If they are none even so, then this one is probably cut off.
+// lacksSpare reports whether some members are lost and the rest form a quorum only with this replica. It returns false
+// if they don't form a quorum even then, because this replica is probably the isolated one.
 func (m *Machine) lacksSpare() bool {
 	l := &m.losses
 	return len(l.lost) > 0 && !m.othersSuffice() && m.raft.Members().Quorum(func(id raft.ID) bool { return !l.has(id) })
 }
 
-// othersSuffice says that there seems to be a majority without this replica.
+// hasQuorumWithoutSelf reports whether the other members that are not lost form a quorum.
 func (m *Machine) othersSuffice() bool {
 	return m.raft.Members().Quorum(func(id raft.ID) bool { return id != m.cfg.Raft.ID && !m.losses.has(id) })
 }
 
-// feedsEndAt is when a replica that knows no leader sends its readers elsewhere.
+// feedsEndAt returns when a replica without a leader should close its feeds, so that its clients move to another
+// server.
 func (m *Machine) feedsEndAt() time.Duration {
 	at := m.feeds.leaderlessSince + m.cfg.Raft.Base
 	if m.losses.noSpare || m.electionUnderWay() {
@@ -183,8 +191,8 @@ func (m *Machine) feedsEndAt() time.Duration {
 	return at
 }
 
-// electionUnderWay says that a majority was heard around the loss of the leader, or since. So this replica is not cut
-// off, and a vote may just be waiting for a disk.
+// electionUnderWay reports whether a quorum has been heard from since shortly before the leader was lost. If so, this
+// replica is not isolated, and a vote may simply be waiting for a slow disk.
 func (m *Machine) electionUnderWay() bool {
 	l := &m.losses
 	since := m.feeds.leaderlessSince - m.cfg.Raft.Base/2

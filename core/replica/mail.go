@@ -49,12 +49,12 @@ func (m *Machine) MailStatus() MailStatus {
 // ShowEmail asks for the email status of the device's account. The response is Reply.Email.
 type ShowEmail struct{}
 
-// EmailState is the response to ShowEmail. Push.NotifyChanged says when to ask again.
+// EmailState is the response to ShowEmail. Push.NotifyChanged tells the client when to ask again.
 type EmailState struct {
 	Address, Pending      string // as in chat.Email
 	FromSSO, Off, Bounced bool   // as in chat.Email
 
-	Available bool // the cluster has a relay
+	Available bool // whether the cluster has an SMTP relay
 	Resets    bool // the cluster offers password resets by email
 }
 

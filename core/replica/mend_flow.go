@@ -23,11 +23,11 @@ const (
 	slowestLink       = 125_000 // bytes per second
 )
 
-// sentRepair is a response to Missing.
+// sentRepair records a large response to a Missing request that may still be in transit.
 type sentRepair struct {
 	peer  raft.ID
 	from  raft.Index
-	until time.Duration // when it has crossed the slowest link
+	until time.Duration // when the response will have crossed even the slowest link
 }
 
 // notePrematureRestart doubles the wait for responses if this response continues entries that the repair has discarded.
@@ -39,7 +39,8 @@ func (m *Machine) notePrematureRestart(in *Entries) {
 	}
 }
 
-// reserveLink reports whether a response may be sent. It may not while the same entries can still be in transit.
+// reserveLink reports whether a repair response may be sent to peer, and records it if it is large. It returns false
+// while an earlier copy of the same entries may still be in transit.
 func (m *Machine) reserveLink(peer raft.ID, response *Entries) bool {
 	size := 0
 	for i := range response.List {

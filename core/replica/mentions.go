@@ -9,15 +9,15 @@ import (
 	"parley/core/row"
 )
 
-// Each reader is told whether a message mentions them. A new text brings that with its outcome, and a stored one has it
-// in a row that is read with its edits.
+// This file tells each recipient of a message whether the message mentions them. For a new or edited text, the mentions
+// come from the outcome of Apply. For a stored message, they come from a row that is read together with its edits.
 
-// mentionCopies are the copies of a new text that its readers get. Those who are told the same share one, so it is
-// encoded once.
+// mentionCopies caches the per-recipient variants of a new message. Recipients who are mentioned in the same way share
+// a copy, so that it is encoded only once.
 type mentionCopies []*chat.Message
 
-// copyFor returns the message of the entry just applied, as an account is to get it. shared is the copy
-// that tells nothing.
+// copyFor returns the message of the last applied entry with its mention fields set for an account. shared is the copy
+// without mention fields.
 func (c *mentionCopies) copyFor(uid chat.UID, shared *chat.Message, mentions *chat.StoredMentions) *chat.Message {
 	if mentions == nil {
 		return shared
@@ -35,10 +35,10 @@ func (c *mentionCopies) copyFor(uid chat.UID, shared *chat.Message, mentions *ch
 	return &msg
 }
 
-// mentions are the rows of some messages, by the position of the message.
+// mentions holds the mention rows of some messages, sorted by the log index of the message.
 type mentions []chat.StoredMentions
 
-// told returns a revised message as an account is to get it.
+// annotate returns msg with its mention fields set for an account. msg must already include its latest edit.
 func (l mentions) told(uid chat.UID, msg chat.Message) chat.Message {
 	compare := func(t chat.StoredMentions, index uint64) int { return cmp.Compare(t.Message, index) }
 	if i, found := slices.BinarySearchFunc(l, msg.Index, compare); found {
@@ -47,15 +47,16 @@ func (l mentions) told(uid chat.UID, msg chat.Message) chat.Message {
 	return msg
 }
 
-// mentionRanges asks for the rows of those messages of a fetch that may have one. One range covers neighbours, as each
-// costs the store a statement.
+// mentionRanges returns the ranges that contain the mention rows of the fetched messages that may have one. Nearby
+// messages share a range, because each range costs the store a statement.
 func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
 	if s.Level() < chat.Everyday {
 		return nil
 	}
 	const nearby = 16
 	for _, stored := range f.got {
-		msg, _ := chat.MessageOf(stored) // an error is met again, and reported
+		// A decoding error is reported later, when the row is decoded again.
+		msg, _ := chat.MessageOf(stored)
 		if !msg.MayMention() && msg.Body != chat.ReplacedBody && f.edits.of(msg.Index) == nil {
 			continue
 		}
@@ -70,9 +71,9 @@ func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
 	return ranges
 }
 
-// missesMentions says that the third step of a fetch must be repeated, because an edit has come since its messages were
-// read. That edit has brought a row which was not asked for, or may have replaced one with that of a text which was not
-// asked for.
+// missesMentions reports whether the third step of a fetch must be repeated because a message was edited after it was
+// read. The edit may have added a mention row that wasn't requested, or replaced a requested row with the mentions of a
+// revision that wasn't requested.
 func (f *fetch) missesMentions(s *chat.State) bool {
 	if s.Level() < chat.Everyday {
 		return false
@@ -99,8 +100,8 @@ func (f *fetch) hasAsked(part row.Range) bool {
 	})
 }
 
-// needsUserGroups says whether a command's evidence must tell which user groups its message mentions: for a reply in
-// the message's thread, and for an edit that may keep one of them.
+// needsUserGroups reports whether a command's evidence must list the user groups that its message mentions. That is the
+// case for a reply in the message's thread, and for an edit that may keep one of those mentions.
 func (w *waiting) needsUserGroups(msg *chat.Message, s *chat.State) bool {
 	mayHaveOne := strings.Contains(msg.Body, "@") || msg.Body == chat.ReplacedBody
 	if s.Level() < chat.Everyday || !mayHaveOne || s.IsErased(msg.Author) {
@@ -110,7 +111,7 @@ func (w *waiting) needsUserGroups(msg *chat.Message, s *chat.State) bool {
 	return w.isReply() || strings.Contains(edit.Body, "@")
 }
 
-// takeUserGroups reads the answer to a chat.MentionRange for the command's message.
+// takeUserGroups handles the result of reading the chat.MentionRange of the command's message.
 func (w *waiting) takeUserGroups(rows []row.Row, s *chat.State) error {
 	if err := chat.CheckKeyCopy(rows); err != nil {
 		return err

@@ -9,12 +9,16 @@ import (
 	"parley/core/session"
 )
 
-// ListMessages asks for a page of one of the account's lists of messages. The answer is Reply.Found. It has only what
-// the account may read now, so a page can be short, or empty, and still have a Next.
+// This file serves lists of messages, such as an account's mentions or a room's pins. A query first reads the list's
+// index rows and then the messages that they refer to. Permissions are checked on the messages, because an index row
+// can outlive the account's access.
+
+// ListMessages asks for a page of one of the account's message lists. The response is Reply.Found. It contains only
+// messages that the account may currently read, so a page can be short or empty and still have a Next.
 type ListMessages struct {
 	Kind   ListKind
-	In     chat.Where // Pins, Files
-	Before uint64     // Found.Next of the page before; 0: the first page
+	In     chat.Where // the conversation, for Pins and Files
+	Before uint64     // Found.Next of the previous page, or 0 for the first page
 	Limit  int
 
 	// Unread limits FollowedThreads to those with unread replies. Servers up to version 0.6 ignore it, so also check
@@ -22,18 +26,18 @@ type ListMessages struct {
 	Unread bool
 }
 
-// ListKind names a list of messages.
+// ListKind identifies a list of messages.
 type ListKind uint8
 
-// The lists.
+// The kinds of message list.
 const (
-	Mentions        ListKind = iota + 1 // the newest first
-	FollowedThreads                     // their roots, the one with the newest reply first
-	Pins                                // of one conversation, the newest message first
-	Files                               // the messages with files of one conversation, the newest first
+	Mentions        ListKind = iota + 1 // messages that mention the account, newest first
+	FollowedThreads                     // the roots of followed threads, most recent reply first
+	Pins                                // the pinned messages in one conversation, newest first
+	Files                               // the messages with attachments in one conversation, newest first
 )
 
-// Known says whether k is one of these.
+// Known reports whether k is a valid ListKind.
 func (k ListKind) Known() bool { return Mentions <= k && k <= Files }
 
 func (q ListMessages) limit() int { return clampPage(q.Limit, 20, 100) }
@@ -44,7 +48,7 @@ func (q ListMessages) price(m *Machine) (messages, bytes int) {
 	return min(q.limit(), loadingEach), q.limit() * m.longestMessage()
 }
 
-// rows gives the ranges of the page, for the account of a call. Only mentions can have several.
+// ranges returns the index ranges to read for the page. Only Mentions can need more than one range.
 func (q ListMessages) rows(m *Machine, c *Call) (lists []row.Range, code chat.Code) {
 	uid, code := m.access(c)
 	switch {
@@ -56,7 +60,8 @@ func (q ListMessages) rows(m *Machine, c *Call) (lists []row.Range, code chat.Co
 		lists = []row.Range{chat.FollowedList(uid)}
 	case q.Kind == Pins || q.Kind == Files:
 		in, code := m.chat.Find(uid, q.In)
-		if code != chat.OK && code != chat.NoSuchMessage { // else they have said nothing yet
+		// NoSuchMessage means that the conversation has no messages yet, which is not an error here.
+		if code != chat.OK && code != chat.NoSuchMessage {
 			return nil, code
 		}
 		lists = []row.Range{chat.PinList(in)}
@@ -75,7 +80,7 @@ func (q ListMessages) rows(m *Machine, c *Call) (lists []row.Range, code chat.Co
 	return lists, chat.OK
 }
 
-// listRows is about how many rows one page reads at most, in all of its ranges.
+// maxListRows is the approximate limit on the index rows that one page reads across all of its ranges.
 const listRows = 1000
 
 func (q ListMessages) answer(m *Machine, a asking) {
@@ -90,10 +95,11 @@ func (q ListMessages) answer(m *Machine, a asking) {
 	m.fetch(f, lists, a.out)
 }
 
-// listFetched goes on with a page of a list.
+// listFetched handles the index rows of a page, and starts fetching their messages.
 func (m *Machine) listFetched(f fetch, v view, out *Output) {
 	q := f.call.Query.(ListMessages)
-	// the rows are as they are now, so the name and the rights must be
+	// The rows reflect the current state, so start again if the conversation's name or the caller's permissions have
+	// changed.
 	if lists, _ := q.rows(m, f.call); !slices.Equal(lists, f.ranges) {
 		f.overtaken(m, 0)
 		return
@@ -105,14 +111,15 @@ func (m *Machine) listFetched(f fetch, v view, out *Output) {
 	m.fetchMessages(f, slices.Sorted(slices.Values(f.places)), out)
 }
 
-// pageOfLists merges the ranges of a view. It gives the positions of the first messages, and the place before which the
-// next page begins.
+// mergeListPage merges the index ranges in a view. It returns the log indexes of the first limit messages, and the
+// cursor for the next page.
 func pageOfLists(uid chat.UID, v view, limit int) (messages []uint64, next uint64) {
 	type item struct{ place, message uint64 }
 	var items []item
 	for i, list := range v.ranges {
 		rows := v.currentOf(i)
-		// nothing is known beyond the end of either, even if the overlay has removed rows
+		// If a range hit its limit, either as stored or after merging the overlay, nothing is known beyond its last
+		// row. This holds even if the overlay has removed rows.
 		for _, read := range [][]row.Row{v.stored(i), rows} {
 			if len(read) == list.Limit {
 				place, _ := chat.ListedFor(uid, read[len(read)-1])
@@ -138,14 +145,15 @@ func pageOfLists(uid chat.UID, v view, limit int) (messages []uint64, next uint6
 	return messages, next
 }
 
-// listedFetched answers with the messages of a list, in its order.
+// listedFetched responds with the fetched messages, in the order of the list.
 func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 	q := f.call.Query.(ListMessages)
 	r := *f.reply
 	found := *f.reply.Found
 	uid, code := m.access(f.call)
 	if code != chat.OK {
-		f.overtaken(m, 0) // and is refused as any read
+		// Restart the query, which is then rejected like any other unauthorised read.
+		f.overtaken(m, 0)
 		return
 	}
 	if len(rows) != len(f.places) && !m.mayLack(q, uid) {
@@ -171,8 +179,8 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 	m.reply(f.call, r, out)
 }
 
-// mayLack says whether the sweep may have deleted a message of a list. An account's own lists do not say in which
-// conversation it was.
+// mayHaveSwept reports whether the sweep may have deleted a message that the list refers to. Per-account lists don't
+// record the conversation, so any erasure counts for them.
 func (m *Machine) mayLack(q ListMessages, uid chat.UID) bool {
 	if in, code := m.chat.Find(uid, q.In); code == chat.OK && (q.Kind == Pins || q.Kind == Files) {
 		return in.Erased > 0
@@ -180,7 +188,7 @@ func (m *Machine) mayLack(q ListMessages, uid chat.UID) bool {
 	return m.chat.ErasedCount() > 0
 }
 
-// lists says whether a message that stands in a list is shown there.
+// isVisibleInList reports whether a message that the index refers to should appear in the response.
 func (m *Machine) lists(q ListMessages, uid chat.UID, in *chat.Summary, msg *chat.Message) bool {
 	switch {
 	case msg.Seq < in.First:

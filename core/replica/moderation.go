@@ -8,21 +8,22 @@ import (
 	"parley/core/session"
 )
 
-// What administrators read to moderate: the open reports, and the record of actions.
+// This file serves the administrators' moderation queries: the open reports and the audit log.
 
-// ListReports asks for a page of the open reports, the oldest first.
+// ListReports asks for a page of the open reports, oldest first.
 type ListReports struct {
-	After uint64 // ReportList.Next of the page before
+	After uint64 // ReportList.Next of the previous page
 }
 
-// ReportList answers ListReports.
+// ReportList is the response to ListReports.
 type ReportList struct {
 	Reports []Report
-	Next    uint64 // 0: there are no more
-	Open    int    // in all
+	Next    uint64 // the cursor for the next page, or 0 on the last page
+	Open    int    // the total number of open reports
 }
 
-// Report is one person's report, with the message as it is now. In is chat.State.ConversationName.
+// Report is one user's report about a message, with the message in its current state. Hit.In is the result of
+// chat.State.ConversationName.
 type Report struct {
 	Hit
 	ID     uint64
@@ -50,7 +51,7 @@ func (q ListReports) answer(m *Machine, a asking) {
 	m.fetchMessages(f, f.places, a.out)
 }
 
-// messages gives the positions of those on the page, in order.
+// messageIndexes returns the sorted log indexes of the messages that are reported on the page.
 func (q ListReports) messages(m *Machine) (entries []uint64) {
 	list, _ := m.chat.Reports(q.After, pageReports)
 	for _, r := range list {
@@ -60,7 +61,8 @@ func (q ListReports) messages(m *Machine) (entries []uint64) {
 	return slices.Compact(entries)
 }
 
-// reportsFetched answers with the reports as they are now, unless those need other messages.
+// reportsFetched responds with the current reports. It restarts the query if they now refer to different messages, or
+// if the caller is no longer an administrator.
 func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 	q := f.call.Query.(ListReports)
 	dev := chat.DeviceID(f.call.Device)
@@ -82,7 +84,8 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 			return
 		}
 		msg = m.present(&f, uid, msg)
-		msg.Activity = nil // the report shows what its author wrote, and nothing of others
+		// A report shows only what the message's author wrote, without other users' reactions and replies.
+		msg.Activity = nil
 		hit := Hit{msg, m.chat.ConversationName(msg.Conversation), m.chat.ShownName(msg.Author)}
 		list.Reports = append(list.Reports, Report{hit, r.ID, r.By, r.Date, r.Reason})
 		if more {
@@ -99,16 +102,16 @@ func (l *ReportList) size() (n int) {
 	return n
 }
 
-// ListActions asks for a page of the record of what administrators and operators did, the newest first.
+// ListActions asks for a page of the audit log of administrators' and operators' actions, newest first.
 type ListActions struct {
-	Before uint64 // ActionList.Next of the page before; 0: the first page
+	Before uint64 // ActionList.Next of the previous page, or 0 for the first page
 	Limit  int
 }
 
-// ActionList answers ListActions.
+// ActionList is the response to ListActions.
 type ActionList struct {
 	Actions []chat.Action
-	Next    uint64 // 0: there are no more
+	Next    uint64 // the cursor for the next page, or 0 on the last page
 }
 
 func (q ListActions) limit() int { return clampPage(q.Limit, 100, 500) }

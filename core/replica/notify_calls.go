@@ -9,17 +9,17 @@ import (
 	"parley/core/session"
 )
 
-// ShowNotify asks for the settings of the device's account, and for the device's subscription. The answer is
+// ShowNotify asks for the account's notification settings and the device's push subscription. The response is
 // Reply.Notify.
 type ShowNotify struct{}
 
-// NotifyState answers a ShowNotify. Push.NotifyChanged says when to ask again.
+// NotifyState is the response to ShowNotify. Push.NotifyChanged tells the client when to ask again.
 type NotifyState struct {
 	Settings chat.NotifySettings
 	Levels   []chat.ConversationLevel
 
 	ServerKey   string // empty until the first chat.AskPushKey
-	Endpoint    string // empty: this device has no subscription
+	Endpoint    string // empty if this device has no subscription
 	Off         bool
 	Unconfirmed bool // as in WebPushStatus
 	DelayMs     int64
@@ -38,7 +38,7 @@ func (ShowNotify) answer(m *Machine, a asking) {
 	}})
 }
 
-// pushNotifyChanged tells the accounts whose NotifyState the entry just applied has changed.
+// pushNotifyChanged notifies the accounts whose NotifyState was changed by the last applied entry.
 func pushNotifyChanged(m *Machine, out *Output) {
 	if !m.feeds.anyLive {
 		return
@@ -54,7 +54,8 @@ func pushNotifyChanged(m *Machine, out *Output) {
 	}
 }
 
-// offerPushKey puts the spare key into the log before the first commands that ask for a key.
+// offerPushKey proposes the shell's spare key as the cluster's push key, if the cluster has none and a command in the
+// batch asks for one. The key's entry then precedes those commands in the log.
 func (m *Machine) offerPushKey(batch []waiting) {
 	if !m.notifier.NeedsKey(m.notifyHost()) {
 		return
@@ -67,11 +68,11 @@ func (m *Machine) offerPushKey(batch []waiting) {
 	}
 }
 
-// TryNotify has this server send a notification to the device, whatever its account's settings are. The reply comes
-// when the push service has answered. If it is a refusal, Reply.Why says what failed.
+// TryNotify asks this server to send a test notification to the device, regardless of the account's settings. The
+// response is sent once the push service has responded. If the test fails, Reply.Why gives the reason.
 type TryNotify struct{}
 
-// The refusals of a TryNotify, beside chat.PushOff.
+// The errors of TryNotify, in addition to chat.PushOff.
 const (
 	// NotSubscribed means that the device requested a test notification, but its push subscription is missing or has
 	// expired.
@@ -82,7 +83,7 @@ const (
 	PushFailed Code = "E_PUSH_FAILED"
 )
 
-// A server sends so many tests for an account at once, then one in testEvery.
+// Each server limits an account's test notifications with a token bucket of this capacity and refill interval.
 const (
 	testBurst = 3
 	testEvery = 10 * time.Second
@@ -99,7 +100,8 @@ func (TryNotify) answer(m *Machine, a asking) {
 	caller := notify.Tester{Conn: uint64(a.call.Conn), ID: a.call.ID}
 	sub, subscribed := m.chat.SubscriptionOf(chat.DeviceID(a.call.Device))
 	switch {
-	case a.call.Stale: // the device may have ended
+	case a.call.Stale:
+		// A stale read might not show that the device has been signed out.
 		refuse(Code(session.Misuse), "a test cannot be a stale read")
 	case m.chat.WebPush().Off:
 		refuse(Code(chat.PushOff), "the setting push is off")
@@ -108,7 +110,8 @@ func (TryNotify) answer(m *Machine, a asking) {
 			"the cluster was restored from a backup, and sends nothing until its operator confirms that")
 	case !subscribed:
 		refuse(NotSubscribed, "this device has no subscription")
-	case n.JoinTest(&sub, caller): // a client repeats a query after a short silence
+	case n.JoinTest(&sub, caller):
+		// Clients retry a query after a short timeout, so a retry joins the test that is in progress.
 	case n.IsSaturated(sub.Service.Name):
 		refuse(PushFailed, sub.Service.Name+" has not answered the server's earlier requests yet")
 	default:

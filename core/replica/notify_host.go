@@ -41,7 +41,8 @@ func (n *notifier) summary() string {
 	return ""
 }
 
-// Each message is validated separately. The next round asks again for the texts that are still missing.
+// The notifier declares no overall need, because take validates each message separately. Any texts that are still
+// missing are requested again in the next round.
 func (n *notifier) pending() *storeRead            { return &n.texts.storeRead }
 func (n *notifier) needs() need                    { return need{} }
 func (n *notifier) overtaken(*Machine, raft.Index) {}
@@ -64,13 +65,13 @@ func (n *notifier) take(m *Machine, v view, _ *Output) {
 	}
 }
 
-// rangesOf asks for an alert's message, and then for its newest text.
+// alertRanges returns the ranges that contain an alert's message, followed by those of its latest revision.
 func rangesOf(alert *chat.Alert) []row.Range {
 	return append([]row.Range{chat.MessageAt(alert.Message)},
 		chat.RevisionRanges(alert.Conversation, alert.Seq, alert.Seq)...)
 }
 
-// revisedMessage reads the rows of rangesOf.
+// revisedMessage decodes the rows read for alertRanges into the message with its current text.
 func revisedMessage(m *Machine, rows []row.Row) (chat.Message, error) {
 	if len(rows) == 0 {
 		return chat.Message{}, errRowMissing

@@ -5,15 +5,15 @@ import (
 	"parley/core/replica/internal/notify"
 )
 
-// The replica and its shell exchange these types about notifications. The shell encrypts and sends, and makes no
-// decisions.
+// This file defines the types that the replica and its shell exchange about push notifications. The shell encrypts and
+// sends them, and makes no decisions.
 
 // SpareKey is a random key that the shell provides after each start. It becomes the cluster's push key if the cluster
 // needs its first one.
 type SpareKey struct{ Key chat.PushKey }
 
 // NotificationDone reports the Outcome of the Notification with the same ID. RetryAfter is the delay that the service
-// requested, or 0. Why explains a failure to people, and never contains the endpoint's path.
+// requested, or 0. Why is a human-readable explanation of a failure, and never contains the endpoint's path.
 type NotificationDone notify.NotificationDone
 
 func (SpareKey) isInput()         {}

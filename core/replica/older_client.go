@@ -8,7 +8,10 @@ import (
 	"parley/core/chat"
 )
 
-// knows is the newest feature level whose events a client knows.
+// This file keeps feeds compatible with older clients. A client reports the highest feature level that it supports, and
+// each event that it wouldn't understand is replaced with a direct message that describes the event in plain text.
+
+// knows returns the highest feature level whose events the client supports.
 func (a *Attach) knows() uint8 {
 	if a.Rooms {
 		return max(a.Level, chat.Rooms)
@@ -16,7 +19,7 @@ func (a *Attach) knows() uint8 {
 	return max(a.Level, chat.FirstLevel)
 }
 
-// level is what a client must know to read an event.
+// level returns the feature level that a client must support to understand the event.
 func (p *Push) level() uint8 {
 	if chat.IsGroup(p.Room) {
 		return chat.Teams
@@ -27,15 +30,17 @@ func (p *Push) level() uint8 {
 	return p.Event.Kind.Level()
 }
 
-// forClient decides what a client that knows a level gets for an event. It always gets something under the event's
-// number, because it takes a missing number for a gap. Clients of versions 0.1 and 0.2 also end their stream at an
-// unknown kind.
+// forClient adapts an event for a client that supports the given feature level. It never drops an event, because the
+// client would treat the missing event number as a gap. Clients of versions 0.1 and 0.2 also close their stream when
+// they see an unknown kind of event.
 func (m *Machine) forClient(p Push, knows uint8) Push {
-	// its watch of a room compares names, and would fall silent without a word
+	// Use the room's former name. Such a client watches a room by name, and would otherwise silently stop showing its
+	// messages.
 	if knows == chat.Rooms && p.Message != nil {
 		p.Room = cmp.Or(p.Message.RenamedFrom(), p.Room)
 	}
-	// it fetches them by number, and stops for good at a missing one
+	// Exclude erased messages from the range. Such a client fetches them by sequence number, and stops permanently if
+	// one is missing.
 	if e := &p.Event; knows < chat.Teams && p.namesDirectMessages() {
 		first := m.chat.ErasedThrough(e.Conversation) + 1
 		if first > e.To {
@@ -54,21 +59,25 @@ func (m *Machine) forClient(p Push, knows uint8) Push {
 	return m.asDirectMessage(p, m.inWords(&p)+hint)
 }
 
-// namesDirectMessages says that an event gives only the numbers of messages in a direct conversation.
+// isDirectMessageRange reports whether the event carries only a range of sequence numbers in a direct conversation.
 func (p *Push) namesDirectMessages() bool {
 	return p.Room == "" && (p.Event.Kind == chat.CatchUpEvent || p.Event.Kind == chat.UndeliverableEvent)
 }
 
-// asDirectMessage gives the words for an event as a message that every client can show.
+// asDirectMessage replaces an event with a direct message with the given text, which every client can display.
 func (m *Machine) asDirectMessage(p Push, words string) Push {
 	e := p.Event
-	from := chat.UID(e.Conversation) // no account has a conversation's id …
-	name := cmp.Or(p.Room, "system") // … or such a name
+	// The made-up sender can't collide with an account, because no account has a conversation's ID, a room's name or
+	// the name "system".
+	from := chat.UID(e.Conversation)
+	name := cmp.Or(p.Room, "system")
 	msg := chat.Message{Index: e.Index, Seq: e.N, Author: from, Date: m.date, Body: words}
 	if p.Message != nil {
 		msg.Time = p.Message.Time
 		msg.Date = p.Message.Date
-		if p.Message.Author == e.Account { // else a program that answers each message would answer itself
+		// Keep the account as the author of its own messages, or a bot that replies to every message would reply to
+		// itself.
+		if p.Message.Author == e.Account {
 			msg.Author = e.Account
 		}
 	}
@@ -111,7 +120,8 @@ func (m *Machine) inWords(p *Push) string {
 		return "a message of " + author + " was erased"
 	case msg.Unsent():
 		return author + " took back a message"
-	case p.Event.Kind == chat.EditEvent && (msg.Edited == 0 || msg.Body == chat.ReplacedBody): // see shown
+	case p.Event.Kind == chat.EditEvent && (msg.Edited == 0 || msg.Body == chat.ReplacedBody):
+		// The account may not be able to see the new text (see Machine.shown).
 		return author + " edited a message"
 	case p.Event.Kind == chat.EditEvent:
 		return author + " edited a message: " + msg.Body

@@ -27,8 +27,8 @@ import (
 // An operator who retries after Unknown gets a new number, so these commands must be harmless when they are executed
 // twice in a row (see chat.OperatorMay).
 
-// Operate has the cluster decide a command of an operator: see chat.OperatorMay. Only the shell asks it,
-// never a client.
+// Operate submits an operator's command to the cluster (see chat.OperatorMay). Only the shell sends this query, never a
+// client.
 type Operate struct{ Command chat.Command }
 
 func (Operate) fromShell()                           {}
@@ -36,7 +36,7 @@ func (q Operate) level() uint8                       { return chat.LevelOf(chat.
 func (Operate) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (q Operate) answer(m *Machine, a asking)        { m.operate(a.call, q.Command, a.out) }
 
-// operation is a command of an operator that waits for its entry.
+// operation is an operator's command that is waiting for its log entry to be applied.
 type operation struct {
 	caller   key
 	command  chat.ByOperator
@@ -49,12 +49,13 @@ const (
 	forwardEvery  = 250 * time.Millisecond
 	operateWithin = 3 * time.Second
 
-	// maxOperatorEntries bounds a leader's entries of operators that are not applied. Most of them are copies with one
-	// number, so without a bound a slow log would get more copies, and become slower still.
+	// maxOperatorEntries limits the unapplied operator entries in a leader's log. Most are resent copies of one
+	// command, so without a limit a slow log would receive more copies and become slower still.
 	maxOperatorEntries = 32
 )
 
-// operate takes a command once the state here is as new as the call.
+// operate assigns the next sequence number to an operator's command and queues it for forwarding. It runs after a read
+// index, so the state is at least as recent as the call.
 func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 	numbered := chat.ByOperator{Seq: m.chat.OperatorSeq() + 1, Command: cmd}
 	if m.chat.Level() >= chat.Teams {
@@ -77,8 +78,8 @@ func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 	}
 }
 
-// forwardOperations gives up the commands that cannot be answered here, and sends the next one that is
-// due to the leader.
+// forwardOperations fails the commands whose outcome this replica can no longer report, and sends the next due command
+// to the leader.
 func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 	if len(m.operations) == 0 {
 		return
@@ -108,10 +109,11 @@ func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 	}
 }
 
-// isOutOfService says that this replica is resigning, or that its state cannot be trusted.
+// isOutOfService reports whether this replica is resigning or its state cannot be trusted.
 func (m *Machine) isOutOfService() bool { return m.resigning || m.unfit() || m.comparing.split }
 
-// proposeOperation is the leader's part. What it cannot take now is sent again.
+// proposeOperation proposes an operator's command on the leader. It drops a command that it can't accept now, because
+// the sender will resend it.
 func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *Output) {
 	m.operatorEntries = slices.DeleteFunc(m.operatorEntries, func(i raft.Index) bool { return i <= m.applied })
 	if len(m.operatorEntries) >= maxOperatorEntries || m.isProposed(cmd.Seq) {
@@ -128,9 +130,10 @@ func (m *Machine) proposeOperation(now time.Duration, cmd chat.ByOperator, out *
 	}
 }
 
-// operated answers those who wait for the number of an entry that was just applied.
+// operated responds to the callers that are waiting for the sequence number of the operator entry that was just
+// applied.
 func (m *Machine) operated(cmd chat.ByOperator, out *Output) {
-	if m.outcome.Result.Code == chat.Retry { // a late copy
+	if m.outcome.Result.Code == chat.Retry { // a late copy, which had no effect
 		return
 	}
 	if did := chat.Audit(cmd.Command, &m.outcome); did != "" && chat.InfoOf(cmd.Command).Background {
@@ -160,7 +163,7 @@ func (m *Machine) operationDeadline() time.Duration {
 	return d
 }
 
-// noteAdministered tells the server's log what an operator or an administrator has just done.
+// noteAdministered writes an operator's or administrator's action to the server's log.
 func (m *Machine) noteAdministered(who, did string, out *Output) {
 	out.Notes = append(out.Notes, Note{Kind: Administered, Name: who + " " + did, Index: m.applied})
 }

@@ -20,13 +20,15 @@ import (
 // Waiting longer does not weaken any guarantee. A read still needs its read index, and a command that times out is
 // reported as Unknown. The one read that starts a lease does not get a longer lease (see readUntil).
 
-// longestOvertime covers a commit behind several saves of five seconds each.
+// maxOvertime limits a timeout extension. It is long enough for a commit that is queued behind several five-second
+// saves.
 const longestOvertime = 30 * time.Second
 
 // overtime extends the wait for a command that was forwarded to the leader. When the usual timeout expires, the command
 // is probably in the log, so the replica waits until it has applied the entries that it has at that moment.
 type overtime struct {
-	last raft.Index // of those entries; 0: the usual timeout has not expired
+	// waitForIndex is the last log index when the usual timeout expired, or 0 until then.
+	last raft.Index
 }
 
 // deadline returns the request's new deadline. It extends the current one at most once.
@@ -42,12 +44,12 @@ func (o *overtime) deadline(m *Machine, until time.Duration) time.Duration {
 	return until
 }
 
-// forwardWait is the timeout of a forwarded command, before any overtime. The command takes the same path
-// as a read index.
+// forwardTimeout returns the timeout of a forwarded command, before any extension. The command takes the same network
+// path as a read index, so the timeout is at least as long as that of a read.
 func (m *Machine) forwardWait() time.Duration { return max(operateWithin, m.raft.ReadWait()) }
 
-// readUntil is when a read is given up. The notifier's read starts a lease, which must not grow, so that read
-// waits until the lease would be over.
+// readUntil returns when a pending read times out. The notifier's read starts a lease that must not be extended, so it
+// waits only until that lease would expire.
 func (m *Machine) readUntil(p *pendingRead) time.Duration {
 	if p.forNotifier && m.cfg.Raft.Adaptive {
 		return p.until + m.cfg.HoldCalls
@@ -59,7 +61,8 @@ func (m *Machine) readUntil(p *pendingRead) time.Duration {
 	return max(p.until, min(arrived, m.contact)+m.raft.ReadWait())
 }
 
-// timeChange starts a read whose only purpose is to measure the path that a forwarded membership change takes.
+// measureLeaderLatency starts a read index only to measure the latency of the path that a forwarded membership change
+// takes.
 func (m *Machine) timeChange(out *Output) {
 	if m.cfg.Raft.Adaptive && !m.leads() {
 		m.reads.lastID++
@@ -67,7 +70,8 @@ func (m *Machine) timeChange(out *Output) {
 	}
 }
 
-// changeUntil is when the oldest membership change is given up. The response takes up to twice as long as a read index.
+// oldestChangeTimeoutAt returns when the oldest pending membership change times out. Its response can take up to twice
+// as long as a read index.
 func (m *Machine) changeUntil() time.Duration {
 	return m.readUntil(&pendingRead{until: m.changes.asked[0].until})
 }

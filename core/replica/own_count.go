@@ -11,19 +11,24 @@ import (
 	"parley/core/row"
 )
 
-// counting is how far the leader is with counting a caller's own messages for a chat.MarkRead. It reads a piece at a
-// time, in two steps: where the messages are, then the messages. Nothing that it counts ever changes.
+// This file gathers the evidence for chat.MarkRead. A user's own messages don't count as unread, but a read mark
+// remembers only the most recent ones. If the mark is placed before those, the leader counts the user's messages in the
+// store before it proposes the command (see evidence.go).
+
+// counting tracks the leader's progress in counting a user's own messages. Each piece takes two reads: first the log
+// indexes of the messages, then the messages. The counted data is immutable, so later entries can't invalidate it.
 type counting struct {
 	chat.OwnCount
 	author chat.UID
 	cost   time.Duration
-	done   uint64    // the messages up to here are counted
-	stored uint64    // the first step asks for the places up to here
-	places []uint64  // of the next piece; nil: they are read first
-	atHand []row.Row // rows of this step that the store was not asked for
+	done   uint64    // the last sequence number that has been counted
+	stored uint64    // the last sequence number whose log index is being read
+	places []uint64  // the log indexes of the next piece, or nil until they are read
+	atHand []row.Row // rows for the current read that were found in the overlay
 }
 
-// maxCountings is how many commands are counted for at once. They take no place from edits.
+// maxConcurrentCounts limits the commands that are counted concurrently. It is separate from maxLookups, so that
+// counting doesn't delay edits.
 const maxCountings = 2
 
 func (m *Machine) countingFor(c *Call) counting {
@@ -38,10 +43,10 @@ func (m *Machine) countingFor(c *Call) counting {
 
 func (c *counting) open() bool { return c.done < c.To }
 
-// pieceEnd is the last message of the next piece.
+// pieceEnd returns the sequence number of the last message in the next piece.
 func (c *counting) pieceEnd() uint64 { return min(c.To, c.done+loadingEach) }
 
-// count goes on until the evidence is there or the store is asked.
+// continueCount advances a count with rows from memory, until it is complete or a read from the store has started.
 func (m *Machine) count(w *waiting, out *Output) {
 	for l := &w.lookup; l.count.open() && l.read.id == 0 && m.fatal == ""; {
 		if w.needs().isLost(m.chat) {
@@ -54,7 +59,8 @@ func (m *Machine) count(w *waiting, out *Output) {
 	}
 }
 
-// toRead gives what the next step needs of the store, and puts the other rows into c.atHand.
+// nextCountRanges returns the ranges that the next step must read from the store. It puts the rows that are available
+// in memory into c.overlayRows.
 func (m *Machine) toRead(c *counting) (ranges []row.Range) {
 	c.atHand = nil
 	for _, index := range c.places {
@@ -74,7 +80,8 @@ func (m *Machine) toRead(c *counting) (ranges []row.Range) {
 		c.places = recent
 		return m.toRead(c)
 	}
-	// The piece ends with the stored blocks. The places behind them are taken next, wherever they are by then.
+	// End the piece with the last stored block of log indexes. The more recent indexes are left for the next piece,
+	// whether they are still in memory by then or not.
 	blocks := chat.ThreadRange(c.Conversation, from, to-uint64(len(recent)))
 	for r := blocks; r.From <= blocks.To; r.From++ {
 		r.To = r.From
@@ -88,7 +95,7 @@ func (m *Machine) toRead(c *counting) (ranges []row.Range) {
 	return ranges
 }
 
-// counted takes the rows of a step.
+// handleCountRows advances a count with the rows of one step.
 func (m *Machine) counted(w *waiting, rows []row.Row) {
 	c := &w.lookup.count
 	rows = slices.Concat(rows, c.atHand)
@@ -96,7 +103,8 @@ func (m *Machine) counted(w *waiting, rows []row.Row) {
 		m.stop("count messages of conversation %d after %d: %v; verify the store", c.Conversation, c.done, err)
 	}
 	if !c.open() {
-		m.charge(&person{who: who{uid: c.author}}, writing, c.cost) // the account's commands wait for it
+		// Charge the account's write quota, so that the cost delays its commands.
+		m.charge(&person{who: who{uid: c.author}}, writing, c.cost)
 	}
 }
 

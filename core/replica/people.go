@@ -7,21 +7,22 @@ import (
 	"parley/core/chat"
 )
 
-// ListPeople asks for a page of the directory, by name from behind After. If Only is set, it asks for these names, with
-// commas between them. Names that the account sees no bearer of are left out.
+// ListPeople asks for a page of the user directory, with names that sort after After. If Only is set, it asks instead
+// for the users in that comma-separated list of names. Names that are unknown or not visible to the account are
+// omitted.
 type ListPeople struct {
 	After string
 	Only  string
 	Limit int
 }
 
-// People answers a ListPeople.
+// People is the response to ListPeople.
 type People struct {
 	List []chat.Person
 	More bool
 }
 
-// perPerson is about how many bytes a line of the directory has beside its profile.
+// directoryEntryBytes is the approximate size of a directory entry, excluding its profile text.
 const perPerson = 2 * perName
 
 func (q ListPeople) limit() int { return clampPage(q.Limit, maxListing, maxListing) }
@@ -46,7 +47,8 @@ func (q ListPeople) answer(m *Machine, a asking) {
 	m.answerNow(a, Reply{People: &people})
 }
 
-// costOfSeeing is what it costs to find those whom an account sees. For a guest, all accounts may be looked at.
+// costOfVisibilityCheck returns the cost of working out which users an account can see. For a guest, this may scan all
+// accounts.
 func (m *Machine) costOfSeeing(uid chat.UID) time.Duration {
 	if !m.chat.IsGuest(uid) {
 		return 0

@@ -8,17 +8,20 @@ import (
 	"parley/core/session"
 )
 
-// Query is a read; the set is closed. A query and these methods stand in the file of its feature.
+// Query is a read request. Only this package can implement it. Each query and its methods are defined in the file of
+// the feature that it belongs to.
 type Query interface {
-	// level is the feature level that must be in force for an answer.
+	// level returns the feature level that must be in effect for the query to be served.
 	level() uint8
-	// price is about how many messages the query gets from the store next, and the most bytes that its answer may have.
+	// price estimates how many messages the query's next read loads from the store, and the maximum size of its
+	// response in bytes.
 	price(m *Machine) (messages, bytes int)
-	// answer replies, or begins to fetch what the reply needs. The state is as new as the call.
+	// answer responds to the query, or starts fetching the rows that the response needs. Unless the call is a stale
+	// read, the state is at least as recent as the call.
 	answer(m *Machine, a asking)
 }
 
-// queries has one value of each type of query.
+// queries contains the zero value of each query type.
 var queries = []Query{
 	List{}, History{}, Whoami{}, ListBlocked{}, Search{},
 	ListConversations{}, ListRooms{}, ListMembers{}, ListInvites{},
@@ -34,17 +37,17 @@ var queries = []Query{
 	ShowEmail{},
 }
 
-// Queries gives the zero value of each type of query.
+// Queries returns the zero value of each query type.
 func Queries() []Query { return slices.Clone(queries) }
 
-// shellQuery is one that only the shell asks. It needs no device unless it is forPerson, and it may raise the level
-// that it needs: see lacks.
+// shellQuery is a query that only the shell may send. It needs no device unless needsCaller says so, and it may raise
+// the feature level that it requires (see lacks).
 type shellQuery interface {
 	Query
 	fromShell()
 }
 
-// forPerson says that a query of the shell needs a device all the same.
+// needsCaller reports whether a shell query is made on behalf of a user or bot, who must be authenticated.
 func forPerson(q Query) bool {
 	switch q := q.(type) {
 	case MayUpload:
@@ -59,7 +62,7 @@ func forPerson(q Query) bool {
 	return false
 }
 
-// forBots says that a bot may ask a query with its token alone.
+// isAllowedForBots reports whether a bot may send a query with only its token, without a device.
 func forBots(q Query) bool {
 	switch q := q.(type) {
 	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled, ListUserGroups, ListEmoji:
@@ -70,7 +73,7 @@ func forBots(q Query) bool {
 	return forPerson(q)
 }
 
-// access returns the account as which a call may read.
+// access returns the account on whose behalf a call reads, or an error code if it has no access.
 func (m *Machine) access(c *Call) (chat.UID, chat.Code) {
 	if c.Bot {
 		return m.chat.BotOf(chat.InviteHash(c.Token))
@@ -78,15 +81,15 @@ func (m *Machine) access(c *Call) (chat.UID, chat.Code) {
 	return m.chat.Access(chat.DeviceID(c.Device))
 }
 
-// asking is what a query is answered with.
+// asking is the context in which a query is served.
 type asking struct {
 	call  *Call
-	uid   chat.UID // of the device's account; 0 if the query needs none
-	fetch fetch    // its turn at the store
+	uid   chat.UID // the caller's account, or 0 if the query needs none
+	fetch fetch    // the query's reservation for reading from the store
 	out   *Output
 }
 
-// evaluate answers a query from the state as it is now.
+// evaluate authenticates a query, checks its feature level and serves it from the current state.
 func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 	if _, own := c.Query.(shellQuery); own && !forPerson(c.Query) {
 		c.Query.answer(m, asking{call: c, fetch: f, out: out})
@@ -96,7 +99,8 @@ func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 		m.refuse(c, string(session.NoSession), out)
 		return
 	}
-	_, history := c.Query.(History) // in old input logs "#ops" is an unknown account
+	// In old input logs, a History for "#ops" fails as an unknown account instead of needing a higher level.
+	_, history := c.Query.(History)
 	switch uid, code := m.access(c); {
 	case code != chat.OK:
 		m.rejectQuery(c, code, out)
@@ -107,14 +111,14 @@ func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 	}
 }
 
-// answerNow sends the reply to a query that needed nothing of the store.
+// respondNow sends a successful response at the current applied position.
 func (m *Machine) answerNow(a asking, r Reply) {
 	r.Class = session.Applied
 	r.Pos = m.pos(m.applied)
 	m.reply(a.call, r, a.out)
 }
 
-// List asks for names beginning with Prefix, after the key After.
+// List asks for the account names that start with Prefix and whose keys sort after After.
 type List struct {
 	Prefix string
 	After  string
@@ -132,7 +136,7 @@ func (q List) answer(m *Machine, a asking) {
 	m.answerNow(a, Reply{Page: &Page{Names: names, More: more}})
 }
 
-// Whoami asks who the device is.
+// Whoami asks which account the device is signed in to.
 type Whoami struct{}
 
 func (Whoami) level() uint8                         { return chat.FirstLevel }
@@ -152,8 +156,8 @@ func (ListBlocked) answer(m *Machine, a asking) {
 	m.answerNow(a, Reply{Page: &Page{Names: m.chat.Blocked(a.uid)}})
 }
 
-// Barrier asks for nothing but a position: this replica has applied all that was acknowledged, by
-// anybody, before the call. It needs no device; the shell asks it for itself.
+// Barrier returns only a log position. When it succeeds, this replica has applied every command that any server
+// acknowledged before the call. It needs no device, because the shell sends it for its own purposes.
 type Barrier struct{}
 
 func (Barrier) fromShell()                           {}

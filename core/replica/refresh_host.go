@@ -20,7 +20,7 @@ type RefreshDone refresh.RefreshDone
 
 func (RefreshDone) isInput() {}
 
-// refreshApplied tells the refresher that one of its entries was applied, and logs what the entry changed.
+// refreshApplied tells the SSO session refresher that one of its entries was applied, and logs what the entry changed.
 func (m *Machine) refreshApplied(cmd chat.Command, out *Output) {
 	m.refresher.Applied(m.refreshHost())
 	if did := chat.Audit(cmd, &m.outcome); did != "" {

@@ -21,10 +21,11 @@ const DefaultSurveyWait = 10 * time.Second
 
 // LogSurvey asks a peer to describe its log, or responds to that request.
 type LogSurvey struct {
-	ID     uint64     // identifies the start of the replica that asks
+	ID     uint64     // identifies the requesting replica's current run
 	Report *LogReport // nil in a request; immutable
 
-	Notice *PledgeNotice // if set, this is neither a request nor a response: see rejoin_pledges.go
+	// If Notice is set, the message is neither a request nor a response (see rejoin_pledges.go).
+	Notice *PledgeNotice
 }
 
 // LogReport contains a server's term, its last saved and committed entries, its newest configuration and the peers
@@ -49,16 +50,18 @@ const (
 	DialLinked                         // the handshake is complete, and Knows has reported the peer's version
 )
 
-// rejoining is the state of the survey.
+// rejoining is the state of the log survey that a replica runs after it starts.
 type rejoining struct {
-	refusing []raft.ID // for the surveys of other servers, so it outlasts this one; immutable
+	// refusing lists the peers that refuse connections. It is reported to other servers' surveys, so it outlasts this
+	// one. It is never modified in place.
+	refusing []raft.ID
 
 	active     bool
 	survey     logsurvey.Survey
 	roundAt    time.Duration
 	followed   int  // consecutive rounds with a leader
-	mayFollow  bool // no reachable peer is in a later term
-	abstaining bool // as Raft was last told
+	mayFollow  bool // true once no reachable peer can be in a later term
+	abstaining bool // the value last passed to Raft in raft.Abstain
 }
 
 func newRejoining(cfg *Config) rejoining {
@@ -77,7 +80,7 @@ func (m *Machine) Rejoining() (awaited []raft.ID, active bool) {
 // answersSurveys reports whether a peer understands LogSurvey and HistoryCheck. An older one would close the link.
 func (m *Machine) answersSurveys(id raft.ID) bool { return m.levels.of(id) >= chat.Safeguards }
 
-// take handles the survey's inputs. It also runs while the disk is stalled or the log is being mended.
+// take handles the survey's inputs. It also runs while the disk is stalled or the log is being repaired.
 func (r *rejoining) take(m *Machine, now time.Duration, in Input, out *Output) {
 	switch in := in.(type) {
 	case Dialed:
@@ -160,7 +163,8 @@ func (r *rejoining) admits(m *Machine, msg *raft.Message) bool {
 	return true
 }
 
-// tend sends the requests that are due, tells Raft what the survey allows, and ends the survey when it has no more use.
+// tend sends the requests that are due, tells Raft what the survey allows, and ends the survey once the replica has
+// caught up with a leader.
 func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	if !r.active {
 		return
@@ -172,7 +176,8 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	if members.Quorum(func(id raft.ID) bool {
 		return id == status.ID || (m.levels.of(id) != 0 && !m.answersSurveys(id))
 	}) {
-		r.survey.Connected() // a majority may never send a report
+		// Start the timeouts now, because a majority runs older versions and may never send a report.
+		r.survey.Connected()
 	}
 	if now >= r.roundAt {
 		r.roundAt = now + logsurvey.Interval
@@ -201,8 +206,8 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	}
 }
 
-// countRound reports whether a round sends its requests. A replica that takes long to catch up with a leader rarely
-// does, because the reports would use most of a slow link, and they matter only for the next election.
+// countRound counts a survey round and reports whether it should send requests. A replica that is slow to catch up with
+// a leader skips most rounds, because the reports would use most of a slow link and matter only for the next election.
 func (r *rejoining) countRound(m *Machine) bool {
 	const requestsPerWait = 20
 	every := max(1, int(m.cfg.SurveyWait/logsurvey.Interval/requestsPerWait))

@@ -32,13 +32,13 @@ func (AbsentStored) isInput() {}
 // RestartWait describes how this replica is delaying an election after a restart or a peer's return.
 type RestartWait struct {
 	Awaited []raft.ID // the servers that it is waiting for; empty if it is not waiting
-	Ahead   []raft.ID // those of them that have committed entries that are missing here
+	Ahead   []raft.ID // the awaited servers that have commits missing from this log
 }
 
-// A shorter wait is part of every start, and is not reported.
+// reportWaitAfter is the shortest wait that is reported. Shorter waits are part of every normal start.
 const reportWaitAfter = 500 * time.Millisecond
 
-// pledging is the replica's state for this file.
+// pledging holds the replica's pledges to ignore absent voters, and tracks delayed elections.
 type pledging struct {
 	on      bool
 	pledges logsurvey.Pledges
@@ -61,7 +61,8 @@ func newPledging(cfg *Config, now time.Duration) pledging {
 // once a second, and responds with AbsentStored.
 func (m *Machine) AbsentToStore() []raft.ID { return m.pledging.pledges.ToStore() }
 
-// RestartWait is empty unless this replica could otherwise form a quorum with the servers that respond.
+// RestartWait returns the servers that this replica is waiting for before it takes part in an election. It is empty
+// unless the replica could otherwise form a quorum with the servers that respond.
 func (m *Machine) RestartWait(now time.Duration) RestartWait {
 	if m.mending != nil || m.role.Leader != 0 || now < m.pledging.ledAt+reportWaitAfter {
 		return RestartWait{}
@@ -79,7 +80,7 @@ func (m *Machine) RestartWait(now time.Duration) RestartWait {
 // Requests that their senders can't retry should count their timeouts from then.
 func (m *Machine) LastRestartWait() time.Duration { return m.pledging.waitedAt }
 
-// take handles the inputs of pledges. Like the survey, it also runs while the disk is stalled.
+// take handles the inputs that concern pledges. Like the survey, it also runs while the disk is stalled.
 func (p *pledging) take(m *Machine, now time.Duration, in Input, out *Output) {
 	if !p.on {
 		return
@@ -111,7 +112,7 @@ func (p *pledging) receive(m *Machine, now time.Duration, from raft.ID, s *LogSu
 	}
 }
 
-// returned gives a restarted peer the pledge of its previous run, or nil.
+// previousPledge returns the pledge that a restarted peer made in its previous run, or nil.
 func (p *pledging) returned(to raft.ID, run uint64, now time.Duration) *Pledge {
 	if !p.on {
 		return nil
@@ -131,7 +132,8 @@ func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
 		return
 	}
 	lost := m.losses.lost
-	if m.rejoin.active { // its own log is no evidence yet
+	// Don't pledge during the survey, because this replica's own log may have been rolled back.
+	if m.rejoin.active {
 		lost = nil
 	}
 	members := m.raft.Members()
@@ -157,7 +159,8 @@ func (w RestartWait) NeedsLearner(members *raft.Members) bool {
 	return len(w.Ahead) > 0 && !slices.ContainsFunc(w.Ahead, members.Votes)
 }
 
-// sendNotice uses a LogSurvey, which version 0.7 takes for a request. That version therefore never receives a pledge.
+// sendNotice sends a notice inside a LogSurvey. Version 0.7 treats that as a survey request, and so never receives a
+// pledge.
 func (m *Machine) sendNotice(to raft.ID, n *PledgeNotice, out *Output) {
 	survey := &LogSurvey{ID: m.cfg.Raft.Seed, Notice: n}
 	out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: to, Survey: survey})

@@ -24,20 +24,20 @@ import (
 // If the entry does not arrive in time, or may be covered by a snapshot, the replica responds with Unknown, because a
 // copy may still be applied or already have been. The caller can then retry at any replica.
 
-// Relay is what a replica wants the leader to propose: a post, or some messages.
+// Relay is a request for the leader to propose either a post or a batch of imported messages.
 type Relay struct {
 	Post     *chat.Post
 	Messages []chat.ImportMessage
 }
 
-// relays are those under way.
+// relays holds the relays that are in progress on this replica.
 type relays struct {
 	waiting  []relayWaiter
-	proposed []proposedRelay // by this leader; some may be applied by now
+	proposed []proposedRelay // relays that this leader has proposed; some may already be applied
 }
 
 type relayWaiter struct {
-	Relay    // without the messages that are applied
+	Relay    // excludes imported messages that have been applied
 	call     *Call
 	sendAt   time.Duration
 	until    time.Duration
@@ -45,13 +45,14 @@ type relayWaiter struct {
 	resends  resends
 }
 
-// resends spaces the copies of a Relay that one leader gets, because they would fill a slow link.
+// resendBackoff spaces out the copies of a Relay that are sent to one leader, so that they don't saturate a slow link.
 type resends struct {
-	term   raft.Term // of that leader
+	term   raft.Term // the term of the leader that received the copies
 	copies int
 }
 
-// pause counts a copy and returns the time until the next. It doubles with every second copy, up to two seconds.
+// nextDelay counts a sent copy and returns the delay before the next. The delay doubles with every second copy, up to
+// two seconds.
 func (r *resends) pause(m *Machine) time.Duration {
 	if !m.cfg.Raft.Adaptive || m.role.Leader == 0 || m.leads() {
 		*r = resends{}
@@ -64,22 +65,23 @@ func (r *resends) pause(m *Machine) time.Duration {
 	return forwardEvery << min((r.copies-1)/2, 3)
 }
 
-// isForFormerLeader reports whether the pause should end early.
+// isForFormerLeader reports whether a new leader has taken over since the last copy was sent, so that the next copy
+// should be sent immediately.
 func (r *resends) isForFormerLeader(m *Machine) bool {
 	return r.copies > 0 && r.term != m.role.Term && m.role.Leader != 0
 }
 
 type proposedRelay struct {
 	name    relayName
-	index   raft.Index            // of its last entry
-	updates []chat.ConversationID // for which it has steps of an update
+	index   raft.Index            // the index of the relay's last log entry
+	updates []chat.ConversationID // the conversations that its import update steps change
 }
 
-// relayName is the same for all copies of a Relay.
+// relayID identifies a Relay, and is the same for all of its copies.
 type relayName struct {
 	hash         chat.InviteHash
 	key          chat.PostKey
-	conversation chat.ConversationID // of its last message
+	conversation chat.ConversationID // for an import, the conversation of the last message
 	seq          uint64
 	update, step uint64
 }
@@ -104,7 +106,8 @@ func (r *Relay) updates() (list []chat.ConversationID) {
 	return list
 }
 
-// updating says that entries which are not applied yet may change any activity in a conversation: see evidence.go.
+// updating reports whether unapplied import entries may change any message's activity in a conversation (see
+// evidence.go).
 func (rs *relays) updating(m *Machine, id chat.ConversationID) bool {
 	return slices.ContainsFunc(rs.proposed, func(p proposedRelay) bool {
 		return p.index > m.applied && slices.Contains(p.updates, id)
@@ -112,11 +115,13 @@ func (rs *relays) updating(m *Machine, id chat.ConversationID) bool {
 }
 
 const (
-	maxRelays        = 256 // that wait at a replica, and that a leader has proposed and not applied
-	maxImportBatches = 2   // among the latter, so that people's messages wait behind few entries
+	// maxRelays limits both the relays that wait on a replica and those that a leader has proposed but not applied.
+	maxRelays = 256
+	// maxImportBatches limits the unapplied import batches, so that interactive messages queue behind few entries.
+	maxImportBatches = 2
 )
 
-// takesRelay answers a query if nothing can be relayed now.
+// canAccept reports whether a new relay can be accepted now. If not, it responds to the query with an error.
 func (rs *relays) takesRelay(m *Machine, a asking) bool {
 	switch {
 	case a.call.Stale:
@@ -139,7 +144,7 @@ func (rs *relays) add(m *Machine, c *Call, r Relay) {
 	rs.waiting = append(rs.waiting, relayWaiter{r, new(*c), m.now, m.now + m.forwardWait(), overtime{}, resends{}})
 }
 
-// tend gives up those that cannot be answered here, and sends those that are due to the leader.
+// tend fails the relays whose outcome this replica can no longer report, and sends those that are due to the leader.
 func (rs *relays) tend(m *Machine, out *Output) {
 	if len(rs.waiting) == 0 {
 		return
@@ -167,19 +172,21 @@ func (rs *relays) tend(m *Machine, out *Output) {
 		}
 	}
 	inLine := len(m.door.batch)
-	for i := range due { // proposing may apply entries, which changes the list of those that wait
+	// This is a separate loop, because proposing may apply entries and so modify rs.waiting.
+	for i := range due {
 		if m.leads() {
 			rs.propose(m, &due[i], out)
 		} else if m.role.Leader != 0 {
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Relay: &due[i]})
 		}
 	}
-	if len(m.door.batch) > inLine { // commands of bots have come after this Step's proposal
+	// Bot commands were queued after this Step's proposal, so propose again.
+	if len(m.door.batch) > inLine {
 		m.propose(m.now, out)
 	}
 }
 
-// propose is the leader's part. What it cannot take now is sent again.
+// propose proposes a relay on the leader. It drops a relay that it can't accept now, because the sender will resend it.
 func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedRelay) bool { return p.index <= m.applied })
 	isEmpty := r.Post == nil && len(r.Messages) == 0
@@ -209,14 +216,15 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	}
 }
 
-// toPropose gives the commands of a Relay that are not applied, if there is room for them. An import leaves half of
-// what may wait for the disk to the people who chat.
+// toPropose returns the commands of a Relay that have not been applied, or nil if the store is too far behind. An
+// import may use only half of the allowed backlog, which leaves the rest for interactive messages.
 func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	if r.Post != nil {
 		if _, stored := m.chat.Posted(r.Post.Hash, r.Post.Key); stored != 0 || m.applied > m.store.durable+maxBehind {
 			return nil
 		}
-		if r.Post.AttachmentsLine != 0 && m.chat.Level() < chat.Continuity { // its sender has applied more
+		// The sending replica has already applied the level raise, and this one has not.
+		if r.Post.AttachmentsLine != 0 && m.chat.Level() < chat.Continuity {
 			return nil
 		}
 		return []chat.Command{*r.Post}
@@ -234,7 +242,7 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	return list
 }
 
-// answer answers those for which decided gives a reply. It may change a waiter for which it gives none.
+// answer responds to and removes each waiter for which decided returns true. decided may modify the other waiters.
 func (rs *relays) answer(m *Machine, out *Output, decided func(*relayWaiter) (Reply, bool)) {
 	left := rs.waiting[:0]
 	for _, w := range rs.waiting {
@@ -248,11 +256,11 @@ func (rs *relays) answer(m *Machine, out *Output, decided func(*relayWaiter) (Re
 	rs.waiting = left
 }
 
-// deposed forgets what only a leader knows.
+// deposed discards the leader-only state.
 func (rs *relays) deposed() { rs.proposed = nil }
 
-// installed gives up those that wait: a snapshot may hold their entries, which are then never applied here. Their
-// callers repeat them.
+// installed times out all waiting relays, because the installed snapshot may cover their entries, which this replica
+// would then never apply. The callers will retry.
 func (rs *relays) installed(now time.Duration) {
 	for i := range rs.waiting {
 		rs.waiting[i].until = now
@@ -269,7 +277,7 @@ func (rs *relays) deadline() time.Duration {
 
 func (rs *relays) clone() relays { return relays{slices.Clone(rs.waiting), slices.Clone(rs.proposed)} }
 
-// summary is for Machine.Hash. It is empty while nothing is under way.
+// summary describes the state for Machine.Hash. It is empty while no relay is in progress.
 func (rs *relays) summary(m *Machine) (s string) {
 	for _, w := range rs.waiting {
 		s += fmt.Sprint(w.name(), w.sendAt, w.until)

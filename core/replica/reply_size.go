@@ -1,6 +1,6 @@
 package replica
 
-// size is about how long an answer is.
+// size estimates the size of a response in bytes.
 func (r *Reply) size() int {
 	n := perLine * r.lines()
 	if r.Found != nil {
@@ -29,7 +29,7 @@ func (r *Reply) size() int {
 	return n
 }
 
-// lines counts the lines of the list in a reply.
+// listItems returns the number of items in a list response.
 func (r *Reply) lines() int {
 	switch {
 	case r.Devices != nil:
@@ -52,7 +52,8 @@ func (r *Reply) lines() int {
 		return len(r.Choices.List) + len(r.Choices.Sections)
 	case r.Emoji != nil:
 		return len(r.Emoji.List)
-	case r.UserGroups != nil: // a group is as long as its people make it
+	case r.UserGroups != nil:
+		// A user group's size depends on its members, so convert the bytes to an equivalent number of items.
 		return r.UserGroups.size()/perLine + 1
 	case r.Hooks != nil:
 		return len(r.Hooks.Hooks)

@@ -28,12 +28,12 @@ import (
 // Detection is best effort: the checksums have 20 bits, and an anchor that is too old to verify is accepted. A device
 // can also lie, so a rejection changes no state and only notifies the operator.
 
-// A check has three parts, which together stay exact as a number in JavaScript. The last two serve when
-// the entry is compacted.
+// logChecksum is the unpacked form of the check in an anchor. Its three fields pack into 52 bits, so JavaScript can
+// represent the value exactly. The last two fields are used when the entry has been compacted.
 type check struct {
-	entry   uint64 // from the entry's chain; 0: not known
-	stretch uint64 // the checksum of a stretch (core/chat/stretch.go); 0: not known
-	back    uint64 // so many entries earlier the last one of that stretch stands
+	entry   uint64 // derived from the entry's hash chain, or 0 if unknown
+	stretch uint64 // the checksum of a log summary (stretch), or 0 if unknown
+	back    uint64 // how many entries earlier that summary's last entry is
 }
 
 const (
@@ -48,11 +48,11 @@ func unpackCheck(n uint64) check {
 	return check{n & sumMask, n >> sumBits & sumMask, n >> (2 * sumBits)}
 }
 
-// chainSum is never 0.
+// chainSum shortens a hash chain value to a checksum. It never returns 0, which means unknown.
 func chainSum(chain raft.Chain) uint64 { return max(1, binary.BigEndian.Uint64(chain[:])&sumMask) }
 
-// checkAt gives the check of the log up to an applied entry, or 0. After a long time without messages it is 0, so that
-// devices keep the anchors that they have.
+// checkAt returns the packed checksum of the log up to an applied entry, or 0 if there is none. It also returns 0 after
+// a long period without messages, so that devices keep their existing anchors.
 func (m *Machine) checkAt(i raft.Index) uint64 {
 	if i == 0 || i > m.applied || m.unfit() {
 		return 0
@@ -71,8 +71,9 @@ func (m *Machine) checkAt(i raft.Index) uint64 {
 	return c.pack()
 }
 
-// markAt gives what the log holds at an index. Calls are answered from a snapshot's state a moment before raft drops
-// its log for that snapshot. That log may end with entries that were never committed, so it says nothing then.
+// markAt returns the mark of the log entry at an index, if it is known. Calls are served from an installed snapshot's
+// state just before Raft discards its old log. That log may end with entries that were never committed, so markAt
+// returns false during that window.
 func (m *Machine) markAt(i raft.Index) (raft.Mark, bool) {
 	if m.store.install != nil && !m.store.out {
 		return raft.Mark{}, false
@@ -80,20 +81,24 @@ func (m *Machine) markAt(i raft.Index) (raft.Mark, bool) {
 	return m.raft.Mark(i)
 }
 
-// passed tells the state of the entry that is being applied. date is that of a client's call, or 0.
+// passed records the entry that is being applied in the chat's log summaries. date is the date of the client's call, or
+// 0.
 func (m *Machine) passed(e *raft.Entry, date int64) {
 	m.chat.Pass(chat.Stamp{Index: uint64(e.Index), Time: int64(e.Time), Date: date}, uint64(e.Term), chainSum(e.Chain))
 }
 
-// anchorVerdict is what a replica can say of an anchor.
+// anchorVerdict is the result of comparing a device's anchor with this replica's log.
 type anchorVerdict uint8
 
 const (
-	anchorHolds anchorVerdict = iota // or nothing speaks against it
-	anchorAhead                      // this replica may be behind; after a read index, it is not
+	anchorHolds anchorVerdict = iota // the anchor matches, or can't be disproved
+	// anchorAhead means that the anchor is beyond the applied index. This replica may just be lagging, unless it has
+	// applied a later read index.
+	anchorAhead
 	anchorLost
 )
 
+// judge compares a device's anchor with this replica's log and log summaries.
 func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	index := raft.Index(a.Index)
 	c := unpackCheck(a.Check)
@@ -115,18 +120,18 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	return anchorHolds
 }
 
-// ahead tells whether a device that shows anchors has seen more than this replica has applied.
+// ahead reports whether a device that sends anchors has seen a position beyond this replica's applied index.
 func (m *Machine) ahead(a session.Anchor, pos Pos) bool {
 	return a.Index != 0 && max(raft.Index(a.Index), pos.Index) > m.applied
 }
 
-// lost tells whether a device has seen something that the cluster lacks. current says that a read index was granted
-// after its request came, and is applied.
+// sawLostEntries reports whether a device has seen entries that the cluster no longer has. current means that this
+// replica has applied a read index that was granted after the device's request arrived.
 func (m *Machine) lost(a session.Anchor, pos Pos, current bool) bool {
 	return m.judge(a) == anchorLost || (current && m.ahead(a, pos))
 }
 
-// refuseLost refuses a call of such a device, and reports whether it did.
+// refuseLost rejects a call if its device has seen entries that were rolled back, and reports whether it did.
 func (m *Machine) refuseLost(c *Call, current bool, out *Output) bool {
 	if !m.lost(c.Anchor, c.Pos, current) {
 		return false
@@ -136,7 +141,7 @@ func (m *Machine) refuseLost(c *Call, current bool, out *Output) bool {
 	return true
 }
 
-// declineLost is refuseLost for a feed.
+// declineLost rejects a feed if its device has seen entries that were rolled back, and reports whether it did.
 func (m *Machine) declineLost(in Attach, current bool, out *Output) bool {
 	if !m.lost(in.Anchor, in.Pos, current) {
 		return false
@@ -147,14 +152,15 @@ func (m *Machine) declineLost(in Attach, current bool, out *Output) bool {
 	return true
 }
 
-// confirmAttach finds out whether a feed that waits is ahead of the whole cluster.
+// confirmAttach requests a read index for a waiting feed that is ahead of this replica, to find out whether it is ahead
+// of the whole cluster.
 func (m *Machine) confirmAttach(now time.Duration, in Attach) {
 	if m.ahead(in.Anchor, in.Pos) && len(m.reads.pending) < maxWaiting {
 		m.askRead(now, pendingRead{attach: &in})
 	}
 }
 
-// attachConfirmed is called when the read index for a feed is applied.
+// attachConfirmed is called once a feed's read index has been applied. It rejects the feed if it is still ahead.
 func (m *Machine) attachConfirmed(in Attach, out *Output) {
 	f := &m.feeds
 	if i := slices.IndexFunc(f.waiting, func(w attaching) bool { return w.in == in }); i >= 0 &&
@@ -163,7 +169,7 @@ func (m *Machine) attachConfirmed(in Attach, out *Output) {
 	}
 }
 
-// noteRollback tells the operator whose device has seen another history. A device without an account is not heard.
+// noteRollback logs whose device has seen a different history. It ignores unauthenticated devices.
 func (m *Machine) noteRollback(dev session.DeviceID, token session.Token, out *Output) {
 	if m.sessions.Authenticate(dev, token) != session.Known {
 		return

@@ -7,23 +7,25 @@ import (
 )
 
 type (
-	// ListConversations asks for the direct conversations and rooms of the device's account, by id from behind After.
-	// If Only is set it asks for that one, which may be any room that the account can read.
+	// ListConversations asks for a page of the account's direct conversations and rooms, with IDs greater than After.
+	// If Only is set, it asks for that one conversation, which may be any room that the account can read.
 	ListConversations struct {
 		Only  chat.Where
 		After chat.ConversationID
 		Limit int
 
-		Groups bool // list them too. A client that does not know groups would take them for rooms
+		// Groups includes group conversations, which an older client would mistake for rooms.
+		Groups bool
 	}
-	// ListRooms asks for the public rooms and the account's private ones, by name from behind After.
+	// ListRooms asks for a page of the public rooms and the account's private rooms, with names that sort after After.
 	ListRooms struct {
 		After string
 		Limit int
 
-		Archived bool // the archived ones instead, by id. After is then a chat.Summary.FullName
+		// Archived lists the archived rooms instead, ordered by ID. After is then a chat.Summary.FullName.
+		Archived bool
 	}
-	// ListMembers asks for a room and all its members, by name.
+	// ListMembers asks for a room and all of its members, sorted by name.
 	ListMembers struct{ Room chat.Where }
 )
 
@@ -77,16 +79,16 @@ func (m *Machine) answerListing(a asking, l Listing, code chat.Code) {
 	m.answerNow(a, Reply{Listing: &l})
 }
 
-// Listing answers these queries.
+// Listing is the response to ListConversations, ListRooms and ListMembers.
 type Listing struct {
 	Conversations []chat.Summary
 	Members       []chat.RoomMember
 	More          bool
 
-	OldNames []string // ListMembers: earlier names that still lead to the room
+	OldNames []string // for ListMembers, former names that still resolve to the room
 }
 
-// Author is the name of who wrote Messages[i].
+// Author returns the name of the author of Messages[i].
 func (t *Thread) Author(i int) string {
 	switch {
 	case t.Room != "":
@@ -97,13 +99,13 @@ func (t *Thread) Author(i int) string {
 	return t.Names[1]
 }
 
-// A Listing has at most so many lines, and about so many bytes.
+// These are the maximum number of items in a list response, and the approximate maximum size of a Listing.
 const (
 	maxListing     = 1000
 	longestListing = maxListing * (perMessage + chat.MaxTopic)
 )
 
-// size is about how many bytes a Listing has.
+// size estimates the size of a Listing in bytes.
 func (l *Listing) size() int {
 	n := perName * (len(l.Members) + len(l.OldNames))
 	for i := range l.Conversations {
@@ -112,16 +114,17 @@ func (l *Listing) size() int {
 	return n
 }
 
-// NeedsRooms says whether a command or a query needs feature level chat.Rooms.
+// NeedsRooms reports whether a command or a client's query needs exactly feature level chat.Rooms.
 func NeedsRooms(cmd chat.Command, q Query) bool {
 	_, own := q.(shellQuery)
 	return !own && LevelOf(cmd, q) == chat.Rooms
 }
 
-// perEvent is how many bytes of an entry one event of a room counts for, when work is shared out and saves are sized.
+// perEvent is the cost of one room event, expressed in entry bytes. It is used for quotas and for sizing saves.
 const perEvent = 16
 
-// fanOut is what a command counts for beside its own bytes.
+// fanOut returns the cost in bytes of the events that a command creates for a room's members, in addition to the size
+// of the command itself.
 func (m *Machine) fanOut(uid chat.UID, info *chat.Info) int {
 	mayAnnounce := info.Name == "changeroom" && m.chat.Level() >= chat.Teams
 	if info.Quiet && !mayAnnounce {
@@ -132,13 +135,14 @@ func (m *Machine) fanOut(uid chat.UID, info *chat.Info) int {
 		return 0
 	}
 	room, _ := m.chat.Find(uid, info.In)
-	if info.Quiet && !room.Private { // only a private room announces its members
+	// Only private rooms announce membership changes.
+	if info.Quiet && !room.Private {
 		return 0
 	}
 	return perEvent * room.Members
 }
 
-// pushReads tells devices of the unread counts that the entry just applied may have changed.
+// pushReads pushes the unread counts that the last applied entry may have changed.
 func (m *Machine) pushReads(out *Output) {
 	o := &m.outcome
 	if !m.feeds.anyReads || m.chat.Level() < chat.Rooms {
@@ -167,7 +171,8 @@ func (m *Machine) pushRead(uid chat.UID, id chat.ConversationID, out *Output) {
 			if state.Group && s.level < chat.Teams {
 				continue
 			}
-			state.ID = id // and nothing else, of a private room that the account has left
+			// For a private room that the account has left, the ID is the only field that is set.
+			state.ID = id
 			out.Pushes = append(out.Pushes, Push{Conn: s.conn, Sub: s.client, Pos: m.pos(m.applied), Read: &state})
 		}
 	}

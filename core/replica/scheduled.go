@@ -6,20 +6,20 @@ import (
 	"parley/core/chat"
 )
 
-// ListScheduled asks for a page of the account's scheduled messages, its reminders and the end of its status, by id.
-// Push.NotifyChanged says when to ask again.
+// ListScheduled asks for a page of the account's scheduled messages, reminders and status expiry, ordered by ID.
+// Push.NotifyChanged tells the client when to ask again.
 type ListScheduled struct {
 	After chat.ScheduledID
-	Limit int // 0: 100. At most 500
+	Limit int // at most 500; the default is 100
 }
 
-// ScheduledList answers ListScheduled. A page of long texts ends early.
+// ScheduledList is the response to ListScheduled. A page may have fewer items than the limit if their texts are long.
 type ScheduledList struct {
 	List []chat.Scheduled
 	More bool
 }
 
-// perScheduled is about what an item takes in an answer, beside its text and its files.
+// scheduledItemBytes is the approximate size of an item in a response, excluding its text and attachments.
 const perScheduled = 256
 
 func (q ListScheduled) limit() int { return clampPage(q.Limit, 100, 500) }
@@ -47,7 +47,7 @@ func (l *ScheduledList) size() (n int) {
 // ListRoomReminders asks for a page of the recurring reminders in the rooms that the account manages: see
 // chat.State.RoomReminders. The response is a ScheduledList. No push announces changes.
 type ListRoomReminders struct {
-	Room  chat.Where // zero: all rooms
+	Room  chat.Where // zero means all rooms
 	After chat.ScheduledID
 	Limit int // as in ListScheduled
 }

@@ -27,33 +27,34 @@ import (
 // (evidence.go). The scheduler limits the entries in flight, both in total and per account, so that a large number of
 // items that are due together does not delay interactive messages.
 
-// scheduler is the leader's. None of it is stored.
+// scheduler is the leader's in-memory scheduling state. None of it is persisted.
 type scheduler struct {
-	flights []flight // under way; some may have ended
+	flights []flight // may include entries that have already finished
 	lookAt  time.Duration
-	tellAt  time.Duration // from then on, writers are told even while more of their items are due
+	// From notifyBy onwards, authors are notified even if more of their items are due.
+	tellAt time.Duration
 }
 
-// flight is an entry that is in line, or in the log and not applied.
+// pendingDelivery is a scheduler entry that is queued for proposal, or is in the log but not applied yet.
 type flight struct {
 	ask     ask
 	account chat.UID
-	weight  int // about the rows that it makes
+	weight  int // the approximate number of rows that the entry writes
 }
 
-// ownEntry is a command of the leader that stands in line, and the date for its entry.
+// ownEntry is a queued command that originates from the leader itself, with the date for its log entry.
 type ownEntry struct {
 	chat.Command
 	date int64
 }
 
 const (
-	firedOfOne  = 64   // items of one account that are under way
-	firedWeight = 4096 // of all flights. The last one may exceed it
+	firedOfOne  = 64
+	firedWeight = 4096 // the limit on the total weight, which the last entry may exceed
 	bytesPerRow = 256
 
-	maxTellDelay = 10 * time.Second      // see scheduler.tellAt
-	leastPause   = 20 * time.Millisecond // for a store that is far behind, or for send-rate
+	maxTellDelay = 10 * time.Second      // see scheduler.notifyBy
+	leastPause   = 20 * time.Millisecond // used when the store is far behind or send-rate is exceeded
 )
 
 func (s *scheduler) deadline(m *Machine) time.Duration {
@@ -65,7 +66,7 @@ func (s *scheduler) deadline(m *Machine) time.Duration {
 
 func (s *scheduler) soon(at time.Duration) { s.lookAt = min(s.lookAt, at) }
 
-// tend takes up what is due, and has the clocks asked when more may be.
+// tend queues the items that are due, and polls the voters' clocks when more items may be due.
 func (s *scheduler) tend(m *Machine) {
 	if m.now < s.deadline(m) {
 		return
@@ -90,15 +91,17 @@ func (s *scheduler) tend(m *Machine) {
 func (s *scheduler) nextRoundAt(m *Machine, date int64) time.Duration {
 	l := m.chat.Schedules()
 	at := m.wall.NextRoundAt(m.clockHost(), l.NextWriterDue(date))
-	if l.FirstDue() <= date || len(l.Untold()) > 0 { // there is work for which the date must stay usable
+	// Work is pending, so the majority's date must be refreshed before it expires.
+	if l.FirstDue() <= date || len(l.Untold()) > 0 {
 		at = min(at, m.wall.NextRoundAt(m.clockHost(), 0))
 	}
 	return at
 }
 
-// takeUp puts as many entries in line as there is room for.
+// enqueueDue queues as many due entries as the in-flight limits allow.
 func (s *scheduler) takeUp(m *Machine, date int64) {
-	if m.applied > m.store.durable+maxBehind/2 { // the other half is for the people who chat
+	// Leave the other half of the store's backlog for interactive messages.
+	if m.applied > m.store.durable+maxBehind/2 {
 		s.soon(m.now + leastPause)
 		return
 	}
@@ -120,7 +123,8 @@ func (s *scheduler) takeUp(m *Machine, date int64) {
 	s.rewind(m, busy, &room)
 }
 
-// rewind uses the upper bound of the majority's date, so that a slow clock in a minority repeats nothing.
+// rewind reschedules recurring reminders after the clocks have returned from a forward jump. It uses the upper bound of
+// the majority's date, so that a slow clock in a minority can't cause a reminder to repeat.
 func (s *scheduler) rewind(m *Machine, busy map[chat.UID]bool, room *flightRoom) {
 	date := m.wall.MajorityDateAtMost(m.clockHost())
 	for c, repeat := range m.chat.Schedules().Rewinds(date) {
@@ -140,7 +144,7 @@ func (s *scheduler) rewind(m *Machine, busy map[chat.UID]bool, room *flightRoom)
 	}
 }
 
-// flightRoom is what may still be under way.
+// deliveryBudget is the number and total weight of entries that may still be put in flight.
 type flightRoom struct{ flights, weight int }
 
 func (r *flightRoom) isFull() bool { return r.flights <= 0 || r.weight <= 0 }
@@ -150,7 +154,8 @@ func (r *flightRoom) take(f flight) {
 	r.weight -= f.weight
 }
 
-// tellWriters waits until an account has no more items that are due, so that one message tells it of all.
+// notifyAuthors queues a chat.TellWriter for each account that must be notified. It waits up to maxNotifyDelay until
+// the account has no more due items, so that one notification covers them all.
 func (s *scheduler) tellWriters(m *Machine, date int64, busy map[chat.UID]bool, room *flightRoom) {
 	l := m.chat.Schedules()
 	if len(l.Untold()) == 0 {
@@ -172,7 +177,7 @@ func (s *scheduler) tellWriters(m *Machine, date int64, busy map[chat.UID]bool, 
 	}
 }
 
-// fire takes up the next items of an account, in order, as far as its rate allows.
+// enqueueForAccount queues an account's due items in order, as far as its rate limit and the budget allow.
 func (s *scheduler) fire(m *Machine, uid chat.UID, date int64, room *flightRoom) {
 	l := m.chat.Schedules()
 	for c, repeat := range l.DueOf(uid, date, firedOfOne) {
@@ -198,9 +203,9 @@ func (s *scheduler) fire(m *Machine, uid chat.UID, date int64, room *flightRoom)
 	}
 }
 
-// pace says whether an account may send its next scheduled message now. Those go at send-rate, so scheduling makes no
-// flood possible. They have a bucket of their own, so they and what the account writes meanwhile do not keep each other
-// waiting.
+// admitSend reports whether an account may send its next scheduled message now. Scheduled messages are limited by
+// send-rate, so scheduling can't be used to flood a room. They have a separate token bucket, so they and the account's
+// interactive messages don't delay each other.
 func (s *scheduler) pace(m *Machine, uid chat.UID, pause time.Duration) bool {
 	set := m.chat.Settings()
 	if set.SendPerSec == 0 {
@@ -215,21 +220,23 @@ func (s *scheduler) pace(m *Machine, uid chat.UID, pause time.Duration) bool {
 	return after == 0
 }
 
-// putInLine gives the entries of an account a device of their own, because the line keeps those of one device in order.
+// enqueue adds a scheduler entry to the proposal queue. It uses a synthetic device ID for each account, because the
+// queue preserves the order of each device's commands.
 func (s *scheduler) putInLine(m *Machine, uid chat.UID, w waiting, weight int) flight {
 	w.call.Device = session.DeviceID{'l', 'a', 't', 'e', 'r'}
 	binary.BigEndian.PutUint64(w.call.Device[8:], uint64(uid))
 	if m.door.waiting == nil {
 		m.door.waiting = map[ask]callers{}
 	}
-	m.door.waiting[w.ask()] = callers{} // nobody. It is forgotten when the entry's place is decided, or raft refuses it
+	// No caller waits for this entry. The record is removed when its log position is decided or Raft rejects it.
+	m.door.waiting[w.ask()] = callers{}
 	m.door.batch = append(m.door.batch, w)
 	f := flight{w.ask(), uid, weight}
 	s.flights = append(s.flights, f)
 	return f
 }
 
-// entryOf returns the entry for a command of putInLine that has its evidence.
+// entryOf encodes the log entry for a scheduler command whose evidence has been read.
 func (*scheduler) entryOf(m *Machine, w *waiting) []byte {
 	e := entry{level: m.chat.Level(), date: w.own.date, command: chat.EncodeCommand(w.own.Command)}
 	if c, fires := w.own.Command.(chat.Fire); fires && w.evidence != (chat.Evidence{}) {
@@ -242,14 +249,14 @@ func (*scheduler) entryOf(m *Machine, w *waiting) []byte {
 	return e.encode()
 }
 
-// applied has the items looked at again if the entry may have changed one, or ended a flight.
+// applied triggers another check if the applied entry may have changed a scheduled item or completed a delivery.
 func (s *scheduler) applied(m *Machine) {
 	if len(m.outcome.NotifyChanged) > 0 || len(s.flights) > 0 || len(m.chat.Schedules().Untold()) > 0 {
 		s.lookAt = 0
 	}
 }
 
-// clockRead has the items looked at again, because more is known of the date or of a zone.
+// clockRead triggers another check, because there is new information about the date or a time zone.
 func (s *scheduler) clockRead() { s.lookAt = 0 }
 
 func (s *scheduler) deposed() { *s = scheduler{} }
@@ -260,7 +267,7 @@ func (s *scheduler) clone() scheduler {
 	return c
 }
 
-// summary is for Machine.Hash. It is empty as long as nothing was scheduled.
+// summary describes the state for Machine.Hash. It is empty if nothing has been scheduled.
 func (s *scheduler) summary() string {
 	if s.lookAt == 0 && s.tellAt == 0 && len(s.flights) == 0 {
 		return ""
@@ -268,13 +275,15 @@ func (s *scheduler) summary() string {
 	return fmt.Sprint(*s)
 }
 
-// ScheduledStatus is what a replica knows of scheduled messages, reminders and the ends of statuses.
+// ScheduledStatus summarises the scheduled messages, reminders and status expiries.
 type ScheduledStatus struct {
-	Waiting      int // that have a time
+	Waiting      int // items that are waiting for their due time
 	Failed, Held int
 
-	Unconfirmed bool  // the cluster was restored, and holds what it has inherited until chat.ConfirmRestore
-	OverdueMs   int64 // how long the first one has been due, by this server's clock. Only the leader knows
+	// Unconfirmed means that the cluster was restored, and holds the items from the backup until chat.ConfirmRestore.
+	Unconfirmed bool
+	// OverdueMs is how long the oldest item has been due by this server's clock. It is set only on the leader.
+	OverdueMs int64
 }
 
 func (s *scheduler) status(m *Machine) ScheduledStatus {

@@ -11,35 +11,36 @@ import (
 	"parley/core/session"
 )
 
-// A search has two steps. The shell's index names entries (Match, Matched); then their messages are fetched as for a
-// History. The index is not trusted: texts, authors, dates and rights come from the replicated state.
+// This file serves full-text search in two steps. First the shell's search index returns the log indexes of matching
+// messages (Match and Matched). The replica then fetches those messages as it does for a History. The index is not
+// trusted: texts, authors, dates and permissions all come from the replicated state.
 
-// Search asks for the messages that hold all of some words, among those that the device's account may read. Words may
-// be empty if In or a filter is set. A server never looks for filters in Words: client.ParseSearch does that.
+// Search asks for the messages that contain all of the given words and that the device's account may read. Words may be
+// empty if In or a filter is set. The server never parses filters out of Words, which is the job of client.ParseSearch.
 type Search struct {
-	Words  string // "two words" is a phrase, dep* a prefix
-	In     string // see chat.ParseWhere; empty: everywhere
-	Before uint64 // Found.Next of the page before; 0: the newest
+	Words  string // "two words" is a phrase, and dep* is a prefix
+	In     string // a conversation for chat.ParseWhere, or empty for all
+	Before uint64 // Found.Next of the previous page, or 0 for the first page
 	Limit  int
 
-	// The filters. The zero value of each lets all messages pass.
+	// The following fields are filters. A filter's zero value matches all messages.
 	From  string // the author's name: see chat.State.AuthorsMeant
-	Since int64  // Message.Date is at least this …
-	Until int64  // … and below this
+	Since int64  // the inclusive lower bound of Message.Date
+	Until int64  // the exclusive upper bound of Message.Date
 
-	// Forgiving reads Words as people mean them: a word of three letters or more also finds its longer forms and its
-	// inflections, unless it is in quotes, and -word leaves messages out.
+	// Forgiving enables loose matching. An unquoted word of three or more letters also matches its inflections and
+	// longer words that start with it, and -word excludes messages.
 	Forgiving bool
-	With      Traits // a message has all of these …
-	Without   Traits // … and none of these
+	With      Traits // a message must have all of these traits
+	Without   Traits // a message must have none of these traits
 
-	// NotFrom and NotIn leave out authors and conversations. Each has up to 16 names as From and In take
-	// them, one on each line.
+	// NotFrom and NotIn exclude authors and conversations. Each contains up to 16 names, one per line, in the same
+	// syntax as From and In.
 	NotFrom, NotIn string
 
-	// Aliases names what else may stand for a part of Words. Each line has that word, a space, and the part: with "nq
-	// Nora", Nora also finds @nq, which clients show as Nora Quist. It has at most 1,024 bytes, and the first 32 lines
-	// count. Servers up to version 0.5 ignore it.
+	// Aliases lists alternatives for parts of Words. Each line contains the alternative word, a space and the part. For
+	// example, with "nq Nora", a search for Nora also finds @nq, which clients display as Nora Quist. Aliases is
+	// limited to 1,024 bytes, and only the first 32 lines are used. Servers up to version 0.5 ignore it.
 	Aliases string
 
 	// ExcludeForms makes -word in a Forgiving search exclude the word and its inflections, instead of every word that
@@ -54,22 +55,24 @@ type Search struct {
 // Traits is a set of properties by which a Search can filter messages.
 type Traits uint32
 
-// The traits.
+// The traits that a message can have.
 const (
-	HasLink  Traits = 1 << iota // its text has a link outside of code
-	HasFile                     // it has a file
-	IsThread                    // it is a reply in a thread, or has such replies
+	HasLink  Traits = 1 << iota // the text contains a link outside code formatting
+	HasFile                     // the message has an attachment
+	IsThread                    // the message is a thread reply or has thread replies
 )
 
 func (Search) level() uint8                             { return chat.FirstLevel }
 func (q Search) price(m *Machine) (messages, bytes int) { return 0, q.limit() * m.longestMessage() }
 func (q Search) answer(m *Machine, a asking)            { m.search(a.fetch, a.call, q, a.uid, a.out) }
 
-// Found is a page of what a Search finds.
+// Found is a page of results for a Search or a ListMessages.
 type Found struct {
-	Hits    []Hit      // newest first
-	Next    uint64     // for Search.Before; 0: there is no more
-	Indexed raft.Index // the index knows the log up to here. If that is below the reply's position, hits may be missing
+	Hits []Hit  // newest first
+	Next uint64 // the Before of the next page, or 0 on the last page
+	// Indexed is the log position that the search index has reached. If it is below the position of the response, hits
+	// may be missing.
+	Indexed raft.Index
 
 	// Stopped means that a Partial search ran out of time before it filled the page. Continue it with Next.
 	Stopped bool
@@ -78,14 +81,14 @@ type Found struct {
 	Building bool
 }
 
-// Hit is a message that was found.
+// Hit is one message in a page of results.
 type Hit struct {
 	Message chat.Message
-	In      string // the room or the partner, as shown
+	In      string // the name of the room or of the other user
 	Author  string
 }
 
-// The refusals of a Search. Reply.Why says more.
+// The errors of a Search. Reply.Why gives details.
 const (
 	// BadSearch means that the search terms or filters are invalid. `Reply.Why` contains the reason.
 	// Rejected: correct the query. See `parley search --help` for the syntax.
@@ -96,38 +99,41 @@ const (
 	NoSearch chat.Code = "E_NO_SEARCH"
 )
 
-// Match asks the shell's index for the entries that made matching messages.
+// Match asks the shell's search index for the log indexes of the messages that match a search.
 type Match struct {
-	ID      uint64
-	Words   string
-	Account chat.UID    // look in its direct conversations and in all public rooms, unless it is 0 …
-	Spans   []chat.Span // … and in these
-	Before  uint64      // only entries below
+	ID    uint64
+	Words string
+	// If Account is not 0, the search covers its direct conversations and all public rooms.
+	Account chat.UID
+	Spans   []chat.Span // further conversations to search
+	Before  uint64      // only return log indexes below this one
 	Limit   int
-	Through raft.Index // the store will soon be here; the index should wait for that
+	// Through is a log index that the store will reach soon. The search index should wait to catch up with it.
+	Through raft.Index
 	Filter  Filter
 
-	Namesakes []chat.UID            // their messages pass as those of Filter.Author do
-	Hidden    []chat.ConversationID // do not look in these public rooms
+	Namesakes []chat.UID            // further accounts that match Filter.Author
+	Hidden    []chat.ConversationID // public rooms to exclude
 
 	Forgiving bool   // see Search
 	Aliases   string // see Search
 
-	NotFrom []chat.UID            // leave out the messages of these …
-	NotIn   []chat.ConversationID // … and those in these
+	NotFrom []chat.UID            // authors to exclude
+	NotIn   []chat.ConversationID // conversations to exclude
 
 	ExcludeForms bool // see Search
 	Partial      bool // see Search
 }
 
-// Filter has the filters of a Search, with the author's name looked up.
+// Filter contains the filters of a Search, with the author's name resolved to an ID.
 type Filter struct {
 	Author        chat.UID
 	Since, Until  int64
 	With, Without Traits
 }
 
-// allowsTraits checks a message that has its files and its activity. Only the index knows links, as it does words.
+// allowsTraits reports whether a message matches the trait filters. Its attachments and activity must be loaded.
+// HasLink is not checked here, because only the search index detects links.
 func (f Filter) allowsTraits(m *chat.Message) bool {
 	has := f.With & HasLink
 	if m.Files != nil {
@@ -145,16 +151,17 @@ func (f Filter) passes(m *chat.Message, namesakes []chat.UID) bool {
 	return byAuthor && inPeriod
 }
 
-// exclusions has what Search.NotFrom and Search.NotIn name.
+// exclusions holds the resolved IDs for Search.NotFrom and Search.NotIn.
 type exclusions struct {
 	authors       []chat.UID
 	conversations []chat.ConversationID
 }
 
-// maxExcluded is how many names each of the two may have.
+// maxExcluded limits the number of names in each of Search.NotFrom and Search.NotIn.
 const maxExcluded = 16
 
-// lookUp fills x. It refuses a name that means nothing to the reader, because a typo would silently leave nothing out.
+// resolve fills x from the query. It rejects a name that the user can't resolve, because a typo would otherwise
+// silently exclude nothing.
 func (x *exclusions) lookUp(s *chat.State, reader chat.UID, q Search) (code chat.Code, why string) {
 	if max(strings.Count(q.NotFrom, "\n"), strings.Count(q.NotIn, "\n")) >= maxExcluded {
 		return BadSearch, "a search leaves out at most 16 people and 16 conversations"
@@ -170,7 +177,7 @@ func (x *exclusions) lookUp(s *chat.State, reader chat.UID, q Search) (code chat
 		switch in, code := s.Find(reader, chat.ParseWhere(strings.TrimSuffix(name, "\n"))); code {
 		case chat.OK:
 			x.conversations = append(x.conversations, in.ID)
-		case chat.NoSuchMessage: // the two have said nothing yet
+		case chat.NoSuchMessage: // the conversation has no messages yet
 		default:
 			return BadSearch, "-in: names no conversation that you can read"
 		}
@@ -182,28 +189,29 @@ func (x *exclusions) covers(m *chat.Message) bool {
 	return slices.Contains(x.authors, m.Author) || slices.Contains(x.conversations, m.Conversation)
 }
 
-// Matched answers a Match.
+// Matched is the response to Match.
 type Matched struct {
 	ID      uint64
-	Entries []uint64 // newest first
+	Entries []uint64 // the log indexes of the matches, newest first
 	Indexed raft.Index
-	Took    time.Duration // it counts against the account's share
-	Code    chat.Code     // BadSearch, NoSearch, or none
+	Took    time.Duration // charged to the account's time quota
+	Code    chat.Code     // BadSearch, NoSearch, or empty on success
 	Why     string
 
-	StoppedAt uint64 // a Partial match has not searched the entries below this one; 0: it did not stop early
-	Building  bool   // some entries below Indexed are not indexed yet
+	// If a Partial search stopped early, the entries below StoppedAt have not been searched. Otherwise it is 0.
+	StoppedAt uint64
+	Building  bool // some entries below Indexed are not indexed yet
 }
 
 func (Matched) isInput() {}
 
-// maxMatches is how many may be out, each of another person. They take none of the store's turns, so a slow index
-// delays no other read.
+// maxConcurrentMatches limits the Match requests in progress, of which each user may have one. They don't count towards
+// the store's read limits, so a slow search index delays no other reads.
 const maxMatches = 16
 
 func (q Search) limit() int { return clampPage(q.Limit, 20, 100) }
 
-// search begins to answer a Search.
+// search validates a Search and sends the corresponding Match to the shell.
 func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) {
 	r := Reply{Class: session.Applied, Pos: m.pos(m.applied), Found: &Found{Indexed: m.applied}}
 	f.filter = Filter{Since: q.Since, Until: q.Until, With: q.With, Without: q.Without}
@@ -241,7 +249,8 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 		match.Hidden = m.chat.HiddenFrom(uid)
 	case code == chat.OK:
 		match.Spans = []chat.Span{{Conversation: in.ID, First: in.First}}
-	case code != chat.NoSuchMessage: // else the two have said nothing yet
+	case code != chat.NoSuchMessage:
+		// NoSuchMessage means that the conversation has no messages yet, which is not an error here.
 		m.rejectQuery(c, code, out)
 		return
 	}
@@ -261,7 +270,8 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	out.Matches = append(out.Matches, match)
 }
 
-// noView is the index of a fetch that waits for a Matched. It keeps nothing in the overlay.
+// awaitingIndex is the storeRead.at of a fetch that is waiting for Matched. As the highest possible index, it doesn't
+// keep any rows in the overlay.
 const noView = ^raft.Index(0)
 
 func (m *Machine) mayMatch(place int) bool {
@@ -276,7 +286,8 @@ func (m *Machine) mayMatch(place int) bool {
 	return true
 }
 
-// storeNow has all that is applied written without the usual delay: the index reads only the store.
+// storeNow schedules all applied rows to be saved without the usual batching delay. Searches need this because the
+// search index reads only the store.
 func (m *Machine) storeNow() {
 	m.seal(m.now)
 	for i := range m.store.sealed {
@@ -285,13 +296,14 @@ func (m *Machine) storeNow() {
 }
 
 func (m *Machine) matched(in Matched, out *Output) {
-	if _, waits := m.readerOf(in.ID).(*fetch); !waits { // the rows were replaced meanwhile
+	// A snapshot has replaced the rows in the meantime.
+	if _, waits := m.readerOf(in.ID).(*fetch); !waits {
 		return
 	}
 	f := m.fetches.remove(in.ID)
 	m.charge(&m.turns.people[f.place], reading, in.Took)
 	switch {
-	case f.call == nil: // who asked has gone
+	case f.call == nil: // the caller has disconnected
 		m.done(&f)
 	case in.Code != chat.OK:
 		m.done(&f)
@@ -312,13 +324,14 @@ func (m *Machine) matched(in Matched, out *Output) {
 	}
 }
 
-// hitsFetched answers with those messages that the account may read now, and whose present text the index has seen.
+// hitsFetched responds with the hits that the account may currently read and whose current text has been indexed.
 func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 	r := *f.reply
 	found := *f.reply.Found
 	uid, code := m.chat.Access(chat.DeviceID(f.call.Device))
 	if code != chat.OK {
-		f.overtaken(m, 0) // and is refused as any read
+		// Restart the query, which is then rejected like any other unauthorised read.
+		f.overtaken(m, 0)
 		return
 	}
 	for _, stored := range slices.Backward(rows) {
@@ -341,7 +354,8 @@ func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 	}
 	r.Found = &found
 	found.Indexed = min(found.Indexed, r.Pos.Index)
-	if found.Building { // this is how older clients learn that hits may be missing
+	// Older clients don't know Building, but infer from Indexed that hits may be missing.
+	if found.Building {
 		found.Indexed = 0
 	}
 	m.reply(f.call, r, out)

@@ -6,16 +6,24 @@ import (
 	"parley/core/chat"
 )
 
-// shares keep one account from using up a server's time. Taking turns is not enough for that: an account that always
-// has work waiting keeps processors and disks busy, and then every step of another's request waits for them. So, while
-// others use the cluster, an account that has had Config.Share percent of the time waits. Alone it may have all of it.
+// This file keeps one account from monopolising a server's CPU and disk time.
+//
+// Fair queuing (fair_queue.go) is not enough for that. An account that always has work queued keeps the CPUs and disks
+// busy, so every step of other users' requests has to wait. While other accounts are active, an account is therefore
+// throttled once it has used Config.Share percent of the time. An account that has the server to itself is not limited.
+//
+// A state machine cannot measure time, so each kind of work has a fixed estimated cost, which is charged to a token
+// bucket.
+
+// shares holds the token buckets of the per-account time quotas.
 type shares struct {
-	full   map[usage]time.Duration // when the bucket will be full again; looked up only
-	active [2]lastRequest          // the last two accounts that asked for something, the latest first
-	wake   time.Duration           // when the first of those who wait may go on; 0: nobody waits
+	// full records when each bucket will be full again. It is never iterated, so map order can't affect determinism.
+	full   map[usage]time.Duration
+	active [2]lastRequest // the last two distinct accounts to make a request, latest first
+	wake   time.Duration  // when the first throttled account may continue, or 0 if there is none
 }
 
-// usage names a bucket. Each kind of work has its own, so an account that reads much can still send.
+// usage identifies a token bucket. Each kind of work has its own, so an account that reads a lot can still send.
 type usage struct {
 	uid  chat.UID
 	kind work
@@ -31,9 +39,11 @@ const (
 	typing
 	testingPush
 	markingThreads
-	postingAnywhere // the commands of a bot in the log. This bucket goes by cluster time
+	// clusterBotCommands counts a bot's commands in the log, whichever server received them. This bucket uses cluster
+	// time.
+	postingAnywhere
 	broadcasting
-	sendingLater // the scheduled messages of an account, when they are due
+	sendingLater // an account's scheduled messages, when they are due
 )
 
 type lastRequest struct {
@@ -41,21 +51,22 @@ type lastRequest struct {
 	at  time.Duration
 }
 
-// A state machine cannot measure time, so work has fixed prices.
+// These are the estimated costs of work, and the parameters of the quota.
 const (
 	costOfRequest  = 30 * time.Microsecond
-	costOfMessage  = 4 * time.Microsecond // that is read
+	costOfMessage  = 4 * time.Microsecond // per message read
 	costOfName     = 200 * time.Nanosecond
-	costOfReading  = 20 * time.Nanosecond // a byte
-	costOfWriting  = 80 * time.Nanosecond // a byte
+	costOfReading  = 20 * time.Nanosecond // per byte read
+	costOfWriting  = 80 * time.Nanosecond // per byte written
 	costOfPassword = 30 * time.Millisecond
 
-	smallCost   = time.Millisecond // less is free, if the account has nothing else open
-	shareWindow = time.Second      // the share of so much time may be used at once; nobody waits longer at a time
-	activeFor   = time.Minute      // after its last request
+	smallCost = time.Millisecond // cheaper work is free if the account has no other requests
+	// An account may use its share of this period in one burst. It is also the longest single wait.
+	shareWindow = time.Second
+	activeFor   = time.Minute // an account counts as active for this long after a request
 )
 
-// saw notes that an account uses the cluster.
+// saw records that an account has made a request.
 func (s *shares) saw(uid chat.UID, now time.Duration) {
 	if uid == 0 {
 		return
@@ -74,7 +85,7 @@ func (s *shares) alone(uid chat.UID, now time.Duration) bool {
 	return other.uid == 0 || now > other.at+activeFor
 }
 
-// charge counts work that was done for a person.
+// charge charges the cost of some work to a user's time quota.
 func (m *Machine) charge(p *person, kind work, cost time.Duration) {
 	s := &m.shares
 	u := usage{p.who.uid, kind}
@@ -89,7 +100,8 @@ func (m *Machine) charge(p *person, kind work, cost time.Duration) {
 	s.full[u] = min(max(s.full[u], m.now)+cost*100/time.Duration(m.cfg.Share), m.now+2*shareWindow)
 }
 
-// overShare says whether a person has to wait. Then Deadline knows until when.
+// isOverQuota reports whether a user has to wait before doing more work of this kind. If so, it also schedules a
+// wake-up for the end of the wait.
 func (m *Machine) overShare(p *person, kind work) bool {
 	s := &m.shares
 	until := s.full[usage{p.who.uid, kind}] - shareWindow
@@ -107,7 +119,8 @@ func (s *shares) deadline() time.Duration {
 	return s.wake
 }
 
-// resumeShares lets those who wait try again, when the time of one of them has come. Commands try in every Step.
+// resumeThrottledReads requeues all throttled users' reads once the earliest wait has ended. Commands don't need this,
+// because they are retried in every Step.
 func (m *Machine) resumeShares() {
 	if m.now < m.shares.deadline() {
 		return
@@ -121,8 +134,9 @@ func (m *Machine) resumeShares() {
 	}
 }
 
-// share takes those commands out of a batch that can be proposed now. The others wait until less of the same person is
-// in the log: else everybody's next message would wait until all of that is on the disks.
+// share splits a batch into the commands that can be proposed now and those that must wait. A command waits if its user
+// is over the time quota or already has too many uncommitted bytes in the log. Otherwise, every other user's next
+// message would be delayed until all of those bytes were on disk.
 func (m *Machine) share(batch []waiting) (now, later []waiting) {
 	t := &m.turns
 	n := 0
@@ -145,7 +159,8 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 	for i := range later {
 		t.people[t.tickets[key{later[i].call.Conn, later[i].call.ID}].place].behind = false
 	}
-	for i := range batch[:n] { // only now: commands that go together need one sync of the disk
+	// Charge only after the batch is chosen, so that a user's commands stay together and need only one disk sync.
+	for i := range batch[:n] {
 		if c, ok := t.tickets[key{batch[i].call.Conn, batch[i].call.ID}]; ok {
 			m.charge(&t.people[c.place], writing,
 				costOfRequest+time.Duration(c.bytes+len(batch[i].evidence.Activity))*costOfWriting)
@@ -155,11 +170,11 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 	return batch[:n], later
 }
 
-// passwordsEach is how many passwords of one person may wait to be hashed: half of the shell's queue.
+// maxHashesPerUser limits one user's passwords that are waiting to be hashed, to half of the shell's queue.
 const passwordsEach = 8
 
-// mayHash counts a call's password in, unless its person has had enough of them. Right passwords cost as
-// much time as wrong ones.
+// mayHash reports whether a call's password may be hashed now, and charges the user for it if so. Correct passwords are
+// charged too, because they take as long to hash as wrong ones.
 func (m *Machine) mayHash(c *Call) bool {
 	k := key{c.Conn, c.ID}
 	ticket, ok := m.turns.tickets[k]

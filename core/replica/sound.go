@@ -9,9 +9,12 @@ import (
 	"parley/core/session"
 )
 
-// Sound makes of the sound rows of a damaged store rows that load, in the order of the Catalogue, and lists what is
-// missing. Applied is the index that they belong to; messages up to there that are gone are taken from the log, if it
-// still has them. Settings are for a store that has lost its own.
+// This file salvages what it can from a corrupt store. Sound rebuilds a consistent set of rows from those that are
+// still intact, and Behind rebuilds the log that follows them.
+
+// Sound turns the intact rows of a corrupt store into a consistent set that can be loaded, in Catalogue order, and
+// lists what was lost. applied is the log index that the rows correspond to. Missing messages up to that index are
+// recovered from the log if it still contains them. settings is used if the store has lost its own settings.
 func Sound(settings chat.Settings, rows []row.Row, log []raft.Entry, applied raft.Index) ([]row.Row, []chat.Lost) {
 	left := chat.Remains{Settings: settings, Said: map[uint64]chat.Said{}, Applied: uint64(applied)}
 	var sessions []row.Row
@@ -38,9 +41,10 @@ func Sound(settings chat.Settings, rows []row.Row, log []raft.Entry, applied raf
 	return append(sound, sessions...), lost
 }
 
-// Behind gives the entries behind an index, with a chain that goes on from another. Where one is missing, a command
-// that does nothing takes its place, under the number that its device goes on from: else all that device said later
-// would be refused. Gone are the indexes of those.
+// Behind returns the log entries after from, with their hash chain recomputed to continue from that mark. Each missing
+// entry is replaced with a placeholder that has no effect, and gone lists their indexes. Where necessary, a placeholder
+// consumes a command number that a device appears to have skipped, because all of that device's later commands would
+// otherwise be rejected.
 func Behind(from raft.Mark, log []raft.Entry, rows []row.Row) (list []raft.Entry, gone []raft.Index) {
 	tail := salvagedLog{from: from.Index, lastDSeq: lastDSeqs(rows)}
 	before := from
@@ -52,7 +56,8 @@ func Behind(from raft.Mark, log []raft.Entry, rows []row.Row) (list []raft.Entry
 		adjacent := e.Index == before.Index+1 && i > 0 && log[i-1].Index == before.Index
 		breaksChain := adjacent && !continues(markOf(&log[i-1]), e)
 		if e.Term < before.Term || breaksChain {
-			break // it is of a log that came to nothing
+			// The remaining entries belong to an abandoned branch of the log.
+			break
 		}
 		tail.fillGap(before, e.Index)
 		tail.voidSkippedNumbers(e)
@@ -67,7 +72,7 @@ func Behind(from raft.Mark, log []raft.Entry, rows []row.Row) (list []raft.Entry
 	return tail.entries, tail.gone
 }
 
-// lastDSeqs gives the number of the last command of each device whose session row is sound.
+// lastDSeqs returns the last command number of each device whose session row is intact.
 func lastDSeqs(rows []row.Row) map[session.DeviceID]uint64 {
 	last := map[session.DeviceID]uint64{}
 	for _, r := range rows {
@@ -87,8 +92,8 @@ func lastDSeqs(rows []row.Row) map[session.DeviceID]uint64 {
 type salvagedLog struct {
 	from     raft.Index // the index before the first entry
 	entries  []raft.Entry
-	gone     []raft.Index // of the entries that stand in for missing ones
-	voided   int          // so many of gone have become commands; the others are still no-ops
+	gone     []raft.Index // the indexes of the placeholder entries
+	voided   int          // how many placeholders are now Void commands instead of no-ops
 	lastDSeq map[session.DeviceID]uint64
 }
 
@@ -100,8 +105,8 @@ func (l *salvagedLog) fillGap(before raft.Mark, next raft.Index) {
 	}
 }
 
-// voidSkippedNumbers uses up the numbers that the device of e seems to have skipped. Each turns one of fillGap's
-// no-ops into a chat.Void, as long as there are any.
+// voidSkippedNumbers consumes the command numbers that e's device appears to have skipped. For each one, it turns a
+// no-op from fillGap into a chat.Void, for as long as no-ops remain.
 func (l *salvagedLog) voidSkippedNumbers(e *raft.Entry) {
 	ent, err := decodeEntry(e.Data, chat.NewestLevel)
 	if err != nil || e.Kind != raft.Command || !ent.numbered {

@@ -18,10 +18,11 @@ import "parley/core/chat"
 // votes and for the rows of entries that it has already accepted. All of these decisions are made before a command
 // enters the log, so the result of Apply never depends on free space.
 
-// reserveFloor divides Config.HardSpace. The result stays free for votes, and for the rows of entries that were taken.
+// Config.HardSpace divided by reserveFloorDivisor is the space that always stays free, for votes and for the rows of
+// entries that have already been accepted.
 const reserveFloor = 4
 
-// needsReserve reports whether this replica's disk is full, and no other server could take entries in its place.
+// needsReserve reports whether this replica's disk is full and it is the only voter.
 func (m *Machine) needsReserve() bool {
 	if !m.cfg.UseReserve || !m.room.full {
 		return false
@@ -30,20 +31,21 @@ func (m *Machine) needsReserve() bool {
 	return len(c.Voters) == 1 && !c.Joint() && c.Votes(m.cfg.Raft.ID)
 }
 
-// usesReserve reports whether entries are taken although the disk is full.
+// usesReserve reports whether the replica is accepting entries although its disk is full.
 func (m *Machine) usesReserve() bool {
 	return m.needsReserve() && m.room.free+m.room.released >= m.cfg.HardSpace/reserveFloor
 }
 
-// askForBallast has the shell release some ballast, if little room is left for cmd. Whoever gave cmd
-// repeats it if it is refused.
+// askForBallast asks the shell to release some ballast if there is little space left for cmd. If cmd is rejected in the
+// meantime, its sender retries it.
 func (m *Machine) askForBallast(cmd chat.Command, out *Output) {
 	r := &m.room
 	if !m.needsReserve() || r.ballast == 0 || r.asked {
 		return
 	}
 	if _, isBotError := cmd.(chat.NoteRefusal); isBotError && m.cfg.GuardBallast {
-		return // the server sends it as an operator, but any bot can cause it
+		// The server submits this command as an operator, but any bot can trigger it.
+		return
 	}
 	if r.free+r.released < m.cfg.HardSpace && r.hasBallastFor(chat.InfoOf(cmd)) {
 		r.asked = true
@@ -51,13 +53,14 @@ func (m *Machine) askForBallast(cmd chat.Command, out *Output) {
 	}
 }
 
-// hasBallastFor gives the commands of mere members only the first part of the ballast. Each page sends a Void when it
-// connects, so a few reloads would otherwise leave nothing for the operator, or for a start.
+// hasBallastFor reports whether a command may release ballast. Ordinary users' commands may release only the first
+// part. Each browser tab sends a Void when it connects, so a few reloads would otherwise leave nothing for the operator
+// or for a restart.
 func (r *room) hasBallastFor(cmd chat.Info) bool {
 	return !cmd.Background && (cmd.From != chat.FromAccounts || r.released == 0)
 }
 
-// reserveIsSpent reports whether no entry can be taken until somebody frees space outside Parley.
+// reserveIsSpent reports whether no entry can be accepted until space is freed outside Parley.
 func (m *Machine) reserveIsSpent() bool {
 	return m.needsReserve() && !m.usesReserve() && m.room.ballast == 0
 }

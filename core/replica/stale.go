@@ -22,17 +22,20 @@ import (
 // negligible compared with the default limit of ten days. Other reads do not depend on this limit, because they need a
 // read index. Feeds close soon after the leader is lost (see feedsEndAt).
 
-// noteContact counts a message that raft has just taken. Knowing a leader is not enough: a process that was paused
-// still does. A leader without a majority steps down within an election timeout, so one answer counts for the majority.
+// noteContact updates the time of the last contact with a majority after Raft has processed msg. Merely knowing a
+// leader is not enough, because a process that was paused still knows one. On the leader, a single response counts as a
+// majority, because a leader without one steps down within an election timeout.
 func (m *Machine) noteContact(now time.Duration, msg *raft.Message) {
 	answered := m.leads() && msg.Kind == raft.AppendReply
-	led := msg.From == m.role.Leader && !m.raft.Starved() // without room for entries, the rows grow old all the same
+	// A follower that has no disk space for entries becomes stale even though it hears from the leader.
+	led := msg.From == m.role.Leader && !m.raft.Starved()
 	if msg.Term == m.role.Term && (answered || led) {
 		m.contact = now
 	}
 }
 
-// CutOff is how long this replica has had no contact with a majority, Config.CutOff included.
+// CutOff returns how long this replica has been out of contact with a majority, including Config.CutOff from before the
+// restart.
 func (m *Machine) CutOff(now time.Duration) time.Duration {
 	if m.mending == nil && m.alone() {
 		return 0
@@ -40,7 +43,7 @@ func (m *Machine) CutOff(now time.Duration) time.Duration {
 	return now - m.contact
 }
 
-// TooStale says why this replica refuses stale reads; empty: it answers them.
+// TooStale returns why this replica rejects stale reads, or "" if it serves them.
 func (m *Machine) TooStale(now time.Duration) string {
 	if m.cfg.StaleFor == 0 || m.CutOff(now) <= m.cfg.StaleFor {
 		return ""
@@ -56,7 +59,7 @@ func inDays(d time.Duration) string {
 	return d.String()
 }
 
-// readStale answers a query from what is here, unless that may be too old.
+// readStale queues a query to be served from the local state, or rejects it if that state may be too old.
 func (m *Machine) readStale(now time.Duration, c *Call, out *Output) {
 	if why := m.TooStale(now); why != "" {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(Unavailable), Pos: m.pos(m.applied),

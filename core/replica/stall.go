@@ -21,34 +21,37 @@ import (
 // partition. Nothing is treated as durable before then, so a stall cannot break a promise to a peer or client. A Save
 // that fails still stops the replica (stop.go).
 
-// diskWatch measures how long the Save that is out has waited, in the time in which this process ran.
+// diskWatch measures how long the current Save has been pending, counting only time during which the process was
+// running.
 type diskWatch struct {
-	limit    time.Duration // for this Save; 0: none is watched
+	limit    time.Duration // the stall threshold for the current Save, or 0 if none is watched
 	waited   time.Duration
 	lookedAt time.Duration
 	stalled  bool
-	grace    time.Duration // for the next Save, because the previous one was slow
+	grace    time.Duration // extra time for the next Save, because the previous one was slow
 }
 
-// mostSyncsPerSave exceeds the six syncs of a Save that coincides with a checkpoint. An ordinary Save needs one or two.
+// maxSyncsPerSave is an upper bound on the syncs in one Save. An ordinary Save needs one or two, and one that coincides
+// with a checkpoint needs six.
 const mostSyncsPerSave = 7
 
-// looksPerLimit is how often the replica asks for a Step within Config.StallAfter, while a Save is out.
+// stallChecksPerLimit is how many Steps the replica requests per Config.StallAfter while a Save is pending.
 const looksPerLimit = 20
 
 func (m *Machine) lookEvery() time.Duration { return m.cfg.StallAfter / looksPerLimit }
 
 func (m *Machine) isStalled() bool { return m.watch.stalled }
 
-// watchSave begins to measure a Save that has just left. One that installs a snapshot may take longer.
+// watchSave starts timing a Save that has just been issued. A Save that installs a snapshot gets a longer limit.
 func (m *Machine) watchSave(now time.Duration, save *Save) {
 	if m.cfg.StallAfter != 0 {
 		m.watch = diskWatch{limit: m.cfg.StallAfter + LimitOf(save) - SaveLimit + m.watch.grace, lookedAt: now}
 	}
 }
 
-// watchDisk comes before each input. If a Step is later than the replica has asked for, the process has stood still, as
-// that of a paused virtual machine does. Its disk had no chance to answer then, so that time does not count.
+// watchDisk runs before each input, and detects the start and end of a stall. If a Step comes much later than the
+// replica requested, the process was suspended, for example in a paused virtual machine. The disk could not have
+// responded then, so that time is not counted.
 func (m *Machine) watchDisk(now time.Duration, in Input, out *Output) {
 	w := &m.watch
 	if w.limit == 0 {
@@ -65,7 +68,7 @@ func (m *Machine) watchDisk(now time.Duration, in Input, out *Output) {
 	}
 }
 
-// graceAfterSave extends the next limit if the disk is so slow that a checkpoint would look like a stall.
+// graceAfterSave returns extra time for the next Save if the disk is so slow that a checkpoint would look like a stall.
 func (m *Machine) graceAfterSave() time.Duration {
 	if !m.cfg.Raft.Adaptive || m.isStalled() {
 		return 0
@@ -76,7 +79,8 @@ func (m *Machine) graceAfterSave() time.Duration {
 func (m *Machine) beginStall(now time.Duration, out *Output) {
 	m.watch.stalled = true
 	out.Notes = append(out.Notes, Note{Kind: DiskStalled})
-	if m.mending == nil { // otherwise it neither leads nor serves anyway
+	// A replica that is repairing its log already neither leads nor serves clients.
+	if m.mending == nil {
 		m.stepRaft(now, raft.Stall{On: true}, out)
 		m.feeds.closeAll(m, Resume, out)
 	}
@@ -99,7 +103,7 @@ func (m *Machine) watchDeadline() time.Duration {
 	return m.watch.lookedAt + m.lookEvery()
 }
 
-// stalledFor is how long the Save that is out has waited, if that is a stall.
+// stalledFor returns how long the current Save has been pending, or 0 if the disk is not stalled.
 func (m *Machine) stalledFor() time.Duration {
 	if !m.isStalled() {
 		return 0

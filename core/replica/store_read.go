@@ -26,21 +26,22 @@ import (
 //
 // Validation and use happen within one Step, so no entry can be applied between them.
 
-// A reader is whoever waits for rows: a query or a feed, the notifier, the sweeper, the expirer, the thread indexer,
-// or a command that needs evidence.
+// A reader is anything that waits for rows from the store: a query, a feed, the notifier, the sweeper, the expirer, the
+// thread indexer, or a command that needs evidence.
 type reader interface {
-	// pending is where it keeps the result of startRead.
+	// pending returns the field in which the reader keeps the result of startRead.
 	pending() *storeRead
-	// needs says what must still hold when the rows come.
+	// needs returns the conditions that must still hold when the rows arrive.
 	needs() need
-	// take goes on with rows that are valid.
+	// take handles rows that have passed validation.
 	take(m *Machine, v view, out *Output)
-	// overtaken is called in place of take. The reader begins anew, with what is left to read. If after is not 0, that
-	// is of no use before the store has this entry.
+	// overtaken is called instead of take if validation fails. The reader should start again with whatever remains to
+	// be read. If after is not 0, retrying is pointless until the store has saved that entry.
 	overtaken(m *Machine, after raft.Index)
 }
 
-// readers yields all that may have a read under way. Answers, the overlay and snapshots go by this one list.
+// readers yields every reader that may have a read in progress. Dispatching results, trimming the overlay and
+// restarting after a snapshot all use this one list.
 func (m *Machine) readers(yield func(reader) bool) {
 	for i := range m.fetches.out {
 		if !yield(&m.fetches.out[i]) {
@@ -60,20 +61,26 @@ func (m *Machine) readers(yield func(reader) bool) {
 	}
 }
 
-// storeRead is a Fetch that is out. A reader gives it up by forgetting it: the answer is then ignored.
+// storeRead is a Fetch that is in progress. A reader cancels it by discarding it, and the result is then ignored.
 type storeRead struct {
-	id       uint64     // 0: none is out
-	at       raft.Index // the overlay keeps what came after this until the answer comes, …
-	asStored bool       // … unless the reader hears of changes in another way, and never asks for view.current
+	id uint64 // 0 if no read is in progress
+	// at is the durable index when the read started. The overlay keeps all later changes until the result arrives.
+	at raft.Index
+	// asStored means that the reader learns of changes in another way and never calls view.current, so the overlay need
+	// not keep them.
+	asStored bool
 	ranges   []row.Range
 }
 
-// need is what a reader relies on.
+// need describes the conditions under which the result of a read is still valid.
 type need struct {
-	conversation chat.ConversationID // its messages …
-	from         uint64              // … from this one on are not erased; 0: it relies on no message
-	evenErased   bool                // they may be erased, as long as the sweep has not deleted their rows
-	mayEndEarly  bool                // a range with a limit may come out short
+	conversation chat.ConversationID // the conversation that from refers to
+	// from is the sequence number of the first message that must not be erased, or 0 if the reader depends on no
+	// message.
+	from uint64
+	// allowErased accepts erased messages, as long as the sweep has not deleted their rows.
+	evenErased  bool
+	mayEndEarly bool // accept a short result for a range with a limit
 }
 
 func (m *Machine) startRead(ranges []row.Range, out *Output) storeRead {
@@ -83,10 +90,11 @@ func (m *Machine) startRead(ranges []row.Range, out *Output) storeRead {
 	return r
 }
 
-// fetched takes the store's answer.
+// fetched validates the result of a Fetch and passes it to its reader.
 func (m *Machine) fetched(in Fetched, out *Output) {
 	r := m.readerOf(in.ID)
-	// the latter is from a snapshot that the store has installed. It says so next
+	// Ignore the result if the read was cancelled. Also ignore rows that are ahead of the applied index: they come from
+	// a snapshot whose installation the store is about to report.
 	if r == nil || in.Rows.Index > m.applied {
 		return
 	}
@@ -118,7 +126,7 @@ func (m *Machine) readerOf(id uint64) reader {
 	return nil
 }
 
-// validate gives a reader its rows, or tells it that it was overtaken.
+// validate passes the rows to the reader if they are still valid, and otherwise tells it that it was overtaken.
 func (m *Machine) validate(r reader, v view, out *Output) {
 	if after, ok := v.meets(m, r.needs()); ok {
 		r.take(m, v, out)
@@ -127,7 +135,7 @@ func (m *Machine) validate(r reader, v view, out *Output) {
 	}
 }
 
-// isLost says that an erasure has taken messages that are needed.
+// isLost reports whether an erasure has removed messages that the reader needs.
 func (n need) isLost(s *chat.State) bool {
 	if n.evenErased {
 		return s.Outdated(chat.Piece{Conversation: n.conversation, From: n.from})
@@ -135,8 +143,8 @@ func (n need) isLost(s *chat.State) bool {
 	return n.from != 0 && n.from <= s.ErasedThrough(n.conversation)
 }
 
-// restartReads gives up all reads when a snapshot has replaced the rows. Queries get a new turn. The other readers are
-// served by duties, which ask again when they find no read under way.
+// restartReads cancels all reads after a snapshot has replaced the rows. Queries are queued again. The other readers
+// are driven by duties, which start a new read when they find none in progress.
 func (m *Machine) restartReads() {
 	m.fetches.restart(m)
 	for r := range m.readers {
@@ -144,7 +152,7 @@ func (m *Machine) restartReads() {
 	}
 }
 
-// dropOverlay forgets rows that are stored, unless a view may still be under way that lacks them.
+// dropOverlay removes saved rows from the overlay, except those that a read in progress may have missed.
 func (m *Machine) dropOverlay() {
 	upTo := m.store.durable
 	for r := range m.readers {
@@ -155,17 +163,17 @@ func (m *Machine) dropOverlay() {
 	m.overlay.drop(upTo)
 }
 
-// view is the answer to some ranges. It is valid only until take returns.
+// view is the result of reading some ranges. It is valid only until the reader's take method returns.
 type view struct {
 	ranges  []row.Range
 	rows    Rows
-	overlay *overlay // nil: the read is asStored
+	overlay *overlay // nil if the read is asStored
 }
 
-// viewOf is for rows that were in memory, so that the store was not asked.
+// viewOf wraps rows that were found in memory without reading the store.
 func viewOf(rows []row.Row) view { return view{rows: Rows{Sets: [][]row.Row{rows}}} }
 
-// meets says whether the rows are of use to a reader with this need. after is as in reader.overtaken.
+// satisfies reports whether the rows are still valid for a reader with need n. For after, see reader.overtaken.
 func (v view) meets(m *Machine, n need) (after raft.Index, ok bool) {
 	if n.isLost(m.chat) {
 		return 0, false
@@ -176,8 +184,8 @@ func (v view) meets(m *Machine, n need) (after raft.Index, ok bool) {
 	return after, after == 0
 }
 
-// next takes the first count ranges out of a view, and validates them by themselves. It is for a read of unrelated
-// messages, of which one may be overtaken while the others are good.
+// splitOff removes the first count ranges from the view, validates them separately and returns them. It is for reads of
+// unrelated messages, where one may be overtaken while the others are still valid.
 func (v *view) next(m *Machine, count int, n need) (first view, ok bool) {
 	first = view{v.ranges[:count], Rows{v.rows.Index, v.rows.Sets[:count]}, v.overlay}
 	v.ranges = v.ranges[count:]
@@ -186,10 +194,10 @@ func (v *view) next(m *Machine, count int, n need) (first view, ok bool) {
 	return first, ok
 }
 
-// current gives the rows of all ranges as they are now.
+// current returns the rows of all ranges, merged with the overlay so that they reflect the current state.
 func (v view) current() []row.Row { return v.currentFrom(0) }
 
-// currentFrom leaves out the ranges before the i-th.
+// currentFrom returns the current rows of the ranges from the i-th onwards.
 func (v view) currentFrom(i int) (rows []row.Row) {
 	for ; i < len(v.ranges); i++ {
 		rows = append(rows, v.currentOf(i)...)
@@ -201,14 +209,14 @@ func (v view) currentOf(i int) []row.Row {
 	return v.overlay.merge(v.ranges[i], v.rows.Index, v.rows.Sets[i])
 }
 
-// stored gives the rows of the i-th range as the store had them, and allStored those of all ranges. That saves a search
-// of the overlay. It is right only for columns that never change, or if the changes are read too.
+// stored returns the rows of the i-th range as the store returned them, and allStored does so for all ranges. This
+// avoids searching the overlay, but is correct only for immutable columns or if the caller also reads the changes.
 func (v view) stored(i int) []row.Row { return v.rows.Sets[i] }
 func (v view) allStored() []row.Row   { return slices.Concat(v.rows.Sets...) }
 
 var errRowMissing = errors.New("its row is missing")
 
-// messageIn reads the answer to a chat.MessageAt, which must be a certain message.
+// decodeExpectedMessage decodes the result of a chat.MessageAt, and checks that it is message seq of conversation id.
 func messageIn(rows []row.Row, id chat.ConversationID, seq uint64) (chat.Message, error) {
 	if len(rows) != 1 {
 		return chat.Message{}, errRowMissing

@@ -7,11 +7,12 @@ import (
 	"parley/core/raft"
 )
 
-// threadIndexer works through the backlog of chat.ThreadIndex on the leader. It reads a window, proposes its step and
-// waits until the step is applied. It then pauses for as long as that took, to leave time for other work.
+// threadIndexer works through the backlog of chat.ThreadIndex on the leader. It reads a window of rows, proposes an
+// entry that indexes them, and waits until that entry is applied. It then pauses for as long as this took, to leave
+// time for other work.
 type threadIndexer struct {
 	read   storeRead
-	entry  raft.Index    // the step that is not applied yet, or 0
+	entry  raft.Index    // the proposed entry that is not applied yet, or 0
 	since  time.Duration // when the window's read started
 	nextAt time.Duration
 }
@@ -46,14 +47,15 @@ func (x *threadIndexer) pause(now time.Duration) {
 
 func (x *threadIndexer) pending() *storeRead { return &x.read }
 
-// needs nothing, because Apply skips erased threads.
+// needs declares no conditions, because Apply skips erased threads.
 func (x *threadIndexer) needs() need { return need{} }
 
 func (x *threadIndexer) overtaken(m *Machine, _ raft.Index) { x.pause(m.now) }
 
 func (x *threadIndexer) take(m *Machine, v view, out *Output) {
 	index := m.chat.ThreadIndex()
-	if !slices.Equal(v.ranges, index.NextWindow()) { // an earlier step was applied during the read
+	// An earlier entry was applied during the read and has moved the window.
+	if !slices.Equal(v.ranges, index.NextWindow()) {
 		x.pause(m.now)
 		return
 	}

@@ -10,92 +10,105 @@ import (
 	"parley/core/session"
 )
 
-// turns serve many people side by side, however much one of them asks for. A person is an account with all its devices
-// and connections; those who have not logged in count by their address.
+// This file shares a server fairly between users, however much one of them requests. A user is an account with all of
+// its devices and connections. Unauthenticated clients are grouped by source address.
 //
-// Everybody may have so many requests open, and so many bytes of long answers on their way, but never more than what
-// is still free for the others: so there is room for the next one, whoever came before. Reads wait in one line for each
-// person, and the lines are served in turn, a little at a time: whoever comes with one question waits for a few
-// milliseconds of others' reads, not for all that they have asked.
+// Limits: each user may have a certain number of open calls, and a certain amount of memory in large responses. A user
+// also gets no more than the amount that is still free, so there is room for the next user whoever came first.
+//
+// Scheduling: reads wait in one queue per user, and the queues are served round-robin in small pieces. A user with a
+// single query therefore waits for a few milliseconds of other users' reads, not for their whole backlog.
+
+// turns holds the per-user read queues and the accounting for the limits. A user's place is their index in people.
 type turns struct {
-	people  []person       // a place is used again when nothing is open
-	free    []int          // places in people
-	places  map[who]int    // looked up only
-	tickets map[key]ticket // calls without an answer; looked up only
-	ring    []int          // who has a read waiting and may go on, next first
+	people []person // a place is reused once its user has nothing in progress
+	free   []int    // unused indexes in people
+	// places maps each user to their index in people. It is never iterated, so map order can't affect determinism.
+	places  map[who]int
+	tickets map[key]ticket // calls that have no response yet; never iterated
+	ring    []int          // the users with a read to serve, in round-robin order
 
-	open    int // calls without an answer …
-	said    int // … and the bytes of the commands among them
-	loading int // messages being read from the store
-	owed    int // bytes of long answers: being read, or not yet taken by their clients
+	open    int // the number of calls that have no response yet
+	said    int // the total size of the commands in those calls
+	loading int // the number of messages being read from the store
+	// owed is the memory for large responses, in bytes. It includes both reads in progress and undelivered responses.
+	owed int
 
-	untaken []untaken // long answers that clients have not taken, oldest first
-	stuck   bool      // the first in the ring waits for the store or for memory …
-	short   bool      // … namely for memory
+	untaken []untaken // large responses that clients haven't consumed, oldest first
+	stuck   bool      // the ring is blocked until the store or memory has capacity
+	short   bool      // while stuck, some user in the ring is waiting for memory
 }
 
-// who is one person.
+// who identifies a user for fair queuing: an account, or the address of an unauthenticated client.
 type who struct {
 	uid    chat.UID
-	origin string // of a stranger
+	origin string // the source address, if uid is 0
 }
 
+// userQueue holds one user's queued reads and resource counters.
 type person struct {
 	who                       who
-	open, said, loading, owed int // see turns
+	open, said, loading, owed int // this user's part of the totals in turns
 	line                      []turn
-	waiting                   bool // in the ring
-	logged                    int  // bytes of commands on their way through the log …
-	behind                    bool // … and another waits until fewer are: so do those that came after it
-	paused                    bool // reads wait for the person's share of the time
-	hashed                    int  // open calls with a password
+	waiting                   bool // whether the user is in turns.ring
+	logged                    int  // the size of the user's proposed commands that have no response yet
+	// commandsDeferred is set while a batch is split. Once one command has to wait, the user's later commands wait too.
+	behind bool
+	paused bool // reads are waiting for the user's time quota
+	hashed int  // open calls that have a password to hash
 }
 
-// key names a call.
+// key identifies a call.
 type key struct {
 	conn Conn
 	id   uint64
 }
 
+// openCall is the accounting record of a call that has no response yet.
 type ticket struct {
 	place  int
-	bytes  int  // of a command
-	logged bool // it is proposed
-	hashed bool // its password has a place in the queue
+	bytes  int  // the size of the command, if the call has one
+	logged bool // the command is counted in userQueue.uncommittedBytes
+	hashed bool // the password is counted in userQueue.pendingHashes
 }
 
+// undeliveredResponse is a large response that the client has not consumed yet.
 type untaken struct {
 	key   key
 	place int
 	bytes int
 	since time.Duration
-	cut   bool // its connection is to end
+	cut   bool // the shell has been told to close the connection
 }
 
-// turn is a read that waits: a query, events for a feed, or the rest of either.
+// turn is a queued read. Exactly one field is set: a query, a load of events for a feed, or the remainder of either.
 type turn struct {
 	call *Call
 	load *load
 	rest *fetch
 }
 
-// What one person may have in the works. Small requests go side by side, long ones one after the other.
+// These limits let a user's small requests run concurrently, while large ones run one after another.
 const (
-	loadingEach = 64        // messages being read from the store, or one page …
-	loadingAll  = 1024      // … and of all people
-	loggedEach  = 256 << 10 // bytes of commands in the log and not committed, or one command
+	// This limits the messages being read from the store for one user. A single larger page may run alone.
+	loadingEach = 64
+	loadingAll  = 1024 // the same limit for all users together
+	// This limits one user's proposed but uncommitted commands. A single larger command may be proposed alone.
+	loggedEach = 256 << 10
 
 	pieceBytes = 256 << 10
-	stepEffort = 512  // about as many microseconds of reading in one Step: others wait meanwhile
-	shareOfOne = 8    // a person gets at most one of so many parts of the whole
-	perName    = 64   // bytes of a name in an answer, about
-	perMessage = 128  // bytes of a message beside its body, about
-	longShare  = 8192 // answers below so small a part of it are not counted
-	openShare  = 16   // … and of so many parts of all requests
-	saidShare  = 4    // commands get one of so many parts of the memory for answers
+	// This is roughly the microseconds of reading in one Step, during which all other inputs wait.
+	stepEffort = 512
+	shareOfOne = 8   // one user gets at most this fraction of a memory budget
+	perName    = 64  // the approximate size of a name in a response
+	perMessage = 128 // the approximate size of a message, excluding its body
+	// A response counts as large if it exceeds Config.AnswerBytes divided by this number.
+	longShare = 8192
+	openShare = 16 // all users together get this multiple of Config.OpenCalls
+	saidShare = 4  // open commands get this fraction of Config.AnswerBytes
 )
 
-// person gives somebody's place.
+// person returns a user's index in t.people, and allocates one if necessary.
 func (t *turns) person(w who) int {
 	if i, ok := t.places[w]; ok {
 		return i
@@ -116,7 +129,7 @@ func (t *turns) person(w who) int {
 	return i
 }
 
-// leave gives a place back when nothing is open there.
+// releaseIfIdle frees a user's place if the user has nothing queued or in progress.
 func (t *turns) leave(i int) {
 	p := &t.people[i]
 	isIdle := p.open == 0 && len(p.line) == 0 && !p.hasReadUnderWay() && !p.waiting
@@ -127,10 +140,11 @@ func (t *turns) leave(i int) {
 	}
 }
 
-// hasReadUnderWay says that the store is reading for p, or that p's client has yet to take a long answer.
+// hasReadUnderWay reports whether the store is reading for the user, or a large response has not been consumed yet.
 func (p *person) hasReadUnderWay() bool { return p.loading != 0 || p.owed != 0 }
 
-// asks counts a call in. why: there are too many already; known: it is open, and one answer will do.
+// asks registers a new call. If the user is at a limit, it returns the reason instead. known means that the call is
+// already open, so that one response will serve both attempts.
 func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bool) {
 	if _, known = t.tickets[k]; known {
 		return "", true
@@ -156,7 +170,7 @@ func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bo
 	return why, false
 }
 
-// answered counts a call out.
+// closeCall releases a call's resources when it gets its response or is abandoned.
 func (t *turns) answered(k key) {
 	c, ok := t.tickets[k]
 	if !ok {
@@ -177,7 +191,7 @@ func (t *turns) answered(k key) {
 	t.leave(c.place)
 }
 
-// line puts a read behind the others of its person, or before them: it has begun.
+// line appends a read to a user's queue. The remainder of a read that has already started goes to the front instead.
 func (t *turns) line(i int, r turn) {
 	p := &t.people[i]
 	if r.rest != nil {
@@ -188,7 +202,7 @@ func (t *turns) line(i int, r turn) {
 	t.enter(i)
 }
 
-// enter lets a person have a turn, if there is something to be read.
+// enter adds a user to the ring if the user has queued reads and is not already in it.
 func (t *turns) enter(i int) {
 	if p := &t.people[i]; !p.waiting && len(p.line) > 0 {
 		p.waiting = true
@@ -197,7 +211,7 @@ func (t *turns) enter(i int) {
 	}
 }
 
-// owes notes that so many bytes more, or fewer, are kept for a person.
+// owes adjusts the response memory that is reserved for a user. Releasing memory lets blocked reads try again.
 func (t *turns) owes(i, bytes int) {
 	t.people[i].owed += bytes
 	t.owed += bytes
@@ -208,7 +222,7 @@ func (t *turns) owes(i, bytes int) {
 	}
 }
 
-// loads notes that so many messages more, or fewer, are being read for a person.
+// loads adjusts the number of messages being read for a user. A decrease lets blocked reads try again.
 func (t *turns) loads(i, messages int) {
 	t.people[i].loading += messages
 	t.loading += messages
@@ -219,18 +233,19 @@ func (t *turns) loads(i, messages int) {
 	}
 }
 
-// standing says whether somebody's next read may begin.
+// readDecision says whether a user's next read may start, or which limit blocks it.
 type standing uint8
 
 const (
-	may     standing = iota
-	crowded          // the person has enough in the works: something of it will end, and then it is in the ring again
-	noStore          // all have
-	noRoom           // there is no memory for the answer
+	may standing = iota
+	// The user leaves the ring, and re-enters it when one of their reads or responses completes.
+	crowded
+	noStore // too many messages are being read for all users together
+	noRoom  // there is no memory left for the response
 )
 
-// judge says whether a read of so many messages and bytes may begin. One that is larger than what is
-// allowed goes alone.
+// decideRead decides whether a user may start a read of the given size. A read that exceeds a limit by itself is
+// allowed when nothing else counts towards that limit.
 func (t *turns) judge(i, messages, bytes int, cfg *Config) standing {
 	p := &t.people[i]
 	switch {
@@ -245,7 +260,7 @@ func (t *turns) judge(i, messages, bytes int, cfg *Config) standing {
 	return may
 }
 
-// who tells whom a call counts for.
+// who returns the user that a call is charged to.
 func (m *Machine) who(c *Call) who {
 	if !m.unfit() && m.sessions.Authenticate(c.Device, c.Token) == session.Known {
 		if uid, _, open := m.chat.DeviceState(chat.DeviceID(c.Device)); open {
@@ -260,12 +275,14 @@ func (m *Machine) who(c *Call) who {
 	return who{origin: c.Origin}
 }
 
-// takeTurns reads for people in turn, until enough is done for one Step. Whoever comes behind one that waits for memory
-// has a turn if that needs none: what has begun must end, as it holds some.
+// serveReads serves the users' queues round-robin until the budget for one Step is spent. Once a user is waiting for
+// memory, the users after them may run only reads that need no new memory. This lets reads that have already started
+// finish and release what they hold.
 func (m *Machine) takeTurns(now time.Duration, out *Output) {
 	t := &m.turns
 	short := false
-	at := 0 // those before at wait for memory
+	// The users before position at in the ring are waiting for memory.
+	at := 0
 	for effort := 0; !t.stuck && m.fatal == ""; {
 		if at == len(t.ring) {
 			t.stuck = short
@@ -318,7 +335,8 @@ func (m *Machine) takeTurns(now time.Duration, out *Output) {
 	m.cutIdle(now, out)
 }
 
-// turnDeadline is now if somebody could go on, else when a connection that takes nothing is to end.
+// serveReadsDeadline returns the current time if a read can be served. Otherwise it returns when the next connection
+// that isn't consuming its responses should be closed.
 func (m *Machine) turnDeadline() time.Duration {
 	t := &m.turns
 	if len(t.ring) > 0 && !t.stuck {
@@ -331,8 +349,9 @@ func (m *Machine) turnDeadline() time.Duration {
 	return d
 }
 
-// takeBy is how long a client has to take an answer: for ever, unless somebody waits for the memory. Other devices of
-// the same account wait longer: the link may be slow.
+// deliveryDeadline returns when a client must have consumed a large response. There is no deadline unless another read
+// is waiting for the memory. If only the same user's reads are waiting, the deadline is longer, because the link may
+// just be slow.
 func (m *Machine) takeBy(u *untaken) time.Duration {
 	t := &m.turns
 	p := &t.people[u.place]
@@ -347,8 +366,8 @@ func (m *Machine) takeBy(u *untaken) time.Duration {
 	return never
 }
 
-// cutIdle ends a connection that takes no answers while somebody waits for the memory: of those who had time, the one
-// of who holds most.
+// disconnectSlowReader closes one connection that has missed its deliveryDeadline. It chooses the user who holds the
+// most memory.
 func (m *Machine) cutIdle(now time.Duration, out *Output) {
 	t := &m.turns
 	worst := -1
@@ -368,10 +387,12 @@ func (m *Machine) cutIdle(now time.Duration, out *Output) {
 	out.Cuts = append(out.Cuts, conn)
 }
 
-// price is about how many messages a read gets from the store next, and the most bytes that its answer may have.
+// price estimates how many messages a read will next load from the store, and the maximum size of its response in
+// bytes.
 func (m *Machine) price(r *turn) (messages, bytes int) {
 	switch {
-	case r.rest != nil: // its bytes are counted
+	case r.rest != nil:
+		// The memory for a read's response was reserved when the read started.
 		return min(len(r.rest.left), r.rest.atOnce()), 0
 	case r.load != nil:
 		n := int(r.load.load.To - r.load.load.From + 1)
@@ -380,10 +401,10 @@ func (m *Machine) price(r *turn) (messages, bytes int) {
 	return r.call.Query.price(m)
 }
 
-// longestMessage is how many bytes one message may take in an answer.
+// maxMessageBytes returns the maximum size of one message in a response.
 func (m *Machine) longestMessage() int { return m.chat.LongestBody() + perMessage }
 
-// read does what has its turn.
+// executeRead starts or continues a read that has reached its turn.
 func (m *Machine) read(i int, r *turn, messages, bytes int, out *Output) {
 	f := fetch{place: i, loading: messages, reserved: bytes}
 	switch {
@@ -396,7 +417,8 @@ func (m *Machine) read(i int, r *turn, messages, bytes int, out *Output) {
 	}
 }
 
-// deliver gives an answer to the shell. A long one counts until the client has taken it.
+// deliver passes a response to the shell. A large response counts against the memory limits until the client has
+// consumed it.
 func (m *Machine) deliver(r Reply, out *Output) {
 	t := &m.turns
 	k := key{r.Conn, r.ID}
@@ -411,7 +433,7 @@ func (m *Machine) deliver(r Reply, out *Output) {
 	out.Replies = append(out.Replies, r)
 }
 
-// taken frees what an answer took.
+// taken releases the memory of a large response that the client has consumed.
 func (m *Machine) taken(k key) {
 	t := &m.turns
 	i := slices.IndexFunc(t.untaken, func(u untaken) bool { return u.key == k })
@@ -420,7 +442,8 @@ func (m *Machine) taken(k key) {
 	}
 	u := t.untaken[i]
 	t.untaken = slices.Delete(t.untaken, i, i+1)
-	for j := range t.untaken { // its next ones have only just had a chance
+	// Restart the timers of the connection's other responses, which were queued behind this one.
+	for j := range t.untaken {
 		if t.untaken[j].key.conn == k.conn {
 			t.untaken[j].since = m.now
 		}
@@ -428,7 +451,7 @@ func (m *Machine) taken(k key) {
 	t.owes(u.place, -u.bytes)
 }
 
-// gone forgets what a connection had asked to read: nobody is there to take it.
+// gone drops the pending reads and undelivered responses of a closed connection.
 func (m *Machine) gone(conn Conn) {
 	t := &m.turns
 	for i := len(t.untaken) - 1; i >= 0; i-- {
@@ -456,7 +479,7 @@ func (m *Machine) gone(conn Conn) {
 	}
 }
 
-// asked is the call that a read is for, if it is for one.
+// caller returns the call that a read belongs to, or nil if the read is for a feed.
 func (r *turn) asked() *Call {
 	if r.rest != nil {
 		return r.rest.call
@@ -464,7 +487,7 @@ func (r *turn) asked() *Call {
 	return r.call
 }
 
-// unread tells whether a read is for a feed that has ended.
+// isForClosedFeed reports whether a read belongs to a feed that has been closed.
 func (m *Machine) unread(r *turn) bool {
 	l := r.load
 	if r.rest != nil {
@@ -473,7 +496,7 @@ func (m *Machine) unread(r *turn) bool {
 	return l != nil && m.feeds.find(l.load.Sub) == nil
 }
 
-// dropLine takes reads out of a line.
+// dropLine removes the reads for which unwanted returns true from a user's queue, and releases their memory.
 func (m *Machine) dropLine(i int, unwanted func(*turn) bool) {
 	t := &m.turns
 	var kept []turn
@@ -510,7 +533,7 @@ func (t *turns) clone() turns {
 	return c
 }
 
-// await puts a query behind the others of whoever asks.
+// await appends a query to its user's queue.
 func (m *Machine) await(c *Call) {
 	call := *c
 	if t, ok := m.turns.tickets[key{c.Conn, c.ID}]; ok {
@@ -518,20 +541,22 @@ func (m *Machine) await(c *Call) {
 	}
 }
 
-// restart has reads that had begun begin anew, from other rows. Feeds do so by themselves.
+// restart resets partly completed reads after a snapshot has replaced the rows, so that queries start again from the
+// beginning. Feeds restart separately.
 func (t *turns) restart() {
 	for i := range t.people {
 		line := t.people[i].line
 		for j := range line {
 			if f := line[j].rest; f != nil {
 				t.owes(i, -f.reserved)
-				line[j] = turn{call: f.call, load: f.load} // whose feed has been closed
+				// If this is a feed's load, the feed has already been closed.
+				line[j] = turn{call: f.call, load: f.load}
 			}
 		}
 	}
 }
 
-// turnAwayLines sends all who wait for their turn elsewhere.
+// turnAwayLines empties all queues and redirects their queries to another server.
 func (m *Machine) turnAwayLines(out *Output) {
 	for i := range m.turns.people {
 		m.sendAway(i, out)
@@ -547,7 +572,7 @@ func (m *Machine) sendAway(i int, out *Output) {
 	})
 }
 
-// check reports the first broken invariant.
+// check returns an error for the first violated invariant.
 func (t *turns) check() error {
 	var open, said, loading, owed, waiting int
 	for i := range t.people {

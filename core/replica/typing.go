@@ -7,21 +7,24 @@ import (
 	"parley/core/session"
 )
 
-// Typing says that the device's account is writing in a conversation, or in the thread of its message Root. Any server
-// takes it, answers at once, and passes it on to the others. It never enters the log, so it may be lost. A client
-// repeats it every TypingEvery.
+// Typing reports that the user is typing in a conversation, or in the thread of the message Root. Any server accepts
+// it, responds immediately and forwards it to the other servers. It never enters the log, so it may be lost. Clients
+// repeat it every TypingEvery.
 type Typing struct {
 	In   chat.Where
 	Root uint64
 }
 
-// TypingEvery is how often a client says that its user is still typing. Readers show that for twice as long.
+// TypingEvery is how often a client reports that its user is still typing. Recipients show the indicator for twice as
+// long.
 const TypingEvery = 3 * time.Second
 
-// A server passes on so many Typings of an account at once, then one each second.
+// typingBurst is how many typing indicators a server forwards for an account in a burst. After that, it forwards one
+// per second.
 const typingBurst = 3
 
-// Typist is somebody who is typing, as servers tell each other and the members who are attached with Attach.Live.
+// Typist identifies a user who is typing. Servers send it to each other, and push it to members who are attached with
+// Attach.Live.
 type Typist struct {
 	Conversation chat.ConversationID
 	Root         uint64

@@ -6,25 +6,25 @@ import (
 	"parley/core/chat"
 )
 
-// ListUserGroups asks for a page of the user groups that the account sees and whose names come after After, in order.
-// If Only is set, it asks for the group of that name, and gets an empty list if there is none. Push.UserGroupsChanged
-// says when to ask again.
+// ListUserGroups asks for a page of the user groups that the account can see, with names that sort after After. If Only
+// is set, it asks for the group with that name, and returns an empty list if there is none. Push.UserGroupsChanged
+// tells the client when to ask again.
 type ListUserGroups struct {
 	After string
 	Only  string
 }
 
-// UserGroupList answers a ListUserGroups.
+// UserGroupList is the response to ListUserGroups.
 type UserGroupList struct {
 	List []chat.UserGroup
 	More bool
 }
 
-// A page ends when it has so many groups, or when its groups have so many people.
+// A page ends when it reaches either the limit on groups or the limit on their members and managers.
 const (
 	pageUserGroups      = 200
 	pageUserGroupPeople = 4000
-	perUserGroup        = 2 * perName // bytes, beside the description and the people
+	perUserGroup        = 2 * perName // excludes the description, members and managers
 )
 
 func (ListUserGroups) level() uint8 { return chat.Everyday }
@@ -67,7 +67,7 @@ func (l *UserGroupList) size() (n int) {
 	return n
 }
 
-// pushUserGroups tells the live feeds that know user groups, if the entry just applied has changed one.
+// pushUserGroups notifies the live feeds that support user groups if the last applied entry changed a group.
 func pushUserGroups(m *Machine, out *Output) {
 	if !m.outcome.UserGroupsChanged {
 		return
