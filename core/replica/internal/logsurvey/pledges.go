@@ -14,9 +14,10 @@ type Pledges struct {
 	contacts []contact
 	roundAt  time.Duration
 
-	current Pledge    // what this server is ready to pledge; Absent is empty if there is nothing
-	bonds   []bond    // the pledges that it has sent and must still honour
-	stored  []raft.ID // the absent servers that its disk lists for the next start
+	// current is the pledge that this server is ready to make. Its Absent list is empty if there is none.
+	current Pledge
+	bonds   []bond    // the pledges that this server has sent and must still honour
+	stored  []raft.ID // the absent servers that are saved on disk for the next start
 	dateMs  int64     // the wall clock, as of the latest call of Stored
 
 	inherited      []raft.ID // PledgeConfig.Inherited, until it expires or all possible holders have responded
@@ -36,22 +37,26 @@ type PledgeConfig struct {
 // Pledge is a server's promise to ignore the absent voters. It is immutable.
 type Pledge struct {
 	Absent []raft.ID
-	Term   raft.Term // the sender's term and the end of its log, at a time since which
-	Last   raft.Mark // it has heard nothing from those voters
-	DateMs int64     // the sender's wall clock, no later than the start of the pledge's duration
+	// Term and Last are the sender's term and last log entry at some moment, since which it has heard nothing from the
+	// absent voters.
+	Term   raft.Term
+	Last   raft.Mark
+	DateMs int64 // the sender's wall clock, no later than the start of the pledge's duration
 }
 
 // Notice renews or withdraws a pledge, and tells a peer whom the sender is waiting for. It is immutable.
 type Notice struct {
-	Clock    time.Duration // the sender's monotonic clock
-	EchoRun  uint64        // the run and the Clock of the latest
-	Echo     time.Duration // notice that the sender has received from this peer
-	Pledge   *Pledge       // replaces the previous one; nil withdraws it
-	Awaited  []raft.ID     // the servers for which the sender is delaying an election
+	Clock time.Duration // the sender's monotonic clock
+	// EchoRun and Echo are the run and the Clock of the latest notice that the sender has received from this peer.
+	EchoRun  uint64
+	Echo     time.Duration
+	Pledge   *Pledge   // replaces the previous pledge; nil withdraws it
+	Awaited  []raft.ID // the servers for which the sender is delaying an election
 	Response bool
 }
 
-// bond obliges this server to ignore an absent voter until a time, or until the holder confirms a later notice.
+// obligation requires this server to ignore an absent voter until it expires, or until the pledge's holder confirms a
+// later notice.
 type bond struct {
 	holder, absent raft.ID
 	sentAt, until  time.Duration
@@ -60,17 +65,18 @@ type bond struct {
 // contact is what this server knows about one peer.
 type contact struct {
 	id         raft.ID
-	quietAfter time.Duration // it can't count as absent earlier, because it has sent a message
+	quietAfter time.Duration // AbsentAfter after the peer's last message
 
 	// While the failure detector lists the peer, absentAt is when it starts to count as absent. That time is kept until
 	// suspectUntil, because the detector's list briefly empties when the leader changes.
 	absentAt, suspectUntil time.Duration
 
 	run      uint64        // the peer's current run
-	runSince time.Duration // when that run was first heard
-	returned *Pledge       // by its previous run, if that was still in force at runSince
+	runSince time.Duration // when this server first heard from that run
+	// previousPledge is the pledge of the peer's previous run, if it was still in force at runSince.
+	returned *Pledge
 
-	latest         *Notice // from the current run
+	latest         *Notice // the latest notice from the current run
 	receivedAt     time.Duration
 	receivedDateMs int64
 }
@@ -79,7 +85,7 @@ type contact struct {
 const (
 	roundsPerDuration   = 40
 	suspicionsPerPledge = 4  // see contact.suspectUntil
-	driftAllowance      = 10 // a pledge is trusted for one tenth less than it binds its sender
+	driftAllowance      = 10 // a pledge is trusted for one tenth less time than it binds its sender
 )
 
 // NewPledges starts the protocol.
@@ -127,7 +133,7 @@ func (p *Pledges) Ignores(id raft.ID, now time.Duration) bool {
 	return now < p.inheritedUntil && slices.Contains(p.inherited, id)
 }
 
-// RoundAt returns when Round is due, and whether that is worth a timer.
+// RoundAt returns when the next Round is due, and whether there is enough to do to justify a timer.
 func (p *Pledges) RoundAt() (at time.Duration, isBusy bool) {
 	return p.roundAt, len(p.current.Absent)+len(p.bonds)+len(p.inherited) > 0
 }
@@ -246,7 +252,7 @@ func (p *Pledges) Notice(to raft.ID, now time.Duration) *Notice {
 	return n
 }
 
-// Receive takes a peer's notice.
+// Receive handles a peer's notice.
 func (p *Pledges) Receive(from raft.ID, run uint64, n *Notice, now time.Duration) {
 	c := p.enterRun(from, run, now)
 	if c.latest != nil && n.Clock < c.latest.Clock {
@@ -258,20 +264,22 @@ func (p *Pledges) Receive(from raft.ID, run uint64, n *Notice, now time.Duration
 	if n.EchoRun == p.cfg.Run {
 		p.bonds = slices.DeleteFunc(p.bonds, func(b bond) bool { return b.holder == from && n.Echo > b.sentAt })
 	}
-	if n.Pledge != nil { // a server that has just restarted needn't observe the whole silence again
+	// Adopt the peer's list, so that a server that has just restarted needn't wait for AbsentAfter again.
+	if n.Pledge != nil {
 		for _, id := range n.Pledge.Absent {
 			p.suspect(p.contact(id), now, now)
 		}
 	}
 }
 
-// Return gives one run of a peer the pledge of its previous run, or nil.
+// Return returns the pledge that a peer made in the run before the given one, or nil.
 func (p *Pledges) Return(to raft.ID, run uint64, now time.Duration) *Pledge {
 	return p.enterRun(to, run, now).returned
 }
 
-// enterRun notices that a peer has restarted. Messages of an earlier run can arrive late and look like another restart,
-// so a pledge counts only if it responds to a notice that was sent after the latest change of run.
+// enterRun returns a peer's contact, and resets it if the peer has restarted. Messages from an earlier run can arrive
+// late and look like another restart, so a pledge counts only if it responds to a notice that was sent after the latest
+// change of run.
 func (p *Pledges) enterRun(id raft.ID, run uint64, now time.Duration) *contact {
 	c := p.contact(id)
 	if c.run == run {

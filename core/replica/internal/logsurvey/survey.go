@@ -12,9 +12,11 @@ const Interval = 25 * time.Millisecond
 
 // These limits are multiples of the wait for a silent peer.
 const (
-	// for a peer that accepted a connection: both sides sync their disks before they exchange messages
+	// handshakeWaits applies to a peer that has accepted a connection, because both sides sync their disks before they
+	// exchange messages.
 	handshakeWaits = 3
-	tailWaits      = 6 // for a peer with uncommitted entries to win an election
+	// tailWaits is the time that a peer with uncommitted entries gets to win an election.
+	tailWaits = 6
 )
 
 // Report describes a server's log.
@@ -23,8 +25,8 @@ type Report struct {
 	Last      raft.Mark // the last saved entry; a learner can't be elected, so it reports Committed here
 	Committed raft.Mark
 	Members   *raft.Members // the newest configuration in the log; nil for the founding one
-	Refusing  []raft.ID     // the peers that refused its latest connection attempt
-	Pledge    *Pledge       // by the previous run of the server that asked; may be nil
+	Refusing  []raft.ID     // the peers that refused the server's latest connection attempt
+	Pledge    *Pledge       // the pledge of the requester's previous run, or nil
 }
 
 // Survey is what one start of a server has learned about its peers.
@@ -42,17 +44,20 @@ type Survey struct {
 
 type peer struct {
 	id       raft.ID
-	until    time.Duration // it counts as unreachable from then on, unless it responds
-	refuses  bool          // connections from this server
-	tooOld   bool          // its version can't respond
-	accepted bool          // its wait has been extended for a handshake
+	until    time.Duration // when the peer counts as unreachable, unless it responds
+	refuses  bool          // the peer refuses connections from this server
+	tooOld   bool          // the peer's version can't respond to a survey
+	accepted bool          // the wait has already been extended for a handshake
 
 	reported        bool
 	term            raft.Term
 	last, committed raft.Mark
-	membersAt       raft.Index // the entry of its configuration, if that is newer than this server's
-	refusing        []raft.ID  // from its latest report
-	pledge          Pledge     // by this server's previous run; Absent is empty if there is none
+	// membersAt is the log index of the peer's configuration, if that is newer than this server's.
+	membersAt raft.Index
+	refusing  []raft.ID // Report.Refusing from the peer's latest report
+	// pledge is the pledge of this server's previous run, as returned by the peer. Its Absent list is empty if there is
+	// none.
+	pledge Pledge
 }
 
 // New starts a survey that waits the given time for a silent peer.
@@ -87,7 +92,7 @@ func (s *Survey) Exclude(committed *raft.Members) {
 	s.peers = slices.DeleteFunc(s.peers, func(p peer) bool { return committed.Removed(p.id) })
 }
 
-// Connected starts the waits.
+// Connected records the first contact with a peer, which starts the survey's timeouts.
 func (s *Survey) Connected() { s.connected = true }
 
 // Refused records that a peer has refused a connection.
@@ -115,8 +120,8 @@ func (s *Survey) Accepted(id raft.ID) {
 	p.accepted = true
 }
 
-// Record takes a peer's report. Only the first one's log matters, because nothing later can have been forgotten.
-// Further reports show who is still reachable.
+// Record handles a peer's report. Only the log in the first report matters, because this server can't have forgotten
+// anything that happened later. Further reports show which peers are still reachable.
 func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
 	s.connected = true
 	p := s.peer(id)
@@ -134,12 +139,13 @@ func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
 		s.Include(r.Members)
 	}
 	s.newsAt = s.clock
-	for i := range s.peers { // whatever delayed this peer may also have delayed the others
+	// Extend all waits, because whatever delayed this peer may also have delayed the others.
+	for i := range s.peers {
 		s.peers[i].until = max(s.peers[i].until, s.clock+s.wait)
 	}
 }
 
-// RecordPledge takes a pledge that a peer has returned with its report.
+// RecordPledge records a pledge that a peer has returned with its report.
 func (s *Survey) RecordPledge(id raft.ID, pledge *Pledge) {
 	p := s.peer(id)
 	p.pledge = *pledge
@@ -252,5 +258,5 @@ func (s *Survey) objects(p *peer, candidate raft.Mark) bool {
 // coveredBy reports whether a log that ends at mark is known to be as recent as the peer's.
 func (p *peer) coveredBy(mark raft.Mark) bool { return p.reported && !before(mark, p.last) }
 
-// before orders the ends of logs as Raft's elections do.
+// isOlder reports whether a log that ends at a is less up to date than one that ends at b, as in Raft's elections.
 func before(a, b raft.Mark) bool { return a.Term < b.Term || (a.Term == b.Term && a.Index < b.Index) }
