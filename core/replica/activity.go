@@ -77,7 +77,7 @@ func (m *Machine) activityRanges(messages []row.Row) (ranges []row.Range) {
 // present returns a fetched message as the account should see it now, with its latest edit, mentions and activity. A
 // deleted message keeps its thread but loses its reactions and pin.
 func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message {
-	msg = f.mentions.told(uid, m.chat.Revised(msg, f.edits))
+	msg = f.mentions.annotate(uid, m.chat.Revised(msg, f.edits))
 	if i, found := slices.BinarySearchFunc(f.activities, msg.Index, func(a chat.StoredActivity, index uint64) int {
 		return cmp.Compare(a.Message, index)
 	}); found {
@@ -91,7 +91,7 @@ func (m *Machine) present(f *fetch, uid chat.UID, msg chat.Message) chat.Message
 }
 
 // messageSize estimates the size of a message in a response, in bytes.
-func size(msg *chat.Message) int {
+func messageSize(msg *chat.Message) int {
 	n := perMessage + len(msg.Body) + len(msg.MentionedAs)
 	for _, name := range msg.Files.Names() {
 		n += perMessage + len(name)

@@ -41,17 +41,17 @@ type (
 )
 
 // listItemBytes is the approximate maximum size of one item in a list response.
-const perLine = (1 + chat.MaxShownOwners) * perName
+const listItemBytes = (1 + chat.MaxShownOwners) * perName
 
 func (ListDevices) level() uint8  { return chat.FirstLevel }
 func (ListAccounts) level() uint8 { return chat.FirstLevel }
 func (ListAllRooms) level() uint8 { return chat.FirstLevel }
 func (ListSettings) level() uint8 { return chat.FirstLevel }
 
-func (ListDevices) price(*Machine) (messages, bytes int)  { return 0, 64 * perLine }
-func (ListAccounts) price(*Machine) (messages, bytes int) { return 0, maxListing * perLine }
-func (ListAllRooms) price(*Machine) (messages, bytes int) { return 0, maxListing * perLine }
-func (ListSettings) price(*Machine) (messages, bytes int) { return 0, 64 * perLine }
+func (ListDevices) price(*Machine) (messages, bytes int)  { return 0, 64 * listItemBytes }
+func (ListAccounts) price(*Machine) (messages, bytes int) { return 0, maxListItems * listItemBytes }
+func (ListAllRooms) price(*Machine) (messages, bytes int) { return 0, maxListItems * listItemBytes }
+func (ListSettings) price(*Machine) (messages, bytes int) { return 0, 64 * listItemBytes }
 
 func (q ListDevices) answer(m *Machine, a asking) {
 	list, code := m.devices(new(chat.DeviceID(a.call.Device)), q.Name)
@@ -63,7 +63,7 @@ func (q ListDevices) answer(m *Machine, a asking) {
 }
 
 func (q ListAccounts) answer(m *Machine, a asking) {
-	if m.admitsAdmin(a) {
+	if m.requireAdmin(a) {
 		list := m.Accounts(q.From)
 		for i := range list.Accounts {
 			// The queue length would reveal how many messages the user receives.
@@ -74,16 +74,16 @@ func (q ListAccounts) answer(m *Machine, a asking) {
 }
 
 func (q ListAllRooms) answer(m *Machine, a asking) {
-	if m.admitsAdmin(a) {
+	if m.requireAdmin(a) {
 		m.answerList(a, Reply{Rooms: m.Rooms(q.After)})
 	}
 }
 
 func (ListSettings) answer(m *Machine, a asking) {
-	if m.admitsAdmin(a) {
+	if m.requireAdmin(a) {
 		list := m.chat.DescribeSettings()
 		// When an older version's input log is replayed, omit the settings that the version didn't have.
-		if known := m.levels.of(m.cfg.Raft.ID); known != 0 && known < m.knows() {
+		if known := m.levels.supportedBy(m.cfg.Raft.ID); known != 0 && known < m.knows() {
 			list = slices.DeleteFunc(list, func(s chat.Setting) bool {
 				return chat.LevelOf(chat.Set{Name: s.Name}) > known
 			})
@@ -93,7 +93,7 @@ func (ListSettings) answer(m *Machine, a asking) {
 }
 
 // requireAdmin reports whether the caller is an administrator, and rejects the query if not.
-func (m *Machine) admitsAdmin(a asking) bool {
+func (m *Machine) requireAdmin(a asking) bool {
 	admin := m.chat.Whoami(chat.DeviceID(a.call.Device)).Admin
 	if !admin {
 		m.rejectQuery(a.call, chat.NotAdmin, a.out)
@@ -102,11 +102,11 @@ func (m *Machine) admitsAdmin(a asking) bool {
 }
 
 func (m *Machine) answerList(a asking, r Reply) {
-	m.charge(&m.turns.people[a.fetch.place], reading, costOfLines(&r))
-	m.answerNow(a, r)
+	m.charge(&m.turns.people[a.fetch.place], reading, costOfListItems(&r))
+	m.respondNow(a, r)
 }
 
-func costOfLines(r *Reply) time.Duration { return time.Duration(r.lines()) * costOfName }
+func costOfListItems(r *Reply) time.Duration { return time.Duration(r.listItems()) * costOfName }
 
 // Devices returns the result of ListDevices for an operator, as of the last Step.
 func (m *Machine) Devices(name string) (*DeviceList, chat.Code) { return m.devices(nil, name) }
@@ -121,18 +121,18 @@ func (m *Machine) devices(asker *chat.DeviceID, name string) (*DeviceList, chat.
 
 // Accounts returns the result of ListAccounts for an operator, as of the last Step.
 func (m *Machine) Accounts(from string) *AccountList {
-	list := m.chat.Accounts(from, maxListing+1)
+	list := m.chat.Accounts(from, maxListItems+1)
 	for i := range list {
 		list[i].Options = m.BotOptions(list[i].UID)
 	}
-	if len(list) > maxListing {
-		return &AccountList{list[:maxListing], list[maxListing].Name}
+	if len(list) > maxListItems {
+		return &AccountList{list[:maxListItems], list[maxListItems].Name}
 	}
 	return &AccountList{Accounts: list}
 }
 
 // Rooms returns the result of ListAllRooms for an operator, as of the last Step.
 func (m *Machine) Rooms(after chat.ConversationID) *RoomList {
-	list, more := m.chat.AllRooms(after, maxListing)
+	list, more := m.chat.AllRooms(after, maxListItems)
 	return &RoomList{list, more}
 }

@@ -36,19 +36,19 @@ func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 	post := &chat.Post{Hash: q.Hash, Key: q.Key, Date: a.call.Date, Since: uint64(m.applied),
 		Command: string(chat.EncodeCommand(q.Command))}
 	post.AttachmentsLine = q.attachmentsLine(m)
-	caller := &m.turns.people[m.turns.tickets[key{a.call.Conn, a.call.ID}].place]
+	caller := &m.turns.people[m.turns.openCalls[key{a.call.Conn, a.call.ID}].place]
 	switch {
 	case m.chat.Level() < chat.Upkeep:
-		m.refuseBelow(chat.Upkeep, a.call, a.out)
+		m.rejectBelowLevel(chat.Upkeep, a.call, a.out)
 	case chat.LevelOf(q.Command) >= chat.Everyday && m.chat.Level() < chat.LevelOf(q.Command):
 		// Commands from levels below Everyday are left for Apply to reject.
-		m.refuseBelow(chat.LevelOf(q.Command), a.call, a.out)
-	case len(post.Command) > maxCarried:
+		m.rejectBelowLevel(chat.LevelOf(q.Command), a.call, a.out)
+	case len(post.Command) > maxBotCommandBytes:
 		m.refuse(a.call, string(chat.TooLarge), a.out)
-	case m.overShare(caller, writing):
+	case m.isOverQuota(caller, writing):
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
 	default:
-		if after := m.pacePost(post, func() time.Duration { return rs.rateCommand(m, bot, q.Hash) }); after > 0 {
+		if after := m.pacePost(post, func() time.Duration { return rs.commandRateDelay(m, bot, q.Hash) }); after > 0 {
 			m.refuseFor(a.call, Rate, after, a.out)
 			return
 		}
@@ -59,14 +59,14 @@ func (rs *relays) addCommand(m *Machine, a asking, q Post, bot chat.UID) {
 }
 
 // commandRateDelay returns how long a bot must wait to stay within send-rate, or 0 if its command may proceed.
-func (rs *relays) rateCommand(m *Machine, bot chat.UID, hash chat.InviteHash) time.Duration {
+func (rs *relays) commandRateDelay(m *Machine, bot chat.UID, hash chat.InviteHash) time.Duration {
 	set := m.chat.Settings()
 	if set.SendPerSec == 0 {
 		return 0
 	}
 	now := time.Duration(m.clusterNow(m.now))
 	cell := time.Second / time.Duration(set.SendPerSec)
-	full := max(m.door.rates[usage{bot, postingAnywhere}], now)
+	full := max(m.door.rates[usage{bot, clusterBotCommands}], now)
 	for i := range rs.waiting {
 		if post := rs.waiting[i].Post; post != nil && post.Hash == hash {
 			full += cell
@@ -75,12 +75,12 @@ func (rs *relays) rateCommand(m *Machine, bot chat.UID, hash chat.InviteHash) ti
 	if _, after := spend(now, full, cell, set.SendBurst); after > 0 {
 		return after
 	}
-	return ratePost(m, bot)
+	return postRateDelay(m, bot)
 }
 
 // chargeAdmittedCommand counts a command that some server has already admitted against send-rate, even if the token
 // bucket is empty. The debt is capped at one burst per server of a large cluster.
-func overdraw(m *Machine, now time.Duration, u usage) {
+func chargeAdmittedCommand(m *Machine, now time.Duration, u usage) {
 	const servers = 9
 	if set := m.chat.Settings(); set.SendPerSec != 0 {
 		m.door.spend(now, u, time.Second/time.Duration(set.SendPerSec), servers*max(set.SendBurst, 1))
@@ -88,7 +88,7 @@ func overdraw(m *Machine, now time.Duration, u usage) {
 }
 
 // maxBotCommandBytes limits a bot's encoded command, so that its evidence still fits within chat.MaxCommand.
-const maxCarried = chat.MaxCommand / 4
+const maxBotCommandBytes = chat.MaxCommand / 4
 
 // admitCommand queues a relayed command on the leader. It drops a command that it can't accept now, because the sender
 // will resend it.
@@ -108,9 +108,9 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 	if inLine >= maxRelays {
 		return
 	}
-	if !rs.isOwn(post) {
+	if !rs.wasReceivedHere(post) {
 		// The bot's devices share this bucket, so the command delays them too.
-		overdraw(m, m.now, usage{known.UID, writing})
+		chargeAdmittedCommand(m, m.now, usage{known.UID, writing})
 	}
 	if m.door.waiting == nil {
 		m.door.waiting = map[ask]callers{}
@@ -124,7 +124,7 @@ func (rs *relays) admitCommand(m *Machine, post *chat.Post) {
 }
 
 // wasReceivedHere reports whether this replica received the post from its caller, and so has already counted it.
-func (rs *relays) isOwn(post *chat.Post) bool {
+func (rs *relays) wasReceivedHere(post *chat.Post) bool {
 	for i := range rs.waiting {
 		if rs.waiting[i].Post == post {
 			return true

@@ -17,7 +17,7 @@ type FindAttachments struct {
 
 func (FindAttachments) fromShell() {}
 
-// Level returns the first level, so that the query never raises the feature level.
+// level returns the first level, so that the query never raises the feature level.
 func (FindAttachments) level() uint8                         { return chat.FirstLevel }
 func (FindAttachments) price(*Machine) (messages, bytes int) { return 1, 0 }
 

@@ -15,7 +15,7 @@ func (m *Machine) BotOptions(program chat.UID) chat.BotOptions {
 
 // raiseCommand returns the command that raises the feature level. It omits Raise.NoLegacy below level Safeguards,
 // because servers that only support those levels cannot decode it.
-func (m *Machine) raiseTo(level uint8) chat.Raise {
+func (m *Machine) raiseCommand(level uint8) chat.Raise {
 	if level < chat.Safeguards {
 		return chat.Raise{Level: level}
 	}

@@ -17,26 +17,26 @@ import (
 // deferred during them.
 
 const (
-	deliveryBytes = 4096 // the cost of one delivery, in addition to its text
+	deliveryOverheadBytes = 4096 // the cost of one delivery, in addition to its text
 	// A command that delivers less than Config.BroadcastBytes divided by this number is not a broadcast.
-	smallestShare = 10
+	minBroadcastDivisor = 10
 	// An account waits only once its pauses add up to more than this.
-	broadcastSlack = 100 * time.Millisecond
-	mostPause      = 2 * time.Second
+	broadcastSlack    = 100 * time.Millisecond
+	maxBroadcastPause = 2 * time.Second
 	// This caps the pauses that accumulate while a replica catches up with the log.
-	mostOwed = 3 * mostPause
+	maxBroadcastDebt = 3 * maxBroadcastPause
 )
 
 // broadcastPause returns the pause that must follow delivering bytes to each of members, or 0 if the delivery is too
 // small to count as a broadcast.
-func (m *Machine) pauseAfter(members, bytes int) time.Duration {
-	work := time.Duration(members) * time.Duration(deliveryBytes+bytes)
+func (m *Machine) broadcastPause(members, bytes int) time.Duration {
+	work := time.Duration(members) * time.Duration(deliveryOverheadBytes+bytes)
 	unit := time.Duration(m.cfg.BroadcastBytes)
 	rate := time.Duration(m.chat.Settings().SendPerSec)
-	if unit == 0 || rate == 0 || work < unit/smallestShare || m.chat.Level() < chat.Upkeep {
+	if unit == 0 || rate == 0 || work < unit/minBroadcastDivisor || m.chat.Level() < chat.Upkeep {
 		return 0
 	}
-	return min(work*1e6/unit/rate*time.Microsecond, mostPause)
+	return min(work*1e6/unit/rate*time.Microsecond, maxBroadcastPause)
 }
 
 // pace returns how long a command must wait, first for the account's earlier pauses and then for the rate limit. If it
@@ -71,12 +71,12 @@ func (m *Machine) admitBroadcast(uid chat.UID, pause time.Duration, rate func() 
 // InBurst reports whether some account's pauses have accumulated to more than a single broadcast could cause. An
 // overloaded shell calls it to report the likely cause.
 func (m *Machine) InBurst() bool {
-	return m.cfg.TakeBursts && m.door.broadcastUntil > m.now+mostPause
+	return m.cfg.TakeBursts && m.door.broadcastUntil > m.now+maxBroadcastPause
 }
 
 func (d *door) beginPause(now time.Duration, uid chat.UID, pause time.Duration) {
 	u := usage{uid, broadcasting}
-	d.spend(now, u, pause, int(mostOwed/pause))
+	d.spend(now, u, pause, int(maxBroadcastDebt/pause))
 	d.broadcastUntil = max(d.broadcastUntil, d.rates[u])
 }
 
@@ -88,18 +88,18 @@ func (m *Machine) paceCommand(now time.Duration, c *Call) time.Duration {
 	}
 	info := chat.InfoOf(c.Command)
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
-	pause := m.pauseAfter(m.fanOut(uid, &info)/perEvent, info.Bytes)
+	pause := m.broadcastPause(m.fanOut(uid, &info)/perEvent, info.Bytes)
 	return m.admitBroadcast(uid, pause, func() time.Duration { return m.rateSend(now, c) })
 }
 
 // pacePost applies the broadcast and rate limits to a post, and returns how long the post must wait. It runs on the
 // replica that receives the post, because only that replica can be sure that no copy is in flight.
 func (m *Machine) pacePost(post *chat.Post, rate func() time.Duration) time.Duration {
-	payer, pause := m.pauseAfterPost(post)
+	payer, pause := m.broadcastPauseForPost(post)
 	return m.admitBroadcast(payer, pause, rate)
 }
 
-func (m *Machine) pauseAfterPost(post *chat.Post) (payer chat.UID, pause time.Duration) {
+func (m *Machine) broadcastPauseForPost(post *chat.Post) (payer chat.UID, pause time.Duration) {
 	payer, members := m.chat.PostReach(post)
-	return payer, m.pauseAfter(members, len(post.Body)+len(post.Command))
+	return payer, m.broadcastPause(members, len(post.Body)+len(post.Command))
 }

@@ -63,7 +63,7 @@ type Config struct {
 	CompareRenewals bool // see internal/refresh. Without it, as in input logs before format 7, each invalid_grant is final
 
 	// Input logs before format 7 are replayed without these three.
-	TrackLost   bool          // the replica notes which members are lost, and is more patient without a spare: see lost.go
+	TrackLost   bool          // the replica notes which members are lost, and is more patient without a spare: see failure_detector.go
 	ShortDelay  time.Duration // without a spare, effects wait only so long; 0: as long as with one
 	CountQueued bool          // only room events that are still in a reader's queue hurry its acknowledgement
 
@@ -72,7 +72,7 @@ type Config struct {
 
 	Sizes chat.Sizes // the same on all
 
-	// StallAfter is how long a Save may be out before the replica stops leading and serving: see stall.go. Servers use SaveLimit.
+	// StallAfter is how long a Save may be out before the replica stops leading and serving: see disk_stall.go. Servers use SaveLimit.
 	// 0: for ever, as in input logs before format 8.
 	StallAfter time.Duration
 
@@ -87,7 +87,7 @@ type Config struct {
 	NoLegacy chat.LegacySet
 
 	// SurveyWait is how long the replica waits for a silent peer after a start before it votes: see rejoin.go. Servers use
-	// DefaultSurveyWait. 0 disables the survey and the check in arriving_history.go, as in input logs before format 9.
+	// DefaultSurveyWait. 0 disables the survey and the check in snapshot_history_check.go, as in input logs before format 9.
 	SurveyWait time.Duration
 
 	// AbsentAfter is how long a voter must be silent before a quick restart stops waiting for it: see rejoin_pledges.go.

@@ -24,21 +24,21 @@
 // is correct. It rejects a command based on its state only after a read index has shown that the state is current.
 //
 //   - door.go, callers.go: admission control, and the calls that are waiting for each entry.
-//   - password.go, guess.go, reset.go, rate.go, broadcast.go: passwords and rate limits.
-//   - proof.go, factors.go: 2FA and authentication methods other than passwords.
-//   - evidence.go, own_count.go: the data that the leader reads from the store before proposing a command.
+//   - password.go, password_throttle.go, password_reset.go, rate.go, broadcast.go: passwords and rate limits.
+//   - auth_proof.go, two_factor.go: 2FA and authentication methods other than passwords.
+//   - evidence.go, own_message_count.go: the data that the leader reads from the store before proposing a command.
 //   - operator.go: operator commands.
 //
 // # Queries
 //
 //   - query.go: the list of queries.
-//   - read.go, stale.go: linearizable reads and stale reads.
-//   - turns.go, reply_size.go, share.go, crowd.go: fair sharing of the store, CPU time and connections.
+//   - read.go, stale_reads.go: linearizable reads and stale reads.
+//   - fair_queue.go, reply_size.go, time_quota.go, connection_limits.go: fair sharing of the store, CPU time and connections.
 //   - fetch.go, edits.go, activity.go, mentions.go: loading messages with their edits, activities and mentions.
 //   - history.go, history_threads.go, message_lists.go, search.go, moderation.go: queries that read the store.
 //   - thread_indexer.go: the duty that indexes unread threads after an upgrade.
-//   - rooms.go, people.go, choices.go, scheduled.go, user_groups.go, custom_emoji.go, invites.go, admin_lists.go,
-//     belongings.go: queries that are served from memory.
+//   - rooms.go, user_directory.go, preferences.go, scheduled.go, user_groups.go, custom_emoji.go, invites.go, admin_lists.go,
+//     account_belongings.go: queries that are served from memory.
 //
 // # Feeds
 //
@@ -56,30 +56,30 @@
 //   - storage.go, catalogue.go: the store's contract and tables.
 //   - save.go, overlay.go: writing to the store.
 //   - store_read.go: reading rows while the state keeps changing. All reads must use this file.
-//   - space.go, space_reserve.go, stall.go, stop.go, ending.go: handling a full, stalled or failed disk.
-//   - overtime.go: extending request timeouts in a slow cluster.
+//   - space.go, space_reserve.go, disk_stall.go, stop.go, store_failure.go: handling a full, stalled or failed disk.
+//   - adaptive_timeout.go: extending request timeouts in a slow cluster.
 //
 // # Snapshots
 //
 // A snapshot is streamed from one store to another in chunks, so the state machine never holds all of it in memory.
 //
 //   - snapshot.go, held.go: the snapshot format.
-//   - courier.go, courier_flow.go, arriving.go: sending and receiving snapshots.
+//   - courier.go, snapshot_flow_control.go, arriving.go: sending and receiving snapshots.
 //
 // # Corruption and rollbacks
 //
 //   - digests.go, scrub.go: detecting corrupt rows.
-//   - quarantine.go, mend.go, mend_flow.go, aside.go, sound.go: repairing the rows and the log.
+//   - quarantine.go, mend.go, log_repair_backoff.go, repair_backup.go, salvage.go: repairing the rows and the log.
 //   - witness.go, rollback.go: detecting that one server or the whole cluster was rolled back to an older copy.
-//   - rejoin.go, rejoin_pledges.go, arriving_history.go: surviving a rollback that no peer can prove, and preserving
+//   - rejoin.go, rejoin_pledges.go, snapshot_history_check.go: surviving a rollback that no peer can prove, and preserving
 //     the last copy of data that the other servers have lost.
 //
 // # Membership and versions
 //
-//   - members.go, change.go: membership changes.
-//   - levels.go, bot_legacy.go: feature levels, and the legacy settings that depend on them.
+//   - members.go, membership_plan.go: membership changes.
+//   - feature_levels.go, bot_legacy.go: feature levels, and the legacy settings that depend on them.
 //   - drain.go, resign.go: moving clients and transferring leadership before a shutdown.
-//   - lost.go, admission.go: tracking unreachable members, and pacing the arrival of their clients.
+//   - failure_detector.go, reconnect_pacing.go: tracking unreachable members, and pacing the arrival of their clients.
 //
 // # Parts in internal packages
 //
@@ -135,7 +135,7 @@
 // # Relayed posts
 //
 //   - relay.go: forwarding commands without a device to the leader until they are applied.
-//   - hooks.go, import.go: posts from webhooks and bots, and imported messages.
+//   - webhooks.go, import.go: posts from webhooks and bots, and imported messages.
 //   - bot_commands.go: posts that carry a command.
 //   - bot_layout.go: locating the attachments in a bot's message.
 //

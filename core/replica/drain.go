@@ -24,35 +24,35 @@ const DrainWithin = 5 * time.Second
 
 // draining is the schedule for closing the feeds of one connection after another.
 type draining struct {
-	// Interval is the time between connections. It is 0 if there was no Drain, or if the replica resigned immediately.
-	every time.Duration
-	next  time.Duration
+	// interval is the time between connections. It is 0 if there was no Drain, or if the replica resigned immediately.
+	interval time.Duration
+	nextAt   time.Duration
 }
 
 // Draining reports whether the replica has started closing its feeds gradually. It then rejects new feeds.
-func (m *Machine) Draining() bool { return m.draining.every != 0 }
+func (m *Machine) Draining() bool { return m.draining.interval != 0 }
 
 func (m *Machine) drain(now time.Duration, out *Output) {
 	switch {
 	case m.resigning || m.Draining():
-	case len(m.feeds.subs) <= m.cfg.DrainAbove || m.role.Leader == 0 || !m.othersSuffice():
+	case len(m.feeds.subs) <= m.cfg.DrainAbove || m.role.Leader == 0 || !m.hasQuorumWithoutSelf():
 		m.resign(now, out)
 	default:
 		inTime := DrainWithin / time.Duration(len(m.feeds.byConn))
-		m.draining = draining{every: min(m.cfg.DrainEvery, inTime), next: now}
+		m.draining = draining{interval: min(m.cfg.DrainEvery, inTime), nextAt: now}
 		// Transfer leadership now, while the other servers are still idle enough for a quick election.
 		m.stepRaft(now, raft.Transfer{}, out)
 	}
 }
 
 // drainFeeds closes the feeds of the connections that are due, and resigns after the last one.
-func (m *Machine) moveReaders(now time.Duration, out *Output) {
+func (m *Machine) drainFeeds(now time.Duration, out *Output) {
 	d := &m.draining
 	f := &m.feeds
 	if !m.Draining() || m.resigning {
 		return
 	}
-	for ; len(f.subs) > 0 && now >= d.next; d.next += d.every {
+	for ; len(f.subs) > 0 && now >= d.nextAt; d.nextAt += d.interval {
 		newest := f.subs[len(f.subs)-1].conn
 		for _, sub := range slices.Backward(f.byConn[newest]) {
 			m.leaves(f.find(sub))
@@ -69,7 +69,7 @@ func (m *Machine) drainDeadline() time.Duration {
 	if !m.Draining() || m.resigning {
 		return never
 	}
-	return m.draining.next
+	return m.draining.nextAt
 }
 
 // takesNoFeeds reports whether an Attach should be rejected immediately, because waiting would not help it.

@@ -105,7 +105,7 @@ func (m *Machine) updatePage(f *fetch, r *Reply) bool {
 	case in.Archived && q.Conversation == 0, t.Room == "" && m.names(t.Members) != t.Names:
 		// The name that the query used no longer refers to this conversation.
 		return false
-	case t.Room != "" && (in.Name != t.Room || (q.Conversation == 0 && !m.leadsTo(uid, q.With, in.ID))):
+	case t.Room != "" && (in.Name != t.Room || (q.Conversation == 0 && !m.nameResolvesTo(uid, q.With, in.ID))):
 		// The room was renamed.
 		return false
 	case q.hasGaps():
@@ -127,7 +127,7 @@ func (m *Machine) updatePage(f *fetch, r *Reply) bool {
 	return true
 }
 
-func (m *Machine) leadsTo(uid chat.UID, name string, id chat.ConversationID) bool {
+func (m *Machine) nameResolvesTo(uid chat.UID, name string, id chat.ConversationID) bool {
 	in, _ := m.chat.Find(uid, chat.Where{Name: name})
 	return in.ID == id
 }
@@ -139,7 +139,7 @@ func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions
 	msg := m.chat.Revised(first, edits)
 	switch {
 	case msg.Edited <= e.Index || msg.Unsent() || m.chat.FollowsEdits(e.Account, &msg):
-		msg = mentions.told(e.Account, msg)
+		msg = mentions.annotate(e.Account, msg)
 	case m.chat.Level() >= chat.Teams:
 		msg = msg.Replaced()
 	default:
@@ -149,7 +149,7 @@ func (m *Machine) shown(e *chat.Event, first chat.Message, edits edits, mentions
 }
 
 // revisionOf returns the revision of the message with the given log index, or nil.
-func (e edits) of(message uint64) *chat.Revision {
+func (e edits) revisionOf(message uint64) *chat.Revision {
 	compare := func(r chat.Revision, index uint64) int { return cmp.Compare(r.Message, index) }
 	if i, found := slices.BinarySearchFunc(e, message, compare); found {
 		return &e[i]

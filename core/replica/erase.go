@@ -19,13 +19,13 @@ func (e *erasure) applied(m *Machine, out *Output) {
 		m.storeNow()
 	}
 	if m.outcome.RetentionChanged {
-		e.expirer.lookAt = 0
+		e.expirer.nextSurveyAt = 0
 	}
 	pushErased(m, out)
 }
 
 // installed restarts the purge after a snapshot is installed.
-func (e *erasure) installed() { e.purging = purging{out: e.purging.out} }
+func (e *erasure) installed() { e.purging = purging{inFlight: e.purging.inFlight} }
 
 func (e *erasure) readers() (sweeper, expirer reader) { return &e.sweeper, &e.expirer }
 
@@ -33,9 +33,9 @@ func (e *erasure) readers() (sweeper, expirer reader) { return &e.sweeper, &e.ex
 func (e *erasure) summary(m *Machine) string {
 	x := &e.expirer
 	w := &e.sweeper
-	if m.chat.LastErasure() == 0 && (x.lookAt == 0 || x.lookAt == never) {
+	if m.chat.LastErasure() == 0 && (x.nextSurveyAt == 0 || x.nextSurveyAt == never) {
 		return ""
 	}
-	return fmt.Sprint(e.purging, m.store.compacted, x.survey, x.read.id, x.entry, x.lookAt, w.piece, w.read.id,
-		w.entry, w.nextAt, w.walked)
+	return fmt.Sprint(e.purging, m.store.compacted, x.survey, x.read.id, x.entry, x.nextSurveyAt, w.piece, w.read.id,
+		w.entry, w.nextAt, w.lastSkipped)
 }

@@ -15,18 +15,18 @@ import (
 
 // expirer runs the retention surveys on the leader, and proposes the erasure of the expired messages that they find.
 type expirer struct {
-	survey survey
-	read   storeRead
-	entry  raft.Index    // the last entry that the expirer proposed
-	lookAt time.Duration // when the next survey begins
+	survey       survey
+	read         storeRead
+	entry        raft.Index    // the last entry that the expirer proposed
+	nextSurveyAt time.Duration // when the next survey begins
 }
 
 // The interval between surveys is the shortest retention period divided by surveysPerRetention, clamped to these
 // bounds.
 const (
 	surveysPerRetention = 20
-	surveyEveryAtLeast  = time.Second
-	surveyEveryAtMost   = time.Hour
+	minSurveyInterval   = time.Second
+	maxSurveyInterval   = time.Hour
 )
 
 func (e *expirer) expire(m *Machine, out *Output) {
@@ -37,47 +37,47 @@ func (e *expirer) expire(m *Machine, out *Output) {
 	if e.read.id != 0 || m.applied < e.entry {
 		return
 	}
-	if e.survey.over() {
-		if m.now < e.lookAt {
+	if e.survey.isFinished() {
+		if m.now < e.nextSurveyAt {
 			return
 		}
 		e.beginSurvey(m, out)
 	}
-	if len(e.survey.found)+len(e.survey.dated) < maxProbes {
-		if ranges := e.survey.next(m.chat); len(ranges) > 0 {
+	if len(e.survey.found)+len(e.survey.foundByDate) < maxProbes {
+		if ranges := e.survey.nextRanges(m.chat); len(ranges) > 0 {
 			e.read = m.startRead(ranges, out)
 			return
 		}
 	}
-	if step := e.survey.takeStep(m.chat); step != nil {
+	if step := e.survey.nextCommand(m.chat); step != nil {
 		if e.entry = proposeStep(m, step, out); e.entry == 0 {
-			*e = expirer{lookAt: m.now + refusedPause}
+			*e = expirer{nextSurveyAt: m.now + proposalRetryDelay}
 		}
 	}
 }
 
 func (e *expirer) beginSurvey(m *Machine, out *Output) {
 	shortest := time.Duration(m.chat.ShortestRetentionSec()) * time.Second
-	e.lookAt = never
+	e.nextSurveyAt = never
 	if shortest == 0 {
 		return
 	}
 	now := m.clusterNow(m.now)
-	e.survey = survey{left: m.chat.WithImports(m.chat.Aging(now), now, m.chat.ImportsDateMs(now)), erases: true}
-	e.lookAt = m.now + min(max(shortest/surveysPerRetention, surveyEveryAtLeast), surveyEveryAtMost)
+	e.survey = survey{remaining: m.chat.WithImports(m.chat.Aging(now), now, m.chat.ImportsDateMs(now)), erases: true}
+	e.nextSurveyAt = m.now + min(max(shortest/surveysPerRetention, minSurveyInterval), maxSurveyInterval)
 	// A new leader resumes cluster time from the last entry, so an idle cluster would lose all the time since then. An
 	// empty entry records the current time.
-	if m.now-m.clockedAt >= surveyEveryAtMost {
+	if m.now-m.clockedAt >= maxSurveyInterval {
 		m.proposeOwn(m.now, chat.ExpireMessages{}, out)
 	}
 }
 
 func (e *expirer) expireDeadline(m *Machine) time.Duration {
 	if m.decides() && e.read.id == 0 && m.applied >= e.entry {
-		if !e.survey.over() {
+		if !e.survey.isFinished() {
 			return m.now
 		}
-		return e.lookAt
+		return e.nextSurveyAt
 	}
 	return never
 }
@@ -86,16 +86,16 @@ func (e *expirer) expireDeadline(m *Machine) time.Duration {
 func (e *expirer) pending() *storeRead                { return &e.read }
 func (e *expirer) needs() need                        { return need{} }
 func (e *expirer) overtaken(*Machine, raft.Index)     {}
-func (e *expirer) take(m *Machine, v view, _ *Output) { e.survey = e.survey.after(m, v) }
+func (e *expirer) take(m *Machine, v view, _ *Output) { e.survey = e.survey.withResults(m, v) }
 
 // survey finds the last expired message in each of a list of conversations. Cluster time never decreases within a
 // conversation, so it can use binary search. Its slices are never modified in place.
 type survey struct {
-	left   []chat.Aging // conversations whose search hasn't started
-	probes []probe
-	found  []chat.Expiry
+	remaining []chat.Aging // conversations whose search hasn't started
+	probes    []probe
+	found     []chat.Expiry
 	// foundByDate holds the results for imported messages, which expire by their dates instead of cluster time.
-	dated []chat.Expiry
+	foundByDate []chat.Expiry
 
 	// erases is false for a preview. Dates are not monotonic, so a survey that erases reads imported messages one by
 	// one and stops at the first that has not expired. A preview must be fast and uses binary search anyway, which may
@@ -109,23 +109,25 @@ const maxProbes = loadingEach
 // probe is the state of the search in one conversation.
 type probe struct {
 	chat.Aging
-	old   chat.Expiry // the last message known to be expired, or zero
-	young uint64      // the first message known not to be expired, or Last+1
-	seq   uint64      // the sequence number of the message to read next
-	index uint64      // that message's log index, or 0 if it must be looked up first
+	lastExpired   chat.Expiry // the last message known to be expired, or zero
+	firstRetained uint64      // the first message known not to be expired, or Last+1
+	seq           uint64      // the sequence number of the message to read next
+	index         uint64      // that message's log index, or 0 if it must be looked up first
 }
 
-func (v *survey) over() bool { return len(v.left)+len(v.probes)+len(v.found)+len(v.dated) == 0 }
+func (v *survey) isFinished() bool {
+	return len(v.remaining)+len(v.probes)+len(v.found)+len(v.foundByDate) == 0
+}
 
 // nextCommand removes as many results as one entry should erase, and returns the command that erases them. It returns
 // nil if there are no results.
-func (v *survey) takeStep(s *chat.State) chat.Command {
+func (v *survey) nextCommand(s *chat.State) chat.Command {
 	if items := s.FirstExpiries(v.found); len(items) > 0 {
 		v.found = v.found[len(items):]
 		return chat.ExpireMessages{Items: items}
 	}
-	if items := s.FirstExpiries(v.dated); len(items) > 0 {
-		v.dated = v.dated[len(items):]
+	if items := s.FirstExpiries(v.foundByDate); len(items) > 0 {
+		v.foundByDate = v.foundByDate[len(items):]
 		return chat.ExpireImported{Items: items}
 	}
 	return nil
@@ -133,40 +135,40 @@ func (v *survey) takeStep(s *chat.State) chat.Command {
 
 // nextRanges collects the results of finished probes, starts new probes, and returns one range to read for each active
 // probe. It returns no ranges once all conversations have been searched.
-func (v *survey) next(s *chat.State) (ranges []row.Range) {
+func (v *survey) nextRanges(s *chat.State) (ranges []row.Range) {
 	probes := v.probes
 	v.probes = nil
 	v.found = slices.Clip(v.found)
-	v.dated = slices.Clip(v.dated)
-	for len(probes) > 0 || (len(v.left) > 0 && len(v.probes) < maxProbes) {
+	v.foundByDate = slices.Clip(v.foundByDate)
+	for len(probes) > 0 || (len(v.remaining) > 0 && len(v.probes) < maxProbes) {
 		var p probe
 		if len(probes) > 0 {
 			p = probes[0]
 			probes = probes[1:]
 		} else {
-			p = probe{Aging: v.left[0]}
-			v.left = v.left[1:]
+			p = probe{Aging: v.remaining[0]}
+			v.remaining = v.remaining[1:]
 		}
 		// Start with the first remaining message, because usually not even that one has expired.
 		if erased := s.ErasedThrough(p.Conversation); p.seq <= erased {
-			p = probe{Aging: p.Aging, young: p.Last + 1, seq: erased + 1}
+			p = probe{Aging: p.Aging, firstRetained: p.Last + 1, seq: erased + 1}
 		}
-		if p.seq < p.young {
+		if p.seq < p.firstRetained {
 			if places := s.Places(p.Conversation, p.seq, p.seq); len(places) > 0 {
 				p.index = places[0]
 			}
 			v.probes = append(v.probes, p)
-			ranges = append(ranges, p.asks())
-		} else if p.old.Through != 0 && p.ByDate {
-			v.dated = append(v.dated, p.old)
-		} else if p.old.Through != 0 {
-			v.found = append(v.found, p.old)
+			ranges = append(ranges, p.nextRange())
+		} else if p.lastExpired.Through != 0 && p.ByDate {
+			v.foundByDate = append(v.foundByDate, p.lastExpired)
+		} else if p.lastExpired.Through != 0 {
+			v.found = append(v.found, p.lastExpired)
 		}
 	}
 	return ranges
 }
 
-func (p probe) asks() row.Range {
+func (p probe) nextRange() row.Range {
 	if p.index == 0 {
 		return chat.ThreadRange(p.Conversation, p.seq, p.seq)
 	}
@@ -174,11 +176,11 @@ func (p probe) asks() row.Range {
 }
 
 // withResults returns a copy of the survey that has been advanced with the rows read for nextRanges.
-func (v survey) after(m *Machine, answer view) survey {
+func (v survey) withResults(m *Machine, answer view) survey {
 	v.probes = slices.Clone(v.probes)
 	for i := range v.probes {
 		p := &v.probes[i]
-		own, ok := answer.next(m, 1, need{conversation: p.Conversation, from: p.seq})
+		own, ok := answer.splitOff(m, 1, need{conversation: p.Conversation, from: p.seq})
 		// The message was erased during the read, and nextRanges will restart this probe.
 		if !ok {
 			continue
@@ -203,7 +205,7 @@ func (p *probe) take(rows []row.Row, erases bool) error {
 		}
 		return err
 	}
-	msg, err := messageIn(rows, p.Conversation, p.seq)
+	msg, err := decodeExpectedMessage(rows, p.Conversation, p.seq)
 	if err != nil {
 		return err
 	}
@@ -212,17 +214,17 @@ func (p *probe) take(rows []row.Row, erases bool) error {
 		said = msg.Date
 	}
 	if said <= p.Cutoff {
-		p.old = chat.Expiry{Conversation: p.Conversation, Through: p.seq, Time: max(said, p.old.Time)}
+		p.lastExpired = chat.Expiry{Conversation: p.Conversation, Through: p.seq, Time: max(said, p.lastExpired.Time)}
 	} else {
-		p.young = p.seq
-		if p.old.Through == 0 {
+		p.firstRetained = p.seq
+		if p.lastExpired.Through == 0 {
 			return nil
 		}
 	}
-	p.seq = (p.old.Through + p.young + 1) / 2
+	p.seq = (p.lastExpired.Through + p.firstRetained + 1) / 2
 	p.index = 0
 	if p.ByDate && erases {
-		p.seq = p.old.Through + 1
+		p.seq = p.lastExpired.Through + 1
 	}
 	return nil
 }

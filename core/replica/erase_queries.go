@@ -24,7 +24,7 @@ type ErasedList struct {
 }
 
 func (ListErased) level() uint8                         { return chat.FirstLevel }
-func (ListErased) price(*Machine) (messages, bytes int) { return 0, longestListing }
+func (ListErased) price(*Machine) (messages, bytes int) { return 0, maxListingBytes }
 
 func (q ListErased) answer(m *Machine, a asking) {
 	// The query scans all erasures.
@@ -75,7 +75,7 @@ func (PreviewErasure) level() uint8                         { return chat.Teams 
 func (PreviewErasure) price(*Machine) (messages, bytes int) { return maxProbes, 0 }
 
 func (q PreviewErasure) answer(m *Machine, a asking) {
-	if m.admitsAdmin(a) {
+	if m.requireAdmin(a) {
 		q.preview(m, a)
 	}
 }
@@ -85,12 +85,12 @@ type PreviewForOperator struct{ PreviewErasure }
 
 func (PreviewForOperator) fromShell() {}
 
-// Level returns the first level, because a preview must not raise the feature level.
+// level returns the first level, because a preview must not raise the feature level.
 func (PreviewForOperator) level() uint8 { return chat.FirstLevel }
 
 func (q PreviewForOperator) answer(m *Machine, a asking) {
 	if m.chat.Level() < chat.Teams {
-		m.refuseBelow(chat.Teams, a.call, a.out)
+		m.rejectBelowLevel(chat.Teams, a.call, a.out)
 		return
 	}
 	q.preview(m, a)
@@ -122,18 +122,18 @@ func (q PreviewErasure) preview(m *Machine, a asking) {
 	if q.Pins {
 		f.pins = &pinCount{}
 	}
-	surveyFor(m, f, survey{left: aging}, a.out)
+	continuePreview(m, f, survey{remaining: aging}, a.out)
 }
 
 // previewFetched handles the rows that continuePreview requested.
 func previewFetched(m *Machine, f fetch, v view, out *Output) {
-	surveyFor(m, f, f.survey.after(m, v), out)
+	continuePreview(m, f, f.survey.withResults(m, v), out)
 }
 
 // continuePreview issues the next read of a preview's survey. When the survey is finished, it moves on to counting
 // pins.
-func surveyFor(m *Machine, f fetch, v survey, out *Output) {
-	if ranges := v.next(m.chat); len(ranges) > 0 {
+func continuePreview(m *Machine, f fetch, v survey, out *Output) {
+	if ranges := v.nextRanges(m.chat); len(ranges) > 0 {
 		f.step = readsAges
 		f.survey = &v
 		m.charge(&m.turns.people[f.place], reading, time.Duration(len(ranges))*costOfMessage)
@@ -143,7 +143,7 @@ func surveyFor(m *Machine, f fetch, v survey, out *Output) {
 	f.survey = &v
 	var pins pinCount
 	if f.pins != nil {
-		pins.left = v.pinRanges(f.reply.Preview.ByDate)
+		pins.remaining = v.pinRanges(f.reply.Preview.ByDate)
 	}
 	countPins(m, f, pins, out)
 }
@@ -151,11 +151,11 @@ func surveyFor(m *Machine, f fetch, v survey, out *Output) {
 // pinCount is the state of the search for pinned messages among those that a survey found. Its slices are never
 // modified in place.
 type pinCount struct {
-	left  []row.Range
-	found []pinned
+	remaining []row.Range
+	found     []pinnedMessage
 }
 
-type pinned struct {
+type pinnedMessage struct {
 	conversation chat.ConversationID
 	seq          uint64
 }
@@ -164,7 +164,7 @@ type pinned struct {
 func (v *survey) pinRanges(byDate bool) (ranges []row.Range) {
 	going := slices.Clone(v.found)
 	if byDate {
-		going = append(going, v.dated...)
+		going = append(going, v.foundByDate...)
 	}
 	slices.SortFunc(going, func(a, b chat.Expiry) int {
 		return cmp.Or(cmp.Compare(a.Conversation, b.Conversation), cmp.Compare(b.Through, a.Through))
@@ -181,11 +181,11 @@ func (v *survey) pinRanges(byDate bool) (ranges []row.Range) {
 
 // pinsFetched handles the rows that countPins requested.
 func pinsFetched(m *Machine, f fetch, v view, out *Output) {
-	pins := pinCount{f.pins.left, slices.Clip(f.pins.found)}
+	pins := pinCount{f.pins.remaining, slices.Clip(f.pins.found)}
 	for i, asked := range v.ranges {
 		for _, r := range v.currentOf(i) {
 			seq, _ := chat.Listed(r)
-			pins.found = append(pins.found, pinned{chat.ConversationID(asked.Eq), seq})
+			pins.found = append(pins.found, pinnedMessage{chat.ConversationID(asked.Eq), seq})
 		}
 	}
 	countPins(m, f, pins, out)
@@ -193,11 +193,11 @@ func pinsFetched(m *Machine, f fetch, v view, out *Output) {
 
 // countPins reads the next ranges of pins, or responds to the preview if none remain.
 func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
-	if n := min(len(pins.left), maxProbes); n > 0 {
+	if n := min(len(pins.remaining), maxProbes); n > 0 {
 		f.step = readsPins
-		f.pins = &pinCount{pins.left[n:], pins.found}
+		f.pins = &pinCount{pins.remaining[n:], pins.found}
 		m.charge(&m.turns.people[f.place], reading, time.Duration(n)*costOfMessage)
-		m.fetch(f, pins.left[:n:n], out)
+		m.fetch(f, pins.remaining[:n:n], out)
 		return
 	}
 	p := *f.reply.Preview
@@ -207,7 +207,7 @@ func countPins(m *Machine, f fetch, pins pinCount, out *Output) {
 			p.Pins++
 		}
 	}
-	m.chat.CountWithImports(&p, f.survey.found, f.survey.dated)
+	m.chat.CountWithImports(&p, f.survey.found, f.survey.foundByDate)
 	m.done(&f)
-	m.answerNow(asking{call: f.call, out: out}, Reply{Preview: &p})
+	m.respondNow(asking{call: f.call, out: out}, Reply{Preview: &p})
 }

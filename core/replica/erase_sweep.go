@@ -22,28 +22,28 @@ type sweeper struct {
 	piece chat.Piece
 	// places holds the log indexes of the piece's messages. Until they have all been read, it covers only the last
 	// messages.
-	places []uint64
-	read   storeRead
-	entry  raft.Index    // the proposed step that is not stored yet, or 0
-	since  time.Duration // when work on the current piece started
-	nextAt time.Duration
-	size   uint64 // in messages; 0 means firstPieceSize
+	places        []uint64
+	read          storeRead
+	entry         raft.Index    // the proposed step that is not stored yet, or 0
+	startedAt     time.Duration // when work on the current piece started
+	nextAt        time.Duration
+	nextPieceSize uint64 // in messages; 0 means firstPieceSize
 
-	walked chat.Piece // the last piece of a walk that needed no step
-	skips  int        // how many consecutive pieces needed no step
+	lastSkipped chat.Piece // the last piece of a walk that needed no step
+	skips       int        // how many consecutive pieces needed no step
 }
 
 const (
-	firstPiece   = 64
-	largestPiece = 256
+	firstPieceSize = 64
+	maxPieceSize   = 256
 	// maxSkips limits the pieces that a walk passes without recording its progress, which a new leader has to read
 	// again.
-	maxSkips    = 64
-	longestRest = 250 * time.Millisecond
+	maxSkips      = 64
+	maxSweepPause = 250 * time.Millisecond
 )
 
 // canStartPiece reports whether this replica is the leader, has rows to sweep and has no read or step in progress.
-func (w *sweeper) sweeps(m *Machine) bool {
+func (w *sweeper) canStartPiece(m *Machine) bool {
 	toDelete, walking := m.chat.Sweeps()
 	isIdle := w.read.id == 0 && w.entry == 0
 	return (toDelete > 0 || walking) && m.decides() && isIdle
@@ -53,38 +53,38 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 	if !m.decides() {
 		*w = sweeper{}
 	} else if w.entry != 0 && m.store.durable >= w.entry {
-		w.rest(m.now)
+		w.pause(m.now)
 	}
-	if !w.sweeps(m) || m.now < w.nextAt {
+	if !w.canStartPiece(m) || m.now < w.nextAt {
 		return
 	}
-	p := m.chat.NextPiece(w.walked, cmp.Or(w.size, firstPiece))
+	p := m.chat.NextPiece(w.lastSkipped, cmp.Or(w.nextPieceSize, firstPieceSize))
 	w.piece = p
-	w.since = m.now
+	w.startedAt = m.now
 	if p.Conversation == 0 {
-		w.takeStep(m, chat.BlankErased{Walk: p.Walk}, out)
+		w.propose(m, chat.BlankErased{Walk: p.Walk}, out)
 		return
 	}
 	w.places = m.chat.Places(p.Conversation, p.From, p.To)
-	if w.unplaced() >= p.From {
-		w.read = m.startRead([]row.Range{chat.ThreadRange(p.Conversation, p.From, w.unplaced())}, out)
+	if w.lastWithoutIndex() >= p.From {
+		w.read = m.startRead([]row.Range{chat.ThreadRange(p.Conversation, p.From, w.lastWithoutIndex())}, out)
 		return
 	}
 	w.readPiece(m, out)
 }
 
 // lastWithoutIndex returns the sequence number of the piece's last message whose log index is not known yet.
-func (w *sweeper) unplaced() uint64 { return w.piece.To - uint64(len(w.places)) }
+func (w *sweeper) lastWithoutIndex() uint64 { return w.piece.To - uint64(len(w.places)) }
 
 // pause delays the next piece by as long as the last one took. It waits even if the clock has not advanced, because a
 // piece that must be reread would otherwise be retried in a busy loop.
-func (w *sweeper) rest(now time.Duration) {
+func (w *sweeper) pause(now time.Duration) {
 	w.entry = 0
-	w.nextAt = now + min(cmp.Or(now-w.since, time.Millisecond), longestRest)
+	w.nextAt = now + min(cmp.Or(now-w.startedAt, time.Millisecond), maxSweepPause)
 }
 
 func (w *sweeper) sweepDeadline(m *Machine) time.Duration {
-	if w.sweeps(m) {
+	if w.canStartPiece(m) {
 		return w.nextAt
 	}
 	return never
@@ -101,7 +101,7 @@ func (w *sweeper) readPiece(m *Machine, out *Output) {
 func (w *sweeper) pending() *storeRead { return &w.read }
 
 func (w *sweeper) needs() need {
-	return need{conversation: w.piece.Conversation, from: w.piece.From, evenErased: true}
+	return need{conversation: w.piece.Conversation, from: w.piece.From, allowErased: true}
 }
 
 // overtaken is called if an earlier step was still in progress during the read. The next piece is read once that step
@@ -109,7 +109,7 @@ func (w *sweeper) needs() need {
 func (w *sweeper) overtaken(m *Machine, step raft.Index) {
 	w.entry = step
 	if step == 0 {
-		w.rest(m.now)
+		w.pause(m.now)
 	}
 }
 
@@ -117,9 +117,9 @@ func (w *sweeper) overtaken(m *Machine, step raft.Index) {
 func (w *sweeper) take(m *Machine, v view, out *Output) {
 	p := w.piece
 	var err error
-	if w.unplaced() < p.From {
-		err = w.stepFor(m, v, out)
-	} else if stored, bad := chat.PlacesOf(v.current(), p.Conversation, p.From, w.unplaced()); bad != nil {
+	if w.lastWithoutIndex() < p.From {
+		err = w.processRows(m, v, out)
+	} else if stored, bad := chat.PlacesOf(v.current(), p.Conversation, p.From, w.lastWithoutIndex()); bad != nil {
 		err = bad
 	} else {
 		w.places = slices.Concat(stored, w.places)
@@ -131,7 +131,7 @@ func (w *sweeper) take(m *Machine, v view, out *Output) {
 }
 
 // processRows builds and proposes the step for the current piece, and adapts the size of the next piece.
-func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
+func (w *sweeper) processRows(m *Machine, answer view, out *Output) (err error) {
 	p := w.piece
 	messages := make([]chat.Message, len(w.places))
 	bytes := 0
@@ -140,7 +140,7 @@ func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
 		if said, ok := m.overlay.find(chat.MessageAt(index), raft.Index(index)); ok && len(rows) == 0 {
 			rows = []row.Row{said}
 		}
-		if messages[i], err = messageIn(rows, p.Conversation, p.From+uint64(i)); err != nil {
+		if messages[i], err = decodeExpectedMessage(rows, p.Conversation, p.From+uint64(i)); err != nil {
 			return err
 		}
 		bytes += perMessage + len(messages[i].Body)
@@ -152,9 +152,10 @@ func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
 			bytes += len(v.Str)
 		}
 	}
-	w.size = max(min(uint64(pieceBytes*len(messages)/bytes), 2*cmp.Or(w.size, firstPiece), largestPiece), rangesAtLeast)
+	w.nextPieceSize = max(min(uint64(pieceBytes*len(messages)/bytes), 2*cmp.Or(w.nextPieceSize, firstPieceSize),
+		maxPieceSize), rangesAtLeast)
 	if p.Walk != 0 {
-		return w.blankingFor(m, messages, others, out)
+		return w.proposeBlanking(m, messages, others, out)
 	}
 	if m.knowsUpkeep() && w.piece.SkipReferences(messages, others) {
 		w.readPiece(m, out)
@@ -163,17 +164,17 @@ func (w *sweeper) stepFor(m *Machine, answer view, out *Output) (err error) {
 	step, err := chat.Deletion(p, messages, others)
 	// The step covers only part of the piece, so read less next time.
 	if step.To < p.To {
-		w.size = max(min(w.size, uint64(len(messages))/2), rangesAtLeast)
+		w.nextPieceSize = max(min(w.nextPieceSize, uint64(len(messages))/2), rangesAtLeast)
 	}
 	if err == nil {
-		w.takeStep(m, step, out)
+		w.propose(m, step, out)
 	}
 	return err
 }
 
 // proposeBlanking proposes a step of a walk. The activities in the step must still be current when it is applied (see
 // evidence.go), so the piece is reread if an unapplied entry may change one of them.
-func (w *sweeper) blankingFor(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
+func (w *sweeper) proposeBlanking(m *Machine, messages []chat.Message, others []row.Row, out *Output) error {
 	step, err := m.chat.Blanking(w.piece, messages, others)
 	changing := m.door.changing()
 	switch {
@@ -181,20 +182,20 @@ func (w *sweeper) blankingFor(m *Machine, messages []chat.Message, others []row.
 	case slices.ContainsFunc(step.Messages, func(b chat.Blanked) bool {
 		return b.Activity != "" && changing[b.Message.Index]
 	}):
-		w.rest(m.now)
+		w.pause(m.now)
 	case len(step.Messages) == 0 && w.skips < maxSkips:
-		w.walked = w.piece
+		w.lastSkipped = w.piece
 		w.skips++
-		w.rest(m.now)
+		w.pause(m.now)
 	default:
 		w.skips = 0
-		w.takeStep(m, step, out)
+		w.propose(m, step, out)
 	}
 	return err
 }
 
-func (w *sweeper) takeStep(m *Machine, cmd chat.Command, out *Output) {
+func (w *sweeper) propose(m *Machine, cmd chat.Command, out *Output) {
 	if w.entry = proposeStep(m, cmd, out); w.entry == 0 {
-		w.nextAt = m.now + refusedPause
+		w.nextAt = m.now + proposalRetryDelay
 	}
 }

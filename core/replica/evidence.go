@@ -31,15 +31,15 @@ import (
 
 // lookup tracks the leader's progress in reading the evidence for one command.
 type lookup struct {
-	conversation chat.ConversationID
-	seq          uint64
-	index        uint64        // the message's log index, or 0 if it must be looked up first
-	read         storeRead     // the read in progress
-	activity     bool          // whether to read the activity after the message
-	replaced     *chat.Message // the message, while its current text is being read
-	reply        bool          // whether the command replies in the message's thread
+	conversation  chat.ConversationID
+	seq           uint64
+	index         uint64        // the message's log index, or 0 if it must be looked up first
+	read          storeRead     // the read in progress
+	needsActivity bool          // whether to read the activity after the message
+	awaitingText  *chat.Message // the message, while its current text is being read
+	isThreadReply bool          // whether the command replies in the message's thread
 	// awaitingUserGroups holds the message while the user groups that it mentions are being read.
-	mentioning *chat.Message
+	awaitingUserGroups *chat.Message
 
 	count counting // used instead of a single message for a chat.MarkRead
 }
@@ -80,8 +80,8 @@ func (m *Machine) lookupOfMessage(uid chat.UID, cmd chat.Command) lookup {
 		return lookup{}
 	}
 	send, _ := cmd.(chat.Send)
-	l := lookup{conversation: id, seq: info.Seq, activity: info.NeedsActivity && m.chat.Level() >= chat.Teams}
-	l.reply = send.Placement != chat.InConversation
+	l := lookup{conversation: id, seq: info.Seq, needsActivity: info.NeedsActivity && m.chat.Level() >= chat.Teams}
+	l.isThreadReply = send.Placement != chat.InConversation
 	if places := m.chat.Places(id, l.seq, l.seq); len(places) > 0 {
 		l.index = places[0]
 	}
@@ -133,7 +133,7 @@ type evidencePass struct {
 // message.
 func (p *evidencePass) advance(m *Machine, w *waiting, deviceWaits bool, out *Output) bool {
 	if p.fetches < maxLookups {
-		m.lookUp(w, out)
+		m.continueLookup(w, out)
 	}
 	if w.lookup.seq != 0 {
 		p.fetches++
@@ -142,19 +142,19 @@ func (p *evidencePass) advance(m *Machine, w *waiting, deviceWaits bool, out *Ou
 	if deviceWaits {
 		return false
 	}
-	if w.lookup.count.open() && p.countings < maxCountings {
-		m.count(w, out)
+	if w.lookup.count.inProgress() && p.countings < maxConcurrentCounts {
+		m.continueCount(w, out)
 	}
-	if w.lookup.count.open() {
+	if w.lookup.count.inProgress() {
 		p.countings++
 		return false
 	}
-	return p.takeTurn(m, w)
+	return p.reserveMessage(m, w)
 }
 
 // reserveMessage reserves the message whose activity a command may change, if there is one. It returns false while
 // another change to that activity is in progress, because that change would invalidate the evidence.
-func (p *evidencePass) takeTurn(m *Machine, w *waiting) bool {
+func (p *evidencePass) reserveMessage(m *Machine, w *waiting) bool {
 	message := w.changes()
 	if message == 0 {
 		return true
@@ -173,7 +173,7 @@ func (p *evidencePass) takeTurn(m *Machine, w *waiting) bool {
 // changes returns the log index of the message whose activity the command may change. It returns 0 if there is no such
 // message or it has not been read yet.
 func (w *waiting) changes() uint64 {
-	if !w.lookup.activity || w.evidence.Message == nil {
+	if !w.lookup.needsActivity || w.evidence.Message == nil {
 		return 0
 	}
 	return w.evidence.Message.Index
@@ -227,15 +227,15 @@ func (d *door) activityChanged(changed *chat.StoredActivity) {
 
 func (w *waiting) takeActivity(bytes string) {
 	w.evidence.Activity = bytes
-	w.lookup = lookup{activity: true}
+	w.lookup = lookup{needsActivity: true}
 }
 
 // continueLookup advances a lookup with rows from the overlay, until the evidence is complete or a read from the store
 // has started.
-func (m *Machine) lookUp(w *waiting, out *Output) {
+func (m *Machine) continueLookup(w *waiting, out *Output) {
 	for l := &w.lookup; l.seq != 0 && l.read.id == 0 && m.fatal == ""; {
 		// An edit may have deleted the row, so this read merges the overlay into the store's result.
-		if l.mentioning != nil {
+		if l.awaitingUserGroups != nil {
 			l.read = m.startRead(chat.WithKeyCopies(chat.MentionRange(l.conversation, l.seq, l.seq), m.chat.Level()),
 				out)
 			return
@@ -243,7 +243,7 @@ func (m *Machine) lookUp(w *waiting, out *Output) {
 		ranges := []row.Range{chat.ThreadRange(l.conversation, l.seq, l.seq)}
 		if w.evidence.Message != nil {
 			ranges = chat.ActivityRanges(l.conversation, l.seq, l.seq)
-		} else if l.replaced != nil {
+		} else if l.awaitingText != nil {
 			ranges = chat.RevisionRanges(l.conversation, l.seq, l.seq)
 		} else if l.index != 0 {
 			ranges[0] = chat.MessageAt(l.index)
@@ -252,13 +252,13 @@ func (m *Machine) lookUp(w *waiting, out *Output) {
 			m.validate(w, viewOf(rows), out)
 			continue
 		}
-		m.askStore(l, ranges, out)
+		m.startLookupRead(l, ranges, out)
 	}
 }
 
 // startLookupRead reads rows that are not in the overlay. The result is used as stored, because activityChanged
 // delivers any later changes.
-func (m *Machine) askStore(l *lookup, ranges []row.Range, out *Output) {
+func (m *Machine) startLookupRead(l *lookup, ranges []row.Range, out *Output) {
 	l.read = m.startRead(ranges, out)
 	l.read.asStored = true
 }
@@ -266,8 +266,8 @@ func (m *Machine) askStore(l *lookup, ranges []row.Range, out *Output) {
 func (w *waiting) pending() *storeRead { return &w.lookup.read }
 
 func (w *waiting) needs() need {
-	if c := &w.lookup.count; c.open() {
-		return need{conversation: c.Conversation, from: c.done + 1}
+	if c := &w.lookup.count; c.inProgress() {
+		return need{conversation: c.Conversation, from: c.countedThrough + 1}
 	}
 	return need{conversation: w.lookup.conversation, from: w.lookup.seq}
 }
@@ -279,12 +279,12 @@ func (w *waiting) take(m *Machine, v view, _ *Output) {
 	l := w.lookup
 	var err error
 	switch {
-	case l.count.open():
-		m.counted(w, v.allStored())
-	case l.mentioning != nil:
+	case l.count.inProgress():
+		m.handleCountRows(w, v.allStored())
+	case l.awaitingUserGroups != nil:
 		err = w.takeUserGroups(v.current(), m.chat)
 	default:
-		err = w.takeRows(v.allStored(), m.chat)
+		err = w.advanceLookup(v.allStored(), m.chat)
 	}
 	if err != nil {
 		m.stop("read message %d of conversation %d: %v; verify the store", l.seq, l.conversation, err)
@@ -293,7 +293,7 @@ func (w *waiting) take(m *Machine, v view, _ *Output) {
 
 // advanceLookup handles the rows of the lookup's current stage: the message's log index, the message, its current text
 // or its activity.
-func (w *waiting) takeRows(rows []row.Row, s *chat.State) error {
+func (w *waiting) advanceLookup(rows []row.Row, s *chat.State) error {
 	l := &w.lookup
 	if l.index == 0 {
 		places, err := chat.PlacesOf(rows, l.conversation, l.seq, l.seq)
@@ -307,28 +307,28 @@ func (w *waiting) takeRows(rows []row.Row, s *chat.State) error {
 		w.takeActivity(append(list, chat.StoredActivity{})[0].Bytes)
 		return err
 	}
-	if l.replaced != nil {
-		msg := *l.replaced
+	if l.awaitingText != nil {
+		msg := *l.awaitingText
 		revisions, err := chat.RevisionsOf(rows)
 		msg.Body = append(revisions, chat.Revision{})[0].Body
 		w.takeText(msg, s)
 		return err
 	}
-	msg, err := messageIn(rows, l.conversation, l.seq)
+	msg, err := decodeExpectedMessage(rows, l.conversation, l.seq)
 	if w.isReply() && msg.Body == chat.ReplacedBody {
-		l.replaced = &msg
+		l.awaitingText = &msg
 	} else {
 		w.takeText(msg, s)
 	}
 	return err
 }
 
-func (w *waiting) isReply() bool { return w.lookup.reply }
+func (w *waiting) isReply() bool { return w.lookup.isThreadReply }
 
 // takeText continues the lookup once msg.Body holds as much of the text as the command needs.
 func (w *waiting) takeText(msg chat.Message, s *chat.State) {
 	if w.needsUserGroups(&msg, s) {
-		w.lookup.mentioning = &msg
+		w.lookup.awaitingUserGroups = &msg
 	} else {
 		w.takeMessage(msg, s)
 	}
@@ -341,7 +341,7 @@ func (w *waiting) takeMessage(msg chat.Message, s *chat.State) {
 	w.evidence.Unsent = s.Level() >= chat.Teams && msg.Unsent()
 	msg.Body = ""
 	w.evidence.Message = &msg
-	if !w.lookup.activity {
+	if !w.lookup.needsActivity {
 		w.lookup = lookup{}
 	}
 }

@@ -83,7 +83,7 @@ func (SurveyFiles) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (m *Machine) servesFiles(a asking) bool {
 	switch {
 	case m.chat.Level() < chat.Teams:
-		m.refuseBelow(chat.Teams, a.call, a.out)
+		m.rejectBelowLevel(chat.Teams, a.call, a.out)
 	case !m.files.Prepare(m.filesHost()):
 		m.refuseFor(a.call, Busy, busyAfter, a.out)
 	default:
@@ -118,7 +118,7 @@ func (q OpenFile) answer(m *Machine, a asking) {
 	case f == nil || f.State == chat.FileReserved || (!q.ByOperator && !m.chat.MayReadFile(a.uid, q.ID)):
 		m.rejectQuery(a.call, chat.NoSuchFile, a.out)
 	case m.files.Open(m.filesHost(), f) || q.Describe:
-		m.answerNow(a, Reply{File: new(f.File), Result: chat.Result{UID: a.uid}})
+		m.respondNow(a, Reply{File: new(f.File), Result: chat.Result{UID: a.uid}})
 	default:
 		m.files.Download(m.filesHost(), new(*a.call), q.ID)
 	}
@@ -126,6 +126,6 @@ func (q OpenFile) answer(m *Machine, a asking) {
 
 func (q SurveyFiles) answer(m *Machine, a asking) {
 	if m.servesFiles(a) {
-		m.answerNow(a, Reply{Survey: m.files.Survey(m.filesHost(), q.After, clampPage(q.Limit, 100, 1000))})
+		m.respondNow(a, Reply{Survey: m.files.Survey(m.filesHost(), q.After, clampPage(q.Limit, 100, 1000))})
 	}
 }

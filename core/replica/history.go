@@ -38,7 +38,7 @@ func (q History) level() uint8 {
 
 func (q History) price(m *Machine) (messages, bytes int) {
 	n := int(m.pageLimit(q))
-	return min(n, loadingEach), n * m.longestMessage()
+	return min(n, loadingEach), n * m.maxMessageBytes()
 }
 
 func (q History) answer(m *Machine, a asking) {
@@ -46,7 +46,7 @@ func (q History) answer(m *Machine, a asking) {
 		m.roomHistory(a.fetch, a.call, q, a.uid, a.out)
 		return
 	}
-	m.thread(a.fetch, a.call, q, a.uid, a.out)
+	m.directHistory(a.fetch, a.call, q, a.uid, a.out)
 }
 
 // roomHistory starts handling a History that names a room, a group or a conversation ID.
@@ -54,23 +54,23 @@ func (m *Machine) roomHistory(f fetch, c *Call, q History, uid chat.UID, out *Ou
 	in, code := m.chat.Find(uid, chat.Where{Name: q.With, ID: q.Conversation})
 	switch {
 	case code == chat.NoSuchMessage: // a group that has no messages yet
-		m.page(f, c, q, &Thread{}, out)
+		m.fetchPage(f, c, q, &Thread{}, out)
 	case code != chat.OK && q.Conversation == 0:
 		m.rejectQuery(c, code, out)
 	case code != chat.OK:
 		// A client that catches up after losing access to the conversation gets an empty page.
-		m.page(f, c, q, &Thread{Conversation: q.Conversation}, out)
+		m.fetchPage(f, c, q, &Thread{Conversation: q.Conversation}, out)
 	case in.Partner != 0:
 		q.Members, _ = m.chat.Members(in.ID)
-		m.thread(f, c, q, uid, out)
+		m.directHistory(f, c, q, uid, out)
 	default:
 		q.After = max(q.After, in.First-1)
-		m.page(f, c, q, &Thread{Conversation: in.ID, Room: in.Name, First: in.First, Last: in.Last}, out)
+		m.fetchPage(f, c, q, &Thread{Conversation: in.ID, Room: in.Name, First: in.First, Last: in.Last}, out)
 	}
 }
 
 // directHistory starts handling a History for a direct conversation.
-func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output) {
+func (m *Machine) directHistory(f fetch, c *Call, q History, uid chat.UID, out *Output) {
 	members := q.Members
 	if members == ([2]chat.UID{}) {
 		other, ok := m.chat.Lookup(q.With)
@@ -96,11 +96,11 @@ func (m *Machine) thread(f fetch, c *Call, q History, uid chat.UID, out *Output)
 		t.First = erased + 1
 		q.After = max(q.After, erased)
 	}
-	m.page(f, c, q, t, out)
+	m.fetchPage(f, c, q, t, out)
 }
 
 // fetchPage fetches the messages of t that q asks for. The selection is fixed here, at the current applied index.
-func (m *Machine) page(f fetch, c *Call, q History, t *Thread, out *Output) {
+func (m *Machine) fetchPage(f fetch, c *Call, q History, t *Thread, out *Output) {
 	if q.hasGaps() {
 		m.pageWithGaps(f, c, q, t, out)
 		return
@@ -132,7 +132,7 @@ func (m *Machine) pageLimit(q History) uint64 {
 	return uint64(clampPage(q.Limit, 50, m.chat.Settings().PageMessages))
 }
 
-// seqRange returns the sequence numbers that the query asks for, given the conversation's last sequence number. The
+// span returns the sequence numbers that the query asks for, given the conversation's last sequence number. The
 // range is empty if from > to.
 func (q History) span(last, limit uint64) (from, to uint64) {
 	switch {

@@ -73,8 +73,8 @@ func (m *Machine) indexFetched(f fetch, rows []row.Row, out *Output) {
 	f.reply = &r
 	r.Thread = &t
 	if q.Root == 0 {
-		f.seqs, t.More = inOrder(w.WithoutReplies(rows), w)
-		m.findPlaces(f, out)
+		f.seqs, t.More = ascendingPage(w.WithoutReplies(rows), w)
+		m.findLogIndexes(f, out)
 		return
 	}
 	entries, err := chat.RepliesOf(rows)
@@ -82,22 +82,22 @@ func (m *Machine) indexFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read thread %d of conversation %d: %v; verify the store", q.Root, t.Conversation, err)
 		return
 	}
-	f.places, t.More = inOrder(entries, w)
+	f.places, t.More = ascendingPage(entries, w)
 	if q.Root >= t.First {
 		f.seqs = []uint64{q.Root}
 	}
-	m.findPlaces(f, out)
+	m.findLogIndexes(f, out)
 }
 
 // ascendingPage trims a list that was read from one end of a window to the page size, and sorts it in ascending order.
-func inOrder(list []uint64, w chat.Window) (page []uint64, more bool) {
+func ascendingPage(list []uint64, w chat.Window) (page []uint64, more bool) {
 	page = list[:min(len(list), w.Limit-1)]
 	slices.Sort(page)
 	return page, len(list) == w.Limit
 }
 
 // findLogIndexes adds the log indexes of the messages in f.seqs to f.places, and then fetches the messages.
-func (m *Machine) findPlaces(f fetch, out *Output) {
+func (m *Machine) findLogIndexes(f fetch, out *Output) {
 	id := f.reply.Thread.Conversation
 	var stored []uint64
 	var blocks []row.Range

@@ -24,7 +24,7 @@ func (ImportMessages) level() uint8                         { return chat.FirstL
 func (ImportMessages) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (q ImportMessages) answer(m *Machine, a asking) {
-	if !m.relays.takesRelay(m, a) {
+	if !m.relays.canAccept(m, a) {
 		return
 	}
 	size := 0
@@ -35,11 +35,11 @@ func (q ImportMessages) answer(m *Machine, a asking) {
 	}
 	switch list := notImported(m, q.List); {
 	case level > m.chat.Level():
-		m.refuseBelow(level, a.call, a.out)
+		m.rejectBelowLevel(level, a.call, a.out)
 	case len(q.List) > MaxImportMessages || size > chat.MaxCommand:
 		m.rejectQuery(a.call, chat.TooLarge, a.out)
 	case len(list) == 0:
-		m.answerNow(a, Reply{})
+		m.respondNow(a, Reply{})
 	case m.chat.ImportWaits():
 		m.reply(a.call, Reply{Class: session.NotApplied, Code: string(Busy), Pos: m.pos(m.applied),
 			AfterMs: time.Second.Milliseconds(),
@@ -69,7 +69,7 @@ func (rs *relays) importApplied(m *Machine, applied *chat.ImportMessage, out *Ou
 		}
 		r.Pos = m.pos(m.applied)
 		r.setResult(result)
-		return r, nameOfImported(&w.Messages[0]) == nameOfImported(applied) && result.Code != chat.OK &&
+		return r, importedRelayID(&w.Messages[0]) == importedRelayID(applied) && result.Code != chat.OK &&
 			!m.chat.ImportWaits()
 	})
 }

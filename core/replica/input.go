@@ -189,7 +189,7 @@ type Call struct {
 
 	Anchor session.Anchor // the newest that the client got: rollback.go
 
-	Way     chat.Way // the kind of proof that came along. The shell keeps it as it does a password: see proof.go
+	Way     chat.Way // the kind of proof that came along. The shell keeps it as it does a password: see auth_proof.go
 	Passkey string   // with chat.ByPasskey: the id of the credential that the proof names
 
 	// Bot says that there is no device, and that Token is the hash of a bot's token. Only the shell sets it, for the queries of forBots.
@@ -419,7 +419,7 @@ type PeerMessage struct {
 	Clock *ClockMessage // from the leader, and back: see internal/wallclock
 
 	Survey  *LogSurvey    // from a restarted replica, and back: see rejoin.go
-	History *HistoryCheck // to the sender of a snapshot, and back: see arriving_history.go
+	History *HistoryCheck // to the sender of a snapshot, and back: see snapshot_history_check.go
 }
 
 // Presence tells the leader which devices are attached here and how far they have acknowledged, or that a feature level
@@ -429,7 +429,7 @@ type Presence struct {
 	Level uint8 // 0: none is
 	Now   bool  // readers wait until the items are decided
 
-	Lost []raft.ID // in the other direction, from the leader: see lost.go. Immutable
+	Lost []raft.ID // in the other direction, from the leader: see failure_detector.go. Immutable
 }
 
 // Refill asks for a snapshot at At or later: the rows here are of no use, or the log is. Done: one at At is
@@ -534,7 +534,7 @@ const (
 	GuessRefused     // the same for one that was not looked at, after too many wrong ones
 	WrongCode        // the password or reset link for account Name was right, but its one-time or recovery code was refused
 	BallastWanted    // the shell is to release some of its ballast, and then send Disk: see space_reserve.go
-	DiskStalled      // a Save has been out for Config.StallAfter, so the replica has stopped serving: see stall.go
+	DiskStalled      // a Save has been out for Config.StallAfter, so the replica has stopped serving: see disk_stall.go
 	DiskBack         // that Save is answered, and the replica serves again
 )
 
@@ -571,7 +571,7 @@ type Output struct {
 
 	Purge *Purge // see purge.go
 
-	Proofs    []CheckProof // see proof.go
+	Proofs    []CheckProof // see auth_proof.go
 	Refreshes []Refresh    // see internal/refresh
 
 	Mails []Mail // see mail.go

@@ -18,12 +18,12 @@ func (ListInvites) level() uint8 { return chat.FirstLevel }
 func (ListInvites) price(*Machine) (messages, bytes int) { return 0, chat.MaxInvites * perMessage }
 
 func (ListInvites) answer(m *Machine, a asking) {
-	if !m.admitsAdmin(a) {
+	if !m.requireAdmin(a) {
 		return
 	}
 	open := m.Invites()
 	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(len(open))*costOfName)
-	m.answerNow(a, Reply{Invites: &InviteList{open}})
+	m.respondNow(a, Reply{Invites: &InviteList{open}})
 }
 
 // Invites returns the open invites as of the last Step.

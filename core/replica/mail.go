@@ -64,7 +64,7 @@ func (ShowEmail) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (ShowEmail) answer(m *Machine, a asking) {
 	mail := m.chat.Mail()
 	e := mail.Email(a.uid)
-	m.answerNow(a, Reply{Email: &EmailState{
+	m.respondNow(a, Reply{Email: &EmailState{
 		Address: e.Address, Pending: e.Pending, FromSSO: e.FromSSO, Off: e.Off, Bounced: e.Bounced,
 		Available: mail.Relay().IsOn(), Resets: mail.OffersResets(),
 	}})

@@ -39,7 +39,7 @@ func (c *mentionCopies) copyFor(uid chat.UID, shared *chat.Message, mentions *ch
 type mentions []chat.StoredMentions
 
 // annotate returns msg with its mention fields set for an account. msg must already include its latest edit.
-func (l mentions) told(uid chat.UID, msg chat.Message) chat.Message {
+func (l mentions) annotate(uid chat.UID, msg chat.Message) chat.Message {
 	compare := func(t chat.StoredMentions, index uint64) int { return cmp.Compare(t.Message, index) }
 	if i, found := slices.BinarySearchFunc(l, msg.Index, compare); found {
 		msg.Mention, msg.MentionedAs = l[i].For(uid, &msg)
@@ -57,7 +57,7 @@ func (f *fetch) mentionRanges(s *chat.State) (ranges []row.Range) {
 	for _, stored := range f.got {
 		// A decoding error is reported later, when the row is decoded again.
 		msg, _ := chat.MessageOf(stored)
-		if !msg.MayMention() && msg.Body != chat.ReplacedBody && f.edits.of(msg.Index) == nil {
+		if !msg.MayMention() && msg.Body != chat.ReplacedBody && f.edits.revisionOf(msg.Index) == nil {
 			continue
 		}
 		next := chat.MentionRange(msg.Conversation, msg.Seq, msg.Seq)
@@ -80,21 +80,21 @@ func (f *fetch) missesMentions(s *chat.State) bool {
 	}
 	for _, stored := range f.got {
 		msg, _ := chat.MessageOf(stored)
-		if rev := f.edits.of(msg.Index); rev != nil {
+		if rev := f.edits.revisionOf(msg.Index); rev != nil {
 			msg.Body = rev.Body
 		}
 		if !msg.MayMention() {
 			continue
 		}
-		missesEdit := s.HasEdits(msg.Conversation) && !f.hasAsked(chat.EditRange(msg.Conversation, msg.Seq, msg.Seq))
-		if missesEdit || !f.hasAsked(chat.MentionRange(msg.Conversation, msg.Seq, msg.Seq)) {
+		missesEdit := s.HasEdits(msg.Conversation) && !f.hasRequested(chat.EditRange(msg.Conversation, msg.Seq, msg.Seq))
+		if missesEdit || !f.hasRequested(chat.MentionRange(msg.Conversation, msg.Seq, msg.Seq)) {
 			return true
 		}
 	}
 	return false
 }
 
-func (f *fetch) hasAsked(part row.Range) bool {
+func (f *fetch) hasRequested(part row.Range) bool {
 	return slices.ContainsFunc(f.ranges, func(r row.Range) bool {
 		return r.Table == part.Table && r.Eq == part.Eq && r.From <= part.From && part.To <= r.To
 	})
@@ -120,8 +120,8 @@ func (w *waiting) takeUserGroups(rows []row.Row, s *chat.State) error {
 	if len(list) > 0 {
 		w.evidence.UserGroups = list[0].UserGroups()
 	}
-	msg := *w.lookup.mentioning
-	w.lookup.mentioning = nil
+	msg := *w.lookup.awaitingUserGroups
+	w.lookup.awaitingUserGroups = nil
 	w.takeMessage(msg, s)
 	return err
 }

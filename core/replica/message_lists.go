@@ -45,11 +45,11 @@ func (q ListMessages) limit() int { return clampPage(q.Limit, 20, 100) }
 func (ListMessages) level() uint8 { return chat.FirstLevel }
 
 func (q ListMessages) price(m *Machine) (messages, bytes int) {
-	return min(q.limit(), loadingEach), q.limit() * m.longestMessage()
+	return min(q.limit(), loadingEach), q.limit() * m.maxMessageBytes()
 }
 
 // ranges returns the index ranges to read for the page. Only Mentions can need more than one range.
-func (q ListMessages) rows(m *Machine, c *Call) (lists []row.Range, code chat.Code) {
+func (q ListMessages) ranges(m *Machine, c *Call) (lists []row.Range, code chat.Code) {
 	uid, code := m.access(c)
 	switch {
 	case code != chat.OK:
@@ -72,7 +72,7 @@ func (q ListMessages) rows(m *Machine, c *Call) (lists []row.Range, code chat.Co
 		lists = m.chat.MentionLists(uid)
 	}
 	for i := range lists {
-		lists[i].Limit = 1 + min(q.limit(), max(listRows/len(lists), 1))
+		lists[i].Limit = 1 + min(q.limit(), max(maxListRows/len(lists), 1))
 		if q.Before != 0 {
 			lists[i].To = int64(min(q.Before-1, uint64(lists[i].To)))
 		}
@@ -81,10 +81,10 @@ func (q ListMessages) rows(m *Machine, c *Call) (lists []row.Range, code chat.Co
 }
 
 // maxListRows is the approximate limit on the index rows that one page reads across all of its ranges.
-const listRows = 1000
+const maxListRows = 1000
 
 func (q ListMessages) answer(m *Machine, a asking) {
-	lists, code := q.rows(m, a.call)
+	lists, code := q.ranges(m, a.call)
 	if code != chat.OK {
 		m.rejectQuery(a.call, code, a.out)
 		return
@@ -100,20 +100,20 @@ func (m *Machine) listFetched(f fetch, v view, out *Output) {
 	q := f.call.Query.(ListMessages)
 	// The rows reflect the current state, so start again if the conversation's name or the caller's permissions have
 	// changed.
-	if lists, _ := q.rows(m, f.call); !slices.Equal(lists, f.ranges) {
+	if lists, _ := q.ranges(m, f.call); !slices.Equal(lists, f.ranges) {
 		f.overtaken(m, 0)
 		return
 	}
 	uid, _ := m.access(f.call)
 	found := &Found{Indexed: m.applied}
-	f.places, found.Next = pageOfLists(uid, v, q.limit())
+	f.places, found.Next = mergeListPage(uid, v, q.limit())
 	f.reply = &Reply{Class: session.Applied, Pos: m.pos(m.applied), Found: found}
 	m.fetchMessages(f, slices.Sorted(slices.Values(f.places)), out)
 }
 
 // mergeListPage merges the index ranges in a view. It returns the log indexes of the first limit messages, and the
 // cursor for the next page.
-func pageOfLists(uid chat.UID, v view, limit int) (messages []uint64, next uint64) {
+func mergeListPage(uid chat.UID, v view, limit int) (messages []uint64, next uint64) {
 	type item struct{ place, message uint64 }
 	var items []item
 	for i, list := range v.ranges {
@@ -156,7 +156,7 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 		f.overtaken(m, 0)
 		return
 	}
-	if len(rows) != len(f.places) && !m.mayLack(q, uid) {
+	if len(rows) != len(f.places) && !m.mayHaveSwept(q, uid) {
 		m.stop("read a list of messages: %d where %d belong; verify the store", len(rows), len(f.places))
 		return
 	}
@@ -168,7 +168,7 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 		}
 		msg = m.present(&f, uid, msg)
 		if in, code := m.chat.Find(uid, chat.Where{ID: msg.Conversation}); code == chat.OK &&
-			m.lists(q, uid, &in, &msg) {
+			m.isVisibleInList(q, uid, &in, &msg) {
 			found.Hits = append(found.Hits, Hit{msg, in.FullName(), m.chat.ShownName(msg.Author)})
 		}
 	}
@@ -181,7 +181,7 @@ func (m *Machine) listedFetched(f fetch, rows []row.Row, out *Output) {
 
 // mayHaveSwept reports whether the sweep may have deleted a message that the list refers to. Per-account lists don't
 // record the conversation, so any erasure counts for them.
-func (m *Machine) mayLack(q ListMessages, uid chat.UID) bool {
+func (m *Machine) mayHaveSwept(q ListMessages, uid chat.UID) bool {
 	if in, code := m.chat.Find(uid, q.In); code == chat.OK && (q.Kind == Pins || q.Kind == Files) {
 		return in.Erased > 0
 	}
@@ -189,7 +189,7 @@ func (m *Machine) mayLack(q ListMessages, uid chat.UID) bool {
 }
 
 // isVisibleInList reports whether a message that the index refers to should appear in the response.
-func (m *Machine) lists(q ListMessages, uid chat.UID, in *chat.Summary, msg *chat.Message) bool {
+func (m *Machine) isVisibleInList(q ListMessages, uid chat.UID, in *chat.Summary, msg *chat.Message) bool {
 	switch {
 	case msg.Seq < in.First:
 		return false

@@ -32,28 +32,28 @@ type Report struct {
 	Reason string
 }
 
-const pageReports = 50
+const reportsPerPage = 50
 
 func (ListReports) level() uint8 { return chat.Teams }
 
 func (ListReports) price(m *Machine) (messages, bytes int) {
-	return pageReports, pageReports * (m.longestMessage() + chat.MaxReason)
+	return reportsPerPage, reportsPerPage * (m.maxMessageBytes() + chat.MaxReason)
 }
 
 func (q ListReports) answer(m *Machine, a asking) {
-	if !m.admitsAdmin(a) {
+	if !m.requireAdmin(a) {
 		return
 	}
 	f := a.fetch
 	f.call = new(*a.call)
 	f.step = readsReports
-	f.places = q.messages(m)
+	f.places = q.messageIndexes(m)
 	m.fetchMessages(f, f.places, a.out)
 }
 
 // messageIndexes returns the sorted log indexes of the messages that are reported on the page.
-func (q ListReports) messages(m *Machine) (entries []uint64) {
-	list, _ := m.chat.Reports(q.After, pageReports)
+func (q ListReports) messageIndexes(m *Machine) (entries []uint64) {
+	list, _ := m.chat.Reports(q.After, reportsPerPage)
 	for _, r := range list {
 		entries = append(entries, r.Message)
 	}
@@ -67,7 +67,7 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 	q := f.call.Query.(ListReports)
 	dev := chat.DeviceID(f.call.Device)
 	uid, code := m.chat.Access(dev)
-	if code != chat.OK || !m.chat.Whoami(dev).Admin || !slices.Equal(q.messages(m), f.places) {
+	if code != chat.OK || !m.chat.Whoami(dev).Admin || !slices.Equal(q.messageIndexes(m), f.places) {
 		f.overtaken(m, 0)
 		return
 	}
@@ -75,7 +75,7 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 		m.stop("read reported messages: %d where %d belong; verify the store", len(rows), len(f.places))
 		return
 	}
-	open, more := m.chat.Reports(q.After, pageReports)
+	open, more := m.chat.Reports(q.After, reportsPerPage)
 	list := &ReportList{Open: m.chat.OpenReports()}
 	for _, r := range open {
 		msg, err := chat.MessageOf(rows[slices.Index(f.places, r.Message)])
@@ -97,7 +97,7 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 
 func (l *ReportList) size() (n int) {
 	for i := range l.Reports {
-		n += size(&l.Reports[i].Message) + len(l.Reports[i].Reason)
+		n += messageSize(&l.Reports[i].Message) + len(l.Reports[i].Reason)
 	}
 	return n
 }
@@ -116,11 +116,13 @@ type ActionList struct {
 
 func (q ListActions) limit() int { return clampPage(q.Limit, 100, 500) }
 
-func (ListActions) level() uint8                           { return chat.Teams }
-func (q ListActions) price(*Machine) (messages, bytes int) { return loadingEach, q.limit() * perLine }
+func (ListActions) level() uint8 { return chat.Teams }
+func (q ListActions) price(*Machine) (messages, bytes int) {
+	return loadingEach, q.limit() * listItemBytes
+}
 
 func (q ListActions) answer(m *Machine, a asking) {
-	if m.admitsAdmin(a) {
+	if m.requireAdmin(a) {
 		f := a.fetch
 		before := uint64(m.applied) + 1
 		f.call = new(*a.call)
@@ -144,6 +146,6 @@ func (m *Machine) actionsFetched(f fetch, rows []row.Row, out *Output) {
 		r.Actions.Next = r.Actions.Actions[limit-1].Index
 	}
 	m.done(&f)
-	m.charge(&m.turns.people[f.place], reading, costOfLines(&r))
+	m.charge(&m.turns.people[f.place], reading, costOfListItems(&r))
 	m.reply(f.call, r, out)
 }

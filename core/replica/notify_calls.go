@@ -31,7 +31,7 @@ func (ShowNotify) price(*Machine) (messages, bytes int) { return 0, 0 }
 func (ShowNotify) answer(m *Machine, a asking) {
 	w := m.chat.WebPush()
 	sub, _ := m.chat.SubscriptionOf(chat.DeviceID(a.call.Device))
-	m.answerNow(a, Reply{Notify: &NotifyState{
+	m.respondNow(a, Reply{Notify: &NotifyState{
 		Settings: m.chat.NotifySettings(a.uid), Levels: m.chat.NotifyLevels(a.uid),
 		ServerKey: w.Key.Public, Endpoint: sub.Endpoint, Off: w.Off, DelayMs: w.DelayNs() / 1e6,
 		Unconfirmed: notify.IsUnconfirmed(m.notifyHost()),
@@ -85,8 +85,8 @@ const (
 
 // Each server limits an account's test notifications with a token bucket of this capacity and refill interval.
 const (
-	testBurst = 3
-	testEvery = 10 * time.Second
+	pushTestBurst    = 3
+	pushTestInterval = 10 * time.Second
 )
 
 func (TryNotify) level() uint8                         { return chat.Teams }
@@ -115,7 +115,7 @@ func (TryNotify) answer(m *Machine, a asking) {
 	case n.IsSaturated(sub.Service.Name):
 		refuse(PushFailed, sub.Service.Name+" has not answered the server's earlier requests yet")
 	default:
-		if after := m.door.spend(m.now, usage{a.uid, testingPush}, testEvery, testBurst); after != 0 {
+		if after := m.door.spend(m.now, usage{a.uid, testingPush}, pushTestInterval, pushTestBurst); after != 0 {
 			m.refuseFor(a.call, Rate, after, a.out)
 			return
 		}
@@ -126,11 +126,11 @@ func (TryNotify) answer(m *Machine, a asking) {
 // notificationDone passes a result to the notifier, and responds to the calls that were waiting for it.
 func (m *Machine) notificationDone(in NotificationDone, out *Output) {
 	for _, tester := range m.notifier.Done(m.notifyHost(), notify.NotificationDone(in)) {
-		testDone(m, key{Conn(tester.Conn), tester.ID}, &in, out)
+		respondToPushTest(m, key{Conn(tester.Conn), tester.ID}, &in, out)
 	}
 }
 
-func testDone(m *Machine, caller key, in *NotificationDone, out *Output) {
+func respondToPushTest(m *Machine, caller key, in *NotificationDone, out *Output) {
 	reply := Reply{Conn: caller.conn, ID: caller.id, Class: session.Rejected, Code: string(PushFailed),
 		Pos: m.pos(m.applied), Why: in.Why}
 	switch in.Outcome {

@@ -52,7 +52,7 @@ func (n *notifier) take(m *Machine, v view, _ *Output) {
 	n.texts.alerts = nil
 	n.Wake()
 	for _, alert := range asked {
-		own, ok := v.next(m, len(rangesOf(&alert)), need{conversation: alert.Conversation, from: alert.Seq})
+		own, ok := v.splitOff(m, len(alertRanges(&alert)), need{conversation: alert.Conversation, from: alert.Seq})
 		if !ok {
 			continue
 		}
@@ -66,7 +66,7 @@ func (n *notifier) take(m *Machine, v view, _ *Output) {
 }
 
 // alertRanges returns the ranges that contain an alert's message, followed by those of its latest revision.
-func rangesOf(alert *chat.Alert) []row.Range {
+func alertRanges(alert *chat.Alert) []row.Range {
 	return append([]row.Range{chat.MessageAt(alert.Message)},
 		chat.RevisionRanges(alert.Conversation, alert.Seq, alert.Seq)...)
 }
@@ -102,7 +102,7 @@ func (h notifyHost) FetchTexts(alerts []chat.Alert) {
 	}
 	var ranges []row.Range
 	for i := range alerts {
-		ranges = append(ranges, rangesOf(&alerts[i])...)
+		ranges = append(ranges, alertRanges(&alerts[i])...)
 	}
 	m.notifier.texts = textRead{m.startRead(ranges, m.out), alerts}
 }

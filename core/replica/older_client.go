@@ -41,7 +41,7 @@ func (m *Machine) forClient(p Push, knows uint8) Push {
 	}
 	// Exclude erased messages from the range. Such a client fetches them by sequence number, and stops permanently if
 	// one is missing.
-	if e := &p.Event; knows < chat.Teams && p.namesDirectMessages() {
+	if e := &p.Event; knows < chat.Teams && p.isDirectMessageRange() {
 		first := m.chat.ErasedThrough(e.Conversation) + 1
 		if first > e.To {
 			return m.asDirectMessage(p,
@@ -56,11 +56,11 @@ func (m *Machine) forClient(p Push, knows uint8) Push {
 	if p.level() > chat.Rooms {
 		hint = " [upgrade parley to see this]"
 	}
-	return m.asDirectMessage(p, m.inWords(&p)+hint)
+	return m.asDirectMessage(p, m.describeEvent(&p)+hint)
 }
 
 // isDirectMessageRange reports whether the event carries only a range of sequence numbers in a direct conversation.
-func (p *Push) namesDirectMessages() bool {
+func (p *Push) isDirectMessageRange() bool {
 	return p.Room == "" && (p.Event.Kind == chat.CatchUpEvent || p.Event.Kind == chat.UndeliverableEvent)
 }
 
@@ -93,7 +93,7 @@ func (m *Machine) asDirectMessage(p Push, words string) Push {
 	return old
 }
 
-func (m *Machine) inWords(p *Push) string {
+func (m *Machine) describeEvent(p *Push) string {
 	switch e := p.Event; e.Kind {
 	case chat.CatchUpEvent:
 		return fmt.Sprintf("you missed messages %d to %d", e.From, e.To)

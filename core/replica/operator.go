@@ -46,8 +46,8 @@ type operation struct {
 }
 
 const (
-	forwardEvery  = 250 * time.Millisecond
-	operateWithin = 3 * time.Second
+	resendInterval   = 250 * time.Millisecond
+	operationTimeout = 3 * time.Second
 
 	// maxOperatorEntries limits the unapplied operator entries in a leader's log. Most are resent copies of one
 	// command, so without a limit a slow log would receive more copies and become slower still.
@@ -68,13 +68,13 @@ func (m *Machine) operate(c *Call, cmd chat.Command, out *Output) {
 		m.rejectQuery(c, chat.TooLarge, out)
 	case m.comparing.split:
 		m.refuseFor(c, Differ, time.Second, out)
-	case chat.LevelOf(numbered) > max(m.chat.Level(), lastOnDemand):
-		m.refuseBelow(chat.LevelOf(numbered), c, out)
+	case chat.LevelOf(numbered) > max(m.chat.Level(), maxOnDemandLevel):
+		m.rejectBelowLevel(chat.LevelOf(numbered), c, out)
 	case m.reserveIsSpent() && !chat.InfoOf(cmd).Background:
 		m.refuseFor(c, NoSpace, spaceAfter, out)
 	default:
 		m.operations = append(m.operations,
-			operation{key{c.Conn, c.ID}, numbered, m.now, m.now + m.forwardWait(), overtime{}})
+			operation{key{c.Conn, c.ID}, numbered, m.now, m.now + m.forwardTimeout(), overtime{}})
 	}
 }
 
@@ -100,7 +100,7 @@ func (m *Machine) forwardOperations(now time.Duration, out *Output) {
 	if i < 0 {
 		return
 	}
-	m.operations[i].sendAt = now + forwardEvery
+	m.operations[i].sendAt = now + resendInterval
 	switch cmd := m.operations[i].command; {
 	case m.leads():
 		m.proposeOperation(now, cmd, out)

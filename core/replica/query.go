@@ -48,7 +48,7 @@ type shellQuery interface {
 }
 
 // needsCaller reports whether a shell query is made on behalf of a user or bot, who must be authenticated.
-func forPerson(q Query) bool {
+func needsCaller(q Query) bool {
 	switch q := q.(type) {
 	case MayUpload:
 		return !q.ByOperator
@@ -62,7 +62,7 @@ func forPerson(q Query) bool {
 	return false
 }
 
-// isAllowedForBots reports whether a bot may send a query with only its token, without a device.
+// forBots reports whether a bot may send a query with only its token, without a device.
 func forBots(q Query) bool {
 	switch q := q.(type) {
 	case History, ListConversations, ListRooms, ListMembers, ListPeople, ListScheduled, ListUserGroups, ListEmoji:
@@ -70,7 +70,7 @@ func forBots(q Query) bool {
 	case ListMessages:
 		return q.Kind == Pins
 	}
-	return forPerson(q)
+	return needsCaller(q)
 }
 
 // access returns the account on whose behalf a call reads, or an error code if it has no access.
@@ -91,7 +91,7 @@ type asking struct {
 
 // evaluate authenticates a query, checks its feature level and serves it from the current state.
 func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
-	if _, own := c.Query.(shellQuery); own && !forPerson(c.Query) {
+	if _, own := c.Query.(shellQuery); own && !needsCaller(c.Query) {
 		c.Query.answer(m, asking{call: c, fetch: f, out: out})
 		return
 	}
@@ -105,14 +105,14 @@ func (m *Machine) evaluate(f fetch, c *Call, out *Output) {
 	case code != chat.OK:
 		m.rejectQuery(c, code, out)
 	case c.Query.level() > m.chat.Level() && (m.modern() || !history):
-		m.refuseBelow(c.Query.level(), c, out)
+		m.rejectBelowLevel(c.Query.level(), c, out)
 	default:
 		c.Query.answer(m, asking{c, uid, f, out})
 	}
 }
 
 // respondNow sends a successful response at the current applied position.
-func (m *Machine) answerNow(a asking, r Reply) {
+func (m *Machine) respondNow(a asking, r Reply) {
 	r.Class = session.Applied
 	r.Pos = m.pos(m.applied)
 	m.reply(a.call, r, a.out)
@@ -132,8 +132,8 @@ func (q List) price(m *Machine) (messages, bytes int) { return 0, q.limit(m) * p
 
 func (q List) answer(m *Machine, a asking) {
 	names, more := m.chat.ListFor(a.uid, q.Prefix, q.After, q.limit(m))
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(len(names))*costOfName+m.costOfSeeing(a.uid))
-	m.answerNow(a, Reply{Page: &Page{Names: names, More: more}})
+	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(len(names))*costOfName+m.costOfVisibilityCheck(a.uid))
+	m.respondNow(a, Reply{Page: &Page{Names: names, More: more}})
 }
 
 // Whoami asks which account the device is signed in to.
@@ -143,7 +143,7 @@ func (Whoami) level() uint8                         { return chat.FirstLevel }
 func (Whoami) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (Whoami) answer(m *Machine, a asking) {
-	m.answerNow(a, Reply{Identity: new(m.chat.Whoami(chat.DeviceID(a.call.Device)))})
+	m.respondNow(a, Reply{Identity: new(m.chat.Whoami(chat.DeviceID(a.call.Device)))})
 }
 
 // ListBlocked asks for the names that the device's account has blocked.
@@ -153,7 +153,7 @@ func (ListBlocked) level() uint8                         { return chat.FirstLeve
 func (ListBlocked) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 func (ListBlocked) answer(m *Machine, a asking) {
-	m.answerNow(a, Reply{Page: &Page{Names: m.chat.Blocked(a.uid)}})
+	m.respondNow(a, Reply{Page: &Page{Names: m.chat.Blocked(a.uid)}})
 }
 
 // Barrier returns only a log position. When it succeeds, this replica has applied every command that any server
@@ -163,4 +163,4 @@ type Barrier struct{}
 func (Barrier) fromShell()                           {}
 func (Barrier) level() uint8                         { return chat.FirstLevel }
 func (Barrier) price(*Machine) (messages, bytes int) { return 0, 0 }
-func (Barrier) answer(m *Machine, a asking)          { m.answerNow(a, Reply{}) }
+func (Barrier) answer(m *Machine, a asking)          { m.respondNow(a, Reply{}) }

@@ -56,12 +56,12 @@ type rejoining struct {
 	// one. It is never modified in place.
 	refusing []raft.ID
 
-	active     bool
-	survey     logsurvey.Survey
-	roundAt    time.Duration
-	followed   int  // consecutive rounds with a leader
-	mayFollow  bool // true once no reachable peer can be in a later term
-	abstaining bool // the value last passed to Raft in raft.Abstain
+	active           bool
+	survey           logsurvey.Survey
+	roundAt          time.Duration
+	roundsWithLeader int  // consecutive rounds with a leader
+	mayFollow        bool // true once no reachable peer can be in a later term
+	abstaining       bool // the value last passed to Raft in raft.Abstain
 }
 
 func newRejoining(cfg *Config) rejoining {
@@ -78,7 +78,7 @@ func (m *Machine) Rejoining() (awaited []raft.ID, active bool) {
 }
 
 // answersSurveys reports whether a peer understands LogSurvey and HistoryCheck. An older one would close the link.
-func (m *Machine) answersSurveys(id raft.ID) bool { return m.levels.of(id) >= chat.Safeguards }
+func (m *Machine) answersSurveys(id raft.ID) bool { return m.levels.supportedBy(id) >= chat.Safeguards }
 
 // take handles the survey's inputs. It also runs while the disk is stalled or the log is being repaired.
 func (r *rejoining) take(m *Machine, now time.Duration, in Input, out *Output) {
@@ -90,7 +90,7 @@ func (r *rejoining) take(m *Machine, now time.Duration, in Input, out *Output) {
 		case p == nil || p.Survey == nil || p.Survey.Notice != nil:
 		case p.Survey.Report == nil:
 			response := &LogSurvey{ID: p.Survey.ID, Report: m.logReport()}
-			response.Report.Pledge = m.pledging.returned(p.From, p.Survey.ID, now)
+			response.Report.Pledge = m.pledging.previousPledge(p.From, p.Survey.ID, now)
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: p.From, Survey: response})
 		case r.active && m.mending == nil && p.Survey.ID == m.cfg.Raft.Seed:
 			r.survey.Record(p.From, p.Survey.Report, m.raft.Members())
@@ -174,7 +174,7 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 	r.survey.Include(members)
 	r.survey.Exclude(m.raft.CommittedMembers())
 	if members.Quorum(func(id raft.ID) bool {
-		return id == status.ID || (m.levels.of(id) != 0 && !m.answersSurveys(id))
+		return id == status.ID || (m.levels.supportedBy(id) != 0 && !m.answersSurveys(id))
 	}) {
 		// Start the timeouts now, because a majority runs older versions and may never send a report.
 		r.survey.Connected()
@@ -211,11 +211,11 @@ func (r *rejoining) tend(m *Machine, now time.Duration, out *Output) {
 func (r *rejoining) countRound(m *Machine) bool {
 	const requestsPerWait = 20
 	every := max(1, int(m.cfg.SurveyWait/logsurvey.Interval/requestsPerWait))
-	r.followed++
+	r.roundsWithLeader++
 	if m.role.Leader == 0 {
-		r.followed = 0
+		r.roundsWithLeader = 0
 	}
-	return r.followed < 2*every || r.followed%every == 0
+	return r.roundsWithLeader < 2*every || r.roundsWithLeader%every == 0
 }
 
 func (r *rejoining) deadline() time.Duration {

@@ -43,15 +43,15 @@ type pledging struct {
 	on      bool
 	pledges logsurvey.Pledges
 
-	ledAt    time.Duration // when this replica last had a leader, or started
-	waitedAt time.Duration // see LastRestartWait
+	hadLeaderAt time.Duration // when this replica last had a leader, or started
+	waitedAt    time.Duration // see LastRestartWait
 }
 
 func newPledging(cfg *Config, now time.Duration) pledging {
 	if cfg.SurveyWait == 0 || cfg.AbsentAfter == 0 {
 		return pledging{}
 	}
-	return pledging{on: true, ledAt: now, pledges: logsurvey.NewPledges(logsurvey.PledgeConfig{
+	return pledging{on: true, hadLeaderAt: now, pledges: logsurvey.NewPledges(logsurvey.PledgeConfig{
 		Self: cfg.Raft.ID, Run: cfg.Raft.Seed, AbsentAfter: cfg.AbsentAfter, Duration: cfg.SurveyWait,
 		Inherited: cfg.Absent, StartedMs: cfg.StartDate,
 	}, now)}
@@ -64,7 +64,7 @@ func (m *Machine) AbsentToStore() []raft.ID { return m.pledging.pledges.ToStore(
 // RestartWait returns the servers that this replica is waiting for before it takes part in an election. It is empty
 // unless the replica could otherwise form a quorum with the servers that respond.
 func (m *Machine) RestartWait(now time.Duration) RestartWait {
-	if m.mending != nil || m.role.Leader != 0 || now < m.pledging.ledAt+reportWaitAfter {
+	if m.mending != nil || m.role.Leader != 0 || now < m.pledging.hadLeaderAt+reportWaitAfter {
 		return RestartWait{}
 	}
 	members := m.raft.Members()
@@ -113,7 +113,7 @@ func (p *pledging) receive(m *Machine, now time.Duration, from raft.ID, s *LogSu
 }
 
 // previousPledge returns the pledge that a restarted peer made in its previous run, or nil.
-func (p *pledging) returned(to raft.ID, run uint64, now time.Duration) *Pledge {
+func (p *pledging) previousPledge(to raft.ID, run uint64, now time.Duration) *Pledge {
 	if !p.on {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (p *pledging) tend(m *Machine, now time.Duration, out *Output) {
 		return
 	}
 	if m.role.Leader != 0 {
-		p.ledAt = now
+		p.hadLeaderAt = now
 	}
 	if at, _ := p.pledges.RoundAt(); now < at {
 		return

@@ -42,43 +42,43 @@ type relayWaiter struct {
 	sendAt   time.Duration
 	until    time.Duration
 	overtime overtime
-	resends  resends
+	resends  resendBackoff
 }
 
 // resendBackoff spaces out the copies of a Relay that are sent to one leader, so that they don't saturate a slow link.
-type resends struct {
-	term   raft.Term // the term of the leader that received the copies
-	copies int
+type resendBackoff struct {
+	term raft.Term // the term of the leader that received the copies
+	sent int
 }
 
 // nextDelay counts a sent copy and returns the delay before the next. The delay doubles with every second copy, up to
 // two seconds.
-func (r *resends) pause(m *Machine) time.Duration {
+func (r *resendBackoff) nextDelay(m *Machine) time.Duration {
 	if !m.cfg.Raft.Adaptive || m.role.Leader == 0 || m.leads() {
-		*r = resends{}
-		return forwardEvery
+		*r = resendBackoff{}
+		return resendInterval
 	}
 	if r.term != m.role.Term {
-		*r = resends{term: m.role.Term}
+		*r = resendBackoff{term: m.role.Term}
 	}
-	r.copies++
-	return forwardEvery << min((r.copies-1)/2, 3)
+	r.sent++
+	return resendInterval << min((r.sent-1)/2, 3)
 }
 
 // isForFormerLeader reports whether a new leader has taken over since the last copy was sent, so that the next copy
 // should be sent immediately.
-func (r *resends) isForFormerLeader(m *Machine) bool {
-	return r.copies > 0 && r.term != m.role.Term && m.role.Leader != 0
+func (r *resendBackoff) isForFormerLeader(m *Machine) bool {
+	return r.sent > 0 && r.term != m.role.Term && m.role.Leader != 0
 }
 
 type proposedRelay struct {
-	name    relayName
+	id      relayID
 	index   raft.Index            // the index of the relay's last log entry
 	updates []chat.ConversationID // the conversations that its import update steps change
 }
 
 // relayID identifies a Relay, and is the same for all of its copies.
-type relayName struct {
+type relayID struct {
 	hash         chat.InviteHash
 	key          chat.PostKey
 	conversation chat.ConversationID // for an import, the conversation of the last message
@@ -86,18 +86,18 @@ type relayName struct {
 	update, step uint64
 }
 
-func (r *Relay) name() relayName {
+func (r *Relay) id() relayID {
 	if r.Post != nil {
-		return relayName{hash: r.Post.Hash, key: r.Post.Key}
+		return relayID{hash: r.Post.Hash, key: r.Post.Key}
 	}
-	return nameOfImported(&r.Messages[len(r.Messages)-1])
+	return importedRelayID(&r.Messages[len(r.Messages)-1])
 }
 
-func nameOfImported(c *chat.ImportMessage) relayName {
-	return relayName{conversation: c.Conversation, seq: c.Seq, update: c.Late.Update, step: c.Late.Step}
+func importedRelayID(c *chat.ImportMessage) relayID {
+	return relayID{conversation: c.Conversation, seq: c.Seq, update: c.Late.Update, step: c.Late.Step}
 }
 
-func (r *Relay) updates() (list []chat.ConversationID) {
+func (r *Relay) updatedConversations() (list []chat.ConversationID) {
 	for i := range r.Messages {
 		if c := &r.Messages[i]; c.Late.Update != 0 && !slices.Contains(list, c.Conversation) {
 			list = append(list, c.Conversation)
@@ -122,12 +122,12 @@ const (
 )
 
 // canAccept reports whether a new relay can be accepted now. If not, it responds to the query with an error.
-func (rs *relays) takesRelay(m *Machine, a asking) bool {
+func (rs *relays) canAccept(m *Machine, a asking) bool {
 	switch {
 	case a.call.Stale:
 		m.rejectQuery(a.call, chat.Code(session.Misuse), a.out)
 	case m.chat.Level() < chat.Teams:
-		m.refuseBelow(chat.Teams, a.call, a.out)
+		m.rejectBelowLevel(chat.Teams, a.call, a.out)
 	case m.comparing.split:
 		m.refuseFor(a.call, Differ, time.Second, a.out)
 	case m.room.short:
@@ -141,7 +141,7 @@ func (rs *relays) takesRelay(m *Machine, a asking) bool {
 }
 
 func (rs *relays) add(m *Machine, c *Call, r Relay) {
-	rs.waiting = append(rs.waiting, relayWaiter{r, new(*c), m.now, m.now + m.forwardWait(), overtime{}, resends{}})
+	rs.waiting = append(rs.waiting, relayWaiter{r, new(*c), m.now, m.now + m.forwardTimeout(), overtime{}, resendBackoff{}})
 }
 
 // tend fails the relays whose outcome this replica can no longer report, and sends those that are due to the leader.
@@ -157,7 +157,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 		}
 	}
 	rs.waiting = slices.DeleteFunc(rs.waiting, func(w relayWaiter) bool {
-		over := m.now >= w.until || m.isOutOfService() || w.becameRepeat(m)
+		over := m.now >= w.until || m.isOutOfService() || w.becameDuplicate(m)
 		if over {
 			m.deliver(Reply{Conn: w.call.Conn, ID: w.call.ID, Class: session.Unknown, Code: string(Unavailable),
 				Pos: m.pos(m.applied)}, out)
@@ -168,7 +168,7 @@ func (rs *relays) tend(m *Machine, out *Output) {
 	for i := range rs.waiting {
 		if w := &rs.waiting[i]; w.sendAt <= m.now {
 			due = append(due, w.Relay)
-			w.sendAt = m.now + w.resends.pause(m)
+			w.sendAt = m.now + w.resends.nextDelay(m)
 		}
 	}
 	inLine := len(m.door.batch)
@@ -191,7 +191,7 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	rs.proposed = slices.DeleteFunc(rs.proposed, func(p proposedRelay) bool { return p.index <= m.applied })
 	isEmpty := r.Post == nil && len(r.Messages) == 0
 	hasRoom := !m.room.short && len(rs.proposed) < maxRelays
-	hasSameName := func(p proposedRelay) bool { return p.name == r.name() }
+	hasSameName := func(p proposedRelay) bool { return p.id == r.id() }
 	if isEmpty || !m.decides() || !hasRoom || slices.ContainsFunc(rs.proposed, hasSameName) {
 		return
 	}
@@ -212,7 +212,7 @@ func (rs *relays) propose(m *Machine, r *Relay, out *Output) {
 	}
 	m.stepRaft(m.now, raft.Propose{Data: data}, out)
 	if m.rout.Proposed.Refused == raft.NotRefused {
-		rs.proposed = append(rs.proposed, proposedRelay{r.name(), m.raft.Status().Last.Index, r.updates()})
+		rs.proposed = append(rs.proposed, proposedRelay{r.id(), m.raft.Status().Last.Index, r.updatedConversations()})
 	}
 }
 
@@ -231,7 +231,7 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 	}
 	batches := 0
 	for _, p := range rs.proposed {
-		batches += int(flag(p.name.conversation != 0))
+		batches += int(flag(p.id.conversation != 0))
 	}
 	if batches >= maxImportBatches || m.applied > m.store.durable+maxBehind/2 || m.chat.ImportWaits() {
 		return nil
@@ -280,7 +280,7 @@ func (rs *relays) clone() relays { return relays{slices.Clone(rs.waiting), slice
 // summary describes the state for Machine.Hash. It is empty while no relay is in progress.
 func (rs *relays) summary(m *Machine) (s string) {
 	for _, w := range rs.waiting {
-		s += fmt.Sprint(w.name(), w.sendAt, w.until)
+		s += fmt.Sprint(w.id(), w.sendAt, w.until)
 	}
 	for _, p := range rs.proposed {
 		if p.index > m.applied {

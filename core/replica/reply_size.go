@@ -2,7 +2,7 @@ package replica
 
 // size estimates the size of a response in bytes.
 func (r *Reply) size() int {
-	n := perLine * r.lines()
+	n := listItemBytes * r.listItems()
 	if r.Found != nil {
 		n = r.Found.size()
 	}
@@ -23,14 +23,14 @@ func (r *Reply) size() int {
 	}
 	if r.Thread != nil {
 		for i := range r.Thread.Messages {
-			n += size(&r.Thread.Messages[i])
+			n += messageSize(&r.Thread.Messages[i])
 		}
 	}
 	return n
 }
 
 // listItems returns the number of items in a list response.
-func (r *Reply) lines() int {
+func (r *Reply) listItems() int {
 	switch {
 	case r.Devices != nil:
 		return len(r.Devices.Devices)
@@ -54,7 +54,7 @@ func (r *Reply) lines() int {
 		return len(r.Emoji.List)
 	case r.UserGroups != nil:
 		// A user group's size depends on its members, so convert the bytes to an equivalent number of items.
-		return r.UserGroups.size()/perLine + 1
+		return r.UserGroups.size()/listItemBytes + 1
 	case r.Hooks != nil:
 		return len(r.Hooks.Hooks)
 	case r.Erased != nil:

@@ -30,22 +30,24 @@ import (
 
 // logChecksum is the unpacked form of the check in an anchor. Its three fields pack into 52 bits, so JavaScript can
 // represent the value exactly. The last two fields are used when the entry has been compacted.
-type check struct {
-	entry   uint64 // derived from the entry's hash chain, or 0 if unknown
-	stretch uint64 // the checksum of a log summary (stretch), or 0 if unknown
-	back    uint64 // how many entries earlier that summary's last entry is
+type logChecksum struct {
+	entry         uint64 // derived from the entry's hash chain, or 0 if unknown
+	stretch       uint64 // the checksum of a log summary (stretch), or 0 if unknown
+	stretchOffset uint64 // how many entries earlier that summary's last entry is
 }
 
 const (
-	sumBits = 20
-	sumMask = 1<<sumBits - 1
-	maxBack = 1<<12 - 1
+	sumBits          = 20
+	sumMask          = 1<<sumBits - 1
+	maxStretchOffset = 1<<12 - 1
 )
 
-func (c check) pack() uint64 { return c.back<<(2*sumBits) | c.stretch<<sumBits | c.entry }
+func (c logChecksum) pack() uint64 {
+	return c.stretchOffset<<(2*sumBits) | c.stretch<<sumBits | c.entry
+}
 
-func unpackCheck(n uint64) check {
-	return check{n & sumMask, n >> sumBits & sumMask, n >> (2 * sumBits)}
+func unpackLogChecksum(n uint64) logChecksum {
+	return logChecksum{n & sumMask, n >> sumBits & sumMask, n >> (2 * sumBits)}
 }
 
 // chainSum shortens a hash chain value to a checksum. It never returns 0, which means unknown.
@@ -57,15 +59,15 @@ func (m *Machine) checkAt(i raft.Index) uint64 {
 	if i == 0 || i > m.applied || m.unfit() {
 		return 0
 	}
-	var c check
+	var c logChecksum
 	if entry, sum := m.chat.StretchAt(uint64(i)); entry != 0 {
 		c.stretch = sum
-		c.back = uint64(i) - entry
+		c.stretchOffset = uint64(i) - entry
 	}
 	if mark, ok := m.markAt(i); ok {
 		c.entry = chainSum(mark.Chain)
 	}
-	if c.back > maxBack {
+	if c.stretchOffset > maxStretchOffset {
 		return 0
 	}
 	return c.pack()
@@ -101,7 +103,7 @@ const (
 // judge compares a device's anchor with this replica's log and log summaries.
 func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	index := raft.Index(a.Index)
-	c := unpackCheck(a.Check)
+	c := unpackLogChecksum(a.Check)
 	if index == 0 || m.unfit() {
 		return anchorHolds
 	}
@@ -114,7 +116,7 @@ func (m *Machine) judge(a session.Anchor) anchorVerdict {
 	case inLog && c.entry != 0:
 		return anchorLost
 	}
-	if c.stretch != 0 && m.chat.LacksStretch(a.Index-c.back, c.stretch) {
+	if c.stretch != 0 && m.chat.LacksStretch(a.Index-c.stretchOffset, c.stretch) {
 		return anchorLost
 	}
 	return anchorHolds
@@ -127,13 +129,13 @@ func (m *Machine) ahead(a session.Anchor, pos Pos) bool {
 
 // sawLostEntries reports whether a device has seen entries that the cluster no longer has. current means that this
 // replica has applied a read index that was granted after the device's request arrived.
-func (m *Machine) lost(a session.Anchor, pos Pos, current bool) bool {
+func (m *Machine) sawLostEntries(a session.Anchor, pos Pos, current bool) bool {
 	return m.judge(a) == anchorLost || (current && m.ahead(a, pos))
 }
 
 // refuseLost rejects a call if its device has seen entries that were rolled back, and reports whether it did.
 func (m *Machine) refuseLost(c *Call, current bool, out *Output) bool {
-	if !m.lost(c.Anchor, c.Pos, current) {
+	if !m.sawLostEntries(c.Anchor, c.Pos, current) {
 		return false
 	}
 	m.noteRollback(c.Device, c.Token, out)
@@ -143,7 +145,7 @@ func (m *Machine) refuseLost(c *Call, current bool, out *Output) bool {
 
 // declineLost rejects a feed if its device has seen entries that were rolled back, and reports whether it did.
 func (m *Machine) declineLost(in Attach, current bool, out *Output) bool {
-	if !m.lost(in.Anchor, in.Pos, current) {
+	if !m.sawLostEntries(in.Anchor, in.Pos, current) {
 		return false
 	}
 	m.noteRollback(in.Device, in.Token, out)

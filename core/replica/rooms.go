@@ -32,9 +32,9 @@ type (
 func (ListConversations) level() uint8 { return chat.Rooms }
 func (ListMembers) level() uint8       { return chat.Rooms }
 
-func (ListConversations) price(*Machine) (messages, bytes int) { return 0, longestListing }
-func (ListRooms) price(*Machine) (messages, bytes int)         { return 0, longestListing }
-func (ListMembers) price(*Machine) (messages, bytes int)       { return 0, longestListing }
+func (ListConversations) price(*Machine) (messages, bytes int) { return 0, maxListingBytes }
+func (ListRooms) price(*Machine) (messages, bytes int)         { return 0, maxListingBytes }
+func (ListMembers) price(*Machine) (messages, bytes int)       { return 0, maxListingBytes }
 
 func (q ListConversations) answer(m *Machine, a asking) {
 	if q.Only != (chat.Where{}) {
@@ -42,7 +42,7 @@ func (q ListConversations) answer(m *Machine, a asking) {
 		m.answerListing(a, Listing{Conversations: []chat.Summary{one}}, code)
 		return
 	}
-	list, more := m.chat.ListConversations(a.uid, q.After, clampPage(q.Limit, maxListing, maxListing), q.Groups)
+	list, more := m.chat.ListConversations(a.uid, q.After, clampPage(q.Limit, maxListItems, maxListItems), q.Groups)
 	m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
 }
 
@@ -56,11 +56,11 @@ func (q ListRooms) level() uint8 {
 func (q ListRooms) answer(m *Machine, a asking) {
 	if q.Archived {
 		list, more := m.chat.ListArchivedRooms(a.uid, chat.ParseWhere(q.After).ID,
-			clampPage(q.Limit, maxListing, maxListing))
+			clampPage(q.Limit, maxListItems, maxListItems))
 		m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
 		return
 	}
-	list, more := m.chat.ListRooms(a.uid, q.After, clampPage(q.Limit, maxListing, maxListing))
+	list, more := m.chat.ListRooms(a.uid, q.After, clampPage(q.Limit, maxListItems, maxListItems))
 	m.answerListing(a, Listing{Conversations: list, More: more}, chat.OK)
 }
 
@@ -76,7 +76,7 @@ func (m *Machine) answerListing(a asking, l Listing, code chat.Code) {
 		return
 	}
 	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(l.size())*costOfReading)
-	m.answerNow(a, Reply{Listing: &l})
+	m.respondNow(a, Reply{Listing: &l})
 }
 
 // Listing is the response to ListConversations, ListRooms and ListMembers.
@@ -101,8 +101,8 @@ func (t *Thread) Author(i int) string {
 
 // These are the maximum number of items in a list response, and the approximate maximum size of a Listing.
 const (
-	maxListing     = 1000
-	longestListing = maxListing * (perMessage + chat.MaxTopic)
+	maxListItems    = 1000
+	maxListingBytes = maxListItems * (perMessage + chat.MaxTopic)
 )
 
 // size estimates the size of a Listing in bytes.
@@ -153,18 +153,18 @@ func (m *Machine) pushReads(out *Output) {
 		caller = o.Message.Author
 	}
 	for _, e := range o.Events {
-		m.pushRead(e.Account, e.Conversation, out)
+		m.pushUnreadCount(e.Account, e.Conversation, out)
 		if e.Account == caller {
 			caller = 0
 		}
 	}
-	m.pushRead(caller, o.Result.Conversation, out)
+	m.pushUnreadCount(caller, o.Result.Conversation, out)
 	for _, uid := range o.Joined {
-		m.pushRead(uid, o.Result.Conversation, out)
+		m.pushUnreadCount(uid, o.Result.Conversation, out)
 	}
 }
 
-func (m *Machine) pushRead(uid chat.UID, id chat.ConversationID, out *Output) {
+func (m *Machine) pushUnreadCount(uid chat.UID, id chat.ConversationID, out *Output) {
 	for _, sub := range m.feeds.hub.Subs(uint64(uid)) {
 		if s := m.feeds.find(sub); s.reads {
 			state, _ := m.chat.Find(uid, chat.Where{ID: id})

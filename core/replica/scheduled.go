@@ -20,26 +20,26 @@ type ScheduledList struct {
 }
 
 // scheduledItemBytes is the approximate size of an item in a response, excluding its text and attachments.
-const perScheduled = 256
+const scheduledItemBytes = 256
 
 func (q ListScheduled) limit() int { return clampPage(q.Limit, 100, 500) }
 
 func (ListScheduled) level() uint8 { return chat.Everyday }
 
 func (q ListScheduled) price(m *Machine) (messages, bytes int) {
-	return 0, q.limit()*perScheduled + chat.MaxScheduledPage + m.chat.LongestBody()
+	return 0, q.limit()*scheduledItemBytes + chat.MaxScheduledPage + m.chat.LongestBody()
 }
 
 func (q ListScheduled) answer(m *Machine, a asking) {
 	var l ScheduledList
 	l.List, l.More = m.chat.ScheduledOf(a.uid, q.After, q.limit())
 	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(l.size())*costOfReading)
-	m.answerNow(a, Reply{Scheduled: &l})
+	m.respondNow(a, Reply{Scheduled: &l})
 }
 
 func (l *ScheduledList) size() (n int) {
 	for i := range l.List {
-		n += perScheduled + len(l.List[i].Body)
+		n += scheduledItemBytes + len(l.List[i].Body)
 	}
 	return n
 }
@@ -56,7 +56,9 @@ func (q ListRoomReminders) limit() int { return ListScheduled{Limit: q.Limit}.li
 
 func (ListRoomReminders) level() uint8 { return chat.Safeguards }
 
-func (q ListRoomReminders) price(*Machine) (messages, bytes int) { return 0, q.limit() * perScheduled }
+func (q ListRoomReminders) price(*Machine) (messages, bytes int) {
+	return 0, q.limit() * scheduledItemBytes
+}
 
 func (q ListRoomReminders) answer(m *Machine, a asking) {
 	list, more, code := m.chat.RoomReminders(a.uid, q.Room, q.After, q.limit())
@@ -67,5 +69,5 @@ func (q ListRoomReminders) answer(m *Machine, a asking) {
 	l := ScheduledList{List: list, More: more}
 	searching := time.Duration(m.chat.CountRoomReminders()) * costOfName
 	m.charge(&m.turns.people[a.fetch.place], reading, searching+time.Duration(l.size())*costOfReading)
-	m.answerNow(a, Reply{Scheduled: &l})
+	m.respondNow(a, Reply{Scheduled: &l})
 }

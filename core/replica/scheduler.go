@@ -29,14 +29,14 @@ import (
 
 // scheduler is the leader's in-memory scheduling state. None of it is persisted.
 type scheduler struct {
-	flights []flight // may include entries that have already finished
-	lookAt  time.Duration
+	inFlight    []pendingDelivery // may include entries that have already finished
+	nextCheckAt time.Duration
 	// From notifyBy onwards, authors are notified even if more of their items are due.
-	tellAt time.Duration
+	notifyBy time.Duration
 }
 
 // pendingDelivery is a scheduler entry that is queued for proposal, or is in the log but not applied yet.
-type flight struct {
+type pendingDelivery struct {
 	ask     ask
 	account chat.UID
 	weight  int // the approximate number of rows that the entry writes
@@ -49,43 +49,43 @@ type ownEntry struct {
 }
 
 const (
-	firedOfOne  = 64
-	firedWeight = 4096 // the limit on the total weight, which the last entry may exceed
-	bytesPerRow = 256
+	maxInFlightPerAccount = 64
+	maxInFlightWeight     = 4096 // the limit on the total weight, which the last entry may exceed
+	bytesPerRow           = 256
 
-	maxTellDelay = 10 * time.Second      // see scheduler.notifyBy
-	leastPause   = 20 * time.Millisecond // used when the store is far behind or send-rate is exceeded
+	maxNotifyDelay = 10 * time.Second      // see scheduler.notifyBy
+	minRetryDelay  = 20 * time.Millisecond // used when the store is far behind or send-rate is exceeded
 )
 
 func (s *scheduler) deadline(m *Machine) time.Duration {
 	if l := m.chat.Schedules(); (l.Totals().Waiting == 0 && len(l.Untold()) == 0) || !m.decides() || m.room.short {
 		return never
 	}
-	return max(s.lookAt, m.now)
+	return max(s.nextCheckAt, m.now)
 }
 
-func (s *scheduler) soon(at time.Duration) { s.lookAt = min(s.lookAt, at) }
+func (s *scheduler) checkBy(at time.Duration) { s.nextCheckAt = min(s.nextCheckAt, at) }
 
 // tend queues the items that are due, and polls the voters' clocks when more items may be due.
 func (s *scheduler) tend(m *Machine) {
 	if m.now < s.deadline(m) {
 		return
 	}
-	s.lookAt = never
-	s.flights = slices.DeleteFunc(s.flights, func(f flight) bool {
+	s.nextCheckAt = never
+	s.inFlight = slices.DeleteFunc(s.inFlight, func(f pendingDelivery) bool {
 		_, underWay := m.door.waiting[f.ask]
 		return !underWay
 	})
 	date, usableIn := m.wall.MajorityDate(m.clockHost())
 	if usableIn == 0 {
-		s.takeUp(m, date)
+		s.enqueueDue(m, date)
 	} else if usableIn != never {
-		s.soon(m.now + usableIn)
+		s.checkBy(m.now + usableIn)
 	}
 	if m.now >= s.nextRoundAt(m, date) {
 		m.wall.BeginRound(m.clockHost(), m.role.Term)
 	}
-	s.soon(s.nextRoundAt(m, date))
+	s.checkBy(s.nextRoundAt(m, date))
 }
 
 func (s *scheduler) nextRoundAt(m *Machine, date int64) time.Duration {
@@ -99,25 +99,25 @@ func (s *scheduler) nextRoundAt(m *Machine, date int64) time.Duration {
 }
 
 // enqueueDue queues as many due entries as the in-flight limits allow.
-func (s *scheduler) takeUp(m *Machine, date int64) {
+func (s *scheduler) enqueueDue(m *Machine, date int64) {
 	// Leave the other half of the store's backlog for interactive messages.
 	if m.applied > m.store.durable+maxBehind/2 {
-		s.soon(m.now + leastPause)
+		s.checkBy(m.now + minRetryDelay)
 		return
 	}
 	busy := map[chat.UID]bool{}
-	room := flightRoom{m.chat.Schedules().FiredAtOnce(), firedWeight}
-	for _, f := range s.flights {
+	room := deliveryBudget{m.chat.Schedules().FiredAtOnce(), maxInFlightWeight}
+	for _, f := range s.inFlight {
 		busy[f.account] = true
 		room.take(f)
 	}
-	s.tellWriters(m, date, busy, &room)
+	s.notifyAuthors(m, date, busy, &room)
 	for uid := range m.chat.Schedules().DueWriters(date) {
 		if room.isFull() {
 			return
 		}
 		if !busy[uid] {
-			s.fire(m, uid, date, &room)
+			s.enqueueForAccount(m, uid, date, &room)
 		}
 	}
 	s.rewind(m, busy, &room)
@@ -125,7 +125,7 @@ func (s *scheduler) takeUp(m *Machine, date int64) {
 
 // rewind reschedules recurring reminders after the clocks have returned from a forward jump. It uses the upper bound of
 // the majority's date, so that a slow clock in a minority can't cause a reminder to repeat.
-func (s *scheduler) rewind(m *Machine, busy map[chat.UID]bool, room *flightRoom) {
+func (s *scheduler) rewind(m *Machine, busy map[chat.UID]bool, room *deliveryBudget) {
 	date := m.wall.MajorityDateAtMost(m.clockHost())
 	for c, repeat := range m.chat.Schedules().Rewinds(date) {
 		zone, known := m.wall.Zone(repeat.Zone, date)
@@ -140,47 +140,47 @@ func (s *scheduler) rewind(m *Machine, busy map[chat.UID]bool, room *flightRoom)
 		}
 		w := waiting{own: ownEntry{c, date}}
 		w.call.DSeq = uint64(c.ID)
-		room.take(s.putInLine(m, c.Account, w, 1))
+		room.take(s.enqueue(m, c.Account, w, 1))
 	}
 }
 
 // deliveryBudget is the number and total weight of entries that may still be put in flight.
-type flightRoom struct{ flights, weight int }
+type deliveryBudget struct{ entries, weight int }
 
-func (r *flightRoom) isFull() bool { return r.flights <= 0 || r.weight <= 0 }
+func (r *deliveryBudget) isFull() bool { return r.entries <= 0 || r.weight <= 0 }
 
-func (r *flightRoom) take(f flight) {
-	r.flights--
+func (r *deliveryBudget) take(f pendingDelivery) {
+	r.entries--
 	r.weight -= f.weight
 }
 
 // notifyAuthors queues a chat.TellWriter for each account that must be notified. It waits up to maxNotifyDelay until
 // the account has no more due items, so that one notification covers them all.
-func (s *scheduler) tellWriters(m *Machine, date int64, busy map[chat.UID]bool, room *flightRoom) {
+func (s *scheduler) notifyAuthors(m *Machine, date int64, busy map[chat.UID]bool, room *deliveryBudget) {
 	l := m.chat.Schedules()
 	if len(l.Untold()) == 0 {
-		s.tellAt = 0
-	} else if s.tellAt == 0 {
-		s.tellAt = m.now + maxTellDelay
+		s.notifyBy = 0
+	} else if s.notifyBy == 0 {
+		s.notifyBy = m.now + maxNotifyDelay
 	}
 	for _, uid := range l.Untold() {
 		if room.isFull() {
 			return
 		}
-		if !busy[uid] && (m.now >= s.tellAt || !l.HasDue(uid, date)) {
-			room.take(s.putInLine(m, uid, waiting{own: ownEntry{chat.TellWriter{Account: uid}, date}}, 1))
+		if !busy[uid] && (m.now >= s.notifyBy || !l.HasDue(uid, date)) {
+			room.take(s.enqueue(m, uid, waiting{own: ownEntry{chat.TellWriter{Account: uid}, date}}, 1))
 			busy[uid] = true
 		}
 	}
-	if m.now >= s.tellAt {
-		s.tellAt = 0
+	if m.now >= s.notifyBy {
+		s.notifyBy = 0
 	}
 }
 
 // enqueueForAccount queues an account's due items in order, as far as its rate limit and the budget allow.
-func (s *scheduler) fire(m *Machine, uid chat.UID, date int64, room *flightRoom) {
+func (s *scheduler) enqueueForAccount(m *Machine, uid chat.UID, date int64, room *deliveryBudget) {
 	l := m.chat.Schedules()
-	for c, repeat := range l.DueOf(uid, date, firedOfOne) {
+	for c, repeat := range l.DueOf(uid, date, maxInFlightPerAccount) {
 		c.Fork = m.cfg.Fork
 		if repeat != (chat.Repeat{}) {
 			zone, known := m.wall.Zone(repeat.Zone, date)
@@ -194,35 +194,35 @@ func (s *scheduler) fire(m *Machine, uid chat.UID, date int64, room *flightRoom)
 		send := l.SendOf(uid, c.ID)
 		info := chat.InfoOf(send)
 		members := m.fanOut(uid, &info) / perEvent
-		if room.isFull() || (send != nil && !s.pace(m, uid, m.pauseAfter(members, info.Bytes))) {
+		if room.isFull() || (send != nil && !s.admitSend(m, uid, m.broadcastPause(members, info.Bytes))) {
 			return
 		}
 		w := waiting{own: ownEntry{c, date}, lookup: m.lookupOfMessage(uid, send)}
 		w.call.DSeq = uint64(c.ID)
-		room.take(s.putInLine(m, uid, w, 1+members+info.Bytes/bytesPerRow))
+		room.take(s.enqueue(m, uid, w, 1+members+info.Bytes/bytesPerRow))
 	}
 }
 
 // admitSend reports whether an account may send its next scheduled message now. Scheduled messages are limited by
 // send-rate, so scheduling can't be used to flood a room. They have a separate token bucket, so they and the account's
 // interactive messages don't delay each other.
-func (s *scheduler) pace(m *Machine, uid chat.UID, pause time.Duration) bool {
+func (s *scheduler) admitSend(m *Machine, uid chat.UID, pause time.Duration) bool {
 	set := m.chat.Settings()
 	if set.SendPerSec == 0 {
 		return true
 	}
 	after := m.admitBroadcast(uid, pause, func() time.Duration {
-		return m.door.spend(m.now, usage{uid, sendingLater}, time.Second/time.Duration(set.SendPerSec), set.SendBurst)
+		return m.door.spend(m.now, usage{uid, sendingScheduled}, time.Second/time.Duration(set.SendPerSec), set.SendBurst)
 	})
 	if after > 0 {
-		s.soon(m.now + max(after, leastPause))
+		s.checkBy(m.now + max(after, minRetryDelay))
 	}
 	return after == 0
 }
 
 // enqueue adds a scheduler entry to the proposal queue. It uses a synthetic device ID for each account, because the
 // queue preserves the order of each device's commands.
-func (s *scheduler) putInLine(m *Machine, uid chat.UID, w waiting, weight int) flight {
+func (s *scheduler) enqueue(m *Machine, uid chat.UID, w waiting, weight int) pendingDelivery {
 	w.call.Device = session.DeviceID{'l', 'a', 't', 'e', 'r'}
 	binary.BigEndian.PutUint64(w.call.Device[8:], uint64(uid))
 	if m.door.waiting == nil {
@@ -231,8 +231,8 @@ func (s *scheduler) putInLine(m *Machine, uid chat.UID, w waiting, weight int) f
 	// No caller waits for this entry. The record is removed when its log position is decided or Raft rejects it.
 	m.door.waiting[w.ask()] = callers{}
 	m.door.batch = append(m.door.batch, w)
-	f := flight{w.ask(), uid, weight}
-	s.flights = append(s.flights, f)
+	f := pendingDelivery{w.ask(), uid, weight}
+	s.inFlight = append(s.inFlight, f)
 	return f
 }
 
@@ -251,25 +251,25 @@ func (*scheduler) entryOf(m *Machine, w *waiting) []byte {
 
 // applied triggers another check if the applied entry may have changed a scheduled item or completed a delivery.
 func (s *scheduler) applied(m *Machine) {
-	if len(m.outcome.NotifyChanged) > 0 || len(s.flights) > 0 || len(m.chat.Schedules().Untold()) > 0 {
-		s.lookAt = 0
+	if len(m.outcome.NotifyChanged) > 0 || len(s.inFlight) > 0 || len(m.chat.Schedules().Untold()) > 0 {
+		s.nextCheckAt = 0
 	}
 }
 
 // clockRead triggers another check, because there is new information about the date or a time zone.
-func (s *scheduler) clockRead() { s.lookAt = 0 }
+func (s *scheduler) clockRead() { s.nextCheckAt = 0 }
 
 func (s *scheduler) deposed() { *s = scheduler{} }
 
 func (s *scheduler) clone() scheduler {
 	c := *s
-	c.flights = slices.Clone(s.flights)
+	c.inFlight = slices.Clone(s.inFlight)
 	return c
 }
 
 // summary describes the state for Machine.Hash. It is empty if nothing has been scheduled.
 func (s *scheduler) summary() string {
-	if s.lookAt == 0 && s.tellAt == 0 && len(s.flights) == 0 {
+	if s.nextCheckAt == 0 && s.notifyBy == 0 && len(s.inFlight) == 0 {
 		return ""
 	}
 	return fmt.Sprint(*s)

@@ -63,7 +63,7 @@ const (
 )
 
 func (Search) level() uint8                             { return chat.FirstLevel }
-func (q Search) price(m *Machine) (messages, bytes int) { return 0, q.limit() * m.longestMessage() }
+func (q Search) price(m *Machine) (messages, bytes int) { return 0, q.limit() * m.maxMessageBytes() }
 func (q Search) answer(m *Machine, a asking)            { m.search(a.fetch, a.call, q, a.uid, a.out) }
 
 // Found is a page of results for a Search or a ListMessages.
@@ -162,7 +162,7 @@ const maxExcluded = 16
 
 // resolve fills x from the query. It rejects a name that the user can't resolve, because a typo would otherwise
 // silently exclude nothing.
-func (x *exclusions) lookUp(s *chat.State, reader chat.UID, q Search) (code chat.Code, why string) {
+func (x *exclusions) resolve(s *chat.State, reader chat.UID, q Search) (code chat.Code, why string) {
 	if max(strings.Count(q.NotFrom, "\n"), strings.Count(q.NotIn, "\n")) >= maxExcluded {
 		return BadSearch, "a search leaves out at most 16 people and 16 conversations"
 	}
@@ -207,7 +207,7 @@ func (Matched) isInput() {}
 
 // maxConcurrentMatches limits the Match requests in progress, of which each user may have one. They don't count towards
 // the store's read limits, so a slow search index delays no other reads.
-const maxMatches = 16
+const maxConcurrentMatches = 16
 
 func (q Search) limit() int { return clampPage(q.Limit, 20, 100) }
 
@@ -225,7 +225,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 		f.filter.Author = authors[0]
 		f.namesakes = authors[1:]
 	}
-	if code, why := f.excluded.lookUp(m.chat, uid, q); code != chat.OK {
+	if code, why := f.excluded.resolve(m.chat, uid, q); code != chat.OK {
 		m.reply(c, Reply{Class: session.Rejected, Code: string(code), Why: why, Pos: r.Pos}, out)
 		return
 	}
@@ -254,7 +254,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 		m.rejectQuery(c, code, out)
 		return
 	}
-	if !m.mayMatch(f.place) {
+	if !m.canStartMatch(f.place) {
 		m.refuseFor(c, Busy, busyAfter, out)
 		return
 	}
@@ -262,7 +262,7 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 	m.fetches.nextID++
 	match.ID = m.fetches.nextID
 	f.id = match.ID
-	f.at = noView
+	f.at = awaitingIndex
 	f.call = new(*c)
 	f.reply = &r
 	m.reserve(&f)
@@ -272,13 +272,13 @@ func (m *Machine) search(f fetch, c *Call, q Search, uid chat.UID, out *Output) 
 
 // awaitingIndex is the storeRead.at of a fetch that is waiting for Matched. As the highest possible index, it doesn't
 // keep any rows in the overlay.
-const noView = ^raft.Index(0)
+const awaitingIndex = ^raft.Index(0)
 
-func (m *Machine) mayMatch(place int) bool {
+func (m *Machine) canStartMatch(place int) bool {
 	n := 0
 	for i := range m.fetches.out {
-		if f := &m.fetches.out[i]; f.at == noView {
-			if n++; n == maxMatches || f.place == place {
+		if f := &m.fetches.out[i]; f.at == awaitingIndex {
+			if n++; n == maxConcurrentMatches || f.place == place {
 				return false
 			}
 		}
@@ -363,7 +363,7 @@ func (m *Machine) hitsFetched(f fetch, rows []row.Row, out *Output) {
 
 func (f *Found) size() (n int) {
 	for i := range f.Hits {
-		n += size(&f.Hits[i].Message)
+		n += messageSize(&f.Hits[i].Message)
 	}
 	return n
 }

@@ -20,7 +20,7 @@ import "parley/core/chat"
 
 // Config.HardSpace divided by reserveFloorDivisor is the space that always stays free, for votes and for the rows of
 // entries that have already been accepted.
-const reserveFloor = 4
+const reserveFloorDivisor = 4
 
 // needsReserve reports whether this replica's disk is full and it is the only voter.
 func (m *Machine) needsReserve() bool {
@@ -33,7 +33,7 @@ func (m *Machine) needsReserve() bool {
 
 // usesReserve reports whether the replica is accepting entries although its disk is full.
 func (m *Machine) usesReserve() bool {
-	return m.needsReserve() && m.room.free+m.room.released >= m.cfg.HardSpace/reserveFloor
+	return m.needsReserve() && m.room.free+m.room.released >= m.cfg.HardSpace/reserveFloorDivisor
 }
 
 // askForBallast asks the shell to release some ballast if there is little space left for cmd. If cmd is rejected in the

@@ -17,7 +17,7 @@ type Stop struct {
 func (s *Stop) Error() string { return fmt.Sprintf("%s: %v", s.Doing, s.Err) }
 func (s *Stop) Unwrap() error { return s.Err }
 
-// SaveLimit is how long one save may take before a server takes its disk for stalled: see stall.go.
+// SaveLimit is how long one save may take before a server takes its disk for stalled: see disk_stall.go.
 const SaveLimit = 20 * time.Second
 
 // InstallLimit is the same for a save that installs a snapshot of so many bytes.

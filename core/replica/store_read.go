@@ -79,7 +79,7 @@ type need struct {
 	// message.
 	from uint64
 	// allowErased accepts erased messages, as long as the sweep has not deleted their rows.
-	evenErased  bool
+	allowErased bool
 	mayEndEarly bool // accept a short result for a range with a limit
 }
 
@@ -128,7 +128,7 @@ func (m *Machine) readerOf(id uint64) reader {
 
 // validate passes the rows to the reader if they are still valid, and otherwise tells it that it was overtaken.
 func (m *Machine) validate(r reader, v view, out *Output) {
-	if after, ok := v.meets(m, r.needs()); ok {
+	if after, ok := v.satisfies(m, r.needs()); ok {
 		r.take(m, v, out)
 	} else {
 		r.overtaken(m, after)
@@ -137,7 +137,7 @@ func (m *Machine) validate(r reader, v view, out *Output) {
 
 // isLost reports whether an erasure has removed messages that the reader needs.
 func (n need) isLost(s *chat.State) bool {
-	if n.evenErased {
+	if n.allowErased {
 		return s.Outdated(chat.Piece{Conversation: n.conversation, From: n.from})
 	}
 	return n.from != 0 && n.from <= s.ErasedThrough(n.conversation)
@@ -174,7 +174,7 @@ type view struct {
 func viewOf(rows []row.Row) view { return view{rows: Rows{Sets: [][]row.Row{rows}}} }
 
 // satisfies reports whether the rows are still valid for a reader with need n. For after, see reader.overtaken.
-func (v view) meets(m *Machine, n need) (after raft.Index, ok bool) {
+func (v view) satisfies(m *Machine, n need) (after raft.Index, ok bool) {
 	if n.isLost(m.chat) {
 		return 0, false
 	}
@@ -186,11 +186,11 @@ func (v view) meets(m *Machine, n need) (after raft.Index, ok bool) {
 
 // splitOff removes the first count ranges from the view, validates them separately and returns them. It is for reads of
 // unrelated messages, where one may be overtaken while the others are still valid.
-func (v *view) next(m *Machine, count int, n need) (first view, ok bool) {
+func (v *view) splitOff(m *Machine, count int, n need) (first view, ok bool) {
 	first = view{v.ranges[:count], Rows{v.rows.Index, v.rows.Sets[:count]}, v.overlay}
 	v.ranges = v.ranges[count:]
 	v.rows.Sets = v.rows.Sets[count:]
-	_, ok = first.meets(m, n)
+	_, ok = first.satisfies(m, n)
 	return first, ok
 }
 
@@ -217,7 +217,7 @@ func (v view) allStored() []row.Row   { return slices.Concat(v.rows.Sets...) }
 var errRowMissing = errors.New("its row is missing")
 
 // decodeExpectedMessage decodes the result of a chat.MessageAt, and checks that it is message seq of conversation id.
-func messageIn(rows []row.Row, id chat.ConversationID, seq uint64) (chat.Message, error) {
+func decodeExpectedMessage(rows []row.Row, id chat.ConversationID, seq uint64) (chat.Message, error) {
 	if len(rows) != 1 {
 		return chat.Message{}, errRowMissing
 	}

@@ -11,10 +11,10 @@ import (
 // entry that indexes them, and waits until that entry is applied. It then pauses for as long as this took, to leave
 // time for other work.
 type threadIndexer struct {
-	read   storeRead
-	entry  raft.Index    // the proposed entry that is not applied yet, or 0
-	since  time.Duration // when the window's read started
-	nextAt time.Duration
+	read      storeRead
+	entry     raft.Index    // the proposed entry that is not applied yet, or 0
+	startedAt time.Duration // when the window's read started
+	nextAt    time.Duration
 }
 
 func (x *threadIndexer) tend(m *Machine, out *Output) {
@@ -26,7 +26,7 @@ func (x *threadIndexer) tend(m *Machine, out *Output) {
 		x.pause(m.now)
 	}
 	if m.now >= x.deadline(m) {
-		x.since = m.now
+		x.startedAt = m.now
 		x.read = m.startRead(m.chat.ThreadIndex().NextWindow(), out)
 	}
 }
@@ -42,7 +42,7 @@ func (x *threadIndexer) deadline(m *Machine) time.Duration {
 func (x *threadIndexer) pause(now time.Duration) {
 	const longest = 250 * time.Millisecond
 	x.entry = 0
-	x.nextAt = now + min(max(now-x.since, time.Millisecond), longest)
+	x.nextAt = now + min(max(now-x.startedAt, time.Millisecond), longest)
 }
 
 func (x *threadIndexer) pending() *storeRead { return &x.read }
@@ -65,6 +65,6 @@ func (x *threadIndexer) take(m *Machine, v view, out *Output) {
 		return
 	}
 	if x.entry = proposeStep(m, step, out); x.entry == 0 {
-		x.nextAt = m.now + refusedPause
+		x.nextAt = m.now + proposalRetryDelay
 	}
 }

@@ -42,7 +42,7 @@ func (q Typing) answer(m *Machine, a asking) {
 		t := &Typist{Conversation: in.ID, Root: q.Root, UID: a.uid, Name: m.chat.ShownName(a.uid)}
 		m.pushTypist(t, a.out)
 		for _, s := range m.raft.Members().Servers {
-			if s.ID != m.cfg.Raft.ID && m.levels.of(s.ID) >= chat.Teams {
+			if s.ID != m.cfg.Raft.ID && m.levels.supportedBy(s.ID) >= chat.Teams {
 				a.out.Sends = append(a.out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: s.ID, Typist: t})
 			}
 		}

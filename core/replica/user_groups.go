@@ -22,22 +22,22 @@ type UserGroupList struct {
 
 // A page ends when it reaches either the limit on groups or the limit on their members and managers.
 const (
-	pageUserGroups      = 200
-	pageUserGroupPeople = 4000
-	perUserGroup        = 2 * perName // excludes the description, members and managers
+	userGroupsPerPage       = 200
+	userGroupMembersPerPage = 4000
+	userGroupOverheadBytes  = 2 * perName // excludes the description, members and managers
 )
 
 func (ListUserGroups) level() uint8 { return chat.Everyday }
 
 func (ListUserGroups) price(*Machine) (messages, bytes int) {
-	people := pageUserGroupPeople + chat.MaxUserGroupMembers + chat.MaxUserGroupManagers
-	return 0, people*perName + pageUserGroups*(perUserGroup+chat.MaxUserGroupDescription)
+	people := userGroupMembersPerPage + chat.MaxUserGroupMembers + chat.MaxUserGroupManagers
+	return 0, people*perName + userGroupsPerPage*(userGroupOverheadBytes+chat.MaxUserGroupDescription)
 }
 
 func (q ListUserGroups) answer(m *Machine, a asking) {
 	page := q.page(m.chat, a.uid)
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(page.size())*costOfReading+m.costOfSeeing(a.uid))
-	m.answerNow(a, Reply{UserGroups: &page})
+	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(page.size())*costOfReading+m.costOfVisibilityCheck(a.uid))
+	m.respondNow(a, Reply{UserGroups: &page})
 }
 
 func (q ListUserGroups) page(s *chat.State, viewer chat.UID) (page UserGroupList) {
@@ -49,7 +49,7 @@ func (q ListUserGroups) page(s *chat.State, viewer chat.UID) (page UserGroupList
 	}
 	people := 0
 	for g := range s.UserGroupsAfter(viewer, q.After) {
-		if len(page.List) == pageUserGroups || people >= pageUserGroupPeople {
+		if len(page.List) == userGroupsPerPage || people >= userGroupMembersPerPage {
 			page.More = true
 			break
 		}
@@ -62,7 +62,7 @@ func (q ListUserGroups) page(s *chat.State, viewer chat.UID) (page UserGroupList
 func (l *UserGroupList) size() (n int) {
 	for i := range l.List {
 		g := &l.List[i]
-		n += perUserGroup + len(g.Description) + perName*(len(g.Members)+len(g.Managers))
+		n += userGroupOverheadBytes + len(g.Description) + perName*(len(g.Members)+len(g.Managers))
 	}
 	return n
 }

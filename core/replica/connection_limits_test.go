@@ -75,9 +75,9 @@ func TestCrowdStaysWithinItsLimits(t *testing.T) {
 			for _, g := range here {
 				from[g.Of]++
 			}
-			if len(here) != c.all || len(here) > c.Most || max(from["a"], from["b"], from["c"]) > c.MostOfOne {
+			if len(here) != c.total || len(here) > c.Most || max(from["a"], from["b"], from["c"]) > c.MostOfOne {
 				t.Fatalf("%d are here (%v), counted are %d, limits are %d and %d",
-					len(here), from, c.all, c.Most, c.MostOfOne)
+					len(here), from, c.total, c.Most, c.MostOfOne)
 			}
 		}
 	})

@@ -25,9 +25,9 @@ type flow struct {
 	oldProbes int
 
 	// timedEnd is the end offset of the chunk whose latency is being measured, or 0 if there is none.
-	timedEnd uint64
-	timedAt  time.Duration // when the measured chunk was sent
-	fastest  time.Duration // the lowest latency so far, which approximates that of an empty queue
+	timedEnd   uint64
+	timedAt    time.Duration // when the measured chunk was sent
+	minLatency time.Duration // the lowest latency so far, which approximates that of an empty queue
 }
 
 type flowState uint8
@@ -45,10 +45,10 @@ const (
 	// An unacknowledged probe counts as lost after this many round trips.
 	probeRoundTrips = 8
 
-	longestStaging = giveUpAfter * 6 / 10
+	maxAckWithholding = giveUpAfter * 6 / 10
 
-	shortQueue = 250 * time.Millisecond // chunks grow below this queueing delay
-	longQueue  = time.Second            // chunks shrink above this queueing delay
+	shortQueueDelay = 250 * time.Millisecond // chunks grow below this queueing delay
+	longQueueDelay  = time.Second            // chunks shrink above this queueing delay
 )
 
 // chunkSize returns the current chunk size of a transfer.
@@ -77,7 +77,7 @@ func (m *Machine) sendProbe(now time.Duration, t *transfer, out *Output) {
 // receiver still responds just often enough to keep the sender from giving up.
 func (m *Machine) withholdsAck(now time.Duration) bool {
 	a := m.courier.arriving
-	return m.cfg.Raft.Adaptive && (m.courier.staging || !a.checked) && now < a.ackedAt+longestStaging
+	return m.cfg.Raft.Adaptive && (m.courier.staging || !a.checked) && now < a.ackedAt+maxAckWithholding
 }
 
 // noteAck updates the flow control state for an acknowledgement of next bytes. It must be called before t.acked is
@@ -93,7 +93,7 @@ func (t *transfer) noteAck(now time.Duration, next uint64) {
 		}
 		return
 	}
-	isOld := f.oldProbes > 0 && now < t.movedAt+min(probeRoundTrips*f.fastest, giveUpAfter)
+	isOld := f.oldProbes > 0 && now < t.movedAt+min(probeRoundTrips*f.minLatency, giveUpAfter)
 	f.probes = max(0, f.probes-1)
 	f.oldProbes = max(0, f.oldProbes-1)
 	if f.state == probing && !isOld {
@@ -111,16 +111,16 @@ func (f *flow) noteSent(now time.Duration, end uint64) {
 }
 
 // restart resets the state for a retransmission, but keeps the chunk size and the lowest latency.
-func (f *flow) restart() { *f = flow{doublings: f.doublings, fastest: f.fastest} }
+func (f *flow) restart() { *f = flow{doublings: f.doublings, minLatency: f.minLatency} }
 
 func (f *flow) resize(latency time.Duration) {
-	if f.fastest == 0 || latency < f.fastest {
-		f.fastest = latency
+	if f.minLatency == 0 || latency < f.minLatency {
+		f.minLatency = latency
 	}
-	switch queued := latency - f.fastest; {
-	case queued < shortQueue:
+	switch queued := latency - f.minLatency; {
+	case queued < shortQueueDelay:
 		f.doublings = min(f.doublings+1, chunkDoublings)
-	case queued > longQueue:
+	case queued > longQueueDelay:
 		f.doublings = max(f.doublings-1, 0)
 	}
 }

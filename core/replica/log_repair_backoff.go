@@ -19,8 +19,8 @@ import (
 // accepted.
 
 const (
-	mostRepairBackoff = 5
-	slowestLink       = 125_000 // bytes per second
+	maxRepairBackoff = 5
+	slowestLinkRate  = 125_000 // bytes per second
 )
 
 // sentRepair records a large response to a Missing request that may still be in transit.
@@ -35,7 +35,7 @@ func (m *Machine) notePrematureRestart(in *Entries) {
 	d := m.mending
 	isAnchor := d.lacksApplied() && in.From == d.rec.Raft.Applied
 	if m.cfg.Raft.Adaptive && in.From > d.last().Index+1 && !isAnchor {
-		d.backoff = min(d.backoff+1, mostRepairBackoff)
+		d.backoff = min(d.backoff+1, maxRepairBackoff)
 	}
 }
 
@@ -46,7 +46,7 @@ func (m *Machine) reserveLink(peer raft.ID, response *Entries) bool {
 	for i := range response.List {
 		size += len(response.List[i].Data) + entryOverhead
 	}
-	takes := time.Duration(size) * time.Second / slowestLink
+	takes := time.Duration(size) * time.Second / slowestLinkRate
 	if !m.cfg.Raft.Adaptive || takes <= askMissing {
 		return true
 	}

@@ -20,17 +20,17 @@ const (
 	// With fewer than paceAboveSessions sessions, new connections are delayed only during a flood. A server that has
 	// just started has no sessions, but hundreds of concurrent handshakes would keep it from responding to its peers
 	// for longer than an election timeout.
-	acceptCrowd   = 200
-	floodRunnable = 16 // runnable goroutines per CPU that indicate a flood
+	paceAboveSessions = 200
+	floodRunnable     = 16 // runnable goroutines per CPU that indicate a flood
 
-	busyRunnable = 4 // runnable goroutines per CPU that indicate a busy server
-	busyQueued   = 32
-	acceptAgain  = time.Millisecond
+	busyRunnable          = 4 // runnable goroutines per CPU that indicate a busy server
+	busyQueued            = 32
+	acceptRecheckInterval = time.Millisecond
 
 	// maxAcceptDelay limits the delay of one connection, which also delays all those queued after it. A client that
 	// waits too long gives up and looks for another server, which takes several more connections. Even two busy servers
 	// must therefore together accept clients about as fast as they reconnect.
-	acceptWithin = 6 * time.Millisecond
+	maxAcceptDelay = 6 * time.Millisecond
 )
 
 // AcceptPause returns how long to delay a new connection so that connected clients are served first. waited is the time
@@ -38,24 +38,24 @@ const (
 // AcceptPause again until it returns 0.
 func AcceptPause(p Pressure, waited time.Duration) time.Duration {
 	busy := p.Runnable > busyRunnable*p.Processors || p.Queued >= busyQueued
-	crowded := p.Sessions >= acceptCrowd || p.Runnable > floodRunnable*p.Processors
-	if !crowded || !busy || waited >= acceptWithin {
+	crowded := p.Sessions >= paceAboveSessions || p.Runnable > floodRunnable*p.Processors
+	if !crowded || !busy || waited >= maxAcceptDelay {
 		return 0
 	}
-	return min(acceptAgain, acceptWithin-waited)
+	return min(acceptRecheckInterval, maxAcceptDelay-waited)
 }
 
 const (
-	returnPerFeed = 2 * time.Millisecond
+	reconnectTimePerFeed = 2 * time.Millisecond
 	// Feeds beyond this number count twice, because the other servers are equally busy with their own feeds.
-	returnCrowd  = 700
-	returnStep   = 100 * time.Millisecond
-	returnWithin = 10 * time.Second
+	reconnectSurgeFeeds = 700
+	reconnectWindowStep = 100 * time.Millisecond
+	maxReconnectWindow  = 10 * time.Second
 )
 
 // ReturnWindow returns the period over which background clients should spread their reconnections if a server with this
 // many feeds fails. The server tells its clients in advance. The result is rounded down so that it rarely changes.
 func ReturnWindow(feeds int) time.Duration {
-	window := time.Duration(feeds+max(0, feeds-returnCrowd)) * returnPerFeed
-	return min(window.Truncate(returnStep), returnWithin)
+	window := time.Duration(feeds+max(0, feeds-reconnectSurgeFeeds)) * reconnectTimePerFeed
+	return min(window.Truncate(reconnectWindowStep), maxReconnectWindow)
 }

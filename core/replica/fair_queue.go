@@ -21,22 +21,22 @@ import (
 
 // turns holds the per-user read queues and the accounting for the limits. A user's place is their index in people.
 type turns struct {
-	people []person // a place is reused once its user has nothing in progress
-	free   []int    // unused indexes in people
+	people     []userQueue // a place is reused once its user has nothing in progress
+	freePlaces []int       // unused indexes in people
 	// places maps each user to their index in people. It is never iterated, so map order can't affect determinism.
-	places  map[who]int
-	tickets map[key]ticket // calls that have no response yet; never iterated
-	ring    []int          // the users with a read to serve, in round-robin order
+	places    map[who]int
+	openCalls map[key]openCall // calls that have no response yet; never iterated
+	ring      []int            // the users with a read to serve, in round-robin order
 
-	open    int // the number of calls that have no response yet
-	said    int // the total size of the commands in those calls
-	loading int // the number of messages being read from the store
+	open         int // the number of calls that have no response yet
+	commandBytes int // the total size of the commands in those calls
+	loading      int // the number of messages being read from the store
 	// owed is the memory for large responses, in bytes. It includes both reads in progress and undelivered responses.
 	owed int
 
-	untaken []untaken // large responses that clients haven't consumed, oldest first
-	stuck   bool      // the ring is blocked until the store or memory has capacity
-	short   bool      // while stuck, some user in the ring is waiting for memory
+	undelivered     []undeliveredResponse // large responses that clients haven't consumed, oldest first
+	stuck           bool                  // the ring is blocked until the store or memory has capacity
+	blockedOnMemory bool                  // while stuck, some user in the ring is waiting for memory
 }
 
 // who identifies a user for fair queuing: an account, or the address of an unauthenticated client.
@@ -46,16 +46,16 @@ type who struct {
 }
 
 // userQueue holds one user's queued reads and resource counters.
-type person struct {
-	who                       who
-	open, said, loading, owed int // this user's part of the totals in turns
-	line                      []turn
-	waiting                   bool // whether the user is in turns.ring
-	logged                    int  // the size of the user's proposed commands that have no response yet
+type userQueue struct {
+	who                               who
+	open, commandBytes, loading, owed int // this user's part of the totals in turns
+	queue                             []turn
+	inRing                            bool // whether the user is in turns.ring
+	uncommittedBytes                  int  // the size of the user's proposed commands that have no response yet
 	// commandsDeferred is set while a batch is split. Once one command has to wait, the user's later commands wait too.
-	behind bool
-	paused bool // reads are waiting for the user's time quota
-	hashed int  // open calls that have a password to hash
+	commandsDeferred bool
+	throttled        bool // reads are waiting for the user's time quota
+	pendingHashes    int  // open calls that have a password to hash
 }
 
 // key identifies a call.
@@ -65,20 +65,20 @@ type key struct {
 }
 
 // openCall is the accounting record of a call that has no response yet.
-type ticket struct {
-	place  int
-	bytes  int  // the size of the command, if the call has one
-	logged bool // the command is counted in userQueue.uncommittedBytes
-	hashed bool // the password is counted in userQueue.pendingHashes
+type openCall struct {
+	place      int
+	bytes      int  // the size of the command, if the call has one
+	proposed   bool // the command is counted in userQueue.uncommittedBytes
+	hashQueued bool // the password is counted in userQueue.pendingHashes
 }
 
 // undeliveredResponse is a large response that the client has not consumed yet.
-type untaken struct {
-	key   key
-	place int
-	bytes int
-	since time.Duration
-	cut   bool // the shell has been told to close the connection
+type undeliveredResponse struct {
+	key           key
+	place         int
+	bytes         int
+	since         time.Duration
+	disconnecting bool // the shell has been told to close the connection
 }
 
 // turn is a queued read. Exactly one field is set: a query, a load of events for a feed, or the remainder of either.
@@ -98,14 +98,14 @@ const (
 
 	pieceBytes = 256 << 10
 	// This is roughly the microseconds of reading in one Step, during which all other inputs wait.
-	stepEffort = 512
-	shareOfOne = 8   // one user gets at most this fraction of a memory budget
-	perName    = 64  // the approximate size of a name in a response
-	perMessage = 128 // the approximate size of a message, excluding its body
+	readEffortPerStep    = 512
+	perUserMemoryDivisor = 8   // one user gets at most this fraction of a memory budget
+	perName              = 64  // the approximate size of a name in a response
+	perMessage           = 128 // the approximate size of a message, excluding its body
 	// A response counts as large if it exceeds Config.AnswerBytes divided by this number.
-	longShare = 8192
-	openShare = 16 // all users together get this multiple of Config.OpenCalls
-	saidShare = 4  // open commands get this fraction of Config.AnswerBytes
+	largeResponseDivisor = 8192
+	totalCallsFactor     = 16 // all users together get this multiple of Config.OpenCalls
+	commandMemoryDivisor = 4  // open commands get this fraction of Config.AnswerBytes
 )
 
 // person returns a user's index in t.people, and allocates one if necessary.
@@ -115,97 +115,97 @@ func (t *turns) person(w who) int {
 	}
 	if t.places == nil {
 		t.places = map[who]int{}
-		t.tickets = map[key]ticket{}
+		t.openCalls = map[key]openCall{}
 	}
 	i := len(t.people)
-	if n := len(t.free); n > 0 {
-		i = t.free[n-1]
-		t.free = t.free[:n-1]
-		t.people[i] = person{who: w}
+	if n := len(t.freePlaces); n > 0 {
+		i = t.freePlaces[n-1]
+		t.freePlaces = t.freePlaces[:n-1]
+		t.people[i] = userQueue{who: w}
 	} else {
-		t.people = append(t.people, person{who: w})
+		t.people = append(t.people, userQueue{who: w})
 	}
 	t.places[w] = i
 	return i
 }
 
 // releaseIfIdle frees a user's place if the user has nothing queued or in progress.
-func (t *turns) leave(i int) {
+func (t *turns) releaseIfIdle(i int) {
 	p := &t.people[i]
-	isIdle := p.open == 0 && len(p.line) == 0 && !p.hasReadUnderWay() && !p.waiting
+	isIdle := p.open == 0 && len(p.queue) == 0 && !p.hasReadUnderWay() && !p.inRing
 	if at, ok := t.places[p.who]; ok && at == i && isIdle {
 		delete(t.places, p.who)
-		t.people[i] = person{}
-		t.free = append(t.free, i)
+		t.people[i] = userQueue{}
+		t.freePlaces = append(t.freePlaces, i)
 	}
 }
 
 // hasReadUnderWay reports whether the store is reading for the user, or a large response has not been consumed yet.
-func (p *person) hasReadUnderWay() bool { return p.loading != 0 || p.owed != 0 }
+func (p *userQueue) hasReadUnderWay() bool { return p.loading != 0 || p.owed != 0 }
 
 // asks registers a new call. If the user is at a limit, it returns the reason instead. known means that the call is
 // already open, so that one response will serve both attempts.
 func (t *turns) asks(w who, k key, bytes int, cfg *Config) (why string, known bool) {
-	if _, known = t.tickets[k]; known {
+	if _, known = t.openCalls[k]; known {
 		return "", true
 	}
 	i := t.person(w)
 	p := &t.people[i]
-	saidInAll := cfg.AnswerBytes / saidShare
+	saidInAll := cfg.AnswerBytes / commandMemoryDivisor
 	switch {
-	case p.open >= min(cfg.OpenCalls, openShare*cfg.OpenCalls-t.open):
+	case p.open >= min(cfg.OpenCalls, totalCallsFactor*cfg.OpenCalls-t.open):
 		why = fmt.Sprintf("%d of this account's requests wait for an answer, of %d in all (--requests)", p.open, t.open)
-	case p.open > 0 && p.said+bytes > min(saidInAll/shareOfOne, saidInAll-t.said):
+	case p.open > 0 && p.commandBytes+bytes > min(saidInAll/perUserMemoryDivisor, saidInAll-t.commandBytes):
 		why = fmt.Sprintf("%d bytes of this account's messages wait to be stored, of %d in all (--answers)",
-			p.said, t.said)
+			p.commandBytes, t.commandBytes)
 	default:
 		p.open++
-		p.said += bytes
+		p.commandBytes += bytes
 		t.open++
-		t.said += bytes
-		t.tickets[k] = ticket{place: i, bytes: bytes}
+		t.commandBytes += bytes
+		t.openCalls[k] = openCall{place: i, bytes: bytes}
 		return "", false
 	}
-	t.leave(i)
+	t.releaseIfIdle(i)
 	return why, false
 }
 
 // closeCall releases a call's resources when it gets its response or is abandoned.
-func (t *turns) answered(k key) {
-	c, ok := t.tickets[k]
+func (t *turns) closeCall(k key) {
+	c, ok := t.openCalls[k]
 	if !ok {
 		return
 	}
-	delete(t.tickets, k)
+	delete(t.openCalls, k)
 	p := &t.people[c.place]
-	if c.logged {
-		p.logged -= c.bytes
+	if c.proposed {
+		p.uncommittedBytes -= c.bytes
 	}
-	if c.hashed {
-		p.hashed--
+	if c.hashQueued {
+		p.pendingHashes--
 	}
 	p.open--
-	p.said -= c.bytes
+	p.commandBytes -= c.bytes
 	t.open--
-	t.said -= c.bytes
-	t.leave(c.place)
+	t.commandBytes -= c.bytes
+	t.releaseIfIdle(c.place)
 }
 
 // line appends a read to a user's queue. The remainder of a read that has already started goes to the front instead.
 func (t *turns) line(i int, r turn) {
 	p := &t.people[i]
 	if r.rest != nil {
-		p.line = append([]turn{r}, p.line...)
+		p.queue = append([]turn{r}, p.queue...)
 	} else {
-		p.line = append(p.line, r)
+		p.queue = append(p.queue, r)
 	}
 	t.enter(i)
 }
 
 // enter adds a user to the ring if the user has queued reads and is not already in it.
 func (t *turns) enter(i int) {
-	if p := &t.people[i]; !p.waiting && len(p.line) > 0 {
-		p.waiting = true
+	if p := &t.people[i]; !p.inRing && len(p.queue) > 0 {
+		p.inRing = true
 		t.stuck = false
 		t.ring = append(t.ring, i)
 	}
@@ -218,7 +218,7 @@ func (t *turns) owes(i, bytes int) {
 	if bytes < 0 {
 		t.stuck = false
 		t.enter(i)
-		t.leave(i)
+		t.releaseIfIdle(i)
 	}
 }
 
@@ -229,35 +229,35 @@ func (t *turns) loads(i, messages int) {
 	if messages < 0 {
 		t.stuck = false
 		t.enter(i)
-		t.leave(i)
+		t.releaseIfIdle(i)
 	}
 }
 
 // readDecision says whether a user's next read may start, or which limit blocks it.
-type standing uint8
+type readDecision uint8
 
 const (
-	may standing = iota
+	readAllowed readDecision = iota
 	// The user leaves the ring, and re-enters it when one of their reads or responses completes.
-	crowded
-	noStore // too many messages are being read for all users together
-	noRoom  // there is no memory left for the response
+	userAtLimit
+	storeAtLimit  // too many messages are being read for all users together
+	memoryAtLimit // there is no memory left for the response
 )
 
 // decideRead decides whether a user may start a read of the given size. A read that exceeds a limit by itself is
 // allowed when nothing else counts towards that limit.
-func (t *turns) judge(i, messages, bytes int, cfg *Config) standing {
+func (t *turns) decideRead(i, messages, bytes int, cfg *Config) readDecision {
 	p := &t.people[i]
 	switch {
 	case p.loading > 0 && p.loading+messages > loadingEach,
-		p.owed > 0 && bytes > 0 && p.owed+bytes > min(cfg.AnswerBytes/shareOfOne, cfg.AnswerBytes-t.owed):
-		return crowded
+		p.owed > 0 && bytes > 0 && p.owed+bytes > min(cfg.AnswerBytes/perUserMemoryDivisor, cfg.AnswerBytes-t.owed):
+		return userAtLimit
 	case t.owed > 0 && bytes > 0 && t.owed+bytes > cfg.AnswerBytes:
-		return noRoom
+		return memoryAtLimit
 	case t.loading > 0 && t.loading+messages > loadingAll:
-		return noStore
+		return storeAtLimit
 	}
-	return may
+	return readAllowed
 }
 
 // who returns the user that a call is charged to.
@@ -278,7 +278,7 @@ func (m *Machine) who(c *Call) who {
 // serveReads serves the users' queues round-robin until the budget for one Step is spent. Once a user is waiting for
 // memory, the users after them may run only reads that need no new memory. This lets reads that have already started
 // finish and release what they hold.
-func (m *Machine) takeTurns(now time.Duration, out *Output) {
+func (m *Machine) serveReads(now time.Duration, out *Output) {
 	t := &m.turns
 	short := false
 	// The users before position at in the ring are waiting for memory.
@@ -286,65 +286,65 @@ func (m *Machine) takeTurns(now time.Duration, out *Output) {
 	for effort := 0; !t.stuck && m.fatal == ""; {
 		if at == len(t.ring) {
 			t.stuck = short
-			t.short = short
+			t.blockedOnMemory = short
 			break
 		}
-		if effort >= stepEffort {
+		if effort >= readEffortPerStep {
 			break
 		}
 		i := t.ring[at]
 		p := &t.people[i]
-		r := p.line[0]
+		r := p.queue[0]
 		messages, bytes := m.price(&r)
-		s := noRoom
-		if p.paused = m.overShare(p, reading); p.paused {
-			s = crowded
+		s := memoryAtLimit
+		if p.throttled = m.isOverQuota(p, reading); p.throttled {
+			s = userAtLimit
 		} else if !short || bytes == 0 {
-			s = t.judge(i, messages, bytes, &m.cfg)
+			s = t.decideRead(i, messages, bytes, &m.cfg)
 		}
 		switch {
-		case s == noStore:
+		case s == storeAtLimit:
 			t.stuck = true
-			t.short = short
+			t.blockedOnMemory = short
 			continue
-		case m.resigning && s != may:
-			m.sendAway(i, out)
+		case m.resigning && s != readAllowed:
+			m.redirectQueue(i, out)
 			continue
-		case s == noRoom:
+		case s == memoryAtLimit:
 			short = true
 			at++
 			continue
 		}
 		t.ring = slices.Delete(t.ring, at, at+1)
-		p.waiting = false
-		if s == crowded {
+		p.inRing = false
+		if s == userAtLimit {
 			continue
 		}
-		p.line = p.line[1:]
+		p.queue = p.queue[1:]
 		effort += 1 + messages/4
 		m.charge(p, reading, costOfRequest)
 		owed := t.owed
-		m.read(i, &r, messages, bytes, out)
+		m.executeRead(i, &r, messages, bytes, out)
 		t.enter(i)
-		t.leave(i)
+		t.releaseIfIdle(i)
 		if t.owed < owed {
 			short = false
 			at = 0
 		}
 	}
-	m.cutIdle(now, out)
+	m.disconnectSlowReader(now, out)
 }
 
 // serveReadsDeadline returns the current time if a read can be served. Otherwise it returns when the next connection
 // that isn't consuming its responses should be closed.
-func (m *Machine) turnDeadline() time.Duration {
+func (m *Machine) serveReadsDeadline() time.Duration {
 	t := &m.turns
 	if len(t.ring) > 0 && !t.stuck {
 		return m.now
 	}
 	d := never
-	for i := range t.untaken {
-		d = min(d, m.takeBy(&t.untaken[i]))
+	for i := range t.undelivered {
+		d = min(d, m.deliveryDeadline(&t.undelivered[i]))
 	}
 	return d
 }
@@ -352,15 +352,15 @@ func (m *Machine) turnDeadline() time.Duration {
 // deliveryDeadline returns when a client must have consumed a large response. There is no deadline unless another read
 // is waiting for the memory. If only the same user's reads are waiting, the deadline is longer, because the link may
 // just be slow.
-func (m *Machine) takeBy(u *untaken) time.Duration {
+func (m *Machine) deliveryDeadline(u *undeliveredResponse) time.Duration {
 	t := &m.turns
 	p := &t.people[u.place]
 	switch {
-	case u.cut:
+	case u.disconnecting:
 		return never
-	case len(t.ring) > 0 && t.stuck && t.short:
+	case len(t.ring) > 0 && t.stuck && t.blockedOnMemory:
 		return u.since + m.cfg.TakeWithin
-	case len(p.line) > 0 && !p.waiting && !p.paused && p.loading == 0:
+	case len(p.queue) > 0 && !p.inRing && !p.throttled && p.loading == 0:
 		return u.since + 6*m.cfg.TakeWithin
 	}
 	return never
@@ -368,21 +368,21 @@ func (m *Machine) takeBy(u *untaken) time.Duration {
 
 // disconnectSlowReader closes one connection that has missed its deliveryDeadline. It chooses the user who holds the
 // most memory.
-func (m *Machine) cutIdle(now time.Duration, out *Output) {
+func (m *Machine) disconnectSlowReader(now time.Duration, out *Output) {
 	t := &m.turns
 	worst := -1
-	for i := range t.untaken {
-		if u := &t.untaken[i]; m.takeBy(u) <= now &&
-			(worst < 0 || t.people[u.place].owed > t.people[t.untaken[worst].place].owed) {
+	for i := range t.undelivered {
+		if u := &t.undelivered[i]; m.deliveryDeadline(u) <= now &&
+			(worst < 0 || t.people[u.place].owed > t.people[t.undelivered[worst].place].owed) {
 			worst = i
 		}
 	}
 	if worst < 0 {
 		return
 	}
-	conn := t.untaken[worst].key.conn
-	for i := range t.untaken {
-		t.untaken[i].cut = t.untaken[i].cut || t.untaken[i].key.conn == conn
+	conn := t.undelivered[worst].key.conn
+	for i := range t.undelivered {
+		t.undelivered[i].disconnecting = t.undelivered[i].disconnecting || t.undelivered[i].key.conn == conn
 	}
 	out.Cuts = append(out.Cuts, conn)
 }
@@ -396,16 +396,16 @@ func (m *Machine) price(r *turn) (messages, bytes int) {
 		return min(len(r.rest.left), r.rest.atOnce()), 0
 	case r.load != nil:
 		n := int(r.load.load.To - r.load.load.From + 1)
-		return min(n, loadingEach), n * m.longestMessage()
+		return min(n, loadingEach), n * m.maxMessageBytes()
 	}
 	return r.call.Query.price(m)
 }
 
 // maxMessageBytes returns the maximum size of one message in a response.
-func (m *Machine) longestMessage() int { return m.chat.LongestBody() + perMessage }
+func (m *Machine) maxMessageBytes() int { return m.chat.LongestBody() + perMessage }
 
 // executeRead starts or continues a read that has reached its turn.
-func (m *Machine) read(i int, r *turn, messages, bytes int, out *Output) {
+func (m *Machine) executeRead(i int, r *turn, messages, bytes int, out *Output) {
 	f := fetch{place: i, loading: messages, reserved: bytes}
 	switch {
 	case r.rest != nil:
@@ -422,30 +422,30 @@ func (m *Machine) read(i int, r *turn, messages, bytes int, out *Output) {
 func (m *Machine) deliver(r Reply, out *Output) {
 	t := &m.turns
 	k := key{r.Conn, r.ID}
-	if n := r.size(); n > m.cfg.AnswerBytes/longShare {
-		if c, ok := t.tickets[k]; ok {
+	if n := r.size(); n > m.cfg.AnswerBytes/largeResponseDivisor {
+		if c, ok := t.openCalls[k]; ok {
 			r.Long = true
 			t.owes(c.place, n)
-			t.untaken = append(t.untaken, untaken{key: k, place: c.place, bytes: n, since: m.now})
+			t.undelivered = append(t.undelivered, undeliveredResponse{key: k, place: c.place, bytes: n, since: m.now})
 		}
 	}
-	t.answered(k)
+	t.closeCall(k)
 	out.Replies = append(out.Replies, r)
 }
 
 // taken releases the memory of a large response that the client has consumed.
 func (m *Machine) taken(k key) {
 	t := &m.turns
-	i := slices.IndexFunc(t.untaken, func(u untaken) bool { return u.key == k })
+	i := slices.IndexFunc(t.undelivered, func(u undeliveredResponse) bool { return u.key == k })
 	if i < 0 {
 		return
 	}
-	u := t.untaken[i]
-	t.untaken = slices.Delete(t.untaken, i, i+1)
+	u := t.undelivered[i]
+	t.undelivered = slices.Delete(t.undelivered, i, i+1)
 	// Restart the timers of the connection's other responses, which were queued behind this one.
-	for j := range t.untaken {
-		if t.untaken[j].key.conn == k.conn {
-			t.untaken[j].since = m.now
+	for j := range t.undelivered {
+		if t.undelivered[j].key.conn == k.conn {
+			t.undelivered[j].since = m.now
 		}
 	}
 	t.owes(u.place, -u.bytes)
@@ -454,16 +454,16 @@ func (m *Machine) taken(k key) {
 // gone drops the pending reads and undelivered responses of a closed connection.
 func (m *Machine) gone(conn Conn) {
 	t := &m.turns
-	for i := len(t.untaken) - 1; i >= 0; i-- {
-		if t.untaken[i].key.conn == conn {
-			m.taken(t.untaken[i].key)
+	for i := len(t.undelivered) - 1; i >= 0; i-- {
+		if t.undelivered[i].key.conn == conn {
+			m.taken(t.undelivered[i].key)
 		}
 	}
 	theirs := func(c *Call) bool {
 		if c == nil || c.Conn != conn {
 			return false
 		}
-		t.answered(key{c.Conn, c.ID})
+		t.closeCall(key{c.Conn, c.ID})
 		return true
 	}
 	m.reads.pending = slices.DeleteFunc(m.reads.pending, func(p pendingRead) bool { return theirs(p.query) })
@@ -475,19 +475,19 @@ func (m *Machine) gone(conn Conn) {
 		}
 	}
 	for i := range t.people {
-		m.dropLine(i, func(r *turn) bool { return theirs(r.asked()) || m.unread(r) })
+		m.dropLine(i, func(r *turn) bool { return theirs(r.caller()) || m.unread(r) })
 	}
 }
 
 // caller returns the call that a read belongs to, or nil if the read is for a feed.
-func (r *turn) asked() *Call {
+func (r *turn) caller() *Call {
 	if r.rest != nil {
 		return r.rest.call
 	}
 	return r.call
 }
 
-// isForClosedFeed reports whether a read belongs to a feed that has been closed.
+// unread reports whether a read belongs to a feed that has been closed.
 func (m *Machine) unread(r *turn) bool {
 	l := r.load
 	if r.rest != nil {
@@ -500,7 +500,7 @@ func (m *Machine) unread(r *turn) bool {
 func (m *Machine) dropLine(i int, unwanted func(*turn) bool) {
 	t := &m.turns
 	var kept []turn
-	for _, r := range t.people[i].line {
+	for _, r := range t.people[i].queue {
 		switch {
 		case !unwanted(&r):
 			kept = append(kept, r)
@@ -508,27 +508,27 @@ func (m *Machine) dropLine(i int, unwanted func(*turn) bool) {
 			t.owes(i, -r.rest.reserved)
 		}
 	}
-	if p := &t.people[i]; len(kept) < len(p.line) {
-		p.line = kept
-		if len(kept) == 0 && p.waiting {
-			p.waiting = false
+	if p := &t.people[i]; len(kept) < len(p.queue) {
+		p.queue = kept
+		if len(kept) == 0 && p.inRing {
+			p.inRing = false
 			t.ring = slices.DeleteFunc(t.ring, func(j int) bool { return j == i })
 			t.stuck = false
 		}
-		t.leave(i)
+		t.releaseIfIdle(i)
 	}
 }
 
 func (t *turns) clone() turns {
 	c := *t
 	c.people = slices.Clone(t.people)
-	c.free = slices.Clone(t.free)
+	c.freePlaces = slices.Clone(t.freePlaces)
 	c.ring = slices.Clone(t.ring)
-	c.untaken = slices.Clone(t.untaken)
+	c.undelivered = slices.Clone(t.undelivered)
 	c.places = maps.Clone(t.places)
-	c.tickets = maps.Clone(t.tickets)
+	c.openCalls = maps.Clone(t.openCalls)
 	for i := range c.people {
-		c.people[i].line = slices.Clone(t.people[i].line)
+		c.people[i].queue = slices.Clone(t.people[i].queue)
 	}
 	return c
 }
@@ -536,7 +536,7 @@ func (t *turns) clone() turns {
 // await appends a query to its user's queue.
 func (m *Machine) await(c *Call) {
 	call := *c
-	if t, ok := m.turns.tickets[key{c.Conn, c.ID}]; ok {
+	if t, ok := m.turns.openCalls[key{c.Conn, c.ID}]; ok {
 		m.turns.line(t.place, turn{call: &call})
 	}
 }
@@ -545,7 +545,7 @@ func (m *Machine) await(c *Call) {
 // beginning. Feeds restart separately.
 func (t *turns) restart() {
 	for i := range t.people {
-		line := t.people[i].line
+		line := t.people[i].queue
 		for j := range line {
 			if f := line[j].rest; f != nil {
 				t.owes(i, -f.reserved)
@@ -559,13 +559,13 @@ func (t *turns) restart() {
 // turnAwayLines empties all queues and redirects their queries to another server.
 func (m *Machine) turnAwayLines(out *Output) {
 	for i := range m.turns.people {
-		m.sendAway(i, out)
+		m.redirectQueue(i, out)
 	}
 }
 
-func (m *Machine) sendAway(i int, out *Output) {
+func (m *Machine) redirectQueue(i int, out *Output) {
 	m.dropLine(i, func(r *turn) bool {
-		if c := r.asked(); c != nil {
+		if c := r.caller(); c != nil {
 			m.redirect(c, out)
 		}
 		return true
@@ -578,23 +578,23 @@ func (t *turns) check() error {
 	for i := range t.people {
 		p := &t.people[i]
 		open += p.open
-		said += p.said
+		said += p.commandBytes
 		loading += p.loading
 		owed += p.owed
-		if p.waiting {
+		if p.inRing {
 			waiting++
 		}
-		if len(p.line) > 0 && !p.waiting && !p.paused && !p.hasReadUnderWay() {
-			return fmt.Errorf("replica: %d reads of person %d wait for nothing", len(p.line), i)
+		if len(p.queue) > 0 && !p.inRing && !p.throttled && !p.hasReadUnderWay() {
+			return fmt.Errorf("replica: %d reads of person %d wait for nothing", len(p.queue), i)
 		}
 	}
-	if len(t.places)+len(t.free) != len(t.people) {
-		return fmt.Errorf("replica: %d people and %d free places of %d", len(t.places), len(t.free), len(t.people))
+	if len(t.places)+len(t.freePlaces) != len(t.people) {
+		return fmt.Errorf("replica: %d people and %d free places of %d", len(t.places), len(t.freePlaces), len(t.people))
 	}
-	sumsAgree := open == t.open && said == t.said && loading == t.loading && owed == t.owed
-	if !sumsAgree || waiting != len(t.ring) || open != len(t.tickets) {
+	sumsAgree := open == t.open && said == t.commandBytes && loading == t.loading && owed == t.owed
+	if !sumsAgree || waiting != len(t.ring) || open != len(t.openCalls) {
 		return fmt.Errorf("replica: people have %d calls, %d bytes, %d messages, %d bytes owed and %d turns; counted were %d, %d, %d, %d and %d",
-			open, said, loading, owed, waiting, t.open, t.said, t.loading, t.owed, len(t.ring))
+			open, said, loading, owed, waiting, t.open, t.commandBytes, t.loading, t.owed, len(t.ring))
 	}
 	return nil
 }

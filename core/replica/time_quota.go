@@ -18,21 +18,21 @@ import (
 // shares holds the token buckets of the per-account time quotas.
 type shares struct {
 	// full records when each bucket will be full again. It is never iterated, so map order can't affect determinism.
-	full   map[usage]time.Duration
-	active [2]lastRequest // the last two distinct accounts to make a request, latest first
-	wake   time.Duration  // when the first throttled account may continue, or 0 if there is none
+	full           map[usage]time.Duration
+	recentAccounts [2]lastRequest // the last two distinct accounts to make a request, latest first
+	wakeAt         time.Duration  // when the first throttled account may continue, or 0 if there is none
 }
 
 // usage identifies a token bucket. Each kind of work has its own, so an account that reads a lot can still send.
 type usage struct {
 	uid  chat.UID
-	kind work
+	kind workKind
 }
 
-type work uint8
+type workKind uint8
 
 const (
-	reading work = iota
+	reading workKind = iota
 	writing
 	hashing
 	loggingIn
@@ -41,9 +41,9 @@ const (
 	markingThreads
 	// clusterBotCommands counts a bot's commands in the log, whichever server received them. This bucket uses cluster
 	// time.
-	postingAnywhere
+	clusterBotCommands
 	broadcasting
-	sendingLater // an account's scheduled messages, when they are due
+	sendingScheduled // an account's scheduled messages, when they are due
 )
 
 type lastRequest struct {
@@ -60,10 +60,10 @@ const (
 	costOfWriting  = 80 * time.Nanosecond // per byte written
 	costOfPassword = 30 * time.Millisecond
 
-	smallCost = time.Millisecond // cheaper work is free if the account has no other requests
+	freeCostBelow = time.Millisecond // cheaper work is free if the account has no other requests
 	// An account may use its share of this period in one burst. It is also the longest single wait.
-	shareWindow = time.Second
-	activeFor   = time.Minute // an account counts as active for this long after a request
+	quotaWindow          = time.Second
+	activeAccountTimeout = time.Minute // an account counts as active for this long after a request
 )
 
 // saw records that an account has made a request.
@@ -71,64 +71,64 @@ func (s *shares) saw(uid chat.UID, now time.Duration) {
 	if uid == 0 {
 		return
 	}
-	if s.active[0].uid != uid {
-		s.active[1] = s.active[0]
+	if s.recentAccounts[0].uid != uid {
+		s.recentAccounts[1] = s.recentAccounts[0]
 	}
-	s.active[0] = lastRequest{uid, now}
+	s.recentAccounts[0] = lastRequest{uid, now}
 }
 
-func (s *shares) alone(uid chat.UID, now time.Duration) bool {
-	other := s.active[0]
+func (s *shares) isOnlyActiveAccount(uid chat.UID, now time.Duration) bool {
+	other := s.recentAccounts[0]
 	if other.uid == uid {
-		other = s.active[1]
+		other = s.recentAccounts[1]
 	}
-	return other.uid == 0 || now > other.at+activeFor
+	return other.uid == 0 || now > other.at+activeAccountTimeout
 }
 
 // charge charges the cost of some work to a user's time quota.
-func (m *Machine) charge(p *person, kind work, cost time.Duration) {
+func (m *Machine) charge(p *userQueue, kind workKind, cost time.Duration) {
 	s := &m.shares
 	u := usage{p.who.uid, kind}
-	small := cost < smallCost && p.open <= 1 && len(p.line) == 0
+	small := cost < freeCostBelow && p.open <= 1 && len(p.queue) == 0
 	isUnlimited := m.cfg.Share <= 0 || m.cfg.Share >= 100
-	if isUnlimited || u.uid == 0 || small || s.alone(u.uid, m.now) {
+	if isUnlimited || u.uid == 0 || small || s.isOnlyActiveAccount(u.uid, m.now) {
 		return
 	}
 	if s.full == nil || len(s.full) >= maxBuckets {
 		s.full = map[usage]time.Duration{}
 	}
-	s.full[u] = min(max(s.full[u], m.now)+cost*100/time.Duration(m.cfg.Share), m.now+2*shareWindow)
+	s.full[u] = min(max(s.full[u], m.now)+cost*100/time.Duration(m.cfg.Share), m.now+2*quotaWindow)
 }
 
 // isOverQuota reports whether a user has to wait before doing more work of this kind. If so, it also schedules a
 // wake-up for the end of the wait.
-func (m *Machine) overShare(p *person, kind work) bool {
+func (m *Machine) isOverQuota(p *userQueue, kind workKind) bool {
 	s := &m.shares
-	until := s.full[usage{p.who.uid, kind}] - shareWindow
+	until := s.full[usage{p.who.uid, kind}] - quotaWindow
 	if until <= m.now || m.resigning {
 		return false
 	}
-	s.wake = min(s.deadline(), until)
+	s.wakeAt = min(s.deadline(), until)
 	return true
 }
 
 func (s *shares) deadline() time.Duration {
-	if s.wake == 0 {
+	if s.wakeAt == 0 {
 		return never
 	}
-	return s.wake
+	return s.wakeAt
 }
 
 // resumeThrottledReads requeues all throttled users' reads once the earliest wait has ended. Commands don't need this,
 // because they are retried in every Step.
-func (m *Machine) resumeShares() {
+func (m *Machine) resumeThrottledReads() {
 	if m.now < m.shares.deadline() {
 		return
 	}
-	m.shares.wake = 0
+	m.shares.wakeAt = 0
 	for i := range m.turns.people {
-		if p := &m.turns.people[i]; p.paused {
-			p.paused = false
+		if p := &m.turns.people[i]; p.throttled {
+			p.throttled = false
 			m.turns.enter(i)
 		}
 	}
@@ -142,26 +142,26 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 	n := 0
 	for i := range batch {
 		k := key{batch[i].call.Conn, batch[i].call.ID}
-		if c, ok := t.tickets[k]; ok && !c.logged {
+		if c, ok := t.openCalls[k]; ok && !c.proposed {
 			p := &t.people[c.place]
-			if p.behind = p.behind || (p.logged > 0 && p.logged+c.bytes > loggedEach) ||
-				m.overShare(p, writing); p.behind {
+			if p.commandsDeferred = p.commandsDeferred || (p.uncommittedBytes > 0 && p.uncommittedBytes+c.bytes > loggedEach) ||
+				m.isOverQuota(p, writing); p.commandsDeferred {
 				later = append(later, batch[i])
 				continue
 			}
-			p.logged += c.bytes
-			c.logged = true
-			t.tickets[k] = c
+			p.uncommittedBytes += c.bytes
+			c.proposed = true
+			t.openCalls[k] = c
 		}
 		batch[n] = batch[i]
 		n++
 	}
 	for i := range later {
-		t.people[t.tickets[key{later[i].call.Conn, later[i].call.ID}].place].behind = false
+		t.people[t.openCalls[key{later[i].call.Conn, later[i].call.ID}].place].commandsDeferred = false
 	}
 	// Charge only after the batch is chosen, so that a user's commands stay together and need only one disk sync.
 	for i := range batch[:n] {
-		if c, ok := t.tickets[key{batch[i].call.Conn, batch[i].call.ID}]; ok {
+		if c, ok := t.openCalls[key{batch[i].call.Conn, batch[i].call.ID}]; ok {
 			m.charge(&t.people[c.place], writing,
 				costOfRequest+time.Duration(c.bytes+len(batch[i].evidence.Activity))*costOfWriting)
 		}
@@ -171,23 +171,23 @@ func (m *Machine) share(batch []waiting) (now, later []waiting) {
 }
 
 // maxHashesPerUser limits one user's passwords that are waiting to be hashed, to half of the shell's queue.
-const passwordsEach = 8
+const maxHashesPerUser = 8
 
 // mayHash reports whether a call's password may be hashed now, and charges the user for it if so. Correct passwords are
 // charged too, because they take as long to hash as wrong ones.
 func (m *Machine) mayHash(c *Call) bool {
 	k := key{c.Conn, c.ID}
-	ticket, ok := m.turns.tickets[k]
-	if !ok || ticket.hashed || m.cfg.Share <= 0 {
+	ticket, ok := m.turns.openCalls[k]
+	if !ok || ticket.hashQueued || m.cfg.Share <= 0 {
 		return true
 	}
 	p := &m.turns.people[ticket.place]
-	if p.hashed >= passwordsEach || m.overShare(p, hashing) {
+	if p.pendingHashes >= maxHashesPerUser || m.isOverQuota(p, hashing) {
 		return false
 	}
 	m.charge(p, hashing, costOfPassword)
-	p.hashed++
-	ticket.hashed = true
-	m.turns.tickets[k] = ticket
+	p.pendingHashes++
+	ticket.hashQueued = true
+	m.turns.openCalls[k] = ticket
 	return true
 }

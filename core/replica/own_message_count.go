@@ -19,17 +19,17 @@ import (
 // indexes of the messages, then the messages. The counted data is immutable, so later entries can't invalidate it.
 type counting struct {
 	chat.OwnCount
-	author chat.UID
-	cost   time.Duration
-	done   uint64    // the last sequence number that has been counted
-	stored uint64    // the last sequence number whose log index is being read
-	places []uint64  // the log indexes of the next piece, or nil until they are read
-	atHand []row.Row // rows for the current read that were found in the overlay
+	author         chat.UID
+	cost           time.Duration
+	countedThrough uint64    // the last sequence number that has been counted
+	storedThrough  uint64    // the last sequence number whose log index is being read
+	places         []uint64  // the log indexes of the next piece, or nil until they are read
+	overlayRows    []row.Row // rows for the current read that were found in the overlay
 }
 
 // maxConcurrentCounts limits the commands that are counted concurrently. It is separate from maxLookups, so that
 // counting doesn't delay edits.
-const maxCountings = 2
+const maxConcurrentCounts = 2
 
 func (m *Machine) countingFor(c *Call) counting {
 	mark, ok := c.Command.(chat.MarkRead)
@@ -38,35 +38,35 @@ func (m *Machine) countingFor(c *Call) counting {
 	}
 	uid, _, _ := m.chat.DeviceState(chat.DeviceID(c.Device))
 	count := m.chat.ToCount(uid, mark)
-	return counting{OwnCount: count, author: uid, done: count.After}
+	return counting{OwnCount: count, author: uid, countedThrough: count.After}
 }
 
-func (c *counting) open() bool { return c.done < c.To }
+func (c *counting) inProgress() bool { return c.countedThrough < c.To }
 
 // pieceEnd returns the sequence number of the last message in the next piece.
-func (c *counting) pieceEnd() uint64 { return min(c.To, c.done+loadingEach) }
+func (c *counting) pieceEnd() uint64 { return min(c.To, c.countedThrough+loadingEach) }
 
 // continueCount advances a count with rows from memory, until it is complete or a read from the store has started.
-func (m *Machine) count(w *waiting, out *Output) {
-	for l := &w.lookup; l.count.open() && l.read.id == 0 && m.fatal == ""; {
+func (m *Machine) continueCount(w *waiting, out *Output) {
+	for l := &w.lookup; l.count.inProgress() && l.read.id == 0 && m.fatal == ""; {
 		if w.needs().isLost(m.chat) {
 			w.overtaken(m, 0)
-		} else if ranges := m.toRead(&l.count); len(ranges) > 0 {
-			m.askStore(l, ranges, out)
+		} else if ranges := m.nextCountRanges(&l.count); len(ranges) > 0 {
+			m.startLookupRead(l, ranges, out)
 		} else {
-			m.counted(w, nil)
+			m.handleCountRows(w, nil)
 		}
 	}
 }
 
 // nextCountRanges returns the ranges that the next step must read from the store. It puts the rows that are available
 // in memory into c.overlayRows.
-func (m *Machine) toRead(c *counting) (ranges []row.Range) {
-	c.atHand = nil
+func (m *Machine) nextCountRanges(c *counting) (ranges []row.Range) {
+	c.overlayRows = nil
 	for _, index := range c.places {
 		r := chat.MessageAt(index)
 		if said, ok := m.overlay.find(r, raft.Index(index)); ok {
-			c.atHand = append(c.atHand, said)
+			c.overlayRows = append(c.overlayRows, said)
 		} else {
 			ranges = append(ranges, r)
 		}
@@ -74,11 +74,11 @@ func (m *Machine) toRead(c *counting) (ranges []row.Range) {
 	if c.places != nil {
 		return ranges
 	}
-	from, to := c.done+1, c.pieceEnd()
+	from, to := c.countedThrough+1, c.pieceEnd()
 	recent := m.chat.Places(c.Conversation, from, to)
 	if uint64(len(recent)) > to-from {
 		c.places = recent
-		return m.toRead(c)
+		return m.nextCountRanges(c)
 	}
 	// End the piece with the last stored block of log indexes. The more recent indexes are left for the next piece,
 	// whether they are still in memory by then or not.
@@ -86,32 +86,32 @@ func (m *Machine) toRead(c *counting) (ranges []row.Range) {
 	for r := blocks; r.From <= blocks.To; r.From++ {
 		r.To = r.From
 		if rows := m.overlay.merge(r, m.overlay.floor, nil); len(rows) > 0 {
-			c.atHand = append(c.atHand, rows...)
+			c.overlayRows = append(c.overlayRows, rows...)
 		} else {
 			ranges = append(ranges, r)
 		}
 	}
-	c.stored = to - uint64(len(recent))
+	c.storedThrough = to - uint64(len(recent))
 	return ranges
 }
 
 // handleCountRows advances a count with the rows of one step.
-func (m *Machine) counted(w *waiting, rows []row.Row) {
+func (m *Machine) handleCountRows(w *waiting, rows []row.Row) {
 	c := &w.lookup.count
-	rows = slices.Concat(rows, c.atHand)
+	rows = slices.Concat(rows, c.overlayRows)
 	if err := c.take(rows); err != nil {
-		m.stop("count messages of conversation %d after %d: %v; verify the store", c.Conversation, c.done, err)
+		m.stop("count messages of conversation %d after %d: %v; verify the store", c.Conversation, c.countedThrough, err)
 	}
-	if !c.open() {
+	if !c.inProgress() {
 		// Charge the account's write quota, so that the cost delays its commands.
-		m.charge(&person{who: who{uid: c.author}}, writing, c.cost)
+		m.charge(&userQueue{who: who{uid: c.author}}, writing, c.cost)
 	}
 }
 
 func (c *counting) take(rows []row.Row) (err error) {
 	if c.places == nil {
 		slices.SortFunc(rows, func(a, b row.Row) int { return row.CompareKeys(a.Table, a.Values, b.Values) })
-		c.places, err = chat.PlacesOf(rows, c.Conversation, c.done+1, c.stored)
+		c.places, err = chat.PlacesOf(rows, c.Conversation, c.countedThrough+1, c.storedThrough)
 		return err
 	}
 	if len(rows) != len(c.places) {
@@ -125,8 +125,8 @@ func (c *counting) take(rows []row.Row) (err error) {
 			c.Own++
 		}
 	}
-	c.done += uint64(len(rows))
+	c.countedThrough += uint64(len(rows))
 	c.places = nil
-	c.atHand = nil
+	c.overlayRows = nil
 	return err
 }

@@ -28,11 +28,11 @@ import (
 //
 // Raising the level rules out a downgrade, so only the level that the cluster was created with (Config.Level) takes
 // effect automatically. Higher levels wait until an operator requests them with Require. For backward compatibility, a
-// command that needs a level up to lastOnDemand also counts as a request.
+// command that needs a level up to maxOnDemandLevel also counts as a request.
 
 // maxOnDemandLevel is the highest feature level that takes effect merely because a command needs it. Version 0.2
 // promised this behaviour for the commands that it introduced.
-const lastOnDemand = chat.Rooms
+const maxOnDemandLevel = chat.Rooms
 
 // levels tracks the feature levels that the members support, and any pending request to raise the level.
 type levels struct {
@@ -44,7 +44,7 @@ type levels struct {
 }
 
 // supportedBy returns the highest feature level that a member supports, or 0 if it has not reported one.
-func (l *levels) of(id raft.ID) uint8 {
+func (l *levels) supportedBy(id raft.ID) uint8 {
 	for _, k := range l.known {
 		if k.Member == id {
 			return k.Level
@@ -53,7 +53,7 @@ func (l *levels) of(id raft.ID) uint8 {
 	return 0
 }
 
-const raiseEvery = time.Second
+const raiseRetryInterval = time.Second
 
 // OlderProgram is the error for a Parley version that is too old for a cluster or its data.
 type OlderProgram struct {
@@ -80,16 +80,18 @@ func (m *Machine) modern() bool { return m.levels.known != nil }
 
 // knowsTeams reports whether the running version supports level Teams, regardless of the level in effect. It is false
 // when replaying the input logs of older versions, which must produce their original outputs.
-func (m *Machine) knowsTeams() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Teams }
+func (m *Machine) knowsTeams() bool { return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Teams }
 
 // knowsUpkeep reports whether the running version supports level Upkeep (see knowsTeams).
-func (m *Machine) knowsUpkeep() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Upkeep }
+func (m *Machine) knowsUpkeep() bool { return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Upkeep }
 
 // knowsEveryday reports whether the running version supports level Everyday (see knowsTeams).
-func (m *Machine) knowsEveryday() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Everyday }
+func (m *Machine) knowsEveryday() bool { return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Everyday }
 
 // knowsSafeguards reports whether the running version supports level Safeguards (see knowsTeams).
-func (m *Machine) knowsSafeguards() bool { return m.levels.of(m.cfg.Raft.ID) >= chat.Safeguards }
+func (m *Machine) knowsSafeguards() bool {
+	return m.levels.supportedBy(m.cfg.Raft.ID) >= chat.Safeguards
+}
 
 // mayOpen returns an error if the recovered data needs a newer version. It must be called before the data is used.
 func (m *Machine) mayOpen(rec *Recovered) error {
@@ -132,17 +134,19 @@ func (m *Machine) learn(in Knows) {
 // and the caller has to ask again later. Otherwise the irreversible raise could happen unexpectedly, long after the
 // caller received an error.
 func (m *Machine) demand(level uint8) {
-	if level > m.ifAllKnow(m.levels.asked) && len(m.behind(level)) == 0 {
+	if level > m.levelIfSupported(m.levels.asked) && len(m.behind(level)) == 0 {
 		m.levels.asked = level
 	}
 }
 
 // attainableLevel returns the highest level that is both wanted and supported by all members, or 0 if there is none. A
 // level that is waiting for a member's upgrade doesn't block a lower one.
-func (m *Machine) coming() uint8 { return max(m.ifAllKnow(m.levels.asked), m.ifAllKnow(m.cfg.Level)) }
+func (m *Machine) attainableLevel() uint8 {
+	return max(m.levelIfSupported(m.levels.asked), m.levelIfSupported(m.cfg.Level))
+}
 
 // levelIfSupported returns level if all members support it, and 0 otherwise.
-func (m *Machine) ifAllKnow(level uint8) uint8 {
+func (m *Machine) levelIfSupported(level uint8) uint8 {
 	if len(m.behind(level)) > 0 {
 		return 0
 	}
@@ -152,7 +156,7 @@ func (m *Machine) ifAllKnow(level uint8) uint8 {
 // behind returns the members that are not known to support a feature level.
 func (m *Machine) behind(level uint8) (list []raft.ID) {
 	for _, s := range m.raft.Members().Servers {
-		if m.levels.of(s.ID) < level {
+		if m.levels.supportedBy(s.ID) < level {
 			list = append(list, s.ID)
 		}
 	}
@@ -166,7 +170,7 @@ type Require struct{ Level uint8 }
 func (Require) fromShell()                           {}
 func (q Require) level() uint8                       { return q.Level }
 func (Require) price(*Machine) (messages, bytes int) { return 0, 0 }
-func (Require) answer(m *Machine, a asking)          { m.answerNow(a, Reply{}) }
+func (Require) answer(m *Machine, a asking)          { m.respondNow(a, Reply{}) }
 
 // LevelOf returns the feature level that a call with this command or query needs. A command that names a room needs at
 // least chat.Rooms, even if its encoding is valid at a lower level.
@@ -184,7 +188,7 @@ func LevelOf(cmd chat.Command, q Query) uint8 {
 
 // requiredLevel returns the feature level that must be in effect before a call is admitted. A device's query is
 // admitted at any level, because evaluate checks its level once the state is known to be current.
-func needs(c *Call) uint8 {
+func requiredLevel(c *Call) uint8 {
 	if _, own := c.Query.(shellQuery); c.Query != nil && !own {
 		return chat.FirstLevel
 	}
@@ -198,7 +202,7 @@ func needs(c *Call) uint8 {
 // rejected if a member doesn't support the level or an operator has to request it. If the level is about to be raised,
 // the caller is told to retry shortly.
 func (m *Machine) lacks(c *Call, out *Output) bool {
-	level := needs(c)
+	level := requiredLevel(c)
 	if m.unfit() || level <= m.chat.Level() {
 		return false
 	}
@@ -211,11 +215,11 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 		// An unauthenticated client must not raise the level, and identify will reject its call.
 		return false
 	}
-	if _, operator := c.Query.(Operate); operator && level > lastOnDemand {
+	if _, operator := c.Query.(Operate); operator && level > maxOnDemandLevel {
 		// Operate checks the level once the state is known to be current.
 		return false
 	}
-	if (c.Command != nil && level > lastOnDemand) || chat.InfoOf(c.Command).Background {
+	if (c.Command != nil && level > maxOnDemandLevel) || chat.InfoOf(c.Command).Background {
 		// Only a leader that has applied its log and has not been deposed can be sure that the level is not in effect.
 		switch {
 		case !m.leads() || !m.ready:
@@ -223,7 +227,7 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 		case m.knowsSafeguards() && chat.InfoOf(c.Command).From.Any(chat.FromClients):
 			m.confirm(m.now, waiting{call: *c, until: m.now + m.cfg.HoldCalls}, string(OlderServer))
 		default:
-			m.refuseBelow(level, c, out)
+			m.rejectBelowLevel(level, c, out)
 		}
 		return true
 	}
@@ -232,7 +236,7 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 		// for a leader or is turned away.
 		return false
 	}
-	if why := m.whoIsBehind(level); why != "" {
+	if why := m.upgradeBlockers(level); why != "" {
 		m.reply(c, Reply{Class: session.NotApplied, Code: string(OlderServer), Pos: m.pos(m.applied), Why: why}, out)
 		return true
 	}
@@ -249,8 +253,8 @@ func (m *Machine) lacks(c *Call, out *Output) bool {
 // recheckLevel continues with a command whose level was missing, once a read index has confirmed that the state is
 // current.
 func (m *Machine) recheckLevel(now time.Duration, w *waiting, out *Output) {
-	if level := needs(&w.call); m.leads() && level > m.chat.Level() {
-		m.refuseBelow(level, &w.call, out)
+	if level := requiredLevel(&w.call); m.leads() && level > m.chat.Level() {
+		m.rejectBelowLevel(level, &w.call, out)
 		return
 	}
 	m.admit(now, held{call: w.call, until: w.until}, out)
@@ -258,9 +262,9 @@ func (m *Machine) recheckLevel(now time.Duration, w *waiting, out *Output) {
 
 // rejectBelowLevel responds to a call that needs a higher feature level but must not trigger the irreversible raise
 // itself. This applies to queries, background commands and commands above maxOnDemandLevel.
-func (m *Machine) refuseBelow(level uint8, c *Call, out *Output) {
-	why := m.whoIsBehind(level)
-	if m.coming() >= level {
+func (m *Machine) rejectBelowLevel(level uint8, c *Call, out *Output) {
+	why := m.upgradeBlockers(level)
+	if m.attainableLevel() >= level {
 		if m.leads() {
 			m.refuseFor(c, Busy, busyAfter, out)
 		} else {
@@ -271,7 +275,7 @@ func (m *Machine) refuseBelow(level uint8, c *Call, out *Output) {
 		return
 	}
 	switch {
-	case level <= lastOnDemand:
+	case level <= maxOnDemandLevel:
 		why = cmp.Or(why, "this cluster has no rooms and read marks yet: run parleyd upgrade on one of its servers")
 	case why == "":
 		why = fmt.Sprintf("this needs feature level %d, which waits for parleyd upgrade on one of the servers", level)
@@ -282,13 +286,13 @@ func (m *Machine) refuseBelow(level uint8, c *Call, out *Output) {
 }
 
 // upgradeBlockers explains which members prevent a level from taking effect, or returns "" if none does.
-func (m *Machine) whoIsBehind(level uint8) string { return m.whoOf(m.behind(level)) }
+func (m *Machine) upgradeBlockers(level uint8) string { return m.upgradeAdvice(m.behind(level)) }
 
 // upgradeAdvice tells an operator what to do about members that are outdated or have not reported their version.
-func (m *Machine) whoOf(behind []raft.ID) string {
+func (m *Machine) upgradeAdvice(behind []raft.ID) string {
 	var older, silent []string
 	for _, id := range behind {
-		if m.levels.of(id) != 0 {
+		if m.levels.supportedBy(id) != 0 {
 			older = append(older, id.String())
 		} else {
 			silent = append(silent, id.String())
@@ -307,15 +311,15 @@ func (m *Machine) whoOf(behind []raft.ID) string {
 
 // raiseLevel proposes a wanted level once all members support it. A follower forwards its request to the leader
 // instead.
-func (m *Machine) raise(now time.Duration, out *Output) {
-	level, due := m.raising()
+func (m *Machine) raiseLevel(now time.Duration, out *Output) {
+	level, due := m.levelToRaise()
 	if !due || now < m.levels.askAt {
 		return
 	}
-	m.levels.askAt = now + raiseEvery
+	m.levels.askAt = now + raiseRetryInterval
 	if m.leads() {
 		m.askForBallast(chat.Raise{}, out)
-		m.proposeOwn(now, m.raiseTo(level), out)
+		m.proposeOwn(now, m.raiseCommand(level), out)
 		return
 	}
 	out.Sends = append(out.Sends,
@@ -323,7 +327,7 @@ func (m *Machine) raise(now time.Duration, out *Output) {
 }
 
 // levelToRaise returns the wanted feature level, and whether this replica should propose or request it now.
-func (m *Machine) raising() (level uint8, due bool) {
+func (m *Machine) levelToRaise() (level uint8, due bool) {
 	level = m.levels.asked
 	switch {
 	case m.unfit() || m.role.Leader == 0:
@@ -332,13 +336,13 @@ func (m *Machine) raising() (level uint8, due bool) {
 		if !m.ready || m.resigning || max(level, m.cfg.Level) <= m.chat.Level() {
 			return level, false
 		}
-		return m.coming(), m.coming() > m.chat.Level()
+		return m.attainableLevel(), m.attainableLevel() > m.chat.Level()
 	}
 	return level, level > m.chat.Level()
 }
 
 func (m *Machine) raiseDeadline() time.Duration {
-	if _, due := m.raising(); due {
+	if _, due := m.levelToRaise(); due {
 		return m.levels.askAt
 	}
 	return never

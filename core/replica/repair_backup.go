@@ -28,7 +28,7 @@ type aside struct {
 
 // comparisonRequestInterval is the time between requests for a digest comparison. It is long because a server may be
 // down for a long time, and each comparison adds an entry to the log.
-const askComparison = 30 * time.Second
+const comparisonRequestInterval = 30 * time.Second
 
 // setAside records that the store has kept a copy of itself, whose log ends at or before upTo.
 func (m *Machine) setAside(now time.Duration, upTo raft.Index) {
@@ -36,22 +36,22 @@ func (m *Machine) setAside(now time.Duration, upTo raft.Index) {
 }
 
 // isRepaired reports whether the repair is complete but the copy has not been released yet.
-func (m *Machine) repaired() bool { return m.aside.kept && !m.unfit() && m.scrubbing.rotten == 0 }
+func (m *Machine) isRepaired() bool { return m.aside.kept && !m.unfit() && m.scrubbing.rotten == 0 }
 
 // awaitsComparison reports whether any data is being kept until the replicas have compared digests. That data is either
 // the pre-repair copy, or attachments that the rows from an unverified snapshot don't refer to.
-func (m *Machine) awaitsProof() bool {
-	return m.repaired() || (m.comparing.copy && !m.unfit() && m.files.HasOrphans())
+func (m *Machine) awaitsComparison() bool {
+	return m.isRepaired() || (m.comparing.copy && !m.unfit() && m.files.HasOrphans())
 }
 
 // releaseBackup lets the store delete the pre-repair copy once a digest comparison shows that this is safe. Until then,
 // it periodically requests a comparison.
-func (m *Machine) release(now time.Duration, out *Output) {
-	if !m.awaitsProof() {
+func (m *Machine) releaseBackup(now time.Duration, out *Output) {
+	if !m.awaitsComparison() {
 		return
 	}
 	for i := range m.comparing.list {
-		if d := &m.comparing.list[i]; m.repaired() && d.Index >= m.aside.upTo && m.shared(d) {
+		if d := &m.comparing.list[i]; m.isRepaired() && d.Index >= m.aside.upTo && m.matchesMajority(d) {
 			m.aside = aside{}
 			m.store.release = true
 			return
@@ -61,29 +61,29 @@ func (m *Machine) release(now time.Duration, out *Output) {
 	case now < m.aside.askAt:
 	case m.leads():
 		m.comparing.asked = true
-		m.aside.askAt = now + askComparison
+		m.aside.askAt = now + comparisonRequestInterval
 	case m.role.Leader != 0:
 		out.Sends = append(out.Sends,
 			PeerMessage{From: m.cfg.Raft.ID, To: m.role.Leader, Refill: &Refill{At: m.store.durable, Done: true}})
-		m.aside.askAt = now + askComparison
+		m.aside.askAt = now + comparisonRequestInterval
 	}
 }
 
-func (m *Machine) releaseDeadline() time.Duration {
-	if !m.awaitsProof() || m.role.Leader == 0 {
+func (m *Machine) releaseBackupDeadline() time.Duration {
+	if !m.awaitsComparison() || m.role.Leader == 0 {
 		return never
 	}
 	return m.aside.askAt
 }
 
 // matchesMajority reports whether this replica's digest is known to be correct and a majority of the voters share it.
-func (m *Machine) shared(all *Digests) bool {
+func (m *Machine) matchesMajority(all *Digests) bool {
 	d, n := m.ofVoters(all)
 	a := d.agree(n)
-	return a.known && a.proven && all.holds(m.cfg.Raft.ID, a.right) && 2*d.holders(a.right) > n
+	return a.known && a.proven && all.voterHas(m.cfg.Raft.ID, a.right) && 2*d.countMatching(a.right) > n
 }
 
-func (d *Digests) holders(digest row.Digest) (n int) {
+func (d *Digests) countMatching(digest row.Digest) (n int) {
 	for _, v := range d.Of {
 		if v.Digest == digest {
 			n++
@@ -92,7 +92,7 @@ func (d *Digests) holders(digest row.Digest) (n int) {
 	return n
 }
 
-func (d *Digests) holds(id raft.ID, digest row.Digest) bool {
+func (d *Digests) voterHas(id raft.ID, digest row.Digest) bool {
 	for _, v := range d.Of {
 		if v.Voter == id {
 			return v.Digest == digest

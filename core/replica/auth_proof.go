@@ -57,7 +57,7 @@ const NameNeeded Code = "E_NAME_NEEDED"
 
 // pendingProof is a command whose proof the shell is verifying.
 type pendingProof struct {
-	asked CheckProof
+	request CheckProof
 	waiting
 	owner  chat.UID // the account that owns the passkey
 	factor uint64   // the ID of the authenticator app or passkey
@@ -84,14 +84,14 @@ func (m *Machine) admitWay(now time.Duration, w *waiting, out *Output) bool {
 		m.askProof(*w, out)
 	case isSecondFactor(way) || info.SetsPassword:
 		return false
-	case way == chat.ByApproval && m.signsInTo(w) == 0:
+	case way == chat.ByApproval && m.signInAccount(w) == 0:
 		// This response only asks the client to retry, so it is safe even if the state is stale.
 		m.door.traceless(w.origin())
 		m.refuseFor(&w.call, NotApproved, time.Second, out)
 	case way == chat.ByProvider || way == chat.ByPasskey:
 		m.confirm(now, *w, "")
 	default:
-		m.proved(*w, out)
+		m.finishAuthentication(*w, out)
 	}
 	return true
 }
@@ -101,7 +101,7 @@ func (m *Machine) passwordPassed(w waiting, out *Output) {
 	if isSecondFactor(w.call.Way) {
 		m.askProof(w, out)
 	} else {
-		m.proved(w, out)
+		m.finishAuthentication(w, out)
 	}
 }
 
@@ -131,18 +131,18 @@ func (m *Machine) askProof(w waiting, out *Output) {
 		m.enqueue(w, out)
 		return
 	}
-	p := pendingProof{asked: check, waiting: w}
+	p := pendingProof{request: check, waiting: w}
 	m.findFactor(&p)
 	d.proofs = append(d.proofs, p)
-	out.Proofs = append(out.Proofs, p.asked)
+	out.Proofs = append(out.Proofs, p.request)
 }
 
 func (m *Machine) proofChecked(in ProofChecked, out *Output) {
-	i := slices.IndexFunc(m.door.proofs, func(p pendingProof) bool { return p.asked.ID == in.ID })
+	i := slices.IndexFunc(m.door.proofs, func(p pendingProof) bool { return p.request.ID == in.ID })
 	if i < 0 {
 		return
 	}
-	asked := m.door.proofs[i].asked
+	asked := m.door.proofs[i].request
 	w := m.door.proofs[i].waiting
 	proof := in.Proof
 	proof.Account = m.door.proofs[i].owner
@@ -170,7 +170,7 @@ func (m *Machine) proofChecked(in ProofChecked, out *Output) {
 	case in.ConfirmName:
 		m.confirmName(w, out)
 	default:
-		m.proved(w, out)
+		m.finishAuthentication(w, out)
 	}
 }
 
@@ -181,7 +181,7 @@ func (m *Machine) confirmName(w waiting, out *Output) {
 	evidence := chat.Evidence{Proof: w.evidence.Proof, Invite: w.call.Invite}
 	proposal, needed := m.chat.NameToConfirm(c, evidence, m.clusterNow(m.now))
 	if !signsIn || !needed {
-		m.proved(w, out)
+		m.finishAuthentication(w, out)
 		return
 	}
 	m.door.traceless(w.origin())
@@ -197,8 +197,8 @@ func (m *Machine) refusesResetLink(w *waiting, p chat.Proof) bool {
 
 // finishAuthentication continues admitting a command whose credentials have all been checked. It applies the limit on
 // new devices, from which chat.ByRescue is exempt, and hashes any new password before queuing the command.
-func (m *Machine) proved(w waiting, out *Output) {
-	switch uid := m.signsInTo(&w); {
+func (m *Machine) finishAuthentication(w waiting, out *Output) {
+	switch uid := m.signInAccount(&w); {
 	case uid != 0 && w.call.Way != chat.ByRescue &&
 		m.sessions.Authenticate(w.call.Device, w.call.Token) == session.Stranger &&
 		m.tooManyLoginsOf(uid, m.now, &w.call, out):
@@ -211,7 +211,7 @@ func (m *Machine) proved(w waiting, out *Output) {
 }
 
 // signInAccount returns the account that a chat.SignIn with a valid proof would sign in to, or 0.
-func (m *Machine) signsInTo(w *waiting) chat.UID {
+func (m *Machine) signInAccount(w *waiting) chat.UID {
 	if c, ok := w.call.Command.(chat.SignIn); ok && w.evidence.Proof != nil && w.evidence.Proof.Refusal == chat.OK {
 		return m.chat.AccountFor(c, w.evidence, m.clusterNow(m.now))
 	}

@@ -17,7 +17,7 @@ type ListHooks struct{ Room chat.Where }
 type HookList struct{ Hooks []chat.Hook }
 
 func (ListHooks) level() uint8                         { return chat.Teams }
-func (ListHooks) price(*Machine) (messages, bytes int) { return 0, maxListing * perLine }
+func (ListHooks) price(*Machine) (messages, bytes int) { return 0, maxListItems * listItemBytes }
 
 func (q ListHooks) answer(m *Machine, a asking) {
 	list, code := m.chat.Hooks(a.uid, q.Room)
@@ -32,7 +32,7 @@ func (q ListHooks) answer(m *Machine, a asking) {
 }
 
 // maxListedHooks limits the list of all webhooks so that it fits in one response.
-const maxListedHooks = 10 * maxListing
+const maxListedHooks = 10 * maxListItems
 
 // Post sends a message as the bot or webhook whose token has this hash (see chat.Post). Only the shell sends this
 // query, and it needs no device. An overlong body is truncated. Apply doesn't remember rejected posts, so a copy that
@@ -65,7 +65,7 @@ func (Post) level() uint8                         { return chat.FirstLevel }
 func (Post) price(*Machine) (messages, bytes int) { return 0, 0 }
 
 // maxPostRecipientBytes is the length at which Post.To is truncated. It exceeds the longest conversation name.
-const maxPostedTo = 1 << 10
+const maxPostRecipientBytes = 1 << 10
 
 func (q Post) answer(m *Machine, a asking) {
 	known, stored := m.chat.Posted(q.Hash, q.Key)
@@ -73,7 +73,7 @@ func (q Post) answer(m *Machine, a asking) {
 		m.reply(a.call, postReply(m, known, stored, true), a.out)
 		return
 	}
-	if !m.relays.takesRelay(m, a) {
+	if !m.relays.canAccept(m, a) {
 		return
 	}
 	if q.Command != nil {
@@ -82,11 +82,11 @@ func (q Post) answer(m *Machine, a asking) {
 	}
 	set := m.chat.Settings()
 	post := &chat.Post{
-		Hash: q.Hash, Key: q.Key, To: chat.CutText(q.To, maxPostedTo), Body: chat.CutText(q.Body, set.MaxBody),
+		Hash: q.Hash, Key: q.Key, To: chat.CutText(q.To, maxPostRecipientBytes), Body: chat.CutText(q.Body, set.MaxBody),
 		Date: a.call.Date, Since: uint64(m.applied),
 		AttachmentsLine: q.attachmentsLine(m),
 	}
-	if after := m.pacePost(post, func() time.Duration { return ratePost(m, known.UID) }); after > 0 {
+	if after := m.pacePost(post, func() time.Duration { return postRateDelay(m, known.UID) }); after > 0 {
 		m.refuseFor(a.call, Rate, after, a.out)
 		return
 	}
@@ -95,7 +95,7 @@ func (q Post) answer(m *Machine, a asking) {
 
 // postRateDelay charges a post from a bot or webhook to this replica's send-rate bucket. It returns how long the sender
 // must wait, or 0 if the post may proceed.
-func ratePost(m *Machine, program chat.UID) time.Duration {
+func postRateDelay(m *Machine, program chat.UID) time.Duration {
 	set := m.chat.Settings()
 	if set.SendPerSec == 0 {
 		return 0
@@ -108,7 +108,7 @@ func ratePost(m *Machine, program chat.UID) time.Duration {
 func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 	rs.countPost(m, c)
 	if bot, _ := m.chat.BotOf(c.Hash); c.Command != "" {
-		overdraw(m, time.Duration(m.clusterNow(m.now)), usage{bot, postingAnywhere})
+		chargeAdmittedCommand(m, time.Duration(m.clusterNow(m.now)), usage{bot, clusterBotCommands})
 		if did := chat.Audit(c.Carried(), &m.outcome); did != "" {
 			m.noteAdministered(m.chat.ShownName(bot), did, out)
 		}
@@ -145,7 +145,7 @@ func (rs *relays) postApplied(m *Machine, c *chat.Post, out *Output) {
 // becameDuplicate reports whether a post is due to be resent but now counts as stored, because its bot's deduplication
 // window grew while it waited. The leader would drop it. The correct response needs a read index, which the caller's
 // retry obtains.
-func (w *relayWaiter) becameRepeat(m *Machine) bool {
+func (w *relayWaiter) becameDuplicate(m *Machine) bool {
 	if w.Post == nil || w.sendAt > m.now {
 		return false
 	}
@@ -157,7 +157,7 @@ func (w *relayWaiter) becameRepeat(m *Machine) bool {
 // nothing by using several servers.
 func (rs *relays) countPost(m *Machine, post *chat.Post) {
 	own := func(w relayWaiter) bool { return w.Post != nil && w.Post.Hash == post.Hash && w.Post.Key == post.Key }
-	if payer, pause := m.pauseAfterPost(post); pause > 0 && !slices.ContainsFunc(rs.waiting, own) {
+	if payer, pause := m.broadcastPauseForPost(post); pause > 0 && !slices.ContainsFunc(rs.waiting, own) {
 		m.door.beginPause(m.now, payer, pause)
 	}
 }

@@ -14,34 +14,34 @@ import (
 // the account has its own bucket, and every address gets a few attempts even when the account's bucket is empty.
 
 // guessLimit is the refill interval and capacity of a token bucket.
-type guesses struct {
-	every time.Duration
-	burst int
+type guessLimit struct {
+	refillEvery time.Duration
+	burst       int
 }
 
 // attemptsPerAddress is how many attempts an address gets at a name even if the name's bucket is empty.
-const alwaysFree = 3
+const attemptsPerAddress = 3
 
 // guesser identifies a token bucket by account name and by source (an address or a device). An empty field covers all
 // names or all sources.
-type guesser struct{ name, from string }
+type guesser struct{ name, source string }
 
 // limit returns the bucket's parameters, given the number of attempts that one source may make at one name.
-func (g guesser) pace(burst int) guesses {
+func (g guesser) limit(burst int) guessLimit {
 	switch "" {
-	case g.from:
+	case g.source:
 		// All unauthenticated clients share this bucket. Once it is empty, each address still gets attemptsPerAddress.
-		return guesses{10 * time.Second, 5 * burst}
+		return guessLimit{10 * time.Second, 5 * burst}
 	case g.name:
-		return guesses{10 * time.Second, 10 * burst}
+		return guessLimit{10 * time.Second, 10 * burst}
 	}
-	return guesses{30 * time.Second, burst}
+	return guessLimit{30 * time.Second, burst}
 }
 
 // guessed is the state of one token bucket.
 type guessed struct {
-	full time.Duration // when the bucket will be full again
-	open int           // attempts that are being checked, and are refunded if correct
+	fullAt   time.Duration // when the bucket will be full again
+	inFlight int           // attempts that are being checked, and are refunded if correct
 }
 
 // guess charges a password attempt before the password is checked, so that concurrent attempts can't exceed the limit.
@@ -57,22 +57,22 @@ func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 	who, stranger := m.guesser(&w.call)
 	list := []guesser{who}
 	if stranger {
-		list = append(list, guesser{from: who.from}, guesser{name: who.name})
+		list = append(list, guesser{source: who.source}, guesser{name: who.name})
 	}
 	var taken []guesser
 	// withinAllowance means that this source has made no more than attemptsPerAddress recent attempts at this name.
-	few := false
+	withinAllowance := false
 	for i, g := range list {
-		p := g.pace(m.cfg.Guesses)
+		p := g.limit(m.cfg.Guesses)
 		b := d.guesses[g]
-		full, after := spend(now, b.full, p.every, p.burst)
-		few = few || (i == 0 && full <= now+alwaysFree*p.every)
+		full, after := spend(now, b.fullAt, p.refillEvery, p.burst)
+		withinAllowance = withinAllowance || (i == 0 && full <= now+attemptsPerAddress*p.refillEvery)
 		switch {
 		case after == 0:
 			taken = append(taken, g)
-		case g.from == "" && few:
+		case g.source == "" && withinAllowance:
 		default:
-			if _, wrong := spend(now, b.full-time.Duration(b.open)*p.every, p.every, p.burst); wrong == 0 {
+			if _, wrong := spend(now, b.fullAt-time.Duration(b.inFlight)*p.refillEvery, p.refillEvery, p.burst); wrong == 0 {
 				// The attempts that are still being checked may be correct and refunded, so the client can retry soon.
 				return Rate, min(after, contactAgain)
 			}
@@ -81,7 +81,7 @@ func (m *Machine) guess(now time.Duration, w *waiting) (Code, time.Duration) {
 	}
 	for _, g := range taken {
 		b := d.guesses[g]
-		d.guesses[g] = guessed{max(b.full, now) + g.pace(m.cfg.Guesses).every, b.open + 1}
+		d.guesses[g] = guessed{max(b.fullAt, now) + g.limit(m.cfg.Guesses).refillEvery, b.inFlight + 1}
 	}
 	w.guesses = taken
 	return "", 0
@@ -94,9 +94,9 @@ func (d *door) guessed(w *waiting, wrong bool) {
 		if !ok {
 			continue
 		}
-		b.open = max(0, b.open-1)
+		b.inFlight = max(0, b.inFlight-1)
 		if !wrong {
-			b.full -= g.pace(0).every
+			b.fullAt -= g.limit(0).refillEvery
 		}
 		d.guesses[g] = b
 	}
@@ -128,8 +128,8 @@ func (m *Machine) noteGuess(kind NoteKind, c *Call, out *Output) {
 
 // These prefixes keep devices and addresses distinct in guesser.source, and ensure that it is never empty.
 const (
-	ownDevice = "device "
-	address   = "address "
+	deviceSourcePrefix  = "device "
+	addressSourcePrefix = "address "
 )
 
 // guesser returns the bucket for a call's account name and source. stranger is false only if the device is signed in to
@@ -137,7 +137,7 @@ const (
 func (m *Machine) guesser(c *Call) (who guesser, stranger bool) {
 	dev := chat.DeviceID(c.Device)
 	me := m.chat.Whoami(dev)
-	who = guesser{chat.Key(me.Name), address + c.Origin}
+	who = guesser{chat.Key(me.Name), addressSourcePrefix + c.Origin}
 	if login, ok := c.Command.(chat.Login); ok {
 		who.name = chat.Key(login.Name)
 	}
@@ -146,7 +146,7 @@ func (m *Machine) guesser(c *Call) (who guesser, stranger bool) {
 		who.name = "reset " + chat.Key(reset.Name)
 	}
 	if me.UID != 0 && who.name == chat.Key(me.Name) && m.sessions.Authenticate(c.Device, c.Token) == session.Known {
-		who.from = ownDevice + string(dev[:])
+		who.source = deviceSourcePrefix + string(dev[:])
 		return who, false
 	}
 	return who, true

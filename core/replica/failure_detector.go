@@ -27,13 +27,13 @@ import (
 type losses struct {
 	lost []raft.ID // the members that appear to be down, sorted
 	// expiresAt is when a follower discards the list, unless the leader has sent it again.
-	until   time.Duration
-	noSpare bool // the result of lacksSpare, as last passed to Raft
+	expiresAt time.Duration
+	noSpare   bool // the result of lacksSpare, as last passed to Raft
 
-	heard  []lastHeard
-	leader raft.ID       // the last leader that this replica followed
-	told   []raft.ID     // the list that this leader last sent to its followers
-	tellAt time.Duration // when this leader sends the list again
+	heard      []lastHeard
+	lastLeader raft.ID       // the last leader that this replica followed
+	announced  []raft.ID     // the list that this leader last sent to its followers
+	announceAt time.Duration // when this leader sends the list again
 }
 
 type lastHeard struct {
@@ -43,17 +43,17 @@ type lastHeard struct {
 
 // These periods are multiples of the election timeout.
 const (
-	lostAfter      = 2
-	tellLostEvery  = 5
-	believeLostFor = 3 * tellLostEvery
+	lostAfterTimeouts      = 2
+	announceLostTimeouts   = 5
+	lostListExpiryTimeouts = 3 * announceLostTimeouts
 	// Without a spare or during an election, feeds stay open for this long after the last contact with a majority.
-	holdFeedsFor = 12
+	holdFeedsTimeouts = 12
 )
 
 // Lost returns the members that appear to be down. It returns nil while this replica is itself out of contact with a
 // majority. The caller must not modify the result.
 func (m *Machine) Lost(now time.Duration) []raft.ID {
-	if m.role.Leader == 0 || now-m.contact >= lostAfter*m.cfg.Raft.Base {
+	if m.role.Leader == 0 || now-m.contact >= lostAfterTimeouts*m.cfg.Raft.Base {
 		return nil
 	}
 	return m.losses.lost
@@ -82,7 +82,7 @@ func (m *Machine) markLost(id raft.ID) {
 func (m *Machine) setLost(ids []raft.ID) {
 	l := &m.losses
 	l.lost = nil
-	l.until = m.now + believeLostFor*m.cfg.Raft.Base
+	l.expiresAt = m.now + lostListExpiryTimeouts*m.cfg.Raft.Base
 	for _, s := range m.raft.Members().Servers {
 		if s.ID != m.cfg.Raft.ID && slices.Contains(ids, s.ID) {
 			l.lost = append(l.lost, s.ID)
@@ -102,10 +102,10 @@ func (m *Machine) noteAlive(from raft.ID) {
 	}
 	switch {
 	case m.leads():
-		m.findLost()
+		m.detectLost()
 	case from == m.role.Leader:
-		l.leader = from
-		if m.now >= l.until {
+		l.lastLeader = from
+		if m.now >= l.expiresAt {
 			l.lost = nil
 		}
 	}
@@ -113,7 +113,7 @@ func (m *Machine) noteAlive(from raft.ID) {
 
 // detectLost runs on the leader. It marks a member as lost if a quorum has been heard from since that member's timeout
 // expired, so an isolated leader blames nobody.
-func (m *Machine) findLost() {
+func (m *Machine) detectLost() {
 	l := &m.losses
 	self := m.cfg.Raft.ID
 	members := m.raft.Members()
@@ -122,7 +122,7 @@ func (m *Machine) findLost() {
 		if id == self || l.has(id) {
 			continue
 		}
-		due := *l.heardAt(id, m.now) + lostAfter*m.cfg.Raft.Base
+		due := *l.heardAt(id, m.now) + lostAfterTimeouts*m.cfg.Raft.Base
 		heardSince := func(other raft.ID) bool { return other == self || *l.heardAt(other, m.now) >= due }
 		if m.now >= due && members.Quorum(heardSince) {
 			m.markLost(id)
@@ -133,9 +133,9 @@ func (m *Machine) findLost() {
 // elected is called when this replica becomes the leader. It resets the last-heard times of all members except the
 // previous leader, because the others had no reason to contact this replica.
 func (l *losses) elected() {
-	l.heard = slices.DeleteFunc(l.heard, func(h lastHeard) bool { return h.member != l.leader })
-	l.leader = 0
-	l.told = nil
+	l.heard = slices.DeleteFunc(l.heard, func(h lastHeard) bool { return h.member != l.lastLeader })
+	l.lastLeader = 0
+	l.announced = nil
 }
 
 // lostTold adopts the list of lost members that the leader has sent.
@@ -148,20 +148,20 @@ func (m *Machine) lostTold(from raft.ID, lost []raft.ID) {
 // announceLost tells Raft whether the quorum has a spare member. On the leader, it also sends the list of lost members
 // to the followers, periodically and whenever it changes. It needs no deadline, because a leader's heartbeats trigger a
 // Step often enough.
-func (m *Machine) tellLost(now time.Duration, out *Output) {
+func (m *Machine) announceLost(now time.Duration, out *Output) {
 	l := &m.losses
 	if noSpare := m.lacksSpare(); noSpare != l.noSpare {
 		l.noSpare = noSpare
 		m.stepRaft(now, raft.NoSpare{On: noSpare}, out)
 	}
-	repeat := len(l.lost) > 0 && now >= l.tellAt
-	if !m.leads() || (!repeat && slices.Equal(l.lost, l.told)) {
+	repeat := len(l.lost) > 0 && now >= l.announceAt
+	if !m.leads() || (!repeat && slices.Equal(l.lost, l.announced)) {
 		return
 	}
 	// Drop any members that have been removed from the cluster.
 	m.setLost(l.lost)
-	l.told = l.lost
-	l.tellAt = now + tellLostEvery*m.cfg.Raft.Base
+	l.announced = l.lost
+	l.announceAt = now + announceLostTimeouts*m.cfg.Raft.Base
 	for _, s := range m.raft.Members().Servers {
 		if s.ID != m.cfg.Raft.ID && !l.has(s.ID) {
 			out.Sends = append(out.Sends, PeerMessage{From: m.cfg.Raft.ID, To: s.ID, Presence: &Presence{Lost: l.lost}})
@@ -173,11 +173,11 @@ func (m *Machine) tellLost(now time.Duration, out *Output) {
 // if they don't form a quorum even then, because this replica is probably the isolated one.
 func (m *Machine) lacksSpare() bool {
 	l := &m.losses
-	return len(l.lost) > 0 && !m.othersSuffice() && m.raft.Members().Quorum(func(id raft.ID) bool { return !l.has(id) })
+	return len(l.lost) > 0 && !m.hasQuorumWithoutSelf() && m.raft.Members().Quorum(func(id raft.ID) bool { return !l.has(id) })
 }
 
 // hasQuorumWithoutSelf reports whether the other members that are not lost form a quorum.
-func (m *Machine) othersSuffice() bool {
+func (m *Machine) hasQuorumWithoutSelf() bool {
 	return m.raft.Members().Quorum(func(id raft.ID) bool { return id != m.cfg.Raft.ID && !m.losses.has(id) })
 }
 
@@ -186,7 +186,7 @@ func (m *Machine) othersSuffice() bool {
 func (m *Machine) feedsEndAt() time.Duration {
 	at := m.feeds.leaderlessSince + m.cfg.Raft.Base
 	if m.losses.noSpare || m.electionUnderWay() {
-		return max(at, m.contact+holdFeedsFor*m.cfg.Raft.Base)
+		return max(at, m.contact+holdFeedsTimeouts*m.cfg.Raft.Base)
 	}
 	return at
 }

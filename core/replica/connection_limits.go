@@ -13,21 +13,21 @@ import (
 // clients are never evicted. When a limit is exceeded, the oldest unauthenticated client is evicted, so that nobody can
 // lock others out by holding connections open.
 type Crowd[T any] struct {
-	Most      int // the limit in total
-	MostOfOne int // the limit per source address
-	all       int
-	from      map[string]int
+	Most          int // the limit in total
+	MostOfOne     int // the limit per source address
+	total         int
+	countByOrigin map[string]int
 	// These are the ends of a linked list of the unauthenticated clients, in order of arrival.
-	first, end *Guest[T]
+	oldest, newest *Guest[T]
 }
 
 // Guest is one connection or session in a Crowd. It is unrelated to guest accounts.
 type Guest[T any] struct {
-	Of            T // the shell's handle for the connection or session
-	origin        string
-	counted       bool
-	known         bool
-	before, after *Guest[T]
+	Of         T // the shell's handle for the connection or session
+	origin     string
+	counted    bool
+	signedIn   bool
+	prev, next *Guest[T]
 }
 
 // Excess identifies the limit of a Crowd that was exceeded.
@@ -43,27 +43,27 @@ const (
 // Arrive adds a client. If that exceeds a limit, it evicts and returns a client, together with the limit. The evicted
 // client is g itself if all other candidates are authenticated.
 func (c *Crowd[T]) Arrive(g *Guest[T], origin string) (goes *Guest[T], why Excess) {
-	if c.from == nil {
-		c.from = map[string]int{}
+	if c.countByOrigin == nil {
+		c.countByOrigin = map[string]int{}
 	}
 	g.origin = origin
 	g.counted = true
-	c.all++
-	c.from[origin]++
+	c.total++
+	c.countByOrigin[origin]++
 	c.append(g)
-	ofOne := c.from[origin] > c.MostOfOne
+	ofOne := c.countByOrigin[origin] > c.MostOfOne
 	switch {
-	case c.all > c.Most:
+	case c.total > c.Most:
 		why = TooMany
 	case ofOne:
 		why = TooManyOfOne
 	default:
 		return nil, NoExcess
 	}
-	goes = c.first
+	goes = c.oldest
 	// The loop terminates, because g is last in the list and has this origin.
 	for ofOne && goes.origin != origin {
-		goes = goes.after
+		goes = goes.next
 	}
 	c.Leave(goes)
 	return goes, why
@@ -71,52 +71,52 @@ func (c *Crowd[T]) Arrive(g *Guest[T], origin string) (goes *Guest[T], why Exces
 
 // Known marks a client as authenticated, which protects it from eviction.
 func (c *Crowd[T]) Known(g *Guest[T]) {
-	if g.counted && !g.known {
-		g.known = true
+	if g.counted && !g.signedIn {
+		g.signedIn = true
 		c.remove(g)
 	}
 }
 
 // IsKnown reports whether the client is authenticated.
-func (g *Guest[T]) IsKnown() bool { return g.known }
+func (g *Guest[T]) IsKnown() bool { return g.signedIn }
 
 // Leave removes a client. It does nothing if the client has already been removed.
 func (c *Crowd[T]) Leave(g *Guest[T]) {
 	if !g.counted {
 		return
 	}
-	if !g.known {
+	if !g.signedIn {
 		c.remove(g)
 	}
 	g.counted = false
-	c.all--
-	if c.from[g.origin]--; c.from[g.origin] == 0 {
-		delete(c.from, g.origin)
+	c.total--
+	if c.countByOrigin[g.origin]--; c.countByOrigin[g.origin] == 0 {
+		delete(c.countByOrigin, g.origin)
 	}
 }
 
 func (c *Crowd[T]) append(g *Guest[T]) {
-	if g.before = c.end; g.before == nil {
-		c.first = g
+	if g.prev = c.newest; g.prev == nil {
+		c.oldest = g
 	} else {
-		g.before.after = g
+		g.prev.next = g
 	}
-	c.end = g
+	c.newest = g
 }
 
 func (c *Crowd[T]) remove(g *Guest[T]) {
-	if g.before == nil {
-		c.first = g.after
+	if g.prev == nil {
+		c.oldest = g.next
 	} else {
-		g.before.after = g.after
+		g.prev.next = g.next
 	}
-	if g.after == nil {
-		c.end = g.before
+	if g.next == nil {
+		c.newest = g.prev
 	} else {
-		g.after.before = g.before
+		g.next.prev = g.prev
 	}
-	g.before = nil
-	g.after = nil
+	g.prev = nil
+	g.next = nil
 }
 
 // Holder describes a connection that is using the server's memory.
@@ -168,13 +168,13 @@ func Shed[T any](all []Holder[T], keep int) (goes []Holder[T]) {
 
 // Pace is a token bucket that allows Burst calls at once, and then one call per Every.
 type Pace struct {
-	Burst int
-	Every time.Duration
-	full  time.Duration // when the bucket will be full again
+	Burst  int
+	Every  time.Duration
+	fullAt time.Duration // when the bucket will be full again
 }
 
 // Take consumes n tokens and returns how long the caller should wait.
 func (p *Pace) Take(now time.Duration, n int) time.Duration {
-	p.full = max(p.full, now) + time.Duration(n)*p.Every
-	return max(0, p.full-now-time.Duration(p.Burst)*p.Every)
+	p.fullAt = max(p.fullAt, now) + time.Duration(n)*p.Every
+	return max(0, p.fullAt-now-time.Duration(p.Burst)*p.Every)
 }

@@ -10,7 +10,7 @@ type ListFactors struct{}
 
 func (ListFactors) level() uint8 { return chat.Upkeep }
 
-// Price allows for 20 passkeys with IDs of the maximum length.
+// price allows for 20 passkeys with IDs of the maximum length.
 func (ListFactors) price(*Machine) (messages, bytes int) { return 0, 32 << 10 }
 
 func (ListFactors) answer(m *Machine, a asking) {
@@ -22,13 +22,13 @@ func (ListFactors) answer(m *Machine, a asking) {
 func (m *Machine) findFactor(p *pendingProof) {
 	switch info := chat.InfoOf(p.call.Command); p.call.Way {
 	case chat.ByPasskey:
-		p.asked.Passkey, p.owner, p.factor = m.chat.FindPasskey(p.call.Passkey)
+		p.request.Passkey, p.owner, p.factor = m.chat.FindPasskey(p.call.Passkey)
 	case chat.ByCode:
 		uid, _, _ := m.chat.DeviceState(chat.DeviceID(p.call.Device))
 		if info.FirstContact {
 			uid, _ = m.chat.Lookup(info.Account)
 		}
-		p.asked.Seed, p.factor = m.chat.AppSeed(uid)
+		p.request.Seed, p.factor = m.chat.AppSeed(uid)
 	}
 }
 

@@ -49,10 +49,10 @@ func (m *Machine) TooStale(now time.Duration) string {
 		return ""
 	}
 	return fmt.Sprintf("no contact with a majority of the servers for more than %s, so stale reads are refused. "+
-		"Bring the other servers back, or start this one with a longer --stale-for", inDays(m.cfg.StaleFor))
+		"Bring the other servers back, or start this one with a longer --stale-for", formatDays(m.cfg.StaleFor))
 }
 
-func inDays(d time.Duration) string {
+func formatDays(d time.Duration) string {
 	if day := 24 * time.Hour; d > day && d%day == 0 {
 		return fmt.Sprintf("%d days", d/day)
 	}

@@ -23,14 +23,14 @@ type People struct {
 }
 
 // directoryEntryBytes is the approximate size of a directory entry, excluding its profile text.
-const perPerson = 2 * perName
+const directoryEntryBytes = 2 * perName
 
-func (q ListPeople) limit() int { return clampPage(q.Limit, maxListing, maxListing) }
+func (q ListPeople) limit() int { return clampPage(q.Limit, maxListItems, maxListItems) }
 
 func (ListPeople) level() uint8 { return chat.FirstLevel }
 
 func (q ListPeople) price(*Machine) (messages, bytes int) {
-	return 0, q.limit() * (perPerson + chat.MaxDisplayName + chat.MaxTitle + chat.MaxStatus)
+	return 0, q.limit() * (directoryEntryBytes + chat.MaxDisplayName + chat.MaxTitle + chat.MaxStatus)
 }
 
 func (q ListPeople) answer(m *Machine, a asking) {
@@ -43,13 +43,13 @@ func (q ListPeople) answer(m *Machine, a asking) {
 			people.List = append(people.List, p)
 		}
 	}
-	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(people.size())*costOfReading+m.costOfSeeing(a.uid))
-	m.answerNow(a, Reply{People: &people})
+	m.charge(&m.turns.people[a.fetch.place], reading, time.Duration(people.size())*costOfReading+m.costOfVisibilityCheck(a.uid))
+	m.respondNow(a, Reply{People: &people})
 }
 
 // costOfVisibilityCheck returns the cost of working out which users an account can see. For a guest, this may scan all
 // accounts.
-func (m *Machine) costOfSeeing(uid chat.UID) time.Duration {
+func (m *Machine) costOfVisibilityCheck(uid chat.UID) time.Duration {
 	if !m.chat.IsGuest(uid) {
 		return 0
 	}
@@ -58,7 +58,7 @@ func (m *Machine) costOfSeeing(uid chat.UID) time.Duration {
 
 func (p *People) size() (n int) {
 	for i := range p.List {
-		n += perPerson + len(p.List[i].DisplayName) + len(p.List[i].Title) + len(p.List[i].Status)
+		n += directoryEntryBytes + len(p.List[i].DisplayName) + len(p.List[i].Title) + len(p.List[i].Status)
 	}
 	return n
 }

@@ -22,23 +22,23 @@ import (
 
 // maxOvertime limits a timeout extension. It is long enough for a commit that is queued behind several five-second
 // saves.
-const longestOvertime = 30 * time.Second
+const maxOvertime = 30 * time.Second
 
 // overtime extends the wait for a command that was forwarded to the leader. When the usual timeout expires, the command
 // is probably in the log, so the replica waits until it has applied the entries that it has at that moment.
 type overtime struct {
 	// waitForIndex is the last log index when the usual timeout expired, or 0 until then.
-	last raft.Index
+	waitForIndex raft.Index
 }
 
 // deadline returns the request's new deadline. It extends the current one at most once.
 func (o *overtime) deadline(m *Machine, until time.Duration) time.Duration {
-	if m.cfg.Raft.Adaptive && o.last == 0 && m.now >= until {
-		o.last = m.raft.Status().Last.Index
-		until += longestOvertime
+	if m.cfg.Raft.Adaptive && o.waitForIndex == 0 && m.now >= until {
+		o.waitForIndex = m.raft.Status().Last.Index
+		until += maxOvertime
 	}
 	isCutOff := m.role.Leader == 0 && m.now >= m.contact+m.raft.ReadWait()
-	if o.last != 0 && (m.applied >= o.last || isCutOff) {
+	if o.waitForIndex != 0 && (m.applied >= o.waitForIndex || isCutOff) {
 		return m.now
 	}
 	return until
@@ -46,7 +46,7 @@ func (o *overtime) deadline(m *Machine, until time.Duration) time.Duration {
 
 // forwardTimeout returns the timeout of a forwarded command, before any extension. The command takes the same network
 // path as a read index, so the timeout is at least as long as that of a read.
-func (m *Machine) forwardWait() time.Duration { return max(operateWithin, m.raft.ReadWait()) }
+func (m *Machine) forwardTimeout() time.Duration { return max(operationTimeout, m.raft.ReadWait()) }
 
 // readUntil returns when a pending read times out. The notifier's read starts a lease that must not be extended, so it
 // waits only until that lease would expire.
@@ -63,7 +63,7 @@ func (m *Machine) readUntil(p *pendingRead) time.Duration {
 
 // measureLeaderLatency starts a read index only to measure the latency of the path that a forwarded membership change
 // takes.
-func (m *Machine) timeChange(out *Output) {
+func (m *Machine) measureLeaderLatency(out *Output) {
 	if m.cfg.Raft.Adaptive && !m.leads() {
 		m.reads.lastID++
 		m.stepRaft(m.now, raft.Read{ID: m.reads.lastID}, out)
@@ -72,8 +72,8 @@ func (m *Machine) timeChange(out *Output) {
 
 // oldestChangeTimeoutAt returns when the oldest pending membership change times out. Its response can take up to twice
 // as long as a read index.
-func (m *Machine) changeUntil() time.Duration {
-	return m.readUntil(&pendingRead{until: m.changes.asked[0].until})
+func (m *Machine) oldestChangeTimeoutAt() time.Duration {
+	return m.readUntil(&pendingRead{until: m.changes.pending[0].until})
 }
 
 // isProposed reports whether this leader's log has an unapplied operator command with the number seq. More copies would

@@ -16,7 +16,7 @@ func TestRestarts(t *testing.T) {
 	}{
 		{errors.New("anything"), 0},
 		{&Failure{StayOff, errors.New("wrong directory")}, 0},
-		{fmt.Errorf("open: %w", &Failure{TryAgain, errors.New("input/output error")}), mostRestarts},
+		{fmt.Errorf("open: %w", &Failure{TryAgain, errors.New("input/output error")}), maxRestarts},
 		{fmt.Errorf("open: %w", &Failure{AwaitRoom, errors.New("no space left")}), 100},
 	} {
 		var r Restarts
@@ -27,13 +27,13 @@ func TestRestarts(t *testing.T) {
 			if !again {
 				break
 			}
-			if pause <= 0 || pause > longestPause {
+			if pause <= 0 || pause > maxRestartDelay {
 				t.Fatalf("%v: a pause of %v", c.err, pause)
 			}
 			lives++
 			waited += pause
 		}
-		if lives != c.lives || (lives == mostRestarts && waited < 30*time.Second) {
+		if lives != c.lives || (lives == maxRestarts && waited < 30*time.Second) {
 			t.Errorf("%v: %d more lives in %v, want %d", c.err, lives, waited, c.lives)
 		}
 		if _, again := r.Next(c.err, time.Hour); again != (c.lives > 0) {

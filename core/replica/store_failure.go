@@ -55,14 +55,14 @@ type Look struct {
 func LookTwice(look func() Look) (Look, error) {
 	first := look()
 	if first.Failed != nil || first.Verdict == Clean {
-		return first, unread(first.Failed)
+		return first, asReadFailure(first.Failed)
 	}
 	second := look()
 	switch {
 	case second.Failed != nil:
-		return second, unread(second.Failed)
+		return second, asReadFailure(second.Failed)
 	case second.Verdict != first.Verdict || second.Why != first.Why:
-		return second, unread(fmt.Errorf("two readings of the store differ: %s, then %s", first.text(), second.text()))
+		return second, asReadFailure(fmt.Errorf("two readings of the store differ: %s, then %s", first.text(), second.text()))
 	}
 	return second, nil
 }
@@ -75,7 +75,7 @@ func (l *Look) text() string {
 }
 
 // asReadFailure classifies a read error as TryAgain, unless it is already classified.
-func unread(err error) error {
+func asReadFailure(err error) error {
 	if err == nil || errors.As(err, new(*Failure)) {
 		return err
 	}
@@ -83,29 +83,29 @@ func unread(err error) error {
 }
 
 // Restarts computes exponential backoff for restarting a replica that keeps failing soon after it starts.
-type Restarts struct{ quick int }
+type Restarts struct{ quickFailures int }
 
 const (
-	longLife     = time.Minute // a run of this length resets the backoff
-	longestPause = 15 * time.Second
+	stableRunTime   = time.Minute // a run of this length resets the backoff
+	maxRestartDelay = 15 * time.Second
 	// After this many restarts for an unresponsive disk, an operator must intervene.
-	mostRestarts = 8
-	firstPause   = time.Second
+	maxRestarts       = 8
+	firstRestartDelay = time.Second
 )
 
 // Next returns whether to restart after a run that lasted for took and failed with err, and how long to wait first.
 func (r *Restarts) Next(err error, took time.Duration) (pause time.Duration, again bool) {
-	if took >= longLife {
-		r.quick = 0
+	if took >= stableRunTime {
+		r.quickFailures = 0
 	}
-	r.quick++
+	r.quickFailures++
 	switch EndingOf(err) {
 	case StayOff:
 		return 0, false
 	case TryAgain:
-		again = r.quick <= mostRestarts
+		again = r.quickFailures <= maxRestarts
 	case AwaitRoom:
 		again = true
 	}
-	return min(firstPause<<min(r.quick-1, 10), longestPause), again
+	return min(firstRestartDelay<<min(r.quickFailures-1, 10), maxRestartDelay), again
 }

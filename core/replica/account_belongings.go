@@ -14,8 +14,10 @@ type ListBelongings struct {
 	To string
 }
 
-func (ListBelongings) level() uint8                         { return chat.FirstLevel }
-func (ListBelongings) price(*Machine) (messages, bytes int) { return 0, 2 * maxListing * perLine }
+func (ListBelongings) level() uint8 { return chat.FirstLevel }
+func (ListBelongings) price(*Machine) (messages, bytes int) {
+	return 0, 2 * maxListItems * listItemBytes
+}
 
 func (q ListBelongings) answer(m *Machine, a asking) {
 	// The query scans all accounts.

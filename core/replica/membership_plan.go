@@ -33,7 +33,7 @@ type Change struct {
 func (Change) fromShell()                           {}
 func (Change) level() uint8                         { return chat.FirstLevel }
 func (Change) price(*Machine) (messages, bytes int) { return 0, 0 }
-func (q Change) answer(m *Machine, a asking)        { m.askChange(a.call, q, a.out) }
+func (q Change) answer(m *Machine, a asking)        { m.forwardChange(a.call, q, a.out) }
 
 // ChangeKind is the operation that a Change performs.
 type ChangeKind uint8
@@ -67,27 +67,27 @@ func (c *Change) plan(from *raft.Members, dateMs int64) (to *raft.Members, why s
 }
 
 // departingMembers returns the members that c removes or replaces. They don't have to support the feature level.
-func (c *Change) leavers() []raft.ID {
+func (c *Change) departingMembers() []raft.ID {
 	if c.Kind == Invite {
 		return []raft.ID{c.Ticket.InsteadOf}
 	}
 	return c.IDs
 }
 
-func ticketOf(c *raft.Members, hash [32]byte) int {
+func ticketIndex(c *raft.Members, hash [32]byte) int {
 	return slices.IndexFunc(c.Tickets, func(t raft.Ticket) bool { return t.Hash == hash })
 }
 
-func noMember(c *raft.Members, id raft.ID) string {
+func notMemberMessage(c *raft.Members, id raft.ID) string {
 	return fmt.Sprintf("%v is no member: the members are %s", id, part.ServerNames(c.IDs()))
 }
 
 func planInvite(from *raft.Members, t raft.Ticket, dateMs int64) (*raft.Members, string) {
 	switch {
-	case ticketOf(from, t.Hash) >= 0:
+	case ticketIndex(from, t.Hash) >= 0:
 		return nil, ""
 	case t.InsteadOf != 0 && !from.Has(t.InsteadOf):
-		return nil, noMember(from, t.InsteadOf)
+		return nil, notMemberMessage(from, t.InsteadOf)
 	case t.InsteadOf == 0 && len(from.Voters) == raft.MaxVoters:
 		return nil, fmt.Sprintf(
 			"a cluster has at most %d voters: say with --instead-of which one the new server replaces", raft.MaxVoters,
@@ -101,14 +101,14 @@ func planInvite(from *raft.Members, t raft.Ticket, dateMs int64) (*raft.Members,
 
 func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*raft.Members, string) {
 	const another = ": parleyd invite server prints a new one"
-	i := ticketOf(from, hash)
+	i := ticketIndex(from, hash)
 	if i < 0 {
 		return nil, "this token is not known, or has expired" + another
 	}
 	t := &from.Tickets[i]
 	used := slices.Contains(t.UsedBy, s.Key)
 	known := WithKey(from, s.Key)
-	taken := addressTaken(from, s.Address, t.InsteadOf)
+	taken := addressConflict(from, s.Address, t.InsteadOf)
 	switch {
 	case used && known != 0 && !from.Votes(known):
 		// A learner is retrying its join. A voter that asks again has lost its data directory, and is rejected below.
@@ -143,7 +143,7 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 	to.Tickets[i].UsedBy = append(to.Tickets[i].UsedBy, s.Key)
 	if len(to.Servers) == len(from.Servers) {
 		// The new server has replaced a learner, which counts as a removal.
-		endTickets(to)
+		revokeTickets(to)
 	}
 	return to, ""
 }
@@ -151,7 +151,7 @@ func planJoin(from *raft.Members, hash [32]byte, s raft.Server, dateMs int64) (*
 // addressConflict explains why a joining server can't use an address, or returns "" if it can. insteadOf is the member
 // that it replaces, or 0. A server that replaces a learner also replaces the voter that the learner was going to
 // replace. If a learner and that voter both conflict, the message names the learner, because it must be removed first.
-func addressTaken(c *raft.Members, address string, insteadOf raft.ID) string {
+func addressConflict(c *raft.Members, address string, insteadOf raft.ID) string {
 	for _, o := range slices.Backward(c.Servers) {
 		switch {
 		case !SameAddress(o.Address, address), o.ID == insteadOf,
@@ -171,11 +171,11 @@ func addressTaken(c *raft.Members, address string, insteadOf raft.ID) string {
 }
 
 // SameAddress reports whether two addresses are equal, ignoring case and a trailing dot in the host name.
-func SameAddress(a, b string) bool { return plainAddress(a) == plainAddress(b) }
+func SameAddress(a, b string) bool { return normaliseAddress(a) == normaliseAddress(b) }
 
 // normaliseAddress lower-cases an address and removes the host name's trailing dot. Addresses are ASCII, so it doesn't
 // need Unicode tables.
-func plainAddress(address string) string {
+func normaliseAddress(address string) string {
 	plain := []byte(strings.Replace(address, ".:", ":", 1))
 	for i, c := range plain {
 		if 'A' <= c && c <= 'Z' {
@@ -187,7 +187,7 @@ func plainAddress(address string) string {
 
 // revokeTickets invalidates the remaining uses of all join tokens. It accompanies every removal, because the removed
 // server may have created a token and could rejoin with it. A completed join can still be retried.
-func endTickets(c *raft.Members) {
+func revokeTickets(c *raft.Members) {
 	for i := range c.Tickets {
 		c.Tickets[i].Uses = uint8(len(c.Tickets[i].UsedBy))
 	}
@@ -205,23 +205,23 @@ func WithKey(c *raft.Members, key raft.Key) raft.ID {
 
 func planRemove(from *raft.Members, ids []raft.ID) (*raft.Members, string) {
 	if i := slices.IndexFunc(ids, func(id raft.ID) bool { return id == 0 || id >= from.Next }); i >= 0 {
-		return nil, noMember(from, ids[i])
+		return nil, notMemberMessage(from, ids[i])
 	}
 	if !slices.ContainsFunc(ids, from.Has) {
 		return nil, ""
 	}
-	to := without(from, ids...)
+	to := withoutServers(from, ids...)
 	if len(to.Voters) == 0 {
 		return nil, "no voter would be left: parleyd invite server --instead-of NAME replaces the last one"
 	}
 	return to, ""
 }
 
-func without(from *raft.Members, ids ...raft.ID) *raft.Members {
+func withoutServers(from *raft.Members, ids ...raft.ID) *raft.Members {
 	to := from.Clone()
 	to.Voters = slices.DeleteFunc(to.Voters, func(id raft.ID) bool { return slices.Contains(ids, id) })
 	to.Servers = slices.DeleteFunc(to.Servers, func(s raft.Server) bool { return slices.Contains(ids, s.ID) })
-	endTickets(to)
+	revokeTickets(to)
 	return to
 }
 
@@ -236,7 +236,7 @@ func planPromotion(from *raft.Members, ready []raft.ID) *raft.Members {
 	}
 	for _, id := range ready {
 		if old := from.Server(id).InsteadOf; from.Votes(old) {
-			return promote(without(from, old), id)
+			return promote(withoutServers(from, old), id)
 		}
 	}
 	if n := 1 + len(from.Voters)%2; len(ready) >= n && len(from.Voters)+n <= raft.MaxVoters {

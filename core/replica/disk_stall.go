@@ -24,28 +24,28 @@ import (
 // diskWatch measures how long the current Save has been pending, counting only time during which the process was
 // running.
 type diskWatch struct {
-	limit    time.Duration // the stall threshold for the current Save, or 0 if none is watched
-	waited   time.Duration
-	lookedAt time.Duration
-	stalled  bool
-	grace    time.Duration // extra time for the next Save, because the previous one was slow
+	limit     time.Duration // the stall threshold for the current Save, or 0 if none is watched
+	waited    time.Duration
+	checkedAt time.Duration
+	stalled   bool
+	grace     time.Duration // extra time for the next Save, because the previous one was slow
 }
 
 // maxSyncsPerSave is an upper bound on the syncs in one Save. An ordinary Save needs one or two, and one that coincides
 // with a checkpoint needs six.
-const mostSyncsPerSave = 7
+const maxSyncsPerSave = 7
 
 // stallChecksPerLimit is how many Steps the replica requests per Config.StallAfter while a Save is pending.
-const looksPerLimit = 20
+const stallChecksPerLimit = 20
 
-func (m *Machine) lookEvery() time.Duration { return m.cfg.StallAfter / looksPerLimit }
+func (m *Machine) stallCheckInterval() time.Duration { return m.cfg.StallAfter / stallChecksPerLimit }
 
 func (m *Machine) isStalled() bool { return m.watch.stalled }
 
 // watchSave starts timing a Save that has just been issued. A Save that installs a snapshot gets a longer limit.
 func (m *Machine) watchSave(now time.Duration, save *Save) {
 	if m.cfg.StallAfter != 0 {
-		m.watch = diskWatch{limit: m.cfg.StallAfter + LimitOf(save) - SaveLimit + m.watch.grace, lookedAt: now}
+		m.watch = diskWatch{limit: m.cfg.StallAfter + LimitOf(save) - SaveLimit + m.watch.grace, checkedAt: now}
 	}
 }
 
@@ -57,8 +57,8 @@ func (m *Machine) watchDisk(now time.Duration, in Input, out *Output) {
 	if w.limit == 0 {
 		return
 	}
-	w.waited += min(now-w.lookedAt, 2*m.lookEvery())
-	w.lookedAt = now
+	w.waited += min(now-w.checkedAt, 2*m.stallCheckInterval())
+	w.checkedAt = now
 	switch _, answered := in.(Stored); {
 	case answered:
 		m.endStall(now, out)
@@ -73,7 +73,7 @@ func (m *Machine) graceAfterSave() time.Duration {
 	if !m.cfg.Raft.Adaptive || m.isStalled() {
 		return 0
 	}
-	return min(max(0, mostSyncsPerSave*m.watch.waited-SaveLimit), SaveLimit)
+	return min(max(0, maxSyncsPerSave*m.watch.waited-SaveLimit), SaveLimit)
 }
 
 func (m *Machine) beginStall(now time.Duration, out *Output) {
@@ -100,7 +100,7 @@ func (m *Machine) watchDeadline() time.Duration {
 	if m.watch.limit == 0 {
 		return never
 	}
-	return m.watch.lookedAt + m.lookEvery()
+	return m.watch.checkedAt + m.stallCheckInterval()
 }
 
 // stalledFor returns how long the current Save has been pending, or 0 if the disk is not stalled.

@@ -69,7 +69,7 @@ func Behind(from raft.Mark, log []raft.Entry, rows []row.Row) (list []raft.Entry
 		chain = raft.ChainNext(chain, &tail.entries[i])
 		tail.entries[i].Chain = chain
 	}
-	return tail.entries, tail.gone
+	return tail.entries, tail.missing
 }
 
 // lastDSeqs returns the last command number of each device whose session row is intact.
@@ -92,7 +92,7 @@ func lastDSeqs(rows []row.Row) map[session.DeviceID]uint64 {
 type salvagedLog struct {
 	from     raft.Index // the index before the first entry
 	entries  []raft.Entry
-	gone     []raft.Index // the indexes of the placeholder entries
+	missing  []raft.Index // the indexes of the placeholder entries
 	voided   int          // how many placeholders are now Void commands instead of no-ops
 	lastDSeq map[session.DeviceID]uint64
 }
@@ -100,7 +100,7 @@ type salvagedLog struct {
 // fillGap adds a no-op for each index between before and next.
 func (l *salvagedLog) fillGap(before raft.Mark, next raft.Index) {
 	for index := before.Index + 1; index < next; index++ {
-		l.gone = append(l.gone, index)
+		l.missing = append(l.missing, index)
 		l.entries = append(l.entries, raft.Entry{Index: index, Term: before.Term, Time: before.Time, Kind: raft.Noop})
 	}
 }
@@ -113,12 +113,12 @@ func (l *salvagedLog) voidSkippedNumbers(e *raft.Entry) {
 		return
 	}
 	dev := ent.request.Device
-	for n := l.lastDSeq[dev] + 1; n < ent.request.DSeq && l.voided < len(l.gone); n++ {
+	for n := l.lastDSeq[dev] + 1; n < ent.request.DSeq && l.voided < len(l.missing); n++ {
 		void := ent
 		void.command = chat.EncodeCommand(chat.Void{})
 		void.request.DSeq = n
 		void.evidence = nil
-		filler := &l.entries[l.gone[l.voided]-l.from-1]
+		filler := &l.entries[l.missing[l.voided]-l.from-1]
 		filler.Kind = raft.Command
 		filler.Data = void.encode()
 		l.voided++
