@@ -15,10 +15,10 @@ type Pledges struct {
 	roundAt  time.Duration
 
 	// current is the pledge that this server is ready to make. Its Absent list is empty if there is none.
-	current Pledge
-	bonds   []bond    // the pledges that this server has sent and must still honour
-	stored  []raft.ID // the absent servers that are saved on disk for the next start
-	dateMs  int64     // the wall clock, as of the latest call of Stored
+	current     Pledge
+	obligations []obligation // the pledges that this server has sent and must still honour
+	stored      []raft.ID    // the absent servers that are saved on disk for the next start
+	dateMs      int64        // the wall clock, as of the latest call of Stored
 
 	inherited      []raft.ID // PledgeConfig.Inherited, until it expires or all possible holders have responded
 	inheritedUntil time.Duration
@@ -57,15 +57,15 @@ type Notice struct {
 
 // obligation requires this server to ignore an absent voter until it expires, or until the pledge's holder confirms a
 // later notice.
-type bond struct {
+type obligation struct {
 	holder, absent raft.ID
 	sentAt, until  time.Duration
 }
 
 // contact is what this server knows about one peer.
 type contact struct {
-	id         raft.ID
-	quietAfter time.Duration // AbsentAfter after the peer's last message
+	id               raft.ID
+	earliestAbsentAt time.Duration // AbsentAfter after the peer's last message
 
 	// While the failure detector lists the peer, absentAt is when it starts to count as absent. That time is kept until
 	// suspectUntil, because the detector's list briefly empties when the leader changes.
@@ -74,9 +74,9 @@ type contact struct {
 	run      uint64        // the peer's current run
 	runSince time.Duration // when this server first heard from that run
 	// previousPledge is the pledge of the peer's previous run, if it was still in force at runSince.
-	returned *Pledge
+	previousPledge *Pledge
 
-	latest         *Notice // the latest notice from the current run
+	latestNotice   *Notice // the latest notice from the current run
 	receivedAt     time.Duration
 	receivedDateMs int64
 }
@@ -96,7 +96,7 @@ func NewPledges(cfg PledgeConfig, now time.Duration) Pledges {
 // Clone returns an independent copy.
 func (p Pledges) Clone() Pledges {
 	p.contacts = slices.Clone(p.contacts)
-	p.bonds = slices.Clone(p.bonds)
+	p.obligations = slices.Clone(p.obligations)
 	return p
 }
 
@@ -115,7 +115,7 @@ func (p *Pledges) trustedFor() time.Duration { return p.cfg.Duration - p.cfg.Dur
 // Heard records any message from a peer. It must be called before the message takes effect.
 func (p *Pledges) Heard(id raft.ID, now time.Duration) {
 	c := p.contact(id)
-	c.quietAfter = now + p.cfg.AbsentAfter
+	c.earliestAbsentAt = now + p.cfg.AbsentAfter
 	c.suspectUntil = 0
 	if slices.Contains(p.current.Absent, id) {
 		p.current = Pledge{}
@@ -125,7 +125,7 @@ func (p *Pledges) Heard(id raft.ID, now time.Duration) {
 
 // Ignores reports whether this server has pledged to ignore a peer.
 func (p *Pledges) Ignores(id raft.ID, now time.Duration) bool {
-	for _, b := range p.bonds {
+	for _, b := range p.obligations {
 		if b.absent == id && now < b.until {
 			return true
 		}
@@ -135,7 +135,7 @@ func (p *Pledges) Ignores(id raft.ID, now time.Duration) bool {
 
 // RoundAt returns when the next Round is due, and whether there is enough to do to justify a timer.
 func (p *Pledges) RoundAt() (at time.Duration, isBusy bool) {
-	return p.roundAt, len(p.current.Absent)+len(p.bonds)+len(p.inherited) > 0
+	return p.roundAt, len(p.current.Absent)+len(p.obligations)+len(p.inherited) > 0
 }
 
 // Round updates the list of absent voters, and returns the peers that need a notice. lost is the failure detector's
@@ -143,7 +143,7 @@ func (p *Pledges) RoundAt() (at time.Duration, isBusy bool) {
 func (p *Pledges) Round(now time.Duration, members *raft.Members, lost []raft.ID, term raft.Term,
 	last raft.Mark) (notify []raft.ID) {
 	p.roundAt = now + p.cfg.Duration/roundsPerDuration
-	p.bonds = slices.DeleteFunc(p.bonds, func(b bond) bool { return now >= b.until })
+	p.obligations = slices.DeleteFunc(p.obligations, func(b obligation) bool { return now >= b.until })
 	if now >= p.inheritedUntil || len(p.unconfirmedHolders(members)) == 0 {
 		p.inherited = nil
 	}
@@ -153,7 +153,7 @@ func (p *Pledges) Round(now time.Duration, members *raft.Members, lost []raft.ID
 	p.Stored(p.stored, p.dateMs)
 	for _, id := range members.IDs() {
 		mayHold := members.Votes(id) && len(p.current.Absent) > 0 && !slices.Contains(p.current.Absent, id)
-		holds := slices.ContainsFunc(p.bonds, func(b bond) bool { return b.holder == id })
+		holds := slices.ContainsFunc(p.obligations, func(b obligation) bool { return b.holder == id })
 		if id != p.cfg.Self && (mayHold || holds || slices.Contains(p.unconfirmedHolders(members), id)) {
 			notify = append(notify, id)
 		}
@@ -166,7 +166,7 @@ func (p *Pledges) findAbsent(now time.Duration, members *raft.Members, lost []ra
 	for _, id := range lost {
 		c := p.contact(id)
 		p.suspect(c, now, now+p.cfg.AbsentAfter)
-		if members.Votes(id) && now >= max(c.absentAt, c.quietAfter) {
+		if members.Votes(id) && now >= max(c.absentAt, c.earliestAbsentAt) {
 			absent = append(absent, id)
 		}
 	}
@@ -193,7 +193,7 @@ func (p *Pledges) unconfirmedHolders(members *raft.Members) (ids []raft.ID) {
 		if id == p.cfg.Self || !members.Votes(id) || slices.Contains(p.inherited, id) {
 			continue
 		}
-		if n := p.contact(id).latest; n == nil || n.EchoRun != p.cfg.Run {
+		if n := p.contact(id).latestNotice; n == nil || n.EchoRun != p.cfg.Run {
 			ids = append(ids, id)
 		}
 	}
@@ -202,11 +202,11 @@ func (p *Pledges) unconfirmedHolders(members *raft.Members) (ids []raft.ID) {
 
 // Blockers returns the peers that have yet to release this server from a pledge about a voter that has returned.
 func (p *Pledges) Blockers(now time.Duration, members *raft.Members) (ids []raft.ID) {
-	hasReturned := func(id raft.ID) bool { return now < p.contact(id).quietAfter }
+	hasReturned := func(id raft.ID) bool { return now < p.contact(id).earliestAbsentAt }
 	if slices.ContainsFunc(p.inherited, hasReturned) {
 		ids = p.unconfirmedHolders(members)
 	}
-	for _, b := range p.bonds {
+	for _, b := range p.obligations {
 		if hasReturned(b.absent) && !slices.Contains(ids, b.holder) {
 			ids = append(ids, b.holder)
 		}
@@ -217,7 +217,7 @@ func (p *Pledges) Blockers(now time.Duration, members *raft.Members) (ids []raft
 // ToStore returns the servers that the next run must inherit.
 func (p *Pledges) ToStore() []raft.ID {
 	ids := slices.Concat(p.current.Absent, p.inherited)
-	for _, b := range p.bonds {
+	for _, b := range p.obligations {
 		ids = append(ids, b.absent)
 	}
 	slices.Sort(ids)
@@ -235,10 +235,10 @@ func (p *Pledges) Stored(ids []raft.ID, dateMs int64) {
 // with the peer's latest notice, so a peer that has stopped responding can't keep this server bound.
 func (p *Pledges) Notice(to raft.ID, now time.Duration) *Notice {
 	c := p.contact(to)
-	if c.latest == nil {
+	if c.latestNotice == nil {
 		return &Notice{Clock: now}
 	}
-	n := &Notice{Clock: now, EchoRun: c.run, Echo: c.latest.Clock}
+	n := &Notice{Clock: now, EchoRun: c.run, Echo: c.latestNotice.Clock}
 	until := c.receivedAt + p.cfg.Duration
 	if len(p.current.Absent) == 0 || !containsAll(p.stored, p.current.Absent) || now >= until {
 		return n
@@ -246,8 +246,8 @@ func (p *Pledges) Notice(to raft.ID, now time.Duration) *Notice {
 	n.Pledge = new(p.current)
 	n.Pledge.DateMs = c.receivedDateMs
 	for _, id := range p.current.Absent {
-		p.bonds = slices.DeleteFunc(p.bonds, func(b bond) bool { return b.holder == to && b.absent == id })
-		p.bonds = append(p.bonds, bond{holder: to, absent: id, sentAt: now, until: until})
+		p.obligations = slices.DeleteFunc(p.obligations, func(b obligation) bool { return b.holder == to && b.absent == id })
+		p.obligations = append(p.obligations, obligation{holder: to, absent: id, sentAt: now, until: until})
 	}
 	return n
 }
@@ -255,14 +255,14 @@ func (p *Pledges) Notice(to raft.ID, now time.Duration) *Notice {
 // Receive handles a peer's notice.
 func (p *Pledges) Receive(from raft.ID, run uint64, n *Notice, now time.Duration) {
 	c := p.enterRun(from, run, now)
-	if c.latest != nil && n.Clock < c.latest.Clock {
+	if c.latestNotice != nil && n.Clock < c.latestNotice.Clock {
 		return
 	}
-	c.latest = n
+	c.latestNotice = n
 	c.receivedAt = now
 	c.receivedDateMs = p.dateMs
 	if n.EchoRun == p.cfg.Run {
-		p.bonds = slices.DeleteFunc(p.bonds, func(b bond) bool { return b.holder == from && n.Echo > b.sentAt })
+		p.obligations = slices.DeleteFunc(p.obligations, func(b obligation) bool { return b.holder == from && n.Echo > b.sentAt })
 	}
 	// Adopt the peer's list, so that a server that has just restarted needn't wait for AbsentAfter again.
 	if n.Pledge != nil {
@@ -274,7 +274,7 @@ func (p *Pledges) Receive(from raft.ID, run uint64, n *Notice, now time.Duration
 
 // Return returns the pledge that a peer made in the run before the given one, or nil.
 func (p *Pledges) Return(to raft.ID, run uint64, now time.Duration) *Pledge {
-	return p.enterRun(to, run, now).returned
+	return p.enterRun(to, run, now).previousPledge
 }
 
 // enterRun returns a peer's contact, and resets it if the peer has restarted. Messages from an earlier run can arrive
@@ -285,13 +285,13 @@ func (p *Pledges) enterRun(id raft.ID, run uint64, now time.Duration) *contact {
 	if c.run == run {
 		return c
 	}
-	c.returned = nil
-	if n := c.latest; n != nil && n.EchoRun == p.cfg.Run && n.Echo > c.runSince && now < n.Echo+p.trustedFor() {
-		c.returned = n.Pledge
+	c.previousPledge = nil
+	if n := c.latestNotice; n != nil && n.EchoRun == p.cfg.Run && n.Echo > c.runSince && now < n.Echo+p.trustedFor() {
+		c.previousPledge = n.Pledge
 	}
 	c.run = run
 	c.runSince = now
-	c.latest = nil
+	c.latestNotice = nil
 	return c
 }
 

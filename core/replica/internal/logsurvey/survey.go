@@ -37,17 +37,17 @@ type Survey struct {
 
 	// The clock advances by rounds, and only after the first contact with any peer. The waits therefore don't expire
 	// while this server is paused or its network is still down.
-	clock     time.Duration
-	connected bool
-	newsAt    time.Duration // when the latest peer reported for the first time
+	clock           time.Duration
+	connected       bool
+	lastNewReportAt time.Duration // when the latest peer reported for the first time
 }
 
 type peer struct {
-	id       raft.ID
-	until    time.Duration // when the peer counts as unreachable, unless it responds
-	refuses  bool          // the peer refuses connections from this server
-	tooOld   bool          // the peer's version can't respond to a survey
-	accepted bool          // the wait has already been extended for a handshake
+	id            raft.ID
+	unreachableAt time.Duration // when the peer counts as unreachable, unless it responds
+	refuses       bool          // the peer refuses connections from this server
+	tooOld        bool          // the peer's version can't respond to a survey
+	accepted      bool          // the wait has already been extended for a handshake
 
 	reported        bool
 	term            raft.Term
@@ -73,7 +73,7 @@ func (s *Survey) peer(id raft.ID) *peer {
 	i := slices.IndexFunc(s.peers, func(p peer) bool { return p.id == id })
 	if i < 0 {
 		i = len(s.peers)
-		s.peers = append(s.peers, peer{id: id, until: s.clock + s.wait})
+		s.peers = append(s.peers, peer{id: id, unreachableAt: s.clock + s.wait})
 	}
 	return &s.peers[i]
 }
@@ -113,7 +113,7 @@ func (s *Survey) isDown(p *peer) bool {
 func (s *Survey) Accepted(id raft.ID) {
 	p := s.peer(id)
 	if !p.accepted && !p.reported {
-		p.until = s.clock + handshakeWaits*s.wait
+		p.unreachableAt = s.clock + handshakeWaits*s.wait
 	}
 	p.refuses = false
 	p.tooOld = false
@@ -126,7 +126,7 @@ func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
 	s.connected = true
 	p := s.peer(id)
 	p.refusing = r.Refusing
-	p.until = s.clock + s.wait
+	p.unreachableAt = s.clock + s.wait
 	if p.reported {
 		return
 	}
@@ -138,10 +138,10 @@ func (s *Survey) Record(id raft.ID, r *Report, own *raft.Members) {
 		p.membersAt = r.Members.Index
 		s.Include(r.Members)
 	}
-	s.newsAt = s.clock
+	s.lastNewReportAt = s.clock
 	// Extend all waits, because whatever delayed this peer may also have delayed the others.
 	for i := range s.peers {
-		s.peers[i].until = max(s.peers[i].until, s.clock+s.wait)
+		s.peers[i].unreachableAt = max(s.peers[i].unreachableAt, s.clock+s.wait)
 	}
 }
 
@@ -218,7 +218,7 @@ func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
 		if len(p.pledge.Absent) == 0 || !containsAll(p.pledge.Absent, silent) {
 			return false
 		}
-		if !p.coveredBy(candidate) || before(candidate, p.pledge.Last) {
+		if !p.coveredBy(candidate) || isOlder(candidate, p.pledge.Last) {
 			return false
 		}
 	}
@@ -228,7 +228,7 @@ func (s *Survey) pledgesCover(candidate raft.Mark, members *raft.Members) bool {
 // Ahead returns the peers that have reported commits beyond the end of a log.
 func (s *Survey) Ahead(last raft.Mark) (ids []raft.ID) {
 	for i := range s.peers {
-		if p := &s.peers[i]; before(last, p.committed) {
+		if p := &s.peers[i]; isOlder(last, p.committed) {
 			ids = append(ids, p.id)
 		}
 	}
@@ -245,18 +245,18 @@ func (s *Survey) ReachesQuorum(members *raft.Members) bool {
 
 func (s *Survey) objects(p *peer, candidate raft.Mark) bool {
 	switch {
-	case before(candidate, p.committed):
+	case isOlder(candidate, p.committed):
 		return true
-	case p.tooOld || s.isDown(p) || s.clock >= p.until:
+	case p.tooOld || s.isDown(p) || s.clock >= p.unreachableAt:
 		return false
 	case !p.reported:
 		return true
 	}
-	return before(candidate, p.last) && s.clock < s.newsAt+tailWaits*s.wait
+	return isOlder(candidate, p.last) && s.clock < s.lastNewReportAt+tailWaits*s.wait
 }
 
 // coveredBy reports whether a log that ends at mark is known to be as recent as the peer's.
-func (p *peer) coveredBy(mark raft.Mark) bool { return p.reported && !before(mark, p.last) }
+func (p *peer) coveredBy(mark raft.Mark) bool { return p.reported && !isOlder(mark, p.last) }
 
 // isOlder reports whether a log that ends at a is less up to date than one that ends at b, as in Raft's elections.
-func before(a, b raft.Mark) bool { return a.Term < b.Term || (a.Term == b.Term && a.Index < b.Index) }
+func isOlder(a, b raft.Mark) bool { return a.Term < b.Term || (a.Term == b.Term && a.Index < b.Index) }
