@@ -10,9 +10,10 @@ import (
 	"parley/cmd/parley/internal/problem"
 )
 
-// The verbs that are part of the dialogue itself, mostly because they ask further questions. All others are jobs.
+// This file implements the verbs that are built into the dialogue, mostly because they prompt for further input. All
+// other verbs run as jobs.
 
-// List is \list [PREFIX].
+// List handles \list [PREFIX].
 func (d *Dialogue) List(c Call) []Action {
 	if prefix := strings.TrimSpace(c.Rest); prefix != "" {
 		return d.work(showNames{prefix})
@@ -21,23 +22,24 @@ func (d *Dialogue) List(c Call) []Action {
 	return d.hint("the first letters of names; Enter alone lists all")
 }
 
-// Outbox is \outbox.
+// Outbox handles \outbox.
 func (d *Dialogue) Outbox(Call) []Action { return d.work(showOutbox{}) }
 
-// Status is \status.
+// Status handles \status.
 func (d *Dialogue) Status(Call) []Action { return d.work(showStatus{}) }
 
-// Logout is \logout.
+// Logout handles \logout.
 func (d *Dialogue) Logout(Call) []Action { return d.work(logout{}) }
 
-// Delete is \delete. It asks first.
+// Delete handles \delete, which first asks for confirmation.
 func (d *Dialogue) Delete(Call) []Action {
 	d.mode = atConfirm
 	d.erases = false
 	return nil
 }
 
-// RunAndDelete is Delete after a job that warns. A pipe has its answer ready, so there the job is left out.
+// RunAndDelete runs a job that prints warnings, and then calls Delete. In a pipe the job is skipped, because the
+// script's response is already fixed.
 func (d *Dialogue) RunAndDelete(warn cluster.Job, c Call) []Action {
 	if !d.terminal {
 		return d.Delete(c)
@@ -45,13 +47,13 @@ func (d *Dialogue) RunAndDelete(warn cluster.Job, c Call) []Action {
 	return d.work(runJob{warn, func(d *Dialogue) []Action { return d.Delete(c) }})
 }
 
-// Passwd is \passwd.
+// Passwd handles \passwd.
 func (d *Dialogue) Passwd(Call) []Action { return d.withPassword(atPresent) }
 
-// Quit is \quit.
+// Quit handles \quit.
 func (d *Dialogue) Quit(Call) []Action { return []Action{quit{exit.OK}} }
 
-// Help is \help.
+// Help handles \help.
 func (d *Dialogue) Help(Call) []Action {
 	if !d.terminal {
 		return []Action{hello{d.verbs.sections(InPipes)}}
@@ -62,7 +64,7 @@ func (d *Dialogue) Help(Call) []Action {
 	return []Action{say{text: d.verbs.Help(), hang: helpColumn}}
 }
 
-// Send is \send [NAME [TEXT]]. It asks for what the line does not say.
+// Send handles \send [NAME [TEXT]]. It prompts for any missing argument.
 func (d *Dialogue) Send(c Call) []Action {
 	to, text := CutWord(strings.TrimLeft(c.Rest, " "))
 	if to == "" {
@@ -77,10 +79,10 @@ func (d *Dialogue) Send(c Call) []Action {
 	return d.writeOnce(d.draftTo, text)
 }
 
-// mostHistory is how many messages \history shows at most.
+// maxHistoryMessages is the maximum number of messages that \history shows.
 const mostHistory = 1000
 
-// History is \history [NAME] [N].
+// History handles \history [NAME] [N].
 func (d *Dialogue) History(c Call) []Action {
 	ask := showPast{with: d.to, limit: 20}
 	named := false
@@ -103,7 +105,7 @@ func (d *Dialogue) History(c Call) []Action {
 	return d.work(ask)
 }
 
-// Notify is \notify [HOW]. The choice is tried at once.
+// Notify handles \notify [HOW]. It demonstrates the new setting with a test alert.
 func (d *Dialogue) Notify(c Call) []Action {
 	const choices = `\notify off, \notify bell or \notify desktop`
 	how := strings.TrimSpace(c.Rest)

@@ -7,10 +7,10 @@ import (
 	"parley/cmd/parley/internal/render"
 )
 
-// codeWanted answers enter in place of enterDone, if a code can help and a person is there to type it. The next line of
-// a script is never taken for a code.
+// codeWanted is the result of an enter (sign-in) action, instead of enterDone, when a 2FA code is needed and a user is
+// at the terminal. A script's next line is never used as a code.
 type codeWanted struct {
-	login    cluster.Login // with its password
+	login    cluster.Login // includes the password
 	question *cluster.CodeQuestion
 }
 
@@ -40,7 +40,8 @@ func (d *Dialogue) atCode(line string) []Action {
 	return d.work(enter{c})
 }
 
-// untilCtrlC lets Ctrl+C end the wait for a browser, and not the program. Any goroutine may call done.
+// untilCtrlC returns a context that lets Ctrl+C cancel the wait for a browser sign-in instead of exiting. Any goroutine
+// may call done.
 func (m *shell) untilCtrlC(browser bool) (ctx context.Context, done func()) {
 	if !browser {
 		return m.ctx, func() {}
@@ -53,7 +54,7 @@ func (m *shell) untilCtrlC(browser bool) (ctx context.Context, done func()) {
 	}
 }
 
-// showRecovery prints the recovery codes, if a login has added an app.
+// showRecovery prints the recovery codes if the sign-in enrolled an authenticator app.
 func (m *shell) showRecovery(c cluster.Login) {
 	if c.Enrolment != nil {
 		m.tell(render.RecoveryNote)

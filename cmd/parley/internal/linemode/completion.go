@@ -18,7 +18,7 @@ import (
 	"parley/realnet/emoji"
 )
 
-// completeWithin is how long Tab may wait for names.
+// completionTimeout is how long Tab waits for names from the server.
 const completeWithin = 300 * time.Millisecond
 
 // firstArgument matches a line that ends in the first argument of a verb.
@@ -30,7 +30,7 @@ func (d Dialogue) roomFollows(line string) bool {
 	return m != nil && d.verbs.find(m[1]).RoomOnly
 }
 
-// verbBefore gives the verb whose arguments a line ends in, or the zero value.
+// verbBefore returns the verb whose arguments are being typed at the end of line, or the zero value.
 func (d Dialogue) verbBefore(line string) Verb {
 	if word, _ := CutWord(line); d.mode == atWork && strings.IndexAny(word, `\/`) == 0 && word != line {
 		return d.verbs.find(word[1:])
@@ -38,26 +38,27 @@ func (d Dialogue) verbBefore(line string) Verb {
 	return Verb{}
 }
 
-// wordBefore is the word that Tab completes.
+// wordBefore returns the word before pos, which Tab completes, and whether it is the first in the line.
 func wordBefore(line string, pos int) (word string, first bool) {
 	begin := strings.LastIndexAny(line[:pos], " \n") + 1
 	return line[begin:pos], begin == 0
 }
 
-// lead matches what stays in front of a name: a filter of a search, or signs that open something; then
-// the other names of a group.
+// namePrefixPattern matches the text that completion keeps before a name: a search filter or opening punctuation,
+// followed by the earlier names of a group DM address.
 var lead = regexp.MustCompile(`^(?:(?i:from|in):|[(\["'*_~]*)(?:@?[\w.-]+,)*`)
 
-// signInSentence matches the sign of a name in full width, or right behind words of a script that has no spaces.
+// embeddedSigilPattern matches an @ or # that is full-width, or that directly follows text in a writing system without
+// spaces.
 var signInSentence = regexp.MustCompile(`^(.*[^\x00-\x7f]|(?:from|in):|)([@#＠＃])([^@#＠＃,]*)$`)
 
-// completions answers Tab: commands, which begin a line with \ or /, names, with an @ or without, rooms, and emoji
-// after a colon.
+// completions returns the candidates for Tab: commands (after a leading \ or /), names (with or without @), rooms, and
+// emoji (after a colon).
 func (d Dialogue) completions(line string, pos int, names func(prefix string) []string) []string {
 	whole, first := wordBefore(line, pos)
 	front, mark, word := splitWord(whole)
 	var fit []string
-	// in line mode, a leading @NAME changes the recipient
+	// Add an @ only in the terminal UI, because in line mode a leading @NAME changes the recipient.
 	inMessage := d.fullScreen && d.verbBefore(line[:pos]).Do == nil
 	switch {
 	case mark == "" && inMessage && word != "" && !chat.IsRoom(word):
@@ -77,7 +78,7 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 		if word != "" && format.HasMembers(d.to) {
 			fit = append(fit, withPrefix(wordsForAll, word)...)
 		}
-	case first && front == "" && d.mode == atWork: // the mark of a command
+	case first && front == "" && d.mode == atWork: // the mark is a command's \ or /
 		fit = withPrefix(d.verbs.names(), word)
 	}
 	list := make([]string, len(fit))
@@ -87,7 +88,8 @@ func (d Dialogue) completions(line string, pos int, names func(prefix string) []
 	return list
 }
 
-// splitWord parts "(@bo" into its lead, the mark that says what kind of word it is, and the rest. Each may be empty.
+// splitWord splits a word such as "(@bo" into its prefix, the sigil that gives its kind, and the rest. Each part may be
+// empty.
 func splitWord(whole string) (front, mark, word string) {
 	if m := signInSentence.FindStringSubmatch(whole); m != nil {
 		if strings.ContainsAny(m[2], "#＃") {
@@ -103,8 +105,8 @@ func splitWord(whole string) (front, mark, word string) {
 	return front, "", word
 }
 
-// bareCompletions completes a word without a mark, whose kind only the line before it shows.
-// It reports false where Tab completes nothing.
+// bareCompletions completes a word without a sigil, inferring its kind from the preceding text. It returns false where
+// Tab completes nothing.
 func (d Dialogue) bareCompletions(line, front, word string, names func(prefix string) []string) ([]string, bool) {
 	verb := d.verbBefore(line)
 	isRoom := chat.IsRoom(word)
@@ -127,7 +129,7 @@ func (d Dialogue) bareCompletions(line, front, word string, names func(prefix st
 	return names(word), true
 }
 
-// customEmoji names the team's own emoji that begin with a word.
+// customEmoji returns the names of the custom emoji that start with word.
 func (d Dialogue) customEmoji(word string) []string {
 	if d.emojiOnTab == nil {
 		return nil
@@ -141,8 +143,8 @@ func withPrefix(choices []string, prefix string) []string {
 	})
 }
 
-// vanishes says whether a line comes back as a message, and so must not stay where it was typed: the
-// dialogue is tried on it.
+// echoesAsMessage reports whether a typed line will be printed again as a message, in which case the editor must erase
+// it. It finds out by running the line on a copy of the dialogue.
 func (d Dialogue) vanishes(line string) bool {
 	if d.mode == atPaste || (d.mode == atWork && line == "") {
 		return true
@@ -163,7 +165,7 @@ func (d Dialogue) vanishes(line string) bool {
 	return d.mode == atPaste
 }
 
-// question is what is asked next. It is answered elsewhere, by a dialogue of its own.
+// question builds the next prompt. Its callbacks run on another goroutine, so they use a copy of the dialogue.
 func (m *shell) question() editor.Question {
 	d := m.dialogue
 	link := m.Link
@@ -183,7 +185,7 @@ func (m *shell) question() editor.Question {
 	return q
 }
 
-// completer makes Question.Complete.
+// completer returns the function for Question.Complete.
 func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) []string {
 	d.emojiOnTab = func(prefix string) []string {
 		ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(completeWithin))
@@ -205,9 +207,9 @@ func (m *shell) completer(d Dialogue, link app.Link) func(line string, pos int) 
 	}
 }
 
-// peopleOnTab names the accounts that begin with prefix. If there are none, it names those whose display name has a
-// word that does, as far as a server tells in time. Both at once would have no beginning in common, and Tab would
-// complete nothing.
+// completePeople returns the account names that start with prefix. If there are none, it returns the accounts with a
+// matching word in their display name, as far as the server responds in time. Combining both sets would leave no common
+// prefix for Tab to insert.
 func peopleOnTab(ctx context.Context, link app.Link, prefix string) (names []string) {
 	reply, err := link.Ask(ctx, replica.List{Prefix: prefix, Limit: cluster.NamesPage}, true)
 	if err == nil && reply.Page != nil && len(reply.Page.Names) > 0 {
@@ -215,7 +217,8 @@ func peopleOnTab(ctx context.Context, link app.Link, prefix string) (names []str
 	}
 	begun := accountname.Plain(prefix)
 	if !strings.ContainsFunc(prefix, func(r rune) bool { return unicode.In(r, unicode.Han, unicode.Hangul) }) {
-		begun = " " + begun // names in those two scripts often have no space between their parts
+		// Match only at the start of a word, except in Han and Hangul, where names often contain no spaces.
+		begun = " " + begun
 	}
 	for q := (replica.ListPeople{}); ; {
 		if reply, err = link.Ask(ctx, q, true); err != nil || reply.People == nil {
@@ -233,7 +236,7 @@ func peopleOnTab(ctx context.Context, link app.Link, prefix string) (names []str
 	}
 }
 
-// inFront moves the members among some names to the front.
+// membersFirst returns names, reordered so that those in members come first.
 func inFront(names, members []string) []string {
 	var front, rest []string
 	for _, name := range names {

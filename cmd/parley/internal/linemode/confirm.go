@@ -6,21 +6,22 @@ import (
 	"parley/cmd/parley/internal/cluster"
 )
 
-// What cannot be undone is described first. A terminal then asks; a pipe needs the flag that a single command needs.
+// Irreversible operations are described before they run. At a terminal the user is then asked to confirm, while a
+// script must pass the same flag as for the one-shot command.
 
-// RunPlan does the job of a plan once that is confirmed.
+// RunPlan runs a plan's job once the plan is confirmed.
 func (d *Dialogue) RunPlan(planner cluster.Planner, given cluster.Consent) []Action {
 	return d.confirmPlan(planner, given, func(d *Dialogue, p cluster.Plan) []Action { return d.Run(p.Do) })
 }
 
-// RunPlanAndLeave is RunPlan for the end of a room. If it succeeds, plain lines stop going there.
+// RunPlanAndLeave is like RunPlan, for deleting a room. On success, the room stops being the current conversation.
 func (d *Dialogue) RunPlanAndLeave(planner cluster.Planner, given cluster.Consent) []Action {
 	return d.confirmPlan(planner, given, func(d *Dialogue, p cluster.Plan) []Action {
 		return d.RunAndLeave(p.Do, p.Name)
 	})
 }
 
-// Warn calls yes. At a terminal it first shows the plan's warning, if there is one, and asks whether to go on.
+// Warn calls yes. At a terminal, it first shows any warning in the plan and asks for confirmation.
 func (d *Dialogue) Warn(planner cluster.Planner, yes func(*Dialogue) []Action) []Action {
 	if !d.terminal {
 		return yes(d)
@@ -28,7 +29,7 @@ func (d *Dialogue) Warn(planner cluster.Planner, yes func(*Dialogue) []Action) [
 	return d.confirmPlan(planner, cluster.Consent{}, func(d *Dialogue, _ cluster.Plan) []Action { return yes(d) })
 }
 
-// DeleteAndErase is \delete --erase. The plan only describes it.
+// DeleteAndErase handles \delete --erase. The plan only describes the operation and has no job.
 func (d *Dialogue) DeleteAndErase(planner cluster.Planner, given cluster.Consent) []Action {
 	return d.confirmPlan(planner, given, func(d *Dialogue, _ cluster.Plan) []Action {
 		d.erases = true
@@ -62,7 +63,7 @@ func (d *Dialogue) confirmPlan(
 	})
 }
 
-// confirmation is a plan that waits for its answer.
+// confirmation is a plan that is waiting for the user's response.
 type confirmation struct {
 	plan cluster.Plan
 	yes  func(*Dialogue, cluster.Plan) []Action
@@ -78,8 +79,8 @@ func (d *Dialogue) answerPlan(line string) []Action {
 	return c.yes(d, c.plan)
 }
 
-// AskFirst holds back the work that a verb has just asked for, until the plan is confirmed. The plan needs no job. A
-// verb that has refused its line, or has a question of its own, is left alone.
+// AskFirst defers the actions that a verb has just returned until the plan is confirmed. The plan needs no job. If the
+// verb rejected its line or is asking its own question, the actions are returned unchanged.
 func (d *Dialogue) AskFirst(planner cluster.Planner, work []Action) []Action {
 	if d.mode != busy {
 		return work
@@ -90,7 +91,8 @@ func (d *Dialogue) AskFirst(planner cluster.Planner, work []Action) []Action {
 		return p, err
 	}
 	return d.confirmPlan(withJob, cluster.Consent{}, func(d *Dialogue, p cluster.Plan) []Action {
-		return d.work(runJob{p.Do, func(d *Dialogue) []Action { // p.Do fails after a restore
+		// Planner.Make wraps p.Do so that it fails if the cluster was restored while the prompt was open.
+		return d.work(runJob{p.Do, func(d *Dialogue) []Action {
 			d.mode = busy
 			return work
 		}})

@@ -12,21 +12,21 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// console is where line mode asks and prints: a terminal, or a pipe. One question is open at a time.
+// console is line mode's input and output: a terminal or a pipe. At most one prompt is open at a time.
 type console interface {
 	ask(editor.Question)
 	lines() <-chan editor.Answer
-	// redo withdraws the open question, which is answered with an error: something else is to
-	// be asked. False: it stays, since the next line of a script is what it is, whatever has happened meanwhile.
+	// redo cancels the open prompt, which then yields an error, so that a different one can be shown. It returns false
+	// if the prompt stays open, as in a script, whose next line is fixed regardless of what has happened.
 	redo() bool
 	say(text string) error
 	note(text string)
 	fail(words string, p *problem.Error) error
-	// bell rings the terminal's bell, notify shows a notification on the desktop of whoever sits
-	// there, if the terminal can. Both do nothing in a pipe.
+	// bell rings the terminal's bell, and notify shows a desktop notification if the terminal supports it. Both do
+	// nothing in a pipe.
 	bell()
 	notify(title, text string)
-	// status shows a short text behind what is being typed. It does nothing in a pipe.
+	// status shows a short text after the input line. It does nothing in a pipe.
 	status(text string)
 	close()
 }
@@ -55,11 +55,11 @@ func (c *terminalConsole) fail(words string, p *problem.Error) error {
 	return c.editor.Say(words)
 }
 
-// aside is standard error while line mode has the terminal: what is written there stands above the line being typed,
-// and does not break it.
+// aside replaces standard error while line mode controls the terminal. It prints above the input line without
+// disturbing it.
 type aside struct {
 	editor *editor.Editor
-	stderr io.Writer // for when the terminal is given back
+	stderr io.Writer // used while the editor has released the terminal
 }
 
 func (a *aside) Write(p []byte) (int, error) {
@@ -70,8 +70,8 @@ func (a *aside) Write(p []byte) (int, error) {
 	return len(p), a.editor.Say(editor.Wrap("-- "+text, a.editor.Width(), len("-- ")))
 }
 
-// pipeConsole is for scripts: lines in, lines out. With prompts (--plain) it is a pipe that looks
-// like the original's terminal.
+// pipeConsole is the console for scripts, which reads and writes plain lines. With prompts (--plain), it prints the
+// same prompts as the original client's terminal interface.
 type pipeConsole struct {
 	app     *app.App
 	prompts bool

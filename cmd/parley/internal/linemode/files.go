@@ -16,15 +16,15 @@ import (
 	"parley/realnet/progress"
 )
 
-// An upload or a download is a job that may take long. It shows its progress, and Ctrl+C ends only the job.
+// Uploads and downloads are jobs that can take a long time. They show their progress, and Ctrl+C cancels only the job.
 
-// runTransfer asks for such a job.
+// runTransfer is the action that starts an upload or download job.
 type runTransfer struct{ runJob }
 
-// Transfer is Run for a download.
+// Transfer is like Run, for a job that uploads or downloads files.
 func (d *Dialogue) Transfer(do cluster.Job) []Action { return d.work(runTransfer{runJob{do: do}}) }
 
-// SendFiles uploads files, and then sends them with a text to where a plain line goes.
+// SendFiles uploads files and then sends them with text to the current conversation or thread.
 func (d *Dialogue) SendFiles(
 	text string, upload func(context.Context, *cluster.Session) ([]event.File, error),
 ) []Action {
@@ -41,7 +41,7 @@ func (d *Dialogue) SendFiles(
 	}})
 }
 
-// dropFiles removes the uploads of a message that is not sent.
+// dropFiles discards the uploads of a message that won't be sent.
 func (d *Dialogue) dropFiles(files []event.File) []Action {
 	if len(files) == 0 {
 		return nil
@@ -79,7 +79,7 @@ func (m *shell) startTransfer(a runJob) {
 	m.startJob(a)
 }
 
-// statusLine is a terminal of one line, which the editor shows. Each write erases that line first.
+// statusLine emulates a one-line terminal for progress output, which the editor displays. Each write replaces the line.
 type statusLine struct {
 	shell   *shell
 	columns int
@@ -93,11 +93,11 @@ func (s statusLine) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// statusMargin is how many columns the editor needs beside a status.
+// statusMargin is the number of columns that the editor needs in addition to the status.
 const statusMargin = 8
 
-// CutPaths splits a line into words as a shell does, because a terminal pastes a dropped file that way. text is what
-// follows the word --. whole is false if a quote is left open.
+// CutPaths splits a line into words using shell quoting, because that is how terminals paste a dropped file's path.
+// text is everything after a -- word. whole is false if a quote is not closed.
 func CutPaths(line string) (words []string, text string, whole bool) {
 	for {
 		line = strings.TrimLeft(line, " ")
@@ -153,10 +153,10 @@ func (d Dialogue) pathFollows(line string) bool {
 
 var pathEscapes = strings.NewReplacer(" ", `\ `, "'", `\'`, `"`, `\"`, `\`, `\\`)
 
-// pathsOnTab completes the path that a line ends with. The editor replaces only what stands behind the last space.
+// completePaths completes the path at the end of line. The editor replaces only the text after the last space.
 func pathsOnTab(line string, getenv func(string) string) (list []string) {
 	_, rest := CutWord(line)
-	words, _, whole := CutPaths(rest + "*") // so that there is a last word
+	words, _, whole := CutPaths(rest + "*") // the * guarantees a last word
 	if !whole || len(words) == 0 {
 		return nil
 	}

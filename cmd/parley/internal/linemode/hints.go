@@ -13,10 +13,10 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// What line mode tells people at a terminal beside the words of the released version: what to do next,
-// and what to type instead.
+// This file contains the hints that line mode prints only at a terminal, in addition to its stable output: what to do
+// next, and what to type instead.
 
-// hint is for a terminal; each line of it stands on one of its own.
+// hint returns one note per line of the formatted text, or nothing if the output is not a terminal.
 func (d *Dialogue) hint(format string, args ...any) []Action {
 	text := d.withSlashes(fmt.Sprintf(format, args...))
 	if !d.terminal || text == "" {
@@ -38,7 +38,7 @@ const (
 Ctrl+C    leave
 ` + nameRule
 
-	// firstSteps fits a terminal of 40 columns.
+	// firstSteps is shown to new users. It fits in 40 columns.
 	firstSteps = `What to try next:
   \list           who is here
   @NAME hello     write, then type on
@@ -47,14 +47,14 @@ Ctrl+C    leave
   \help           all commands
   Ctrl+D          quit, stay signed in`
 
-	// nextSteps is for those who come back.
+	// nextSteps is shown to returning users.
 	nextSteps = `@NAME TEXT writes to NAME, \help shows all commands, Ctrl+D quits`
 
-	// OneDevice explains why a second login is refused.
+	// OneDevice explains why a second sign-in is rejected.
 	OneDevice = "This cluster allows one device at a time. Whoever runs it can allow several: parleyd set login-policy multi"
 )
 
-// welcome is the first screen.
+// welcome returns the hints shown at startup. name is the account that was last signed in, if any.
 func (d *Dialogue) welcome(name string) []Action {
 	if name != "" {
 		return d.hint("You were logged in as %s: 2|%s! takes it back. help explains more.", name, name)
@@ -63,7 +63,7 @@ func (d *Dialogue) welcome(name string) []Action {
 		nameRule)
 }
 
-// lost refuses a line at the first prompt, and says what was expected.
+// lost handles an unrecognised line at the sign-in prompt, and explains what was expected.
 func (d *Dialogue) lost(line string) []Action {
 	if d.terminal {
 		switch strings.ToLower(strings.TrimLeft(line, `\/`)) {
@@ -89,7 +89,8 @@ func (d *Dialogue) lost(line string) []Action {
 	return append(refused, d.hint("%s", how)...)
 }
 
-// remedy is what helps against a problem. Where line mode has a verb for a command of the shell, it names the verb.
+// remedy returns the hint for an error. If the hint names a shell command that has a line-mode equivalent, it names the
+// equivalent instead.
 func (d *Dialogue) remedy(p *problem.Error) []Action {
 	hintedCommand, _ := CutWord(strings.TrimPrefix(p.Hint, "parley "))
 	switch {
@@ -112,13 +113,13 @@ func (d *Dialogue) remedy(p *problem.Error) []Action {
 	return nil
 }
 
-// hinter knows how this run was started.
+// hinter adapts hints to how the program was invoked.
 type hinter interface {
 	Complete(hint string) string
 	NoServerHint() string
 }
 
-// shellHint is a hint that may name commands of the shell.
+// shellHint returns a hint that may mention shell commands.
 func (d *Dialogue) shellHint(text string) []Action {
 	if d.hints != nil {
 		text = d.hints.Complete(text)
@@ -126,7 +127,7 @@ func (d *Dialogue) shellHint(text string) []Action {
 	return d.hint("%s", safe.Text(text))
 }
 
-// toWhom refuses a plain line when nobody is chosen.
+// toWhom handles a line of text typed when no recipient is selected.
 func (d *Dialogue) toWhom(text string) []Action {
 	switch word := strings.ToLower(text); {
 	case d.terminal && (word == "help" || word == "?"):

@@ -10,38 +10,40 @@ import (
 	"parley/core/chat"
 )
 
-// What the verbs for scheduled messages and reminders need of the dialogue.
+// This file contains the dialogue's support for scheduled messages and reminders.
 
-// Draft is the message that a plain line would be, without a text.
+// Draft returns an empty message addressed to the current conversation or thread.
 func (d *Dialogue) Draft() chat.Send {
 	return d.thread.place(pendingSend{to: d.to, uid: d.toUID, replyTo: d.thread.replyTo}, chat.InThread).command()
 }
 
-// AtTerminal reports whether a person reads the output, and can correct a line that is rejected.
+// AtTerminal reports whether a user is reading the output and can correct a rejected line.
 func (d *Dialogue) AtTerminal() bool { return d.terminal }
 
-// Whole is the conversation that a typed word names.
+// Whole returns the full name of the conversation that a typed word refers to.
 func (d *Dialogue) Whole(word string) string { return d.whole(word) }
 
-// TransferAndRun does an upload, and then a job that Ctrl+C does not end.
+// TransferAndRun runs an upload, followed by a job that Ctrl+C can't cancel.
 func (d *Dialogue) TransferAndRun(upload, then cluster.Job) []Action {
 	return d.work(runTransfer{runJob{upload, func(d *Dialogue) []Action { return d.Run(then) }}})
 }
 
-// fullScreenText is the text of a line for the full screen, which has a list of what is scheduled.
+// fullScreenText returns a line's text for the terminal UI. It is shorter for scheduled items, which the UI lists
+// separately.
 func fullScreenText(line say) string {
 	item, _ := line.object.(render.ScheduledJSON)
 	return cmp.Or(item.Brief, line.text)
 }
 
-// answerHint says below a reminder, or a notice about a scheduled message, what can be done.
+// reminderHint returns a hint with the available commands, to print after a reminder or a notice about a scheduled
+// message.
 func (d *Dialogue) answerHint(e *event.Event) []Action {
 	switch {
 	case e.Kind != event.KindMessage || !e.FromServers() || e.Unsent():
 		return nil
 	case strings.HasPrefix(e.Body, "Reminder"):
 		return d.hint(`\later done last, or \later put-off last TIME`)
-	case strings.Contains(e.Body, "parley later"): // a notice that only says "late" leaves nothing to do
+	case strings.Contains(e.Body, "parley later"): // a notice of late delivery needs no action
 		return d.hint(`\later shows what is not sent, with its text`)
 	}
 	return nil

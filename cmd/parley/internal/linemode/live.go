@@ -13,15 +13,15 @@ import (
 	"parley/core/replica"
 )
 
-// What a terminal shows beside messages: reactions and pins as they happen, and who is typing. A pipe gets none of it.
+// This file shows live reactions, pins and typing indicators at a terminal. None of them are written to a pipe.
 
-// A live change has a message's whole activity. What is new follows from the one before. If that is not known, line
-// mode can tell only what the message has now.
+// A live update carries a message's complete activity, so line mode compares it with the previous one to find what
+// changed. If there is no previous one, it prints the current state.
 
-// mostActivities bounds Dialogue.activities. When it is reached they are forgotten.
+// maxActivities bounds the size of Dialogue.activities. The map is cleared when it reaches this size.
 const mostActivities = 10000
 
-// noteActivity remembers a message's activity if it is the newest, and gives the one that was known before.
+// noteActivity caches a message's activity unless a newer one is cached, and returns the previous entry.
 func (d *Dialogue) noteActivity(id event.MessageID, a chat.Activity) (before chat.Activity, known bool) {
 	if d.activities == nil || len(d.activities) >= mostActivities {
 		d.activities = map[event.MessageID]chat.Activity{}
@@ -32,8 +32,7 @@ func (d *Dialogue) noteActivity(id event.MessageID, a chat.Activity) (before cha
 	return before, known
 }
 
-// noteActivities is noteActivity for messages of a history or a list, and for those that were sent just
-// now, which have none.
+// noteActivities calls noteActivity for each event. Newly sent messages are cached with an empty activity.
 func (d *Dialogue) noteActivities(events ...event.Event) {
 	for _, e := range events {
 		d.noteActivity(event.MessageID{Conversation: e.Conversation, Seq: e.Seq}, *cmp.Or(e.Activity, &chat.Activity{}))
@@ -46,7 +45,8 @@ func sameReactionsAndPin(a, b chat.Activity) bool {
 	return a.PinnedBy == b.PinnedBy && slices.EqualFunc(a.Reactions, b.Reactions, same)
 }
 
-// showChange tells of a change, unless it is only about a thread, or a verb has told it as its result.
+// showChange prints a reaction or pin change. It skips changes that affect only a thread, or that a verb has already
+// printed as its result.
 func (m *shell) showChange(ctx context.Context, c *replica.ActivityChange) {
 	d := &m.dialogue
 	now := c.Activity
@@ -66,42 +66,42 @@ func (m *shell) showChange(ctx context.Context, c *replica.ActivityChange) {
 	}
 }
 
-// showLive takes the live changes that the feed has brought.
+// showLive processes the live updates received from the feed.
 func (m *shell) showLive() {
 	ctx, cancel := context.WithTimeout(m.ctx, m.Settings.Scaled(missedWithin))
 	defer cancel()
 	d := &m.dialogue
 	for _, p := range m.reader.TakeLive() {
 		switch c, t := p.Activity, p.Typist; {
-		case d.me == "" || m.away > 0: // the messages are not on the screen yet
+		case d.me == "" || m.away > 0: // signed out, or missed messages aren't printed yet
 		case t != nil && d.to != "":
 			m.typists = append(m.typists.without(t.Name),
 				typist{t.Name, m.reader.NameOf(ctx, t.Conversation), t.Root, time.Now().Add(typingLasts)})
-			time.AfterFunc(typingLasts, func() { m.tasks.post(func() {}) }) // the loop looks at the time
+			time.AfterFunc(typingLasts, func() { m.tasks.post(func() {}) }) // wake the loop to expire the indicator
 		case c != nil:
 			m.showChange(ctx, c)
 		}
 	}
 }
 
-// typingLasts is how long somebody is shown as typing.
+// typingIndicatorTTL is how long a user is shown as typing.
 const typingLasts = 2 * replica.TypingEvery
 
-// typist is somebody who types in a conversation, or in its thread of message root.
+// typist is a user who is typing in a conversation, or in its thread with the given root.
 type typist struct {
 	name, in string
 	root     uint64
 	until    time.Time
 }
 
-// typists has each person once, with the place where they typed last.
+// typists holds one entry per user, for the place where they last typed.
 type typists []typist
 
 func (list typists) without(name string) typists {
 	return slices.DeleteFunc(list, func(t typist) bool { return t.name == name })
 }
 
-// at names those who type at this moment where plain lines go.
+// at returns the users who are typing in the current conversation or thread at time now.
 func (list typists) at(d *Dialogue, now time.Time) (names []string) {
 	for _, t := range list {
 		if now.Before(t.until) && d.mode == atWork && format.SameName(t.in, d.to) && t.root == d.thread.root {
@@ -112,7 +112,7 @@ func (list typists) at(d *Dialogue, now time.Time) (names []string) {
 	return names
 }
 
-// typesMessage reports whether a line that is not finished will go where the prompt says.
+// typesMessage reports whether an unfinished line will be a message to the current conversation.
 func (d Dialogue) typesMessage(line string) bool {
 	if d.mode != atWork || d.to == "" || line == "" {
 		return false
@@ -121,7 +121,7 @@ func (d Dialogue) typesMessage(line string) bool {
 	return escaped || d.callsMembers(line) || !strings.ContainsAny(line[:1], `\/@#`)
 }
 
-// announceTyping makes Question.Edited. Nobody waits for the answer: it may be lost.
+// announceTyping returns the function for Question.Edited, which sends typing indicators on a best-effort basis.
 func (m *shell) announceTyping() func(line string) {
 	d := m.dialogue
 	link := m.Link

@@ -9,17 +9,17 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// A deleted account's name can be taken by a stranger. At a terminal, line mode asks before such a
-// namesake gets anything.
+// Anyone can register a deleted account's name. The code calls the new account a namesake. At a terminal, line mode
+// asks for confirmation before sending or granting anything to it.
 
-// question waits for y or n.
+// question is a pending yes/no prompt.
 type question struct {
 	text string
 	yes  func(*Dialogue) []Action
 	no   func(*Dialogue) []Action
 }
 
-// confirmPerson goes on with q.yes, but asks first if p is a namesake.
+// confirmPerson calls q.yes, first asking for confirmation if p's name was reused.
 func (d *Dialogue) confirmPerson(p cluster.Person, q question) []Action {
 	if p.Namesake == 0 {
 		return q.yes(d)
@@ -29,7 +29,8 @@ func (d *Dialogue) confirmPerson(p cluster.Person, q question) []Action {
 	return []Action{note{d.paint.Recreated(p.Name, p.Namesake)}}
 }
 
-// answerQuestion takes the answer. Only y agrees, so a line that was typed ahead goes nowhere.
+// answerQuestion handles the response to a yes/no prompt. Only "y" or "yes" confirms, so a line that was typed ahead is
+// never sent.
 func (d *Dialogue) answerQuestion(line string) []Action {
 	q := d.question
 	d.mode = atWork
@@ -55,7 +56,8 @@ func (d *Dialogue) RunAndOffer(do cluster.Job, hasMore func() bool, ask string) 
 	}})
 }
 
-// RunFor is Run for a job that gives the account with a name access or rights. In a pipe nobody is looked up or asked.
+// RunFor is like Run, for a job that grants access or permissions to a named account. In a pipe, it skips the lookup
+// and the confirmation.
 func (d *Dialogue) RunFor(
 	name, ask string, warning cluster.Planner, job func(meant cluster.Person) cluster.Job,
 ) []Action {
@@ -76,8 +78,8 @@ func (d *Dialogue) RunFor(
 	})
 }
 
-// writeOnce is write for \send, which leaves the prompt as it is. Somebody other than who stands there is
-// looked up first.
+// writeOnce is like write, for \send, which doesn't change the current conversation. At a terminal, it first looks up a
+// recipient other than the current one.
 func (d *Dialogue) writeOnce(to, text string) []Action {
 	if !d.terminal || text == "" || !format.ValidName(to) || format.SameName(to, d.to) {
 		return d.write(to, text)

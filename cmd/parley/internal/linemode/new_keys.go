@@ -7,16 +7,16 @@ import (
 	"parley/realnet/client"
 )
 
-// Line mode reads the servers' keys when it starts. After a restore, parley join stores new ones, and
-// only a restart takes them.
+// Line mode reads the servers' keys only at startup. After a restore, "parley join" stores new keys, and these hints
+// tell the user to restart line mode.
 
 const (
 	restartForKeys = "line mode reads the servers' keys only when it starts: leave with Ctrl+D, and start it again. You stay logged in"
 	joinForKeys    = "if the cluster was restored, get an invite, and run parley join in a shell. Then leave line mode with Ctrl+D, and start it again"
 )
 
-// noteKeys remembers the stored keys for as long as no server serves. It gives a hint if a server has
-// shown another key.
+// noteKeys records the stored keys at the start of an outage. It returns a hint if a server presented an unexpected
+// key.
 func (m *shell) noteKeys(n client.Note) (hint string) {
 	switch n.Kind {
 	case client.ServerBack:
@@ -32,8 +32,8 @@ func (m *shell) noteKeys(n client.Note) (hint string) {
 	return ""
 }
 
-// tellOfNewKeys says so if keys were stored during the outage. An outage is told once, mostly before the restored
-// cluster runs.
+// tellOfNewKeys prints a hint if the stored keys changed during the outage. The outage itself is reported only once,
+// usually before the restored cluster is running.
 func (m *shell) tellOfNewKeys() {
 	if m.keysAtOutage != nil && !slices.Equal(m.keysAtOutage, m.StoredKeys()) {
 		m.tell("this profile has new keys, but " + restartForKeys)

@@ -10,27 +10,28 @@ import (
 	"parley/cmd/parley/internal/render"
 )
 
-// How line mode tells somebody who looks elsewhere that a message came. What was chosen last, with
-// --notify, in the configuration or with \notify, holds for the profile until another choice.
-// Which messages those are follows from the account's settings: see cluster.NotifyRules.
+// This file alerts the user to new messages with a bell or a desktop notification. The profile remembers the last
+// method chosen with --notify, the config file or \notify. The account's settings determine which messages trigger an
+// alert: see cluster.NotifyRules.
 
-// noticeFile holds that choice, in the profile.
+// alertSettingFile is the file in the profile that stores the alert method.
 const noticeFile = "notify"
 
-// ChosenNotice is what was chosen last for a profile: one of app.NotifyChoices, or empty.
+// ChosenNotice returns a profile's saved alert method: one of app.NotifyChoices, or "".
 func ChosenNotice(p *profile.Profile) string {
-	data, _ := os.ReadFile(p.Path(noticeFile)) // not there: nothing was chosen
+	data, _ := os.ReadFile(p.Path(noticeFile)) // a missing file means no choice
 	return strings.TrimSpace(string(data))
 }
 
-// chooseNotice takes up what is chosen: how, or if that is empty what was chosen last.
+// chooseNotice sets and saves the alert method. If how is empty, it uses the saved method.
 func (m *shell) chooseNotice(how string) error {
 	last := ChosenNotice(m.Profile)
 	m.notice = how
 	if how == "" {
 		m.notice = last
 	}
-	if m.notice == "" && m.screen != nil { // not saved, because line mode is silent by default
+	// The terminal UI's default is not saved, because line mode is silent by default.
+	if m.notice == "" && m.screen != nil {
 		m.notice = "bell"
 		return nil
 	}
@@ -40,18 +41,17 @@ func (m *shell) chooseNotice(how string) error {
 	return profile.ReplaceFile(m.Profile.Path(noticeFile), []byte(m.notice+"\n"))
 }
 
-// prepareAlerts brings the account's settings up to date for events that are about to be shown, if they
-// could be told of.
+// prepareAlerts refreshes the account's notification settings before events are shown, if alerts are enabled.
 func (m *shell) prepareAlerts(events []event.Event) {
 	if m.notice == "bell" || m.notice == "desktop" {
 		m.dialogue.notify = m.reader.PrepareAlerts(m.ctx, events)
 	}
 }
 
-// hiddenText stands for the text of a message if the account hides those.
+// hiddenPreviewText replaces a message's text in an alert if the account has turned previews off.
 const hiddenText = "New message"
 
-// alertFor tells of an event that has just come, if the account's settings want that.
+// alertFor returns an alert for a new event, if the account's settings call for one.
 func (d *Dialogue) alertFor(e *event.Event) []Action {
 	if !d.terminal || !d.notify.Notifies(e, d.now) {
 		return nil
@@ -66,7 +66,7 @@ func (d *Dialogue) alertFor(e *event.Event) []Action {
 	return []Action{a}
 }
 
-// alert tells of a message in the way that is chosen.
+// alert delivers an alert using the chosen method.
 func (m *shell) alert(a alert) {
 	switch m.notice {
 	case "bell":

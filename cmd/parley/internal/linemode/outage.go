@@ -12,17 +12,17 @@ import (
 	"parley/realnet/client"
 )
 
-// outage decides what people at a terminal are told of the connection. A client that knows one server, and
-// is sent on by it, is without any for a moment: that is told only if it lasts.
+// outage debounces connection notices at a terminal. A client that knows only one server is briefly disconnected when
+// that server redirects it, so a disconnection is reported only if it persists.
 type outage struct {
-	told bool     // a server was lost
-	held []string // told if there is no server soon
+	told bool     // the loss of a server was reported
+	held []string // notices to print unless a server connects soon
 }
 
-// outageLasts is how long that moment may be.
+// outageGracePeriod is how long a disconnection can last before it is reported.
 const outageLasts = 500 * time.Millisecond
 
-// heard gives what to say now. wait: ask lasts in a moment.
+// heard returns the notices to print now. If wait is true, the caller must call flush after outageGracePeriod.
 func (o *outage) heard(n client.Note, text string) (say []string, wait bool) {
 	switch {
 	case n.Kind == client.ServerBack && !o.told:
@@ -39,7 +39,7 @@ func (o *outage) heard(n client.Note, text string) (say []string, wait bool) {
 	return []string{text}, false
 }
 
-// lasts gives what was held back, if there is no server yet.
+// flush returns the delayed notices, if there is still no server.
 func (o *outage) lasts() []string {
 	say := o.held
 	o.told = o.told || len(say) > 0
@@ -47,7 +47,8 @@ func (o *outage) lasts() []string {
 	return say
 }
 
-// learnNames asks what the servers are called: people know n1, not 127.0.0.1:2056.
+// learnNames subscribes to connection events and fetches the servers' names, so that notices say n1 instead of
+// 127.0.0.1:2056.
 func (m *shell) learnNames() {
 	m.news = m.Link.Events()
 	m.askNames(m.Link)
@@ -73,7 +74,7 @@ func (m *shell) called(server string) string {
 	return server
 }
 
-// heard is news of the connection.
+// heard handles a connection event from the client.
 func (m *shell) heard(n client.Note) {
 	if m.TellScheduled(n) || m.TellOutdated(n) {
 		return
@@ -90,10 +91,10 @@ func (m *shell) heard(n client.Note) {
 		n.Trying[i] = m.called(server)
 	}
 	object := render.ConnectionObject(n)
-	if n.Kept > 0 && m.Link != nil { // the client also counts marks of what was read
+	if n.Kept > 0 && m.Link != nil { // the client's count includes read marks
 		n.Kept = min(n.Kept, len(m.Unanswered()))
 	}
-	if m.screen != nil { // it counts them as they change
+	if m.screen != nil { // the terminal UI keeps its own live count
 		n.Kept = 0
 	}
 	text := render.ConnectionLine(n)
@@ -106,7 +107,7 @@ func (m *shell) heard(n client.Note) {
 	case m.screen != nil:
 		m.screen.heard(n, text)
 	case !m.dialogue.terminal && !m.Settings.JSON && text != "":
-		m.App.Note("%s", text) // a dialogue in a pipe has no lines of its own to stand on
+		m.App.Note("%s", text) // keep notices out of piped output
 	case m.Settings.JSON && object != nil:
 		_ = render.PrintJSON(m.Stdout, object)
 	case !m.Settings.JSON && text != "" && m.dialogue.me != "":

@@ -17,18 +17,18 @@ import (
 	"parley/realnet/client"
 )
 
-// pendingSend is a message on its way from line mode.
+// pendingSend is a message that line mode has submitted but that has no response yet.
 type pendingSend struct {
 	id   uint64
 	to   string
-	uid  chat.UID // the account that is meant, if it is known
+	uid  chat.UID // the intended account, if known
 	body string
-	slow bool // it has been shown as pending
+	slow bool // already shown as pending
 
 	replyTo   uint64
 	placement chat.Placement
 	quote     *event.Quote
-	files     []event.File // uploaded; body ends with their lines
+	files     []event.File // uploaded attachments, which body lists at its end
 }
 
 func (l pendingSend) command() chat.Send {
@@ -36,18 +36,20 @@ func (l pendingSend) command() chat.Send {
 		l.files)
 }
 
-// pendingSends sees to it that each of one's own messages is shown once: when it is acknowledged here, or
-// when the feed brings one that another device sent. An acknowledgement and the feed's event of the
-// same message come in any order.
+// pendingSends ensures that each of the user's own messages is shown exactly once: on acknowledgement if this device
+// sent it, or on arrival in the feed if another device did. A message's acknowledgement and its feed event can arrive
+// in either order.
 type pendingSends struct {
 	last  uint64
-	under map[uint64]*pendingSend // by id: without an answer
-	acked map[event.Place]bool    // shown, and the feed has not brought them yet
-	held  []event.Event           // own messages from the feed, perhaps one of those under way
-	late  int                     // acknowledged after they were shown as pending, and not told yet
+	under map[uint64]*pendingSend // unacknowledged messages, by ID
+	acked map[event.Place]bool    // already shown, but not yet seen in the feed
+	// held buffers the user's own messages from the feed, because they may duplicate a message in flight.
+	held []event.Event
+	// late counts the messages that were shown as pending and then acknowledged, until that is reported.
+	late int
 }
 
-// takeUp adds a message that an earlier process has left in the outbox. A quote is not looked up, and so not shown.
+// takeUp adds a message that an earlier process left in the outbox. Its quote is not fetched or shown.
 func (l *pendingSends) takeUp(c chat.Send) pendingSend {
 	x := pendingSend{to: c.To, body: c.Body}
 	if c.Placement != chat.InConversation {
@@ -68,8 +70,8 @@ func (l *pendingSends) add(x pendingSend) pendingSend {
 	return x
 }
 
-// slow marks a message, and those sent before it, as shown pending, and gives them in order: each has a
-// timer of its own, and timers fire in any order. One that has its answer is not among them.
+// slow marks a message and all earlier unacknowledged messages as shown pending, and returns the newly marked ones in
+// order. It includes earlier messages because each has its own timer, and timers can fire out of order.
 func (l *pendingSends) slow(id uint64) []pendingSend {
 	var list []pendingSend
 	for _, k := range slices.Sorted(maps.Keys(l.under)) {
@@ -81,7 +83,7 @@ func (l *pendingSends) slow(id uint64) []pendingSend {
 	return list
 }
 
-// pending reports whether any of those shown as pending has no answer yet.
+// pending reports whether any message shown as pending is still unacknowledged.
 func (l *pendingSends) pending() bool {
 	for _, x := range l.under {
 		if x.slow {
@@ -91,8 +93,8 @@ func (l *pendingSends) pending() bool {
 	return false
 }
 
-// done takes a message's answer: r if it was accepted. The events that now turn out to be another
-// device's are to be shown.
+// done records the response to a message. r is nil if the message was rejected. It returns the message, and the held
+// events that are now known to be from another device and must be shown.
 func (l *pendingSends) done(id uint64, r *chat.Result) (was pendingSend, others []event.Event) {
 	was = *l.under[id]
 	delete(l.under, id)
@@ -121,7 +123,7 @@ func (l *pendingSends) release(at event.Place) bool {
 	return false
 }
 
-// came takes an own message from the feed, and says whether to show it now.
+// came records one of the user's own messages from the feed, and reports whether to show it now.
 func (l *pendingSends) came(e event.Event) bool {
 	at := event.Place{Members: e.Members, Seq: e.Seq}
 	switch {
@@ -135,7 +137,7 @@ func (l *pendingSends) came(e event.Event) bool {
 	return true
 }
 
-// answered prints a message that stands, or says why it does not.
+// answered prints a message that was accepted, or explains why it wasn't.
 func (d *Dialogue) answered(in sendDone) []Action {
 	if in.err != nil {
 		l, others := d.sent.done(in.id, nil)
@@ -151,11 +153,11 @@ func (d *Dialogue) answered(in sendDone) []Action {
 	}
 	switch {
 	case d.fullScreen:
-		clear(d.sent.acked) // the feed does not come here
+		clear(d.sent.acked) // the terminal UI's feed bypasses the dialogue
 	case d.terminal && l.slow:
 		d.sent.late++
 		acts = append(acts, d.settled()...)
-	case d.terminal && toOneself(r): // a note to oneself comes from the feed
+	case d.terminal && toOneself(r): // a note to self is printed from the feed
 	default:
 		acts = slices.Concat(acts, d.dated(r.Date, sendLine(d.own(), l),
 			render.SentObject(l.to, in.reply).Placed(l.replyTo, l.placement)),
@@ -167,7 +169,7 @@ func (d *Dialogue) answered(in sendDone) []Action {
 	return append(acts, d.shown(others)...)
 }
 
-// presence says, once, that somebody is not there to read.
+// offlineHint says that the recipient is offline, without repeating that for consecutive messages.
 func (d *Dialogue) presence(name string, here bool) []Action {
 	switch known := format.SameName(name, d.absent); {
 	case here && known:
@@ -179,7 +181,7 @@ func (d *Dialogue) presence(name string, here bool) []Action {
 	return nil
 }
 
-// settled says that what stands on the screen as pending has been sent: a message is there once.
+// confirmPendingSent reports that the messages shown as pending have all been sent, without printing them again.
 func (d *Dialogue) settled() []Action {
 	n := d.sent.late
 	if n == 0 || d.sent.pending() {
@@ -192,22 +194,22 @@ func (d *Dialogue) settled() []Action {
 	return []Action{note{fmt.Sprintf("%d pending messages are sent", n)}}
 }
 
-// notSent says why, and repeats the text if its place on the screen is long gone. At a terminal it was
-// taken off the screen when it was typed.
+// notSent explains why a message failed. It repeats the text if that may no longer be visible, which is always the case
+// at a terminal, where typed messages are erased.
 func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 	var p *problem.Error
 	errors.As(err, &p)
 	text := note{"not sent to " + d.paint.Conversation(l.to) + ": " + safe.Text(l.body)}
 	var acts []Action
 	switch {
-	case errors.Is(err, client.ErrClosed): // the session ended before the answer came
+	case errors.Is(err, client.ErrClosed): // the session ended before the response
 		return []Action{note{"no answer any more for " + d.paint.Conversation(l.to) + ": " + safe.Text(l.body)}}
-	case d.fullScreen && problem.HasCode(err, "E_VOIDED"): // the view has given the text back
+	case d.fullScreen && problem.HasCode(err, "E_VOIDED"): // the view has restored the text as a draft
 		return []Action{note{"the message to " + d.paint.Conversation(l.to) + " is withdrawn"}}
 	case p != nil && p.Code == "E_NO_SUCH_USER" && !chat.IsGroup(l.to):
 		d.lose(l.to)
 		acts = d.failure(err, noRecipient)
-	case p != nil && p.Code == "E_NO_SUCH_USER" && l.uid != 0: // the group was there, and uid is its id
+	case p != nil && p.Code == "E_NO_SUCH_USER" && l.uid != 0: // the group DM existed, and uid is its ID
 		d.lose(l.to)
 		acts = d.failure(problem.ClosedGroup(fmt.Sprintf("%s:%d", chat.ParseWhere(l.to).Name, l.uid)), "")
 	case p != nil && p.Code == "E_RECREATED":
@@ -230,7 +232,8 @@ func (d *Dialogue) notSent(l pendingSend, err error) []Action {
 	return acts
 }
 
-// lose stops plain lines from going to somebody who is not there: another may take the name.
+// clearRecipient deselects the current conversation if it is name, which is no longer valid and could be reused by
+// someone else.
 func (d *Dialogue) lose(name string) {
 	if d.terminal && format.SameName(name, d.to) {
 		d.toUID = 0
@@ -239,14 +242,14 @@ func (d *Dialogue) lose(name string) {
 	}
 }
 
-// came shows what the feed brought.
+// came handles an event from the feed.
 func (d *Dialogue) came(e event.Event) []Action {
 	d.followRename(&e)
 	d.followRoot(&e)
 	if d.terminal && e.Kind == event.KindMessage {
 		d.noteActivities(e)
 	}
-	if d.fetched(&e) { // the replies before it have come too
+	if d.fetched(&e) { // the earlier replies have arrived too
 		d.reading.ShowInThread(e)
 	}
 	if d.echoes(&e) {
@@ -277,7 +280,7 @@ func (d *Dialogue) shown(events []event.Event) []Action {
 	return acts
 }
 
-// sendLine is a message that line mode sends.
+// sendLine formats a message that line mode sends.
 func sendLine(p render.Painter, l pendingSend) string {
 	return p.Sent(l.to, "") + p.InReplyTo(l.replyTo, l.placement, l.quote) + p.Body(l.body, l.files)
 }

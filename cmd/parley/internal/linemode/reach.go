@@ -6,24 +6,24 @@ import (
 	"parley/cmd/parley/internal/cluster"
 )
 
-// At a terminal, typed names become those of accounts, and a large room asks before a text notifies many
-// of its members.
+// At a terminal, typed names in a message are resolved to account names, and the user must confirm a mention that
+// notifies many members of a large room.
 
 type (
-	// countMembers asks whom a message reaches, membersCounted answers. question is empty unless there is
-	// something to ask.
+	// countMembers is the action that checks who a message notifies, and membersCounted is its result. question is
+	// empty if no confirmation is needed.
 	countMembers   struct{ letter pendingSend }
 	membersCounted struct {
 		letter   pendingSend
 		question string
-		notes    []string // about names that reach nobody
+		notes    []string // warnings about mentions that notify no one
 	}
 )
 
 func (countMembers) isAct()     {}
 func (membersCounted) isInput() {}
 
-// submit is the way of every message that was typed.
+// submit sends a typed message, first checking its mentions at a terminal.
 func (d *Dialogue) submit(l pendingSend) []Action {
 	if d.terminal && cluster.MayMention(l.body) {
 		return d.work(countMembers{l})
@@ -42,7 +42,7 @@ func (m *shell) countMembers(ctx context.Context, l pendingSend) membersCounted 
 
 func (d *Dialogue) membersCounted(in membersCounted) []Action {
 	l := in.letter
-	if d.me == "" { // logged out meanwhile
+	if d.me == "" { // signed out in the meantime
 		return d.unsaid(l.to, l.body)
 	}
 	yes := func(d *Dialogue) []Action {

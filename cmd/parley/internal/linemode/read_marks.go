@@ -11,10 +11,10 @@ import (
 	"parley/internal/onpanic"
 )
 
-// When line mode moves read marks. Package attention says how far.
+// This file decides when line mode advances read marks. Package attention decides how far.
 
-// noteShown takes an event of the feed that is printed. Line mode shows a reply both in its conversation
-// and in its thread.
+// noteShown records that a feed event was printed. A printed reply counts as seen both in its conversation and in its
+// thread.
 func (d *Dialogue) noteShown(e *event.Event) {
 	switch {
 	case d.me == "" || e.Former:
@@ -26,12 +26,12 @@ func (d *Dialogue) noteShown(e *event.Event) {
 	}
 }
 
-// ShownReplies gives a copy of those that this run has shown.
+// ShownReplies returns a copy of the set of thread replies shown in this session.
 func (d *Dialogue) ShownReplies() attention.Replies { return maps.Clone(d.reading.Replies()) }
 
-// markShown marks what the dialogue has shown as read. It is called when somebody arrives, types or leaves, so a
-// terminal that nobody looks at reads nothing, and keeps no push from a phone.
-// The channel is closed when this and all earlier calls are done.
+// markShown marks the messages that the dialogue has shown as read. It is called only when the user starts, types or
+// quits, so an unattended terminal neither marks messages as read nor suppresses push notifications. The returned
+// channel is closed when this and all earlier calls have finished.
 func (m *shell) markShown() <-chan struct{} {
 	batch := m.dialogue.reading.Take()
 	forPerson := m.dialogue.terminal
@@ -52,7 +52,7 @@ func (m *shell) markShown() <-chan struct{} {
 		switch {
 		case s == nil:
 		case !forPerson:
-			_ = s.MarkPrinted(m.ctx, batch) // the outbox tries again
+			_ = s.MarkPrinted(m.ctx, batch) // the outbox retries on failure
 		default:
 			stops, err := s.MarkShown(m.ctx, batch)
 			m.tasks.post(func() {
@@ -75,10 +75,11 @@ type marksMoved struct {
 
 func (marksMoved) isInput() {}
 
-// marksMoved says why a conversation stays unread, although its newest messages were shown: once, and
-// after each history.
+// marksMoved explains why a conversation stays unread even though its newest messages were shown. It does so once, and
+// again after each \history.
 func (d *Dialogue) marksMoved(in marksMoved) (acts []Action) {
-	if in.err != nil { // people are told of an outage anyway, and the next key tries again
+	// An outage is reported elsewhere, and the next key press retries.
+	if in.err != nil {
 		d.reading.PutBack(in.batch)
 		return nil
 	}
@@ -109,10 +110,12 @@ func (d *Dialogue) explain(stop attention.Stop) []Action {
 		in, stop.Seq, stop.Left)
 }
 
-// marksByKeysEvery is how often keys move the read marks. A busy room has a new message for each of them.
+// keyMarkInterval limits how often key presses advance read marks. In a busy room, every key press would otherwise
+// cause a write.
 const marksByKeysEvery = time.Second
 
-// keyPressed marks what is shown before the line is finished: an answer may take longer to type than a push waits.
+// keyPressed marks shown messages as read before the line is finished, because typing a reply can take longer than the
+// push notification delay.
 func (m *shell) keyPressed() {
 	d := &m.dialogue
 	if d.mode == atWork && d.reading.IsDue() && time.Since(m.markedByKey) >= marksByKeysEvery {
@@ -121,7 +124,7 @@ func (m *shell) keyPressed() {
 	}
 }
 
-// awaitMarks waits for markShown, but does not keep somebody who leaves for long.
+// awaitMarks waits for markShown, with a timeout so that quitting is not delayed for long.
 func (m *shell) awaitMarks(marked <-chan struct{}) {
 	select {
 	case <-marked:

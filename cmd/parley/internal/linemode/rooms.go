@@ -15,10 +15,10 @@ import (
 	"parley/core/chat"
 )
 
-// What can be typed in line mode about rooms and replies, and how a job is shown.
+// This file handles line-mode input for rooms and replies, and prints the results of jobs.
 
 type (
-	// runJob asks for a job. If it succeeds, the dialogue goes on with then.
+	// runJob is the action that starts a job. If the job succeeds, the dialogue calls then.
 	runJob struct {
 		do   cluster.Job
 		then func(*Dialogue) []Action
@@ -28,7 +28,7 @@ type (
 		then   func(*Dialogue) []Action
 		err    error
 	}
-	// findRoom asks whether one is a member of the room that a line begins with.
+	// findRoom is the action that checks whether the user is a member of the room named at the start of line.
 	findRoom  struct{ line string }
 	roomFound struct {
 		line string
@@ -43,7 +43,8 @@ func (findRoom) isAct()    {}
 func (jobDone) isInput()   {}
 func (roomFound) isInput() {}
 
-// hash takes a line that begins with #. It goes to a room only if one is a member; every other such line is text.
+// hash handles a line that starts with #. The line addresses a room only if the user is a member, and is otherwise
+// message text.
 func (d *Dialogue) hash(line string) []Action {
 	switch room, text := CutWord(line); {
 	case !format.ValidRoom(room):
@@ -57,7 +58,7 @@ func (d *Dialogue) hash(line string) []Action {
 
 func (d *Dialogue) roomFound(in roomFound) []Action {
 	room, text := CutWord(in.line)
-	if d.me == "" { // logged out meanwhile
+	if d.me == "" { // signed out in the meantime
 		return d.unsaid(room, text)
 	}
 	d.mode = atWork
@@ -74,7 +75,8 @@ func (d *Dialogue) roomFound(in roomFound) []Action {
 		return append(d.hint("%s: %s", safe.Text(d.to), render.RoomLine(in.room)), d.recall(in.past)...)
 	case in.err != nil && !problem.HasCode(in.err, "E_NO_SUCH_ROOM", "E_OLDER_SERVER"),
 		in.err != nil && d.rooms[strings.ToLower(format.NormalRoom(room))]:
-		// The recipient is unknown, the user was removed, or the room was archived. The text must not go to others.
+		// The lookup failed, the user was removed, or the room was archived. The text must not go to another
+		// conversation.
 		d.to = ""
 		d.toUID = 0
 		return append(d.failure(in.err, ""), d.unsaid(room, text)...)
@@ -88,7 +90,7 @@ func (d *Dialogue) roomFound(in roomFound) []Action {
 	return d.plain(in.line)
 }
 
-// noteRoom remembers that somebody at a terminal has seen a conversation, if it is a room.
+// noteRoom records that a user at a terminal has seen the named conversation, if it is a room.
 func (d *Dialogue) noteRoom(name string) {
 	if !d.terminal || !chat.IsRoom(name) {
 		return
@@ -99,7 +101,7 @@ func (d *Dialogue) noteRoom(name string) {
 	d.rooms[strings.ToLower(name)] = true
 }
 
-// notAMention tells somebody in a room that a line which begins with @NAME leaves it.
+// notAMention warns a user in a room or group DM that a line starting with @NAME is a DM, not a mention.
 func (d *Dialogue) notAMention(line string) []Action {
 	switch name, text := CutWord(line[1:]); {
 	case !format.HasMembers(d.to) || !format.ValidName(name) || text == "":
@@ -114,7 +116,7 @@ func (d *Dialogue) notAMention(line string) []Action {
 	}
 }
 
-// followRename gives the prompt the name under which a message of its room has come.
+// followRename updates the current conversation's name if a message shows that the room was renamed.
 func (d *Dialogue) followRename(e *event.Event) {
 	if chat.IsRoom(d.to) && chat.IsRoom(e.Peer()) && chat.UID(e.Conversation) == d.toUID && !e.Former {
 		d.to = e.Peer()
@@ -124,7 +126,7 @@ func (d *Dialogue) followRename(e *event.Event) {
 	}
 }
 
-// Reply looks the message up, for its quote, and then sends like any other line.
+// Reply fetches message seq in order to quote it, and then sends text as a reply.
 func (d *Dialogue) Reply(seq uint64, text string) []Action {
 	to := d.to
 	uid := d.toUID
@@ -141,7 +143,7 @@ func (d *Dialogue) Reply(seq uint64, text string) []Action {
 }
 
 func (d *Dialogue) jobDone(in jobDone) []Action {
-	if d.me != "" { // it may have ended meanwhile
+	if d.me != "" { // the session may have ended during the job
 		d.mode = atWork
 	}
 	if in.err != nil {
@@ -168,7 +170,8 @@ func (d *Dialogue) jobDone(in jobDone) []Action {
 	return acts
 }
 
-// echoes reports whether an event only repeats what a job has told. The feed is in the order of the log.
+// isAlreadyReported reports whether an event only repeats a job's printed result. It relies on the feed being in log
+// order to discard older positions.
 func (d *Dialogue) echoes(e *event.Event) bool {
 	d.told = slices.DeleteFunc(d.told, func(pos uint64) bool { return pos < e.Pos })
 	return e.Kind != event.KindSkipped && slices.Contains(d.told, e.Pos)

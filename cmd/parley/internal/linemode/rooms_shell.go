@@ -12,10 +12,10 @@ import (
 	"parley/core/replica"
 )
 
-// What the shell of line mode does for rooms.go.
+// This file performs the I/O for the actions in rooms.go.
 
-// startJob does a job when the read marks have moved. The feed waits meanwhile, so that the result comes
-// before its echo.
+// startJob runs a job once the read marks have been updated. The feed is paused in the meantime, so that the job's
+// result is printed before the corresponding event arrives.
 func (m *shell) startJob(a runJob) {
 	marked := m.markShown()
 	m.working = true
@@ -26,12 +26,12 @@ func (m *shell) startJob(a runJob) {
 	})
 }
 
-// findRoom asks the servers each time: another device, or an owner, may just have changed the membership.
+// findRoom always queries the servers, because another device or a room owner may have just changed the membership.
 func (m *shell) findRoom(ctx context.Context, line string, recall bool) roomFound {
 	name, text := CutWord(line)
 	found := roomFound{line: line}
 	if found.room, found.err = m.Summary(ctx, name); found.room.Member && recall && text == "" {
-		// one can write without
+		// Ignore errors, because the user can send messages without seeing the history.
 		found.past, _ = m.Messages(ctx,
 			replica.History{Conversation: found.room.ID, Latest: true, WithoutReplies: true}, 5)
 		m.AcceptRooms(ctx, found.room)
@@ -39,19 +39,20 @@ func (m *shell) findRoom(ctx context.Context, line string, recall bool) roomFoun
 	return found
 }
 
-// readState is how far an account has read.
+// readState holds an account's read marks.
 type readState struct {
 	rooms   event.ReadMarks
-	threads event.ThreadMarks // of those with news
+	threads event.ThreadMarks // only threads with unread replies
 }
 
-// has reports whether a message was read. A reply can be unread in its thread, wherever the room's mark stands.
+// isRead reports whether a message has been read. A reply can be unread in its thread regardless of the room's read
+// mark.
 func (r readState) has(e *event.Event) bool {
 	return e.Kind == event.KindMessage && e.Seq <= r.rooms[e.Conversation] && !r.threads.Unread(e)
 }
 
-// howFarRead also gives the roots of the threads with news. It asks about rooms only if events were missed. Without an
-// answer soon, nothing counts as read.
+// howFarRead fetches the account's read marks and the roots of the threads with unread replies. It fetches the marks
+// only if missed is set. If the server doesn't respond quickly, nothing counts as read.
 func (m *shell) howFarRead(ctx context.Context, missed bool) (_ readState, roots []event.Event) {
 	ctx, cancel := context.WithTimeout(ctx, m.Settings.Scaled(missedWithin))
 	defer cancel()
@@ -62,7 +63,7 @@ func (m *shell) howFarRead(ctx context.Context, missed bool) (_ readState, roots
 	return readState{m.roomMarks(ctx), event.MarksOf(roots)}, roots
 }
 
-// roomMarks asks how far the account has read its rooms.
+// roomMarks fetches the account's read marks for its rooms and group DMs.
 func (m *shell) roomMarks(ctx context.Context) event.ReadMarks {
 	list, _ := m.Conversations(ctx)
 	marks := event.ReadMarks{}
@@ -74,7 +75,7 @@ func (m *shell) roomMarks(ctx context.Context) event.ReadMarks {
 	return marks
 }
 
-// notReadBefore leaves out the messages of rooms that were read elsewhere, and says how many they are.
+// notReadBefore filters out the room messages that were read on another device, and prints how many there were.
 func (m *shell) notReadBefore(events []event.Event) (rest []event.Event) {
 	counts := map[string]int{}
 	for _, e := range events {

@@ -24,26 +24,29 @@ import (
 	"parley/realnet/client"
 )
 
-// Screen is line mode's shell behind a view that fills the terminal. The shell still reads the feed, takes up the
-// outbox, follows restores and does the verbs. It prints nothing, and marks nothing as read: it tells the view.
+// Screen runs line mode's shell as the backend of a full-screen view. The shell still reads the feed, resumes the
+// outbox, handles restores and runs verbs. It prints nothing and marks nothing as read, and instead reports to the
+// view.
 //
-// Any goroutine may call the exported methods. Only Run and Complete wait.
+// Any goroutine may call the exported methods. Only Run and Complete block.
 type Screen struct {
 	Session *cluster.Session // for the view's own queries
 
 	shell  *shell
 	verbs  Verbs
-	tell   func(any) // takes the types below
+	tell   func(any) // sends the view one of the types below
 	lastID atomic.Uint64
 
-	// These belong to the shell's goroutine.
-	queue   []Command // typed, and not begun
+	// The following fields are owned by the shell's goroutine.
+	queue   []Command // commands not yet started
 	running *Command
-	printed Printed              // not told yet
-	state   State                // as it was told last
-	trouble string               // see State
-	earlier []client.PendingLine // the outbox, before the view could add to it; later, what still waits of it
-	backlog uint64               // events up to here came while nobody was there, and ring no bell
+	printed Printed // output not yet sent to the view
+	state   State   // the state last sent to the view
+	trouble string  // see State.Trouble
+	// inheritedOutbox holds the commands that were in the outbox at startup and are still pending.
+	earlier []client.PendingLine
+	// backlog is the number of the last event that arrived while the user was away. Those events don't trigger alerts.
+	backlog uint64
 }
 
 // Place is a conversation, or one of its threads.
@@ -53,21 +56,21 @@ type Place struct {
 	Root uint64
 }
 
-// Command is a line with a verb, and where it was typed.
+// Command is a typed command line and the place where it was typed.
 type Command struct {
 	Place
 	Line    string
-	ReplyTo uint64 // the message that an upload or a scheduled message quotes; 0: none
+	ReplyTo uint64 // message quoted by an upload or scheduled message, or 0
 }
 
-// What a Screen tells its view, beside the cluster.UserGroups when they have been read.
+// A Screen passes these types to View.Tell. It also passes cluster.UserGroups whenever it has fetched them.
 type (
-	// Received is what the feed has brought.
+	// Received holds new events and live updates from the feed.
 	Received struct {
 		Events []event.Event
 		Live   []replica.Push
 	}
-	// Sending is a message that a verb or an earlier process has put into the outbox.
+	// Sending is a message that a verb or an earlier process added to the outbox.
 	Sending struct {
 		ID uint64
 		chat.Send
@@ -78,41 +81,43 @@ type (
 		Result chat.Result
 		Err    error
 	}
-	// Printed is what line mode would have printed. Its lines are safe for a terminal.
+	// Printed is the output that line mode would have printed. Its lines are sanitised for a terminal.
 	Printed struct {
 		Lines  []string
-		Quoted []Quoted // the messages whose texts they have
+		Quoted []Quoted // messages whose text appears in Lines
 		Failed bool
-		Ends   *Command // the command that is over with this
-		Moves  *Place   // where that command has moved the prompt
-		Prompt string   // a question, which waits for Answer or Interrupt
+		Ends   *Command // the command that has just finished
+		Moves  *Place   // the conversation or thread that it switched to
+		Prompt string   // a question awaiting Answer or Interrupt
 		Secret bool
 
 		UnreadFrom event.MessageID // see cluster.JobResult
 	}
-	// Quoted names a message. Its conversation is an address, such as @bob or #ops.
+	// Quoted identifies a message. In is a conversation address, such as @bob or #ops.
 	Quoted struct {
 		In  string
 		Seq uint64
 	}
-	// State is how the connection and the commands stand.
+	// State is the status of the connection and of pending commands.
 	State struct {
 		Server   string
-		Trouble  string // empty while a server serves
+		Trouble  string // describes an outage; empty if there is none
 		Busy     string // the running command, or its progress
-		Transfer bool   // Interrupt would end that command
-		Waiting  string // what waits for the cluster beside messages, one safe line each
-		Unsaved  bool   // some of that may not be in the outbox
+		Transfer bool   // Interrupt can cancel the running command
+		// Waiting lists the pending operations other than messages, one sanitised line each.
+		Waiting string
+		Unsaved bool // some of Waiting may not be in the outbox
 	}
-	// Alert is the sequence that rings the bell, or shows a notification.
+	// Alert is the escape sequence that rings the bell or shows a notification.
 	Alert string
-	// Attached says that the feed runs. What was read before may have changed without an event.
+	// Attached reports that the feed has started. Data fetched earlier may have changed without an event.
 	Attached struct{}
-	// Restored says that the numbers of messages and conversations may belong to others now.
+	// Restored reports that the cluster was restored, so sequence numbers and conversation IDs may now refer to
+	// different things.
 	Restored struct{}
 )
 
-// OpenScreen takes the feed of a profile that is logged in. It does not wait for a server. Run must follow.
+// OpenScreen opens the feed of a signed-in profile without waiting for a server. The caller must then call Run.
 func OpenScreen(ctx context.Context, session *cluster.Session, verbs Verbs) (_ *Screen, err error) {
 	m := newShell(ctx, session, verbs)
 	if m.reader, err = session.OpenReader(); err != nil {
@@ -125,7 +130,7 @@ func OpenScreen(ctx context.Context, session *cluster.Session, verbs Verbs) (_ *
 	m.Timeout = 0
 	m.dialogue.terminal = true
 	m.dialogue.fullScreen = true
-	m.reader.MaxCatchUp = 1 // the view reads the history
+	m.reader.MaxCatchUp = 1 // the view fetches history itself
 	m.reader.Live = true
 	m.reader.Reads = true
 	m.screen = &Screen{Session: session.Borrow(), shell: m, verbs: verbs}
@@ -133,15 +138,15 @@ func OpenScreen(ctx context.Context, session *cluster.Session, verbs Verbs) (_ *
 	return m.screen, nil
 }
 
-// View is what a Screen shows itself on.
+// View is the user interface that a Screen reports to.
 type View interface {
 	Open()
 	Tell(news any)
-	// Close gives the terminal back. It returns what was shown, and is not marked as read yet.
+	// Close releases the terminal. It returns the messages that were shown but not yet marked as read.
 	Close() attention.Reader
 }
 
-// Run runs the shell until the person leaves, or the session ends.
+// Run runs the shell until the user quits or the session ends.
 func (s *Screen) Run(view View) error {
 	m := s.shell
 	defer m.reader.Close()
@@ -153,7 +158,7 @@ func (s *Screen) Run(view View) error {
 	return m.finish(m.atConsole())
 }
 
-// takeUp is shell.takeUp for a screen, which is connected already and needs no greeting.
+// takeUp is the equivalent of shell.takeUp for a Screen, which is already connected and prints no greeting.
 func (s *Screen) takeUp() {
 	m := s.shell
 	m.dialogue.step(resumed{m.Profile.Device.Account})
@@ -162,7 +167,7 @@ func (s *Screen) takeUp() {
 	m.attach()
 }
 
-// Send puts a message into the outbox. It goes past the shell, which may be waiting for a server or a command.
+// Send adds a message to the outbox. It bypasses the shell's goroutine, which may be blocked on a server or a command.
 func (s *Screen) Send(c chat.Send) (id uint64) {
 	id = s.lastID.Add(1)
 	l := pendingSend{to: c.To, uid: c.ToUID, body: c.Body, replyTo: c.ReplyTo, placement: c.Placement}
@@ -171,14 +176,14 @@ func (s *Screen) Send(c chat.Send) (id uint64) {
 	return id
 }
 
-// post is shell.post for a screen.
+// post is the equivalent of shell.post for a Screen.
 func (s *Screen) post(l pendingSend, r client.Request) {
 	id := s.lastID.Add(1)
 	s.tell(Sending{id, l.command()})
 	s.start(id, &l, r)
 }
 
-// start reads l only on the shell's goroutine.
+// start submits r and reports its outcome to the view. It dereferences l only on the shell's goroutine.
 func (s *Screen) start(id uint64, l *pendingSend, r client.Request) {
 	m := s.shell
 	r.Done = func(o client.Outcome) {
@@ -191,7 +196,8 @@ func (s *Screen) start(id uint64, l *pendingSend, r client.Request) {
 	s.Session.Link.Start(r)
 }
 
-// Do does a command, after those before it. It is shown with a slash, as all verbs are: see withSlashes.
+// Do queues a command to run after earlier commands. A leading backslash is replaced with a slash for display: see
+// withSlashes.
 func (s *Screen) Do(c Command) {
 	if rest, found := strings.CutPrefix(c.Line, `\`); found {
 		c.Line = "/" + rest
@@ -199,7 +205,7 @@ func (s *Screen) Do(c Command) {
 	s.shell.tasks.post(func() { s.queue = append(s.queue, c) })
 }
 
-// Answer answers the open question.
+// Answer responds to the open prompt.
 func (s *Screen) Answer(text string) {
 	s.shell.tasks.post(func() {
 		if m := s.shell; m.asked {
@@ -208,7 +214,7 @@ func (s *Screen) Answer(text string) {
 	})
 }
 
-// Interrupt ends a transfer, or gives up the open question. Unlike Ctrl+C in line mode, it never logs out.
+// Interrupt cancels a transfer or the open prompt. Unlike Ctrl+C in line mode, it never signs out.
 func (s *Screen) Interrupt() {
 	m := s.shell
 	m.tasks.post(func() {
@@ -225,26 +231,26 @@ func (s *Screen) Interrupt() {
 	})
 }
 
-// Leave ends Run.
+// Leave makes Run return.
 func (s *Screen) Leave() { s.shell.tasks.post(func() { s.shell.stop(nil) }) }
 
 // IsVerb reports whether a word, without its backslash, names a verb.
 func (s *Screen) IsVerb(word string) bool { return s.verbs.find(word).Do != nil }
 
-// IsMultiline reports whether a verb takes several lines.
+// IsMultiline reports whether a verb accepts multi-line input.
 func (s *Screen) IsMultiline(verb string) bool { return s.verbs.find(verb).Multiline }
 
-// Complete lists what can replace the last word of a line that is typed in a conversation.
+// Complete returns the completions for the last word of a line typed in the given conversation.
 func (s *Screen) Complete(conversation, line string) []string {
 	d := Dialogue{mode: atWork, verbs: s.verbs, to: conversation, fullScreen: true, userGroups: s.shell.userGroups}
 	return s.shell.completer(d, s.Session.Link)(line, len(line))
 }
 
-// advance begins the commands that wait, and tells the view what has changed. The shell calls it before it waits.
+// advance starts the queued commands and reports any changes to the view. The shell calls it before blocking.
 func (s *Screen) advance() {
 	m := s.shell
 	d := &s.shell.dialogue
-	if d.me == "" { // a command has logged out
+	if d.me == "" { // a command signed the user out
 		m.stop(nil)
 		return
 	}
@@ -273,7 +279,7 @@ func (s *Screen) advance() {
 	}
 }
 
-// report tells what was printed, with the end of the command or its next question.
+// report sends buffered output to the view, along with the command's completion or its next prompt.
 func (s *Screen) report() {
 	m := s.shell
 	d := &s.shell.dialogue
@@ -300,7 +306,8 @@ func (s *Screen) report() {
 	s.tell(p)
 }
 
-// show is shell.show for a screen. It prints only what no history has.
+// show is the equivalent of shell.show for a Screen. It passes events to the view, and prints only notices that don't
+// appear in any history.
 func (s *Screen) show(events []event.Event) {
 	m := s.shell
 	d := &s.shell.dialogue
@@ -322,14 +329,14 @@ func (s *Screen) show(events []event.Event) {
 	m.Warn("line mode will show these messages again", m.reader.Inbox.MarkShown(events...))
 }
 
-// noteQuoted remembers which messages a printed line shows, so that the view can take it away when one is erased.
+// noteQuoted records which messages a printed line shows, so that the view can remove the line if one is erased.
 func (s *Screen) noteQuoted(object any) {
 	if m, isMessage := object.(render.MessageJSON); isMessage {
 		s.printed.Quoted = append(s.printed.Quoted, Quoted{m.Conv, m.Seq}, Quoted{m.Conv, m.Reply})
 	}
 }
 
-// heard takes news of the connection, and its text for people.
+// heard handles a connection event. text is its human-readable description.
 func (s *Screen) heard(n client.Note, text string) {
 	if n.Kind != client.NoMajority && (n.Kind != client.ServerLost || s.trouble != "") {
 		return
@@ -340,8 +347,8 @@ func (s *Screen) heard(n client.Note, text string) {
 	s.trouble = text
 }
 
-// awaitMajority ends the trouble when a read has succeeded that needs a majority. ServerBack does not say that, because
-// a lone server answers some requests. It ends with the link at the latest.
+// awaitMajority clears the outage once a quorum read succeeds. ServerBack is not enough, because an isolated server
+// still responds to some requests. It returns at the latest when the link is closed.
 func (s *Screen) awaitMajority() {
 	m := s.shell
 	link := s.Session.Link
@@ -357,10 +364,10 @@ func (s *Screen) awaitMajority() {
 		time.Sleep(app.BetweenRounds)
 	}
 	m.tasks.post(func() { s.trouble = "" })
-	m.askNames(link) // this server may have been down at first
+	m.askNames(link) // this server may have been down at startup
 }
 
-// restored drops the commands that wait, because they may name messages by their numbers.
+// restored drops the queued commands after a restore, because they may refer to messages by sequence number.
 func (s *Screen) restored() {
 	for _, c := range s.queue {
 		s.shell.tell("not done, because the cluster was restored: " + safe.Text(c.Line))

@@ -12,18 +12,18 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// screenConsole collects what line mode prints, for a Screen. It is also standard error.
+// screenConsole buffers line mode's output for a Screen. It also replaces standard error.
 type screenConsole struct {
 	screen *Screen
 	view   View
-	stderr io.Writer // for when the terminal is given back
+	stderr io.Writer // used after the view has released the terminal
 	closed atomic.Bool
 }
 
-// screenColumns is the width for which progress is written.
+// screenColumns is the width used to format progress output.
 const screenColumns = 60
 
-// Screen.report asks the questions, so these do nothing.
+// Screen.report handles prompts, so ask, lines and redo do nothing.
 func (c *screenConsole) ask(editor.Question)         {}
 func (c *screenConsole) lines() <-chan editor.Answer { return nil }
 func (c *screenConsole) redo() bool                  { return false }
@@ -49,7 +49,7 @@ func (c *screenConsole) fail(words string, p *problem.Error) error {
 	return c.say(cmp.Or(words, safe.Text(p.Text)))
 }
 
-// close prints what the view could not show any more.
+// close closes the view and prints any output that it didn't get to show.
 func (c *screenConsole) close() {
 	d := &c.screen.shell.dialogue
 	d.reading = c.view.Close()

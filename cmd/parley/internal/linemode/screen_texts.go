@@ -10,15 +10,15 @@ import (
 	"parley/core/chat"
 )
 
-// What the dialogue says differently behind a Screen. Line mode's own words are released, and stay.
+// This file contains the wording that differs in the terminal UI. Line mode's own output is stable and can't change.
 
 // FullScreen reports whether the verb was typed in parley tui.
 func (d *Dialogue) FullScreen() bool { return d.fullScreen }
 
 var verbInText = regexp.MustCompile(`(?:^|[\s(])\\[a-z-]+`)
 
-// withSlashes writes the verbs in a text as parley tui does, with a slash. Line mode writes a backslash.
-// Both take either.
+// withSlashes rewrites the verbs in text with the terminal UI's slash instead of line mode's backslash. Both interfaces
+// accept either.
 func (d *Dialogue) withSlashes(text string) string {
 	if !d.fullScreen {
 		return text
@@ -32,12 +32,12 @@ func (d *Dialogue) withSlashes(text string) string {
 	})
 }
 
-// screenHelp begins with rooms and messages, and has the account far below.
+// screenHelp returns the terminal UI's help, which lists rooms and messages first and account commands near the end.
 func (list Verbs) screenHelp() string {
 	var rows, basic Verbs
 	for _, v := range list {
 		switch {
-		case v.name() == "", v.Usage == `\delete`: // \delete --erase stands for both
+		case v.name() == "", v.Usage == `\delete`: // the "\delete --erase" entry covers both
 		case v.name() == "delete":
 			v.Usage = `\delete [--erase]`
 			v.Help = "delete the account; --erase: also all that you wrote"
@@ -61,7 +61,8 @@ func (list Verbs) screenHelp() string {
 	return strings.ReplaceAll(strings.TrimSuffix(text, "\n"), "the prompt's", "the open")
 }
 
-// TooLarge refuses a text of parley tui for its size. Clients are not told the cluster's own limit.
+// TooLarge returns the terminal UI's error for an oversized message. It cites the default limit, because clients don't
+// know the cluster's.
 func TooLarge(text string) error {
 	p := problem.Refusal(0, string(chat.TooLarge), problem.Details{}).Local()
 	p.Text = fmt.Sprintf("this text is too large for a message: %s in %s",

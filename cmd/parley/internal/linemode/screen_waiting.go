@@ -11,13 +11,13 @@ import (
 	"parley/realnet/client"
 )
 
-// Withdraw voids a pending message: see cluster.Session.Withdraw. Answered tells the outcome.
+// Withdraw cancels a pending message: see cluster.Session.Withdraw. The view receives the outcome as Answered.
 func (s *Screen) Withdraw(c chat.Send, later int) {
 	s.Session.Warn("if you leave before the servers are back, the message is sent after all",
 		s.Session.Withdraw(c, later))
 }
 
-// withWaiting adds to a state what waits for the cluster, beside messages.
+// withWaiting adds the pending operations other than messages to state.
 func (s *Screen) withWaiting(state State) State {
 	const mostRunes = 200
 	var lines []string
@@ -29,7 +29,7 @@ func (s *Screen) withWaiting(state State) State {
 		lines = append(lines, text)
 	}
 	commands := s.queue
-	if state.Busy != "" && state.Trouble != "" { // else the view shows it as running
+	if state.Busy != "" && state.Trouble != "" { // otherwise the view shows it as running
 		commands = append([]Command{*s.running}, commands...)
 	}
 	for _, c := range commands {
@@ -40,7 +40,8 @@ func (s *Screen) withWaiting(state State) State {
 	return state
 }
 
-// stillWaiting lists what an earlier process has left in the outbox, unless the view has it as Sending.
+// stillWaiting returns the commands that an earlier process left in the outbox, except read marks and the messages
+// reported as Sending.
 func (s *Screen) stillWaiting() []client.PendingLine {
 	s.earlier = slices.DeleteFunc(s.earlier, func(line client.PendingLine) bool {
 		_, isMessage := line.Command.(chat.Send)

@@ -18,16 +18,16 @@ import (
 	"parley/realnet/client"
 )
 
-// The sends and queries that the shell makes for the dialogue.
+// This file performs the sends and queries that the dialogue requests.
 
-// post sends a message. Its answer comes whenever it comes.
+// post sends a message asynchronously.
 func (m *shell) post(l pendingSend, r client.Request) {
 	if m.screen != nil {
 		m.screen.post(l, r)
 		return
 	}
 	r.Timeout = m.Timeout
-	device := m.Profile.Device // the answer may come after its end
+	device := m.Profile.Device // the response may arrive after sign-out
 	r.Done = func(o client.Outcome) {
 		m.tasks.post(func() {
 			m.keepIfEnded(device, l, o)
@@ -59,7 +59,8 @@ func (m *shell) answered(l pendingSend, o client.Outcome) {
 	}
 	var p *problem.Error
 	if errors.As(err, &p) && m.dialogue.me != "" {
-		switch p.Code { // the feed will say so too, perhaps much later
+		// The feed also reports the end of the session, but possibly much later.
+		switch p.Code {
 		case "E_FENCED":
 			m.feedFailed(&client.FeedEndedError{Why: replica.Fenced})
 		case "E_NO_SESSION":
@@ -68,7 +69,7 @@ func (m *shell) answered(l pendingSend, o client.Outcome) {
 	}
 }
 
-// lookUp answers the commands that only look.
+// lookUp executes a read-only action.
 func (m *shell) lookUp(ctx context.Context, a Action) input {
 	var acts []Action
 	add := func(text string, object any) { acts = append(acts, say{text: text, object: object}) }
@@ -109,8 +110,8 @@ func (m *shell) lookUp(ctx context.Context, a Action) input {
 	return workDone{acts, told, err}
 }
 
-// who asks who is called name, and what was said last. Whoever types does not wait long for servers: a
-// message can.
+// who looks up the named recipient and, if recall is set, the latest messages. It uses a short timeout, because the
+// user is waiting and the message itself can wait in the outbox.
 func (m *shell) who(ctx context.Context, name string, recall bool) met {
 	ctx, cancel := context.WithTimeout(ctx, m.Settings.Scaled(slowAfter))
 	defer cancel()
@@ -119,7 +120,8 @@ func (m *shell) who(ctx context.Context, name string, recall bool) met {
 	if t := reply.Thread; err == nil && t != nil && slices.ContainsFunc(t.Messages, func(m chat.Message) bool {
 		return m.Placement == chat.InThread
 	}) {
-		q.WithoutReplies = true // not at first: an older server would refuse it
+		// The first query omits this field, because an older server would reject it.
+		q.WithoutReplies = true
 		reply, err = m.Ask(ctx, q)
 	}
 	out := met{name: name, err: m.ExplainClosed(ctx, name, err)}
@@ -143,7 +145,7 @@ func (m *shell) who(ctx context.Context, name string, recall bool) met {
 	if m.StdoutIsTerminal() {
 		out.notes = m.UnclaimedNotes(ctx, name)
 	}
-	if chat.IsGroup(name) { // it has neither id nor name before its first message
+	if chat.IsGroup(name) { // a group DM has no ID or name until its first message
 		out.uid = chat.UID(reply.Thread.Conversation)
 		out.name = cmp.Or(reply.Thread.Room, name)
 		return out

@@ -2,8 +2,8 @@ package linemode
 
 import "sync"
 
-// taskQueue takes what others want done on the goroutine that owns line mode, in order. Posting never
-// waits: the client's own goroutine posts too.
+// taskQueue is a FIFO queue of functions for line mode's main goroutine to run. It is unbounded so that post never
+// blocks, because the client's own goroutine also posts to it.
 type taskQueue struct {
 	mu   sync.Mutex
 	list []func()
@@ -22,7 +22,7 @@ func (m *taskQueue) post(f func()) {
 	}
 }
 
-// take empties the queue. It is worth calling when the bell has rung.
+// take removes and returns all queued functions. Call it after receiving from wake.
 func (m *taskQueue) take() []func() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

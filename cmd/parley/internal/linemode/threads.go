@@ -15,15 +15,15 @@ import (
 	"parley/core/replica"
 )
 
-// The prompt can stand in a thread of its conversation. Plain lines are then replies there.
+// The user can enter a thread of the current conversation. Lines of text are then sent as replies in that thread.
 
-// thread is where replies go. The zero value is the conversation itself.
+// thread identifies the current thread. The zero value means the conversation itself.
 type thread struct {
-	in    string // the conversation
+	in    string // conversation name
 	root  uint64
-	quote *event.Quote // of the root
+	quote *event.Quote // quote of the root message
 
-	replyTo uint64 // outside a thread: see Command.ReplyTo
+	replyTo uint64 // used outside a thread: see Command.ReplyTo
 }
 
 // place makes a message a reply in the thread, if there is one.
@@ -36,7 +36,8 @@ func (t thread) place(l pendingSend, placement chat.Placement) pendingSend {
 	return l
 }
 
-// followRoot keeps a text that was edited, taken back or erased from being printed again with each reply.
+// refreshRootQuote updates the cached quote of the thread's root, so that edited, deleted or erased text isn't printed
+// again with each reply.
 func (d *Dialogue) followRoot(e *event.Event) {
 	t := &d.thread
 	switch {
@@ -48,20 +49,20 @@ func (d *Dialogue) followRoot(e *event.Event) {
 	}
 }
 
-// shownReplies is how many replies somebody gets who enters a thread.
+// threadReplyLimit is the number of replies shown on entering a thread.
 const shownReplies = 20
 
-// Thread is the root of the thread that plain lines go to; 0: they go to the conversation itself.
+// Thread returns the root of the current thread, or 0 if the user is not in a thread.
 func (d *Dialogue) Thread() uint64 { return d.thread.root }
 
-// LeaveThread has plain lines go to the conversation again.
+// LeaveThread returns from the current thread to its conversation.
 func (d *Dialogue) LeaveThread() []Action {
 	d.thread = thread{}
 	return nil
 }
 
-// OpenThread looks up the thread of the message that find gives. It sends a text there once. Without a text it shows
-// the thread, and plain lines go there from then on.
+// OpenThread fetches the thread of the message that find returns. If text is set, it sends a single reply there.
+// Otherwise, it prints the thread and makes it the current thread.
 func (d *Dialogue) OpenThread(
 	name, text string, placement chat.Placement, find func(context.Context, *cluster.Session) (uint64, error),
 ) []Action {
@@ -75,7 +76,7 @@ func (d *Dialogue) OpenThread(
 			if err == nil && t.Erased && text != "" {
 				err = &problem.Error{Exit: exit.Data, Code: string(chat.NoSuchMessage), Text: t.RootErased()}
 			}
-			if err == nil && t.Messages[0].Seq != t.Root && !t.Erased { // it was said before the account joined
+			if err == nil && t.Messages[0].Seq != t.Root && !t.Erased { // the root predates the user's membership
 				err = problem.Refusal(0, "E_NO_SUCH_MESSAGE", problem.Details{Name: name, Seq: t.Root}).Local()
 			}
 			return cluster.JobResult{}, err
@@ -106,8 +107,8 @@ func (d *Dialogue) OpenThread(
 	})
 }
 
-// closedThread refuses a text for a thread of a closed group. Without a text it shows the thread, and the
-// prompt stays out of it.
+// closedThread handles a thread in a closed group DM. It rejects any text, or else prints the thread without entering
+// it.
 func (d *Dialogue) closedThread(t cluster.Thread, text string) []Action {
 	address := t.Messages[0].Peer()
 	closed := problem.ClosedGroup(address).Local()
@@ -117,7 +118,7 @@ func (d *Dialogue) closedThread(t cluster.Thread, text string) []Action {
 	return append(d.pastLines(t.Messages), d.hint("%s", safe.Text(closed.Text))...)
 }
 
-// recipient is Send.ToUID for the conversation of a message.
+// recipient returns the Send.ToUID value for a message's conversation.
 func recipient(e *event.Event) chat.UID {
 	if e.Members[1] == e.Me && !e.InRoom() {
 		return chat.UID(e.Members[0])
@@ -136,7 +137,8 @@ func (d *Dialogue) showThread(t cluster.Thread) []Action {
 			root.Peer(), t.Root))...)
 	}
 	whole := hasAllUnread(root.Activity, replies)
-	if whole || d.terminal { // a script's mark would pass those that are left out
+	// In a script, the read mark would skip the unread replies that weren't printed.
+	if whole || d.terminal {
 		d.reading.ShowInThread(replies...)
 	}
 	if !whole {
@@ -145,8 +147,8 @@ func (d *Dialogue) showThread(t cluster.Thread) []Action {
 	return slices.Concat(acts, d.pastLines(replies), d.hint(`what you type is a reply; \thread leaves the thread`))
 }
 
-// hasAllUnread reports whether these replies include each that is unread in their thread. a is the
-// root's, and may be nil.
+// hasAllUnread reports whether replies includes all of the thread's unread replies. a is the root's activity, and may
+// be nil.
 func hasAllUnread(a *chat.Activity, replies []event.Event) bool {
 	if a == nil {
 		return true
@@ -160,13 +162,13 @@ func hasAllUnread(a *chat.Activity, replies []event.Event) bool {
 	return unread >= a.Unread
 }
 
-// threadLost says that the cluster went back in time while the prompt stood in a thread.
+// threadLost is the input that reports a restore or rollback while the user was in a thread.
 type threadLost struct{}
 
 func (threadLost) isInput() {}
 
-// threadLost has a line that is half typed go nowhere: it was meant neither for the conversation nor for
-// another thread.
+// threadLost deselects the conversation, so that a half-typed reply isn't sent to the conversation or to a different
+// thread.
 func (d *Dialogue) threadLost() []Action {
 	d.toUID = 0
 	d.gone = d.to

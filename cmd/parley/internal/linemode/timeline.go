@@ -16,22 +16,23 @@ import (
 	"parley/core/chat"
 )
 
-// How messages stand on a terminal: each once, with its time, under its day, and those that came while
-// nobody was there under a line that counts them.
+// This file lays out messages at a terminal. Each message appears once, with its time, under a heading for its day.
+// Messages that arrived while the user was away are preceded by a summary line.
 
-// timeColumns is what the time before a message takes. What does not fit beside it goes below the text.
+// timeColumns is the width of the time before a message. Wrapped lines are indented by this amount.
 const timeColumns = len("15:04 ")
 
-// past is a history that was asked for.
+// past is the result of a \history query.
 type past struct {
 	with   string
 	events []event.Event
 }
 
-// recalled says which messages of a conversation were fetched from the history, for a start.
+// recalled is the range of messages fetched from history when the user opened a conversation.
 type recalled struct{ from, to uint64 }
 
-// line shows an event: one that has no date has no time either, and an edit has only that of its message.
+// line formats an event. It omits the time if the event has no date or is an edit, whose date is that of the original
+// message.
 func (d *Dialogue) line(e *event.Event) []Action {
 	if d.me != "" {
 		d.noteRoom(e.Names[0])
@@ -50,7 +51,8 @@ func (d *Dialogue) line(e *event.Event) []Action {
 	return acts
 }
 
-// own paints one's own messages. At a terminal only others have colours, so that one sees who speaks.
+// ownPainter returns the painter for the user's own messages. At a terminal, only other users' names are coloured,
+// which makes senders easy to distinguish.
 func (d *Dialogue) own() render.Painter {
 	if d.terminal {
 		return d.paint.ForPeople().WithoutNameColours()
@@ -58,7 +60,7 @@ func (d *Dialogue) own() render.Painter {
 	return d.paint
 }
 
-// dated is a message with its time, below its day if that is not the one of the message above.
+// dated formats a message with its time, preceded by a date heading if the day differs from the previous message's.
 func (d *Dialogue) dated(ms int64, text string, object any) []Action {
 	if !d.terminal {
 		return []Action{say{text: text, object: object}}
@@ -73,8 +75,8 @@ func (d *Dialogue) dated(ms int64, text string, object any) []Action {
 	return append(acts, say{text: at.Format("15:04 ") + text, object: object, hang: timeColumns})
 }
 
-// missed shows what came while this device was away. If that is more than a screen, the count stands
-// below it too.
+// missed prints the events that arrived while this device was offline. If they fill more than a screen, it repeats the
+// summary after them.
 func (d *Dialogue) missed(events []event.Event) []Action {
 	count, sum := countByAuthor(events, d.me)
 	mentions := 0
@@ -111,7 +113,8 @@ func (d *Dialogue) missed(events []event.Event) []Action {
 	return acts
 }
 
-// countByAuthor says how many messages others wrote, and who or which room: those who wrote most come first.
+// countByAuthor counts the messages from other users, and summarises them by sender or room in descending order of
+// count.
 func countByAuthor(events []event.Event, me string) (total int, sum string) {
 	byName := map[string]int{}
 	var names []string
@@ -148,7 +151,7 @@ func countByAuthor(events []event.Event, me string) (total int, sum string) {
 	return total, fmt.Sprintf("%d new messages while you were away: %s", total, strings.Join(parts, ", "))
 }
 
-// onScreen notes that something of a conversation has been shown.
+// noteConversationShown records that a message of the conversation has been shown.
 func (d *Dialogue) onScreen(members [2]uint64) {
 	if _, ok := d.talks[members]; d.terminal && !ok {
 		if d.talks == nil {
@@ -158,7 +161,8 @@ func (d *Dialogue) onScreen(members [2]uint64) {
 	}
 }
 
-// recall shows how a conversation stands to somebody who takes it up again, if nothing of it has been shown.
+// recall prints a conversation's latest messages when the user opens it, unless any of its messages have already been
+// shown.
 func (d *Dialogue) recall(events []event.Event) []Action {
 	if len(events) == 0 || len(d.sent.under) > 0 {
 		return nil
@@ -174,14 +178,14 @@ func (d *Dialogue) recall(events []event.Event) []Action {
 	return acts
 }
 
-// fetched reports whether an event stands on the screen already, since recall was quicker than the feed.
-// It leaves out threads.
+// isShownFromHistory reports whether recall already printed an event before it arrived in the feed. recall omits thread
+// replies.
 func (d *Dialogue) fetched(e *event.Event) bool {
 	r := d.talks[e.Members]
 	return e.Placement != chat.InThread && r.from > 0 && r.from <= e.Seq && e.Seq <= r.to
 }
 
-// pastWith is what \history prints.
+// pastWith formats the output of \history.
 func (d *Dialogue) pastWith(p *past) []Action {
 	if p == nil {
 		return nil
@@ -195,11 +199,12 @@ func (d *Dialogue) pastWith(p *past) []Action {
 	default:
 		acts = d.hint("the last %d messages with %s", len(p.events), with)
 	}
-	delete(d.stops, attention.Place{Conversation: p.events[0].Conversation}) // these may be too few
+	// Repeat the unread hint if these are too few.
+	delete(d.stops, attention.Place{Conversation: p.events[0].Conversation})
 	return append(acts, d.conversationLines(p.events)...)
 }
 
-// conversationLines shows the last messages of a conversation. They lack most replies, so no thread's mark moves.
+// conversationLines prints a conversation's latest messages. Most replies are omitted, so no thread's read mark moves.
 func (d *Dialogue) conversationLines(events []event.Event) []Action {
 	if d.terminal && d.me != "" {
 		d.reading.Show(events...)
@@ -207,7 +212,7 @@ func (d *Dialogue) conversationLines(events []event.Event) []Action {
 	return d.pastLines(events)
 }
 
-// pastLines shows messages of a history. A pipe gets them with their numbers.
+// pastLines formats messages from history. Piped output includes their sequence numbers.
 func (d *Dialogue) pastLines(events []event.Event) (acts []Action) {
 	for i := range events {
 		e := &events[i]
@@ -221,7 +226,8 @@ func (d *Dialogue) pastLines(events []event.Event) (acts []Action) {
 	return acts
 }
 
-// pasted repeats, in one row, what a question is about: the lines themselves were taken off the screen.
+// pasted returns the pasted text as one row for its confirmation prompt, because the original lines were erased from
+// the screen.
 func (d *Dialogue) pasted() string {
 	if !d.terminal {
 		return ""

@@ -11,17 +11,18 @@ import (
 	"parley/internal/onpanic"
 )
 
-// At a terminal the shell keeps the user groups at hand, so that Tab, and a line that begins with
-// @oncall, need not wait.
+// At a terminal, the shell caches the user groups so that Tab completion and lines that start with a group such as
+// @oncall don't wait for a server.
 
-// userGroups is shared by the shell and all copies of its dialogue. Only the shell's goroutine changes it.
+// userGroups is the cache, which the shell shares with all copies of its dialogue. Only the shell's goroutine modifies
+// it.
 type userGroups struct {
 	list    atomic.Pointer[cluster.UserGroups]
-	running bool // a read
-	again   bool // there was a reason for another one since it began
+	running bool // a fetch is in progress
+	again   bool // another fetch was requested during this one
 }
 
-// known may be called by any goroutine, and with nil.
+// known returns the cached user groups. It is safe to call from any goroutine and on a nil receiver.
 func (u *userGroups) known() cluster.UserGroups {
 	if u == nil || u.list.Load() == nil {
 		return nil
@@ -29,7 +30,7 @@ func (u *userGroups) known() cluster.UserGroups {
 	return *u.list.Load()
 }
 
-// forget is for the end of a session: the next account may be a guest.
+// forget clears the cache when a session ends, because the next account may be a guest who can see less.
 func (u *userGroups) forget() {
 	if u != nil {
 		u.list.Store(&cluster.UserGroups{})
@@ -42,8 +43,8 @@ func (u *userGroups) has(name string) bool {
 	return found
 }
 
-// readUserGroups reads them in the background. If no server answers, the old ones stay until the feed
-// gives another reason.
+// readUserGroups refreshes the cache in the background. If no server responds, the old list is kept until the feed
+// triggers another refresh.
 func (m *shell) readUserGroups() {
 	r := m.userGroups
 	r.again = r.running
@@ -75,7 +76,8 @@ func (m *shell) takeUserGroups(list cluster.UserGroups) {
 	}
 }
 
-// followUserGroups reads them again if the feed has brought a reason. Which ones a guest sees depends on her rooms.
+// followUserGroups refreshes the cache if the feed reports a change to the user groups or to room membership, which
+// determines the groups that a guest can see.
 func (m *shell) followUserGroups(events []event.Event) {
 	changed := m.reader.TakeUserGroupsChanged()
 	if changed || slices.ContainsFunc(events, func(e event.Event) bool { return e.Kind == event.KindMembership }) {
@@ -83,7 +85,8 @@ func (m *shell) followUserGroups(events []event.Event) {
 	}
 }
 
-// userGroupsOnTab names those that fit a word behind an @. Where only an account can stand, there are none.
+// completeUserGroups returns the user groups that match a word after an @. It returns none where only an account is
+// valid.
 func (d Dialogue) userGroupsOnTab(front, word string, first bool) []string {
 	namesRecipient := first && !d.fullScreen && !format.HasMembers(d.to)
 	if namesRecipient || strings.HasSuffix(front, ":") || strings.HasSuffix(front, ",") {
@@ -92,7 +95,7 @@ func (d Dialogue) userGroupsOnTab(front, word string, first bool) []string {
 	return d.userGroups.known().Names(word)
 }
 
-// userGroupArguments completes a word of \usergroup: what to do or a group, then a group, and then people.
+// userGroupArguments completes an argument of \usergroup: first a subcommand or a group, then a group, then users.
 func (d Dialogue) userGroupArguments(verb Verb, line, word string, names func(prefix string) []string) []string {
 	switch before := strings.Fields(strings.TrimSuffix(line, word)); len(before) {
 	case 1:

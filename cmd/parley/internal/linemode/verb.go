@@ -9,34 +9,35 @@ import (
 	"parley/cmd/parley/internal/format"
 )
 
-// Verb is something that can be typed in line mode.
+// Verb is a line-mode command.
 type Verb struct {
-	Usage     string                         // as the help shows it: `\list [PREFIX]`
-	Help      string                         // what stands beside it
-	Section   Section                        // where it stands
-	Do        func(*Dialogue, Call) []Action // nil if Usage does not begin with \
-	Command   string                         // the single command that does the same, as in "room join"; may be empty
-	Multiline bool                           // the line may hold pasted line ends
-	RoomOnly  bool                           // only a room can follow, so Tab offers rooms
-	// it takes an emoji, so Tab offers their names; with Words, only custom ones
+	Usage     string                         // as shown in the help: `\list [PREFIX]`
+	Help      string                         // description in the help
+	Section   Section                        // section of the help
+	Do        func(*Dialogue, Call) []Action // nil if Usage does not start with \
+	Command   string                         // equivalent one-shot command, such as "room join", if any
+	Multiline bool                           // the line may contain pasted newlines
+	RoomOnly  bool                           // the argument is a room, so Tab completes rooms
+	// Emoji makes Tab complete emoji names. If Words is also set, it completes only custom emoji.
 	Emoji bool
-	Paths bool     // it takes files, so Tab offers paths; with Words, behind the first
-	Words []string // it takes one of these, so Tab offers them
+	// Paths makes Tab complete file paths. If Words is also set, it does so only after Words[0].
+	Paths bool
+	Words []string // keywords that Tab completes
 
-	NamesFollow bool // behind the first of Words, Tab offers user groups and people
+	NamesFollow bool // Tab completes user groups and users after the subcommand
 }
 
 // Call is a typed line that begins with a verb.
 type Call struct {
 	Verb string // without its \ or /
-	Rest string // what follows the space behind it, byte for byte
+	Rest string // the text after the verb and a space, unmodified
 	Line string // the whole line
 }
 
-// Verbs are all verbs, in the order in which the help and Tab show them.
+// Verbs is a list of verbs, in the order used by the help and by Tab.
 type Verbs []Verb
 
-// name is the word behind the \. It is empty for a line of the help that is no verb, such as @NAME.
+// name returns the word after the \. It is empty for a help entry that is not a verb, such as @NAME.
 func (v Verb) name() string {
 	word, _ := CutWord(v.Usage)
 	if name, ok := strings.CutPrefix(word, `\`); ok {
@@ -62,7 +63,7 @@ func (list Verbs) names() (names []string) {
 	return names
 }
 
-// shortHint turns a hint that names single commands into one for line mode.
+// shortHint rewrites the one-shot commands in a hint as their line-mode equivalents.
 func (list Verbs) shortHint(hint string) string {
 	for _, v := range list {
 		if v.Command != "" {
@@ -75,21 +76,22 @@ func (list Verbs) shortHint(hint string) string {
 // Section is a part of the help.
 type Section uint8
 
-// The sections, from top to bottom.
+// These are the sections of the help, from top to bottom.
 const (
-	// all that \help prints into a pipe. Scripts may compare it, so it takes no new verbs
+	// InPipes is the only section that \help prints to a pipe. Scripts may compare that output, so don't add verbs to
+	// it.
 	InPipes        Section = iota + 1
 	ForAccount             // about the account and this device
-	Anywhere               // what needs no conversation in the prompt
-	InConversation         // about the conversation in the prompt
-	InRoom                 // about the room in the prompt
+	Anywhere               // verbs that need no current conversation
+	InConversation         // verbs for the current conversation
+	InRoom                 // verbs for the current room
 	ForList                // stars, closed conversations and saved messages
 	ForLater               // scheduled messages and reminders
 	ForNotifications
 	ForAdministrators
 )
 
-// headings stand above the sections.
+// headings holds the text printed before each section.
 var headings = [...]string{
 	Anywhere:          "\n",
 	InConversation:    "\nIn the current conversation (N is a message number, or . for the latest):\n",
@@ -100,10 +102,10 @@ var headings = [...]string{
 	ForAdministrators: "\nFor administrators:\n",
 }
 
-// helpColumn is where the explanation of a verb begins.
+// helpColumn is the column at which a verb's description starts.
 const helpColumn = 24
 
-// sections is the help from the first section to last, without a final line end.
+// sections returns the help for all sections up to last, without a trailing newline.
 func (list Verbs) sections(last Section) string {
 	var text strings.Builder
 	for s := InPipes; s <= last; s++ {
@@ -122,7 +124,7 @@ func (list Verbs) section(s Section) string {
 	return text.String()
 }
 
-// Help is what \help prints at a terminal.
+// Help returns the text that \help prints at a terminal.
 func (list Verbs) Help() string {
 	return list.sections(Section(len(headings)-1)) + `
 
@@ -135,21 +137,22 @@ func (list Verbs) Help() string {
 S[NAME] marks a message you sent to NAME, and R[NAME] a message you received.`
 }
 
-// What a verb may ask of the dialogue.
+// The following methods are the dialogue's API for verbs.
 
-// Conversation is where plain lines go: alice, #ops or ada,bob,cy. It is empty if they go nowhere.
+// Conversation returns the current conversation, which receives lines of text: alice, #ops or ada,bob,cy. It is empty
+// if there is none.
 func (d *Dialogue) Conversation() string { return d.to }
 
-// Unanswered reports whether a message is still on its way.
+// Unanswered reports whether any message is still awaiting a response.
 func (d *Dialogue) Unanswered() bool { return len(d.sent.under) > 0 }
 
-// Refuse says why a verb cannot be done.
+// Refuse reports the error that prevents a verb from running.
 func (d *Dialogue) Refuse(err error) []Action { return d.failure(err, "") }
 
-// Run does a job and shows its result. The next line is asked for after that.
+// Run runs a job and prints its result before prompting for the next line.
 func (d *Dialogue) Run(do cluster.Job) []Action { return d.work(runJob{do: do}) }
 
-// RunAndEnter does a job. If it succeeds, plain lines go to room.
+// RunAndEnter runs a job and, if it succeeds, makes room the current conversation.
 func (d *Dialogue) RunAndEnter(do cluster.Job, room string) []Action {
 	return d.work(runJob{do, func(d *Dialogue) []Action {
 		d.to = ""
@@ -158,7 +161,7 @@ func (d *Dialogue) RunAndEnter(do cluster.Job, room string) []Action {
 	}})
 }
 
-// RunAndLeave does a job. If it succeeds, plain lines stop going to room.
+// RunAndLeave runs a job and, if it succeeds, deselects room as the current conversation.
 func (d *Dialogue) RunAndLeave(do cluster.Job, room string) []Action {
 	return d.work(runJob{do, func(d *Dialogue) []Action {
 		if format.SameName(room, d.to) {
