@@ -8,38 +8,44 @@ import (
 	"parley/cmd/parley/internal/event"
 )
 
-// action is something that a key does. The keyboard, the key line, F1, the mouse and the file of keys all go by these.
+// action is a command that can be bound to a key. Key handling, the key hint bar, the F1 help, the mouse and the key
+// bindings file are all driven by the table of actions.
 type action struct {
-	name  string // in the file of keys. People's files depend on it, so it stays
-	keys  string // its default keys, as Bubble Tea names them
+	// name identifies the action in the key bindings file. Users' files depend on it, so it must not change.
+	name  string
+	keys  string // default keys, in Bubble Tea's notation
 	where scope
-	help  string // its line in F1
+	help  string // description in the F1 help
 
 	do   func(*model)
-	when func(*model) bool   // nil: always
-	hint func(*model) string // its word in the key line, where that is not empty; may be nil
-	pair string              // the action whose key stands before its own in the key line
+	when func(*model) bool // nil means always enabled
+	// hint returns the action's label in the key hint bar, or "" to omit it. It may be nil.
+	hint func(*model) string
+	// pairedWith names another action whose key shares this action's entry in the key hint bar.
+	pair string
 }
 
-// scope is a set of the places that the keys can go to.
+// scope is a bit set of the contexts that can have keyboard focus.
 type scope uint8
 
 const (
 	inField scope = 1 << iota
 	onMessage
 	inDialog
-	inQuestion // a dialog that wants yes or no
-	inHelp     // beside inField or onMessage, while help is shown and nothing is typed
+	inQuestion // a yes/no dialog
+	// inHelp is combined with inField or onMessage while the help is shown and the draft is empty.
+	inHelp
 
 	inPanes    = inField | onMessage
 	whileTyped = inField | inDialog
 	everywhere = inPanes | inDialog | inQuestion
 )
 
-// actionTable lists all actions. If two have the same default key, the first that can be done gets it. The key line has
-// this order too, and drops the last ones if it is short.
+// actionTable lists all actions. If two have the same default key, the first enabled one gets it. The key hint bar uses
+// the same order, and drops the last entries if it is too narrow.
 //
-// No letter is a default for a message: people press ↑ out of habit and type on, and no word may change a message.
+// No action on a message has a plain letter as its default key. Users press ↑ out of habit and keep typing, and that
+// must never modify a message.
 func actionTable() []action {
 	return []action{
 		{name: "yes", keys: "y Y ctrl+y", where: inQuestion, help: "confirm", hint: says("yes"), do: (*model).accept},
@@ -211,7 +217,7 @@ func actionTable() []action {
 	}
 }
 
-// editing makes the action that editor.Field knows by that name.
+// editAction returns the action for the editor.Field operation with the given name.
 func editing(name, keys, help string) action {
 	return action{name: name, keys: keys, where: whileTyped, help: help, do: func(m *model) { m.editField(name) }}
 }
@@ -227,7 +233,7 @@ func saysIf(holds func(*model) bool, word string) func(*model) string {
 	}
 }
 
-// selected makes a condition of one about the selected message.
+// whenSelected turns a predicate on a message into a condition on the selected message.
 func selected(fits func(*event.Event) bool) func(*model) bool {
 	return func(m *model) bool { return m.selection() != nil && fits(m.selection()) }
 }
@@ -251,7 +257,7 @@ func (m *model) canComplete() bool {
 	return m.hasTyped()
 }
 
-// isAtEndOfField reports whether End has nothing to do in the field, or the field does not have the keys.
+// isAtEndOfField reports whether End would have no effect in the draft, or the draft doesn't have focus.
 func (m *model) isAtEndOfField() bool {
 	d := m.draft()
 	atEnd := d.Pos() == len(d.Text())
@@ -297,7 +303,8 @@ func (m *model) stop() {
 		m.active.selected = 0
 	case m.hasTyped():
 		m.draft().Clear()
-	default: // it may be meant for a transfer that just ended
+	default:
+		// Don't quit, because the key may have been intended for a transfer that just finished.
 		m.brief(m.keys.spelled("leave") + " quits.")
 	}
 }

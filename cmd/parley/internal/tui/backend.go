@@ -16,11 +16,11 @@ import (
 	"parley/core/replica"
 )
 
-// backend is all that the model needs of the world.
+// backend is the model's interface to the cluster and the local machine. The model does no other I/O.
 type backend interface {
 	desktop
 
-	// These return at once. See linemode.Screen.
+	// These methods don't block. See linemode.Screen.
 	Send(chat.Send) (id uint64)
 	Do(linemode.Command)
 	Answer(text string)
@@ -28,7 +28,7 @@ type backend interface {
 	IsVerb(word string) bool
 	IsMultiline(verb string) bool
 
-	// These wait for a server or the disk, so the model calls them only through ask.
+	// These methods block on a server or the disk, so the model calls them only asynchronously, through ask or do.
 	Complete(conversation, line string) []string
 	overview(stale) (overview, error)
 	summary(name string) (chat.Summary, error)
@@ -54,25 +54,26 @@ type backend interface {
 	save([]profile.SavedPlace) error
 }
 
-// Jobs are the jobs of the verbs that have keys here.
+// Jobs provides the verb implementations that the terminal UI binds to keys.
 type Jobs struct {
-	Revise func(in string, seq uint64, body string) cluster.Job // an empty body takes the message back
+	Revise func(in string, seq uint64, body string) cluster.Job // an empty body deletes the message
 	React  func(in string, seq uint64, emoji string, remove bool) cluster.Job
 	Search func(ctx context.Context, s *cluster.Session, text string, before uint64, limit int) (Found, error)
-	Zone   func(getenv func(string) string) (*time.Location, error) // in which the verbs read times; with an error, UTC
+	// Zone returns the time zone in which verbs parse times. On error, it returns UTC.
+	Zone func(getenv func(string) string) (*time.Location, error)
 }
 
-// Found is what a search came to.
+// Found is the result of a search.
 type Found struct {
 	Hits   []event.Event
-	Query  replica.Search // as it was sent, with the accounts behind display names
-	Advice string         // how to find more, if there are no hits
+	Query  replica.Search // as sent, with display names resolved
+	Advice string         // how to broaden a search with no results
 
-	StoppedAt uint64 // where to continue a search that ran out of time, or 0
-	Building  bool   // see replica.Found
+	StoppedAt uint64 // where to continue a search that timed out, or 0
+	Building  bool   // the server is still building its index
 }
 
-// servers is the real backend.
+// clusterBackend is the production implementation of backend.
 type servers struct {
 	*linemode.Screen
 	*placeFile
@@ -80,14 +81,14 @@ type servers struct {
 	jobs Jobs
 }
 
-// overview has what the servers say about the stale parts of the list.
+// overview holds fresh data for the stale parts of the conversation list.
 type overview struct {
-	conversations []chat.Summary      // one that the account may not see has only its id
-	rules         cluster.NotifyRules // with stale.choices
-	choices       attention.Choices   // the same
-	scheduled     []chat.Scheduled    // the same
-	noScheduled   error               // the servers are too old for those
-	threads       []event.Event       // with stale.threads: the roots of the unread ones
+	conversations []chat.Summary      // an inaccessible conversation has only its ID
+	rules         cluster.NotifyRules // set if stale.choices
+	choices       attention.Choices   // set if stale.choices
+	scheduled     []chat.Scheduled    // set if stale.choices
+	noScheduled   error               // the servers are too old to support scheduling
+	threads       []event.Event       // roots of unread threads; set if stale.threads
 }
 
 func (b servers) overview(due stale) (o overview, _ error) {
@@ -175,7 +176,7 @@ func (b servers) changeSidebar(c chat.ChangeSidebar) error {
 
 func (b servers) summary(name string) (chat.Summary, error) { return b.Session.Summary(b.ctx, name) }
 
-// listed is a room with its topic, or a person with the display name.
+// directoryEntry is a room and its topic, or an account and its display name.
 type listed struct{ name, about string }
 
 func (b servers) directory() (list []listed, _ error) {
@@ -202,7 +203,7 @@ func (b servers) directory() (list []listed, _ error) {
 
 func (b servers) page(q replica.History) (cluster.Page, error) { return b.Session.Page(b.ctx, q) }
 
-// mostHits is how many messages a search or a list shows.
+// maxHits is the maximum number of messages that a search or list fetches at a time.
 const mostHits = 100
 
 func (b servers) list(kind replica.ListKind) ([]event.Event, error) {

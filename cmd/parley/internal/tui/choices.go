@@ -9,8 +9,8 @@ import (
 	"parley/cmd/parley/internal/linemode"
 )
 
-// The keys for stars, closed conversations, saved messages and "mark as unread". The verbs do the work,
-// and say what came of it.
+// This file handles the keys for stars, closed conversations, saved messages and "mark as unread". Each key runs the
+// corresponding verb, which prints the result.
 
 func (m *model) isMember() bool { return m.main.in.Member && m.main.in.ID != 0 }
 
@@ -32,8 +32,9 @@ func (m *model) toggleClosed() {
 	}
 }
 
-// leaveClosed goes on after /close, to a conversation in which nothing waits, so that nothing is read unasked. A late
-// result must not change where the person's next words go.
+// leaveClosed switches conversation after /close. It picks one with nothing unread, so that nothing is marked as read
+// unintentionally. It does nothing if the user has moved on or started typing, because a late result must not redirect
+// their input.
 func (m *model) leaveClosed(p linemode.Printed) {
 	isClose := p.Ends != nil && !p.Failed && strings.TrimSpace(p.Ends.Line[1:]) == "close"
 	if !isClose || p.Ends.Place != m.active.forShell() || m.hasTyped() || m.dialog() != nil {

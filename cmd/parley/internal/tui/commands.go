@@ -8,7 +8,8 @@ import (
 	"parley/cmd/parley/internal/linemode"
 )
 
-// command has line mode do a verb in the active place. Files are the next message, so they take the draft's quote.
+// command runs a line-mode verb in the active pane. An upload or scheduled message counts as the next message, so it
+// takes over the draft's quote.
 func (m *model) command(line string) {
 	m.output = output{}
 	c := linemode.Command{Place: m.active.forShell(), Line: line}
@@ -20,8 +21,9 @@ func (m *model) command(line string) {
 	m.backend.Do(c)
 }
 
-// parseDraft tells a command from a message. Pasted code often begins with a slash or two. So several lines are a
-// message as they stand, unless their first word means send, with its marks. submit asks about the other verbs.
+// parseDraft distinguishes a command from a message, and removes an escaping slash. Pasted code often starts with one
+// or two slashes, so multi-line text is a literal message unless its first word is /send or an alias. submit asks the
+// user about other verbs.
 func (m *model) parseDraft(text string) (_ string, isCommand bool) {
 	word, _ := linemode.CutWord(text)
 	switch {
@@ -35,7 +37,7 @@ func (m *model) parseDraft(text string) (_ string, isCommand bool) {
 	return text, true
 }
 
-// asDraft is the inverse of parseDraft: what the field must have, so that Enter sends this text.
+// asDraft is the inverse of parseDraft. It returns the draft that makes Enter send exactly this text.
 func (m *model) asDraft(text string) string {
 	if sent, isCommand := m.parseDraft(text); sent == text && !isCommand {
 		return text
@@ -44,7 +46,7 @@ func (m *model) asDraft(text string) string {
 	return text[:i+1] + text[i:]
 }
 
-// verbBeforeLines returns the verb that a text of several lines begins with, or "".
+// verbBeforeLines returns the verb at the start of a multi-line text, or "".
 func (m *model) verbBeforeLines(text string) string {
 	word, _ := linemode.CutWord(text)
 	if strings.Contains(text, "\n") && strings.IndexAny(word, `\/`) == 0 && m.isCommandWord(word[1:]) {
@@ -53,8 +55,8 @@ func (m *model) verbBeforeLines(text string) string {
 	return ""
 }
 
-// askTextOrCommand is for several lines that begin with a verb. They may be pasted text, or a command
-// whose words are private.
+// askTextOrCommand asks whether multi-line input that starts with a verb is pasted text or a command, whose arguments
+// could be private.
 func (m *model) askTextOrCommand(p *pane, d *draft) {
 	verb := m.verbBeforeLines(d.Text())
 	send := func() { m.sendText(p, d.Text()) }
@@ -62,7 +64,7 @@ func (m *model) askTextOrCommand(p *pane, d *draft) {
 		m.confirm("/"+verb+" only accepts one line. Send these lines as a message?", send)
 		return
 	}
-	// As for a dropped file, Enter twice or typing on sends the text.
+	// As with a dropped file, pressing Enter again or continuing to type sends it as text.
 	m.push(&dialog{kind: choice, title: "These lines start with /" +
 		verb, height: 2, typingAccepts: true, items: []item{
 		{left: "send them as a message to " + p.in.label, choose: send},
@@ -70,12 +72,12 @@ func (m *model) askTextOrCommand(p *pane, d *draft) {
 	}})
 }
 
-// ircVerbs gives the verbs for the commands of IRC and Slack that mean the same.
+// ircVerbs maps IRC and Slack commands to the equivalent verbs.
 var ircVerbs = map[string]string{
 	"msg": "send", "dm": "send", "j": "join", "part": "leave", "names": "members", "who": "members", "whois": "people",
 }
 
-// ircHints answer those that have no such verb.
+// ircHints holds hints for the IRC and Slack commands that have no equivalent verb.
 var ircHints = map[string]string{
 	"away": "/me status TEXT tells others that you are away, and /pause stops notifications",
 	"dnd":  "/pause 1h stops notifications for an hour, and /resume turns them on again",
@@ -84,25 +86,27 @@ var ircHints = map[string]string{
 
 func verbFor(word string) string { return cmp.Or(ircVerbs[word], word) }
 
-// isCommandWord reports whether typedCommand knows a word.
+// isCommandWord reports whether typedCommand recognises word.
 func (m *model) isCommandWord(word string) bool {
 	return word == "query" || ircHints[word] != "" || m.backend.IsVerb(verbFor(word))
 }
 
-// typedCommand does the command in a field. An unknown one stays there, because it may be a text: /tmp is full.
+// typedCommand runs the command in a draft. An unknown command stays in the draft, because it may be text such as "/tmp
+// is full".
 func (m *model) typedCommand(d *draft) {
 	line := d.Text()
 	word, rest := linemode.CutWord(line[1:])
 	mark := line[:1]
 	verb := verbFor(word)
 	if !m.isCommandWord(word) {
-		m.command(line) // line mode suggests a verb
+		m.command(line) // line mode suggests a similar verb
 		return
 	}
 	name := format.Bare(strings.TrimSpace(rest))
 	hasList := word == "later" || word == "remind"
 	wantsList := (hasList && name == "list") || (word == "later" && name == "")
-	if (word == "schedule" || word == "remind") && !wantsList { // their times are easily refused
+	// Times are often rejected, so restore the draft on failure.
+	if (word == "schedule" || word == "remind") && !wantsList {
 		m.commandFromDraft(m.active, "/"+line[1:])
 		return
 	}

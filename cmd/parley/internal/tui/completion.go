@@ -9,18 +9,19 @@ import (
 	"parley/cmd/parley/internal/render"
 )
 
-// completion offers words for the one before the cursor. Line mode finds them.
+// completion holds the candidates for the word before the cursor. Line mode computes them.
 type completion struct {
-	field   *editor.Field
-	line    string // the field's text up to the cursor. The rest is void when that changes
-	begin   int    // of the word in line
+	field *editor.Field
+	// line is the field's text up to the cursor. The remaining fields are reset when it changes.
+	line    string
+	begin   int // offset of the word in line
 	words   []string
-	taken   int // how often Tab has put a word in
+	taken   int // number of times Tab has inserted a candidate
 	asked   bool
-	pressed bool // Tab came before the words
+	pressed bool // Tab was pressed, possibly before words arrived
 }
 
-// completing gives the field that has the keys, and what line mode would have before its text. It may be nil.
+// completing returns the focused field, or nil, and the verb to prepend to its text for line mode's completer.
 func (m *model) completing() (_ *editor.Field, verb string) {
 	switch d := m.dialog(); {
 	case d != nil && d.completesAs != "":
@@ -31,7 +32,7 @@ func (m *model) completing() (_ *editor.Field, verb string) {
 	return nil, ""
 }
 
-// suggest asks for words as soon as a mark shows what is being typed.
+// suggest requests completions as soon as a sigil such as @ shows what kind of word is being typed, or Tab is pressed.
 func (m *model) suggest() {
 	c := &m.completion
 	f, verb := m.completing()
@@ -49,7 +50,7 @@ func (m *model) suggest() {
 		return
 	}
 	c.asked = true
-	if word == "@" || word == "＠" { // no event tells of new names
+	if word == "@" || word == "＠" { // new accounts don't produce events
 		m.loadDirectory(func() {})
 	}
 	in := m.main.in.Name
@@ -63,14 +64,14 @@ func (m *model) suggest() {
 	})
 }
 
-// next is Tab: it puts in the first word, and then each of the others.
+// next handles Tab. It inserts the first candidate, and cycles through the others on later calls.
 func (c *completion) next() {
 	c.pressed = true
 	if len(c.words) == 0 {
 		return
 	}
 	word := c.words[c.taken%len(c.words)]
-	if !strings.HasSuffix(word, "/") { // a folder goes on
+	if !strings.HasSuffix(word, "/") { // a directory path continues
 		word += " "
 	}
 	c.field.Replace(c.begin, word)
@@ -80,8 +81,8 @@ func (c *completion) next() {
 	}
 }
 
-// view is the row of words, from the one that Tab has put in. A user group has its size, and the first
-// word says who is in it.
+// view renders the row of candidates, starting with the one last inserted. User groups show their size, or their
+// members if they come first.
 func (c *completion) view(groups cluster.UserGroups) string {
 	const most = 20
 	if len(c.words) == 0 {

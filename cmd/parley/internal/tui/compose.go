@@ -22,30 +22,30 @@ import (
 	"parley/internal/markup"
 )
 
-// draft is what is being written in a place.
+// draft is the unsent input for a conversation or thread.
 type draft struct {
 	editor.Field
-	about   *event.Event // the message that it quotes, or with editing replaces
+	about   *event.Event // the message being quoted or, if editing, replaced
 	editing bool
-	before  string // the text that an edit has put aside
+	before  string // the draft text saved during an edit
 
-	dropped []dropped // the files whose paths were pasted
+	dropped []dropped // files whose paths were pasted
 
-	entered []string // the messages and commands of this run, the newest first, each once
+	entered []string // this session's input, newest first, without duplicates
 }
 
 const mostEntered = 100
 
-// remember keeps the field's text for recall.
+// remember adds the current text to the input history.
 func (d *draft) remember() {
 	others := slices.DeleteFunc(d.entered, func(text string) bool { return text == d.Text() })
 	d.entered = slices.Insert(others[:min(len(others), mostEntered-1)], 0, d.Text())
 }
 
-// recalled says how many steps back the field's text was entered; 0: it is new.
+// recalled returns how many steps back the current text is in the input history, or 0 if it is new.
 func (d *draft) recalled() int { return slices.Index(d.entered, d.Text()) + 1 }
 
-// recall goes back through what was entered, or forward to the empty field. It never replaces a new text.
+// recall moves back through the input history, or forward towards an empty field. It never replaces new text.
 func (d *draft) recall(steps int) {
 	switch to := d.recalled() + steps; {
 	case d.recalled() == 0 && d.Text() != "", to > len(d.entered):
@@ -56,7 +56,7 @@ func (d *draft) recall(steps int) {
 	}
 }
 
-// cancel ends a quote or an edit. What the edit has changed can be recalled.
+// cancel ends a quote or an edit. Modified text from the edit is kept in the input history.
 func (d *draft) cancel() {
 	if d.editing {
 		if old, _ := event.CutFiles(d.about.Body, d.about.Files); d.Text() != old && d.Text() != "" {
@@ -85,7 +85,7 @@ func (at place) forShell() linemode.Place {
 	return linemode.Place{Name: at.in.FullName(), UID: at.in.recipient(), Root: at.root}
 }
 
-// submit is Enter in the field.
+// submit handles Enter in the draft.
 func (m *model) submit() {
 	p := m.active
 	d := m.draft()
@@ -106,7 +106,7 @@ func (m *model) submit() {
 	}
 }
 
-// sendText checks a message, asks what must be asked, and sends it.
+// sendText validates a message, asks for any confirmations and sends it.
 func (m *model) sendText(p *pane, text string) {
 	switch {
 	case p.in.Name == "":
@@ -120,7 +120,7 @@ func (m *model) sendText(p *pane, text string) {
 	}
 }
 
-// refuseText is fail for the text of a message.
+// rejectText is like fail, for an error about a message's text.
 func (m *model) refuseText(text string, err error) {
 	if problem.HasCode(err, string(chat.TooLarge)) {
 		err = linemode.TooLarge(text)
@@ -133,7 +133,7 @@ func (c *conversation) canJoin() bool {
 	return chat.IsRoom(c.Name) && !c.Member && isOpenToAll
 }
 
-// confirmPartner asks before a new account with an old name gets anything.
+// confirmPartner asks for confirmation before the first message to an account that has reused a deleted account's name.
 func (m *model) confirmPartner(yes func()) {
 	c := m.main.in
 	if c.namesake == 0 || c.agreed {
@@ -146,7 +146,8 @@ func (m *model) confirmPartner(yes func()) {
 	})
 }
 
-// confirmReach asks before a text notifies many members of a large room, or a user group that may not be meant.
+// confirmReach asks for confirmation before a message notifies many members of a large room, or a user group that the
+// sender may not intend.
 func (m *model) confirmReach(c *conversation, text string, yes func()) {
 	question := ""
 	if cluster.MayMention(text) {
@@ -159,7 +160,7 @@ func (m *model) confirmReach(c *conversation, text string, yes func()) {
 	}
 }
 
-// withAccountNames goes by the directory as it was read last, so that no message waits for a server.
+// withAccountNames resolves typed names using the cached directory, so that sending never waits for a server.
 func (m *model) withAccountNames(text, earlier string) string {
 	if !cluster.MayMention(text) {
 		return text
@@ -177,7 +178,8 @@ func (m *model) knownPeople() markup.Directory {
 	return markup.NewDirectory(people)
 }
 
-// tellOfNames says which names of a sent text reach nobody. The cause may be an outdated directory.
+// warnUnreachable reports the mentions in a sent message that notify no one. It then reloads the directory, which may
+// have been stale.
 func (m *model) tellOfNames(to, body string) {
 	if !cluster.MayMention(body) {
 		return
@@ -190,15 +192,16 @@ func (m *model) tellOfNames(to, body string) {
 	})
 }
 
-// outgoing is a message of this device that its pane does not have yet.
+// outgoingMessage is a message sent from this device that is not yet in its pane's history.
 type outgoing struct {
 	chat.Send
 	id    uint64
-	from  place  // where it was typed; zero if a verb or an earlier process has sent it
-	after uint64 // the conversation's last number at that time
-	seq   uint64 // 0: it is not acknowledged
+	from  place  // where it was typed; zero if sent by a verb or an earlier process
+	after uint64 // the conversation's last sequence number when it was sent
+	seq   uint64 // 0 until acknowledged
 
-	withdrawn bool // the person has asked for that, and the cluster has yet to say whether in time
+	// withdrawn is set while the user's request to withdraw the message awaits the cluster's decision.
+	withdrawn bool
 }
 
 func (m *model) send(p *pane, text string) {
@@ -221,8 +224,8 @@ func (m *model) send(p *pane, text string) {
 	m.tellOfNames(p.in.FullName(), text)
 }
 
-// outgoingIn lists what stands below the messages of a pane. The feed can be quicker than the acknowledgement, so it
-// leaves out a message whose text is there already.
+// outgoingIn returns the outgoing messages to show at the bottom of a pane. The feed can arrive before the
+// acknowledgement, so it omits any message whose text is already in the pane.
 func (m *model) outgoingIn(p *pane) (list []*outgoing) {
 	m.outgoing = slices.DeleteFunc(m.outgoing, func(o *outgoing) bool {
 		return o.seq != 0 && (o.from != m.active.place || o.seq <= m.active.through)
@@ -248,7 +251,7 @@ func (m *model) outgoingIn(p *pane) (list []*outgoing) {
 func (m *model) answered(a linemode.Answered) {
 	i := slices.IndexFunc(m.outgoing, func(o *outgoing) bool { return o.id == a.ID })
 	o := m.outgoing[i]
-	if a.Err != nil { // the shell says why, and repeats the text
+	if a.Err != nil { // the shell prints the error and the text
 		m.outgoing = slices.Delete(m.outgoing, i, i+1)
 		returns := problem.From(a.Err).Class == "rejected" && !o.withdrawn
 		if d := m.drafts[o.from]; returns && d != nil && d.Text() == "" && d.about == nil {
@@ -292,7 +295,7 @@ func (m *model) saveEdit(at place, d *draft) {
 	})
 }
 
-// announceTyping tells the others, now and then. Nobody waits for the answer.
+// announceTyping sends a rate-limited, best-effort typing indicator.
 func (m *model) announceTyping() {
 	p := m.active
 	d := m.draft()
@@ -305,7 +308,8 @@ func (m *model) announceTyping() {
 	m.do(func() error { return m.backend.typing(q) }, func(error) {})
 }
 
-// openEditor puts the editor's text back into the field, so nothing is sent without Enter.
+// openEditor opens the draft in an external editor. The result goes back into the draft, so nothing is sent without
+// Enter.
 func (m *model) openEditor() {
 	d := m.draft()
 	m.active.selected = 0
@@ -320,7 +324,7 @@ func (m *model) openEditor() {
 				d.Replace(0, text)
 				outcome = "your draft contains the saved text, which " + m.keys.spelled("undo") + " undoes"
 			}
-			if m.drafts[at] != d { // a restore has closed its thread meanwhile
+			if m.drafts[at] != d { // a restore closed the thread during the edit
 				m.print("not sent, because message numbers may have changed: " + safe.Text(d.Text()))
 			}
 			if err != nil {

@@ -14,25 +14,26 @@ import (
 	"parley/core/chat"
 )
 
-// conversation keeps its identity through a rename, and from before its first message, when it has no id yet.
+// conversation is the UI's state for one conversation. Its pointer stays the same across a rename, and when the first
+// message gives it an ID.
 type conversation struct {
 	chat.Summary
-	label    string   // its name for people, safe
-	namesake int64    // see cluster.Person
-	agreed   bool     // the person has agreed to write to that namesake
-	savedAs  chat.UID // its recipient in the last run; 0 once the servers have sent the list
+	label    string   // sanitised display name
+	namesake int64    // see cluster.Person.Namesake
+	agreed   bool     // the user confirmed messaging a reused name
+	savedAs  chat.UID // recipient saved by the last run; 0 once the list has loaded
 
-	sign     attention.Sign // set by recount
-	section  int            // the same; an index into attention.Choices.Sections
-	accepted bool           // the person has seen that they were added
-	lost     error          // why the account may not read it any more; nil if it may
+	sign     attention.Sign // unread badge, set by recount
+	section  int            // index into attention.Choices.Sections, set by recount
+	accepted bool           // the user has seen that they were added
+	lost     error          // why the account can no longer read it, or nil
 }
 
-// unread counts the messages behind the read mark, whether they wait or not. It leaves out those that
-// only threads show.
+// unread counts the messages after the read mark, whether or not they need attention. It excludes replies that appear
+// only in threads.
 func (c *conversation) unread() uint64 { return c.Unread - min(c.Unread, c.UnreadReplies) }
 
-// recipient is chat.Send.ToUID.
+// recipient returns the value for chat.Send.ToUID.
 func (c *conversation) recipient() chat.UID {
 	if format.HasMembers(c.Name) {
 		return cmp.Or(chat.UID(c.ID), c.savedAs)
@@ -40,9 +41,9 @@ func (c *conversation) recipient() chat.UID {
 	return cmp.Or(c.Partner, c.savedAs)
 }
 
-// conversationList is the account's conversations, as the servers last described them.
+// conversationList holds the account's conversations, as last fetched from the servers.
 type conversationList struct {
-	all       []*conversation // rooms, then the others; each by name
+	all       []*conversation // rooms first, then the others, each sorted by name
 	rules     cluster.NotifyRules
 	facts     attention.Facts
 	directory []listed
@@ -52,12 +53,12 @@ type conversationList struct {
 	stale    stale
 	requests throttle
 
-	headings   []heading              // as they were last laid out
-	tops       map[chat.SectionID]int // the first conversation that each section has scrolled to
-	scrolledIn *conversation          // the open one when the wheel last turned the list
+	headings   []heading              // from the last layout
+	tops       map[chat.SectionID]int // index of the first visible conversation per section
+	scrolledIn *conversation          // the open conversation when the list was last scrolled
 }
 
-// stale says what must be asked for again.
+// staleParts records which parts of the conversation list must be refetched.
 type stale struct {
 	ids                   []chat.ConversationID
 	all, threads, choices bool
@@ -65,7 +66,8 @@ type stale struct {
 
 var allStale = stale{all: true, threads: true, choices: true}
 
-// mostSingly is how many conversations are asked for one by one. For more, the whole list is cheaper.
+// maxSingleFetches is the maximum number of conversations refetched individually. Beyond that, fetching the whole list
+// is cheaper.
 const mostSingly = 8
 
 func (s *stale) add(id chat.ConversationID) {
@@ -118,17 +120,17 @@ func (m *model) takeOverview(due stale, o overview) {
 	if m.main.in.Name == "" {
 		m.openFirst()
 	} else {
-		m.open(m.main.in) // only now is it known what is unread
+		m.open(m.main.in) // reopen now that the unread position is known
 	}
 }
 
-// startsOffline reports whether the first list is not to be expected soon.
+// startsOffline reports whether an outage is preventing the initial load of the list.
 func (m *model) startsOffline() bool { return !m.list.loaded && m.state.Trouble != "" }
 
-// takeSummaries also notices the conversations that the account has lost without an event. all says that
-// the list is whole.
+// applySummaries merges fetched summaries, and detects conversations that the account lost access to without an event.
+// all means that list is complete.
 func (m *model) takeSummaries(list []chat.Summary, all bool) {
-	named := map[chat.ConversationID]bool{} // false: the account may not see it
+	named := map[chat.ConversationID]bool{} // false if the account can't access it
 	for _, s := range list {
 		named[s.ID] = s.Name != ""
 	}
@@ -137,20 +139,20 @@ func (m *model) takeSummaries(list []chat.Summary, all bool) {
 		wasExpected := isListed || (all && c.Member)
 		switch {
 		case c.ID == 0 && all:
-			c.Member = !chat.IsRoom(c.Name) // the servers list no conversation without a message
+			c.Member = !chat.IsRoom(c.Name) // servers don't list conversations with no messages
 		case wasExpected && !isThere && c.lost == nil:
 			c.Member = false
-			m.inPanes(c.ID, (*pane).reload) // that tells whether it can be read
+			m.inPanes(c.ID, (*pane).reload) // reloading shows whether it is still readable
 		}
 	}
 	m.merge(slices.DeleteFunc(list, func(s chat.Summary) bool { return s.Name == "" })...)
 }
 
-// merge puts summaries into the list, and returns the conversation of the last.
+// merge adds or updates conversations from summaries, and returns the conversation for the last summary.
 func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
 	l := &m.list
 	byID := make(map[chat.ConversationID]*conversation, len(l.all))
-	byName := map[string]*conversation{} // those without an id
+	byName := map[string]*conversation{} // conversations without an ID
 	nameOf := func(s *chat.Summary) string { return fmt.Sprint(s.Archived, " ", strings.ToLower(s.Name)) }
 	for _, c := range slices.Backward(l.all) {
 		if c.ID != 0 {
@@ -176,13 +178,14 @@ func (m *model) merge(summaries ...chat.Summary) (c *conversation) {
 
 func (m *model) takeSummary(c *conversation, s chat.Summary) {
 	was := c.Summary
-	s.Last = max(s.Last, c.Last) // the feed may be ahead of the answer
+	s.Last = max(s.Last, c.Last) // the feed may be ahead of the response
 	c.Summary = s
 	if was.Name != s.Name {
 		c.label = m.label(s.Name)
 	}
 	switch {
-	case was.ID != s.ID || c.lost != nil: // events go by the id, so its panes have missed them
+	case was.ID != s.ID || c.lost != nil:
+		// Events are routed by ID, so this conversation's panes have missed some.
 		m.inPanes(c.ID, (*pane).reload)
 	case s.First > was.First:
 		m.dropBefore(c, s.First)
@@ -198,7 +201,7 @@ func (l *conversationList) sort() {
 	l.changed = true
 }
 
-// byID returns the conversation that has an id, or nil.
+// byID returns the conversation with the given ID, or nil.
 func (l *conversationList) byID(id chat.ConversationID) *conversation {
 	if i := slices.IndexFunc(l.all, func(c *conversation) bool { return c.ID == id }); i >= 0 {
 		return l.all[i]
@@ -210,7 +213,7 @@ func (m *model) label(name string) string {
 	return oneLine(strings.ReplaceAll(format.WithoutMe(name, m.paint.Me), ",", ", "))
 }
 
-// shown lists the conversations of the sidebar, in its order.
+// sidebarConversations returns the conversations that the sidebar lists, in order.
 func (m *model) shown() []*conversation {
 	m.recount()
 	return slices.DeleteFunc(slices.Clone(m.list.ordered), func(c *conversation) bool {
@@ -235,7 +238,7 @@ func (m *model) openFirst() {
 	}
 }
 
-// mostRecent is how many conversations keep their messages.
+// maxRecentPanes is the number of conversations whose messages stay cached.
 const mostRecent = 12
 
 // open shows a conversation at its first unread message, or at its end.
@@ -246,7 +249,8 @@ func (m *model) open(c *conversation) {
 		m.recent = slices.Delete(m.recent, i, i+1)
 	}
 	m.recent = slices.Insert(m.recent[:min(len(m.recent), mostRecent-1)], 0, p)
-	if early := m.draftAt(m.main.place); m.main.in.Name == "" && c.Name != "" { // typed before the list came
+	// Keep text typed before the list loaded.
+	if early := m.draftAt(m.main.place); m.main.in.Name == "" && c.Name != "" {
 		m.draftAt(p.place).Insert(early.Text())
 		early.Set("")
 	}
@@ -255,7 +259,7 @@ func (m *model) open(c *conversation) {
 	m.thread = nil
 	m.list.scrolledIn = nil
 	read := c.Read
-	if m.marks.sending.Visits[p.forMarks()] != nil { // the mark is on its way
+	if m.marks.sending.Visits[p.forMarks()] != nil { // the read mark update is still in flight
 		read = max(read, p.read)
 	}
 	p.enter(read, c.unread() > 0 && read < c.Last)
@@ -272,15 +276,16 @@ func (m *model) findNamed(name string) *conversation {
 	return nil
 }
 
-// openNamed calls open with the conversation of that name. If a server must be asked, a dialog takes the keys
-// meanwhile, so that nothing is typed into the conversation that is being left.
+// openNamed calls open with the named conversation. If it must query a server, a dialog captures input in the meantime,
+// so that nothing is typed into the previous conversation.
 func (m *model) openNamed(name string, open func(*conversation)) {
 	name = format.WholeGroup(name, m.paint.Me)
 	if c := m.findNamed(name); c != nil {
 		open(c)
 		return
 	}
-	if m.startsOffline() && cluster.CheckRecipient(name) == nil { // the servers judge the name with the message
+	// While offline, accept the name. The servers validate it when a message is sent.
+	if m.startsOffline() && cluster.CheckRecipient(name) == nil {
 		open(m.merge(chat.Summary{Name: name, Member: true}))
 		return
 	}
@@ -300,8 +305,8 @@ func (m *model) openNamed(name string, open func(*conversation)) {
 	})
 }
 
-// openThread shows a thread of the open conversation, at the first reply that waits. a is the root's
-// activity, and may be nil.
+// openThread opens a thread of the current conversation at its first unread reply. a is the root's activity, and may be
+// nil.
 func (m *model) openThread(root uint64, a *chat.Activity) {
 	c := m.main.in
 	m.thread = &pane{place: place{c, root}}
@@ -328,10 +333,11 @@ func (m *model) focus(p *pane) {
 	}
 }
 
-// openMessage shows a message of a list in its place. With thread it opens the thread that the message begins.
+// openMessage shows a message from a list in its context. If thread is set, it opens the thread rooted at that message.
 func (m *model) openMessage(e event.Event, thread bool) {
 	show := func(c *conversation) {
-		if c != m.main.in { // a new visit would read what was marked as unread
+		// Reopening the current conversation would undo "mark as unread".
+		if c != m.main.in {
 			m.open(c)
 		}
 		m.closeThread()

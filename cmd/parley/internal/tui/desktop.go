@@ -23,16 +23,16 @@ import (
 	"parley/realnet/client"
 )
 
-// desktop is the part of the backend that reaches this machine's files and programs.
+// desktop is the part of the backend that accesses local files and programs.
 type desktop interface {
-	// These return at once.
+	// These methods return promptly.
 	Withdraw(c chat.Send, later int)
 	areFiles(paths []string) bool
-	// runEditor gives the terminal to the person's editor. If the program ends meanwhile, the next start finds the
-	// saved text, as the draft of at, behind at.Draft.
+	// runEditor hands the terminal to the user's editor. If parley exits in the meantime, the next run appends the
+	// editor's saved text to at.Draft.
 	runEditor(at profile.SavedPlace, text string, done func(profile.Edited, error) tea.Msg) tea.Cmd
 
-	// These wait.
+	// These methods block.
 	openLink(uri string) error
 	openFile(event.File) error
 }
@@ -48,7 +48,7 @@ func (b servers) runEditor(at profile.SavedPlace, text string, done func(profile
 		return func() tea.Msg { return done(e, err) }
 	}
 	cmd := exec.CommandContext(b.ctx, words[0], append(words[1:], e.Path())...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it restores the terminal
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // let the editor restore the terminal
 	cmd.WaitDelay = time.Second
 	cmd.Stdin = b.Session.Stdin // a pasteInput would reach the editor as a pipe
 	return tea.ExecProcess(cmd, func(failed error) tea.Msg {
@@ -58,7 +58,7 @@ func (b servers) runEditor(at profile.SavedPlace, text string, done func(profile
 	})
 }
 
-// lookWithin keeps a path on a network that is down from freezing the screen.
+// statTimeout prevents a path on an unreachable network file system from freezing the UI.
 const lookWithin = 300 * time.Millisecond
 
 func (b servers) areFiles(paths []string) bool {
@@ -87,7 +87,7 @@ func (b servers) openLink(uri string) error {
 	return launch(append(slices.DeleteFunc(words, func(word string) bool { return word == "%s" }), uri))
 }
 
-// openFile downloads a copy, which stays until the program ends.
+// openFile downloads and opens a temporary copy of an attachment, which is kept until parley exits.
 func (b servers) openFile(f event.File) error {
 	dir, err := b.Session.Profile.OpenedDir()
 	if err != nil {
@@ -108,7 +108,8 @@ func (b servers) openFile(f event.File) error {
 	return openOnDesktop(path, b.Session.Getenv)
 }
 
-// openOnDesktop takes a safe link, or an absolute path.
+// openOnDesktop opens a link or an absolute path with the system's default program. The caller must have checked that a
+// link is safe.
 func openOnDesktop(what string, getenv func(string) string) error {
 	hasDisplay := getenv("DISPLAY") != "" || getenv("WAYLAND_DISPLAY") != ""
 	switch {
@@ -122,10 +123,10 @@ func openOnDesktop(what string, getenv func(string) string) error {
 	return launch([]string{"xdg-open", what})
 }
 
-// failsWithin is how long an opener is waited for. Some run for as long as their window is open.
+// launchWait is how long launch waits for a program to fail. Some openers keep running while their window is open.
 const failsWithin = 3 * time.Second
 
-// launch runs a program without a shell, and without the terminal.
+// launch runs a program without a shell, detached from the terminal.
 func launch(words []string) error {
 	cmd := exec.Command(words[0], words[1:]...)
 	detach(cmd)

@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// detach keeps a program from taking the terminal, and from ending with it.
+// detach runs cmd in a new session, so that it neither takes over the terminal nor exits when the terminal closes.
 func detach(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }

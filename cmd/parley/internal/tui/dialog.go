@@ -12,32 +12,32 @@ import (
 	"parley/cmd/parley/internal/event"
 )
 
-// dialog takes the place of the field, to ask for something or to offer a list.
+// dialog is a prompt or a list that temporarily replaces the draft field.
 type dialog struct {
 	kind    dialogKind
 	title   string
-	note    string // stands where there are no items
+	note    string // shown if there are no items
 	field   editor.Field
-	offered bool // the field has an earlier text, which typing replaces
+	offered bool // typing replaces the field's initial text
 
-	header    []string // safe lines above the items
-	fieldRows int      // above 1, the field takes several lines
+	header    []string // sanitised lines above the items
+	fieldRows int      // if greater than 1, the field is multi-line
 
-	enterDoes string // for the key line, where "ok" would mislead
+	enterDoes string // label for Enter, where "ok" would mislead
 
-	typingAccepts bool // typing takes the first item, and goes on in the field
+	typingAccepts bool // typing chooses the first item and continues in the draft
 
-	height int // how many rows it keeps for items, so that the screen stays still while they change
+	height int // rows reserved for items, to keep the layout stable
 	items  []item
 	chosen int
 
-	filter      func(text string) []item // gives the items for a text; may be nil
-	entered     func(text string)        // Enter without items, or y; may be nil
+	filter      func(text string) []item // returns the items for the typed text; may be nil
+	entered     func(text string)        // called for Enter without items, or for y; may be nil
 	cancelled   func()                   // may be nil
 	completesAs string                   // the verb whose arguments Tab completes
 
-	listed  []event.MessageID // the message that each item shows, in a list of messages
-	filling *hits             // the latest request for such a list; responses to others are dropped
+	listed  []event.MessageID // in a list of messages, the message for each item
+	filling *hits             // the latest list request; other responses are dropped
 }
 
 type dialogKind uint8
@@ -45,7 +45,7 @@ type dialogKind uint8
 const (
 	entry dialogKind = iota
 	secret
-	choice // has no field
+	choice // has no text field
 	yesOrNo
 )
 
@@ -105,7 +105,7 @@ func (m *model) dismiss() {
 	}
 }
 
-// takesText prepares for a typed or pasted text. It reports whether a field has the keys, and otherwise says why not.
+// focusTextInput prepares for typed or pasted text. It reports whether a text field has focus, and shows a hint if not.
 func (m *model) takesText() bool {
 	if d := m.dialog(); d != nil && d.typingAccepts {
 		d.chosen = 0
@@ -137,11 +137,11 @@ func (d *dialog) change(edit func(*editor.Field)) {
 	}
 }
 
-// sheet is a box below the panes.
+// renderedBox is a drawn dialog or draft field.
 type sheet struct {
 	lines     []string
 	cursor    *tea.Position
-	itemsFrom int // the line of the first item in view
+	itemsFrom int // line of the first visible item
 	firstItem int
 }
 

@@ -10,10 +10,10 @@ import (
 	"parley/cmd/parley/internal/linemode"
 )
 
-// A terminal pastes the path of a file that is dropped on it, or types it. People also paste paths as text, so the
-// field keeps the path, and sending asks which is meant.
+// When a file is dropped on a terminal, the terminal pastes or types its path. Users also paste paths as ordinary text,
+// so the path stays in the draft, and sending asks whether to upload the file.
 
-// dropped is a part of a draft that names files of this machine.
+// droppedFiles is a part of a draft that consists of paths to local files.
 type dropped struct {
 	text  string
 	paths []string
@@ -24,7 +24,8 @@ const (
 	mostDroppedText = 16 << 10
 )
 
-// filesNamedBy returns the files that a text consists of. It is zero for any other text.
+// filesNamedBy returns the files that text names, if it consists only of their paths. Otherwise it returns the zero
+// value.
 func (m *model) filesNamedBy(text string) dropped {
 	text = strings.TrimSpace(text)
 	if text == "" || len(text) > mostDroppedText {
@@ -34,7 +35,7 @@ func (m *model) filesNamedBy(text string) dropped {
 	if !whole || rest != "" {
 		words = nil
 	}
-	for _, list := range [][]string{words, strings.Split(text, "\n")} { // not every terminal quotes
+	for _, list := range [][]string{words, strings.Split(text, "\n")} { // not every terminal quotes paths
 		if paths := absolutePaths(list); paths != nil && m.backend.areFiles(paths) {
 			return dropped{text, paths}
 		}
@@ -42,7 +43,7 @@ func (m *model) filesNamedBy(text string) dropped {
 	return dropped{}
 }
 
-// absolutePaths is nil unless each word is such a path, or a file: URL of this machine.
+// absolutePaths returns words as paths, or nil unless each is an absolute path, a ~/ path or a local file: URL.
 func absolutePaths(words []string) (paths []string) {
 	for _, word := range words {
 		if u, err := url.Parse(word); err == nil && u.Scheme == "file" && cmp.Or(u.Host, "localhost") == "localhost" {
@@ -56,7 +57,7 @@ func absolutePaths(words []string) (paths []string) {
 	return paths
 }
 
-// quoted gives the paths as the verb takes them.
+// quoted returns the paths, quoted as arguments for the upload verb.
 func (f dropped) quoted() string {
 	var words []string
 	for _, path := range f.paths {
@@ -72,7 +73,7 @@ func (f dropped) label() string {
 	return oneLine(filepath.Base(f.paths[0]))
 }
 
-// droppedIn returns the files that were dropped into a draft, and its other text. A command and an edit have none.
+// droppedIn returns the files dropped into a draft and the remaining text. It returns none for a command or an edit.
 func (m *model) droppedIn(d *draft) (all dropped, caption string) {
 	word, _ := linemode.CutWord(d.Text())
 	if d.editing || (strings.IndexAny(word, `\/`) == 0 && m.backend.IsVerb(cmp.Or(ircVerbs[word[1:]], word[1:]))) {
@@ -88,7 +89,7 @@ func (m *model) droppedIn(d *draft) (all dropped, caption string) {
 	return all, strings.TrimSpace(caption)
 }
 
-// filesOf is droppedIn, but also finds paths that the terminal has typed.
+// filesOf is like droppedIn, but also detects paths that the terminal typed instead of pasting.
 func (m *model) filesOf(d *draft) (_ dropped, caption string) {
 	if whole := m.filesNamedBy(d.Text()); whole.paths != nil && !d.editing {
 		return whole, ""
@@ -96,7 +97,7 @@ func (m *model) filesOf(d *draft) (_ dropped, caption string) {
 	return m.droppedIn(d)
 }
 
-// offerFiles asks whether the paths in the field stand for their files. It reports whether there are any.
+// offerFiles asks whether to send the paths in the draft as text or as files. It reports whether there are any.
 func (m *model) offerFiles() bool {
 	p := m.active
 	d := m.draft()
@@ -109,7 +110,7 @@ func (m *model) offerFiles() bool {
 		d.Set("")
 		d.dropped = nil
 		line := uploadVerb + files.quoted()
-		if strings.Contains(caption, "\n") { // the verb takes one line
+		if strings.Contains(caption, "\n") { // the upload verb accepts only one line
 			d.Set(caption)
 		} else if caption != "" {
 			line += " -- " + caption
@@ -118,7 +119,7 @@ func (m *model) offerFiles() bool {
 		m.command(line)
 	}
 	text, _ := m.parseDraft(d.Text())
-	// People press Enter twice out of habit, or type on. So only a deliberate choice uploads.
+	// Users often press Enter twice or keep typing, so text is the default and uploading needs a deliberate choice.
 	m.push(&dialog{kind: choice, title: "Send to " + p.in.label, height: 2, typingAccepts: true, items: []item{
 		{left: "the path as text", choose: func() { m.sendText(p, text) }},
 		{left: "the file: " + files.label(), choose: func() { m.confirmPartner(upload) }},

@@ -13,13 +13,13 @@ import (
 	"parley/core/replica"
 )
 
-// typist is somebody who was seen typing.
+// typist is a user with an active typing indicator.
 type typist struct {
 	replica.Typist
 	until time.Time
 }
 
-// panes lists all that follow the feed.
+// panes returns all panes that the feed keeps up to date.
 func (m *model) panes() []*pane {
 	if m.thread == nil {
 		return m.recent
@@ -37,7 +37,8 @@ func (m *model) inPanes(id chat.ConversationID, do func(*pane)) {
 }
 
 func (m *model) received(r linemode.Received) {
-	for _, push := range r.Live { // a message ends its author's typing, so that comes first
+	// Apply typing indicators first, so that a message clears its author's indicator.
+	for _, push := range r.Live {
 		if t := push.Typist; t != nil {
 			m.stopsTyping(t.Name)
 			m.typists = append(m.typists, typist{*t, m.now.Add(2 * replica.TypingEvery)})
@@ -70,7 +71,7 @@ func (m *model) takeEvent(e event.Event) {
 	case event.KindEdit:
 		m.inPanes(e.Conversation, func(p *pane) { p.change(func(old *event.Event) bool { return followEdit(old, e) }) })
 		m.edited(e)
-		if e.Root() != 0 { // it may have gained a mention, or lost one
+		if e.Root() != 0 { // the edit may have added or removed a mention
 			l.settled = nil
 			l.stale.threads = true
 			m.marks.Retry(e.Conversation)
@@ -84,7 +85,8 @@ func (m *model) takeEvent(e event.Event) {
 	}
 }
 
-// takeMembership does not wait for a server to take a room off the screen that is certainly lost.
+// applyMembership handles a membership event. If access to a room is certainly lost, it clears the room from the screen
+// without waiting for a server.
 func (m *model) takeMembership(e event.Event) {
 	m.list.stale = allStale
 	c := m.list.byID(e.Conversation)
@@ -92,7 +94,7 @@ func (m *model) takeMembership(e event.Event) {
 	switch {
 	case c != nil && isOut && (e.Erased || c.Private):
 		m.lose(c, cluster.LostRoom(e.Erased))
-	case isOut: // a guest may not read a public room
+	case isOut: // a guest loses access even to a public room
 		m.takeOff(func(id event.MessageID) bool { return id.Conversation == e.Conversation }, false)
 	}
 	m.inPanes(e.Conversation, (*pane).reload)
@@ -112,7 +114,7 @@ func (m *model) takeChange(push replica.Push) {
 	case push.Erased:
 		m.erased()
 		m.reloadAll()
-	case push.Read != nil && push.Read.ID == 0: // it follows a change of server
+	case push.Read != nil && push.Read.ID == 0: // sent after switching servers
 		m.reloadAll()
 	case push.Read != nil:
 		m.list.stale.add(push.Read.ID)
@@ -142,7 +144,8 @@ func (m *model) reloadAll() {
 	}
 }
 
-// previewEvery is how often a room is read again that the account has not joined. Such a room sends no events.
+// previewPollInterval is how often an open room is refetched if the account hasn't joined it, since such a room sends
+// no events.
 const previewEvery = 10 * time.Second
 
 func (m *model) refreshPreview() {
@@ -154,7 +157,8 @@ func (m *model) refreshPreview() {
 	m.inPanes(c.ID, (*pane).reload)
 }
 
-// restored forgets all that goes by a number. Conversations are found again by their names.
+// restored discards all state that depends on IDs or sequence numbers after a restore. Conversations are matched again
+// by name.
 func (m *model) restored() {
 	m.history++
 	interrupted := m.active.root != 0 || m.draft().about != nil || len(m.dialogs) > 0
@@ -188,7 +192,8 @@ func (m *model) restored() {
 	m.people.requests = throttle{}
 	m.open(m.main.in)
 	m.reloadAll()
-	if interrupted { // what is being typed was not meant for the conversation itself
+	// Capture further typing, which was intended for a thread, quote or dialog and not for the conversation.
+	if interrupted {
 		m.push(&dialog{title: "The cluster was restored. Press " + m.keys.spelled("back") + " to continue",
 			kind: choice})
 	}

@@ -12,10 +12,10 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// fieldRow is a row of a field: the bytes from begin to end of its text.
+// fieldRow is one wrapped row of a field, as a byte range of its text.
 type fieldRow struct{ begin, end int }
 
-// nextTyped is next for a text as it was typed or pasted, which is not safe yet.
+// nextTyped is like next, for typed or pasted text that has not been sanitised.
 func (r ruler) nextTyped(text string) (shown string, size, width int) {
 	if c, size := utf8.DecodeRuneInString(text); c != '\t' && !safe.Harmless(c) {
 		return safe.Escape(c), size, len(safe.Escape(c))
@@ -23,7 +23,7 @@ func (r ruler) nextTyped(text string) (shown string, size, width int) {
 	return r.next(text)
 }
 
-// fieldRows wraps a field, and says which row has the cursor. One column is left free for the cursor.
+// fieldRows wraps a field and returns the index of the cursor's row. One column is reserved for the cursor.
 func (r ruler) fieldRows(f *editor.Field, width int) (rows []fieldRow, cursor int) {
 	begin := 0
 	for line := range strings.SplitSeq(f.Text(), "\n") {
@@ -41,7 +41,7 @@ func (r ruler) fieldRows(f *editor.Field, width int) (rows []fieldRow, cursor in
 	return rows, cursor
 }
 
-// drawField gives at most height rows around the cursor, and the cursor's place in them.
+// drawField returns at most height rows around the cursor, and the cursor's position within them.
 func (r ruler) drawField(f *editor.Field, width, height int) (lines []string, cursor tea.Position) {
 	rows, at := r.fieldRows(f, width)
 	first := max(0, at-height+1)
@@ -59,7 +59,8 @@ func (r ruler) moveInField(f *editor.Field, width, step int) bool {
 	}
 	to := rows[at+step]
 	column := r.width(safe.Text(f.Text()[rows[at].begin:f.Pos()]))
-	wrapped := to.end < len(f.Text()) && f.Text()[to.end] != '\n' // then its end is the next row's beginning
+	// The end of a wrapped row is the same position as the start of the next row.
+	wrapped := to.end < len(f.Text()) && f.Text()[to.end] != '\n'
 	pos := to.begin
 	for column > 0 && pos < to.end {
 		_, size, w := r.nextTyped(f.Text()[pos:to.end])
@@ -73,7 +74,8 @@ func (r ruler) moveInField(f *editor.Field, width, step int) bool {
 	return true
 }
 
-// mostPasted is far more than a message takes. It keeps a paste by mistake from slowing each key.
+// maxPasteBytes is far above the message size limit. It prevents a huge accidental paste from slowing down every key
+// press.
 const mostPasted = 256 << 10
 
 func (m *model) paste(text string) {
@@ -98,7 +100,7 @@ func (m *model) paste(text string) {
 	}
 }
 
-// cleanLines gives a text plain line ends, and none behind the last line.
+// cleanLines normalises line endings, removes trailing newlines and replaces invalid UTF-8.
 func cleanLines(text string) string {
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	return strings.ToValidUTF8(strings.TrimRight(text, "\n"), "\ufffd")

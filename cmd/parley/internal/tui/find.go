@@ -14,21 +14,22 @@ import (
 	"parley/internal/accountname"
 )
 
-// How many rows the lists have.
+// These are the heights of list dialogs.
 const (
 	shortList = 8
 	longList  = 16
 )
 
-// destination is what the action go-to can go to.
+// destination is an entry in the "go to" dialog.
 type destination struct {
 	item
-	name, about string // without case and accents
+	name, about string // case- and accent-folded
 }
 
 func (m *model) askWhereTo() { m.offerDestinations("Go to", "") }
 
-// offerDestinations offers the account's conversations at once, and other rooms and people when they have come.
+// offerDestinations opens the "go to" dialog. It lists the account's conversations immediately, and other rooms and
+// users once the directory has loaded.
 func (m *model) offerDestinations(title, typed string) {
 	all := m.destinations()
 	d := &dialog{title: title, height: shortList,
@@ -42,14 +43,16 @@ func (m *model) offerDestinations(title, typed string) {
 	m.push(d)
 	m.loadDirectory(func() {
 		all = m.destinations()
-		if len(d.items) == 0 { // else the choice could change just before Enter
+		// Refresh only an empty list, so that the selection doesn't change just before Enter.
+		if len(d.items) == 0 {
 			d.refresh()
 		}
 	})
 }
 
 func (m *model) loadDirectory(then func()) {
-	ask(m, m.backend.directory, func(list []listed, _ error) { // the conversations are of use without it
+	// Ignore errors, because the conversation list is usable without the directory.
+	ask(m, m.backend.directory, func(list []listed, _ error) {
 		if len(list) > 0 {
 			m.list.directory = list
 			then()
@@ -94,7 +97,8 @@ func searchable(text string) string {
 	return strings.ToLower(strings.ReplaceAll(text, ", ", ","))
 }
 
-// matching puts the name itself first, then those that begin with the text, and then those that have it.
+// matchDestinations filters and ranks destinations: exact matches first, then prefix matches, substring matches and
+// description matches.
 func matching(all []destination, typed string) []item {
 	typed = searchable(strings.TrimSpace(typed))
 	text := strings.TrimLeft(typed, "#@")
@@ -104,7 +108,7 @@ func matching(all []destination, typed string) []item {
 		case strings.HasPrefix(typed, "#") && !isRoom, strings.HasPrefix(typed, "@") && isRoom:
 		case name == text:
 			exact = append(exact, d.item)
-		case strings.Contains(text, ","): // a larger group is not what is meant
+		case strings.Contains(text, ","): // a group DM address must match exactly
 		case strings.HasPrefix(name, text):
 			begins = append(begins, d.item)
 		case strings.Contains(name, text):
@@ -116,7 +120,7 @@ func matching(all []destination, typed string) []item {
 	return slices.Concat(exact, begins, has, described)
 }
 
-// askForSearch begins with the last search whose hit was opened.
+// askForSearch opens the search dialog, prefilled with the last search whose result was opened.
 func (m *model) askForSearch() {
 	d := &dialog{title: "Search", completesAs: `\search `}
 	d.filter = func(string) []item {
@@ -134,11 +138,11 @@ func (m *model) askForSearch() {
 	}
 }
 
-// search starts a search, or continues it if h has stopped.
+// search starts a search, or continues it if h stopped early.
 func (m *model) search(d *dialog, h hits) {
 	m.fill(d, &h, "No results.", func() ([]event.Event, error) {
 		found, err := m.backend.search(h.typed, h.stoppedAt)
-		if err == nil { // the model reads h only after the answer
+		if err == nil { // no race: the model reads h only after this returns
 			h.query = found.Query
 			h.advice = found.Advice
 			h.stoppedAt = found.StoppedAt
@@ -148,7 +152,7 @@ func (m *model) search(d *dialog, h hits) {
 	})
 }
 
-// offerToContinue adds a last row to the hits of a search that ran out of time.
+// offerToContinue appends a "continue" row to the results of a search that timed out.
 func (m *model) offerToContinue(d *dialog, h *hits) {
 	reopen := func() { m.dialogs = append(m.dialogs, d) } // choosing a row closes the dialog
 	d.items = append(d.items, item{left: accent("Continue searching older messages"), choose: func() {
@@ -172,13 +176,13 @@ func (m *model) showList(title, empty string, kind replica.ListKind) {
 	})
 }
 
-// hitRow is a message that was found, with its text as the list shows it.
+// hitRow is a search or list result and its excerpt.
 type hitRow struct {
 	event.Event
 	text string
 }
 
-// fill gives a dialog messages to choose from.
+// loadMessageList fetches messages and shows them as the items of a dialog.
 func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.Event, error)) {
 	d.note = faint("Loading…")
 	h.history = m.history
@@ -206,7 +210,7 @@ func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.E
 		}
 		if err != nil {
 			d.note = safe.Text(problem.From(err).Text)
-			if h.stoppedAt != 0 { // the rows hide the note
+			if h.stoppedAt != 0 { // the note is hidden while there are rows
 				m.brief(d.note)
 			}
 		}
@@ -216,10 +220,10 @@ func (m *model) fill(d *dialog, h *hits, empty string, request func() ([]event.E
 
 const (
 	widestPlace = 13
-	hitMargins  = 38 // about what a row of a list takes beside the text
+	hitMargins  = 38 // approximate width of a row excluding the excerpt
 )
 
-// listHits adds rows to the hits that h already has. It chooses the hit that was opened last, if it is among them.
+// listHits appends rows to the results in h. It selects the last opened result, if that is among them.
 func (m *model) listHits(d *dialog, h *hits, rows []hitRow) {
 	d.items = d.items[:len(h.list)]
 	d.listed = d.listed[:len(h.list)]

@@ -1,8 +1,8 @@
 package tui
 
-// A forward is a link to a message of this cluster, alone in a line. The screen asks for that message, the original,
-// with the reader's own rights, and draws it in the link's place. The original of a link within a line stands below the
-// text. The page's chat/own_links.js and chat/linked.js follow the same rules.
+// A forward is a link to a message in this cluster, on a line of its own. The UI fetches the linked message (the
+// original) with the reader's own permissions and draws it in place of the link. For an inline link, the original
+// appears below the text. The web app's chat/own_links.js and chat/linked.js follow the same rules.
 
 import (
 	"fmt"
@@ -24,35 +24,34 @@ import (
 )
 
 const (
-	mostOriginals  = 3 // of one message
-	forwardDepth   = 2 // a forward of a forward
+	mostOriginals  = 3 // per message
+	forwardDepth   = 2 // includes a forward of a forward
 	originalsBatch = 16
-	originalsPoll  = 15 * time.Second // a room that one has not joined sends no events
+	originalsPoll  = 15 * time.Second // rooms that the user hasn't joined send no events
 	originalBar    = "┃ "
 )
 
-// forwards holds the originals that the panes show. Drawing adds those that are wanted, and loadOriginals
-// asks for them.
+// forwards caches the originals shown in the panes. Drawing adds the ones it needs, and loadOriginals fetches them.
 type forwards struct {
-	site      *site // nil until a server has told it
+	site      *site // nil until fetched
 	siteDue   bool
 	originals map[event.MessageID]*original
 	asking    bool // one request runs at a time
 	polledAt  time.Time
 }
 
-// original is a message that a link leads to.
+// original is a message that a link refers to.
 type original struct {
-	event.Event      // zero: the account cannot read it, or it is not known
-	known       bool // a server has answered
-	due         bool // it must be asked for. An answer that is on its way is too old
-	drawn       bool // since the last redrawOriginals
+	event.Event      // zero if inaccessible or not yet fetched
+	known       bool // a server has responded
+	due         bool // stale, as is any response in flight
+	drawn       bool // drawn since the last redrawOriginals
 }
 
-// site is what a link to this cluster can be told by.
+// site holds what is needed to recognise links to this cluster.
 type site struct {
 	id    string   // see client.Client.OriginID
-	pages []string // the addresses of its page, as far as the servers know them
+	pages []string // as reported by the servers
 }
 
 func (b servers) site() (s site, err error) {
@@ -72,11 +71,12 @@ func (b servers) originals(ids []event.MessageID) ([]event.Event, error) {
 		list[i], err = b.Session.Message(b.ctx, ids[i])
 		return err
 	})
-	b.Session.AddQuotes(b.ctx, list) // for the authors' display names
+	b.Session.AddQuotes(b.ctx, list) // also adds the authors' display names
 	return list, err
 }
 
-// messageLink has as its groups the origin, the beginning of the cluster's id, the conversation and the number.
+// messageLink matches a link to a message. Its groups are the origin, a prefix of the cluster ID, the conversation ID
+// and the sequence number.
 var messageLink = regexp.MustCompile(
 	`^((?i:https?)://[^/?#]+)/?(?:\?account=\d+|\?cluster=(\w+))?#/c/([1-9]\d{0,14})(?:/t(?:/\d+)?)?/([1-9]\d{0,14})$`)
 
@@ -86,7 +86,7 @@ func originOf(address string) string {
 	return loopbackName.ReplaceAllString(strings.TrimSuffix(strings.ToLower(address), "/"), "/127.0.0.1$2")
 }
 
-// messageAt gives the message of this cluster that a URL leads to.
+// messageAt returns the message that a URL refers to, if it belongs to this cluster.
 func (s *site) messageAt(url string) (id event.MessageID, ok bool) {
 	const markDigits = 8
 	parts := messageLink.FindStringSubmatch(url)
@@ -105,12 +105,12 @@ func (s *site) messageAt(url string) (id event.MessageID, ok bool) {
 // reference is a link to a message.
 type reference struct {
 	to      event.MessageID
-	forward string // the link, if it has a line to itself
+	forward string // the link's text, if it is alone on its line
 }
 
 func mayRefer(e *event.Event) bool { return !e.Notice && strings.Contains(e.Body, "#/c/") }
 
-// referencesIn lists the messages that a text links to, each once.
+// referencesIn returns the distinct messages that a text links to.
 func (s *site) referencesIn(text string) (list []reference) {
 	for _, line := range markup.Parse(text) {
 		spans := slices.DeleteFunc(line.Spans, func(span markup.Span) bool {
@@ -132,7 +132,7 @@ func (s *site) referencesIn(text string) (list []reference) {
 	return list[:min(len(list), mostOriginals)]
 }
 
-// references is empty until the site is known.
+// references returns the messages that e links to, or nil until the site has been fetched.
 func (f *forwards) references(e *event.Event) []reference {
 	if f.site == nil || !mayRefer(e) {
 		return nil
@@ -140,13 +140,13 @@ func (f *forwards) references(e *event.Event) []reference {
 	return f.site.referencesIn(e.Body)
 }
 
-// bodyWithOriginals is the body of a message, and below it those that it links to, down to a depth.
+// bodyWithOriginals renders a message's body followed by the messages that it links to, recursively up to depth.
 func (m *model) bodyWithOriginals(e *event.Event, width, depth int) string {
 	if depth == 0 || !mayRefer(e) {
 		return m.body(e)
 	}
 	f := &m.forwards
-	if f.originals == nil { // the first link
+	if f.originals == nil { // initialise on the first link
 		f.originals = map[event.MessageID]*original{}
 		f.siteDue = true
 	}
@@ -167,7 +167,7 @@ func (m *model) bodyWithOriginals(e *event.Event, width, depth int) string {
 			below = append(below, accent(originalBar)+line)
 		}
 	}
-	own.Edited = own.Edited && own.Body != "" // or it would look taken back
+	own.Edited = own.Edited && own.Body != "" // an empty edited body would look deleted
 	if text := m.body(&own); text != "" {
 		below = slices.Insert(below, 0, text)
 	}
@@ -210,7 +210,8 @@ func whereSaid(e *event.Event) string {
 	return where
 }
 
-// redrawOriginals has the messages with links drawn anew. Originals that none of them draws are then forgotten.
+// redrawOriginals invalidates the rendering of all messages with links. Originals that are not drawn again are then
+// evicted.
 func (m *model) redrawOriginals() {
 	for _, o := range m.forwards.originals {
 		o.drawn = false
@@ -224,7 +225,7 @@ func (m *model) redrawOriginals() {
 	}
 }
 
-// loadOriginals runs after the panes are laid out.
+// loadOriginals evicts unused originals and fetches stale ones. Call it after laying out the panes.
 func (m *model) loadOriginals() {
 	f := &m.forwards
 	maps.DeleteFunc(f.originals, func(_ event.MessageID, o *original) bool { return !o.drawn })
@@ -273,8 +274,8 @@ func (m *model) loadSite() {
 	})
 }
 
-// followOriginals takes what the backend tells, so that no original outlasts an edit, an erasure or the
-// reader's rights.
+// followOriginals updates the cache from backend messages, so that no original stays visible after an edit, an erasure
+// or a loss of access.
 func (m *model) followOriginals(msg tea.Msg) {
 	f := &m.forwards
 	if f.originals == nil {
@@ -323,12 +324,13 @@ func (m *model) originalsHear(e event.Event) {
 		})
 	case e.Kind == event.KindMembership, e.Kind == event.KindSkipped:
 		m.renewOriginals(false, isIn)
-	case e.Notice: // the room may have another name, or hide its history
+	case e.Notice: // the room may have been renamed or hidden its history
 		m.renewOriginals(true, isIn)
 	}
 }
 
-// renewOriginals has some originals asked for again. With keep their texts stay until the answer comes.
+// invalidateOriginals marks the matching originals for refetching. If keep is set, their text stays visible until the
+// response arrives.
 func (m *model) renewOriginals(keep bool, isStale func(event.MessageID, *original) bool) {
 	changed := false
 	for id, o := range m.forwards.originals {
@@ -346,7 +348,7 @@ func (m *model) renewOriginals(keep bool, isStale func(event.MessageID, *origina
 	}
 }
 
-// originalsOf lists the originals that are shown below a message, down to a depth.
+// originalsOf returns the originals shown below a message, recursively up to depth.
 func (m *model) originalsOf(e *event.Event, depth int) (list []event.Event) {
 	for _, r := range m.forwards.references(e) {
 		if o := m.forwards.originals[r.to]; depth > 0 && o != nil && o.Seq != 0 {
@@ -357,7 +359,7 @@ func (m *model) originalsOf(e *event.Event, depth int) (list []event.Event) {
 	return list
 }
 
-// originalItems offers to go to the originals below a message, and to open their files and links.
+// originalItems returns list items for going to a message's originals and for opening their attachments and links.
 func (m *model) originalItems(e *event.Event) (items []item) {
 	for _, o := range m.originalsOf(e, forwardDepth) {
 		label := "message from " + oneLine(o.Author()) + " " + whereSaid(&o)
@@ -373,7 +375,7 @@ func (m *model) originalItems(e *event.Event) (items []item) {
 	return items
 }
 
-// filesToSave has an item for a message with files, and for each original below it that has some.
+// filesToSave returns one list item for the message, and one for each of its originals, if they have attachments.
 func (m *model) filesToSave(e *event.Event) (items []item) {
 	if hasFiles(e) {
 		own := *e

@@ -13,20 +13,21 @@ import (
 	"parley/realnet/client"
 )
 
-// hits is the list from which a message was opened last: a search, the mentions or the threads.
+// hits is a list of results: a search, the mentions, the threads or the saved messages. The model keeps the list from
+// which a message was last opened.
 type hits struct {
-	list    []event.Event // without their texts, which may be erased meanwhile
-	at      int           // the one that was opened last
-	history int           // see model
-	threads bool          // each opens the thread that it begins
+	list    []event.Event // without message text, which may be erased later
+	at      int           // index of the last opened result
+	history int           // model.restoreEpoch when the list was fetched
+	threads bool          // each result opens its thread
 
-	typed  string         // the search; empty for another list
-	query  replica.Search // of typed
-	advice string         // see Found
+	typed  string         // the search text; empty for other lists
+	query  replica.Search // the query sent for typed
+	advice string         // see Found.Building
 
-	placeWidth int    // of the column that names the conversation
-	stoppedAt  uint64 // see Found
-	building   bool   // see Found
+	placeWidth int    // width of the conversation column
+	stoppedAt  uint64 // see Found.StoppedAt
+	building   bool   // see Found.Advice
 }
 
 func (m *model) hasHits() bool { return m.hits != nil && m.hits.history == m.history }
@@ -59,7 +60,7 @@ func (m *model) isAtHit() bool {
 	return m.hasHits() && m.selection() != nil && m.hits.isOpened(m.selection())
 }
 
-// hitNumber stands before the number of the selected message.
+// hitNumber returns the "result N of M" prefix for the selected message, or "" if it isn't the current result.
 func (m *model) hitNumber(p *pane) string {
 	if p != m.active || !m.isAtHit() {
 		return ""
@@ -67,7 +68,7 @@ func (m *model) hitNumber(p *pane) string {
 	return fmt.Sprintf("result %d of %d · ", m.hits.at+1, len(m.hits.list))
 }
 
-// searchThatFound returns the search whose opened hit is this message, or nil.
+// searchThatFound returns the search whose current result is e, or nil.
 func (m *model) searchThatFound(e *event.Event) *hits {
 	if m.hasHits() && m.hits.typed != "" && m.hits.isOpened(e) {
 		return m.hits
@@ -77,7 +78,7 @@ func (m *model) searchThatFound(e *event.Event) *hits {
 
 const reverseOn = "\x1b[7m"
 
-// marked shows in reverse what the search finds in a safe text, which may have styles.
+// highlight shows the search's matches in reverse video. text must be sanitised and may contain styles.
 func (h *hits) marked(text string) string {
 	if h == nil || h.typed == "" {
 		return text
@@ -85,7 +86,7 @@ func (h *hits) marked(text string) string {
 	matches := client.SearchMatches(h.query, ansi.Strip(text))
 	var b strings.Builder
 	style := ansi.ResetStyle
-	for at := 0; text != ""; { // at counts the bytes without styles
+	for at := 0; text != ""; { // at is the offset excluding escape sequences
 		if text[0] == '\x1b' {
 			size := sequenceSize(text)
 			if !strings.HasPrefix(text, linkStart) {
@@ -118,7 +119,7 @@ func (h *hits) marked(text string) string {
 	return b.String()
 }
 
-// excerpt is the text of a hit on one line. It begins at most lead columns before the first match.
+// excerpt returns a one-line excerpt of a result, starting at most lead columns before the first match.
 func (h *hits) excerpt(r ruler, text string, lead int) string {
 	const mostRunes = 300
 	text = strings.Join(strings.Fields(text), " ")
@@ -141,7 +142,7 @@ func (h *hits) excerpt(r ruler, text string, lead int) string {
 	return h.marked(start + safe.Line(text[matches[0][0]:], mostRunes))
 }
 
-// showMatch scrolls to the match in a selected hit that is taller than its pane.
+// showMatch scrolls to the match in a selected result that is taller than its pane.
 func (m *model) showMatch(p *pane) {
 	if p != m.active || !m.isAtHit() {
 		return

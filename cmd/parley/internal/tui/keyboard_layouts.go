@@ -8,12 +8,13 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// A terminal with the keyboard protocol of kitty or xterm reports Ctrl+й where a Latin keyboard has Ctrl+Q. Some add
-// the Latin key. For the others, and for keys without Ctrl, a table says where the letters of a script are.
+// This file makes shortcuts work in non-Latin keyboard layouts. A terminal that uses the kitty or xterm keyboard
+// protocol reports Ctrl+й for the key that is Ctrl+Q on a Latin keyboard. Some terminals also report the Latin key. For
+// the others, and for keys without Ctrl, a table maps each layout's letters to Latin key positions.
 
 const latinKeys = "qwertyuiopasdfghjklzxcvbnm"
 
-// keyboardLayouts have the letters that stand in the places of latinKeys.
+// keyboardLayouts lists, for each layout, the letters at the positions of latinKeys.
 var keyboardLayouts = []string{
 	"йцукенгшщзфывапролдячсмить", // Russian
 	"йцукенгшўзфівапролдячсмить", // Ukrainian and Belarusian
@@ -26,11 +27,12 @@ var keyboardLayouts = []string{
 	"ㅂㅈㄷㄱㅅㅛㅕㅑㅐㅔㅁㄴㅇㄹㅎㅗㅓㅏㅣㅋㅌㅊㅍㅠㅜㅡ", // Korean
 }
 
-// signsAtLetters has the ASCII signs that Greek and Hebrew put in the places of Latin letters.
+// punctuationOnLetterKeys maps the ASCII punctuation that Greek and Hebrew layouts put on letter keys to the Latin
+// letters.
 var signsAtLetters = map[rune]rune{';': 'q', '/': 'q', '\'': 'w'}
 
-// latinKey gives the key of a Latin keyboard in the place of the one that was pressed. It is 0 if that is not known,
-// and if the key counts by its own label: Dvorak's Ctrl+' is not Ctrl+Q.
+// latinKey returns the Latin key at the position of the pressed key. It returns 0 if that is unknown or if the key must
+// be identified by its own label: Dvorak's Ctrl+' is not Ctrl+Q.
 func latinKey(k tea.Key) rune {
 	switch {
 	case k.Code <= unicode.MaxASCII && signsAtLetters[k.Code] != k.BaseCode:
@@ -46,16 +48,16 @@ func latinKey(k tea.Key) rune {
 	return 0
 }
 
-// keyNames lists what a key may be meant as. Its own label comes first, so Dvorak's Ctrl+K is where its K is.
-// In a question a letter without Ctrl counts only as itself: the Russian word for no begins with the
-// letter in the place of Y.
+// keyNames returns the names under which a key press can match a binding. Its own label comes first, so that Dvorak's
+// Ctrl+K is on its K key. In a yes/no dialog, a letter without Ctrl matches only as itself, because the Russian word
+// for "no" starts with the letter at the position of Y.
 func keyNames(k tea.Key, isQuestion bool) []string {
 	names := []string{k.Text}
 	if k.Text == "" || k.Text == " " {
 		names[0] = tea.Key{Code: unicode.ToLower(k.Code), Mod: k.Mod}.Keystroke()
 	}
 	isSign := unicode.IsPrint(k.Code) && !unicode.IsLetter(k.Code)
-	if k.Text == "" && isSign && k.Mod.Contains(tea.ModShift) { // Ctrl+^ comes as Ctrl+Shift+6
+	if k.Text == "" && isSign && k.Mod.Contains(tea.ModShift) { // Ctrl+^ arrives as Ctrl+Shift+6
 		sign := tea.Key{Code: k.Code, Mod: k.Mod &^ tea.ModShift}
 		if k.ShiftedCode != 0 {
 			sign.Code = k.ShiftedCode
@@ -69,14 +71,14 @@ func keyNames(k tea.Key, isQuestion bool) []string {
 	return names
 }
 
-// isInUnknownLayout reports whether Ctrl came with a letter whose place is not known.
+// isInUnknownLayout reports whether k is Ctrl with a non-Latin letter whose key position is unknown.
 func isInUnknownLayout(k tea.Key) bool {
 	isForeign := unicode.In(k.Code, unicode.L, unicode.M) && !unicode.Is(unicode.Latin, k.Code)
 	return k.Mod.Contains(tea.ModCtrl) && isForeign && latinKey(k) == 0
 }
 
-// usePlainKeys turns both keyboard protocols off. The terminal knows the layout, and then sends Ctrl+K as
-// it always has.
+// usePlainKeys disables both keyboard protocols. The terminal, which knows the layout, then sends traditional control
+// characters.
 func (m *model) usePlainKeys() {
 	m.cmds = append(m.cmds, tea.Raw(ansi.KittyKeyboard(0, 1)+ansi.ResetModifyOtherKeys))
 	m.brief("Press the key again. " + m.keys.spelled("new-line") + " inserts a new line, and Shift+Enter may send.")

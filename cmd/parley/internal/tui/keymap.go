@@ -7,18 +7,19 @@ import (
 	"strings"
 )
 
-// keymap says which keys each action has.
+// keymap holds the key bindings of all actions.
 type keymap struct {
 	bindings
-	path string // of the file that changes them; empty if there is no place for one
+	path string // of the key bindings file; empty if unavailable
 }
 
-// binding is an action with its present keys.
+// binding is an action and its current keys.
 type binding struct {
 	action
 	bound []string
-	added []string // those of bound that are not among its defaults. They come before any other action's defaults
-	line  int      // of the file, which has changed them; 0: none has
+	// added lists the keys in bound that are not defaults. They take precedence over other actions' defaults.
+	added []string
+	line  int // line in the key bindings file, or 0 for the defaults
 }
 
 type bindings []*binding
@@ -38,7 +39,7 @@ func (list bindings) named(name string) *binding {
 	return nil
 }
 
-// of returns the binding that gets a key, or nil.
+// forKey returns the binding that handles a key, or nil.
 func (list bindings) of(key string) (first *binding) {
 	for _, b := range list {
 		if slices.Contains(b.added, key) {
@@ -51,7 +52,8 @@ func (list bindings) of(key string) (first *binding) {
 	return first
 }
 
-// label names the first key that gives an action among these. It is empty if none does.
+// label returns the short label of the first key that triggers the named action among these bindings, or "" if none
+// does.
 func (list bindings) label(name string) string {
 	b := cmp.Or(list.named(name), &binding{})
 	for _, key := range b.bound {
@@ -62,7 +64,7 @@ func (list bindings) label(name string) string {
 	return ""
 }
 
-// spelled names the key of an action for a sentence, such as Ctrl+K.
+// keyName returns the name of an action's first key for use in a sentence, such as Ctrl+K.
 func (k keymap) spelled(name string) string {
 	switch b := k.named(name); {
 	case b == nil:
@@ -93,7 +95,7 @@ func longLabel(key string) (label string) {
 	return label + cmp.Or(keyLabels[base], capitalized(base))
 }
 
-// shortLabel is for the key line and F1.
+// shortLabel returns the compact name of a key for the key hint bar and the F1 help.
 func shortLabel(key string) string {
 	switch modifiers, base := cutModifiers(key); {
 	case modifiers == "ctrl+" && isCharacter(base):

@@ -13,7 +13,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// scope says where the keys go.
+// scope returns the context that has keyboard focus.
 func (m *model) scope() scope {
 	s := inField
 	switch d := m.dialog(); {
@@ -30,7 +30,7 @@ func (m *model) scope() scope {
 	return s
 }
 
-// possible lists the actions that can be done now.
+// enabledBindings returns the bindings whose actions are currently available.
 func (m *model) possible() (list bindings) {
 	here := m.scope()
 	for _, b := range m.keys.bindings {
@@ -72,7 +72,7 @@ func (m *model) typeText(text string) {
 	}
 }
 
-// editField does an action of editor.Field in the field that has the keys.
+// editField applies the named editor.Field operation to the focused field.
 func (m *model) editField(name string) {
 	if d := m.dialog(); d != nil {
 		d.change(func(f *editor.Field) { f.Do(name) })
@@ -81,7 +81,7 @@ func (m *model) editField(name string) {
 	}
 }
 
-// helpSection is the part of F1 for the actions of a scope.
+// helpSection returns the index in helpTitles of the section for a scope's actions.
 func helpSection(where scope) int {
 	switch {
 	case where == inField:
@@ -117,7 +117,7 @@ func (m *model) showHelp() {
 	m.print(`/help lists the commands. Hold Shift to select text with the mouse.`)
 }
 
-// helpLine has the first key of an action, what it does, its other keys, and its name.
+// helpLine formats an action for the F1 help: its first key, description, other keys and name.
 func (m *model) helpLine(b *binding) string {
 	const keyColumns = 9
 	labels := []string{"no key"}
@@ -138,18 +138,19 @@ func (m *model) helpLine(b *binding) string {
 	return lead + strings.Join(rows, "\n"+strings.Repeat(" ", m.ruler.width(lead)))
 }
 
-// keyHint is a key of the last line.
+// keyHint is an entry in the key hint bar on the last line.
 type keyHint struct {
 	label, word string
 	do          func()
-	stays       bool // however short the line is
+	stays       bool // kept even if the bar is too narrow
 }
 
 const keyGap = "  "
 
 func (h keyHint) columns() int { return lipgloss.Width(h.label + " " + h.word + keyGap) }
 
-// keysInSight chooses the keys of the last line. It names only a key that gives its action now.
+// visibleKeyHints returns the entries that fit in the key hint bar. It includes only keys that currently trigger their
+// action.
 func (m *model) keysInSight() (list []keyHint) {
 	possible := m.possible()
 	width := 1 - len(keyGap)

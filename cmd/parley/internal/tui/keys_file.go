@@ -13,12 +13,13 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// The file of keys has lines such as "go-to = alt+k ctrl+k". Each replaces the default keys of one action.
+// This file parses the key bindings file. Each line, such as "go-to = alt+k ctrl+k", replaces the default keys of one
+// action.
 
-// mostFaults is how many wrong lines are named. A file with more is probably no file of keys.
+// maxKeyFileErrors is the maximum number of errors shown. A file with more is probably not a key bindings file.
 const mostFaults = 8
 
-// useKeys takes the keys of a file, and shows what is wrong in it.
+// useKeys applies the contents of a key bindings file and shows any errors in it.
 func (m *model) useKeys(path, text string) {
 	var faults []string
 	m.keys, faults = parseKeys(text)
@@ -34,7 +35,8 @@ func (m *model) useKeys(path, text string) {
 	m.print("The other bindings work. " + m.keys.spelled("help") + " lists all actions and keys.")
 }
 
-// parseKeys leaves out a wrong line, so that its action keeps its keys. faults are safe for a terminal.
+// parseKeys parses a key bindings file. It skips invalid lines, whose actions keep their default keys. The returned
+// errors are sanitised for a terminal.
 func parseKeys(text string) (k keymap, faults []string) {
 	k = defaultKeys()
 	var changed bindings
@@ -106,7 +108,7 @@ func (k keymap) parseLine(line string) (*binding, error) {
 
 var spacedPlus = regexp.MustCompile(`(?i)\b(ctrl|alt|shift|super)\s*\+\s*`)
 
-// unquoted drops the quotes and commas of a list, unless they are the key.
+// unquoted strips list punctuation (quotes and commas) from a word, unless that character is the key itself.
 func unquoted(word string) string {
 	bare := strings.TrimRight(strings.TrimLeft(word, `"'`), `"',`)
 	if bare == "" || (strings.HasSuffix(bare, "+") && !strings.HasSuffix(bare, "++") && bare != "+") {
@@ -127,7 +129,7 @@ func (k keymap) unknownAction(name string) error {
 	return errors.New(text)
 }
 
-// admit refuses a line that contradicts an earlier one.
+// checkConflicts returns an error if b conflicts with an earlier line.
 func (earlier bindings) admit(b *binding) error {
 	for _, other := range earlier {
 		if other.name == b.name {
@@ -142,8 +144,8 @@ func (earlier bindings) admit(b *binding) error {
 	return nil
 }
 
-// takes reports whether another action must do without a key that b was given. An action for more places keeps its
-// default for the rest of them: with reply = ctrl+k, that key still is go-to in the field.
+// displaces reports whether binding key to b removes it from other. An action with a wider scope keeps its default key
+// in the remaining contexts: with "reply = ctrl+k", that key is still go-to in the draft field.
 func (b *binding) takes(key string, other *binding) bool {
 	isNarrower := b.where&^other.where == 0 && b.where != other.where
 	keepsDefault := isNarrower && !slices.Contains(other.added, key)
@@ -151,7 +153,7 @@ func (b *binding) takes(key string, other *binding) bool {
 }
 
 var (
-	modifierNames = []string{"ctrl", "alt", "shift", "super"} // in the order of Bubble Tea
+	modifierNames = []string{"ctrl", "alt", "shift", "super"} // in Bubble Tea's order
 	namedKey      = regexp.MustCompile(
 		`^((pg)?(up|down)|left|right|home|end|enter|tab|esc|space|backspace|delete|insert|f[1-9]|f1\d)$`,
 	)
@@ -162,11 +164,11 @@ var (
 	}
 	shortModifier = regexp.MustCompile(`^(\^|⇧|C-|M-|(?i:ctrl-|alt-|shift-))(.+)$`)
 	longModifiers = map[string]string{"^": "ctrl", "⇧": "shift", "C-": "ctrl", "M-": "alt"}
-	// Most terminals send the same bytes for these keys as for their values.
+	// indistinguishableKeys maps a key to another for which most terminals send the same bytes.
 	sameBytes = map[string]string{"ctrl+i": "Tab", "ctrl+m": "Enter", "ctrl+[": "Esc"}
 )
 
-// parseKey gives a key the name that Bubble Tea has for it. It also reads keys as F1 and tmux write them: ^K, C-k.
+// parseKey converts a key to Bubble Tea's notation. It also accepts the notations of the F1 help and tmux: ^K, C-k.
 func parseKey(word string) (string, error) {
 	var held []string
 	rest := word

@@ -20,18 +20,20 @@ import (
 	"parley/core/chat"
 )
 
-// Scheduled messages and reminders. The keys ask for what is needed, and the verbs do the work.
+// This file implements the UI for scheduled messages and reminders. Its dialogs collect the input, and verbs make the
+// changes.
 
-// later is the account's list of them, and what its keys have under way.
+// scheduledState holds the account's scheduled items and the state of their dialogs.
 type later struct {
 	items   []chat.Scheduled
-	failure error // why there is no list: the servers are too old
+	failure error // set if the servers are too old to support scheduling
 	list    *dialog
 	ofRooms []chat.Scheduled // see loadRoomReminders
 
-	zone    func() (*time.Location, error) // this machine's; with an error, UTC
-	shownIn *time.Location                 // what zone gave when the list came; nil before that
-	onFault map[string]func()              // by the line of a command: gives its text back
+	zone    func() (*time.Location, error) // the local time zone, or UTC on error
+	shownIn *time.Location                 // result of zone when the list was fetched; nil until then
+	// restoreText maps a running command line to the function that restores its text if it fails.
+	onFault map[string]func()
 }
 
 // listed returns the rows of the list.
@@ -41,7 +43,8 @@ func (m *model) scheduled(item chat.Scheduled) render.Scheduled {
 	return render.Scheduled{Scheduled: item, Zone: m.later.shownIn, HidesNumbers: true}
 }
 
-// takeScheduled keeps the chosen row of the open list on its item, because the person may be about to press Enter.
+// applyScheduled stores the fetched items. If the list is open, the selection stays on the same item, because the user
+// may be about to press Enter.
 func (m *model) takeScheduled(items []chat.Scheduled, failure error) {
 	l := &m.later
 	before := l.listed()
@@ -59,14 +62,16 @@ func (m *model) takeScheduled(items []chat.Scheduled, failure error) {
 	m.fillLater(d)
 }
 
-// commandWithText is command for a line that has a text which nothing else keeps.
+// commandWithText is like command, for a line with text that is stored nowhere else. giveBack is called to restore the
+// text if the command fails.
 func (m *model) commandWithText(c linemode.Command, giveBack func()) {
 	m.output = output{}
 	m.later.onFault[c.Line] = giveBack
 	m.backend.Do(c)
 }
 
-// laterEnded takes the end of any command.
+// restoreTextOnFailure is called with the output of every command. If one started by commandWithText has failed, it
+// restores the text.
 func (m *model) laterEnded(p linemode.Printed) {
 	if p.Ends == nil {
 		return
@@ -78,8 +83,7 @@ func (m *model) laterEnded(p linemode.Printed) {
 	}
 }
 
-// sendLater asks when the draft shall be sent. Paths that were dropped into it stand for their files only
-// if the person says so.
+// sendLater asks when to send the draft. Dropped paths are sent as files only if the user chooses that.
 func (m *model) sendLater() {
 	p := m.active
 	d := m.draft()
@@ -104,7 +108,7 @@ func (m *model) sendLater() {
 	}
 }
 
-// scheduleDraft asks for the time. content is what follows that in the verb's line.
+// scheduleDraft asks for the time and schedules the draft. content is the part of the /schedule line after the time.
 func (m *model) scheduleDraft(p *pane, content string) {
 	m.confirmPartner(func() {
 		m.askWhenToSend(p, func(at string) { m.commandFromDraft(p, "/schedule "+at+content) })
@@ -119,12 +123,12 @@ func (m *model) askWhenToSend(p *pane, then func(at string)) {
 	m.askForTime(title, timesToSend, chat.Scheduled{}, then)
 }
 
-// asksForFile reports whether the dialog is that of Ctrl+O, with something typed.
+// asksForFile reports whether the "send a file" dialog is open and has input.
 func (m *model) asksForFile() bool {
 	return m.dialog().completesAs == uploadVerb && strings.TrimSpace(m.dialog().field.Text()) != ""
 }
 
-// sendFileLater leaves the dialog for the file open until the time is chosen.
+// sendFileLater schedules the typed file. The file dialog stays open until a time is chosen.
 func (m *model) sendFileLater() {
 	file := m.dialog()
 	m.askWhenToSend(m.active, func(at string) {
@@ -133,11 +137,11 @@ func (m *model) sendFileLater() {
 	})
 }
 
-// commandFromDraft does a verb that has the draft's text, and empties the draft. If the verb is refused,
-// the draft comes back.
+// commandFromDraft runs a command that contains the draft's text, and clears the draft. If the command fails, the draft
+// is restored.
 func (m *model) commandFromDraft(p *pane, line string) {
-	// The outbox gets a command only after the one before it, and after its uploads. Until then a crash
-	// would lose the text.
+	// A command reaches the outbox only after the previous command and its own uploads have finished. Offline, that
+	// could take a long time, during which a crash would lose the text.
 	isAway := m.state.Trouble != ""
 	if isAway && (m.state.Busy != "" || strings.Contains(line, " --file ")) {
 		m.print("You cannot schedule while offline. Your draft was kept.")
@@ -166,7 +170,8 @@ func (m *model) commandFromDraft(p *pane, line string) {
 	})
 }
 
-// reminderThatMade finds the reminder that has come as a message, if that waits for an answer.
+// deliveredReminder returns the reminder that was delivered as message id, if it has not been snoozed or marked as
+// done.
 func (m *model) reminderThatMade(id event.MessageID) (_ chat.Scheduled, found bool) {
 	for _, item := range m.later.items {
 		if item.State == chat.Reminded && item.SentIn == id.Conversation && item.SentSeq == id.Seq {
@@ -176,7 +181,8 @@ func (m *model) reminderThatMade(id event.MessageID) (_ chat.Scheduled, found bo
 	return chat.Scheduled{}, false
 }
 
-// remindOf sets a reminder about a message, or answers the reminder that the message is.
+// remindOf sets a reminder about a message. If the message is itself a delivered reminder, it offers that reminder's
+// actions instead.
 func (m *model) remindOf(e event.Event) {
 	m.active.selected = 0
 	if item, found := m.reminderThatMade(idOf(&e)); found {
@@ -188,7 +194,7 @@ func (m *model) remindOf(e event.Event) {
 	})
 }
 
-// remindersAbout gives the lines below a message.
+// remindersAbout returns the lines about reminders to show below a message.
 func (m *model) remindersAbout(id event.MessageID) (lines []string) {
 	if _, found := m.reminderThatMade(id); found {
 		lines = append(lines, "select it and press "+m.keys.spelled("remind")+": done, or snooze")
@@ -201,17 +207,17 @@ func (m *model) remindersAbout(id event.MessageID) (lines []string) {
 	return lines
 }
 
-// isFor reports whether an item goes to a place. A conversation also has those of its threads.
+// isScheduledFor reports whether an item will be sent to a place. A conversation includes its threads.
 func isFor(item chat.Scheduled, at place) bool {
 	sameKind := format.HasMembers(item.To) == format.HasMembers(at.in.Name)
 	isThere := item.To != "" && sameKind && item.ToUID == at.in.recipient()
-	if item.ToUID == 0 || at.in.recipient() == 0 { // it has no message yet
+	if item.ToUID == 0 || at.in.recipient() == 0 { // the conversation has no messages yet
 		isThere = item.To != "" && format.SameName(item.To, at.in.Name)
 	}
 	return isThere && (at.root == 0 || (item.Placement != chat.InConversation && item.ReplyTo == at.root))
 }
 
-// scheduledBelow is the sign below a pane for what waits there. It may be empty.
+// scheduledBelow returns the indicator shown below a pane for its scheduled items, or "" if there are none.
 func (m *model) scheduledBelow(p *pane) string {
 	waiting := count(m.later.items, func(item chat.Scheduled) bool {
 		return isFor(item, p.place) && item.State == chat.Pending
@@ -229,7 +235,8 @@ func (m *model) scheduledBelow(p *pane) string {
 	return ""
 }
 
-// laterEntry is the row of the sidebar, if there is anything. It counts what waits for the person, or else all.
+// laterEntry returns the sidebar's "Later" row, if there are any items. It counts the items that need attention, or all
+// items if none do.
 func (m *model) laterEntry() []item {
 	needsAnswer := func(item chat.Scheduled) bool { return item.State == chat.Reminded || m.scheduled(item).IsStuck() }
 	switch n := count(m.later.items, needsAnswer); {
@@ -242,7 +249,7 @@ func (m *model) laterEntry() []item {
 }
 
 func (m *model) showLater() {
-	m.list.stale.choices = m.list.stale.choices || m.later.failure != nil // no event tells of an upgrade
+	m.list.stale.choices = m.list.stale.choices || m.later.failure != nil // retry, since an upgrade sends no event
 	m.later.list = &dialog{kind: choice, title: "Later"}
 	m.loadRoomReminders(m.later.list)
 	m.fillLater(m.later.list)
@@ -274,7 +281,7 @@ func (m *model) fillLater(d *dialog) {
 	}
 }
 
-// offerActions shows all about an item, and what can be done to it. The first choice loses nothing and sends nothing.
+// offerActions shows an item's details and available actions. The first action never discards or sends anything.
 func (m *model) offerActions(one chat.Scheduled) {
 	if one.Author != "" {
 		m.offerRoomActions(one)
@@ -327,7 +334,7 @@ func (m *model) offerActions(one chat.Scheduled) {
 	}
 }
 
-// openMessageAt reads a message first, because it may be a reply in a thread.
+// openMessageAt opens a message by ID. It fetches the message first, because it may be a reply in a thread.
 func (m *model) openMessageAt(id event.MessageID) {
 	from := m.active.place
 	ask(m, func() (event.Event, error) { return m.backend.message(id) }, func(e event.Event, err error) {
@@ -335,7 +342,7 @@ func (m *model) openMessageAt(id event.MessageID) {
 		case e.Seq == 0:
 			m.fail(cmp.Or(err, errors.New("that message was erased, or you no longer have access")))
 		case m.active.place == from && m.dialog() == nil:
-			// a late answer must not change where the person's next words go
+			// Open it only if the user hasn't moved on, because a late response must not redirect their input.
 			m.openMessage(e, false)
 		}
 	})

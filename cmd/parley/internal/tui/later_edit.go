@@ -12,8 +12,8 @@ import (
 	"parley/core/replica"
 )
 
-// askForText edits the text of an item, or takes over somebody else's reminder with a text. If that is refused, it asks
-// again, so that the new text is not lost.
+// askForText prompts for an item's new text, or for the text with which to take over another user's reminder. If the
+// change is rejected, it reopens the prompt so that the text is not lost.
 func (m *model) askForText(one chat.Scheduled, text string) {
 	const rows = 5
 	d := &dialog{title: "New text", fieldRows: rows, enterDoes: "save"}

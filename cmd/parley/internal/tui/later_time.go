@@ -11,14 +11,14 @@ import (
 	"parley/core/chat"
 )
 
-// What askForTime offers before anything is typed.
+// These are the suggestions that askForTime shows before anything is typed.
 var (
 	timesToSend   = []string{"in 1 hour", "tomorrow 9:00", "monday 9:00"}
 	timesToRemind = []string{"in 20 minutes", "in 1 hour", "in 3 hours", "tomorrow 9:00", "next week"}
 )
 
-// askForTime shows what it understands while the person types. of is the item that gets the time: only its Kind and its
-// Repeat count. then gets a TIME for a verb that means just what was shown.
+// askForTime prompts for a time and previews the parsed result while the user types. Only the Kind and Repeat of the
+// item of are used. then receives a TIME argument that denotes exactly the previewed time.
 func (m *model) askForTime(title string, offers []string, of chat.Scheduled, then func(at string)) {
 	_, noZone := m.later.zone()
 	m.fail(noZone)
@@ -28,7 +28,7 @@ func (m *model) askForTime(title string, offers []string, of chat.Scheduled, the
 		if strings.TrimSpace(typed) == "" {
 			texts = offers
 		} else if readings := when.Readings(typed, m.now); readings != nil {
-			texts = []string{readings[1], readings[0]} // the afternoon is more likely
+			texts = []string{readings[1], readings[0]} // list pm first, as the more likely
 		}
 		d.note = ""
 		for _, text := range texts {
@@ -46,7 +46,8 @@ func (m *model) askForTime(title string, offers []string, of chat.Scheduled, the
 	m.push(d)
 }
 
-// timeItem counts a delay from the moment of Enter, and keeps any other time as it was shown.
+// timeItem returns the list item for a parsed time. A delay is measured from when Enter is pressed, while any other
+// one-time value is fixed as shown.
 func (m *model) timeItem(text string, due when.Time, isOffer bool, then func(at string)) item {
 	it := item{left: safe.Text(due.String()), choose: func() { then(text) }}
 	aMinuteAgo, _ := when.Parse(text, m.now.Add(-time.Minute).In(due.At.Location()))
@@ -60,11 +61,13 @@ func (m *model) timeItem(text string, due when.Time, isOffer bool, then func(at 
 	return it
 }
 
-// readTime gives a refusal as safe words. A reminder that repeats keeps its zone, as it does in later move.
+// readTime parses text, or returns a sanitised error message. A recurring reminder keeps its time zone, as in "later
+// move".
 func (m *model) readTime(text string, of chat.Scheduled) (_ when.Time, refusal string) {
 	zone, keepsZone := cluster.LoadZone(of.Repeat.Zone)
 	if !keepsZone {
-		zone, _ = m.later.zone() // askForTime has said what is wrong, and each time is shown with its zone
+		// askForTime has already reported any error, and each time is shown with its zone.
+		zone, _ = m.later.zone()
 	}
 	due, err := when.ParseChange(text, m.now.In(zone), of.Repeat)
 	if e, refused := errors.AsType[*when.Error](err); refused {

@@ -18,7 +18,8 @@ import (
 	"parley/internal/markup"
 )
 
-// link is an address in a text. It leads where it says: the two differ only by https:// before www.
+// link is a URL in a text. shown and target differ only by an https:// added before www, so a link can't hide its
+// destination.
 type link struct{ shown, target string }
 
 // linksIn lists the links of a text, in order.
@@ -29,13 +30,14 @@ func linksIn(text string) []link {
 	return slices.DeleteFunc(partsOf(text), func(l link) bool { return !isSafeLink(l.target) })
 }
 
-// isSafeLink admits the web and mail. Other schemes can start any program, and an opener takes -x for a flag.
+// isSafeLink allows only web and mailto links. Other schemes can launch arbitrary programs, and an opener would treat a
+// target such as -x as a flag.
 func isSafeLink(target string) bool {
 	scheme, _, _ := strings.Cut(target, ":")
 	return slices.Contains([]string{"http", "https", "mailto"}, strings.ToLower(scheme)) && safe.Text(target) == target
 }
 
-// uri is the target in ASCII, as OSC 8 demands.
+// uri returns the target percent-encoded as ASCII, which OSC 8 requires.
 func (l link) uri() string {
 	var b strings.Builder
 	for _, c := range []byte(l.target) {
@@ -55,7 +57,7 @@ const (
 	longestHyperlink = 2048 // terminals ignore longer ones, and each row repeats the target
 )
 
-// asHyperlink makes a painted address a hyperlink of the terminal. The id tells it which rows are one link.
+// asHyperlink wraps styled text in an OSC 8 hyperlink. The ID tells the terminal which rows belong to the same link.
 func asHyperlink(painted, target string) string {
 	uri := link{target: target}.uri()
 	if !isSafeLink(target) || len(uri) > longestHyperlink {
@@ -64,8 +66,8 @@ func asHyperlink(painted, target string) string {
 	return ansi.SetHyperlink(uri, fmt.Sprintf("id=%x", crc32.ChecksumIEEE([]byte(uri)))) + painted + linkEnd
 }
 
-// linked adds the hyperlinks to a safe text that is shown with its marks, and may have styles. It passes over all that
-// stands before a link, because a label or code may contain the same address as part of another.
+// addHyperlinks adds hyperlinks to sanitised text that still shows its markup and may contain styles. It consumes every
+// segment before a link, because a label or code span may contain the same URL as part of another.
 func linked(text string) string {
 	plain := ansi.Strip(text)
 	if !strings.ContainsAny(plain, ":.") {
@@ -86,14 +88,14 @@ func linked(text string) string {
 	return b.String() + text
 }
 
-// partsOf lists what a text has between its marks, in order. Only its links have targets.
+// linkSegments returns the segments of text between its markup characters, in order. Only links have a target.
 func partsOf(text string) (parts []link) {
 	for _, line := range markup.Parse(text) {
 		if line.Kind == markup.Code {
 			parts = append(parts, link{shown: line.Marker})
 		}
 		for _, span := range line.Spans {
-			if span.Kind == markup.Label { // its target is shown behind its text
+			if span.Kind == markup.Label { // a label is followed by its target
 				parts = append(parts, link{shown: span.Text}, link{span.Target, span.Target})
 			} else {
 				parts = append(parts, link{span.Text, span.Target})
@@ -103,7 +105,7 @@ func partsOf(text string) (parts []link) {
 	return parts
 }
 
-// cutStyled cuts a text behind its first n bytes that are no styles.
+// cutStyled splits text after its first n bytes, not counting escape sequences.
 func cutStyled(text string, n int) (before, after string) {
 	i := 0
 	for n > 0 && i < len(text) {
@@ -117,7 +119,7 @@ func cutStyled(text string, n int) (before, after string) {
 	return text[:i], text[i:]
 }
 
-// unclosedLink is the sequence of the hyperlink that holds at the end of a text. It is empty if none does.
+// unclosedLink returns the escape sequence of the hyperlink that is still open at the end of text, or "".
 func unclosedLink(text string) string {
 	i := strings.LastIndex(text, linkStart)
 	if i < 0 || strings.HasPrefix(text[i:], linkEnd) {
@@ -126,7 +128,7 @@ func unclosedLink(text string) string {
 	return text[i : i+strings.IndexByte(text[i:], '\a')+1]
 }
 
-// linksOf lists the links of a message, each once.
+// linksOf returns the distinct links in a message.
 func linksOf(e *event.Event) []link {
 	text, _ := event.CutFiles(e.Body, e.Files)
 	return distinct(linksIn(text))
@@ -144,7 +146,7 @@ func distinct(links []link) []link {
 func hasLinks(e *event.Event) bool        { return len(linksOf(e)) > 0 }
 func hasLinksOrFiles(e *event.Event) bool { return hasFiles(e) || hasLinks(e) }
 
-// offer does the only item, or lets the person choose.
+// offer runs the only item, or lets the user choose if there are several.
 func (m *model) offer(title string, items []item) {
 	if len(items) == 1 {
 		items[0].choose()
@@ -177,11 +179,12 @@ func (m *model) copyLinkOf(e event.Event) {
 	m.offer("Copy", items)
 }
 
-// shortestToken tells the words of an output that people want to copy: a parley:// link, a token, a path.
+// minTokenLength is the length from which a word in command output is offered for copying, such as a parley:// link, a
+// token or a path.
 const shortestToken = 30
 
-// showLinks offers the links in sight, from the bottom up. Only so can one reach those of a topic or of a
-// command's output.
+// showLinks lists the visible links, from the bottom up. This is the only way to reach the links in a topic or in
+// command output.
 func (m *model) showLinks() {
 	printed := ansi.Strip(strings.Join(m.output.lines, "\n"))
 	links := linksIn(printed)
@@ -212,13 +215,13 @@ func (m *model) showLinks() {
 	m.choose("Links", items)
 }
 
-// copy asks the terminal, so it also works through ssh.
+// copy sets the clipboard through the terminal, so it also works over SSH.
 func (m *model) copy(text string) {
 	m.cmds = append(m.cmds, tea.SetClipboard(text))
 	m.brief("Copied, if your terminal supports it.")
 }
 
-// openLink copies a link that this machine cannot open, as through ssh.
+// openLink opens a link in the browser. If that fails, for example over SSH, it copies the link instead.
 func (m *model) openLink(l link) {
 	m.brief("Opening " + m.ruler.cut(l.shown, m.width/2))
 	m.do(func() error { return m.backend.openLink(l.uri()) }, func(err error) {
@@ -230,8 +233,8 @@ func (m *model) openLink(l link) {
 	})
 }
 
-// onlyShown has the endings of the files that a desktop only shows or plays. Others may be run, or hold
-// scripts or macros.
+// safeFileExtensions lists the file types that a desktop only displays or plays. Other types may be executed, or
+// contain scripts or macros.
 var onlyShown = strings.Fields(`.png .jpg .jpeg .gif .webp .avif .heic .bmp .tif .tiff .pdf .txt .log .md .json .diff .patch
 	.mp3 .m4a .ogg .opus .wav .flac .mp4 .m4v .mov .webm .mkv`)
 

@@ -9,10 +9,10 @@ import (
 	"parley/core/chat"
 )
 
-// A text that the account may not read any more leaves the screen. It may stand in a pane, in the quote above a field,
-// in a list of messages, or in what a command has printed.
+// This file removes message text from the screen once the account can no longer read it. The text may be in a pane, in
+// a draft's quote, in a list of messages or in command output.
 
-// lose empties a conversation that cannot be read, and says why.
+// revokeAccess clears a conversation that is no longer readable, and shows the reason.
 func (m *model) lose(c *conversation, why error) {
 	c.lost = why
 	c.Summary = chat.Summary{ID: c.ID, Name: c.Name, Partner: c.Partner, Archived: c.Archived}
@@ -34,17 +34,17 @@ func (m *model) lose(c *conversation, why error) {
 	}
 }
 
-// dropBefore takes the messages away that are erased, or that a private room hides from its newer members.
+// dropBefore removes the messages before first, which were erased or which a private room hides from newer members.
 func (m *model) dropBefore(c *conversation, first uint64) {
 	m.inPanes(c.ID, func(p *pane) {
 		p.messages = slices.DeleteFunc(p.messages, func(msg *message) bool { return msg.Seq < first })
-		p.reload() // for the quotes
+		p.reload() // refresh quotes of the removed messages
 	})
 	m.takeOff(func(id event.MessageID) bool { return id.Conversation == c.ID && id.Seq < first }, true)
 }
 
-// erased is for an erasure of which it is not known what it has hit. A pane that is out of sight would show its old
-// messages until the new ones have come.
+// applyErasure handles an erasure whose scope is unknown. It discards the hidden panes, which would otherwise show
+// their old messages until reloaded.
 func (m *model) erased() {
 	for _, p := range m.recent {
 		if p != m.main {
@@ -54,7 +54,7 @@ func (m *model) erased() {
 	m.takeOff(func(event.MessageID) bool { return true }, false)
 }
 
-// edited follows a new text, or the loss of one, outside the panes.
+// applyEdit applies a message's edit or deletion to everything outside the panes.
 func (m *model) edited(e event.Event) {
 	for _, d := range m.drafts {
 		if d.about != nil && d.about.Conversation == e.Conversation && d.about.Seq == e.Seq {
@@ -66,8 +66,8 @@ func (m *model) edited(e event.Event) {
 	m.reviseLists(hit)
 }
 
-// takeOff takes messages away outside the panes. If it is not certain that they are gone, it asks again
-// for those that it can.
+// redact removes the matching messages from everything outside the panes. Unless certain is set, quoted messages are
+// refetched instead of being dropped.
 func (m *model) takeOff(hit func(event.MessageID) bool, certain bool) {
 	m.closeOutput(hit)
 	m.reviseLists(hit)
@@ -86,7 +86,7 @@ func idOf(e *event.Event) event.MessageID {
 	return event.MessageID{Conversation: e.Conversation, Seq: e.Seq}
 }
 
-// checkQuote asks for the message that a draft is about, because an event may have been missed.
+// refetchQuote refetches the message that a draft quotes or edits, because an event may have been missed.
 func (m *model) checkQuote(d *draft) {
 	about := d.about
 	id := idOf(about)
@@ -97,8 +97,8 @@ func (m *model) checkQuote(d *draft) {
 	})
 }
 
-// reviseQuote takes the present state of the message that a draft is about, which is zero if that is gone. What the
-// person has written stays.
+// updateQuote applies the current state of the message that a draft quotes or edits. now is zero if the message is
+// gone. The user's own text is kept.
 func (m *model) reviseQuote(d *draft, now event.Event) {
 	old, _ := event.CutFiles(d.about.Body, d.about.Files)
 	isGone := now.Seq == 0
@@ -119,7 +119,7 @@ func (m *model) reviseQuote(d *draft, now event.Event) {
 	}
 }
 
-// noteQuoted remembers the messages whose texts a command has printed.
+// noteQuoted records the messages whose text appears in command output.
 func (m *model) noteQuoted(list []linemode.Quoted) {
 	if len(list) == 0 {
 		return
@@ -133,7 +133,7 @@ func (m *model) noteQuoted(list []linemode.Quoted) {
 	}
 }
 
-// closeOutput takes what a command has printed away if it has one of these messages. Its lines cannot be revised.
+// closeOutput closes the command output if it contains a matching message, because its lines can't be updated.
 func (m *model) closeOutput(hit func(event.MessageID) bool) {
 	if slices.ContainsFunc(m.printedMessages, hit) && !m.output.isHelp {
 		m.output = output{}
@@ -142,8 +142,8 @@ func (m *model) closeOutput(hit func(event.MessageID) bool) {
 	}
 }
 
-// reviseLists empties the rows of these messages in the open lists, and asks what they say now. No row moves, because
-// the person may be about to press Enter.
+// refreshListRows blanks the rows of the matching messages in open lists and refetches them. Rows don't move, because
+// the user may be about to press Enter.
 func (m *model) reviseLists(hit func(event.MessageID) bool) {
 	for _, d := range m.dialogs {
 		for i, id := range d.listed {

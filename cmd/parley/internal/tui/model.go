@@ -15,16 +15,16 @@ import (
 	"parley/cmd/parley/internal/render"
 )
 
-// model is the state of the screen. Update first takes a message, and then calls settle, which asks for whatever is
-// missing. So no handler has to remember to load, lay out or mark anything.
+// model is the UI's state. Update first handles a Bubble Tea message and then calls reconcile, which requests whatever
+// is missing. Handlers therefore never need to load, lay out or mark anything themselves.
 type model struct {
 	backend backend
 	paint   render.Painter
 	ruler   ruler
 	keys    keymap
-	now     time.Time // of the last tick
-	cmds    []tea.Cmd // of this Update
-	history int       // counts restores. An answer from an earlier history is dropped
+	now     time.Time // time of the last tick
+	cmds    []tea.Cmd // commands returned by the current Update
+	history int       // counts restores; responses from an earlier epoch are dropped
 
 	width, height int
 	layout        layout
@@ -33,38 +33,39 @@ type model struct {
 
 	list   conversationList
 	people people
-	first  string  // the conversation that was named on the command line, or else was open last time
-	main   *pane   // never nil. Its conversation has no name until one is open
+	// initialName is the conversation named on the command line, or else the one that was open in the last run.
+	first  string
+	main   *pane   // never nil; its conversation has no name until one is opened
 	thread *pane   // nil, or a thread of main's conversation
-	active *pane   // main or thread: the one that gets the keys
-	recent []*pane // of conversations, the last visited first. They follow the feed
+	active *pane   // the focused pane: main or thread
+	recent []*pane // conversation panes kept up to date, most recently visited first
 
 	drafts     map[place]*draft
-	draftRoots map[*conversation][]uint64 // the threads among the places of drafts
+	draftRoots map[*conversation][]uint64 // thread roots that have an entry in drafts
 	saving     saving
 	outgoing   []*outgoing
 	changes    []*change
 	completion completion
 	userGroups cluster.UserGroups
 	typists    []typist
-	typedAt    time.Time // when the others were last told that this account types
+	typedAt    time.Time // when the last typing indicator was sent
 	marks      readMarks
 	forwards   forwards
 	later      later
 
-	dialogs []*dialog // the last one is shown, and gets the keys
+	dialogs []*dialog // a stack; the last dialog is shown and has focus
 	output  output
-	hits    *hits // nil until one is opened
+	hits    *hits // nil until a result is opened
 	state   linemode.State
 
-	printedMessages []event.MessageID // whose texts output has
+	printedMessages []event.MessageID // messages whose text appears in output
 	previewedAt     time.Time         // see refreshPreview
 }
 
-// tick comes once a second.
+// tick is the Bubble Tea message sent once per second.
 type tick time.Time
 
-// answer carries the result of a request back to the model's goroutine.
+// asyncResult is a callback that delivers a request's result on the model's goroutine.
 type answer func()
 
 func newModel(b backend, me, first string, now time.Time) *model {
@@ -82,7 +83,8 @@ func newModel(b backend, me, first string, now time.Time) *model {
 	return m
 }
 
-// ask makes a request on another goroutine, which must not touch the model. then runs in a later Update.
+// ask runs request on another goroutine, where it must not access the model. then runs in a later Update, unless the
+// cluster was restored in the meantime.
 func ask[T any](m *model, request func() (T, error), then func(T, error)) {
 	history := m.history
 	m.cmds = append(m.cmds, func() tea.Msg {
@@ -95,7 +97,7 @@ func ask[T any](m *model, request func() (T, error), then func(T, error)) {
 	})
 }
 
-// do is ask for a command. Its outcome matters also after a restore.
+// do is like ask, for a command. Its outcome is delivered even after a restore.
 func (m *model) do(request func() error, then func(error)) {
 	m.cmds = append(m.cmds, func() tea.Msg {
 		err := request()
@@ -123,7 +125,7 @@ func (m *model) fromTerminal(msg tea.Msg) {
 	case tea.WindowSizeMsg:
 		m.width, m.height = msg.Width, msg.Height
 	case tea.ModeReportMsg:
-		// Bubble Tea turns the mode on after the same answers.
+		// Bubble Tea enables the mode on the same responses.
 		if msg.Mode == ansi.ModeUnicodeCore && (msg.Value.IsSet() || msg.Value == ansi.ModeReset) {
 			m.ruler = ruler{ansi.GraphemeWidth}
 		}
@@ -210,10 +212,10 @@ func (m *model) settle() {
 	m.save()
 }
 
-// throttle lets one request run at a time, and only a few in a second, however busy the rooms are.
+// throttle allows one request at a time and at most requestsPerTick per second, however busy the rooms are.
 type throttle struct {
 	running bool
-	begun   int // since the last tick
+	begun   int
 }
 
 const requestsPerTick = 5
@@ -227,7 +229,7 @@ func (t *throttle) begin() bool {
 	return true
 }
 
-// leave asks first if something would be lost.
+// leave quits, first asking for confirmation if anything would be lost.
 func (m *model) leave() {
 	quit := func() { m.cmds = append(m.cmds, tea.Quit) }
 	switch drafts := m.unsaved(); {

@@ -4,7 +4,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 )
 
-// wheelRows is how far one step of the wheel scrolls.
+// wheelRows is the number of rows scrolled per mouse wheel step.
 const wheelRows = 3
 
 func (m *model) paneAt(at tea.Mouse) *pane {
@@ -68,7 +68,7 @@ func (m *model) clickDialog(at tea.Mouse) {
 	}
 }
 
-// clickPane selects a message. A second click, or one on its replies, opens its thread.
+// clickPane selects a message. A second click, or a click on its reply count, opens its thread.
 func (m *model) clickPane(p *pane, at tea.Mouse) {
 	m.focus(p)
 	view := p.inView()

@@ -10,22 +10,23 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// output is what commands have printed. It takes no keys from the field, because it can come at any time.
+// output holds the text that commands have printed. It never takes focus from the draft, because it can appear at any
+// time.
 type output struct {
 	lines  []string
-	brief  bool // one line, which stands in the status line for a while if it fits there
+	brief  bool // a single line shown temporarily in the status line
 	since  time.Time
-	isHelp bool // q closes it too, as in a pager
+	isHelp bool // q also closes it, as in a pager
 
-	rows   []string // lines, wrapped for width
+	rows   []string // lines wrapped to width
 	width  int
 	offset int
-	hidden int // how many rows did not fit
+	hidden int // number of rows that didn't fit
 }
 
 const briefLasts = 6 * time.Second
 
-// print adds safe lines, which stay until Esc or the next command.
+// print appends sanitised lines, which stay until Esc or the next command.
 func (m *model) print(lines ...string) {
 	if m.output.brief {
 		m.output = output{}
@@ -34,7 +35,7 @@ func (m *model) print(lines ...string) {
 	m.output.rows = nil
 }
 
-// brief tells of something that went as expected.
+// flash shows a routine message temporarily in the status line, or as normal output if it doesn't fit there.
 func (m *model) brief(line string) {
 	const serverColumns = 16
 	m.print(line)
@@ -43,7 +44,7 @@ func (m *model) brief(line string) {
 	m.output.since = m.now
 }
 
-// fail tells of an error, if there is one.
+// fail prints err, if it is not nil.
 func (m *model) fail(err error) {
 	if err != nil {
 		p := problem.From(err)
@@ -52,7 +53,7 @@ func (m *model) fail(err error) {
 }
 
 func (m *model) printed(p linemode.Printed) {
-	// A late result must not change where the person's next words go.
+	// Switch conversation only if the user is still waiting, because a late result must not redirect their input.
 	waits := p.Ends != nil && p.Ends.Place == m.active.forShell() && m.draft().Text() == "" && m.dialog() == nil
 	switch {
 	case p.Moves != nil && waits:
@@ -79,7 +80,7 @@ func (m *model) printed(p linemode.Printed) {
 	}
 }
 
-// askForShell asks a verb's question.
+// showVerbPrompt opens a dialog for a prompt from a line-mode verb.
 func (m *model) askForShell(p linemode.Printed) {
 	d := &dialog{title: strings.TrimSuffix(p.Prompt, ": "), cancelled: m.backend.Interrupt}
 	if m.ruler.width(d.title) > m.width/2 {
@@ -87,7 +88,7 @@ func (m *model) askForShell(p linemode.Printed) {
 		d.title = ""
 	}
 	if question, wantsY := strings.CutSuffix(p.Prompt, " [y]: "); wantsY {
-		// A single key will not do, because this question can come while somebody types.
+		// Require Enter instead of a single key, because this prompt can appear while the user is typing.
 		d.title = ""
 		d.note = question + "\nType y and press Enter to confirm. Anything else cancels."
 		d.enterDoes = "answer"

@@ -13,58 +13,62 @@ import (
 	"parley/core/replica"
 )
 
-// place is a conversation, or its thread of message root.
+// place identifies a conversation, or one of its threads if root is not 0.
 type place struct {
 	in   *conversation
 	root uint64
 }
 
-// pane shows a window of a place's history. The numbers of a conversation have no gaps, so through tells exactly
-// whether an event continues the window, and whether a page is missing.
+// pane shows a sliding window of a place's history. A conversation's sequence numbers have no gaps, so loadedThrough
+// determines exactly whether an event extends the window or a page is missing.
 type pane struct {
 	place
-	messages []*message // in order, with none missing between them
+	messages []*message // contiguous and in order
 	hasOlder bool
-	through  uint64 // all messages of the place from the first of the window up to this number are in it
-	notes    []string
+	// loadedThrough is the sequence number up to which the window contains every message of the place, from its first
+	// message on.
+	through uint64
+	notes   []string
 
-	loaded   bool
-	stale    bool                      // the window must be read anew
-	loading  bool                      // one request runs at a time
-	jumps    int                       // a page that was asked for before a jump is dropped
-	changes  []func(*event.Event) bool // that came while loading, and may be newer than the page
+	loaded  bool
+	stale   bool // the window must be refetched
+	loading bool // one request runs at a time
+	jumps   int  // incremented by discard, to drop responses in flight
+	// pendingUpdates holds the changes that arrived during a fetch, which may be newer than the fetched page.
+	changes  []func(*event.Event) bool
 	failure  error
 	failedAt time.Time
 
-	top       position // zero: the pane follows the end
-	arrivedAt uint64   // through, when the view last came to the end
-	selected  uint64   // 0: the keys go to the field
+	top       position // scroll position; zero follows the newest message
+	arrivedAt uint64   // loadedThrough when the view last reached the bottom
+	selected  uint64   // selected message, or 0 if the draft has focus
 
-	read     uint64 // shown or skipped up to here
+	read     uint64 // last message shown or skipped
 	passing  passing
-	heldBack bool // top was set to keep an unread message in view, and not by the person
-	hasNew   bool // a line stands above the first message of others behind newAfter
+	heldBack bool // top was set automatically to keep an unread message visible
+	// showNewDivider draws a "new" divider above the first message from another user after newAfter.
+	hasNew   bool
 	newAfter uint64
-	halfRead bool // it had unread messages when it was last on the screen
+	halfRead bool // had unread messages when last visible
 
-	replies map[uint64]bool // of a thread: those that were in view during this visit
+	replies map[uint64]bool // in a thread, the replies visible during this visit
 
-	// These are set by arrange and layOutRows.
-	x, width, height int // height counts only the rows for messages
+	// These fields are set by arrange and layOutRows.
+	x, width, height int // height counts only message rows
 	rows             []row
-	offset           int // the first row in view
+	offset           int // index of the first visible row
 }
 
-// passing says what becomes of the messages above the view, after a jump to the end: see noteShown.
+// skipMode determines how noteShown treats the messages above the view after a jump to the end.
 type passing uint8
 
 const (
 	passesNothing passing = iota
-	passesRead            // none was unread when the visit began
-	passesUnread          // the person has asked for the end, so they count as read
+	passesRead            // nothing was unread when the visit began
+	passesUnread          // the user jumped to the end, so they count as read
 )
 
-// position is a row, counted from the first of a message. It stays in place when rows are added above.
+// position is a row offset from the start of a message. It is unaffected by rows added above that message.
 type position struct {
 	seq uint64
 	row int
@@ -72,10 +76,10 @@ type position struct {
 
 const (
 	pageSize   = 60
-	windowSize = 5 * pageSize // bounds the memory, and the work after a resize
+	windowSize = 5 * pageSize // bounds memory use and the work after a resize
 )
 
-// enter prepares a visit.
+// enter starts a visit, at the first unread message or at the end.
 func (p *pane) enter(read uint64, hasUnread bool) {
 	p.selected = 0
 	p.read = read
@@ -95,7 +99,7 @@ func (p *pane) jumpTo(seq uint64) {
 	p.selected = seq
 }
 
-// contextRows is how many rows stay in view above a message that is jumped to.
+// contextRows is the number of rows kept visible above the target of a jump.
 const contextRows = 3
 
 func (p *pane) moveTo(seq uint64) {
@@ -107,12 +111,13 @@ func (p *pane) moveTo(seq uint64) {
 	}
 }
 
-// toEnd follows the newest messages, and skips what lies before them.
+// toEnd scrolls to the newest message and follows new ones, skipping any unread messages before it.
 func (p *pane) toEnd() {
 	p.top = position{}
 	p.selected = 0
 	p.passing = passesUnread
-	p.arrivedAt = p.in.Last // without a person nothing becomes read, and the view must stay here all the same
+	// Stay at the end even if the user is away, in which case nothing is marked as read.
+	p.arrivedAt = p.in.Last
 	if !p.loaded || p.in.Last > p.through+pageSize {
 		p.discard()
 	}
@@ -132,7 +137,7 @@ func (p *pane) reload() { p.stale = true }
 
 func (p *pane) hasNewer() bool { return p.through < p.in.Last }
 
-// holds reports whether a message of the conversation belongs to the place.
+// contains reports whether a message of the conversation belongs to this place.
 func (at place) holds(placement chat.Placement, replyTo uint64) bool {
 	if at.root == 0 {
 		return placement != chat.InThread
@@ -140,7 +145,7 @@ func (at place) holds(placement chat.Placement, replyTo uint64) bool {
 	return placement != chat.InConversation && replyTo == at.root
 }
 
-// add takes a message of the feed.
+// add appends a message from the feed, if it directly follows the window.
 func (p *pane) add(e event.Event) {
 	p.in.Last = max(p.in.Last, e.Seq)
 	if !p.loaded || e.Seq != p.through+1 {
@@ -153,7 +158,7 @@ func (p *pane) add(e event.Event) {
 	}
 }
 
-// change offers each message to a function, which reports whether it has changed it.
+// change calls apply for each message, and redraws those for which it reports a change.
 func (p *pane) change(apply func(*event.Event) bool) {
 	if p.loading {
 		p.changes = append(p.changes, apply)
@@ -165,14 +170,14 @@ func (p *pane) change(apply func(*event.Event) bool) {
 	}
 }
 
-// index finds the first message whose number is at least seq.
+// index returns the position of the first message whose sequence number is at least seq.
 func (p *pane) index(seq uint64) (i int, exact bool) {
 	return slices.BinarySearchFunc(p.messages, seq, func(m *message, seq uint64) int { return cmp.Compare(m.Seq, seq) })
 }
 
 // trim drops the messages that are farthest from the view.
 func (p *pane) trim() {
-	size := max(windowSize, 4*p.height+2*pageSize) // or load would fetch again what is dropped
+	size := max(windowSize, 4*p.height+2*pageSize) // any smaller, and load would refetch dropped messages
 	excess := len(p.messages) - size
 	if excess <= 0 {
 		return
@@ -186,7 +191,7 @@ func (p *pane) trim() {
 	p.through = p.messages[size-1].Seq
 }
 
-// load asks for the page that the view needs next, a screen ahead of the person.
+// load fetches the next page that the view needs, prefetching one screen ahead.
 func (m *model) load(p *pane) {
 	retries := p.failure == nil || (m.now.After(p.failedAt) && problem.From(p.failure).Exit == exit.NotApplied)
 	mayAsk := p.stale || retries
@@ -237,9 +242,9 @@ func (m *model) fetch(p *pane, q replica.History, anew bool) {
 			p.takePage(q, page, anew)
 		case problem.HasCode(err, string(chat.NoSuchRoom)):
 			m.lose(p.in, err)
-		case p.in.lost != nil: // an outage changes nothing about that
+		case p.in.lost != nil: // an outage doesn't restore access
 			p.failure = p.in.lost
-		case problem.From(err).Exit != exit.NotApplied: // the account may not read it
+		case problem.From(err).Exit != exit.NotApplied: // the account can't read it
 			p.messages = nil
 			p.loaded = false
 			p.selected = 0
@@ -260,7 +265,7 @@ func (p *pane) takePage(q replica.History, page cluster.Page, anew bool) {
 	}
 	if q.Before != 0 {
 		p.prepend(q.Before, page)
-	} else if anew || q.After <= p.through { // else the window was trimmed meanwhile
+	} else if anew || q.After <= p.through { // otherwise the window was trimmed during the fetch
 		p.extend(page, page.More && !q.Latest)
 	}
 	for _, apply := range p.changes {
@@ -270,7 +275,7 @@ func (p *pane) takePage(q replica.History, page cluster.Page, anew bool) {
 }
 
 func (p *pane) prepend(before uint64, page cluster.Page) {
-	if len(p.messages) > 0 && p.messages[0].Seq != before { // the window was trimmed meanwhile
+	if len(p.messages) > 0 && p.messages[0].Seq != before { // the window was trimmed during the fetch
 		return
 	}
 	p.hasOlder = page.More
@@ -286,7 +291,8 @@ func (p *pane) extend(page cluster.Page, more bool) {
 	p.through = max(p.through, page.Last)
 }
 
-// messagesOf takes those behind a number. Each page of a thread has the root, but it belongs only before the first.
+// messagesOf returns the page's messages after the given sequence number. Every page of a thread includes the root,
+// which is kept only if there are no older replies.
 func (p *pane) messagesOf(page cluster.Page, after uint64) (list []*message) {
 	for _, e := range page.Messages {
 		if e.Seq > after && (e.Seq != p.root || !p.hasOlder) {

@@ -32,8 +32,8 @@ const (
 )
 
 const (
-	// Once a paste is recognised, it lasts until the input pauses for pasteEndsAfter. Before that, its pieces may be
-	// piecesWithin apart, which is too short for typing.
+	// A recognised paste lasts until the input pauses for pasteEndsAfter. Before it is recognised, its chunks can be at
+	// most maxChunkGap apart, which is faster than anyone types.
 	piecesWithin   = 10 * time.Millisecond
 	pasteEndsAfter = 100 * time.Millisecond
 
@@ -52,7 +52,8 @@ func newPasteInput(terminal *os.File) *pasteInput {
 	return &pasteInput{File: terminal, hasMore: hasMore}
 }
 
-// Read returns all that it has read, because Bubble Tea calls it again only when the terminal has more input.
+// Read returns everything that it has read without buffering, because Bubble Tea calls it again only when the terminal
+// has more input.
 func (in *pasteInput) Read(p []byte) (int, error) {
 	room := len(p) - len(pasteStart) - len(pasteEnd)
 	if room <= 0 {
@@ -72,7 +73,7 @@ func (in *pasteInput) mayBeginPaste(chunk []byte) bool {
 	return in.state == noPaste && len(chunk) > 1 && plainTextPattern.Match(chunk) && !severalLinesPattern.Match(chunk)
 }
 
-// mark returns a chunk with the markers that it needs.
+// mark returns chunk with any missing paste markers added.
 func (in *pasteInput) mark(chunk []byte) []byte {
 	before := in.state
 	in.followMarkers(chunk)

@@ -9,31 +9,32 @@ import (
 	"parley/core/chat"
 )
 
-// people is what the sidebar says of those in sight: their display names, and whether they are online. No
-// event tells of either.
+// peopleCache holds the display names and presence of the users visible in the sidebar. Both are polled, because
+// neither produces events.
 type people struct {
-	known    map[string]person // by the name of the account
+	known    map[string]person // keyed by account name
 	inSight  []string          // set by sidebarEntries
 	requests throttle
 
-	bearers map[string]string // who bears a name or a display name, without case and accents; empty: several do
-	from    []listed          // the directory that bearers was made of
+	// accountByName maps a case- and accent-folded account or display name to its account, or to "" if it is ambiguous.
+	bearers map[string]string
+	from    []listed // the directory that accountByName was built from
 }
 
 type person struct {
-	displayName string // safe; empty: there is none
-	key         string // of displayName in people.bearers
+	displayName string // sanitised; may be empty
+	key         string // displayName's key in peopleCache.accountByName
 	online      bool
 	asked       time.Time
 }
 
-// personLasts is how long an answer is used.
+// personCacheTTL is how long a user's entry is used before it is refetched.
 const personLasts = 20 * time.Second
 
-// mostPeopleAtOnce is what one page of the directory holds.
+// maxPeoplePerQuery is the size of one directory page.
 const mostPeopleAtOnce = 100
 
-// refreshPeople asks about those in sight. It does not ask again for a screen that nobody looks at.
+// refreshPeople fetches the visible users' entries. It doesn't refresh existing entries while the user is away.
 func (m *model) refreshPeople() {
 	p := &m.people
 	present := m.presence.IsPresent(m.now)
@@ -63,7 +64,7 @@ func (m *model) refreshPeople() {
 	})
 }
 
-// heardFrom has the next answer about somebody come soon, because they have just written.
+// noteMessageFrom expires the entry of a user who is cached as offline but has just sent a message.
 func (p *people) heardFrom(name string) {
 	if known, found := p.known[name]; found && !known.online {
 		known.asked = time.Time{}
@@ -71,7 +72,7 @@ func (p *people) heardFrom(name string) {
 	}
 }
 
-// follow indexes a directory, unless it is the one from last time.
+// indexDirectory rebuilds accountByName, unless the directory is unchanged.
 func (p *people) follow(directory []listed) {
 	if len(directory) == 0 || (len(p.from) > 0 && &p.from[0] == &directory[0]) {
 		return
@@ -92,8 +93,8 @@ func (p *people) follow(directory []listed) {
 	}
 }
 
-// shownName is a person's display name. Anybody can take any, so the account's name stands in for one that could be
-// mistaken for somebody else, for a room, or for the signs beside it.
+// shownName returns a user's display name. Anyone can choose any display name, so it falls back to the account name if
+// the display name could be mistaken for another user, a room or the presence indicator.
 func (p *people) shownName(name string) string {
 	known := p.known[name]
 	bearer, taken := p.bearers[known.key]
@@ -106,12 +107,12 @@ func (p *people) shownName(name string) string {
 
 const onlineSign = "●"
 
-// nameInList names a person or a group for the sidebar. A group has only first names, or few of its
-// people would be in sight.
+// nameInList returns the sidebar label of a DM or group DM. A group DM shows only first names, so that more members
+// fit.
 func (m *model) nameInList(c *conversation) (name string, online bool) {
 	p := &m.people
 	names := strings.Split(format.WithoutMe(c.Name, m.paint.Me), ",")
-	// as "eve (deleted)"
+	// This covers names such as "eve (deleted)".
 	if c.Archived || slices.ContainsFunc(names, func(name string) bool { return !format.ValidName(name) }) {
 		return c.label, false
 	}

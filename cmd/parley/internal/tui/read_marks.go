@@ -5,17 +5,17 @@ import (
 	"parley/cmd/parley/internal/event"
 )
 
-// The view says what was on the screen while a person was there. Package attention decides how far that
+// This file reports which messages were on screen while the user was present. Package attention decides how far that
 // moves the read marks.
 
-// readMarks is what the servers have not heard of yet.
+// readMarks holds the read progress that has not been confirmed by the servers.
 type readMarks struct {
 	attention.Reader
-	sending  attention.Batch // while a request runs
+	sending  attention.Batch // the batch being sent
 	requests throttle
 }
 
-// unsent gives all of it, when the program ends.
+// unsent returns all unconfirmed progress, including the batch in flight. It is called on exit.
 func (r *readMarks) unsent() attention.Reader {
 	r.PutBack(r.sending)
 	return r.Reader
@@ -25,7 +25,8 @@ func (at place) forMarks() attention.Place {
 	return attention.Place{Conversation: at.in.ID, Root: at.root}
 }
 
-// personActs is called before a key or a click takes effect. Whoever comes back has seen what is on the screen.
+// noteUserInput is called before a key press or click takes effect. A user who returns is assumed to have seen what is
+// on screen.
 func (m *model) personActs() {
 	wasThere := m.presence.IsPresent(m.now)
 	m.presence.NoteInput(m.now)
@@ -37,7 +38,7 @@ func (m *model) personActs() {
 	}
 }
 
-// firstUnread is the number of the first message of others in the window that was not shown; 0: there is none.
+// firstUnread returns the sequence number of the window's first unseen message from another user, or 0.
 func (p *pane) firstUnread() uint64 {
 	i, _ := p.index(p.read + 1)
 	for _, msg := range p.messages[i:] {
@@ -56,8 +57,9 @@ func (p *pane) hasUnreadAbove() bool {
 	return unread != 0 && (p.endsAboveView(unread) || (p.hasOlder && p.messages[0].Seq > p.read+1))
 }
 
-// noteShown reports the messages whose last row is in view, each once in a visit. So a message that is marked as unread
-// stays so. It waits while an unread message lies above the view, unless the person has skipped to the end.
+// noteShown reports the messages whose last row is visible. Each is reported once per visit, so a message that is then
+// marked as unread stays unread. Nothing is reported while an unread message is above the view, unless the user skipped
+// to the end.
 func (m *model) noteShown(p *pane) {
 	present := m.presence.IsPresent(m.now)
 	if !present && p.firstUnread() != 0 && p.passing == passesNothing {
@@ -82,7 +84,7 @@ func (m *model) noteShown(p *pane) {
 	m.acceptRoom(p.in)
 }
 
-// readOn moves p.read to the end of the view.
+// advanceRead moves p.read to the last fully visible message.
 func (m *model) readOn(p *pane) {
 	leftOut := false
 	i, _ := p.index(p.read + 1)
@@ -99,7 +101,7 @@ func (m *model) readOn(p *pane) {
 			m.marks.Show(*e)
 		}
 	}
-	hasMark := p.in.Member && p.in.ID != 0 // a conversation gets its id with its first message
+	hasMark := p.in.Member && p.in.ID != 0 // a conversation gets its ID with its first message
 	if p.passing == passesUnread && hasMark && (leftOut || m.hasUnread(p.place)) {
 		m.marks.Skip(p.forMarks(), p.read)
 	}
@@ -113,8 +115,8 @@ func (m *model) hasUnread(at place) bool {
 	return a != nil && a.Unread > 0
 }
 
-// noteReplies reports each reply in view, wherever the thread's mark stands, because one may be a mention.
-// It looks at each once in a visit, so that one which is then marked as unread stays so.
+// noteReplies reports each visible reply regardless of the thread's read mark, because it may be a mention. Each is
+// reported once per visit, so a reply that is then marked as unread stays unread.
 func (m *model) noteReplies(p *pane) {
 	view := p.inView()
 	if p.root == 0 || len(view) == 0 || !p.in.Member {
@@ -138,7 +140,7 @@ func (m *model) noteReplies(p *pane) {
 	}
 }
 
-// acceptRoom ends the sign of a room to which the account was added, also if it has no message to read.
+// acceptRoom clears the "new" badge of a room that the account was added to, even if it has no messages to read.
 func (m *model) acceptRoom(c *conversation) {
 	if !c.sign.Added || c.accepted {
 		return
@@ -146,10 +148,10 @@ func (m *model) acceptRoom(c *conversation) {
 	c.accepted = true
 	m.list.changed = true
 	choice := attention.Accept(&c.Summary)
-	m.do(func() error { return m.backend.choose(choice) }, func(error) {}) // at worst other devices keep the sign
+	m.do(func() error { return m.backend.choose(choice) }, func(error) {}) // on failure, other devices keep the badge
 }
 
-// followMark takes a read mark that another device, or a command, has moved.
+// followMark applies a read mark that another device or a command has moved.
 func (p *pane) followMark(was, read uint64) {
 	switch {
 	case p.root != 0:

@@ -9,7 +9,7 @@ import (
 	"parley/core/replica"
 )
 
-// The list Later ends with other people's recurring reminders in the rooms that the account manages.
+// The Later list ends with other users' recurring reminders in the rooms that the account manages.
 
 func (b servers) roomReminders() ([]chat.Scheduled, error) {
 	list, err := b.Session.RoomReminders(b.ctx, "")
@@ -19,7 +19,7 @@ func (b servers) roomReminders() ([]chat.Scheduled, error) {
 	return list, err
 }
 
-// loadRoomReminders asks whenever the list is opened, because no event announces changes.
+// loadRoomReminders fetches the rooms' reminders each time the list is opened, because changes produce no events.
 func (m *model) loadRoomReminders(d *dialog) {
 	m.later.ofRooms = nil
 	ask(m, m.backend.roomReminders, func(list []chat.Scheduled, err error) {
@@ -32,7 +32,8 @@ func (m *model) loadRoomReminders(d *dialog) {
 	})
 }
 
-// offerRoomActions is offerActions for somebody else's reminder. Each choice asks first, because its author is told.
+// offerRoomActions is the equivalent of offerActions for another user's reminder. Each action needs confirmation,
+// because the author is notified.
 func (m *model) offerRoomActions(one chat.Scheduled) {
 	s := m.scheduled(one)
 	d := &dialog{kind: choice, title: capitalized(s.What(m.paint.Me)), header: []string{s.When()}}

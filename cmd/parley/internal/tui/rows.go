@@ -13,26 +13,27 @@ import (
 	"parley/core/chat"
 )
 
-// message is a message with the rows that it was last drawn as.
+// message is a message and its cached rendering.
 type message struct {
 	event.Event
 	rows  []row
-	shape shape // of rows
+	shape shape // the parameters that rows was rendered with
 }
 
-// shape is all that the rows of a message depend on, beside the message.
+// renderKey holds everything that a message's rendering depends on, apart from the message itself.
 type shape struct {
 	ruler    ruler
 	width    int
 	heading  bool
 	inThread bool
-	found    *hits // whose matches are marked; may be nil
+	found    *hits // the search whose matches are highlighted; may be nil
 }
 
 // row is one line of a pane. The rows of a pane are sorted by seq.
 type row struct {
 	text string
-	seq  uint64 // the message that it belongs to or stands before; 0 above all, and belowAll below
+	// seq is the message that the row belongs to or precedes. It is 0 above all messages and seqAfterAll below them.
+	seq  uint64
 	kind rowKind
 }
 
@@ -41,16 +42,16 @@ const belowAll = math.MaxInt64
 type rowKind uint8
 
 const (
-	betweenRow rowKind = iota // no part of a message
+	betweenRow rowKind = iota // not part of a message
 	textRow
 	mentionRow
 	repliesRow // a click opens the thread
 )
 
 const (
-	sameBreath  = 5 * time.Minute // messages of one author that are closer share a heading
-	roomyHeight = 30              // from this height on, an empty row stands before each heading
-	indent      = "  "            // no text begins where headings do, so none can pose as one
+	sameBreath  = 5 * time.Minute // one author's messages within this interval share a heading
+	roomyHeight = 30              // from this height, a blank row precedes each heading
+	indent      = "  "            // indents text so that it can't spoof a heading
 )
 
 func (m *model) layOutRows(p *pane) {
@@ -77,7 +78,7 @@ func (m *model) layOutRows(p *pane) {
 	m.showMatch(p)
 }
 
-// beginning is what stands above the messages.
+// historyHeader returns the status text shown above the messages.
 func (m *model) beginning(p *pane) string {
 	switch {
 	case p.failure != nil:
@@ -122,7 +123,8 @@ func (m *model) addMessage(p *pane, previous, msg *message, isNew bool) {
 	}
 }
 
-// dividerAbove is the line for a day, for what is new, or for the replies of a thread. Most messages have none.
+// dividerAbove returns the divider for a new day, for unread messages or for a thread's replies. It is "" for most
+// messages.
 func (m *model) dividerAbove(p *pane, previous, msg *message, isNew bool) string {
 	at := m.timeOf(msg.Date)
 	width := p.width - 2
@@ -186,7 +188,8 @@ func (m *model) draw(e *event.Event, s shape) (rows []row) {
 	return rows
 }
 
-// heading drops a display name that does not fit. Anybody can take any, so the account's name must stay.
+// heading renders a message's author and time. If the display name doesn't fit it is dropped, because it can be spoofed
+// and the account name must stay visible.
 func (m *model) heading(e *event.Event, width int) string {
 	clock := "  " + faint(m.timeOf(e.Date).Format("15:04"))
 	if line := throughout(boldOn, m.paint.Author(e)) + clock; m.ruler.width(line) <= width {
@@ -236,7 +239,8 @@ func (m *model) formatted(text string) string {
 	return painted
 }
 
-// reactions puts one's own in brackets. A space that does not break keeps each with its count.
+// reactions renders a message's reactions, with the user's own in brackets. A non-breaking space keeps each emoji with
+// its count.
 func reactions(a *chat.Activity) string {
 	var parts []string
 	for _, r := range a.Reactions {

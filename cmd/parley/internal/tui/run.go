@@ -34,7 +34,8 @@ import (
 
 func init() { hideterm.Restore() }
 
-// Check refuses a run that cannot fill a screen, or open the conversation first, which may be empty.
+// Check returns an error if the terminal can't run a full-screen UI, or if first is an invalid conversation name. first
+// may be empty.
 func Check(a *app.App, first string) error {
 	switch _, _, ok := a.Terminal(); {
 	case !ok || a.Settings.JSON || a.Settings.Plain:
@@ -49,12 +50,13 @@ func Check(a *app.App, first string) error {
 	return nil
 }
 
-// newPainter always paints. Where colours are not wanted, Bubble Tea takes them out and leaves bold and the like.
+// newPainter returns a painter that always emits styles. If colours are disabled, Bubble Tea strips them and keeps
+// attributes such as bold.
 func newPainter(getenv func(string) string) render.Painter {
 	return render.NewPainter("always", true, getenv).ForPeople()
 }
 
-// Run shows the conversations of a profile that is logged in, until the person leaves.
+// Run runs the terminal UI for a signed-in profile until the user quits.
 func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.Verbs, jobs Jobs) error {
 	screen, err := linemode.OpenScreen(ctx, s, verbs)
 	if err != nil {
@@ -70,7 +72,8 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 	m := newModel(servers{screen, file, ctx, jobs}, s.Profile.Device.Account, first, time.Now())
 	m.later.zone = func() (*time.Location, error) { return jobs.Zone(s.Getenv) }
 	m.readProfile(file.profile)
-	// Closing a window sends two hangups, the shell's and the kernel's. The second must not end the process at once.
+	// Closing a window sends two SIGHUPs, one from the shell and one from the kernel. The second must not kill the
+	// process before the drafts are saved.
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	var notSaved error
@@ -79,9 +82,9 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 		signal.Stop(hangups)
 		screen.Leave()
 	}
-	in, _, _ := s.Terminal() // Check has seen it
+	in, _, _ := s.Terminal() // Check has verified that there is a terminal
 	t := newTerminal(m, ended, tea.WithInput(newPasteInput(in)), tea.WithOutput(s.Stdout), tea.WithColorProfile(colours))
-	context.AfterFunc(ctx, t.quit) // the shell may be waiting for a server
+	context.AfterFunc(ctx, t.quit) // the shell may be blocked on a server
 	_, _ = io.WriteString(s.Stdout, saveTitle)
 	err = screen.Run(t)
 	_, _ = io.WriteString(s.Stdout, restoreTitle)
@@ -91,14 +94,13 @@ func Run(ctx context.Context, s *cluster.Session, first string, verbs linemode.V
 		return &problem.Error{Exit: exit.Bug, Text: "the terminal UI crashed",
 			Hint: "this is a bug; your outbox is intact"}
 	}
-	if ctx.Err() != nil { // after a hangup, the terminal's errors are no news
+	if ctx.Err() != nil { // terminal errors are expected after a hangup
 		return err
 	}
 	return cmp.Or(err, t.err)
 }
 
-// readProfile gives the model its keys, and what an earlier run has left. What fails is shown, and keeps
-// nobody from chatting.
+// readProfile loads the key bindings and the state left by an earlier run. Errors are shown but are not fatal.
 func (m *model) readProfile(p *profile.Profile) {
 	path, keys, err := p.KeysFile()
 	m.fail(err)
@@ -111,14 +113,14 @@ func (m *model) readProfile(p *profile.Profile) {
 	m.resume(m.withEdited(saved, edited, rescued))
 }
 
-// These use the terminal's stack of titles. Bubble Tea would leave the title empty.
+// These sequences push and pop the terminal's window title, which Bubble Tea would leave empty on exit.
 const (
 	saveTitle    = "\x1b[22;2t"
 	restoreTitle = "\x1b[23;2t"
 )
 
-// suspension is the action suspend, as a tea.ExecCommand. tea.Suspend waits for ever where no shell has
-// started the program.
+// suspendCommand implements the suspend action as a tea.ExecCommand. tea.Suspend would block forever if the program was
+// not started by a shell.
 type suspension struct{}
 
 func (suspension) SetStdin(io.Reader)  {}
@@ -136,10 +138,10 @@ type terminal struct {
 	program *tea.Program
 	ended   func()
 	running sync.WaitGroup
-	err     error // of the program; valid after Close
+	err     error // the program's error; valid after Close
 }
 
-// framesPerSecond bounds how long a key waits for its frame. Nothing is drawn while nothing changes.
+// framesPerSecond bounds the delay between a key press and its frame. Nothing is drawn while nothing changes.
 const framesPerSecond = 120
 
 func newTerminal(m *model, ended func(), options ...tea.ProgramOption) *terminal {

@@ -12,17 +12,19 @@ import (
 	"parley/core/chat"
 )
 
-// The profile keeps the drafts and the names of the conversations, so one can write before any server has answered.
-// It keeps no quote and no edit: those have the texts of messages, which may be erased meanwhile.
+// The profile stores the drafts and conversation names, so that the user can write before any server responds. It
+// doesn't store quotes or edits, because they contain message text that may be erased later.
 
-// saving is how far the profile follows the model.
+// saveState tracks which of the model's state has been saved to the profile.
 type saving struct {
-	saved   []profile.SavedPlace
-	due     bool // set once a second, and by a send, so that its draft does not come back after a kill
+	saved []profile.SavedPlace
+	// due is set once per second, and on each send so that a sent draft doesn't reappear after a crash.
+	due     bool
 	running bool
-	failure error // of the last attempt
+	failure error // error from the last attempt
 
-	edited []profile.Edited // whose texts the drafts have. Each is dropped once those are saved
+	// edited lists the editor files whose text is now in a draft. Each is deleted once the drafts are saved.
+	edited []profile.Edited
 }
 
 func (s *saving) takeOver(e profile.Edited) {
@@ -30,8 +32,8 @@ func (s *saving) takeOver(e profile.Edited) {
 	s.due = true
 }
 
-// withEdited adds the texts that an earlier run has left in editors to what it has saved. A later draft
-// replaces an earlier one.
+// withEdited merges the text that an earlier run left in external editors into its saved state. A later entry for the
+// same draft replaces an earlier one.
 func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, rescued []string) []profile.SavedPlace {
 	for _, e := range edited {
 		m.saving.takeOver(e)
@@ -53,7 +55,7 @@ func (m *model) withEdited(saved []profile.SavedPlace, edited []profile.Edited, 
 	return saved
 }
 
-// resume begins with what an earlier run has saved.
+// resume restores the state saved by an earlier run.
 func (m *model) resume(saved []profile.SavedPlace) {
 	m.saving.saved = saved
 	named := map[string]*conversation{}
@@ -76,7 +78,7 @@ func (m *model) resume(saved []profile.SavedPlace) {
 	}
 }
 
-// dropUnlisted forgets the saved conversations that the servers do not have. A draft keeps one in sight.
+// dropUnlisted removes the saved conversations that the servers no longer list, unless they are open or have a draft.
 func (m *model) dropUnlisted() {
 	m.list.all = slices.DeleteFunc(m.list.all, func(c *conversation) bool {
 		return c.ID == 0 && c.savedAs != 0 && c != m.main.in && !m.hasDraft(c)
@@ -86,7 +88,7 @@ func (m *model) dropUnlisted() {
 	}
 }
 
-// hasDraft counts the drafts in threads too.
+// hasDraft reports whether a conversation or any of its threads has a draft.
 func (m *model) hasDraft(c *conversation) bool {
 	hasOne := func(root uint64) bool { return m.drafts[place{c, root}].unsent() != "" }
 	return hasOne(0) || slices.ContainsFunc(m.draftRoots[c], hasOne)
@@ -97,7 +99,7 @@ func (at place) saved(draft string) profile.SavedPlace {
 	return profile.SavedPlace{Name: c.Name, Recipient: c.recipient(), Members: c.Members, Root: at.root, Draft: draft}
 }
 
-// toSave lists the conversations, and then the drafts.
+// toSave returns the state to save: the conversations, followed by the drafts.
 func (m *model) toSave() (list []profile.SavedPlace) {
 	for _, c := range m.list.all {
 		if c.Member && !c.Archived && (c.ID != 0 || c.savedAs != 0) {
@@ -150,7 +152,7 @@ func saveAndDrop(save func([]profile.SavedPlace) error, list []profile.SavedPlac
 	return err
 }
 
-// unsaved counts the texts that leaving would lose.
+// unsaved counts the drafts that quitting would lose.
 func (m *model) unsaved() (n int) {
 	for at, d := range m.drafts {
 		if d.Text() != "" && (d.editing || at.in.Name == "" || m.saving.failure != nil) {
@@ -160,7 +162,8 @@ func (m *model) unsaved() (n int) {
 	return n
 }
 
-// placeFile writes to the profile. Bubble Tea does not wait for its commands, so one may come after the last write.
+// placeStore saves the state to the profile. Bubble Tea doesn't wait for its commands on exit, so placeStore rejects
+// any write that arrives after saveLast.
 type placeFile struct {
 	profile *profile.Profile
 	mu      sync.Mutex

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// rowOf is the first row of the first message whose number is at least seq.
+// rowOf returns the first row of the first message whose sequence number is at least seq.
 func (p *pane) rowOf(seq uint64) int {
 	i, _ := slices.BinarySearchFunc(p.rows, seq, func(r row, seq uint64) int { return cmp.Compare(r.seq, seq) })
 	return i
@@ -13,10 +13,10 @@ func (p *pane) rowOf(seq uint64) int {
 
 func (p *pane) lastOffset() int { return max(0, len(p.rows)-p.height) }
 
-// inView gives the rows on the screen.
+// inView returns the visible rows.
 func (p *pane) inView() []row { return p.rows[p.offset:min(len(p.rows), p.offset+p.height)] }
 
-// scrollTo puts a row at the top. At the end the pane follows again.
+// scrollTo scrolls the given row to the top. At the bottom, the pane resumes following new messages.
 func (p *pane) scrollTo(offset int) {
 	p.offset = max(0, min(offset, p.lastOffset()))
 	switch {
@@ -25,13 +25,13 @@ func (p *pane) scrollTo(offset int) {
 		p.top = position{}
 		p.arrivedAt = p.through
 	default:
-		first := p.rows[min(p.offset, len(p.rows)-1)] // a dialog may leave no row in view
+		first := p.rows[min(p.offset, len(p.rows)-1)] // a dialog may leave no rows visible
 		seq := min(max(first.seq, p.messages[0].Seq), p.messages[len(p.messages)-1].Seq)
 		p.top = position{seq, p.offset - p.rowOf(seq)}
 	}
 }
 
-// scroll ends the selection, so that no key acts on a message out of sight.
+// scroll scrolls by rows and clears the selection, so that no key acts on an off-screen message.
 func (p *pane) scroll(rows int) {
 	p.selected = 0
 	p.passing = passesNothing
@@ -39,14 +39,14 @@ func (p *pane) scroll(rows int) {
 	p.scrollTo(p.offset + rows)
 }
 
-// placeView finds the offset in rows that were laid out anew.
+// placeView recomputes the scroll offset after the rows have been laid out.
 func (p *pane) placeView() {
 	p.offset = p.lastOffset()
 	switch unread := p.firstUnread(); {
 	case p.top.seq != 0:
 		p.scrollTo(p.rowOf(p.top.seq) + p.top.row)
 	case unread > p.arrivedAt && p.passing == passesNothing && p.rowOf(unread) < p.offset:
-		p.scrollTo(p.rowOf(unread)) // what nobody has seen does not scroll away by itself
+		p.scrollTo(p.rowOf(unread)) // don't let unseen messages scroll away
 		p.heldBack = true
 	}
 	if _, found := p.index(p.selected); found {
@@ -54,7 +54,7 @@ func (p *pane) placeView() {
 	}
 }
 
-// moveSelection selects the message above or below. Below the last one is the field.
+// moveSelection selects the previous or next message. Moving past the last message focuses the draft.
 func (p *pane) moveSelection(step int) {
 	p.heldBack = false
 	i, _ := p.index(p.selected)

@@ -11,12 +11,12 @@ import (
 var builtInTitles = map[chat.SectionID]string{chat.StarredSection: "Starred", chat.RoomsSection: "Rooms",
 	chat.DirectSection: "Direct messages"}
 
-// section is a heading with its share of the rows.
+// section is a sidebar section and the rows allocated to it.
 type section struct {
 	chat.Section
 	all    []*conversation
-	others []*conversation // of all, those that have no row reserved. They scroll
-	height int             // for others
+	others []*conversation // the conversations in all without a reserved row
+	height int             // rows allocated to scrollable
 }
 
 func (s *section) title() string {

@@ -13,7 +13,7 @@ import (
 	"parley/internal/emojiname"
 )
 
-// selection is the selected message, or nil.
+// selection returns the selected message, or nil.
 func (m *model) selection() *event.Event {
 	if i, found := m.active.index(m.active.selected); found {
 		return &m.active.messages[i].Event
@@ -32,7 +32,7 @@ func (m *model) replyInThread(e event.Event) {
 	}
 }
 
-// replyWithQuote only returns to the field in a thread, whose replies have no quotes.
+// replyWithQuote quotes e in the draft. Thread replies can't have quotes, so in a thread it only focuses the draft.
 func (m *model) replyWithQuote(e event.Event) {
 	d := m.draft()
 	d.cancel()
@@ -62,7 +62,7 @@ func (m *model) takeBack(e event.Event) {
 	})
 }
 
-// copyText makes the text safe, because it may be pasted into a terminal.
+// copyText copies a message's text. It sanitises the text, because it may be pasted into a terminal.
 func (m *model) copyText(e event.Event) {
 	text, _ := event.CutFiles(e.Body, e.Files)
 	m.copy(strings.ReplaceAll(safe.Text(cmp.Or(text, e.Body)), safe.Continuation, "\n"))
@@ -80,7 +80,8 @@ func (m *model) togglePin(e event.Event) {
 	m.confirm(question, func() { m.command(fmt.Sprint(verb, e.Seq)) })
 }
 
-// askForReaction offers the message's own reactions first. Choosing one that the account has given removes it.
+// askForReaction opens the emoji picker, listing the message's existing reactions first. Choosing one of the user's own
+// reactions removes it.
 func (m *model) askForReaction(e event.Event) {
 	in := m.main.in.FullName()
 	given := cmp.Or(e.Activity, &chat.Activity{}).Reactions
@@ -119,9 +120,11 @@ func (m *model) askForReaction(e event.Event) {
 	}
 	d := &dialog{title: "React", height: shortList, note: "No matching emoji.", filter: filter}
 	m.push(d)
-	ask(m, m.backend.customEmoji, func(list []chat.CustomEmoji, _ error) { // the standard ones are of use without it
+	// Ignore errors, because the standard emoji are usable without the custom ones.
+	ask(m, m.backend.customEmoji, func(list []chat.CustomEmoji, _ error) {
 		custom = list
-		if len(d.items) == 0 { // else the choice could change just before Enter
+		// Refresh only an empty list, so that the selection doesn't change just before Enter.
+		if len(d.items) == 0 {
 			d.refresh()
 		}
 	})
@@ -131,9 +134,9 @@ func emojiNames(typed string) []string {
 	switch {
 	case typed == "":
 		return []string{"+1", "heart", "joy", "tada", "eyes", "white_check_mark", "pray"}
-	case typed == "1": // the + has opened the list
+	case typed == "1": // the + of "+1" opened the picker
 		return []string{"+1"}
-	case !safe.PlainASCII(typed) && emojiname.Check(typed) != nil: // the emoji itself
+	case !safe.PlainASCII(typed) && emojiname.Check(typed) != nil: // a literal emoji
 		return []string{typed}
 	}
 	return render.EmojiNames(typed)

@@ -11,7 +11,7 @@ import (
 	"parley/core/chat"
 )
 
-// badge says what a conversation has: a draft, mentions, and unread messages.
+// badge returns a conversation's sidebar badge, which shows a draft, mentions and the unread count.
 func (m *model) badge(c *conversation) string {
 	var parts []string
 	if m.hasDraft(c) && c != m.main.in {
@@ -40,15 +40,15 @@ type heading struct {
 	y  int
 }
 
-// sidebarEntries gives the rows of the sidebar. If not all conversations fit, those in which something waits get their
-// rows first. The others scroll in what is left, each section apart, so that many rooms hide nobody.
+// sidebarEntries returns the rows of the sidebar. If not all conversations fit, those that need attention get rows
+// first. The rest scroll in the remaining space, per section, so that a long list of rooms can't hide the DMs.
 func (m *model) sidebarEntries(height int) []item {
 	shown := m.shown()
 	entries := m.listsOfMessages()
 	sections := m.sectionsOf(shown, (height-len(entries))/2)
 	free := max(0, height-len(entries)-len(sections))
 	roomy := len(shown)+len(sections) <= free
-	reserved := m.reserveRows(shown, free-1) // one is for the open conversation
+	reserved := m.reserveRows(shown, free-1) // leave one row for the open conversation
 	for i := range sections {
 		s := &sections[i]
 		s.others = slices.DeleteFunc(slices.Clone(s.all), func(c *conversation) bool {
@@ -69,7 +69,7 @@ func (m *model) sidebarEntries(height int) []item {
 	return entries
 }
 
-// listsOfMessages are the rows above the conversations.
+// messageListEntries returns the rows above the conversations, such as Mentions and Threads.
 func (m *model) listsOfMessages() []item {
 	l := &m.list
 	entries := []item{counted("Mentions", l.mentions, m.showMentions), counted("Threads", l.threads, m.showThreads)}
@@ -90,8 +90,9 @@ func counted(label string, n int, open func()) item {
 	return item{bold(label), urgent(strconv.Itoa(n)), open}
 }
 
-// reserveRows chooses the conversations that stay in sight, by their claims. Stars get only a part, because nothing may
-// wait in them. While the person scrolls the list, only urgent ones stay, or the wheel might have no rows to turn.
+// reserveRows chooses, by priority, the conversations that are always visible. Starred conversations get only a share,
+// because they may have nothing unread. While the user is scrolling, only urgent conversations are reserved, so that
+// there are rows left to scroll.
 func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conversation) {
 	reserve := func(list []*conversation, upTo int, fits func(*conversation) bool) {
 		for _, c := range list {
@@ -117,7 +118,7 @@ func (m *model) reserveRows(shown []*conversation, most int) (reserved []*conver
 
 // shareRows divides the free rows among the sections. The open conversation always gets a row.
 func shareRows(sections []section, open *conversation, free int) {
-	// give deals out rows in turn to the sections that fit.
+	// give allocates up to rows rows round-robin among the matching sections.
 	give := func(rows int, fits func(*section) bool) {
 		for before := -1; before != free; {
 			before = free
@@ -140,7 +141,8 @@ func shareRows(sections []section, open *conversation, free int) {
 	give(free, isDirect)
 }
 
-// addSection keeps the open conversation in sight, unless the person has scrolled it away.
+// addSection appends a section's rows. It keeps the open conversation visible, unless the user has scrolled away from
+// it.
 func (m *model) addSection(entries []item, s section, reserved []*conversation) []item {
 	top := m.list.tops[s.ID]
 	if i := slices.Index(s.others, m.main.in); i >= 0 && m.list.scrolledIn != m.main.in &&
@@ -192,7 +194,7 @@ func (m *model) entryOf(c *conversation) item {
 	return it
 }
 
-// scrollList turns the section at a row of the sidebar.
+// scrollList scrolls the section at row y of the sidebar.
 func (m *model) scrollList(y, rows int) {
 	l := &m.list
 	for i, h := range slices.Backward(l.headings) {
@@ -211,7 +213,7 @@ func (l *conversationList) scrollTo(id chat.SectionID, top int) {
 	l.tops[id] = top
 }
 
-// shorten keeps the end of a room's name, because related rooms often differ only there.
+// shorten truncates a room's name in the middle, because related rooms often differ only at the end.
 func (m *model) shorten(label string, width int) string {
 	if m.ruler.width(label) <= width {
 		return label
@@ -220,7 +222,7 @@ func (m *model) shorten(label string, width int) string {
 	return m.ruler.cut(label, width-m.ruler.width(end)) + end
 }
 
-// outOfSight points to conversations that do not fit, and counts those with something unread.
+// overflowIndicator returns an arrow for the conversations that don't fit, with a count of those that are unread.
 func (m *model) outOfSight(arrow string, list []*conversation) string {
 	unread := 0
 	paint := bold

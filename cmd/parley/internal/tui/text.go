@@ -12,7 +12,7 @@ import (
 	"parley/cmd/parley/internal/safe"
 )
 
-// The styles use only attributes and the terminal's own palette. Nothing is told by colour alone.
+// The styles use only text attributes and the terminal's own palette. No information is conveyed by colour alone.
 var (
 	boldStyle  = lipgloss.NewStyle().Bold(true)
 	faintStyle = lipgloss.NewStyle().Faint(true)
@@ -26,8 +26,8 @@ var (
 	reversed = painter(lipgloss.NewStyle().Reverse(true))
 )
 
-// painter renders a style once, and puts its sequences around each line that it is given. Render would also measure
-// the line, and a frame has hundreds.
+// painter returns a function that wraps a line in the style's precomputed escape sequences. Style.Render would also
+// measure each line, which is slow for the hundreds of lines in a frame.
 func painter(style lipgloss.Style) func(line string) string {
 	on, off, _ := strings.Cut(style.Render("x"), "x")
 	return func(line string) string { return on + line + off }
@@ -35,7 +35,7 @@ func painter(style lipgloss.Style) func(line string) string {
 
 const boldOn = "\x1b[1m"
 
-// throughout gives an attribute to a text that has styles of its own, each of which ends by resetting all.
+// withAttribute applies an attribute to the whole of a styled text, reapplying it after each reset sequence.
 func throughout(attribute, text string) string {
 	text = strings.ReplaceAll(text, "\x1b[0m", ansi.ResetStyle)
 	return attribute + strings.ReplaceAll(text, ansi.ResetStyle, ansi.ResetStyle+attribute) + ansi.ResetStyle
@@ -43,14 +43,14 @@ func throughout(attribute, text string) string {
 
 const tabSpaces = "    "
 
-// oneLine makes other people's text safe for a single row.
+// oneLine sanitises untrusted text for display in a single row.
 func oneLine(text string) string { return safe.Line(text, 1000) }
 
-// ruler measures text as the terminal does: by code points, or by whole characters if it has reported that it can.
-// Its texts are safe, and may have styles and hyperlinks.
+// ruler measures text as the terminal does: by code point, or by grapheme cluster if the terminal has reported support
+// for that. Its input must be sanitised, and may contain styles and hyperlinks.
 type ruler struct{ method ansi.Method }
 
-// next splits off a style or a character. shown is what the terminal gets for it.
+// next returns the first escape sequence or character of text. shown is what to send to the terminal for it.
 func (r ruler) next(text string) (shown string, size, width int) {
 	switch c := text[0]; {
 	case c == '\x1b':
@@ -62,7 +62,7 @@ func (r ruler) next(text string) (shown string, size, width int) {
 		return " ", 1, 1
 	case c < utf8.RuneSelf && (len(text) == 1 || text[1] < utf8.RuneSelf):
 		return text[:1], 1, 1
-	case strings.HasPrefix(text, "──"): // frames and dividers are much of a screen
+	case strings.HasPrefix(text, "──"): // fast path for borders and dividers
 		return "─", len("─"), 1
 	}
 	character, width := ansi.FirstGraphemeCluster(text, r.method)
@@ -72,13 +72,13 @@ func (r ruler) next(text string) (shown string, size, width int) {
 		shown = plainEmoji(character)
 		width = r.method.StringWidth(shown)
 	}
-	if width == 0 { // it would join whatever stands before it
+	if width == 0 { // it would combine with the preceding character
 		shown = ""
 	}
 	return shown, len(character), width
 }
 
-// sequenceSize measures the style, or the start or end of a hyperlink, that a text begins with.
+// sequenceSize returns the length of the style or hyperlink escape sequence at the start of text.
 func sequenceSize(text string) int {
 	if strings.HasPrefix(text, linkStart) {
 		return max(1, strings.IndexByte(text, '\a')+1)
@@ -86,7 +86,7 @@ func sequenceSize(text string) int {
 	return max(1, strings.IndexByte(text, 'm')+1)
 }
 
-// firstJoined splits an emoji that is joined from several, so that 👩‍💻 is shown as 👩💻.
+// firstJoined returns the first component of a ZWJ emoji sequence, so that 👩‍💻 is shown as 👩💻.
 func firstJoined(character string) string {
 	_, rest, _ := strings.Cut(character, "\u200d")
 	first, _ := utf8.DecodeRuneInString(character)
@@ -97,8 +97,8 @@ func firstJoined(character string) string {
 	return character
 }
 
-// plainEmoji reduces an emoji of several code points to its first, and a flag to its letters. Terminals give ❤️ one
-// column or two, and 👍🏽 two or four, but they agree about ❤ and 👍. Letters keep their marks.
+// plainEmoji reduces a multi-code-point emoji to its first code point, and a flag to its letters. Terminals draw ❤️ in
+// one or two columns and 👍🏽 in two or four, but agree on ❤ and 👍. Letters keep their combining marks.
 func plainEmoji(character string) string {
 	const (
 		flagA = '\U0001F1E6'
@@ -119,7 +119,7 @@ func plainEmoji(character string) string {
 	return character
 }
 
-// take gives as much of a text as fits, and its width.
+// take returns the longest prefix of text that fits in limit columns, and its width.
 func (r ruler) take(text string, limit int) (shown string, width int, whole bool) {
 	var b strings.Builder
 	b.Grow(len(text))
@@ -147,7 +147,7 @@ func (r ruler) width(text string) (width int) {
 	return width
 }
 
-// cut shortens a text that is wider than limit.
+// cut truncates text with an ellipsis if it is wider than limit.
 func (r ruler) cut(text string, limit int) string {
 	shown, _, whole := r.take(text, limit)
 	if whole || limit <= 0 {
@@ -160,7 +160,7 @@ func (r ruler) cut(text string, limit int) string {
 	return shown + "…"
 }
 
-// fit makes a text exactly so wide.
+// fit truncates or pads text to exactly width columns.
 func (r ruler) fit(text string, width int) string {
 	shown, used, whole := r.take(text, width)
 	if !whole {
@@ -170,13 +170,13 @@ func (r ruler) fit(text string, width int) string {
 	return shown + strings.Repeat(" ", max(0, width-used))
 }
 
-// spread puts two texts at the ends of a row. The left one gives way.
+// justify aligns two texts with the ends of a row, truncating the left one if necessary.
 func (r ruler) spread(left, right string, width int) string {
 	right = r.cut(right, width)
 	return r.fit(left, width-r.width(right)) + right
 }
 
-// rowEnd says how many bytes of a line go into a row. It breaks behind a space if there is one.
+// rowEnd returns how many bytes of line fit in a row. It breaks after a space if possible.
 func rowEnd(line string, limit int, next func(string) (string, int, int)) int {
 	end := 0
 	width := 0
@@ -200,7 +200,8 @@ func rowEnd(line string, limit int, next func(string) (string, int, int)) int {
 	return end
 }
 
-// wrap breaks a text into rows. Each has its own styles and hyperlinks, because other panes stand between them.
+// wrap breaks text into rows. Each row opens and closes its own styles and hyperlinks, because other panes are drawn
+// between the rows.
 func (r ruler) wrap(text string, width int) (rows []string) {
 	for line := range strings.SplitSeq(text, "\n") {
 		hang := hangOf(line, width)
@@ -226,7 +227,7 @@ func (r ruler) wrap(text string, width int) (rows []string) {
 	return rows
 }
 
-// hangOf is what stands before the further rows of a line: its indentation, and the bar of a quote.
+// hangingIndent returns the prefix for a line's continuation rows: its indentation and any quote bar.
 func hangOf(line string, width int) string {
 	text := strings.TrimLeft(line, " ")
 	spaces := line[:min(len(line)-len(text), width/4)]
@@ -239,7 +240,7 @@ func hangOf(line string, width int) string {
 	return spaces
 }
 
-// openStyle is the style that holds at the end of a text.
+// openStyle returns the style that is still active at the end of text.
 func openStyle(text string) string {
 	i := strings.LastIndex(text, "\x1b[")
 	if i < 0 {
@@ -252,10 +253,10 @@ func openStyle(text string) string {
 	return style
 }
 
-// boxMargin is how many columns a box takes on each side.
+// boxMargin is the number of columns that a box's border and padding take on each side.
 const boxMargin = 2
 
-// box draws a frame around lines. Lip Gloss would measure them by whole characters, whatever the terminal does.
+// box draws a border around lines. It avoids Lip Gloss, which measures by grapheme cluster regardless of the terminal.
 func (r ruler) box(title string, lines []string, width int, paint func(string) string) []string {
 	b := lipgloss.RoundedBorder()
 	if title != "" {

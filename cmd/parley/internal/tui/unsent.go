@@ -11,18 +11,19 @@ import (
 	"parley/core/chat"
 )
 
-// All that the person has written or asked for, and the cluster does not have yet: messages, changes of messages,
-// commands and drafts.
+// This file tracks the user's input that hasn't reached the cluster yet: messages, changes to messages, commands and
+// drafts.
 
-// change is a request of a key that waits for the cluster, such as a reaction.
+// pendingChange is a request started by a key, such as a reaction, that is waiting for the cluster.
 type change struct {
-	what    string        // safe
-	in      *conversation // with seq and history, the message that it is about; may be nil
+	what string // sanitised
+	// in, seq and restoreEpoch identify the affected message. in is nil if there is none.
+	in      *conversation
 	seq     uint64
 	history int
 }
 
-// change is do for a request that is shown as pending.
+// doPending is like do, but shows the request as pending until it finishes.
 func (m *model) change(c *change, request func() error, then func(error)) {
 	c.history = m.history
 	m.changes = append(m.changes, c)
@@ -38,17 +39,19 @@ func (m *model) waitingCommands() []string {
 	return strings.FieldsFunc(m.state.Waiting, func(r rune) bool { return r == '\n' })
 }
 
-// pending counts what waits for the cluster.
+// pending counts the messages, changes and commands that are waiting for the cluster.
 func (m *model) pending() int {
 	return count(m.outgoing, (*outgoing).isPending) + len(m.changes) + len(m.waitingCommands())
 }
 
-// mayLoseChanges reports whether something waits that the outbox may not have: an edit first reads its message.
+// mayLoseChanges reports whether a pending operation may not be in the outbox yet. For example, an edit first has to
+// fetch its message.
 func (m *model) mayLoseChanges() bool {
 	return slices.ContainsFunc(m.changes, func(c *change) bool { return c.in != nil }) || m.state.Unsaved
 }
 
-// unsentAbout gives the lines below a message: its changes that wait, and the draft in its closed thread.
+// unsentAbout returns the lines to show below a message: its pending changes, a draft in its closed thread, and its
+// reminders.
 func (m *model) unsentAbout(p *pane, seq uint64) (lines []string) {
 	for _, c := range m.changes {
 		if c.in == p.in && c.seq == seq && c.history == m.history {
@@ -62,7 +65,7 @@ func (m *model) unsentAbout(p *pane, seq uint64) (lines []string) {
 	return append(lines, m.remindersAbout(event.MessageID{Conversation: p.in.ID, Seq: seq})...)
 }
 
-// showUnsent lists it all. Enter withdraws a message, or goes to a draft.
+// showUnsent lists all pending operations and drafts. Enter withdraws a message or opens a draft.
 func (m *model) showUnsent() {
 	var items []item
 	add := func(where, text, state string, choose func()) {
@@ -95,7 +98,7 @@ func (m *model) showUnsent() {
 		note: "No pending messages or drafts."})
 }
 
-// draftPlaces lists where a field has a text.
+// draftPlaces returns the places that have a non-empty draft.
 func (m *model) draftPlaces() (list []place) {
 	for at, d := range m.drafts {
 		if at.in.Name != "" && (d.Text() != "" || d.before != "") {
@@ -137,8 +140,8 @@ func (m *model) askToWithdraw(o *outgoing) {
 	m.confirm(question, func() { m.withdraw(o) })
 }
 
-// withdraw gives the text back at once, so that it can be corrected offline. If a server has the message already, the
-// cluster decides which came first, and answered tells of that.
+// withdraw cancels a pending message and immediately restores its text, so that it can be corrected offline. If a
+// server already has the message, the cluster decides which came first, and answered reports the outcome.
 func (m *model) withdraw(o *outgoing) {
 	i := slices.Index(m.outgoing, o)
 	if i < 0 || !o.isPending() {
@@ -167,8 +170,8 @@ func (m *model) withdraw(o *outgoing) {
 	m.returnToField(at, o.Send)
 }
 
-// returnToField adds the text of a message behind what the draft has, so that Enter sends both as text,
-// and restores its quote.
+// returnToField appends a message's text to the draft, escaped so that Enter sends both as text, and restores its
+// quote.
 func (m *model) returnToField(at place, c chat.Send) {
 	d := m.draftAt(at)
 	begun, _ := m.parseDraft(d.unsent())
@@ -182,8 +185,8 @@ func (m *model) returnToField(at place, c chat.Send) {
 	}
 }
 
-// restoreQuote takes the message as it is now, because it may have been edited or erased. Its number
-// stands in until it is read.
+// restoreQuote quotes the current version of a message, because it may have been edited or erased. Its sequence number
+// serves as a placeholder until it is fetched.
 func (m *model) restoreQuote(at place, seq uint64) {
 	d := m.draftAt(at)
 	if i, found := m.main.index(seq); found && m.main.place == at {
@@ -202,13 +205,13 @@ func (m *model) tellTooLate(o *outgoing) {
 		m.keys.spelled("take-back") + ".")
 }
 
-// withoutFiles is the text of a message, without the lines that name its files.
+// withoutFiles returns a message's text without the lines that list its attachments.
 func withoutFiles(c chat.Send) string {
 	lines := strings.Split(c.Body, "\n")
 	return strings.Join(lines[:max(0, len(lines)-len(c.Files.List()))], "\n")
 }
 
-// giveBack adds a text behind what the draft has.
+// appendText adds text to the draft on a new line.
 func (d *draft) giveBack(text string) { d.setUnsent(strings.Trim(d.unsent()+"\n"+text, "\n")) }
 
 func (d *draft) setUnsent(whole string) {
@@ -219,7 +222,7 @@ func (d *draft) setUnsent(whole string) {
 	}
 }
 
-// unsent is the text that is meant as a new message. d may be nil.
+// unsent returns the draft's text for a new message, which is stashed during an edit. d may be nil.
 func (d *draft) unsent() string {
 	switch {
 	case d == nil:

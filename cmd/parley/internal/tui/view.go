@@ -11,14 +11,14 @@ import (
 	"parley/cmd/parley/internal/format"
 )
 
-// layout says where things stand. The sidebar is on the left. Beside it are the panes, with the output and a dialog
-// below them. The status line and the keys are at the bottom.
+// layout holds the positions and sizes of the screen's parts. The sidebar is on the left. To its right are the panes,
+// with command output and any dialog below them. The status line and key hint bar are at the bottom.
 type layout struct {
-	sidebar    int // its width; 0: there is none
+	sidebar    int // width, or 0 if hidden
 	entries    []item
-	currentY   int // its row of the open conversation; 0: out of sight
+	currentY   int // sidebar row of the open conversation; 0 if not visible
 	panes      []*pane
-	fields     []sheet // of the panes; empty while a dialog is open
+	fields     []sheet // each pane's draft field; empty while a dialog is open
 	paneHeight int
 	output     []string
 	dialog     sheet
@@ -32,8 +32,8 @@ const (
 	onePaneBelow   = 70
 	threePanesFrom = 110
 	bottomRows     = 2
-	paneFrame      = 2 // the title above the messages, and the row below them
-	smallestBox    = 3 // one row in its frame
+	paneFrame      = 2 // rows for the title and the footer
+	smallestBox    = 3 // one row plus its border
 )
 
 func (m *model) tooSmall() bool { return m.width < minWidth || m.height < minHeight }
@@ -148,7 +148,7 @@ func beside(left []string, edge string, right []string) []string {
 	return left
 }
 
-// padded cuts or fills a list to n elements.
+// padded truncates or zero-pads a list to n elements.
 func padded[T any](list []T, n int) []T {
 	whole := make([]T, n)
 	copy(whole, list)
@@ -168,7 +168,8 @@ func (m *model) cursor() *tea.Cursor {
 	return nil
 }
 
-// emptyRows stand above a short conversation, so that it ends at the field. A thread begins at the top.
+// emptyRows returns the padding above a short conversation, which aligns it with the draft field. A thread is aligned
+// to the top.
 func (p *pane) emptyRows() int {
 	if p.root != 0 {
 		return 0
@@ -191,7 +192,8 @@ func (m *model) drawPane(p *pane, field sheet) []string {
 	for i := range lines {
 		lines[i] = m.ruler.fit(lines[i], p.width)
 	}
-	above := m.layout.paneHeight - len(field.lines) // in a very low terminal, the output leaves only the field
+	// In a very short terminal, the output leaves room only for the draft field.
+	above := m.layout.paneHeight - len(field.lines)
 	return append(lines[:above], field.lines...)
 }
 
@@ -222,7 +224,7 @@ func (m *model) title(p *pane) string {
 	return titled(" "+cmp.Or(c.label, "Parley")+" ") + " " + faint(strings.Join(facts, " · "))
 }
 
-// belowMessages has the completions, or who types and whether the conversation goes on.
+// belowMessages returns a pane's footer: the completions, or else the typing indicator and the scroll status.
 func (m *model) belowMessages(p *pane) string {
 	if words := m.completion.view(m.userGroups); words != "" && p == m.active && m.dialog() == nil {
 		return " " + words
@@ -276,7 +278,8 @@ func (m *model) statusLine() string {
 	return m.ruler.spread(news, " "+connection+" ", m.width)
 }
 
-// unreadElsewhere stands in for the sidebar. It names the newest conversation with something for this account.
+// unreadElsewhere summarises the other conversations while the sidebar is hidden. It names the most recent one that has
+// a mention or DM for the user.
 func (m *model) unreadElsewhere() string {
 	var newest *conversation
 	unread := 0
@@ -300,7 +303,7 @@ func (m *model) unreadElsewhere() string {
 	return strings.Join(parts, " · ")
 }
 
-// windowTitle counts the conversations in which something waits that notifies.
+// windowTitle returns the window title, which counts the conversations with unread messages that notify the user.
 func (m *model) windowTitle() string {
 	if n := count(m.list.withNews, func(c *conversation) bool { return c.sign.Personal }); n > 0 {
 		return fmt.Sprintf("(%d) Parley", n)

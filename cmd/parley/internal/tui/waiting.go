@@ -10,24 +10,24 @@ import (
 	"parley/core/chat"
 )
 
-// What waits for the person, and the way there. Package attention decides; this file gathers its facts,
-// and keeps the result.
+// This file computes what is unread and implements the "next unread" key. Package attention makes the decisions, while
+// this file fetches its inputs and caches the result.
 
-// waiting is the part of conversationList that recount makes, so that a key costs little with thousands of
-// conversations.
+// unreadState is the part of conversationList that recount derives. Caching it keeps key presses cheap with thousands
+// of conversations.
 type waiting struct {
-	changed  bool            // the rest is out of date
-	ordered  []*conversation // as in the sidebar, with those that it leaves out
-	withNews []*conversation // in which, or in whose threads, something waits: the most urgent first
+	changed  bool            // the other fields need recomputing
+	ordered  []*conversation // in sidebar order, including hidden conversations
+	withNews []*conversation // with unread messages or threads, most urgent first
 	mentions int
-	threads  int // with news
+	threads  int // number of threads with unread replies
 
-	checks, settled []attention.MentionCheck // now, and when the mentions were last asked for
-	gaps            []attention.Gap          // the most urgent ones
+	checks, settled []attention.MentionCheck // mention checks needed now, and those last fetched
+	gaps            []attention.Gap          // the most urgent missing message ranges
 	factRequests    throttle
 }
 
-// gapsAtOnce bounds the load that a start with many unread conversations puts on the servers.
+// maxGapsPerFetch bounds the load on the servers when the UI starts with many unread conversations.
 const gapsAtOnce = 8
 
 func (m *model) recount() {
@@ -71,11 +71,11 @@ func (m *model) recount() {
 
 func newestFirst(a, b *conversation) int { return cmp.Compare(b.LastIndex, a.LastIndex) }
 
-// The urgencies of a conversation.
+// These are the urgency levels of a conversation.
 const (
 	nothingNew = iota
-	forAnybody // it waits, and does not notify
-	forMe      // such as a mention or a direct message
+	forAnybody // unread, but doesn't notify
+	forMe      // such as a mention or a DM
 )
 
 func (m *model) urgency(c *conversation) int {
@@ -88,13 +88,13 @@ func (m *model) urgency(c *conversation) int {
 	return forAnybody
 }
 
-// facts is what backend.facts has found.
+// facts is the result of backend.facts.
 type facts struct {
 	mentions attention.Mentions
 	pages    [][]event.Event // one for each gap
 }
 
-// refreshFacts asks for what the summaries do not tell. The first screen does not wait for that.
+// refreshFacts fetches the details that conversation summaries lack. The first frame doesn't wait for them.
 func (m *model) refreshFacts() {
 	l := &m.list
 	checks := l.checks
@@ -126,28 +126,29 @@ func (m *model) refreshFacts() {
 	})
 }
 
-// forgetFacts is for a conversation whose events may have been missed, or with id 0 for all.
+// forgetFacts discards the cached details of a conversation whose events may have been missed, or of all conversations
+// if id is 0.
 func (l *conversationList) forgetFacts(id chat.ConversationID) {
 	l.facts.Forget(id)
 	l.settled = nil
 	l.changed = true
 }
 
-// stop is a place that the key for the next unread one can go to.
+// unreadTarget is a destination for the "next unread" key.
 type stop struct {
 	in   *conversation
-	lead attention.Lead // zero: the conversation itself
+	lead attention.Lead // the thread to open; zero for the conversation itself
 	rank int
 }
 
-// The ranks of stops, beside the urgencies.
+// These ranks extend the urgency levels for unread threads.
 const (
 	threadRank  = nothingNew
 	mentionRank = forMe + 1
 )
 
-// nextStop prefers mentions in threads, then what else notifies, then other rooms, and last their threads. A
-// conversation that was left half read comes behind all, so that it does not hold the key.
+// nextUnreadTarget prefers mentions in threads, then anything else that notifies, then other rooms, and finally their
+// threads. A conversation that the user left partly read ranks last, so that the key doesn't keep returning to it.
 func (m *model) nextStop() (best stop, found bool) {
 	offer := func(s stop) {
 		if !found || s.rank > best.rank {
@@ -187,7 +188,7 @@ func rankOfLead(c *conversation, lead attention.Lead) int {
 	return threadRank
 }
 
-// isAt reports whether the thread on the screen was opened where a lead goes.
+// isAt reports whether the open thread was opened at the position that lead points to.
 func (m *model) isAt(c *conversation, lead attention.Lead) bool {
 	t := m.thread
 	return t != nil && t.place == place{c, lead.Root} && (lead.Seq == 0 || t.newAfter == lead.Seq-1)
@@ -211,7 +212,7 @@ func (m *model) openNextUnread() {
 	}
 }
 
-// leadBelow tells of new replies of the open conversation, because its root may be far up. It may be empty.
+// threadIndicator returns a notice of unread replies in the open conversation, whose root may be far off screen, or "".
 func (m *model) leadBelow(p *pane) string {
 	i := slices.IndexFunc(p.in.sign.Leads, func(lead attention.Lead) bool { return !m.isAt(p.in, lead) })
 	if p.root != 0 || i < 0 || m.dialog() != nil {
@@ -230,8 +231,7 @@ func (m *model) leadBelow(p *pane) string {
 	return ""
 }
 
-// newsOf is what a list says beside the root of a thread with news, or beside a mention that has not been
-// seen. It may be empty.
+// unreadLabel returns the list label for a thread root with unread replies or for an unseen mention, or "".
 func (m *model) newsOf(e *event.Event) string {
 	c := m.list.byID(e.Conversation)
 	switch a := e.Activity; {
